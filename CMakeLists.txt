@@ -37,14 +37,17 @@ set(KV_FOLDERS
     node/replica
     node/redis
     node/coordinator
+    node/strict
     node/replication
     node/core
     node/adapters/config
     node/adapters/log
+    node/adapters/tls
     node/adapters/lua
     node/adapters/scripts
     node/adapters/rocksdb
     node/adapters/asio
+    node/adapters/access
     node/adapters/service
     node/adapters/peers
     node/adapters/metrics
@@ -64,6 +67,9 @@ set(KV_FOLDERS
     jepsen-style-tests/simulation
     jepsen-style-tests/process
     jepsen-style-tests/process/bad_disk
+    jepsen-style-tests/process/tls
+    jepsen-style-tests/process/users
+    jepsen-style-tests/process/manuals
     jepsen-style-tests/process/jepsen)
 
 # For work on one part while another does not compile: -DKV_ONLY="proto;node/base;node/ring"
