@@ -11,6 +11,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
+find_package(OpenSSL 3 REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(tomlplusplus REQUIRED CONFIG)
 find_package(CLI11 REQUIRED CONFIG)

@@ -92,6 +92,8 @@ function check_include(target,    to) {
   else if ((target ~ /^google\// || target ~ /\.pb\.h$/) &&
       FILENAME !~ /^(node\/adapters|client\/src|client\/testing|bench)\// && FILENAME !~ /_codec(_test|_fuzz)?\.cc$/)
     report("protobuf", target " belongs into adapters, client/src and *_codec.cc")
+  if (layer != "" && target ~ /^openssl\// && FILENAME !~ /^node\/adapters\/(tls|access)\//)
+    report("openssl", target " belongs into the adapters tls and access")
   if (core && target ~ io_headers && target != "boost/container/flat_map.hpp" && !(test && target == "thread"))
     report("io", "the core does no I/O: <" target ">")
 }

@@ -113,7 +113,24 @@ void read_nodes(ConfigReader& reader, Config& config, bool joins) {
 
 void read_sections(ConfigReader& reader, Config& config) { KV_SECTIONS(KV_READ_SECTION) }
 
+void check_tls(ConfigReader& reader, const Config::Tls& tls) {
+  std::string missing;
+  int line = tls.required == TlsRequired::kNothing ? 0 : reader.line_of("tls", "required");
+  for (const auto& [name, path] :
+       {std::pair{"certificate", &tls.certificate}, std::pair{"key", &tls.key},
+        std::pair{"authority", &tls.authority}}) {
+    if (path->empty())
+      absl::StrAppend(&missing, missing.empty() ? "" : ", ", name);
+    else
+      line = reader.line_of("tls", name);
+  }
+  if (line != 0 && !missing.empty())
+    reader.add_error(line, "[tls] without " + missing,
+                     "certificate, key and authority, which dunlin-certificates makes");
+}
+
 void check_together(ConfigReader& reader, const Config& config) {
+  check_tls(reader, config.tls);
   if (config.replication.failure_timeout_ms < 2 * config.replication.heartbeat_interval_ms)
     reader.add_error(
         std::max(reader.line_of("replication", "failure_timeout_ms"),

@@ -50,6 +50,9 @@ struct Config {
   struct Server {
     KV_SERVER_SETTINGS(KV_MEMBER)
   } server;
+  struct Tls {
+    KV_TLS_SETTINGS(KV_MEMBER)
+  } tls;
   struct Log {
     KV_LOG_SETTINGS(KV_MEMBER)
   } log;

@@ -22,6 +22,8 @@ constexpr std::uint64_t kTiB = 1024 * kGiB;
 // Whatever is bounded in bytes must hold the largest request, or that request could never pass.
 constexpr std::uint64_t kMinQueueBytes = 2 * kMaxBatchBytes;
 
+enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
+
 }  // namespace kv
 
 // clang-format off
@@ -106,6 +108,20 @@ constexpr std::uint64_t kMinQueueBytes = 2 * kMaxBatchBytes;
     rule::one_of<Level>({{"one", Level::kOne}, {"quorum", Level::kQuorum}, {"all", Level::kAll}}), \
     "The level of Redis clients that choose none.")
 
+#define KV_TLS_SETTINGS(X) \
+  X(std::string, certificate, "", rule::file("/etc/dunlin/tls/node.crt"), \
+    "The node's certificate, and all between it and the authority.") \
+  X(std::string, key, "", rule::file("/etc/dunlin/tls/node.key"), \
+    "The private key of that certificate.") \
+  X(std::string, authority, "", rule::file("/etc/dunlin/tls/ca.crt"), \
+    "The certificates of those who vouch for nodes and users.") \
+  X(TlsRequired, required, TlsRequired::kNothing, \
+    rule::one_of<TlsRequired>({{"nothing", TlsRequired::kNothing}, {"nodes", TlsRequired::kNodes}, \
+                               {"everything", TlsRequired::kEverything}}), \
+    "Which connections must use TLS.") \
+  X(bool, plain_passwords, false, rule::flag(), \
+    "Whether users on other machines may send their passwords without TLS.")
+
 #define KV_LOG_SETTINGS(X) \
   X(log::Format, format, log::Format::kHuman, \
     rule::one_of<log::Format>({{"human", log::Format::kHuman}, {"json", log::Format::kJson}}), \
@@ -122,4 +138,5 @@ constexpr std::uint64_t kMinQueueBytes = 2 * kMaxBatchBytes;
   X(replication, KV_REPLICATION_SETTINGS) \
   X(clock, KV_CLOCK_SETTINGS) \
   X(server, KV_SERVER_SETTINGS) \
+  X(tls, KV_TLS_SETTINGS) \
   X(log, KV_LOG_SETTINGS)
