@@ -23,6 +23,7 @@
 #include "node/adapters/redis/room.h"
 #include "node/adapters/redis/script_cache.h"
 #include "node/adapters/redis/subscribers.h"
+#include "node/adapters/tls/origin.h"
 #include "node/redis/commands.h"
 
 namespace kv {
@@ -68,6 +69,7 @@ class RedisSession {
         is_connected;   // whether the client is still there, as far as that can be told
     PubSub::Push push;  // sends what is no answer; from any thread
     std::shared_ptr<RedisClientInfo> info;
+    tls::Origin origin{};
   };
 
   // `access` outlives it.
