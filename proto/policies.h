@@ -25,6 +25,7 @@ enum class PolicyKind : char {
   kMap = 'm',  // never of a value: each field has a policy of its own
   kCustom = 'u',
   kRedis = 'd',  // likewise: of the keys of Redis clients
+  kStrict = 'p',
 };
 
 struct PolicyEntry {
@@ -118,6 +119,13 @@ inline constexpr auto kPolicies = std::to_array<PolicyEntry>({
     {.kind = PolicyKind::kRedis,
      .name = "redis",
      .help = "a database of Redis clients; nodes create these themselves"},
+    {.kind = PolicyKind::kStrict,
+     .name = "strict",
+     .help = "a majority decides each key: locks, compare-and-set, and numbers\n"
+             "that never repeat. Without a majority it refuses; see kv lock --help",
+     .why = "the proposal with the latest ballot; a get has a majority confirm it",
+     .is_ordered = true,
+     .values_expire = true},
 });
 
 constexpr const PolicyEntry* find_policy_entry(std::string_view name) {

@@ -81,9 +81,9 @@ Weights make_weights(Rng& rng) {
 std::vector<std::string> make_prefixes() {
   std::vector<std::string> prefixes;
   for (const PolicyEntry& policy : kPolicies) {
-    // As max and register; and what Redis clients do is another kind of plan.
+    // As max and register; and what Redis clients do is another kind of plan. Strict keys have clients of their own.
     if (policy.kind == PolicyKind::kMin || policy.kind == PolicyKind::kFlag ||
-        policy.kind == PolicyKind::kRedis)
+        policy.kind == PolicyKind::kRedis || policy.kind == PolicyKind::kStrict)
       continue;
     prefixes.push_back(
         policy.kind == PolicyKind::kLww ? "" : absl::StrCat(std::string(policy.name), ":"));

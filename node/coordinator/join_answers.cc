@@ -5,6 +5,7 @@
 
 #include "node/base/check.h"
 #include "node/base/simulation.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 
@@ -38,6 +39,11 @@ Joined join_answers(const std::vector<ReplicaObject>& answers, const Policy& pol
   return joined;
 }
 
+ReadItem to_strict_item(std::string key, std::vector<Version> versions) {
+  const Hlc fence = versions.empty() ? Hlc{} : fence_of(versions.front());
+  return {std::move(key), std::move(versions), Token{{}, fence}};
+}
+
 ReadItem to_read_item(std::string key, Joined joined, const Policy& policy, WallMs now) {
   if (KV_PLANTED(kReadMangled))
     for (Version& version : joined.object.versions)
@@ -45,6 +51,8 @@ ReadItem to_read_item(std::string key, Joined joined, const Policy& policy, Wall
   joined.context.join(dots_of(joined.object));
   if (KV_PLANTED(kExpiredShown)) now = WallMs{0};
   joined.object.versions = without_expired(std::move(joined.object.versions), now);
+  if (storage::is_strict(key))
+    return to_strict_item(std::move(key), std::move(joined.object.versions));
   return {std::move(key), policy.shown(std::move(joined.object.versions)),
           Token{std::move(joined.context), joined.hlc}};
 }

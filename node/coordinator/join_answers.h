@@ -29,4 +29,7 @@ Joined join_answers(const std::vector<ReplicaObject>& answers, const Policy& pol
 // The item that a client gets for it: what the policy shows of the versions that have not expired.
 ReadItem to_read_item(std::string key, Joined joined, const Policy& policy, WallMs now);
 
+// Of a strict key, which has one version or none. Its token is the fence of its value, or 0.
+ReadItem to_strict_item(std::string key, std::vector<Version> versions);
+
 }  // namespace kv

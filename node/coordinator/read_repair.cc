@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/base/simulation.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 namespace {
@@ -28,7 +29,8 @@ Clock known_with(const Version& version, const std::vector<ReplicaObject>& answe
 void ReadRepair::repair(Step& step, Partition partition, const std::string& key,
                         const Policy& policy, const std::vector<NodeIndex>& nodes,
                         const std::vector<ReplicaObject>& answers, const Joined& joined) {
-  if (!policy.is_ordered()) {
+  // A proposal must not outlive the replicas that hold it in a message of somebody else.
+  if (!policy.is_ordered() || storage::is_strict(key)) {
     if (joined.agreed) return;
     for (const NodeIndex node : nodes) {
       if (node == self_) continue;

@@ -1,7 +1,7 @@
 // What nodes say to each other (proto/kv/v1/peer.proto), as plain data.
 //
-// Every message is safe to lose, to repeat and to reorder; all but a ForwardRequest and a CommandRequest also to deliver
-// on a later connection, long after. Keys are storage keys (node/storage/keys.h).
+// Every message is safe to lose, to repeat and to reorder; all but a ForwardRequest, a CommandRequest and a StrictRequest
+// also to deliver on a later connection, long after. Keys are storage keys (node/storage/keys.h).
 #pragma once
 
 #include <cstdint>
@@ -87,10 +87,11 @@ enum class Outcome : std::uint8_t { kApplied = 1, kNotApplied = 2, kUnknown = 3 
 struct WriteResult {
   Outcome outcome = Outcome::kNotApplied;
   absl::StatusCode code = absl::StatusCode::kOk;
-  std::string message;     // for people; empty when applied
-  Dot dot;                 // counter 0: not issued, or not known to have been
-  Hlc hlc;                 // of the version written
-  std::uint32_t acks = 0;  // distinct replicas known to have it
+  std::string message;                // for people; empty when applied
+  Dot dot;                            // counter 0: not issued, or not known to have been
+  Hlc hlc;                            // of the version written; of a strict key, its fence
+  std::uint32_t acks = 0;             // distinct replicas known to have it
+  std::optional<std::int64_t> sum{};  // that an addition to a strict key has made
   bool operator==(const WriteResult&) const = default;
 };
 
@@ -116,6 +117,7 @@ struct KeyWrite {
   Level level = Level::kQuorum;
   Durability durability = Durability::kOs;
   bool is_bulk = false;  // it came with many others: single requests go before it, at all replicas
+  bool adds = false;     // to a strict key: the value is a number to be added to what is there
   bool operator==(const KeyWrite&) const = default;
 };
 
@@ -240,6 +242,8 @@ struct ScrubReply {
 // Stands before the name of a command in a whole database (storage::Bucket): nodes that know of none answer that they do not know it, and
 // change nothing.
 constexpr char kInWhole[] = "in a whole database";
+// Stands, with the grant, before the name of a command that has one; likewise.
+constexpr char kWithGrant[] = "with a grant";
 
 // A command of a Redis client, sent on to the replica that is to carry it out.
 struct CommandRequest {
@@ -252,6 +256,7 @@ struct CommandRequest {
   WallMs until{};             // as in ForwardRequest
   bool is_whole = false;      // as in ClientCommand
   bool is_passed_on = false;  // by a node that is not where it has come in
+  std::string grant{};        // as in ClientCommand
   bool operator==(const CommandRequest&) const = default;
 };
 
@@ -305,12 +310,95 @@ struct MoveReport {
   bool operator==(const MoveReport&) const = default;
 };
 
+// ---- Strict keys (docs/design/strict-keys.md) -------------------------------------------------------------------------
+
+// "What do you hold of this key? And promise to refuse all ballots before this one."
+struct StrictAsk {
+  std::uint64_t round = 0;  // comes back with the answer
+  std::string key;
+  Hlc ballot;  // 0: it only looks, and wants no promise
+  Hlc has;     // the time of the sender's version: only a later one is to be sent
+  bool operator==(const StrictAsk&) const = default;
+};
+
+// "Vote for this version." Its time is the ballot.
+struct StrictTake {
+  std::uint64_t round = 0;
+  std::string key;
+  Version version;
+  bool operator==(const StrictTake&) const = default;
+};
+
+enum class StrictVerdict : std::uint8_t {
+  kGranted = 1,
+  kOutdone = 2,  // by a later ballot
+  kUnable = 3,   // the replica may not vote, or has no room
+};
+
+struct StrictAnswer {
+  std::uint64_t round = 0;
+  StrictVerdict verdict = StrictVerdict::kUnable;
+  Hlc latest{};            // the greatest ballot that the sender has heard of in the partition
+  Hlc held{};              // the time of its version; 0: it has none
+  bool has_voted = false;  // for that; or it has none
+  std::optional<Version> version{};
+  bool operator==(const StrictAnswer&) const = default;
+};
+
+// "I have lost my disk: count on nothing that I have said."
+struct RecallRequest {
+  std::uint64_t request = 0;
+  bool operator==(const RecallRequest&) const = default;
+};
+
+struct RecallReply {
+  std::uint64_t request = 0;
+  Hlc latest;   // as in StrictAnswer
+  Clock clock;  // the replica clock
+  bool operator==(const RecallReply&) const = default;
+};
+
+// What a client wants of a strict key.
+struct StrictOperation {
+  enum class Kind : std::uint8_t { kGet = 1, kWrite = 2, kCommand = 3 };
+  Kind kind = Kind::kGet;
+  KeyWrite write;                   // of the other kinds only the key
+  bool is_first_attempt = false;    // as in ClientWrite
+  std::vector<std::string> args{};  // as in ClientCommand, like the next
+  std::string grant{};
+  bool operator==(const StrictOperation&) const = default;
+};
+
+struct StrictResult {
+  WriteResult write;               // of the other kinds: whether it was carried out, or why not
+  std::optional<Version> shown{};  // to a get
+  RedisReply reply{};              // to a command
+  std::vector<std::string> replicas{};  // of a get: ids of those that agreed
+  bool operator==(const StrictResult&) const = default;
+};
+
+// An operation sent on to the replica that is to coordinate it.
+struct StrictRequest {
+  std::uint64_t request = 0;
+  StrictOperation operation;
+  std::uint32_t timeout_ms = 0;
+  WallMs until{};  // as in ForwardRequest
+  bool operator==(const StrictRequest&) const = default;
+};
+
+struct StrictReply {
+  std::uint64_t request = 0;
+  StrictResult result;
+  bool operator==(const StrictReply&) const = default;
+};
+
 struct Message {
   Partition partition;
   std::variant<Delta, Ack, ReadRequest, ReadReply, ForwardRequest, ForwardReply, ScanChunkRequest,
                ScanChunkReply, Probe, SyncRequest, SyncPage, Repair, WriteQuery, WriteAnswer,
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
-               TopologyNews, MoveReport>
+               TopologyNews, MoveReport, StrictAsk, StrictTake, StrictAnswer, RecallRequest,
+               RecallReply, StrictRequest, StrictReply>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there first (Core::is_early).
   std::uint64_t version = 1;

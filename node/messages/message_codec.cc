@@ -73,10 +73,7 @@ void encode(const ReadReply& reply, Record& out) {
   record->set_floor(reply.floor.bits);
 }
 
-void encode(const ForwardRequest& request, Record& out) {
-  const KeyWrite& write = request.write;
-  auto* record = out.mutable_forward_request();
-  record->set_request(request.request);
+void encode_write(const KeyWrite& write, Record::ForwardRequest* record) {
   record->set_key(write.key);
   if (write.value.has_value())
     record->set_value(*write.value);
@@ -89,19 +86,24 @@ void encode(const ForwardRequest& request, Record& out) {
   }
   record->set_level(static_cast<std::uint32_t>(write.level));
   record->set_durability(static_cast<std::uint32_t>(write.durability));
-  record->set_timeout_ms(request.timeout_ms);
   record->set_condition(static_cast<std::uint32_t>(write.condition));
   record->set_ttl_ms(write.ttl_ms);
   record->set_expires_ms(write.expires_ms);
   record->set_bulk(write.is_bulk);
   record->set_after(write.after.bits);
   if (write.request.has_value()) encode_id(*write.request, record->mutable_request_id());
+}
+
+void encode(const ForwardRequest& request, Record& out) {
+  auto* record = out.mutable_forward_request();
+  record->set_request(request.request);
+  encode_write(request.write, record);
+  record->set_timeout_ms(request.timeout_ms);
   record->set_asked(request.asked);
   record->set_until_ms(request.until.ms);
 }
 
-void encode(const ForwardReply& reply, Record& out) {
-  auto* record = out.mutable_forward_reply();
+void encode(const ForwardReply& reply, Record::ForwardReply* record) {
   record->set_request(reply.request);
   record->set_final(reply.final);
   record->set_status(static_cast<std::uint32_t>(reply.result.code));
@@ -112,6 +114,8 @@ void encode(const ForwardReply& reply, Record& out) {
   record->set_hlc(reply.result.hlc.bits);
   record->set_acks(reply.result.acks);
 }
+
+void encode(const ForwardReply& reply, Record& out) { encode(reply, out.mutable_forward_reply()); }
 
 void encode(const ScanChunkRequest& request, Record& out) {
   auto* record = out.mutable_scan_request();
@@ -257,6 +261,10 @@ void encode(const CommandRequest& request, Record& out) {
   record->set_request(request.request);
   record->set_database(request.database);
   if (request.is_whole) record->add_args(kInWhole);
+  if (!request.grant.empty()) {
+    record->add_args(kWithGrant);
+    record->add_args(request.grant);
+  }
   for (const std::string& arg : request.args) record->add_args(arg);
   record->set_timeout_ms(request.timeout_ms);
   record->set_level(static_cast<std::uint32_t>(request.level));
@@ -271,6 +279,68 @@ void encode(const CommandReply& reply, Record& out) {
   encode(reply.reply, record->mutable_reply());
   record->set_actor(reply.wrote.actor.id);
   record->set_counter(reply.wrote.counter);
+}
+
+void encode(const StrictAsk& ask, Record& out) {
+  auto* record = out.mutable_strict_ask();
+  record->set_round(ask.round);
+  record->set_key(ask.key);
+  record->set_ballot(ask.ballot.bits);
+  record->set_has(ask.has.bits);
+}
+
+void encode(const StrictTake& take, Record& out) {
+  auto* record = out.mutable_strict_take();
+  record->set_round(take.round);
+  record->set_key(take.key);
+  storage::version_to_record(take.version, record->mutable_version());
+}
+
+void encode(const StrictAnswer& answer, Record& out) {
+  auto* record = out.mutable_strict_answer();
+  record->set_round(answer.round);
+  record->set_verdict(static_cast<std::uint32_t>(answer.verdict));
+  record->set_latest(answer.latest.bits);
+  record->set_held(answer.held.bits);
+  record->set_has_voted(answer.has_voted);
+  if (answer.version.has_value())
+    storage::version_to_record(*answer.version, record->mutable_version());
+}
+
+void encode(const RecallRequest& request, Record& out) {
+  out.mutable_recall_request()->set_request(request.request);
+}
+
+void encode(const RecallReply& reply, Record& out) {
+  auto* record = out.mutable_recall_reply();
+  record->set_request(reply.request);
+  record->set_latest(reply.latest.bits);
+  encode_clock(reply.clock, record->mutable_clock());
+}
+
+void encode(const StrictRequest& request, Record& out) {
+  const StrictOperation& operation = request.operation;
+  auto* record = out.mutable_strict_request();
+  auto* forward = record->mutable_forward();
+  forward->set_request(request.request);
+  encode_write(operation.write, forward);
+  forward->set_timeout_ms(request.timeout_ms);
+  forward->set_asked(operation.is_first_attempt);
+  forward->set_until_ms(request.until.ms);
+  record->set_kind(static_cast<std::uint32_t>(operation.kind));
+  record->set_adds(operation.write.adds);
+  for (const std::string& arg : operation.args) record->add_args(arg);
+  record->set_grant(operation.grant);
+}
+
+void encode(const StrictReply& reply, Record& out) {
+  const StrictResult& result = reply.result;
+  auto* record = out.mutable_strict_reply();
+  encode(ForwardReply{reply.request, true, result.write}, record->mutable_forward());
+  if (result.write.sum.has_value()) record->set_sum(*result.write.sum);
+  if (result.shown.has_value()) storage::version_to_record(*result.shown, record->mutable_shown());
+  encode(result.reply, record->mutable_reply());
+  for (const std::string& id : result.replicas) record->add_replicas(id);
 }
 
 // ---- decoding -------------------------------------------------------------------------------------------------------
@@ -510,6 +580,10 @@ CommandRequest decode(Reader& in, const Record::CommandRequest& record) {
   request.is_passed_on = record.passed_on();
   request.is_whole = !request.args.empty() && request.args.front() == kInWhole;
   if (request.is_whole) request.args.erase(request.args.begin());
+  if (request.args.size() > 2 && request.args.front() == kWithGrant) {
+    request.grant = std::move(request.args[1]);
+    request.args.erase(request.args.begin(), request.args.begin() + 2);
+  }
   in.require(!request.args.empty(), "command: it has no name");
   in.require(request.database.size() <= kMaxBucketBytes,
              "command: the database's name is too long");
@@ -550,6 +624,58 @@ MoveReport decode(Reader& in, const Record::MoveReport& record) {
       entry.covered.push_back(static_cast<std::uint16_t>(place));
   }
   return report;
+}
+
+std::string strict_key(Reader& in, const std::string& key) {
+  in.require(!key.empty() && storage::is_strict(key), "key: not a strict one");
+  return in.key(key);
+}
+
+StrictAsk decode(Reader& in, const Record::StrictAsk& record) {
+  return {record.round(), strict_key(in, record.key()), in.hlc(record.ballot()),
+          in.hlc(record.has())};
+}
+
+StrictTake decode(Reader& in, const Record::StrictTake& record) {
+  return {record.round(), strict_key(in, record.key()), in.version(record.version())};
+}
+
+StrictAnswer decode(Reader& in, const Record::StrictAnswer& record) {
+  StrictAnswer answer{record.round(), in.choice(record.verdict(), StrictVerdict::kUnable),
+                      in.hlc(record.latest()), in.hlc(record.held()), record.has_voted()};
+  if (record.has_version()) answer.version = in.version(record.version());
+  return answer;
+}
+
+RecallReply decode(Reader& in, const Record::RecallReply& record) {
+  return {record.request(), in.hlc(record.latest()), in.clock(record.clock())};
+}
+
+StrictRequest decode(Reader& in, const Record::StrictRequest& record) {
+  using Kind = StrictOperation::Kind;
+  ForwardRequest forward = decode(in, record.forward());
+  strict_key(in, forward.write.key);
+  forward.write.adds = record.adds();
+  const Kind kind = in.choice(record.kind(), Kind::kCommand);
+  in.require(kind != Kind::kCommand || record.args_size() >= 2, "command: it has no key");
+  return {forward.request,
+          {kind,
+           std::move(forward.write),
+           forward.asked,
+           {record.args().begin(), record.args().end()},
+           record.grant()},
+          forward.timeout_ms,
+          forward.until};
+}
+
+StrictReply decode(Reader& in, const Record::StrictReply& record) {
+  StrictResult result{decode(in, record.forward()).result,
+                      {},
+                      decode(in, record.reply()),
+                      {record.replicas().begin(), record.replicas().end()}};
+  if (record.has_sum()) result.write.sum = record.sum();
+  if (record.has_shown()) result.shown = in.version(record.shown());
+  return {record.forward().request(), std::move(result)};
 }
 
 void decode_body(Reader& in, const Record& record, Message& out) {
@@ -597,6 +723,20 @@ void decode_body(Reader& in, const Record& record, Message& out) {
     out.body = decode(in, record.topology_news());
   else if (record.has_move_report())
     out.body = decode(in, record.move_report());
+  else if (record.has_strict_ask())
+    out.body = decode(in, record.strict_ask());
+  else if (record.has_strict_take())
+    out.body = decode(in, record.strict_take());
+  else if (record.has_strict_answer())
+    out.body = decode(in, record.strict_answer());
+  else if (record.has_recall_reply())
+    out.body = decode(in, record.recall_reply());
+  else if (record.has_strict_request())
+    out.body = decode(in, record.strict_request());
+  else if (record.has_strict_reply())
+    out.body = decode(in, record.strict_reply());
+  else if (record.has_recall_request())
+    out.body = RecallRequest{record.recall_request().request()};
   else
     in.require(false, "message of a kind that this release does not know");
 }

@@ -53,8 +53,10 @@ struct ClientCommand {
   Instant deadline;
   // How many replicas must have what it writes before it is answered.
   Level level = Level::kOne;
-  Clock after{};          // dots of the partition that are to be there before it is carried out
-  bool is_whole = false;  // the database: storage::Bucket
+  Clock after{};           // dots of the partition that are to be there before it is carried out
+  bool is_whole = false;   // the database: storage::Bucket
+  std::string grant{};     // which keys it may use; empty: all
+  bool is_strict = false;  // the database is a bucket of policy strict
 };
 
 struct ClientCommandReply {

@@ -234,7 +234,9 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
 
 void Replica::resolve(Transaction& tx, const std::string& key, std::vector<Version>& versions) {
   const Policy& policy = storage::policy_of(key);
-  if (!policy.is_ordered() || versions.size() < 2) return policy.resolve(versions);
+  // A strict version that loses was built upon, or never confirmed.
+  if (!policy.is_ordered() || versions.size() < 2 || storage::is_strict(key))
+    return policy.resolve(versions);
   const std::vector<Version> all = versions;
   policy.resolve(versions);
   conflicts_.note(tx, key, all, versions.front());

@@ -109,6 +109,14 @@ struct ReplicaNews {
   };
   bool wants_expired = false;
   std::vector<Expired> expired;
+
+  // Strict keys whose time is over. No replica drops one by itself: a majority has to delete it.
+  struct ToExpire {
+    Partition partition;
+    std::string key;
+    bool is_overdue;  // its coordinator should have seen to that by now
+  };
+  std::vector<ToExpire> to_expire;
 };
 
 class Replica {
@@ -175,6 +183,20 @@ class Replica {
   // Whether a counter here has been corrected since the last call. Others get that by anti-entropy alone: so nobody has it who
   // does not also have the write that counts.
   bool take_corrected() { return std::exchange(corrected_, false); }
+
+  // ---- Strict keys (votes.cc) ------------------------------------------------------------------------------------------
+
+  Dot next_dot() const { return {state_.actor, state_.clock.base(state_.actor) + 1}; }
+
+  // Stores the version in place of what is `held`, as one that this replica has voted for. Precondition: nothing later is held.
+  void vote(Transaction& tx, const std::string& key, Object held, const Version& version);
+
+  // See storage::ReplicaState.
+  Hlc reserved() const { return state_.reserved; }
+  void reserve(Hlc ballot);
+  bool forgot() const { return state_.forgot; }
+  void set_forgot(bool forgot);
+  bool may_vote() const { return is_fit() && !forgot(); }
 
   // ---- Reads ---------------------------------------------------------------------------------------------------------
 
@@ -327,7 +349,6 @@ class Replica {
     std::vector<WallMs> drop_times;  // of stable versions: they are in the index
     Clock kept;                      // dots of versions whose log entries outlived a cut
   };
-  Dot next_dot() const { return {state_.actor, state_.clock.base(state_.actor) + 1}; }
   Traits traits_of(const Object& object) const;
   // Stores the object, stripped; keeps the counts and indexes. `before`: of what is stored. `is_shown`: whoever watches is told.
   void save(storage::WriteBatch& batch, const std::string& key, Object object, const Traits& before,
@@ -389,6 +410,7 @@ class Replica {
   void settle();
   void drop_later(storage::WriteBatch& batch, const std::string& key, WallMs at);
   void drop_perished(Transaction& tx, WallMs wall, const std::string& key, Object object);
+  void ask_to_expire(storage::WriteBatch& batch, const std::string& key, WallMs due, WallMs now);
   absl::Status drop_due_since(Transaction& tx, WallMs wall, WallMs from, std::size_t& left);
   // The version says when the key expires that the leaf `key` belongs to.
   void note_expiry(storage::WriteBatch& batch, const std::string& key, const Version& version);

@@ -130,6 +130,10 @@ void Replica::drop_perished(Transaction& tx, WallMs wall, const std::string& key
       drop_later(tx.batch, key, *at);
       return false;
     }
+    if (expires && version.lineage) {
+      ask_to_expire(tx.batch, key, *at, wall);
+      return false;
+    }
     if (expires) KV_MARK(kExpiredDropped);
     if (!expires) KV_MARK(kMarkerDropped);
     touch();

@@ -9,7 +9,7 @@ namespace {
 // Last write wins: keeps the version with the greatest (HLC, dot). A put without a token supersedes what its replica sees.
 class LastWriteWins final : public Policy {
  public:
-  LastWriteWins() : Policy(PolicyKind::kLww) {}
+  using Policy::Policy;
 
   absl::StatusOr<Change> admit_put(const Object& current, Dot /*next*/, std::string value,
                                    const Clock* token) const override {
@@ -33,7 +33,13 @@ class LastWriteWins final : public Policy {
 }  // namespace
 
 const Policy& lww_policy() {
-  static const LastWriteWins policy;
+  static const LastWriteWins policy(PolicyKind::kLww);
+  return policy;
+}
+
+// The time of a strict version is its ballot. Only node/strict/ makes one.
+const Policy& strict_policy() {
+  static const LastWriteWins policy(PolicyKind::kStrict);
   return policy;
 }
 

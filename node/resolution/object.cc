@@ -58,7 +58,9 @@ std::vector<Version> without_expired(std::vector<Version> versions, WallMs now) 
 // Not before the wall clock has come to the version's own time, either: see Replica::drop_perished.
 std::optional<WallMs> drop_time(const Version& version) {
   if (version.value.has_value() && version.expires.ms == 0) return std::nullopt;
-  return std::max(version.expires, WallMs{version.hlc.wall_ms() + 1});
+  if (version.lineage && version.value.has_value()) return version.expires;
+  const std::int64_t keep_ms = version.lineage ? version.lineage->keep_ms : 0;
+  return std::max(version.expires, WallMs{version.hlc.wall_ms() + 1 + keep_ms});
 }
 
 Clock perishables_of(const Object& object) {

@@ -8,6 +8,7 @@
 #include "node/base/hlc.h"
 #include "node/base/time.h"
 #include "node/causality/clock.h"
+#include "node/resolution/lineage.h"
 
 namespace kv {
 
@@ -19,6 +20,7 @@ struct Version {
   std::optional<std::string> value;
   // From this time of the wall clock on it is not shown, but still contends: nothing older comes back. 0: never.
   WallMs expires{};
+  SharedLineage lineage{};  // of a strict key
   bool operator==(const Version&) const = default;
 };
 
@@ -30,11 +32,18 @@ inline bool is_value(const Version& version) {
   return version.value.has_value() && !is_reset(version);
 }
 
+// Of a strict version that is a value; else 0.
+inline Hlc fence_of(const Version& version) {
+  return version.lineage && version.value.has_value() ? version.lineage->fence : Hlc{};
+}
+
 struct Object {
   std::vector<Version> versions;  // by dot, ascending
   // Dots known to be superseded for this key (and those of `versions`). At rest it is *stripped*:
   // what the replica clock covers is left out, because absence plus that clock says the same.
   Clock context;
+  // Of a strict key: the time of the last version that this replica has voted for. It is stored, and never sent with the object.
+  Hlc voted{};
   bool operator==(const Object&) const = default;
 
   bool empty() const { return versions.empty() && context.empty(); }

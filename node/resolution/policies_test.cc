@@ -35,7 +35,8 @@ TEST(Policies, AreFoundByTheirNamesAndKinds) {
     EXPECT_EQ(policy(entry.kind).name(), entry.name);
     EXPECT_TRUE(is_policy(static_cast<char>(entry.kind)));
   }
-  EXPECT_EQ(kPolicies.size(), std::size(kAll) + 4) << "flag, set, map and redis are registers";
+  EXPECT_EQ(kPolicies.size(), std::size(kAll) + 5)
+      << "flag, set, map and redis are registers, and strict resolves as lww";
   EXPECT_FALSE(find_policy("LWW").has_value());
   EXPECT_FALSE(is_policy('?'));
 }

@@ -19,6 +19,7 @@ const Policy& set_policy();
 const Policy& map_policy();
 const Policy& custom_policy();
 const Policy& redis_policy();
+const Policy& strict_policy();
 
 const Policy& policy(PolicyKind kind) {
   switch (kind) {
@@ -46,6 +47,8 @@ const Policy& policy(PolicyKind kind) {
       return custom_policy();
     case PolicyKind::kRedis:
       return redis_policy();
+    case PolicyKind::kStrict:
+      return strict_policy();
   }
   KV_CHECK(false, "kinds are checked where they enter");
 }

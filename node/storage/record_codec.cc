@@ -24,6 +24,36 @@ absl::Status open(std::string_view bytes, const char* what, Scratch<Record>& rec
   return absl::OkStatus();
 }
 
+void lineage_to_record(const Lineage& lineage, v1::LineageRecord* out) {
+  out->set_fence(lineage.fence.bits);
+  for (const Hlc ballot : lineage.proposals) out->add_proposals(ballot.bits);
+  out->set_proposals_after(lineage.proposals_after.bits);
+  for (const Lineage::Request& request : lineage.requests) {
+    auto* each = out->add_requests();
+    each->set_name(request.id.name);
+    each->set_digest(request.id.digest);
+    each->set_fence(request.fence.bits);
+    each->set_sum(request.sum);
+    each->set_is_pinned(request.is_pinned);
+  }
+  out->set_requests_after(lineage.requests_after.bits);
+  out->set_keep_ms(static_cast<std::uint32_t>(lineage.keep_ms));
+}
+
+SharedLineage lineage_from_record(const v1::LineageRecord& record) {
+  Lineage lineage{.fence = Hlc{record.fence()},
+                  .proposals_after = Hlc{record.proposals_after()},
+                  .requests_after = Hlc{record.requests_after()},
+                  .keep_ms = record.keep_ms()};
+  lineage.proposals.reserve(static_cast<std::size_t>(record.proposals_size()));
+  for (const std::uint64_t ballot : record.proposals()) lineage.proposals.push_back(Hlc{ballot});
+  lineage.requests.reserve(static_cast<std::size_t>(record.requests_size()));
+  for (const auto& each : record.requests())
+    lineage.requests.push_back(
+        {{each.name(), each.digest()}, Hlc{each.fence()}, each.sum(), each.is_pinned()});
+  return SharedLineage(std::move(lineage));
+}
+
 }  // namespace
 
 void version_to_record(const Version& version, v1::VersionRecord* out) {
@@ -35,6 +65,7 @@ void version_to_record(const Version& version, v1::VersionRecord* out) {
   else
     out->set_marker(true);
   if (version.expires.ms != 0) out->set_expires_ms(version.expires.ms);
+  if (version.lineage) lineage_to_record(*version.lineage, out->mutable_lineage());
 }
 
 absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
@@ -57,6 +88,7 @@ absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
       (record.expires_ms() > 0 && !record.has_value()))
     return absl::InvalidArgumentError("version: expires out of range");
   version.expires = WallMs{record.expires_ms()};
+  if (record.has_lineage()) version.lineage = lineage_from_record(record.lineage());
   return version;
 }
 
@@ -85,6 +117,7 @@ absl::StatusOr<Object> object_from_record(const v1::ObjectRecord& record) {
 std::string encode_object(const Object& object) {
   Scratch<v1::ObjectRecord> record;
   object_to_record(object, &*record);
+  record->set_voted(object.voted.bits);
   return record.sealed();
 }
 
@@ -94,6 +127,7 @@ absl::StatusOr<Object> decode_object(std::string_view bytes) {
   if (!opened.ok()) return opened;
   auto object = object_from_record(*record);
   if (!object.ok()) return damaged("object record", object.status().message());
+  object->voted = Hlc{record->voted()};
   return object;
 }
 
@@ -107,6 +141,8 @@ std::string encode_replica(const ReplicaState& state) {
   record->set_floor(state.floor.bits);
   record->set_requests(state.requests);
   record->set_rebuilding(state.rebuilding);
+  record->set_reserved(state.reserved.bits);
+  record->set_forgot(state.forgot);
   if (!state.cut.empty()) encode_clock(state.cut, record->mutable_cut());
   return record.sealed();
 }
@@ -136,9 +172,10 @@ absl::StatusOr<ReplicaState> decode_replica(std::string_view bytes) {
   if (record->floor() >= kMaxHlc.bits) return damaged("replica record", "floor out of range");
   auto cut = decode_clock(record->cut());
   if (!cut.ok()) return damaged("replica record", absl::StrCat("cut: ", cut.status().message()));
-  return ReplicaState{begun->first,        std::move(begun->second), std::move(*pruned),
-                      record->live_keys(), record->markers(),        Hlc{record->floor()},
-                      record->requests(),  std::move(*cut),          record->rebuilding()};
+  return ReplicaState{
+      begun->first,         std::move(begun->second), std::move(*pruned), record->live_keys(),
+      record->markers(),    Hlc{record->floor()},     record->requests(), std::move(*cut),
+      record->rebuilding(), Hlc{record->reserved()},  record->forgot()};
 }
 
 absl::StatusOr<std::pair<Actor, Clock>> decode_replica_clock(std::string_view bytes) {

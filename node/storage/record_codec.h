@@ -35,6 +35,8 @@ struct ReplicaState {
   // Of `pruned`: what some replica may still lack, for the log had outgrown its bound.
   Clock cut = {};
   bool rebuilding = false;  // it began empty, and has not caught up with another replica since
+  Hlc reserved{};           // it has promised no later ballot, for any strict key
+  bool forgot = false;      // it may have promised or voted on a disk that is gone
   bool operator==(const ReplicaState&) const = default;
 };
 

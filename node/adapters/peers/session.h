@@ -17,11 +17,14 @@
 namespace kv {
 
 // What this node speaks with peers, as it announces it. Nodes that announce nothing speak gRPC (node/adapters/grpc/peer/).
-constexpr std::uint32_t kPeerProtocol = 4;
+constexpr std::uint32_t kPeerProtocol = 5;
 // From this one on nodes know that the cluster can change.
 constexpr std::uint32_t kTopologyProtocol = 3;
 // Likewise that all keys of a database may be in one partition (storage::Bucket::is_whole).
 constexpr std::uint32_t kWholeProtocol = 4;
+// Likewise that clients may have to log in, and that keys may be strict.
+constexpr std::uint32_t kUsersProtocol = 5;
+constexpr std::uint32_t kStrictProtocol = 5;
 
 struct PeerIdentity {
   std::string cluster;
