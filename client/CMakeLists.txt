@@ -1,14 +1,16 @@
 # The client library: public headers in include/kv, which show nothing of gRPC or Protobuf.
 kv_library(kv_client
   SRCS src/async.cc src/batch_pipeline.cc src/batch_retry.cc src/client.cc src/cluster.cc src/codec.cc src/failure.cc src/limits.cc
-       src/messages.cc src/node.cc src/ordered_cluster.cc src/single.cc src/watch.cc
+       src/messages.cc src/node.cc src/ordered_cluster.cc src/probe.cc src/single.cc src/watch.cc
        src/cache/cache.cc src/cache/change_watch.cc src/cache/write_back.cc
        src/connected/course.cc src/connected/fleet.cc src/connected/health.cc src/connected/hedged_get.cc src/connected/places.cc
        src/connected/router.cc
+       src/lock/lock.cc src/lock/taking.cc
        src/policies/balancer.cc src/policies/breaker.cc src/policies/lru.cc
+       src/secure/credentials.cc src/secure/handshake.cc src/secure/identity.cc src/secure/tls_files.cc src/secure/users.cc
        src/survey/cluster_changes.cc src/survey/conflicts.cc src/survey/inspect.cc src/survey/status.cc
   DEPS absl::status absl::statusor absl::strings absl::span
-  PRIVATE_DEPS kv_proto_services Threads::Threads)
+  PRIVATE_DEPS kv_proto_services OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 target_include_directories(kv_client PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>")
 target_compile_features(kv_client PUBLIC cxx_std_20)
 add_library(Dunlin::client ALIAS kv_client)

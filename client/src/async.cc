@@ -192,9 +192,9 @@ class Async::Impl {
     return again;
   }
 
-  // Nothing of it was applied, and time may change that.
+  // Nothing of it was applied, and time may change that. A wait that the node asked for has not fitted into the batch's time.
   static bool is_certainly_passing(const Failure& failure) {
-    return failure.outcome == Outcome::kNotApplied &&
+    return failure.outcome == Outcome::kNotApplied && failure.retry_after.count() == 0 &&
            (failure.code == absl::StatusCode::kUnavailable ||
             failure.code == absl::StatusCode::kResourceExhausted);
   }

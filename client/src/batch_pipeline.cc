@@ -76,15 +76,18 @@ class BatchPipeline::Impl {
 
   std::vector<OperationResult> answer(std::vector<Operation> operations) {
     if (operations.empty()) return {};
-    const Clock::time_point deadline = Clock::now() + options_.retry_for;
+    Clock::time_point deadline = Clock::now() + options_.retry_for;
     BatchRetry retry(std::move(operations));
     Backoff backoff(cluster_.next_seed());
     while (true) {
       const std::size_t started_at = cluster_.preferred();
+      const Clock::time_point began = Clock::now();
       retry.record(send_all(client_, retry.pending(), options_.batch));
       const Failure* failure = retry.retryable();
-      const Clock::time_point next = Clock::now() + backoff.next();
-      if (failure == nullptr || next >= deadline) break;
+      if (failure == nullptr) break;
+      const Clock::time_point next = Clock::now() + failure->retry_after + backoff.next();
+      if (failure->retry_after.count() > 0) deadline += next - began;
+      if (next >= deadline) break;
       cluster_.leave(started_at);
       if (options_.on_retry) call_back("on_retry", options_.on_retry, *failure);
       if (!pause_until(next)) break;

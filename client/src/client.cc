@@ -125,8 +125,10 @@ absl::StatusOr<std::unique_ptr<Client>> Client::create(const ClientOptions& opti
   for (const std::string& endpoint : options.endpoints) {
     if (absl::Status status = check_address(endpoint); !status.ok()) return status;
   }
-  return std::unique_ptr<Client>(new Client(
-      std::make_unique<OrderedCluster>(options.endpoints, random_seed(), options.are_guesses)));
+  const auto identity = Identity::make(options.credentials, options.endpoints);
+  if (!identity.ok()) return identity.status();
+  return std::unique_ptr<Client>(new Client(std::make_unique<OrderedCluster>(
+      options.endpoints, *identity, random_seed(), options.are_guesses)));
 }
 
 absl::StatusOr<std::unique_ptr<Client>> Client::connect(const std::string& address,

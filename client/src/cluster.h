@@ -36,10 +36,11 @@ struct Call {
 
 class Cluster {
  public:
-  // Sends the request once. The context already has its deadline.
+  // Sends the request once. The context already has its deadline and login.
   using Attempt = absl::FunctionRef<grpc::Status(Node::Stubs&, grpc::ClientContext&)>;
 
-  explicit Cluster(std::uint64_t seed) : seed_(seed) {}
+  Cluster(std::shared_ptr<Identity> identity, std::uint64_t seed)
+      : identity_(std::move(identity)), seed_(seed) {}
   virtual ~Cluster() = default;
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
@@ -63,10 +64,13 @@ class Cluster {
 
   virtual ClientCounters counters() const { return {}; }
 
+  const std::shared_ptr<Identity>& identity() const { return identity_; }
+
   // A different number each time, for the jitter of one request.
   std::uint64_t next_seed();
 
  private:
+  const std::shared_ptr<Identity> identity_;
   std::atomic<std::uint64_t> seed_;
 };
 

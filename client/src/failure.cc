@@ -2,6 +2,7 @@
 
 #include <absl/strings/str_cat.h>
 
+#include <algorithm>
 #include <optional>
 
 #include "kv/v1/status.pb.h"
@@ -68,6 +69,9 @@ Failure to_failure(const v1::Failure& message, RequestKind kind) {
   Failure failure;
   failure.code = static_cast<absl::StatusCode>(message.code());
   failure.message = message.message();
+  constexpr std::uint64_t kLongestWaitMs = 3'600'000;
+  failure.retry_after =
+      std::chrono::milliseconds(std::min(message.retry_after_ms(), kLongestWaitMs));
   if (kind == RequestKind::kRead) return failure;
   // An outcome that the node left out, or one that this client does not know, is not a promise that
   // nothing happened.

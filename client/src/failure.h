@@ -7,6 +7,7 @@
 
 #include <grpcpp/support/status.h>
 
+#include <chrono>
 #include <string>
 
 #include "kv/types.h"
@@ -41,6 +42,13 @@ Verdict judge(const grpc::Status& status, RequestKind kind, const std::string& a
 // The failure of a request whose latest attempt failed so, when an earlier attempt's outcome was unknown: that the latest was
 // certainly not applied says nothing of the earlier one.
 Failure after_unknown(Failure latest, const Failure& earlier);
+
+// What a call must have left to wait as a node has asked, and to be answered afterwards: an attempt that is cut short makes an unknown
+// outcome of a clear refusal.
+inline std::chrono::milliseconds time_to_obey(std::chrono::milliseconds retry_after) {
+  constexpr std::chrono::milliseconds kForAnswer{200};
+  return retry_after.count() == 0 ? retry_after : retry_after + kForAnswer;
+}
 
 // A failure that a node reported, from a status or from inside a batch.
 Failure to_failure(const v1::Failure& message, RequestKind kind);

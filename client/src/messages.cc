@@ -152,6 +152,7 @@ v1::BatchRequest batch_request(const std::vector<Operation>& operations,
   for (const Operation& operation : operations) {
     v1::BatchRequest::Operation* added = request.add_operations();
     write.token = operation.token;
+    write.condition = operation.condition;
     write.ttl = operation.ttl;
     write.expires_ms = operation.expires_ms;
     write.request_id = operation.request_id;
@@ -215,6 +216,7 @@ GetResult to_result(v1::GetResponse&& response) {
   result.agreed = response.agreed();
   for (const v1::Dot& dot : response.dots()) result.dots.push_back(to_dot(dot));
   result.expires_ms.assign(response.expires_ms().begin(), response.expires_ms().end());
+  result.fence = response.fence();
   return result;
 }
 
@@ -222,7 +224,9 @@ WriteResult to_result(v1::WriteResponse&& response) {
   return WriteResult{.dot = to_dot(response.dot()),
                      .token = std::move(*response.mutable_token()),
                      .acks = response.acks(),
-                     .coordinator = std::move(*response.mutable_coordinator())};
+                     .coordinator = std::move(*response.mutable_coordinator()),
+                     .fence = response.fence(),
+                     .sum = response.has_sum() ? std::optional(response.sum()) : std::nullopt};
 }
 
 OperationResult to_result(v1::BatchResponse::Result&& result, Operation::Kind kind) {
@@ -287,6 +291,7 @@ void add_numbers(const google::protobuf::Message& message, const std::string& pr
   for (int i = 0; i < message.GetDescriptor()->field_count(); ++i) {
     const Field* field = message.GetDescriptor()->field(i);
     if (field->is_repeated() || field->name() == "incarnation") continue;
+    if (field->has_optional_keyword() && !reflection.HasField(message, field)) continue;
     const std::string name = prefix + field->name();
     if (field->cpp_type() == Field::CPPTYPE_UINT64)
       out->push_back({name, static_cast<std::int64_t>(reflection.GetUInt64(message, field))});
@@ -297,11 +302,22 @@ void add_numbers(const google::protobuf::Message& message, const std::string& pr
   }
 }
 
+void add_security(const v1::StatusResponse& response, NodeReport& report) {
+  report.login_required = response.login_required();
+  report.users_unknown = response.users_unknown();
+  if (response.tls()) report.tls_required = response.tls_required();
+  if (response.has_certificate_expires_ms())
+    report.certificate_expires_ms = response.certificate_expires_ms();
+  for (const auto& open : response.connections())
+    report.connections.push_back({open.port(), open.plain(), open.tls()});
+}
+
 }  // namespace
 
 NodeReport to_report(const v1::StatusResponse& response) {
   NodeReport report;
   add_numbers(response, "", &report.numbers);
+  add_security(response, report);
   report.cluster = response.cluster();
   report.id = response.id();
   report.incarnation = response.incarnation();
@@ -331,7 +347,8 @@ NodeReport to_report(const v1::StatusResponse& response) {
                             .debt_age_ms = peer.debt_age_ms(),
                             .transfers_owed = peer.transfers_owed(),
                             .clock_skew_ms = peer.clock_skew_ms(),
-                            .unreachable_ms = peer.unreachable_ms()});
+                            .unreachable_ms = peer.unreachable_ms(),
+                            .tls = peer.tls()});
     add_numbers(peer, "", &report.peers.back().numbers);
   }
   for (const auto& member : response.members()) {

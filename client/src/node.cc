@@ -36,7 +36,8 @@ std::string target_of(const std::string& address) {
   return absl::StrCat(host.front() == '[' ? "ipv6:" : "dns:///", address);
 }
 
-std::shared_ptr<grpc::Channel> open_channel(const std::string& address, bool lean) {
+std::shared_ptr<grpc::Channel> open_channel(const std::string& address, Identity& identity,
+                                            bool lean) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
@@ -59,8 +60,7 @@ std::shared_ptr<grpc::Channel> open_channel(const std::string& address, bool lea
     arguments.SetInt(GRPC_ARG_MINIMAL_STACK, 1);
     arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 1);
   }
-  return grpc::CreateCustomChannel(target_of(address), grpc::InsecureChannelCredentials(),
-                                   arguments);
+  return grpc::CreateCustomChannel(target_of(address), identity.for_channel(), arguments);
 }
 
 bool is_failed(grpc_connectivity_state state) {
@@ -81,17 +81,25 @@ void announce_metadata_limit(grpc::ClientContext& context, std::size_t sent_byte
     context.AddMetadata("kv-max-metadata-bytes", absl::StrCat(kMaxMetadataBytes));
 }
 
-Node::Stubs::Stubs(std::shared_ptr<grpc::Channel> channel_to_node)
-    : channel(std::move(channel_to_node)),
+Node::Stubs::Stubs(std::shared_ptr<grpc::Channel> channel_to_node, std::string login)
+    : authorization(std::move(login)),
+      channel(std::move(channel_to_node)),
       key_value(v1::KeyValue::NewStub(channel)),
       admin(v1::Admin::NewStub(channel)) {}
+
+void Node::Stubs::prepare(grpc::ClientContext& context, Clock::time_point deadline) const {
+  context.set_deadline(wall_deadline(deadline));
+  // Not as gRPC's call credentials, which it leaves out on plain connections.
+  if (!authorization.empty()) context.AddMetadata("authorization", authorization);
+}
 
 std::shared_ptr<Node::Stubs> Node::stubs() {
   const std::lock_guard lock(mutex_);
   // A channel that failed waits before it tries again, and does not say whether it has; a new one
   // tries at once.
   if (stubs_ == nullptr || is_failed(stubs_->channel->GetState(false))) {
-    stubs_ = std::make_shared<Stubs>(open_channel(address_, lean_));
+    stubs_ = std::make_shared<Stubs>(open_channel(address_, *identity_, lean_),
+                                     identity_->authorization());
   }
   return stubs_;
 }
@@ -105,11 +113,14 @@ absl::StatusOr<std::shared_ptr<Node::Stubs>> Node::connect(Clock::time_point dea
                                                            const std::stop_token& stop) {
   // gRPC's wait cannot be stopped.
   constexpr std::chrono::milliseconds kLookForStopEvery{50};
+  if (absl::Status status = identity_->check_way_to(address_); !status.ok())
+    return absl::UnavailableError(status.message());
+  const Clock::time_point began = Clock::now();
   std::shared_ptr<Stubs> stubs = this->stubs();
   while (true) {
     const grpc_connectivity_state state = stubs->channel->GetState(true);
     if (state == GRPC_CHANNEL_READY) return stubs;
-    if (is_failed(state)) return absl::UnavailableError(absl::StrCat(address_, ": cannot connect"));
+    if (is_failed(state)) return cannot_connect(Clock::now() - began, deadline);
     const Clock::time_point until =
         stop.stop_possible() ? std::min(deadline, Clock::now() + kLookForStopEvery) : deadline;
     if (stubs->channel->WaitForStateChange(state, wall_deadline(until))) continue;
@@ -117,6 +128,25 @@ absl::StatusOr<std::shared_ptr<Node::Stubs>> Node::connect(Clock::time_point dea
     if (stop.stop_requested() || Clock::now() >= deadline)
       return absl::DeadlineExceededError(absl::StrCat(address_, ": no connection in time"));
   }
+}
+
+// Looks for the reason now and then, if there is time to do again what has just failed.
+absl::Status Node::cannot_connect(Clock::duration tried_for, Clock::time_point deadline) {
+  constexpr Clock::duration kProbeEvery = std::chrono::seconds(2);
+  constexpr Clock::duration kConnectsWithin = std::chrono::milliseconds(200);
+  const Clock::time_point now = Clock::now();
+  const Clock::duration time = std::min((deadline - now) / 2, kProbeEvery);
+  std::unique_lock lock(mutex_);
+  if (now >= next_probe_ && tried_for < time) {
+    next_probe_ = now + kProbeEvery;
+    lock.unlock();
+    std::string found =
+        identity_->obstacle(address_, now + std::min(time, kConnectsWithin), now + time);
+    lock.lock();
+    obstacle_ = std::move(found);
+  }
+  return absl::UnavailableError(
+      absl::StrCat(address_, ": cannot connect", obstacle_.empty() ? "" : ": ", obstacle_));
 }
 
 absl::Status check_address(const std::string& text) {

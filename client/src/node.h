@@ -12,6 +12,7 @@
 #include <stop_token>
 #include <string>
 
+#include "client/src/secure/identity.h"
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/kv.grpc.pb.h"
 
@@ -28,8 +29,12 @@ void announce_metadata_limit(grpc::ClientContext& context, std::size_t sent_byte
 class Node {
  public:
   struct Stubs {
-    explicit Stubs(std::shared_ptr<grpc::Channel> channel_to_node);
+    Stubs(std::shared_ptr<grpc::Channel> channel_to_node, std::string login);
 
+    // Gives a call what each one needs: its deadline, and the login.
+    void prepare(grpc::ClientContext& context, Clock::time_point deadline) const;
+
+    std::string authorization;
     std::shared_ptr<grpc::Channel> channel;
     std::unique_ptr<v1::KeyValue::Stub> key_value;
     std::unique_ptr<v1::Admin::Stub> admin;
@@ -37,10 +42,15 @@ class Node {
 
   // `lean`: for measuring. Its channel does nothing for a request that the node does not see: it repeats none by itself, and
   // compresses nothing. `is_guess`: nobody has said that there is a node at this address.
-  explicit Node(std::string address, bool lean = false, bool is_guess = false)
-      : address_(std::move(address)), lean_(lean), is_guess_(is_guess) {}
+  Node(std::string address, std::shared_ptr<Identity> identity, bool lean = false,
+       bool is_guess = false)
+      : address_(std::move(address)),
+        identity_(std::move(identity)),
+        lean_(lean),
+        is_guess_(is_guess) {}
 
   const std::string& address() const { return address_; }
+  const std::shared_ptr<Identity>& identity() const { return identity_; }
   bool is_guess() const { return is_guess_; }
 
   // Waits until the channel is connected: at once when it is, else for one fresh attempt that may
@@ -55,12 +65,16 @@ class Node {
 
  private:
   std::shared_ptr<Stubs> stubs();
+  absl::Status cannot_connect(Clock::duration tried_for, Clock::time_point deadline);
 
   const std::string address_;
+  const std::shared_ptr<Identity> identity_;
   const bool lean_;
   const bool is_guess_;
   std::mutex mutex_;
   std::shared_ptr<Stubs> stubs_;  // null before the first use
+  std::string obstacle_;          // why the last connection failed, if that is known
+  Clock::time_point next_probe_{};
 };
 
 // kInvalidArgument unless `text` is "host:port" with a port from 1 to 65535; an IPv6 host stands in

@@ -30,7 +30,7 @@ class OrderedCluster::Request {
         continue;
       }
       grpc::ClientContext context;
-      context.set_deadline(wall_deadline(deadline_));
+      (*stubs)->prepare(context, deadline_);
       const grpc::Status status = attempt(**stubs, context);
       if (status.ok()) {
         prefer(index_);
@@ -90,17 +90,17 @@ class OrderedCluster::Request {
         if (!has_turns_left()) verdict.failure = passed_over();
         return false;
       case Next::kBackoff:
-        return pause();
+        return pause(verdict.failure.retry_after);
     }
     return false;
   }
 
   // The attempt after it has at least as much time as it took itself: one that is cut short makes an unknown outcome of a clear
   // refusal.
-  bool pause() {
+  bool pause(Backoff::Milliseconds asked_for) {
     const Backoff::Milliseconds wait = backoff_.next();
-    if (Clock::now() + 2 * wait >= deadline_) return false;
-    std::this_thread::sleep_for(wait);
+    if (Clock::now() + 2 * wait + time_to_obey(asked_for) >= deadline_) return false;
+    std::this_thread::sleep_for(asked_for + wait);
     refusal_.reset();
     reasons_.clear();  // what could not be reached before the pause may be back
     turns_.assign(turns_.size(), kTurns);
@@ -132,11 +132,12 @@ class OrderedCluster::Request {
   std::vector<int> turns_;            // left to each endpoint until the next pause
 };
 
-OrderedCluster::OrderedCluster(const std::vector<std::string>& addresses, std::uint64_t seed,
+OrderedCluster::OrderedCluster(const std::vector<std::string>& addresses,
+                               const std::shared_ptr<Identity>& identity, std::uint64_t seed,
                                bool are_guesses)
-    : Cluster(seed) {
+    : Cluster(identity, seed) {
   for (const std::string& address : addresses)
-    nodes_.push_back(std::make_shared<Node>(address, false, are_guesses));
+    nodes_.push_back(std::make_shared<Node>(address, identity, false, are_guesses));
 }
 
 std::optional<Failure> OrderedCluster::run(const Call& call, Attempt attempt) {

@@ -15,7 +15,8 @@ namespace kv::client {
 class OrderedCluster final : public Cluster {
  public:
   // Precondition: `addresses` is not empty, and check_address() accepts each.
-  OrderedCluster(const std::vector<std::string>& addresses, std::uint64_t seed,
+  OrderedCluster(const std::vector<std::string>& addresses,
+                 const std::shared_ptr<Identity>& identity, std::uint64_t seed,
                  bool are_guesses = false);
 
   std::optional<Failure> run(const Call& call, Attempt attempt) override;

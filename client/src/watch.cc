@@ -42,7 +42,7 @@ class Watching {
                               failure_.code == absl::StatusCode::kUnavailable ||
                               failure_.code == absl::StatusCode::kResourceExhausted;
         if (!may_pass || Clock::now() - heard_ > options_.patience) return failure_;
-        pause(options_.stop, backoff_.next());
+        pause(options_.stop, failure_.retry_after + backoff_.next());
       }
       end = follow(node_, Clock::now() + options_.timeout);
     }
@@ -69,6 +69,7 @@ class Watching {
         const auto share = options_.timeout / static_cast<int>(nodes.size());
         End ended = follow(node, Clock::now() + share);
         if (broke_off_) ended = follow(node, Clock::now() + share);
+        while (node_ == nullptr && waited_as_asked(end)) ended = follow(node, Clock::now() + share);
         if (node_ != nullptr) return ended;
         if (is_over()) return std::nullopt;
         some_away |= ended != End::kRefused;
@@ -83,10 +84,16 @@ class Watching {
     return std::nullopt;
   }
 
+  bool waited_as_asked(Clock::time_point end) const {
+    const std::chrono::milliseconds wait = failure_.retry_after;
+    return wait.count() > 0 && Clock::now() + wait < end && pause(options_.stop, wait);
+  }
+
   static bool is_of_this_node_only(const Failure& failure) {
     return failure.code == absl::StatusCode::kOutOfRange ||
            failure.code == absl::StatusCode::kUnavailable ||
-           failure.code == absl::StatusCode::kResourceExhausted;
+           (failure.code == absl::StatusCode::kResourceExhausted &&
+            failure.retry_after.count() == 0);
   }
 
   // One stream, to its end.
@@ -101,7 +108,7 @@ class Watching {
       return End::kBroken;
     }
     grpc::ClientContext context;
-    context.set_deadline(wall_deadline(Clock::now() + kStreamTime));
+    (*stubs)->prepare(context, Clock::now() + kStreamTime);
     const std::stop_callback cancel(options_.stop, [&context] { context.TryCancel(); });
     return read(node, *stubs, context);
   }

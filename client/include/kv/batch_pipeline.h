@@ -32,7 +32,8 @@ namespace kv::client {
 struct BatchPipelineOptions {
   BatchOptions batch{};       // `timeout` is each attempt's
   std::size_t in_flight = 8;  // batches at once, 1 to 256; each has its own thread
-  std::chrono::milliseconds retry_for{30'000};  // 0: one attempt
+  // 0: one attempt. Waiting for the user's limit of requests (Failure::retry_after) does not count.
+  std::chrono::milliseconds retry_for{30'000};
   // Called before each repetition with what went wrong; on the pipeline's threads, several at once.
   std::function<void(const Failure&)> on_retry{};
 };

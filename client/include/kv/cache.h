@@ -15,6 +15,9 @@
 // value alone. That is for values of which the latest counts and a few may be lost with this process, such as a position or a score. What
 // could not be written, and is given up, is told to `on_lost`.
 //
+// What is kept of a strict key may be old like any other: decide nothing by it. Nothing stands in for a value that the user may not read.
+// Watching needs the right to read the whole bucket; without it only `ttl` counts.
+//
 // For keys that have one value: not for sets, maps, or siblings. Thread-safety: all of it from any thread but the destructor. The client must
 // outlive it.
 //

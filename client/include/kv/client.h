@@ -17,7 +17,8 @@
 //     the request was sent          a write is *not* repeated, and is answered with Outcome::kUnknown, because it may have
 //                                   been stored; with a request id it is repeated
 //   a node says "unknown"           returned at once; with a request id it is repeated, as for RESOURCE_EXHAUSTED
-//   a node says RESOURCE_EXHAUSTED  repeated with exponential backoff and jitter, on the next endpoint, while time is left
+//   a node says RESOURCE_EXHAUSTED  repeated with exponential backoff and jitter, on the next endpoint, while time is left;
+//                                   never before the time that it names (Failure::retry_after)
 //   a node says UNAVAILABLE         (it reaches too few replicas, or its clock is off) the next one is tried, each once
 //   a node says anything else       returned at once
 //   none can be reached             Failure with `reached` false
@@ -37,12 +38,14 @@
 #include <functional>
 #include <initializer_list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "kv/cluster.h"
 #include "kv/connect.h"
 #include "kv/types.h"
+#include "kv/users.h"
 
 namespace kv::client {
 
@@ -52,6 +55,7 @@ struct ClientOptions {
   std::vector<std::string> endpoints{};
   // The endpoints are guesses: where status() and others ask all nodes, one that does not answer and that no member names is no node.
   bool are_guesses = false;
+  Credentials credentials{};
 };
 
 class BatchPipeline;
@@ -61,12 +65,13 @@ class Cluster;  // the library's own
 class Client {
  public:
   // Checks the options; connects to nothing yet. kInvalidArgument names the endpoint that is
-  // malformed.
+  // malformed, or what is wrong with the credentials.
   static absl::StatusOr<std::unique_ptr<Client>> create(const ClientOptions& options);
 
   // Finds the cluster through one node, "host:port" as above, or through a load balancer before it; then chooses among all nodes, and
   // deals with those that fail (kv/connect.h). Give several addresses, so that a program starts also while a node is down: in one text,
   // separated by commas, or as a list. The first that answers counts. kUnavailable: nobody answered there in time.
+  // kUnauthenticated: the login is missing or wrong.
   static absl::StatusOr<std::unique_ptr<Client>> connect(const std::string& address,
                                                          const ConnectOptions& options = {});
   static absl::StatusOr<std::unique_ptr<Client>> connect(const std::vector<std::string>& addresses,
@@ -86,7 +91,7 @@ class Client {
                           const WriteOptions& options = {});
   Result<WriteResult> del(absl::string_view key, const WriteOptions& options = {});
 
-  // Adds to a counter, in a bucket of policy counter; `options.token` is not used. Repeating one whose outcome is unknown may
+  // Adds to a counter, in a bucket of policy counter or strict; `options.token` is not used. Repeating one whose outcome is unknown may
   // count it twice.
   Result<WriteResult> add(absl::string_view key, std::int64_t amount,
                           const WriteOptions& options = {});
@@ -167,6 +172,19 @@ class Client {
   // Whether clients at that level would not miss the node if it stopped now; waits for it until the timeout has passed.
   Result<StopAdvice> safe_to_stop(const std::string& id, Level level = Level::kQuorum,
                                   std::chrono::milliseconds timeout = kDefaultTimeout);
+
+  // For admins. kAlreadyExists, kNotFound: there is a user of that name, or none. kFailedPrecondition: no admin would be left.
+  // kUnimplemented: the nodes are of a version without users.
+  Result<User> add_user(const UserChange& user, const UserOptions& options = {});
+  Result<User> change_user(const UserChange& change, const UserOptions& options = {});
+  [[nodiscard]] std::optional<Failure> remove_user(const std::string& name,
+                                                   const UserOptions& options = {});
+  Result<UserList> users(const UserOptions& options = {}, bool with_hashes = false);
+  // While none is required, a client without a login may do everything. Only who is logged in as an admin can require one.
+  [[nodiscard]] std::optional<Failure> require_login(bool is_required,
+                                                     const UserOptions& options = {});
+  // For everybody.
+  Result<Login> who_am_i(std::chrono::milliseconds timeout = kDefaultTimeout);
 
   // Asks every endpoint, and every member that one of them names, at the same time. Ordered by id,
   // then by address.

@@ -23,6 +23,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/credentials.h"
 #include "kv/types.h"
 
 namespace kv::client {
@@ -56,6 +57,7 @@ struct ConnectOptions {
   // Gets a line about each change: a node that is left alone, or back, or new. Called from any thread, several at once; must not call
   // the client.
   std::function<void(const std::string& line)> log{};
+  Credentials credentials{};
 };
 
 struct ClientCounters {

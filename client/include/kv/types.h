@@ -56,7 +56,9 @@ struct Failure {
   // kOutOfRange          a counter would leave its range; or a watch's token is too old
   // kUnavailable         too few replicas are alive, or their clocks are off; or (with `reached`
   //                      false) no endpoint could be reached
-  // kResourceExhausted   overload that outlasted the retries
+  // kResourceExhausted   overload, or the user's limit of requests, that outlasted the retries
+  // kUnauthenticated     the login is missing or wrong
+  // kPermissionDenied    the user lacks the right
   // kDeadlineExceeded    the time given is over
   // others               as gRPC defines them
   absl::StatusCode code = absl::StatusCode::kUnknown;
@@ -66,7 +68,14 @@ struct Failure {
   std::optional<Dot> dot{};  // with kUnknown, when a replica is known to have issued it
   std::string token{};       // with `dot`: what success would have returned
   std::string session{};     // likewise; already noted in the Session that the request had
+  std::chrono::milliseconds retry_after{};  // the node asks to wait so long; 0: it does not say
 };
+
+// It is about who asks: no repetition and no other node will help.
+inline bool is_denial(const Failure& failure) {
+  return failure.code == absl::StatusCode::kUnauthenticated ||
+         failure.code == absl::StatusCode::kPermissionDenied;
+}
 
 // A value of type T or a Failure. Never empty.
 // Precondition of value(): ok(); of failure(): !ok(). Breaking one ends the process.
@@ -113,6 +122,7 @@ struct GetResult {
   std::vector<Dot> dots{};  // of `values`, in the same order; a deleted key still names its delete
   // When each value is no longer shown, in milliseconds since 1970-01-01 UTC; 0: never. Empty: the node is of version 0.1.0.
   std::vector<std::int64_t> expires_ms{};
+  std::uint64_t fence = 0;  // of a strict key with a value: that of the write that put it there
 };
 
 struct WriteResult {
@@ -121,6 +131,8 @@ struct WriteResult {
   std::string token{};
   std::uint32_t acks = 0;     // distinct replicas that had it when this was answered
   std::string coordinator{};  // id of the replica that issued the dot
+  std::uint64_t fence = 0;    // of a strict key: greater than that of each earlier write of it
+  std::optional<std::int64_t> sum{};  // of an addition to a strict key: the number that it made
 };
 
 // None of it ever changes.
@@ -165,7 +177,7 @@ struct ReadOptions {
 };
 
 // What must hold of the key; otherwise the write is refused, with kAlreadyExists or kAborted. Of several writes at the same time
-// one wins; while a partition keeps replicas apart, each side may have a winner.
+// one wins; while a partition keeps replicas apart, each side may have a winner, unless the bucket is strict.
 enum class Condition {
   kNone,
   kIfAbsent,   // it has no value
@@ -229,15 +241,16 @@ struct Operation {
 
   Kind kind = Kind::kPut;
   std::string key{};
-  std::string value{};              // of a put
-  std::string token{};              // of a put or a delete; as in WriteOptions
-  Leaf leaf{};                      // of an update
-  LeafChange change{};              // of an update
-  std::chrono::milliseconds ttl{};  // of a put or an update; as in WriteOptions
-  std::string request_id{};         // of all but a get; as in WriteOptions
-  std::string bucket{};             // empty: that of the batch
-  std::int64_t expires_ms = 0;      // of a put or an update; as in WriteOptions
-  bool first_attempt = false;       // with a request_id; as in WriteOptions
+  std::string value{};                     // of a put
+  std::string token{};                     // of a put or a delete; as in WriteOptions
+  Leaf leaf{};                             // of an update
+  LeafChange change{};                     // of an update
+  std::chrono::milliseconds ttl{};         // of a put or an update; as in WriteOptions
+  std::string request_id{};                // of all but a get; as in WriteOptions
+  std::string bucket{};                    // empty: that of the batch
+  std::int64_t expires_ms = 0;             // of a put or an update; as in WriteOptions
+  bool first_attempt = false;              // with a request_id; as in WriteOptions
+  Condition condition = Condition::kNone;  // of a put or a delete
 };
 
 struct BatchOptions {
@@ -326,6 +339,7 @@ struct NodeReport {
     std::int64_t clock_skew_ms = 0;
     std::uint64_t unreachable_ms = 0;
     std::vector<Number> numbers{};  // all of them
+    bool tls = false;
   };
   struct Member {
     std::string id{};
@@ -363,6 +377,11 @@ struct NodeReport {
     std::uint64_t batches = 0;  // each is one of `writes`
     std::uint64_t batched_reads = 0;
     std::uint64_t batched_writes = 0;
+  };
+  struct Connections {
+    std::string port{};  // "client", "peer", "redis" or "metrics"
+    std::uint64_t plain = 0;
+    std::uint64_t tls = 0;
   };
   struct Merges {
     std::uint64_t merged = 0;
@@ -402,6 +421,11 @@ struct NodeReport {
   std::uint64_t disk_free_bytes = 0;
   // All numbers, also those that have no member here, which include any that is added later.
   std::vector<Number> numbers{};
+  bool login_required = false;
+  bool users_unknown = false;  // it cannot know the users yet, and refuses all clients
+  std::string tls_required{};  // "nothing", "nodes" or "everything"; empty: it has no certificate
+  std::optional<std::int64_t> certificate_expires_ms{};  // from now
+  std::vector<Connections> connections{};
 };
 
 // Who has one write.
@@ -488,6 +512,10 @@ struct NodeStatus {
   std::string address{};  // "host:port"
   std::optional<NodeReport> report{};
   std::string failure{};
+  std::optional<Failure> refusal{};  // if the node itself said so
 };
+
+// What the first of them said that has refused the user.
+std::optional<Failure> denial_among(const std::vector<NodeStatus>& nodes);
 
 }  // namespace kv::client

@@ -278,8 +278,9 @@ class Cache::Impl {
     if (!stored.has_value() && !options_.load) return Cached{.from = Cached::From::kStore};
     std::optional<Failure> failure;
     if (stored.has_value()) failure = stored->failure();
-    if (failure.has_value() && (failure->code == absl::StatusCode::kInvalidArgument ||
-                                failure->code == absl::StatusCode::kFailedPrecondition))
+    if (failure.has_value() &&
+        (is_denial(*failure) || failure->code == absl::StatusCode::kInvalidArgument ||
+         failure->code == absl::StatusCode::kFailedPrecondition))
       return *failure;
     may_take_long(asking);
     if (options_.load) {

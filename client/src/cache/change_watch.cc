@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t kMostNodes = 8;
 constexpr std::chrono::milliseconds kTryAgainAfter{500};
+constexpr std::chrono::milliseconds kAfterDenial{30'000};  // each is a line in the node's log
 constexpr std::chrono::milliseconds kBeginsWithin{1000};
 constexpr std::chrono::milliseconds kLookForNodesEvery{1000};
 
@@ -37,7 +38,7 @@ void ChangeWatch::watch_members() {
   std::erase_if(nodes_, [&](const auto& node) { return !addresses.contains(node.first); });
   for (const std::shared_ptr<Node>& member : members) {
     if (nodes_.size() == kMostNodes) break;
-    const auto [added, is_new] = nodes_.try_emplace(member->address(), member->address());
+    const auto [added, is_new] = nodes_.try_emplace(member->address(), *member);
     if (!is_new) continue;
     added->second.thread = std::jthread(
         [this, &node = added->second](const std::stop_token& stop) { follow(node, stop); });
@@ -64,7 +65,8 @@ void ChangeWatch::follow(OfNode& node, const std::stop_token& stop) const {
               });
     if (!ended.ok() && has_begun) listener_.on_gap();
     if (!has_tried) node.tried.set_value();
-    pause(stop, kTryAgainAfter);
+    const Failure failure = ended.ok() ? Failure{} : ended.failure();
+    pause(stop, is_denial(failure) ? kAfterDenial : kTryAgainAfter + failure.retry_after);
   }
 }
 

@@ -24,7 +24,7 @@ Course::Then Course::after(std::size_t node, Verdict verdict, Time now) {
   if (is_unknown && (!unknown_.has_value() || verdict.failure.dot.has_value()))
     unknown_ = verdict.failure;
   latest_ = std::move(verdict.failure);
-  is_paid_ = false;
+  is_paid_ = latest_->retry_after.count() > 0;  // the node has said when it wants it again
   tried_.push_back(node);
   // It was given a part of the time only, and may reach fewer replicas than another.
   const bool was_late = latest_->code == absl::StatusCode::kDeadlineExceeded;
@@ -34,10 +34,11 @@ Course::Then Course::after(std::size_t node, Verdict verdict, Time now) {
 }
 
 std::optional<Course::Time> Course::pause(Time now) {
+  const auto asked_for = latest_.has_value() ? latest_->retry_after : Backoff::Milliseconds(0);
   const Time until = now + backoff_.next();
-  if (until >= deadline_) return std::nullopt;
+  if (until + time_to_obey(asked_for) >= deadline_) return std::nullopt;
   tried_.clear();
-  return until;
+  return until + asked_for;
 }
 
 Failure Course::failure() const {

@@ -52,6 +52,8 @@ v1::LayoutResponse members_of(const v1::StatusResponse& status) {
 template <typename Response>
 absl::StatusOr<Response> answer_of(NodeAnswer<Response> answer) {
   if (answer.response.has_value()) return *std::move(answer.response);
+  if (answer.refusal.has_value() && is_denial(*answer.refusal))
+    return absl::Status(answer.refusal->code, answer.failure);
   return absl::UnavailableError(answer.failure);
 }
 

@@ -17,6 +17,7 @@ std::vector<bool> ask_health(const std::vector<std::shared_ptr<Node>>& nodes,
                              std::chrono::milliseconds timeout);
 
 // With the members alone from a node that is too old to tell who holds what. `known`: a version, as in LayoutRequest.
+// Fails with kUnavailable, unless the login is the reason.
 absl::StatusOr<v1::LayoutResponse> ask_layout(Node& node, std::uint64_t known,
                                               std::chrono::milliseconds timeout);
 

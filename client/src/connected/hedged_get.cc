@@ -8,7 +8,7 @@ namespace kv::client {
 
 struct HedgedGet::Sent {
   Sent(const std::shared_ptr<Node::Stubs>& to, const HedgedGet& get) : stubs(to) {
-    context.set_deadline(wall_deadline(get.until_));
+    stubs->prepare(context, get.until_);
     reader = stubs->key_value->AsyncGet(&context, get.request_, &get.queue_);
     reader->Finish(&response, &status, this);
   }

@@ -62,7 +62,9 @@ absl::StatusOr<std::unique_ptr<Router>> Router::connect(const std::vector<std::s
   for (const std::string& address : addresses)
     if (absl::Status status = check_address(address); !status.ok()) return status;
   if (absl::Status status = check_options(options); !status.ok()) return status;
-  std::unique_ptr<Router> router(new Router(addresses, options, seed));
+  const auto identity = Identity::make(options.credentials, addresses);
+  if (!identity.ok()) return identity.status();
+  std::unique_ptr<Router> router(new Router(addresses, options, *identity, seed));
   if (absl::Status found = router->find_members(options.timeout); !found.ok()) return found;
   router->look_after(std::min(options.timeout, kHealthTimeout));
   router->thread_ = std::thread([router = router.get()] { router->keep_looking(); });
@@ -70,8 +72,8 @@ absl::StatusOr<std::unique_ptr<Router>> Router::connect(const std::vector<std::s
 }
 
 Router::Router(const std::vector<std::string>& addresses, const ConnectOptions& options,
-               std::uint64_t seed)
-    : Cluster(seed),
+               const std::shared_ptr<Identity>& identity, std::uint64_t seed)
+    : Cluster(identity, seed),
       addresses_(addresses),
       options_(options),
       name_(next_seed() * 0xff51afd7ed558ccd),
@@ -80,7 +82,7 @@ Router::Router(const std::vector<std::string>& addresses, const ConnectOptions& 
       hedges_(budget_of(options.hedges)) {
   for (const std::string& address : addresses) {
     members_.push_back(fleet_.add({.address = address}));
-    nodes_.push_back(std::make_shared<Node>(address));
+    nodes_.push_back(std::make_shared<Node>(address, identity));
   }
 }
 
@@ -192,7 +194,7 @@ std::optional<Failure> Router::run_course(const Call& call, Send send) {
 std::optional<Failure> Router::run(const Call& call, Attempt attempt) {
   return run_course(call, [&](Taken& taken, Clock::time_point until) {
     grpc::ClientContext context;
-    context.set_deadline(wall_deadline(until));
+    taken.stubs->prepare(context, until);
     return attempt(*taken.stubs, context);
   });
 }
@@ -272,6 +274,7 @@ std::vector<std::shared_ptr<Node>> Router::nodes() const {
 
 absl::Status Router::find_members(milliseconds timeout) {
   std::vector<std::string> reasons;
+  absl::Status denial;
   const Clock::time_point deadline = Clock::now() + timeout;
   const std::vector<std::shared_ptr<Node>> nodes = this->nodes();
   auto untried = static_cast<int>(nodes.size());
@@ -287,6 +290,7 @@ absl::Status Router::find_members(milliseconds timeout) {
     }
     const auto layout = ask_layout(*node, known, share);
     if (!layout.ok()) {
+      if (!absl::IsUnavailable(layout.status())) denial = layout.status();
       reasons.emplace_back(layout.status().message());
       continue;
     }
@@ -294,6 +298,7 @@ absl::Status Router::find_members(milliseconds timeout) {
     reasons.push_back(
         absl::StrCat(node->address(), ": belongs to another cluster, ", layout->cluster()));
   }
+  if (!denial.ok()) return denial;
   if (reasons.empty()) reasons.emplace_back("there was no time to ask anybody");
   return absl::UnavailableError(absl::StrJoin(reasons, "; "));
 }
@@ -322,7 +327,7 @@ bool Router::learn(const Node& from, const v1::LayoutResponse& layout) {
                     .address = address,
                     .weight = weight == options_.weights.end() ? 1 : weight->second}));
     nodes_.push_back(as_given < addresses_.size() ? nodes_[as_given]
-                                                  : std::make_shared<Node>(address));
+                                                  : std::make_shared<Node>(address, identity()));
   }
   places_ = std::make_shared<const Places>(layout, members);
   version_ = layout.version();

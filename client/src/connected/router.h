@@ -48,7 +48,7 @@ class Router final : public Cluster {
   using Send = absl::FunctionRef<grpc::Status(Taken& taken, Clock::time_point until)>;
 
   Router(const std::vector<std::string>& addresses, const ConnectOptions& options,
-         std::uint64_t seed);
+         const std::shared_ptr<Identity>& identity, std::uint64_t seed);
 
   std::optional<Failure> run_course(const Call& call, Send send);
   std::optional<Taken> take(const Call& call, absl::Span<const std::size_t> tried);

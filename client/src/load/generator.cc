@@ -161,10 +161,11 @@ class LoadGenerator::Worker {
 // Sends one request after another, each when the last one is answered. All of it runs on the worker's thread.
 class LoadGenerator::Worker::Caller {
  public:
-  Caller(Worker& worker, v1::KeyValue::Stub& stub, const std::string& address, std::uint64_t seed)
+  Caller(Worker& worker, const Node::Stubs& node, const std::string& address, std::uint64_t seed)
       : worker_(worker),
         shared_(worker.shared_),
-        stub_(stub),
+        node_(node),
+        stub_(*node.key_value),
         address_(address),
         random_(seed),
         operations_(shared_.options.pipeline),
@@ -173,8 +174,10 @@ class LoadGenerator::Worker::Caller {
 
   // The next request, now or when it is due.
   void go_on(Clock::time_point now) {
-    if (shared_.options.rate == 0) return begin(now);
-    due_ = shared_.next_due();
+    due_ = shared_.options.rate == 0 ? now : shared_.next_due();
+    if (status_.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED)
+      if (const auto asked_for = failure_of(Kind::kGet).retry_after; asked_for.count() > 0)
+        due_ = std::max(due_, now + asked_for);
     if (due_ <= now) return begin(due_);
     wait(now);
   }
@@ -251,7 +254,7 @@ class LoadGenerator::Worker::Caller {
     batch_reader_.reset();
     scan_reader_.reset();
     context_.emplace();
-    context_->set_deadline(std::chrono::system_clock::now() + shared_.options.timeout);
+    node_.prepare(*context_, Clock::now() + shared_.options.timeout);
     // A broken connection then takes until the deadline, instead of as many errors as a processor can make.
     context_->set_wait_for_ready(true);
     return *context_;
@@ -352,6 +355,7 @@ class LoadGenerator::Worker::Caller {
 
   Worker& worker_;
   Shared& shared_;
+  const Node::Stubs& node_;
   v1::KeyValue::Stub& stub_;
   const std::string& address_;
   Random random_;
@@ -383,7 +387,7 @@ LoadGenerator::Worker::Worker(Shared& shared, std::vector<std::shared_ptr<Node::
 
 void LoadGenerator::Worker::add_caller(std::size_t endpoint, std::uint64_t seed) {
   callers_.push_back(
-      std::make_unique<Caller>(*this, *nodes_[endpoint]->key_value, addresses_[endpoint], seed));
+      std::make_unique<Caller>(*this, *nodes_[endpoint], addresses_[endpoint], seed));
 }
 
 void LoadGenerator::Worker::run() {
@@ -408,13 +412,16 @@ absl::StatusOr<std::unique_ptr<LoadGenerator>> LoadGenerator::create(const LoadO
                                                                      Workload& workload) {
   for (const std::string& endpoint : options.endpoints)
     if (absl::Status status = check_address(endpoint); !status.ok()) return status;
+  const auto identity = Identity::make(options.credentials, options.endpoints);
+  if (!identity.ok()) return identity.status();
   auto generator = std::unique_ptr<LoadGenerator>(new LoadGenerator(options, workload));
   const std::size_t threads = count_threads(options.callers, options.endpoints.size());
   const Clock::time_point deadline = Clock::now() + options.timeout;
   for (std::size_t i = 0; i < threads; ++i) {
     std::vector<std::shared_ptr<Node::Stubs>> nodes;
     for (const std::string& endpoint : options.endpoints) {
-      absl::StatusOr<std::shared_ptr<Node::Stubs>> node = Node(endpoint, true).connect(deadline);
+      absl::StatusOr<std::shared_ptr<Node::Stubs>> node =
+          Node(endpoint, *identity, true).connect(deadline);
       if (!node.ok()) return node.status();
       nodes.push_back(*std::move(node));
     }

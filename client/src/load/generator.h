@@ -15,6 +15,7 @@
 
 #include "client/src/load/histogram.h"
 #include "client/src/load/workload.h"
+#include "kv/credentials.h"
 #include "kv/types.h"
 
 namespace kv::client::load {
@@ -33,6 +34,7 @@ struct LoadOptions {
   std::size_t value_size = 100;
   std::chrono::milliseconds warmup{2'000};  // answered but not counted
   std::chrono::milliseconds duration{10'000};
+  Credentials credentials{};
 };
 
 // What became of all operations of one kind.

@@ -70,10 +70,12 @@ grpc::Status ask_cluster(Node::Stubs& stubs, grpc::ClientContext& context,
 }
 
 // What the node itself says, which must run.
-Result<v1::ClusterMember> ask_new(const ClusterPlan::Add& add, std::chrono::milliseconds timeout) {
+Result<v1::ClusterMember> ask_new(const Cluster& cluster, const ClusterPlan::Add& add,
+                                  std::chrono::milliseconds timeout) {
   if (absl::Status status = check_address(add.address); !status.ok()) return to_failure(status);
-  Node node(add.address);
+  Node node(add.address, cluster.identity());
   const auto answer = ask_node<v1::ClusterResponse>(node, timeout, ask_cluster);
+  if (answer.refusal.has_value()) return *answer.refusal;
   if (!answer.response.has_value())
     return no_answer_of(add.id, add.address,
                         answer.failure + ". Start it first, as in kvnode --node " + add.id +
@@ -117,7 +119,7 @@ Result<ClusterState> Client::plan_change(const ClusterPlan& plan,
   request.mutable_plan()->set_replicas(plan.replicas);
   for (const std::string& id : plan.remove) request.mutable_plan()->add_remove(id);
   for (const ClusterPlan::Add& add : plan.add) {
-    auto member = ask_new(add, share_of(deadline, 2));
+    auto member = ask_new(*cluster_, add, share_of(deadline, 2));
     if (!member.ok()) return member.failure();
     *request.mutable_plan()->add_add() = *std::move(member);
   }
@@ -149,8 +151,9 @@ Result<StopAdvice> Client::safe_to_stop(const std::string& id, Level level,
   const auto found = std::find_if(nodes.begin(), nodes.end(),
                                   [&](const NodeStatus& node) { return node.id == id; });
   if (found == nodes.end())
-    return to_failure(absl::NotFoundError(absl::StrCat("nobody knows a node ", id)));
-  Node node(found->address);
+    return denial_among(nodes).value_or(
+        to_failure(absl::NotFoundError(absl::StrCat("nobody knows a node ", id))));
+  Node node(found->address, cluster_->identity());
   v1::SafeToStopRequest request;
   request.set_level(to_message(level));
   std::optional<StopAdvice> advice;

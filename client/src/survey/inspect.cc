@@ -172,7 +172,7 @@ Result<Receipt> Client::wait(const Dot& dot, Level level, Durability durability,
     Receipt receipt = receipt_of(answers);
     receipt.satisfied = satisfied(receipt, level, durability);
     if (receipt.satisfied) return receipt;
-    if (!has_time_for_another(deadline)) {
+    if (!has_time_for_another(deadline) || is_denied(answers)) {
       if (auto failure = check_reached(answers); failure.has_value()) return *std::move(failure);
       return receipt;
     }
@@ -192,7 +192,7 @@ Result<Convergence> Client::converged(std::chrono::milliseconds timeout, bool wa
         });
     Convergence result = convergence_of(answers);
     if (result.converged) return result;
-    if (!wait || !has_time_for_another(deadline)) {
+    if (!wait || !has_time_for_another(deadline) || is_denied(answers)) {
       if (auto failure = check_reached(answers); failure.has_value()) return *std::move(failure);
       return result;
     }

@@ -31,7 +31,7 @@ class Survey {
   Survey(const std::vector<std::shared_ptr<Node>>& endpoints, std::chrono::milliseconds timeout) {
     for (const NodeStatus& status : collect_status(endpoints, (timeout + Milliseconds(1)) / 2)) {
       ids_.push_back(status.id);
-      nodes_.push_back(std::make_unique<Node>(status.address));
+      nodes_.push_back(std::make_unique<Node>(status.address, endpoints.front()->identity()));
       asked_.push_back(nodes_.back().get());
     }
   }
@@ -84,6 +84,13 @@ std::optional<Failure> check_reached(const std::vector<MemberAnswer<Response>>& 
       .code = absl::StatusCode::kUnavailable,
       .message = absl::StrCat("no node could be reached: ", absl::StrJoin(reasons, "; ")),
       .reached = false};
+}
+
+// If all that answer at all refuse the user, waiting will not help.
+template <typename Response>
+bool is_denied(const std::vector<MemberAnswer<Response>>& answers) {
+  const std::optional<Failure> failure = check_reached(answers);
+  return failure.has_value() && is_denial(*failure);
 }
 
 // The time for the next of so many questions that are asked one after another: an even share of what is left, so that a node that

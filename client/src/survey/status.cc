@@ -25,6 +25,7 @@ std::vector<NodeStatus> ask_all(const std::vector<Node*>& nodes,
     NodeStatus& status = statuses.emplace_back();
     status.address = answer.address;
     status.failure = answer.failure;
+    status.refusal = answer.refusal;
     if (!answer.response.has_value()) continue;
     status.id = answer.response->id();
     status.report = to_report(*answer.response);
@@ -79,12 +80,20 @@ std::vector<NodeStatus> collect_status(const std::vector<std::shared_ptr<Node>>&
       const bool known = asked.contains(address) || knows_id(answers, id);
       if (known || !check_address(address).ok()) continue;
       asked.insert(address);
-      round.push_back(members.emplace_back(std::make_unique<Node>(address)).get());
+      round.push_back(
+          members.emplace_back(std::make_unique<Node>(address, endpoints.front()->identity()))
+              .get());
     }
   }
   std::vector<NodeStatus> nodes = merge_status(std::move(answers));
   leave_out_wrong_guesses(endpoints, nodes);
   return nodes;
+}
+
+std::optional<Failure> denial_among(const std::vector<NodeStatus>& nodes) {
+  for (const NodeStatus& node : nodes)
+    if (node.refusal.has_value() && is_denial(*node.refusal)) return node.refusal;
+  return std::nullopt;
 }
 
 std::vector<NodeStatus> merge_status(std::vector<NodeStatus> answers) {

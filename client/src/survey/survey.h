@@ -32,14 +32,14 @@ template <typename Response, typename Call>
 NodeAnswer<Response> ask_node(Node& node, std::chrono::milliseconds timeout, const Call& call) {
   NodeAnswer<Response> answer{.address = node.address()};
   const Clock::time_point deadline = Clock::now() + timeout;
-  for (int turns = 2; turns > 0; --turns) {
+  for (int turns = 2; turns > 0;) {
     const auto stubs = node.connect(deadline);
     if (!stubs.ok()) {
       answer.failure = std::string(stubs.status().message());
       return answer;
     }
     grpc::ClientContext context;
-    context.set_deadline(wall_deadline(deadline));
+    (*stubs)->prepare(context, deadline);
     Response response;
     const grpc::Status status = call(**stubs, context, response);
     if (status.ok()) {
@@ -48,10 +48,16 @@ NodeAnswer<Response> ask_node(Node& node, std::chrono::milliseconds timeout, con
       return answer;
     }
     const Verdict verdict = judge(status, RequestKind::kRead, node.address());
+    const std::chrono::milliseconds wait = verdict.failure.retry_after;
+    if (wait.count() > 0 && Clock::now() + time_to_obey(wait) < deadline) {
+      std::this_thread::sleep_for(wait);
+      continue;
+    }
     answer.failure = verdict.failure.message;
     if (verdict.answered) answer.refusal = verdict.failure;
     if (!verdict.answered) node.drop(*stubs);
     if (!verdict.broke_off) return answer;
+    --turns;
   }
   return answer;
 }

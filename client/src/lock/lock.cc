@@ -1,0 +1,173 @@
+// A lock that has been taken: renewed, lost and released.
+#include "kv/lock.h"
+
+#include <algorithm>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "client/src/backoff.h"
+#include "client/src/callback.h"
+#include "client/src/lock/taking.h"
+#include "client/src/watch.h"
+
+namespace kv::client {
+
+class Lock::Impl {
+ public:
+  using Time = Lease::Time;
+
+  Impl(const LockKey& key, TakenLock taken, const LockOptions& options)
+      : options_(options),
+        fence_(taken.fence),
+        value_(std::move(taken.value)),
+        key_(key),
+        token_(std::move(taken.token)),
+        lease_(taken.lease),
+        thread_([this](const std::stop_token& stop) { keep(stop); }) {}
+
+  std::uint64_t fence() const { return fence_; }
+
+  Time left() const {
+    const std::lock_guard lock(mutex_);
+    return lease_.left(since_boot());
+  }
+
+  std::optional<Failure> release() {
+    const std::lock_guard lock(releasing_);
+    if (!thread_.joinable()) return outcome_;
+    thread_.request_stop();
+    const bool was_held = end_lease();
+    thread_.join();
+    if (!was_held && !outcome_.has_value()) outcome_ = ran_out("");
+    // Also one that ran out: a renewal without an answer may keep it from the others.
+    std::optional<Failure> failure = remove();
+    if (!outcome_.has_value()) outcome_ = std::move(failure);
+    return outcome_;
+  }
+
+ private:
+  // Whether it had time left.
+  bool end_lease() {
+    const std::lock_guard lock(mutex_);
+    const bool had_time = lease_.left(since_boot()) > Time(0);
+    lease_.end();
+    return had_time;
+  }
+
+  Time until_renewal() const {
+    const std::lock_guard lock(mutex_);
+    return lease_.until_renewal(since_boot());
+  }
+
+  Failure ran_out(const std::string& why) const {
+    return key_.failure(absl::StatusCode::kAborted,
+                        "is lost: it was not renewed in time" + (why.empty() ? "" : ": " + why));
+  }
+
+  void keep(const std::stop_token& stop) {
+    constexpr Time kLookAtClock{1000};  // a pause does not count the time that the machine sleeps
+    while (pause(stop, std::min(until_renewal(), kLookAtClock))) {
+      if (until_renewal() > Time(0)) continue;
+      std::optional<Failure> loss = renew(stop);
+      if (!loss.has_value() || stop.stop_requested()) continue;
+      end_lease();
+      outcome_ = std::move(loss);
+      if (options_.on_lost) call_back("on_lost", options_.on_lost, *outcome_);
+      return;
+    }
+  }
+
+  // Tries for as long as the lock lasts. Returns why it is lost.
+  std::optional<Failure> renew(const std::stop_token& stop) {
+    Backoff backoff(key_.seed(), Backoff::kInitial, std::min(Backoff::kMax, key_.ttl() / 10));
+    std::string why;
+    while (left() > Time(0)) {
+      std::optional<Failure> failure = find_token(request_time());
+      if (is_gone_) return failure;
+      if (!failure.has_value()) failure = put_again();
+      if (!failure.has_value()) return std::nullopt;
+      // The last attempts have next to no time, which is all that they would say.
+      if (why.empty()) why = failure->message;
+      pause(stop, std::min(left(), failure->retry_after + backoff.next()));
+    }
+    return ran_out(why);
+  }
+
+  // A node that hangs must leave time for the others.
+  Time request_time() const { return std::clamp(left() / 3, Time(1), options_.timeout); }
+
+  std::optional<Failure> put_again() {
+    const Time sent = since_boot();
+    Result<WriteResult> put = key_.put(value_, std::exchange(token_, ""), request_time());
+    if (!put.ok()) return std::move(put.failure());
+    token_ = std::move(put->token);
+    const std::lock_guard lock(mutex_);
+    if (lease_.renew(sent, since_boot())) return std::nullopt;
+    return Failure{.message = "the answer came too late"};
+  }
+
+  // After a write that failed, the key's value tells whose the lock is: a refused condition may be due to an earlier renewal.
+  std::optional<Failure> find_token(Time timeout) {
+    if (!token_.empty()) return std::nullopt;
+    Result<GetResult> got = key_.look(timeout);
+    if (!got.ok()) return std::move(got.failure());
+    is_gone_ = got->values.empty() || got->values.front() != value_;
+    if (is_gone_)
+      return key_.failure(absl::StatusCode::kAborted,
+                          got->values.empty() ? "is lost: its key was deleted, or has expired"
+                                              : "is lost: another has it");
+    token_ = std::move(got->token);
+    return std::nullopt;
+  }
+
+  std::optional<Failure> remove() {
+    bool may_be_removed = false;
+    for (int attempts = 3;; --attempts) {
+      if (auto failure = find_token(options_.timeout); failure.has_value())
+        return is_gone_ && may_be_removed ? std::nullopt : failure;
+      const Result<WriteResult> removed = key_.del(std::exchange(token_, ""), options_.timeout);
+      if (removed.ok()) return std::nullopt;
+      if (attempts == 1) return removed.failure();
+      may_be_removed |= removed.failure().outcome == Outcome::kUnknown;
+    }
+  }
+
+  const LockOptions options_;
+  const std::uint64_t fence_;
+  const std::string value_;
+  // Of the thread, and after its end of release().
+  LockKey key_;
+  std::string token_;     // of the key as it is; empty: not known
+  bool is_gone_ = false;  // it has been seen without `value_`
+  std::optional<Failure> outcome_;
+
+  mutable std::mutex mutex_;  // of the lease
+  Lease lease_;
+  std::mutex releasing_;
+  std::jthread thread_;
+};
+
+Result<std::unique_ptr<Lock>> Lock::take(Client& client, const std::string& name,
+                                         std::chrono::milliseconds ttl,
+                                         const LockOptions& options) {
+  LockKey key(client, options.bucket, name, ttl);
+  if (ttl < kMinLockTtl || ttl > kMaxLockTtl)
+    return key.failure(
+        absl::StatusCode::kInvalidArgument,
+        absl::StrCat("needs a time to live of 1 s to 24 h, not ", ttl.count(), " ms"));
+  Result<TakenLock> taken = take_lock(client, key, options);
+  if (!taken.ok()) return std::move(taken.failure());
+  return std::unique_ptr<Lock>(
+      new Lock(std::make_unique<Impl>(key, std::move(taken).value(), options)));
+}
+
+Lock::Lock(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Lock::~Lock() { impl_->release(); }
+
+std::uint64_t Lock::fence() const { return impl_->fence(); }
+bool Lock::is_held() const { return time_left().count() > 0; }
+std::chrono::milliseconds Lock::time_left() const { return impl_->left(); }
+std::optional<Failure> Lock::release() { return impl_->release(); }
+
+}  // namespace kv::client
