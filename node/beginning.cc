@@ -27,8 +27,9 @@ struct Heard {
   Topology topology;
 };
 
-absl::StatusOr<Heard> ask(const std::string& address, const PeerIdentity& self) {
-  auto peer = ask_who_is_there(address, self, kAskMs);
+absl::StatusOr<Heard> ask(const std::string& address, const PeerIdentity& self, tls::Setup& setup) {
+  // With TLS it takes up to twice as many trips.
+  auto peer = ask_who_is_there(address, self, self.has_tls ? 2 * kAskMs : kAskMs, setup);
   if (!peer.ok()) return peer.status();
   if (!self.cluster.empty() && peer->cluster != self.cluster)
     return absl::FailedPreconditionError(
@@ -39,10 +40,11 @@ absl::StatusOr<Heard> ask(const std::string& address, const PeerIdentity& self) 
   return Heard{*std::move(peer), *std::move(topology)};
 }
 
-absl::StatusOr<Heard> ask_member(const std::string& address, const PeerIdentity& self) {
+absl::StatusOr<Heard> ask_member(const std::string& address, const PeerIdentity& self,
+                                 tls::Setup& setup) {
   const Instant until = after_ms(monotonic_now(), kJoinPatienceMs);
   while (true) {
-    auto heard = ask(address, self);
+    auto heard = ask(address, self, setup);
     if (heard.ok() || absl::IsFailedPrecondition(heard.status())) return heard;
     if (monotonic_now() >= until)
       return absl::UnavailableError(absl::StrCat(
@@ -58,12 +60,13 @@ bool has_member(const Topology& topology, const std::string& id) {
 }
 
 // The latest that the nodes in the file tell, if it is news.
-std::optional<Heard> ask_configured(const Config& config, const PeerIdentity& self) {
+std::optional<Heard> ask_configured(const Config& config, const PeerIdentity& self,
+                                    tls::Setup& setup) {
   std::optional<Heard> latest;
   const Instant until = after_ms(monotonic_now(), kAskAllMs);
   for (const ConfigNode& node : config.nodes) {
     if (node.id == self.node || monotonic_now() >= until) continue;
-    auto heard = ask(node.peer, self);
+    auto heard = ask(node.peer, self, setup);
     if (heard.ok() && (!latest.has_value() || heard->topology.version > latest->topology.version))
       latest = *std::move(heard);
   }
@@ -82,7 +85,8 @@ absl::StatusOr<Ring> make_ring(const Config& config) {
 }
 
 absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& config,
-                                       const PeerIdentity& self, const std::string& join) {
+                                       const PeerIdentity& self, const std::string& join,
+                                       tls::Setup& setup) {
   const auto recorded = recorded_cluster(engine);
   if (!recorded.ok()) return recorded.status();
   const auto stored = stored_topology(engine);
@@ -95,12 +99,12 @@ absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& co
   std::optional<Heard> heard;
   PeerIdentity asking = self;
   if (!join.empty()) {
-    auto told = ask_member(join, asking);
+    auto told = ask_member(join, asking, setup);
     if (!told.ok()) return told.status();
     heard = *std::move(told);
   } else if (recorded->empty()) {
     asking.ring_digest = configured->digest();
-    heard = ask_configured(config, asking);
+    heard = ask_configured(config, asking, setup);
   }
   if (!heard.has_value()) return Beginning{config.cluster, *configured, true};
   log::info(absl::StrCat("other nodes know the cluster's version ", heard->topology.version));

@@ -24,6 +24,7 @@ absl::StatusOr<Ring> make_ring(const Config& config);
 // As its disk says. With an empty one: as others say, if they know of a later version than the file, or of none with this node in it; else
 // as the file says. `join`: peer address of a member to ask, instead of the file; empty: none. What others said is kept on the disk.
 absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& config,
-                                       const PeerIdentity& self, const std::string& join);
+                                       const PeerIdentity& self, const std::string& join,
+                                       tls::Setup& setup);
 
 }  // namespace kv

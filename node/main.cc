@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <atomic>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <functional>
 #include <iostream>
 #include <set>
 #include <string>
@@ -48,7 +50,8 @@ struct Flags {
   bool list_nodes = false;
   bool settings = false;
   bool check_health = false;
-  std::set<std::string> variables;  // that say what a flag would
+  std::set<std::string> variables;           // that say what a flag would
+  std::vector<kv::Variable> of_environment;  // settings
 
   // What the person has written who gets an error.
   std::string shown(const std::string& flag) const {
@@ -94,7 +97,8 @@ void declare(CLI::App& app, Flags& flags) {
   app.footer(
       "Stops in order on SIGTERM and SIGINT: takes no more requests, finishes those under way, "
       "syncs. While it is still starting, it ends at once.\n\n"
-      "SIGHUP opens the file of --log-file again, for log rotation.\n\n"
+      "SIGHUP opens the file of --log-file again, for log rotation, and reads the section [tls] "
+      "and its files again.\n\n"
       "Exit codes: 0 stopped in order, 1 could not start or stop (the last line of the log says "
       "why), 2 "
       "usage or configuration.");
@@ -188,23 +192,25 @@ bool names_node(Flags& flags, kv::Config& config) {
   return false;
 }
 
-int check_health(const kv::ConfigNode& node) {
+int check_health(const kv::ConfigNode& node, const kv::Config::Tls& tls) {
   const absl::Status health =
-      kv::probe_health(node.listen_client.empty() ? node.client : node.listen_client);
+      kv::probe_health(node.listen_client.empty() ? node.client : node.listen_client,
+                       tls.required == kv::TlsRequired::kEverything ? tls.authority : "");
   if (health.ok()) return 0;
   std::cerr << "kvnode: " << health.message() << "\n";
   return kFailed;
 }
 
-// Log rotation renames the file and sends this signal.
-void reopen_log_on(boost::asio::signal_set& hangup) {
-  hangup.async_wait([&hangup](const boost::system::error_code& error, int) {
-    if (error) return;
-    const absl::Status reopened = kv::log::reopen();
-    if (!reopened.ok())
-      kv::log::error(std::string(reopened.message()) + "; it goes on in the file of before");
-    reopen_log_on(hangup);
-  });
+absl::StatusOr<kv::Config> read_config(const Flags& flags) {
+  return flags.config.empty()
+             ? kv::parse_config("", "no file", true, flags.of_environment)
+             : kv::load_config(flags.config, !flags.join.empty(), flags.of_environment);
+}
+
+void read_tls_again(const Flags& flags, kv::Server& server) {
+  const auto config = read_config(flags);
+  const absl::Status changed = config.ok() ? server.change_tls(config->tls) : config.status();
+  if (!changed.ok()) kv::log::error("[tls] stays as it was: " + std::string(changed.message()));
 }
 
 // Taken before any thread starts, and waited for on a thread of its own, because a start may take long: a large log, a name that no
@@ -223,7 +229,7 @@ class Signals {
   // Until wait() a signal ends the process on the spot. That harms no more than a kill does, after which the next start finds
   // everything.
   void start() {
-    reopen_log_on(hangup_);
+    await_hangup();
     ends_.async_wait([this](const boost::system::error_code& error, int) {
       if (error) return;
       if (!is_serving_) {
@@ -235,13 +241,31 @@ class Signals {
     thread_ = std::thread([this] { io_.run(); });
   }
 
-  // Returns when the node is to stop.
-  void wait() {
+  // Returns when the node is to stop. Until then SIGHUP calls `reload`; so does one that came during the start.
+  void wait(const std::function<void()>& reload) {
+    boost::asio::post(io_, [this, reload] {
+      reload_ = reload;
+      if (was_hung_up_) reload_();
+    });
     is_serving_ = true;
     thread_.join();
   }
 
  private:
+  // Log rotation renames the file and sends this signal.
+  void await_hangup() {
+    hangup_.async_wait([this](const boost::system::error_code& error, int) {
+      if (error) return;
+      const absl::Status reopened = kv::log::reopen();
+      if (!reopened.ok())
+        kv::log::error(std::string(reopened.message()) + "; it goes on in the file of before");
+      reload_();
+      await_hangup();
+    });
+  }
+
+  bool was_hung_up_ = false;  // on the thread, with the next
+  std::function<void()> reload_ = [this] { was_hung_up_ = true; };
   boost::asio::io_context io_;
   boost::asio::signal_set ends_{io_, SIGTERM, SIGINT};
   boost::asio::signal_set hangup_{io_};
@@ -276,7 +300,7 @@ int run(const char* program, const Flags& flags, const kv::Config& config) {
     if (!flags.log_file.empty()) std::cerr << "kvnode: " << server.status().message() << "\n";
     return kFailed;
   }
-  signals.wait();
+  signals.wait([&] { read_tls_again(flags, **server); });
   kv::log::info("stopping");
   const kv::StopLimit limit(kStopLimit);
   (*server)->stop();
@@ -309,9 +333,8 @@ int main(int argc, char** argv) {
     std::cerr << "--config is required, or --join\nRun with --help for more information.\n";
     return kUsage;
   }
-  const std::vector<kv::Variable> settings = kv::settings_in_environment(variables);
-  auto config = flags.config.empty() ? kv::parse_config("", "no file", true, settings)
-                                     : kv::load_config(flags.config, !flags.join.empty(), settings);
+  flags.of_environment = kv::settings_in_environment(variables);
+  auto config = read_config(flags);
   if (!config.ok()) {
     std::cerr << config.status().message() << "\n";
     return kUsage;
@@ -322,7 +345,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (!names_node(flags, *config)) return kUsage;
-  if (flags.check_health) return check_health(*find_node(*config, flags.node));
+  if (flags.check_health) return check_health(*find_node(*config, flags.node), config->tls);
   if (find_node(*config, flags.node)->peer.empty()) {
     std::cerr << "kvnode: --peer-address " << flags.node
               << "=HOST:PORT is needed: where other nodes reach this one\n";

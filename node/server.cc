@@ -46,6 +46,7 @@
 #include "node/adapters/scripts/redis_script.h"
 #include "node/adapters/service/status.h"
 #include "node/adapters/service/submit_command.h"
+#include "node/adapters/tls/setup.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/beginning.h"
@@ -173,11 +174,26 @@ std::shared_ptr<const Topology> topology_in(const Config& config) {
   return topology;
 }
 
+void describe_tls(tls::Setup& setup, v1::StatusResponse* out) {
+  const tls::Connections::Counts counts = setup.connections().count();
+  for (const tls::Port port : tls::kPorts) {
+    auto* open = out->add_connections();
+    open->set_port(tls::name_of(port));
+    open->set_plain(counts.at({port, false}));
+    open->set_tls(counts.at({port, true}));
+  }
+  if (!setup.has_certificates()) return;
+  out->set_tls(true);
+  out->set_tls_required(tls::name_of(setup.connections().required()));
+  out->set_certificate_expires_ms(setup.certificates()->ends_ms() - wall_now().ms);
+}
+
 }  // namespace
 
 struct Server::Impl {
   explicit Impl(const ServerOptions& o) : options(o), started(monotonic_now()) {}
 
+  absl::Status start_tls() { return tls_setup->start(options.config.tls); }
   absl::Status start_monitoring();
   absl::Status start_on_disk();
   absl::Status open_storage();
@@ -195,7 +211,8 @@ struct Server::Impl {
   void on_shown(std::uint32_t shard, std::uint64_t version);
   void tell_whether_member();
   void hand_over();
-  bool is_reachable(const std::string& id) const;
+  LinkStatus link_to(const std::string& id) const;
+  void ask_peer(const std::string& id, std::function<void(ClusterView::Answer)> done) const;
   std::string member_before(std::uint32_t protocol) const;
   void inspect_shards(std::function<void(const std::vector<CoreStatus>&)> done);
   v1::StatusResponse combine(const std::vector<CoreStatus>& shards) const;
@@ -223,6 +240,7 @@ struct Server::Impl {
   Claim claimed;
 
   // In the order in which they are made; later ones use earlier ones.
+  const std::unique_ptr<tls::Setup> tls_setup = std::make_unique<tls::Setup>();
   Standstill standstill;
   RequestMeter request_meter;
   std::mutex telling;  // whether this node is a member
@@ -262,6 +280,7 @@ struct Server::Impl {
 absl::Status Server::Impl::start_monitoring() {
   const std::string& address = own().metrics;
   if (address.empty()) return absl::OkStatus();
+  monitoring.set_entrance({tls_setup.get()});
   const absl::Status listening = monitoring.start(address, options.client_netns);
   if (!listening.ok())
     log::error(absl::StrCat("no metrics page: ", std::string(listening.message()),
@@ -287,8 +306,9 @@ absl::Status Server::Impl::open_storage() {
                    .node = options.node,
                    .incarnation = random_bits(),
                    .client_address = own().client,
-                   .peer_address = own().peer};
-  const auto found = find_cluster(*engine, options.config, peer_identity, options.join);
+                   .peer_address = own().peer,
+                   .has_tls = tls_setup->has_certificates()};
+  const auto found = find_cluster(*engine, options.config, peer_identity, options.join, *tls_setup);
   if (!found.ok()) return found.status();
   cluster = peer_identity.cluster = found->cluster;
   rings = std::make_unique<LiveRing>(found->ring, shards_of(options.config, found->ring));
@@ -419,7 +439,7 @@ absl::Status Server::Impl::start_peers() {
       [this](const std::string& id) { return addresses->peer_to_try(id); },
       LivenessOptions{options.config.replication.heartbeat_interval_ms,
                       options.config.replication.failure_timeout_ms},
-      std::move(handlers), open_over_grpc);
+      std::move(handlers), open_over_grpc, tls_setup.get());
   peer_gate.emplace(peer_identity, rings->shown());
   for (const auto& shard : shards->all()) shard->start();
   const auto receive_message = [this](NodeIndex from, std::string_view bytes) {
@@ -430,9 +450,11 @@ absl::Status Server::Impl::start_peers() {
                                                          {older_peers.get(), &overview_service});
   if (!taking.ok()) return taking;
   peer_listener = std::make_unique<PeerListener>(
-      *peer_gate, PeerListener::Handlers{receive_message,
-                                         [this](int socket) { older_peers_listener.take(socket); },
-                                         [this](const PeerIdentity& peer) { meet(peer); }});
+      *peer_gate,
+      PeerListener::Handlers{receive_message,
+                             [this](int socket) { older_peers_listener.take(socket); },
+                             [this](const PeerIdentity& peer) { meet(peer); }},
+      tls_setup.get());
   const absl::Status listening =
       peer_listener->start(own().listen_peer.empty() ? own().peer : own().listen_peer);
   if (!listening.ok()) return listening;
@@ -451,7 +473,7 @@ absl::Status Server::Impl::start_clients() {
   ClusterControl::Node node{
       .cluster = cluster,
       .client_address_of = client_address_of,
-      .is_reachable = [this](const std::string& id) { return is_reachable(id); },
+      .is_reachable = [this](const std::string& id) { return link_to(id).alive; },
       .older_member = [this] { return member_before(kTopologyProtocol); },
       .disk_bytes = [this] { return engine->disk_bytes(); }};
   node.self.set_id(options.node);
@@ -474,7 +496,7 @@ absl::Status Server::Impl::start_clients() {
   return client_listener.start(
       {own().listen_client.empty() ? own().client : own().listen_client, options.client_netns,
        kMaxClientMessageBytes, true, storage::lowest_client_socket(),
-       4 * options.config.limits.max_pending_bytes},
+       4 * options.config.limits.max_pending_bytes, tls_setup.get()},
       {key_value_service.get(), admin_service.get()});
 }
 
@@ -497,6 +519,7 @@ absl::Status Server::Impl::start_redis() {
       .address = own().redis, .netns = options.client_netns, .version = KV_VERSION};
   redis.level = options.config.server.redis_level;
   redis.lowest_socket = storage::lowest_client_socket();
+  redis.tls = tls_setup.get();
   redis.threads = shards->all().size();
   redis.is_member = [this] { return ring().is_member(self); };
   redis.address_of = [this](const std::string& id) { return redis_address_of(id); };
@@ -559,10 +582,10 @@ void Server::Impl::on_shown(std::uint32_t shard, std::uint64_t version) {
   peer_gate->follow_ring();
 }
 
-bool Server::Impl::is_reachable(const std::string& id) const {
+LinkStatus Server::Impl::link_to(const std::string& id) const {
   const auto node = ring().find(id);
   const std::vector<LinkStatus> all = links->status();
-  return node.has_value() && node->value < all.size() && all[node->value].alive;
+  return node.has_value() && node->value < all.size() ? all[node->value] : LinkStatus();
 }
 
 // One that is connected and runs an older version; empty: there is none.
@@ -635,6 +658,7 @@ v1::StatusResponse Server::Impl::combine(const std::vector<CoreStatus>& statuses
   out.set_disk_free_bytes(free_bytes(options.data_dir));
   out.set_memory_bytes(resident_bytes());
   out.set_cpu_ms(cpu_ms());
+  describe_tls(*tls_setup, &out);
   const CoreStatus core = sum_of(statuses);
   to_proto(core, &out);
   to_proto(operations->merge_counters(), out.mutable_merges());
@@ -654,6 +678,7 @@ v1::StatusResponse Server::Impl::combine(const std::vector<CoreStatus>& statuses
     auto* peer = out.add_peers();
     peer->set_id(known->id);
     peer->set_alive(all_links[i].alive);
+    peer->set_tls(all_links[i].is_tls);
     peer->set_unreachable_ms(static_cast<std::uint64_t>(all_links[i].unreachable_ms));
     if (all_links[i].wall.has_value())
       peer->set_clock_skew_ms(offset_ms(*all_links[i].wall, kv::now()));
@@ -728,6 +753,15 @@ std::vector<ClusterView::Peer> Server::Impl::peers() const {
   return peers;
 }
 
+void Server::Impl::ask_peer(const std::string& id,
+                            std::function<void(ClusterView::Answer)> done) const {
+  const bool is_plain =
+      !link_to(id).is_tls && tls_setup->connections().takes_plain(tls::Port::kPeer);
+  const auto certificates = tls_setup->certificates();
+  ask_overview(addresses->of(id).peer, is_plain ? nullptr : &certificates->files(),
+               std::move(done));
+}
+
 // Nothing of this is asked before the node serves.
 ClusterView::Sources Server::Impl::cluster_sources() {
   return {
@@ -736,7 +770,7 @@ ClusterView::Sources Server::Impl::cluster_sources() {
       .peers = [this] { return peers(); },
       .ask =
           [this](const std::string& id, std::function<void(ClusterView::Answer)> done) {
-            if (id != options.node) return ask_overview(addresses->of(id).peer, std::move(done));
+            if (id != options.node) return ask_peer(id, std::move(done));
             look_at_self([done = std::move(done)](std::optional<v1::NodeOverview> overview) {
               if (!overview.has_value()) return done({"silent"});
               done({"up", *std::move(overview)});
@@ -770,8 +804,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(const ServerOptions& optio
     return absl::InvalidArgumentError(
         absl::StrCat("the configuration names no node \"", options.node, "\""));
   std::unique_ptr<Server> server(new Server(std::make_unique<Impl>(options)));
-  for (const auto step : {&Impl::start_monitoring, &Impl::start_on_disk, &Impl::start_peers,
-                          &Impl::start_clients, &Impl::start_redis}) {
+  for (const auto step : {&Impl::start_tls, &Impl::start_monitoring, &Impl::start_on_disk,
+                          &Impl::start_peers, &Impl::start_clients, &Impl::start_redis}) {
     const absl::Status status = ((*server->impl_).*step)();
     if (!status.ok()) return status;
   }
@@ -780,6 +814,16 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(const ServerOptions& optio
   log::info(absl::StrCat("node ", options.node, " of cluster ", server->impl_->cluster,
                          " serves clients at ", server->impl_->own().client));
   return server;
+}
+
+absl::Status Server::change_tls(const Config::Tls& settings) {
+  if (settings.required != TlsRequired::kNothing && impl_->tls_setup->has_certificates())
+    for (const ClusterView::Peer& peer : impl_->peers())
+      if (const LinkStatus link = impl_->link_to(peer.id); link.alive && !link.is_tls)
+        return absl::FailedPreconditionError(
+            absl::StrCat("required = \"", tls::name_of(settings.required), "\" would cut off ",
+                         peer.id, ", which speaks no TLS: restart that node with [tls] first"));
+  return impl_->tls_setup->change(settings);
 }
 
 void Server::stop() {

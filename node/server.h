@@ -26,6 +26,9 @@ class Server {
   static absl::StatusOr<std::unique_ptr<Server>> start(const ServerOptions& options);
   ~Server();
 
+  // From any thread, before stop(). After an error all is as before.
+  absl::Status change_tls(const Config::Tls& settings);
+
   // Takes no more requests, finishes those under way, syncs, and records the clean stop.
   void stop();
 

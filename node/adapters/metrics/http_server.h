@@ -1,4 +1,4 @@
-// Serves a few fixed pages over HTTP to whoever watches a node, on a thread of its own that sleeps while nobody asks.
+// Serves a few fixed pages over HTTP and HTTPS to whoever watches a node, on a thread of its own that sleeps while nobody asks.
 //
 // Whatever a client does is bounded: the size of its request, the time for each step, and the number of connections. One too many
 // takes the place of the one that has been silent for the longest, so that a new client is always served.
@@ -14,8 +14,13 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "node/adapters/tls/origin.h"
 
 namespace kv {
+
+namespace tls {
+class Setup;
+}
 
 class HttpServer {
  public:
@@ -31,6 +36,15 @@ class HttpServer {
   struct Page {
     std::string about;  // for a person who asks for something else
     std::function<void(Respond)> get;
+    bool is_guarded = false;
+  };
+  struct Entrance {
+    tls::Setup* tls = nullptr;  // outlives the server
+    // Whether somebody may see a guarded page; none: everybody. Calls back once, on any thread. After UNAUTHENTICATED a browser asks for
+    // name and password.
+    std::function<void(const tls::Origin&, const std::string& authorization,
+                       std::function<void(absl::Status)>)>
+        admit{};
   };
   struct Options {
     std::size_t max_connections = 32;
@@ -43,6 +57,8 @@ class HttpServer {
   explicit HttpServer(std::map<std::string, Page> pages);
   HttpServer(std::map<std::string, Page> pages, const Options& options);
   ~HttpServer();  // stops
+
+  void set_entrance(Entrance entrance);  // before start()
 
   // `netns`: path of the network namespace to listen in; empty: the process's own. UNAVAILABLE when the address cannot be taken:
   // the text says which and why.

@@ -68,6 +68,7 @@ class Page {
 std::optional<double> number(const Message& message, const FieldDescriptor& field) {
   const auto& reflection = *message.GetReflection();
   if (field.is_repeated() || field.name() == "incarnation") return std::nullopt;
+  if (field.has_presence() && !reflection.HasField(message, &field)) return std::nullopt;
   switch (field.cpp_type()) {
     case FieldDescriptor::CPPTYPE_UINT64:
       return static_cast<double>(reflection.GetUInt64(message, &field));
@@ -134,6 +135,15 @@ void add_status(Page& page, const v1::StatusResponse& status) {
              peers);
 }
 
+void add_connections(Page& page, const v1::StatusResponse& status) {
+  for (const auto& port : status.connections())
+    for (const bool is_tls : {false, true})
+      page.add("dunlin_connections",
+               "connections that are open; between nodes those of both directions",
+               MetricType::kGauge, {{"port", port.port()}, {"tls", is_tls ? "true" : "false"}},
+               static_cast<double>(is_tls ? port.tls() : port.plain()));
+}
+
 // Also of what has not happened yet: a rate needs the number before the first error.
 void add_ends(Page& page, const RequestMeter& requests) {
   for (std::size_t kind = 0; kind < kRequestKinds.size(); ++kind)
@@ -182,6 +192,7 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
                          std::uint64_t memory_limit_bytes) {
   Page page;
   add_status(page, status);
+  add_connections(page, status);
   if (memory_limit_bytes > 0)
     page.add("dunlin_memory_limit_bytes",
              "memory that the process may use: the machine's, or less if a container or a systemd "

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "kv/v1/admin.pb.h"
@@ -29,6 +30,8 @@ class Monitoring {
   Monitoring(Collect collect, const RequestMeter& requests, ClusterView& cluster,
              std::uint64_t memory_limit_bytes = 0);
 
+  // It guards the cluster's page, which names buckets and addresses.
+  void set_entrance(HttpServer::Entrance entrance) { server_.set_entrance(std::move(entrance)); }
   // HttpServer::start
   absl::Status start(const std::string& address, const std::string& netns);
   void stop() { server_.stop(); }

@@ -19,11 +19,13 @@ namespace {
 constexpr std::size_t kReadBytes = 256 * 1024;  // asked for at once
 // What the kernel takes before it can send it. The rest waits here, where a heartbeat gets past it.
 constexpr int kUnsentBytes = 128 * 1024;
+constexpr std::size_t kSealBytes = 64 * 1024;  // at once
 
 }  // namespace
 
-Connection::Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms)
-    : socket_(std::move(socket)) {
+Connection::Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms,
+                       std::unique_ptr<tls::Filter> filter)
+    : socket_(std::move(socket)), filter_(std::move(filter)) {
   boost::system::error_code ignored;
   socket_.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
   socket_.set_option(boost::asio::socket_base::keep_alive(true), ignored);
@@ -47,10 +49,25 @@ void Connection::read() {
       [me = shared_from_this()](const boost::system::error_code& error, std::size_t bytes) {
         if (me->is_closed_) return;
         if (error) return me->end(error.message());
-        me->filled_ += bytes;
-        me->take_frames();
+        me->take(bytes);
         if (!me->is_closed_) me->read();
       });
+}
+
+// So many have been read, behind filled_.
+void Connection::take(std::size_t bytes) {
+  std::string why_over;
+  if (filter_ != nullptr) {
+    const std::lock_guard lock(mutex_);
+    opened_.clear();
+    filter_->open({incoming_.data() + filled_, bytes}, opened_);
+    bytes = opened_.size();
+    incoming_.replace(filled_, bytes, opened_);
+    why_over = filter_->why_over();
+  }
+  filled_ += bytes;
+  take_frames();
+  if (!why_over.empty()) end(why_over);
 }
 
 void Connection::take_frames() {
@@ -82,7 +99,7 @@ void Connection::send(std::string_view frames, bool is_first) {
   if (!is_waiting && !write(frames)) return;
   if (frames.empty()) return;
   waiting_bytes_ += frames.size();
-  if (!is_waiting) is_begun_ = frames.size() < bytes;
+  if (!is_waiting) is_begun_ = frames.size() < bytes || !sealed_.empty();
   const auto place = !is_first ? waiting_.end() : waiting_.begin() + (is_begun_ ? 1 : 0);
   waiting_.emplace(place, frames);
   if (waiting_bytes_ > kMaxWaitingBytes)
@@ -96,6 +113,22 @@ void Connection::send(std::string_view frames, bool is_first) {
 
 // With the mutex held: takes off the front what the kernel has taken. False: the connection is broken, which the read tells.
 bool Connection::write(std::string_view& bytes) {
+  if (filter_ == nullptr) return write_raw(bytes);
+  while (!bytes.empty()) {
+    if (sealed_.empty()) {  // only now, because nothing gets past what is sealed
+      sealed_from_ = std::min(bytes.size(), kSealBytes);
+      sealed_ = filter_->seal(bytes.substr(0, sealed_from_));
+    }
+    std::string_view left = sealed_;
+    if (filter_->is_over() || !write_raw(left)) return false;
+    sealed_.erase(0, sealed_.size() - left.size());
+    if (!sealed_.empty()) break;
+    bytes.remove_prefix(sealed_from_);
+  }
+  return true;
+}
+
+bool Connection::write_raw(std::string_view& bytes) {
   while (!bytes.empty()) {
     const ssize_t taken =
         ::send(socket_.native_handle(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -115,7 +148,7 @@ bool Connection::write_waiting() {
     if (!write(left)) return false;
     waiting_bytes_ -= before - left.size();
     written_ += before - left.size();
-    is_begun_ |= left.size() < before;
+    is_begun_ |= left.size() < before || !sealed_.empty();
     if (!left.empty()) return true;
     waiting_.pop_front();
     written_ = 0;

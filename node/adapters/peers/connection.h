@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/adapters/tls/filter.h"
 #include "node/messages/frames.h"
 
 namespace kv {
@@ -34,8 +35,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
 
   // `socket` is connected. It breaks by itself once the other side has acknowledged nothing for `silence_ms` of what it was
-  // sent; 0: as long as TCP goes on trying.
-  Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms);
+  // sent; 0: as long as TCP goes on trying. `filter`: has shaken hands; none: the connection is plain.
+  Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms,
+             std::unique_ptr<tls::Filter> filter = nullptr);
 
   void start(Handlers handlers);
 
@@ -45,15 +47,18 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
  private:
   void read();
+  void take(std::size_t bytes);
   void take_frames();
   void write_when_possible();
   bool write_waiting();
   void send(std::string_view frames, bool is_first);
   bool write(std::string_view& bytes);
+  bool write_raw(std::string_view& bytes);
   void end(const std::string& reason);
 
   boost::asio::ip::tcp::socket socket_;
-  Handlers handlers_;     // on the io_context's thread, with the next four
+  Handlers handlers_;  // on the io_context's thread, with the next five
+  std::string opened_;
   std::string incoming_;  // what was read last ends at filled_
   std::size_t filled_ = 0;
   std::vector<Frame> frames_;
@@ -61,11 +66,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::atomic<bool> is_closed_ = false;  // the end follows, or has been
 
   std::mutex mutex_;
-  bool is_open_ = true;  // under mutex_, with the next four; the socket is closed under it
+  bool is_open_ = true;              // under mutex_, with all below; the socket is closed under it
   std::deque<std::string> waiting_;  // to be written; the first from written_ on
   std::size_t written_ = 0;
   bool is_begun_ = false;  // a part of the first has been written
   std::size_t waiting_bytes_ = 0;
+  const std::unique_ptr<tls::Filter> filter_;
+  std::string sealed_;  // what the kernel has yet to take of the next sealed_from_ bytes that wait
+  std::size_t sealed_from_ = 0;
 };
 
 }  // namespace kv

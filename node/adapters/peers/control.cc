@@ -26,6 +26,7 @@ void set_hello(const PeerIdentity& self, v1::Hello& hello) {
   hello.set_topology(self.topology);
   hello.set_client_address(self.client_address);
   hello.set_peer_address(self.peer_address);
+  hello.set_tls(self.has_tls);
 }
 
 PeerIdentity identity_of(const v1::Hello& hello) {
@@ -37,7 +38,8 @@ PeerIdentity identity_of(const v1::Hello& hello) {
           .topology = hello.topology(),
           .client_address = hello.client_address(),
           .peer_address = hello.peer_address(),
-          .protocol = hello.protocol()};
+          .protocol = hello.protocol(),
+          .has_tls = hello.tls()};
 }
 
 }  // namespace
@@ -58,6 +60,12 @@ std::string heartbeat_frame(std::uint64_t sent_us) {
 std::string refusal_frame(std::string_view reason, const PeerIdentity& self) {
   v1::PeerFrame control;
   set_hello(self, *control.mutable_hello());
+  control.set_refused(reason.data(), reason.size());
+  return frame_of(control);
+}
+
+std::string refusal_frame(std::string_view reason) {
+  v1::PeerFrame control;
   control.set_refused(reason.data(), reason.size());
   return frame_of(control);
 }

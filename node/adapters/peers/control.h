@@ -22,6 +22,7 @@ struct PeerControl {
 std::string hello_frame(const PeerIdentity& self);
 std::string heartbeat_frame(std::uint64_t sent_us);  // with the wall clock of now
 std::string refusal_frame(std::string_view reason, const PeerIdentity& self);
+std::string refusal_frame(std::string_view reason);  // tells nothing of this node
 
 // None: the bytes are no such frame.
 std::optional<PeerControl> decode_control(std::string_view bytes);

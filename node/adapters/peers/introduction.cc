@@ -12,7 +12,7 @@
 namespace kv {
 
 absl::StatusOr<PeerIdentity> ask_who_is_there(const std::string& address, const PeerIdentity& self,
-                                              std::int64_t timeout_ms) {
+                                              std::int64_t timeout_ms, tls::Setup& setup) {
   boost::asio::io_context io;
   boost::asio::steady_timer timer(io, std::chrono::milliseconds(timeout_ms));
   std::optional<PeerIdentity> found;
@@ -28,7 +28,7 @@ absl::StatusOr<PeerIdentity> ask_who_is_there(const std::string& address, const 
     why = reason;
     timer.cancel();
   };
-  session = open_over_tcp(io)(address, "", self, timeout_ms, std::move(handlers));
+  session = open_over_tcp(io, &setup)(address, "", self, timeout_ms, std::move(handlers));
   timer.async_wait([&](const boost::system::error_code& error) {
     if (!error) session->close();
   });

@@ -46,6 +46,7 @@ struct PeerLinks::Impl {
     bool is_older = false;  // the peer speaks gRPC only, as the last attempt found
     bool speaks_grpc = false;
     std::atomic<std::uint32_t> protocol{0};  // as it said last
+    std::atomic<bool> has_tls{false};        // likewise
 
     std::mutex mutex;
     std::shared_ptr<PeerSession> session;  // under mutex; set while messages may be sent
@@ -72,14 +73,14 @@ struct PeerLinks::Impl {
   using Links = std::vector<std::shared_ptr<Link>>;  // by NodeIndex; none at this node's own place
 
   Impl(const PeerIdentity& s, const Ring& r, AddressOf a, const LivenessOptions& o, Handlers h,
-       PeerSession::Open older)
+       PeerSession::Open older, tls::Setup* setup)
       : self(s),
         ring(r),
         address_of(std::move(a)),
         options(o),
         handlers(std::move(h)),
         open_older(std::move(older)),
-        open_tcp(open_over_tcp(io)),
+        open_tcp(open_over_tcp(io, setup)),
         rng(s.incarnation) {}
 
   const Links& links() const { return *now.load(std::memory_order_acquire); }
@@ -176,6 +177,7 @@ void PeerLinks::Impl::open(Link& link) {
   callbacks.on_hello = [this, &link](const PeerIdentity& peer) {
     link.known_version = peer.version;
     link.protocol = peer.protocol;
+    link.has_tls = peer.has_tls;
     handlers.on_hello(peer);
   };
   // An older peer may have been upgraded when its connection breaks: the next attempt finds out.
@@ -209,6 +211,7 @@ void PeerLinks::Impl::act(Link& link, const LivenessActions& actions) {
     if (actions.became_alive) early = link.take_early();
     link.status = {link.liveness.alive(), link.liveness.wall(),
                    link.speaks_grpc ? 0 : link.protocol.load()};
+    link.status.is_tls = link.status.alive && self.has_tls && link.has_tls && !link.speaks_grpc;
   }
   if (!early.empty() && current != nullptr) current->send(early);
   if (actions.became_not_alive) {
@@ -259,9 +262,9 @@ void PeerLinks::Impl::arm(Link& link, Instant at) {
 
 PeerLinks::PeerLinks(const PeerIdentity& self, const Ring& ring, AddressOf address_of,
                      const LivenessOptions& liveness, Handlers handlers,
-                     PeerSession::Open open_older)
+                     PeerSession::Open open_older, tls::Setup* setup)
     : impl_(std::make_unique<Impl>(self, ring, std::move(address_of), liveness, std::move(handlers),
-                                   std::move(open_older))) {
+                                   std::move(open_older), setup)) {
   impl_->add_links();
 }
 

@@ -22,6 +22,7 @@ struct LinkStatus {
   std::uint32_t protocol = 0;      // as in PeerIdentity; 0: it speaks gRPC only
   std::int64_t unreachable_ms =
       0;  // for how long it has not been alive, since this process has started
+  bool is_tls = false;
 };
 
 class PeerLinks {
@@ -36,9 +37,10 @@ class PeerLinks {
   using AddressOf = std::function<std::string(const std::string& id)>;
 
   // `address_of`: asked before every attempt. `ring`: as all shards show it; outlives it. `open_older`: for peers that speak gRPC
-  // only.
+  // only. `setup`: as for open_over_tcp.
   PeerLinks(const PeerIdentity& self, const Ring& ring, AddressOf address_of,
-            const LivenessOptions& liveness, Handlers handlers, PeerSession::Open open_older);
+            const LivenessOptions& liveness, Handlers handlers, PeerSession::Open open_older,
+            tls::Setup* setup = nullptr);
   ~PeerLinks();  // closes them all
 
   void start();

@@ -19,6 +19,8 @@
 #include "node/adapters/peers/control.h"
 #include "node/adapters/peers/limits.h"
 #include "node/adapters/peers/listen.h"
+#include "node/adapters/tls/handshake.h"
+#include "node/adapters/tls/relay.h"
 
 namespace kv {
 
@@ -34,13 +36,15 @@ constexpr std::chrono::milliseconds kAcceptAgain{100};
 }  // namespace
 
 struct PeerListener::Impl {
-  Impl(PeerGate& g, Handlers h) : gate(g), handlers(std::move(h)), acceptor(io), retry(io) {}
+  Impl(PeerGate& g, Handlers h, tls::Setup* s)
+      : gate(g), setup(s), handlers(std::move(h)), acceptor(io), retry(io) {}
 
   struct Incoming;
 
   void accept();
 
   PeerGate& gate;
+  tls::Setup* const setup;
   const Handlers handlers;
   boost::asio::io_context io;
   tcp::acceptor acceptor;
@@ -81,14 +85,34 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
     std::array<char, kFrameHead> first{};
     const ssize_t seen = recv(socket.native_handle(), first.data(), first.size(), MSG_PEEK);
     set_low_water(1);
-    if (seen == kFrameHead && std::string_view(first.data(), first.size()) == "PRI ") {
+    const bool is_http2 =
+        seen == kFrameHead && std::string_view(first.data(), first.size()) == "PRI ";
+    tls::answer(
+        socket, listener.setup, tls::Port::kPeer,
+        is_http2 ? ""
+                 : refusal_frame("the node there requires TLS: this one needs the section [tls]"),
+        [me = shared_from_this(), is_http2](absl::StatusOr<tls::Begun> begun) {
+          if (begun.ok() && me->listener.acceptor.is_open())
+            return me->serve(std::move(begun->filter), is_http2);
+          me->timer.cancel();
+        });
+  }
+
+  void serve(std::unique_ptr<tls::Filter> filter, bool is_plain_http2) {
+    if (filter != nullptr && filter->is_http2()) {
+      timer.cancel();
+      if (const int plain = tls::relay(std::move(socket), std::move(filter)); plain >= 0)
+        listener.handlers.take_older(plain);
+      return;
+    }
+    if (is_plain_http2) {
       timer.cancel();
       boost::system::error_code ignored;
       socket.set_option(tcp::no_delay(true), ignored);
       socket.native_non_blocking(true, ignored);
       return listener.handlers.take_older(socket.release());
     }
-    connection = std::make_shared<Connection>(std::move(socket), 0);
+    connection = std::make_shared<Connection>(std::move(socket), 0, std::move(filter));
     listener.open.insert(connection);
     connection->start(
         {[me = shared_from_this()](const std::vector<Frame>& frames) { me->hear(frames); },
@@ -175,8 +199,8 @@ void PeerListener::Impl::accept() {
   });
 }
 
-PeerListener::PeerListener(PeerGate& gate, Handlers handlers)
-    : impl_(std::make_unique<Impl>(gate, std::move(handlers))) {}
+PeerListener::PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup)
+    : impl_(std::make_unique<Impl>(gate, std::move(handlers), setup)) {}
 
 PeerListener::~PeerListener() { stop(); }
 

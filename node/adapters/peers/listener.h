@@ -2,7 +2,7 @@
 //
 // A connection begins with a Hello from a node that PeerGate lets in; anything else ends it with the reason. One that begins as
 // HTTP/2 does is handed on to gRPC: it is of an older node, or asks for what the page of the cluster shows (overview.proto). What one
-// read has brought is queued as one group.
+// read has brought is queued as one group. Both kinds may come within TLS, with the certificate of a node.
 // Thread-safe but for start() and stop().
 #pragma once
 
@@ -27,8 +27,8 @@ class PeerListener {
     std::function<void(const PeerIdentity&)> on_hello = [](const PeerIdentity&) {};
   };
 
-  // `gate` outlives it.
-  PeerListener(PeerGate& gate, Handlers handlers);
+  // `gate` and `setup` outlive it.
+  PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup = nullptr);
   ~PeerListener();  // stops
 
   // UNAVAILABLE when the address cannot be taken: the text says which and why.

@@ -16,6 +16,10 @@
 
 namespace kv {
 
+namespace tls {
+class Setup;
+}
+
 // What this node speaks with peers, as it announces it. Nodes that announce nothing speak gRPC (node/adapters/grpc/peer/).
 constexpr std::uint32_t kPeerProtocol = 5;
 // From this one on nodes know that the cluster can change.
@@ -36,6 +40,7 @@ struct PeerIdentity {
   std::string client_address{};
   std::string peer_address{};
   std::uint32_t protocol = kPeerProtocol;
+  bool has_tls = false;  // two nodes that have it use it
 };
 
 class PeerSession {

@@ -12,20 +12,25 @@
 #include "node/adapters/peers/connection.h"
 #include "node/adapters/peers/control.h"
 #include "node/adapters/peers/names.h"
+#include "node/adapters/tls/handshake.h"
+#include "node/adapters/tls/setup.h"
 
 namespace kv {
 namespace {
 
 using boost::asio::ip::tcp;
 
+constexpr const char* kLacksTls = "it does not answer with TLS, which this node requires";
+
 // How a server of HTTP/2 begins, before it has heard anything: with a frame of its settings (RFC 9113, 4.1 and 6.5).
 bool is_http2(std::string_view bytes) { return bytes.size() >= 4 && bytes[3] == 4; }
 
 class TcpSession final : public PeerSession, public std::enable_shared_from_this<TcpSession> {
  public:
-  TcpSession(boost::asio::io_context& io, std::string peer_id, PeerIdentity self,
+  TcpSession(boost::asio::io_context& io, tls::Setup* setup, std::string peer_id, PeerIdentity self,
              std::int64_t silence_ms, Handlers handlers)
       : io_(io),
+        setup_(setup),
         socket_(io),
         peer_id_(std::move(peer_id)),
         self_(std::move(self)),
@@ -39,12 +44,8 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
     Names::of_machine().find(io_, *parts, [me = shared_from_this()](const auto& found) {
       if (me->is_closing_) return me->finish("closed");
       if (!found.ok()) return me->finish(std::string(found.status().message()));
-      boost::asio::async_connect(
-          me->socket_, *found,
-          [me](const boost::system::error_code& refused, const tcp::endpoint&) {
-            if (refused) return me->finish(me->is_closing_ ? "closed" : refused.message());
-            me->greet();
-          });
+      me->endpoints_ = *found;
+      me->connect(me->has_tls());
     });
   }
 
@@ -70,8 +71,39 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
     return connection_;
   }
 
-  void greet() {
-    const auto connection = std::make_shared<Connection>(std::move(socket_), silence_ms_);
+  bool has_tls() const { return setup_ != nullptr && setup_->has_certificates(); }
+
+  void connect(bool with_tls) {
+    is_plain_ = !with_tls;
+    boost::asio::async_connect(
+        socket_, endpoints_,
+        [me = shared_from_this()](const boost::system::error_code& refused, const tcp::endpoint&) {
+          if (refused) return me->finish(me->is_closing_ ? "closed" : refused.message());
+          me->is_plain_ ? me->go_plain() : me->shake_hands();
+        });
+  }
+
+  void shake_hands() {
+    tls::call(socket_, *setup_, [me = shared_from_this()](absl::StatusOr<tls::Begun> begun) {
+      if (me->is_closing_) return me->finish("closed");
+      if (begun.ok()) return me->greet(std::move(begun->filter));
+      if (!absl::IsUnimplemented(begun.status()))
+        return me->finish(std::string(begun.status().message()));
+      if (!me->setup_->connections().takes_plain(tls::Port::kPeer)) return me->finish(kLacksTls);
+      me->connect(false);
+    });
+  }
+
+  void go_plain() {
+    if (setup_ != nullptr &&
+        !setup_->connections().admit(socket_.native_handle(), tls::Port::kPeer, false))
+      return finish(kLacksTls);
+    greet(nullptr);
+  }
+
+  void greet(std::unique_ptr<tls::Filter> filter) {
+    const auto connection =
+        std::make_shared<Connection>(std::move(socket_), silence_ms_, std::move(filter));
     connection->start({[me = shared_from_this()](const std::vector<Frame>& frames) {
                          for (const Frame& frame : frames) me->hear(frame);
                        },
@@ -100,6 +132,8 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
       if (control->hello->node != peer_id_ && !peer_id_.empty())
         return give_up(
             absl::StrCat("node \"", control->hello->node, "\" answers there, not ", peer_id_));
+      if (is_plain_ && has_tls() && control->hello->has_tls)
+        return give_up("the attempt with TLS was broken off");  // and the next one is made
       if (!std::exchange(is_accepted_, true)) handlers_.on_accepted();
     }
     if (control->heartbeat.has_value() && is_accepted_)
@@ -119,16 +153,21 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
       const std::lock_guard lock(mutex_);
       connection_.reset();
     }
+    boost::system::error_code ignored;
+    socket_.close(ignored);
     std::exchange(handlers_, {}).on_closed(reason);
   }
 
   // On the thread of the io_context.
   boost::asio::io_context& io_;
+  tls::Setup* const setup_;
+  Names::Endpoints endpoints_;
   tcp::socket socket_;  // until it is connected
   const std::string peer_id_;
   const PeerIdentity self_;
   const std::int64_t silence_ms_;
   Handlers handlers_;
+  bool is_plain_ = true;
   bool is_closing_ = false;
   bool is_accepted_ = false;
   std::string why_;  // this side ends the session
@@ -139,13 +178,15 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
 
 }  // namespace
 
-PeerSession::Open open_over_tcp(boost::asio::io_context& io) {
-  return [&io](const std::string& address, const std::string& peer_id, const PeerIdentity& self,
-               std::int64_t silence_ms, PeerSession::Handlers handlers) {
-    auto session = std::make_shared<TcpSession>(io, peer_id, self, silence_ms, std::move(handlers));
-    session->start(address);
-    return session;
-  };
+PeerSession::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup) {
+  return
+      [&io, setup](const std::string& address, const std::string& peer_id, const PeerIdentity& self,
+                   std::int64_t silence_ms, PeerSession::Handlers handlers) {
+        auto session =
+            std::make_shared<TcpSession>(io, setup, peer_id, self, silence_ms, std::move(handlers));
+        session->start(address);
+        return session;
+      };
 }
 
 }  // namespace kv

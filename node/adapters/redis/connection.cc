@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/log/log.h"
+#include "node/adapters/tls/refusals.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/arguments.h"
 
@@ -46,14 +47,6 @@ void keep_alive(int socket) {
 // A browser begins so, whatever page it shows: what follows may be commands that the page has written.
 bool is_http(const std::string& word) {
   return redis::is_word(word, "POST") || redis::is_word(word, "HOST:");
-}
-
-std::string address_of(const boost::asio::ip::tcp::socket& socket, bool of_client) {
-  boost::system::error_code error;
-  const auto end = of_client ? socket.remote_endpoint(error) : socket.local_endpoint(error);
-  if (error) return "";
-  const std::string host = end.address().to_string();
-  return absl::StrCat(end.address().is_v6() ? "[" + host + "]" : host, ":", end.port());
 }
 
 void warn_of_http(RedisAccess& access, const boost::asio::ip::tcp::socket& socket) {
@@ -87,11 +80,22 @@ RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, RedisAcces
   keep_alive(descriptor_);
 }
 
+void RedisConnection::start(tls::Setup* setup) {
+  tls::answer(socket_, setup, tls::Port::kRedis,
+              "-ERR this node requires TLS: connect with rediss://, or redis-cli --tls\r\n",
+              [me = shared_from_this()](absl::StatusOr<tls::Begun> begun) {
+                begun.ok() ? me->serve(*std::move(begun)) : me->end();
+              });
+}
+
 // Who calls back later asks whether the connection is still there.
-void RedisConnection::start() {
+void RedisConnection::serve(tls::Begun begun) {
+  filter_ = std::move(begun.filter);
+  boost::system::error_code ignored;
   const std::weak_ptr<RedisConnection> weak = weak_from_this();
   const auto info = std::make_shared<RedisClientInfo>(
-      id_, address_of(socket_, true), address_of(socket_, false), monotonic_now(), [weak] {
+      id_, begun.origin.address, tls::address_of(socket_.local_endpoint(ignored)), monotonic_now(),
+      [weak] {
         if (const auto me = weak.lock(); me != nullptr) me->close();
       });
   session_.emplace(access_, id_,
@@ -107,7 +111,7 @@ void RedisConnection::start() {
                                                             me->push(message);
                                                           });
                                       },
-                                      info});
+                                      info, std::move(begun.origin)});
   wait();
 }
 
@@ -127,6 +131,7 @@ void RedisConnection::hold(std::size_t bytes) {
 
 void RedisConnection::wait() {
   if (is_ended_) return;
+  if (filter_ != nullptr && filter_->is_over()) return end();
   if (!access_.room.has_more_for(id_, held_)) {
     const auto timer =
         std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kLookForRoomAfter);
@@ -145,8 +150,19 @@ void RedisConnection::read() {
   const ssize_t bytes = recv(socket_.native_handle(), buffer.data(), buffer.size(), 0);
   if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) return wait();
   if (bytes <= 0) return end();
-  incoming_.append(buffer.data(), static_cast<std::size_t>(bytes));
-  hold(held_ + static_cast<std::size_t>(bytes));
+  const std::string_view come(buffer.data(), static_cast<std::size_t>(bytes));
+  const std::size_t before = incoming_.size();
+  if (filter_ != nullptr) {
+    filter_->open(come, incoming_);
+  } else if (std::exchange(has_spoken_, true) || !come.starts_with(tls::kFirstByte)) {
+    incoming_.append(come);
+  } else {  // or each side would wait for the other
+    boost::system::error_code ignored;
+    tls::log_refusal(tls::Port::kRedis, tls::address_of(socket_.remote_endpoint(ignored)),
+                     "it speaks TLS, and this node has no section [tls]");
+    return end();
+  }
+  hold(held_ + incoming_.size() - before);
   go_on();
 }
 
@@ -272,6 +288,7 @@ void RedisConnection::push(const RedisReply& message) {
 void RedisConnection::flush() {
   if (!writing_.empty() || is_ended_) return;
   if (!outgoing_.empty()) {
+    if (filter_ != nullptr) outgoing_ = filter_->seal(outgoing_);
     // Mostly the kernel takes it all.
     const ssize_t sent = send(socket_.native_handle(), outgoing_.data(), outgoing_.size(),
                               MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -295,7 +312,8 @@ void RedisConnection::flush() {
 
 void RedisConnection::end() {
   if (is_ended_.exchange(true)) return;
-  session_->end();
+  if (session_.has_value()) session_->end();
+  if (filter_ != nullptr && writing_.empty()) filter_->say_goodbye(descriptor_);
   hold(0);
   boost::system::error_code ignored;
   socket_.close(ignored);

@@ -19,6 +19,7 @@
 
 #include "node/adapters/redis/resp.h"
 #include "node/adapters/redis/session.h"
+#include "node/adapters/tls/handshake.h"
 
 namespace kv {
 
@@ -29,13 +30,14 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   RedisConnection(boost::asio::ip::tcp::socket socket, RedisAccess& access, std::uint64_t id,
                   std::function<void()> on_end, std::shared_ptr<void> life);
 
-  void start();
+  void start(tls::Setup* setup);
   void close();  // from any thread
 
  private:
   using Args = RedisSession::Args;
   static constexpr std::size_t kNone = std::numeric_limits<std::size_t>::max();
 
+  void serve(tls::Begun begun);
   bool is_connected() const;
   void wait();
   void hold(std::size_t bytes);
@@ -56,7 +58,9 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   const int descriptor_;  // of the socket, for other threads
   RedisAccess& access_;
   const std::uint64_t id_;
-  std::optional<RedisSession> session_;  // from start() on
+  std::optional<RedisSession> session_;  // from serve() on
+  std::unique_ptr<tls::Filter> filter_;  // none: it is plain
+  bool has_spoken_ = false;
   const std::function<void()> on_end_;
   RespParser parser_;
   std::string incoming_;  // a command that is not whole yet

@@ -124,7 +124,7 @@ void RedisServer::Impl::take(tcp::socket socket) {
     const std::lock_guard lock(mutex);
     open.emplace(id, connection);
   }
-  connection->start();
+  connection->start(options.tls);
 }
 
 RedisServer::RedisServer(const Shards& shards, const Ring& ring, const Buckets& buckets,

@@ -11,6 +11,10 @@
 
 namespace kv {
 
+namespace tls {
+class Setup;
+}
+
 class RedisServer {
  public:
   struct Options {
@@ -27,6 +31,7 @@ class RedisServer {
     std::size_t max_clients = 10'000;
     int lowest_socket = 0;  // for clients; who gets none from there on is refused, too
     std::size_t threads = 1;
+    tls::Setup* tls = nullptr;  // outlives it
   };
 
   // All outlive it.

@@ -7,7 +7,7 @@
 
 namespace kv {
 
-// `address`: where it listens for clients. Returns within two seconds.
-absl::Status probe_health(const std::string& address);
+// `address`: where it listens for clients. `authority`: the file of that name in [tls], to ask with TLS. Returns within two seconds.
+absl::Status probe_health(const std::string& address, const std::string& authority = "");
 
 }  // namespace kv

@@ -15,8 +15,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/adapters/grpc/calls.h"
+#include "node/adapters/grpc/listener/credentials.h"
 #include "node/adapters/log/lasting.h"
 #include "node/adapters/peers/listen.h"
+#include "node/adapters/tls/handshake.h"
+#include "node/adapters/tls/refusals.h"
 
 namespace kv {
 
@@ -37,8 +40,19 @@ class Listener::Acceptor {
  public:
   using Handover = grpc::experimental::ExternalConnectionAcceptor;
 
-  Acceptor(int lowest_socket, std::unique_ptr<Handover> handover)
-      : lowest_socket_(lowest_socket), handover_(std::move(handover)) {}
+  Acceptor(const Options& options, grpc::ServerBuilder& builder)
+      : lowest_socket_(options.lowest_socket), setup_(options.tls) {
+    const auto add = [&](std::shared_ptr<grpc::ServerCredentials> credentials) {
+      return builder.experimental().AddExternalConnectionAcceptor(
+          grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+          std::move(credentials));
+    };
+    plain_ = add(grpc::InsecureServerCredentials());
+    if (setup_ == nullptr || !setup_->has_certificates()) return;
+    with_tls_ = add(credentials_of_server(*setup_));
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                               static_cast<int>(tls::kHandshakeTime.count()));
+  }
 
   ~Acceptor() {
     if (!thread_.joinable()) return;
@@ -90,13 +104,25 @@ class Listener::Acceptor {
     socket.native_non_blocking(true, ignored);
     ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs,
                  sizeof kUnacknowledgedMs);
+    const auto kept = std::make_shared<tcp::socket>(std::move(socket));
+    tls::answer(*kept, setup_, tls::Port::kClient, "",
+                [this, kept](absl::StatusOr<tls::Begun> begun) {
+                  if (begun.ok()) hand_over(*kept, begun->origin);
+                });
+  }
+
+  void hand_over(tcp::socket& socket, const tls::Origin& origin) {
     Handover::NewConnectionParameters connection;
     connection.fd = socket.release();
-    handover_->HandleNewConnection(&connection);
+    if (!origin.is_tls) return plain_->HandleNewConnection(&connection);
+    tls::log_if_handshake_fails(origin.address,
+                                [&] { with_tls_->HandleNewConnection(&connection); });
   }
 
   const int lowest_socket_;
-  const std::unique_ptr<Handover> handover_;
+  tls::Setup* const setup_;
+  std::unique_ptr<Handover> plain_;
+  std::unique_ptr<Handover> with_tls_;
   log::Lasting refused_;
   asio::io_context io_;
   std::vector<std::unique_ptr<Port>> ports_;
@@ -118,11 +144,7 @@ absl::Status Listener::start(const Options& options, const std::vector<grpc::Ser
   builder.RegisterService(&health_);
   std::unique_ptr<Acceptor> acceptor;
   if (!options.address.empty()) {
-    acceptor = std::make_unique<Acceptor>(
-        options.lowest_socket,
-        builder.experimental().AddExternalConnectionAcceptor(
-            grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-            grpc::InsecureServerCredentials()));
+    acceptor = std::make_unique<Acceptor>(options, builder);
     const absl::Status listening = acceptor->listen(options.address, options.netns);
     if (!listening.ok()) return listening;
   }

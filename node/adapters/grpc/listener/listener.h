@@ -16,6 +16,10 @@
 
 namespace kv {
 
+namespace tls {
+class Setup;
+}
+
 class Listener {
  public:
   struct Options {
@@ -26,6 +30,7 @@ class Listener {
     int lowest_socket = 0;  // for clients; who gets none from there on is refused
     // Of messages that are not whole yet, and of connections; 0: no limit. Beyond it, gRPC breaks calls off, and closes idle connections.
     std::size_t max_held_bytes = 0;
+    tls::Setup* tls = nullptr;  // for connections to `address`; outlives it
   };
 
   Listener();

@@ -1,4 +1,5 @@
 #include "node/adapters/grpc/peer/overview.h"
+#include "node/adapters/grpc/listener/credentials.h"
 
 #include <grpcpp/grpcpp.h>
 
@@ -33,13 +34,14 @@ grpc::ServerUnaryReactor* OverviewService::Look(grpc::CallbackServerContext* con
   return reactor;
 }
 
-void ask_overview(const std::string& address, std::function<void(ClusterView::Answer)> done) {
+void ask_overview(const std::string& address, const tls::Files* files,
+                  std::function<void(ClusterView::Answer)> done) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // it ends with the answer
   const auto question = std::make_shared<Question>();
   question->channel =
-      grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+      grpc::CreateCustomChannel(address, credentials_to_call_node(files), arguments);
   question->stub = v1::Overview::NewStub(question->channel);
   question->context.set_deadline(std::chrono::system_clock::now() + kLimit);
   question->stub->async()->Look(

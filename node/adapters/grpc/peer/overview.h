@@ -8,6 +8,7 @@
 
 #include "kv/v1/overview.grpc.pb.h"
 #include "node/adapters/overview/cluster_view.h"
+#include "node/adapters/tls/certificates.h"
 
 namespace kv {
 
@@ -25,7 +26,8 @@ class OverviewService final : public v1::Overview::CallbackService {
   const Collect collect_;
 };
 
-// Asks the node that listens for others at `address`. Calls back once, on one of gRPC's threads, within a second.
-void ask_overview(const std::string& address, std::function<void(ClusterView::Answer)> done);
+// Asks the node that listens for others at `address`; with TLS, unless `files` is null. Calls back once, on one of gRPC's threads, within a second.
+void ask_overview(const std::string& address, const tls::Files* files,
+                  std::function<void(ClusterView::Answer)> done);
 
 }  // namespace kv

@@ -1,0 +1,2 @@
+kv_library(kv_tls SRCS certificates.cc connections.cc filter.cc handshake.cc refusals.cc relay.cc setup.cc
+           DEPS kv_asio kv_log absl::statusor PRIVATE_DEPS OpenSSL::SSL absl::strings absl::time)
