@@ -24,7 +24,8 @@ they are. In scripts, write "--" before keys and values that may be anything:
   kv put -- "$key" "$value"
 
 Flags that are not given are taken from the environment: KV_ENDPOINTS,
-KV_BUCKET, KV_LEVEL, KV_TIMEOUT and KV_OUTPUT.
+KV_BUCKET, KV_LEVEL, KV_TIMEOUT, KV_OUTPUT, KV_TLS_AUTHORITY, KV_TLS_CERTIFICATE,
+KV_TLS_KEY, KV_USER, KV_PASSWORD_FILE and KV_PLAIN_PASSWORD.
 
 Output. Values go to standard output exactly as stored, with a newline added
 only on a terminal. Everything else goes to standard error. -o json prints one
@@ -37,7 +38,7 @@ Exit codes
   1  not found
   2  usage or bad input
   3  no node could be reached; nothing was applied
-  4  not allowed
+  4  not allowed: the login is missing or wrong, or the user lacks the right
   5  refused: a write that was certainly not applied (too few replicas, a clock
      that is off, overload); or a read that too few replicas answered, or for
      which no replica has what its --session has seen
@@ -47,6 +48,7 @@ Exit codes
   8  condition not met: it exists already, or has changed; or a watch's token is
      too old
   9  timed out: what the command waited for has not happened
+  10 kv lock has lost its lock
 
 kv help COMMAND explains a command.
 
@@ -82,6 +84,7 @@ CommandLine::CommandLine()
   app_.require_subcommand(1);
   app_.footer(kFooter);
   declare_global_flags();
+  declare_credentials();
   for (const CommandEntry& entry : all_commands()) declare(entry);
   declare(shell_command());
 }
@@ -105,6 +108,26 @@ void CommandLine::declare_global_flags() {
       .environment("KV_TIMEOUT");
   global_.choice("-o,--output", options_.output, outputs, "Output format [raw]")
       .environment("KV_OUTPUT");
+}
+
+void CommandLine::declare_credentials() {
+  client::Credentials& given = options_.credentials;
+  global_
+      .text("--tls-authority", "FILE", given.authority_file,
+            "Use TLS, and trust the nodes that it has signed")
+      .environment("KV_TLS_AUTHORITY");
+  global_.text("--tls-certificate", "FILE", given.certificate_file, "Log in with this certificate")
+      .environment("KV_TLS_CERTIFICATE");
+  global_.text("--tls-key", "FILE", given.key_file, "The key of that certificate")
+      .environment("KV_TLS_KEY");
+  global_.text("--user", "NAME", given.user, "Log in with a password").environment("KV_USER");
+  global_
+      .text("--password-file", "FILE", options_.password_file,
+            "Its first line is that password [KV_PASSWORD, or ask]")
+      .environment("KV_PASSWORD_FILE");
+  global_
+      .on("--plain-password", given.plain_password, "Send passwords to other machines without TLS")
+      .environment("KV_PLAIN_PASSWORD");
 }
 
 void CommandLine::declare(const CommandEntry& entry) {

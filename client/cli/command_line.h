@@ -41,6 +41,7 @@ class CommandLine {
 
   Declared& chosen();
   void declare_global_flags();
+  void declare_credentials();
   void declare(const CommandEntry& entry);
 
   CLI::App app_;

@@ -8,10 +8,12 @@
 #include "client/cli/commands/exit_code.h"
 #include "client/cli/commands/terminal.h"
 #include "client/cli/run.h"
+#include "client/src/secure/identity.h"
 
 int main(int argc, char** argv) {
   // Debian's Abseil is built to look for deadlocks, which gRPC's many locks make expensive.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  kv::client::keep_grpc_quiet();
   std::ios::sync_with_stdio(false);
   std::cin.tie(nullptr);
   kv::cli::Console console{.in = std::cin,

@@ -46,6 +46,9 @@ bool is_address_flag(absl::string_view word) {
 
 // The arguments that no command or flag has taken.
 std::string unexpected(const CommandLine& line, const std::vector<std::string>& words) {
+  if (words.front().substr(0, words.front().find('=')) == "--password")
+    return "a password is no argument, since others can read those: --password-file FILE, or "
+           "KV_PASSWORD";
   std::string text = absl::StrCat("unexpected: ", absl::StrJoin(words, " "));
   for (const std::string& word : words) {
     if (!absl::StartsWith(word, "--") || is_address_flag(word)) continue;
@@ -61,6 +64,8 @@ std::string unexpected(const CommandLine& line, const std::vector<std::string>& 
     return absl::StrCat(text,
                         "; your shell takes no comments here. In zsh, setopt "
                         "interactive_comments changes that");
+  if (command == "lock")
+    return absl::StrCat(text, "; the command stands after --: kv lock NAME -- COMMAND");
   if (is_address_flag(words.front()))
     return absl::StrCat(text, "; --endpoints HOST:PORT says which node to ask");
   if (absl::StartsWith(words.front(), "-"))

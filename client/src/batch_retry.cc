@@ -34,7 +34,7 @@ void BatchRetry::record(Result<std::vector<OperationResult>> answer) {
       pending_[kept] = std::move(pending_[i]);
       positions_[kept] = positions_[i];
     }
-    pending_[kept].first_attempt = false;
+    if (result.failure().outcome == Outcome::kUnknown) pending_[kept].first_attempt = false;
     ++kept;
   }
   pending_.resize(kept);

@@ -60,6 +60,11 @@ void note(Session* session, const std::string& bytes) {
   if (session != nullptr && !bytes.empty()) session->bytes = bytes;
 }
 
+// Of an attempt that failed. If not, the next is as good as the first: a busy strict key could not tell that of an id by itself.
+bool may_have_applied(const grpc::Status& status, RequestKind kind) {
+  return !status.ok() && judge(status, kind, "").failure.outcome == Outcome::kUnknown;
+}
+
 // Sends one write, by the method of that name.
 template <typename Method, typename Request>
 Result<WriteResult> write(Cluster& cluster, Method method, Request request,
@@ -73,7 +78,7 @@ Result<WriteResult> write(Cluster& cluster, Method method, Request request,
       [&](Node::Stubs& stubs, grpc::ClientContext& context) {
         announce_metadata_limit(context, options.token.size() + request.session().size());
         const grpc::Status status = ((*stubs.key_value).*method)(&context, request, &response);
-        request.clear_first_attempt();
+        if (may_have_applied(status, kind)) request.clear_first_attempt();
         return status;
       });
   note(options.session, failure.has_value() ? failure->session : response.session());
@@ -278,9 +283,8 @@ Result<v1::BatchResponse> send_batch(Cluster& cluster, const std::vector<Operati
       [&](Node::Stubs& stubs, grpc::ClientContext& context) {
         response.Clear();
         const grpc::Status status = stubs.key_value->Batch(&context, request, &response);
-        clear_first_attempts(request);
-        may_be_applied |=
-            !status.ok() && judge(status, kind, "").failure.outcome == Outcome::kUnknown;
+        may_be_applied |= may_have_applied(status, kind);
+        if (may_be_applied) clear_first_attempts(request);
         return status;
       });
   if (failure.has_value()) return *std::move(failure);

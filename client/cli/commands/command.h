@@ -41,8 +41,16 @@ class ClientCommand : public Command {
  protected:
   virtual ExitCode ask(const Options& options, client::Client& client, Console& console) = 0;
 
+  // For ask() to return the exit code of another program, which means nothing here.
+  ExitCode foreign_code(int code) {
+    is_foreign_code_ = true;
+    return ExitCode{code};
+  }
+
  private:
   ExitCode run_with_client(const Options& options, Console& console);
+
+  bool is_foreign_code_ = false;
 };
 
 struct CommandEntry {

@@ -1,6 +1,7 @@
 #include "client/cli/commands/advice.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/output.h"
+#include "client/cli/commands/users/password.h"
 
 namespace kv::cli {
 
@@ -22,6 +23,10 @@ CommandEntry converged_command();
 CommandEntry explain_command();
 CommandEntry conflicts_command();
 CommandEntry incr_command();
+CommandEntry lock_command();
+CommandEntry user_command();
+CommandEntry login_command();
+CommandEntry whoami_command();
 CommandEntry status_command();
 CommandEntry cluster_command();
 CommandEntry top_command();
@@ -34,25 +39,33 @@ std::vector<CommandEntry> all_commands() {
           count_command(),  ttl_command(),        watch_command(),   export_command(),
           import_command(), bucket_command(),     set_command(),     map_command(),
           wait_command(),   converged_command(),  explain_command(), conflicts_command(),
-          incr_command(),   status_command(),     cluster_command(), top_command(),
+          incr_command(),   lock_command(),       user_command(),    login_command(),
+          whoami_command(), status_command(),     cluster_command(), top_command(),
           bench_command(),  completion_command(), help_command()};
 }
 
 ExitCode ClientCommand::run(const Options& options, Console& console) {
-  const ExitCode code = run_with_client(options, console);
-  if (code == kUnreachable) advise_unreachable(options, console);
+  const absl::StatusOr<std::string> password = own_password(options, console);
+  if (!password.ok()) return report_usage(password.status(), options.output, console);
+  Options complete = options;
+  complete.credentials.password = *password;
+  const ExitCode code = run_with_client(complete, console);
+  if (code == kUnreachable && !is_foreign_code_) advise_unreachable(options, console);
   return code;
 }
 
 ExitCode ClientCommand::run_with_client(const Options& options, Console& console) {
-  if (console.kept != nullptr && console.kept->endpoints == options.endpoints) {
+  if (console.kept != nullptr && console.kept->endpoints == options.endpoints &&
+      console.kept->credentials == options.credentials) {
     const auto began = std::chrono::steady_clock::now();
     const ExitCode code = ask(options, console.kept->client, console);
     console.kept->took = std::chrono::steady_clock::now() - began;
     return code;
   }
-  absl::StatusOr<std::unique_ptr<client::Client>> client = client::Client::create(
-      {.endpoints = options.endpoints, .are_guesses = options.are_default_endpoints});
+  absl::StatusOr<std::unique_ptr<client::Client>> client =
+      client::Client::create({.endpoints = options.endpoints,
+                              .are_guesses = options.are_default_endpoints,
+                              .credentials = options.credentials});
   if (!client.ok()) return report_usage(client.status(), options.output, console);
   const ExitCode code = ask(options, **client, console);
   // Otherwise gRPC would end its threads one by one, which takes as long as the request did.

@@ -19,6 +19,7 @@ struct KeptClient {
   client::Client& client;
   std::chrono::steady_clock::duration
       took{};  // the last command, from its first request to its last
+  client::Credentials credentials{};
 };
 
 struct Console {

@@ -45,6 +45,7 @@ class Del : public ClientCommand {
     flags.token("--token", write_.token, "Causal token from a get of this key");
     flags.session(write_.session_file);
     flags.request_id(write_.request_id);
+    flags.first_attempt(write_);
     flags.durability(write_.durability, "What the write survives: the process, or power loss [os]");
     flags.on("--if-current", if_current_, "Only if the key has not changed since --token was read");
     flags.base64("Keys are given as base64");

@@ -72,7 +72,8 @@ DeleteResult delete_collection(const std::string& key, const Options& options,
                         .key = key,
                         .leaf = std::move(entry.leaf),
                         .change = {.kind = client::LeafChange::Kind::kRemove},
-                        .request_id = write.request_id});
+                        .request_id = write.request_id,
+                        .first_attempt = write.first_attempt});
     return true;
   });
   if (!read.ok()) return OperationResult(read.failure());

@@ -11,11 +11,14 @@ enum ExitCode : int {
   kUsage = 2,        // or bad input, also where a node says so
   kUnreachable = 3,  // no node could be reached
   kNotAllowed = 4,
-  kRefused = 5,    // certainly not applied, or a read that too few replicas answered
-  kUnknown = 6,    // a write that may have been stored
-  kSiblings = 7,   // several values where one was asked for
-  kCondition = 8,  // not met: it exists already, or has changed; or a watch's token is too old
-  kTimedOut = 9,   // what was waited for has not come true
+  kRefused = 5,      // certainly not applied, or a read that too few replicas answered
+  kUnknown = 6,      // a write that may have been stored
+  kSiblings = 7,     // several values where one was asked for
+  kCondition = 8,    // not met: it exists already, or has changed; or a watch's token is too old
+  kTimedOut = 9,     // what was waited for has not come true
+  kLockLost = 10,    // while the command of kv lock ran
+  kCannotRun = 126,  // that command; these two as in a shell
+  kNoSuchProgram = 127,
   kInterrupted = 128 + 2,  // by SIGINT, after tidying up
 };
 

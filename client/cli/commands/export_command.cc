@@ -151,13 +151,29 @@ class Export : public ClientCommand {
     return std::nullopt;
   }
 
+  static client::Result<client::UserList> users_to_save(const Options& options,
+                                                        client::Client& client,
+                                                        Exporter& exporter) {
+    auto users = client.users(user_options(options), true);
+    if (users.ok()) return users;
+    if (users.failure().code == absl::StatusCode::kPermissionDenied)
+      exporter.remark("this backup lacks the users, whom only an admin may read");
+    else if (users.failure().code != absl::StatusCode::kUnimplemented)
+      return users;
+    return client::UserList{};
+  }
+
   // The definitions go first, so that an import can refuse them before it has written anything.
   static std::optional<client::Failure> write_all(const Options& options, client::Client& client,
                                                   Exporter& exporter) {
     if (auto old = old_node(client.status(options.timeout)); old.has_value()) return old;
     const auto buckets = client.buckets(options.timeout, options.level);
     if (!buckets.ok()) return buckets.failure();
+    const auto users = users_to_save(options, client, exporter);
+    if (!users.ok()) return users.failure();
     exporter.write_line(BackupEdge{});
+    if (users->login_required) exporter.write_line(LoginRule{.is_required = true});
+    for (const client::User& user : users->users) exporter.write_line(user);
     for (const client::Bucket& bucket : *buckets) exporter.write_line(bucket);
     for (const client::Bucket& bucket : *buckets) {
       const std::uint64_t before = exporter.records();
@@ -216,7 +232,8 @@ map, and what the keys of Redis clients hold. A value that expires has the time
 of its end with it, in JSON lines only. docs/import.md shows how to edit an
 export, and how to open it in a spreadsheet.
 
---all prints a backup: the definitions of all buckets, and their records. The
+--all prints a backup: the definitions of all buckets, their records, and the
+users with the hashes of their passwords (see kv user restore). The
 last line says that it is whole. Clients may go on writing; what they write
 meanwhile may be in the backup or not. docs/backup.md says more. If only one node
 is left, --level one saves what it has.

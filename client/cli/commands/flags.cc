@@ -223,6 +223,15 @@ Flag Flags::request_id(std::string& target) {
   return flag;
 }
 
+Flag Flags::first_attempt(WriteFlags& write) {
+  later_.push_back([&write] {
+    if (!write.first_attempt || !write.request_id.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError("--first-attempt needs --request-id");
+  });
+  return on("--first-attempt", write.first_attempt,
+            "That id has never been sent; a strict key that is written often must be told");
+}
+
 Flag Flags::durability(client::Durability& target, Description description) {
   const Choices<client::Durability> choices = {{"os", client::Durability::kOs},
                                                {"disk", client::Durability::kDisk}};

@@ -105,6 +105,7 @@ class Flags {
   Flag token(const std::string& name, std::string& target, Description description);
   Flag session(std::string& file);
   Flag request_id(std::string& target);
+  Flag first_attempt(WriteFlags& write);
   Flag durability(client::Durability& target, Description description);
   Flag format(std::optional<RecordFormat>& target, const std::string& fallback);
 

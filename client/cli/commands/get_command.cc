@@ -97,6 +97,9 @@ With -o json: key, values, token, replicas, agreed. "agreed" is false when the
 replicas asked did not hold the same versions; the value is then the newest. If
 a value is not UTF-8, "values_base64" replaces "values".
 
+Of a strict key it is the latest value, and "fence" is that of its write, as a
+text. --level one also works without a majority, and may show any other value.
+
 --session FILE makes this request part of a session, whatever the levels and
 nodes of its requests:
   a get sees what earlier puts, dels and incrs of the session have written

@@ -19,7 +19,8 @@ client::Failure explained(client::Failure failure, const Options& options, clien
   if (!buckets.ok()) return failure;
   const bool has_counters =
       std::any_of(buckets->begin(), buckets->end(), [&](const client::Bucket& each) {
-        return each.name == options.bucket && policy_named(each.policy).adds;
+        return each.name == options.bucket &&
+               (policy_named(each.policy).adds || each.policy == "strict");
       });
   if (!has_counters)
     absl::StrAppend(&failure.message,
@@ -41,6 +42,7 @@ class Incr : public ClientCommand {
     flags.parsed("BY", "", set_amount, "How much; may be negative [1]");
     flags.session(write_.session_file);
     flags.request_id(write_.request_id);
+    flags.first_attempt(write_);
     flags.durability(write_.durability, "What the write survives: the process, or power loss [os]");
     flags.base64("The key is given as base64");
   }
@@ -57,7 +59,10 @@ class Incr : public ClientCommand {
       return file.save(
           report(explained(added.failure(), options, client), true, options.output, console),
           options, console);
-    const auto sum = client.get(key_, read_options(options, session));
+    // Of a strict key it is this addition's own; a get could show that of a later one.
+    const client::Result<client::GetResult> sum =
+        added->sum.has_value() ? client::GetResult{.values = {absl::StrCat(*added->sum)}}
+                               : client.get(key_, read_options(options, session));
     return file.save(print(*added, sum, options, console), options, console);
   }
 
@@ -112,6 +117,9 @@ once (kv put --help). Without a request id it may count twice.
 
 A delete sets the counter to 0. If another node adds to the counter at the same
 time, what that node had added before is kept.
+
+In a bucket of policy strict it prints the number that this addition has made:
+if all only add, no two get the same. After exit code 6 one may be left out.
 
 Examples
   kv bucket create visits --policy counter

@@ -5,7 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "kv/credentials.h"
 #include "kv/types.h"
+#include "kv/users.h"
 
 namespace kv::cli {
 
@@ -22,6 +24,8 @@ struct Options {
   OutputFormat output = OutputFormat::kRaw;
   bool base64 = false;                   // keys and values are given and printed as base64
   std::vector<std::string> arguments{};  // as they were typed
+  client::Credentials credentials{};     // with the password only in ClientCommand::ask()
+  std::string password_file{};
 };
 
 // What a write takes beside its key and value. Each command has flags for some of it.
@@ -32,6 +36,7 @@ struct WriteFlags {
   client::Durability durability = client::Durability::kOs;
   client::Condition condition = client::Condition::kNone;
   std::chrono::milliseconds ttl{};
+  bool first_attempt = false;  // with that request id
 };
 
 inline client::WriteOptions write_options(const Options& options, const WriteFlags& flags,
@@ -44,7 +49,8 @@ inline client::WriteOptions write_options(const Options& options, const WriteFla
           .condition = flags.condition,
           .ttl = flags.ttl,
           .session = session,
-          .request_id = flags.request_id};
+          .request_id = flags.request_id,
+          .first_attempt = flags.first_attempt};
 }
 
 inline client::ReadOptions read_options(const Options& options,
@@ -53,6 +59,10 @@ inline client::ReadOptions read_options(const Options& options,
           .level = options.level,
           .timeout = options.timeout,
           .session = session};
+}
+
+inline client::UserOptions user_options(const Options& options) {
+  return {.level = options.level, .timeout = options.timeout};
 }
 
 inline client::BatchOptions batch_options(const Options& options, client::Durability durability) {

@@ -35,9 +35,16 @@ Json node_json(const client::NodeStatus& node) {
   json["cluster"] = report.cluster;
   json["version"] = report.version;
   add_numbers(json, report.numbers);
+  json["login_required"] = report.login_required;
+  json["users_unknown"] = report.users_unknown;
+  json["tls"] = !report.tls_required.empty();
+  json["tls_required"] = report.tls_required;
+  for (const client::NodeReport::Connections& open : report.connections)
+    json["connections"][open.port] = {{"plain", open.plain}, {"tls", open.tls}};
   json["peers"] = Json::array();
   for (const client::NodeReport::Peer& peer : report.peers) {
-    Json& added = json["peers"].emplace_back(Json{{"id", peer.id}, {"alive", peer.alive}});
+    Json& added =
+        json["peers"].emplace_back(Json{{"id", peer.id}, {"alive", peer.alive}, {"tls", peer.tls}});
     add_numbers(added, peer.numbers);
   }
   return json;
@@ -78,11 +85,14 @@ Json write_json(const std::string& key, const client::WriteResult& result, bool 
   json["token"] = client::encode_token(result.token);
   json["acks"] = result.acks;
   json["coordinator"] = result.coordinator;
+  // As text: many readers of JSON would round it.
+  if (result.fence != 0) json["fence"] = absl::StrCat(result.fence);
   return json;
 }
 
 std::string write_line(const client::WriteResult& result) {
-  return absl::StrCat("ok dot=", client::format_dot(result.dot), " acks=", result.acks, "\n");
+  return absl::StrCat("ok dot=", client::format_dot(result.dot), " acks=", result.acks,
+                      result.fence == 0 ? "" : absl::StrCat(" fence=", result.fence), "\n");
 }
 
 Table write_table() { return Table({"KEY", "DOT", "ACKS", "COORDINATOR"}); }
@@ -100,6 +110,7 @@ Json get_json(const std::string& key, const client::GetResult& result, bool base
   json["token"] = client::encode_token(result.token);
   json["replicas"] = result.replicas;
   json["agreed"] = result.agreed;
+  if (result.fence != 0) json["fence"] = absl::StrCat(result.fence);
   return json;
 }
 
@@ -165,6 +176,7 @@ Json failure_json(const client::Failure& failure, bool is_write) {
   Json json = {{"error", failure.message}, {"code", absl::StatusCodeToString(failure.code)}};
   if (is_write)
     json["outcome"] = failure.outcome == client::Outcome::kUnknown ? "unknown" : "not_applied";
+  if (failure.retry_after.count() > 0) json["retry_after_ms"] = failure.retry_after.count();
   if (failure.dot.has_value()) {
     json["dot"] = client::format_dot(*failure.dot);
     json["token"] = client::encode_token(failure.token);
@@ -201,8 +213,11 @@ ExitCode print_write(const Options& options, const std::string& key,
       console.out << to_line(write_json(key, *result, options.base64));
       break;
     case OutputFormat::kTable: {
-      Table table = write_table();
-      table.add(write_row(key, *result, options.base64));
+      Table table = result->fence == 0 ? write_table()
+                                       : Table({"KEY", "DOT", "ACKS", "COORDINATOR", "FENCE"});
+      std::vector<std::string> row = write_row(key, *result, options.base64);
+      if (result->fence != 0) row.push_back(absl::StrCat(result->fence));
+      table.add(std::move(row));
       console.out << table.take();
       break;
     }

@@ -19,6 +19,7 @@ class Put : public ClientCommand {
     flags.token("--token", write_.token, "Causal token from a get of this key");
     flags.session(write_.session_file);
     flags.request_id(write_.request_id);
+    flags.first_attempt(write_);
     flags.durability(write_.durability, "What the write survives: the process, or power loss [os]");
     ttl_given_ =
         flags.duration("--ttl", write_.ttl, "How long the value exists [as the bucket says]");
@@ -85,7 +86,8 @@ that get returned.
 if it has changed since the token was read. One node decides this for all writes
 of the key, so of several at the same time one wins. While the network is split,
 or a node fails or returns, there may be two winners; the bucket's policy then
-resolves the conflict. So this is no lock.
+resolves the conflict. Only in a bucket of policy strict is there never more than
+one; see kv lock.
 
 --ttl 30s (ms, s, m, h or d): after that time the key is as if deleted. Expiry
 uses the nodes' clocks. An expired value never reveals an older one, and is
@@ -106,7 +108,8 @@ twice: a put may replace what others wrote in between. A counter counts it once.
 Details: docs/design/request-ids.md.
 
 Prints "ok dot=... acks=..." on standard error; with -o json: key, dot, token,
-acks, coordinator.
+acks, coordinator. Of a strict key also its fence, a number that grows with each
+write; in JSON it is a text.
 
 Examples
   kv put user:1 Ada --level all --durability disk

@@ -7,6 +7,7 @@
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/health.h"
 #include "client/cli/commands/output.h"
+#include "client/cli/commands/users/openness.h"
 #include "client/cli/text/human.h"
 
 namespace kv::cli {
@@ -96,7 +97,10 @@ class Status : public ClientCommand {
     if (!any) {
       std::vector<std::string> reasons;
       reasons.reserve(nodes.size());
-      for (const client::NodeStatus& node : nodes) reasons.push_back(node.failure);
+      for (const client::NodeStatus& node : nodes) {
+        if (node.refusal.has_value()) return report(*node.refusal, false, options.output, console);
+        reasons.push_back(node.failure);
+      }
       const client::Failure failure{
           .code = absl::StatusCode::kUnavailable,
           .message = absl::StrCat("no node could be reached: ", absl::StrJoin(reasons, "; ")),
@@ -118,6 +122,10 @@ class Status : public ClientCommand {
       console.out << to_line(status_json(nodes));
     else
       console.out << health_line(nodes, client, options.timeout) << status_table(nodes, console);
+    console.out.flush();
+    if (options.output != OutputFormat::kJson)
+      for (const std::string& line : openness(nodes))
+        console.err << remark_line(line, options.output);
     return finish_output(kOk, options.output, console);
   }
 };
@@ -127,10 +135,10 @@ class Status : public ClientCommand {
 CommandEntry status_command() {
   constexpr const char* kHelp = R"help(
 Asks the endpoints, and every member of the cluster that they name. Exit code 0
-if at least one answers, 3 if none does.
+if at least one answers, 3 if none does, 4 if they refuse the login.
 
 The first line says how the cluster is. On a narrow terminal the table has fewer
-columns.
+columns. Standard error says whether it is open to everybody.
 
   KEYS        of all buckets, also those of Redis clients
   OWES        writes that other nodes are not known to have; while clients
@@ -174,7 +182,13 @@ With -o json one object: nodes[], each with
                        because they were being written, keys in which replicas
                        with the same writes differed, those repaired here, and
                        complete passes
-  peers[]              id, alive, unreachable_ms, debt_dots, debt_age_ms, and
+  login_required, users, users_unknown
+                       a node that cannot know the users refuses all clients
+  tls, tls_required, certificate_expires_ms (from now), connections (by port)
+  access               logins and requests that were refused, and those without
+                       a login
+  strict               operations on strict keys that it coordinated
+  peers[]              id, alive, tls, unreachable_ms, debt_dots, debt_age_ms,
                        transfers_owed (partitions that the peer will get as a
                        whole)
 )help";

@@ -31,6 +31,26 @@ void restore_terminal() {
   if (is_changed.exchange(false)) ::tcsetattr(STDIN_FILENO, TCSANOW, &original);
 }
 
+HiddenInput::HiddenInput() {
+  struct sigaction action {};
+  action.sa_handler = [](int number) {
+    restore_terminal();
+    ::signal(number, SIG_DFL);
+    ::raise(number);
+  };
+  ::sigaction(SIGINT, &action, &old_interrupt_);
+  if (!is_in_foreground() || ::tcgetattr(STDIN_FILENO, &original) != 0) return;
+  termios now = original;
+  now.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+  is_changed = true;
+  ::tcsetattr(STDIN_FILENO, TCSANOW, &now);
+}
+
+HiddenInput::~HiddenInput() {
+  restore_terminal();
+  ::sigaction(SIGINT, &old_interrupt_, nullptr);
+}
+
 Keyboard::Keyboard(const Console& console) {
   // A process in the background would be stopped.
   if (!console.in_is_terminal || !console.out_is_terminal || !is_in_foreground()) return;

@@ -1,6 +1,8 @@
 // The terminal of the process: its width, and single keys that a person presses.
 #pragma once
 
+#include <signal.h>
+
 #include <chrono>
 #include <cstddef>
 #include <optional>
@@ -28,7 +30,19 @@ class Keyboard {
   bool is_open_ = false;
 };
 
-// The terminal as it was before the Keyboard. A signal handler may call it.
+// While one exists, the lines that a person types are not shown. Not together with a Keyboard.
+class HiddenInput {
+ public:
+  HiddenInput();
+  ~HiddenInput();
+  HiddenInput(const HiddenInput&) = delete;
+  HiddenInput& operator=(const HiddenInput&) = delete;
+
+ private:
+  struct sigaction old_interrupt_ {};
+};
+
+// The terminal as it was before either. A signal handler may call it.
 void restore_terminal();
 
 }  // namespace kv::cli

@@ -77,7 +77,9 @@ class Top : public ClientCommand {
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     const Interrupt interrupt;
     Keyboard keyboard(console);
-    look(client, options);  // to compare with
+    // The first look is to compare with.
+    if (const auto denial = client::denial_among(look(client, options)); denial.has_value())
+      return report(*denial, false, options.output, console);
     for (std::uint64_t looks = 0; count_ == 0 || looks < count_; ++looks) {
       const Clock::time_point next = looked_ + interval_;
       bool quits = false;

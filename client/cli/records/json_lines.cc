@@ -252,7 +252,8 @@ absl::Status first_error(std::initializer_list<absl::Status> statuses) {
 }
 
 bool is_binary(absl::string_view name) {
-  return name == "key" || name == "value" || name == "element" || name == "path" || name == "merge";
+  return name == "key" || name == "value" || name == "element" || name == "path" ||
+         name == "merge" || name == "prefix";
 }
 
 std::string member(absl::string_view name, const std::string& bytes, bool base64) {
@@ -370,6 +371,49 @@ absl::StatusOr<JsonLine> parse_edge(const Members& members) {
   return edge;
 }
 
+absl::StatusOr<std::vector<client::Right>> parse_rights(absl::string_view text) {
+  const auto list = nlohmann::json::parse(text.begin(), text.end());
+  const auto is_right = [](const nlohmann::json& each) { return each.contains("bucket"); };
+  if (!list.is_array() || !std::all_of(list.begin(), list.end(), is_right))
+    return absl::InvalidArgumentError(R"("rights" must be a list of objects with a "bucket")");
+  std::vector<client::Right> rights;
+  for (const nlohmann::json& each : list) {
+    const std::string object = each.dump();
+    const absl::StatusOr<Members> members = split_members(object);
+    if (!members.ok()) return members.status();
+    client::Right& right = rights.emplace_back();
+    absl::Status status = first_error({members->check_names({"bucket", "prefix", "write"}),
+                                       take_text(*members, "bucket", right.bucket),
+                                       take_text(*members, "prefix", right.prefix),
+                                       take_flag(*members, "write", right.write)});
+    if (!status.ok()) return status;
+  }
+  return rights;
+}
+
+absl::StatusOr<JsonLine> parse_user(const Members& members) {
+  client::User user;
+  absl::StatusOr<std::vector<client::Right>> rights = parse_rights(members.find("rights")->text);
+  absl::Status status = first_error(
+      {members.check_names({"user", "admin", "rights", "requests_per_s", "password_hash"}),
+       rights.status(), take_text(members, "user", user.name),
+       take_flag(members, "admin", user.permissions.admin),
+       take_number(members, "requests_per_s", UINT32_MAX, user.permissions.requests_per_s),
+       take_text(members, "password_hash", user.password_hash)});
+  if (!status.ok()) return status;
+  user.permissions.rights = *std::move(rights);
+  user.has_password = !user.password_hash.empty();
+  return user;
+}
+
+absl::StatusOr<JsonLine> parse_login_rule(const Members& members) {
+  LoginRule rule;
+  absl::Status status = first_error({members.check_names({"login_required"}),
+                                     take_flag(members, "login_required", rule.is_required)});
+  if (!status.ok()) return status;
+  return rule;
+}
+
 // MongoDB writes some texts and numbers as objects with their type: {"$oid":"5f1b"}.
 absl::string_view without_type(absl::string_view value) {
   absl::string_view name;
@@ -426,6 +470,24 @@ std::string format_json_line(const BackupEdge& edge) {
                      : absl::StrCat("{\"backup\":\"begin\",\"version\":", kBackupVersion, "}");
 }
 
+std::string format_json_line(const client::User& user) {
+  const client::Permissions& may = user.permissions;
+  const auto add_right = [](std::string* out, const client::Right& right) {
+    absl::StrAppend(out, "{", member("bucket", right.bucket, false), ",",
+                    member("prefix", right.prefix, false),
+                    ",\"write\":", right.write ? "true" : "false", "}");
+  };
+  return absl::StrCat(
+      "{", member("user", user.name, false), ",\"admin\":", may.admin ? "true" : "false",
+      ",\"rights\":[", absl::StrJoin(may.rights, ",", add_right),
+      "],\"requests_per_s\":", may.requests_per_s,
+      user.has_password ? "," + member("password_hash", user.password_hash, false) : "", "}");
+}
+
+std::string format_json_line(const LoginRule& rule) {
+  return absl::StrCat("{\"login_required\":", rule.is_required ? "true" : "false", "}");
+}
+
 absl::StatusOr<JsonLine> parse_line(absl::string_view line) {
   const absl::StatusOr<absl::string_view> object = object_in(line);
   if (!object.ok()) return object.status();
@@ -434,6 +496,9 @@ absl::StatusOr<JsonLine> parse_line(absl::string_view line) {
   if (members->find("backup") != nullptr) return parse_edge(*members);
   if (members->find("name") != nullptr && members->find("policy") != nullptr)
     return parse_bucket(*members);
+  if (members->find("user") != nullptr && members->find("rights") != nullptr)
+    return parse_user(*members);
+  if (members->find("login_required") != nullptr) return parse_login_rule(*members);
   return parse_record(*members);
 }
 
@@ -474,7 +539,7 @@ absl::StatusOr<Record> parse_json_line(absl::string_view line) {
   absl::StatusOr<JsonLine> parsed = parse_line(line);
   if (!parsed.ok()) return parsed.status();
   if (Record* record = std::get_if<Record>(&*parsed); record != nullptr) return std::move(*record);
-  return absl::InvalidArgumentError("a bucket, or the edge of a backup, and no record");
+  return absl::InvalidArgumentError("a bucket, a user or the edge of a backup, and no record");
 }
 
 }  // namespace kv::cli

@@ -8,10 +8,12 @@
 //   {"bucket":"tags","key":"ada","element":"red"}                                     of a set
 //   {"key":"ada","path":["address","city"],"policy":"register","value":"London"}      of a map
 //
-// A backup holds other lines, too: its buckets, as `kv bucket ls -o json` prints them, and its edges.
+// A backup holds other lines, too: its buckets, as `kv bucket ls -o json` prints them, its users, and its edges.
 //
 //   {"name":"web","policy":"lww","ttl_ms":0}
 //   {"name":"redis0","policy":"redis","ttl_ms":0,"spread":true}
+//   {"user":"ada","admin":false,"rights":[{"bucket":"web","prefix":"","write":true}],"requests_per_s":0,"password_hash":"..."}
+//   {"login_required":true}
 //   {"backup":"begin","version":1}   {"backup":"end","records":3}
 //
 //   parse_line(format_json_line(line)) == line, for any bytes
@@ -26,18 +28,21 @@
 #include <variant>
 
 #include "client/cli/records/record.h"
+#include "kv/users.h"
 
 namespace kv::cli {
 
 // Deeper nesting is refused.
 inline constexpr std::size_t kMaxJsonDepth = 256;
 
-using JsonLine = std::variant<Record, client::Bucket, BackupEdge>;
+using JsonLine = std::variant<Record, client::Bucket, BackupEdge, client::User, LoginRule>;
 
 // Without the line's end. `base64`: keys and values in base64 even where they are text.
 std::string format_json_line(const Record& record, bool base64);
 std::string format_json_line(const client::Bucket& bucket);
 std::string format_json_line(const BackupEdge& edge);
+std::string format_json_line(const client::User& user);  // with the permissions that count
+std::string format_json_line(const LoginRule& rule);
 
 // kInvalidArgument says what is wrong, and where for what is no JSON. Does not check sizes.
 absl::StatusOr<JsonLine> parse_line(absl::string_view line);

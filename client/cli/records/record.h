@@ -35,4 +35,11 @@ struct BackupEdge {
   friend bool operator==(const BackupEdge&, const BackupEdge&) = default;
 };
 
+// In a backup: whether clients had to log in.
+struct LoginRule {
+  bool is_required = false;
+
+  friend bool operator==(const LoginRule&, const LoginRule&) = default;
+};
+
 }  // namespace kv::cli

@@ -94,7 +94,7 @@ class Shell {
   Shell(const Options& options, client::Client& client, Console& console)
       : console_(console),
         printed_(console.out),
-        kept_{options.endpoints, client, {}},
+        kept_{options.endpoints, client, {}, options.credentials},
         settings_{{{"BUCKET", "--bucket", options.bucket},
                    {"LEVEL", "--level", options.level_given ? name_of(options.level) : ""},
                    {"TIMEOUT", "--timeout", absl::StrCat(options.timeout.count(), "ms")},
@@ -180,6 +180,16 @@ class Shell {
         meant.empty() ? "; HELP lists them" : "; " + absl::StrReplaceAll(meant, {{"kv ", ""}}));
   }
 
+  // Also the empty ones, or the environment would count again. The password is kept, so its file is not read again.
+  std::vector<std::pair<std::string, std::string>> login_flags() const {
+    const client::Credentials& own = kept_.credentials;
+    return {{"--tls-authority", own.authority_file},
+            {"--tls-certificate", own.certificate_file},
+            {"--tls-key", own.key_file},
+            {"--user", own.user},
+            {"--password-file", ""}};
+  }
+
   // What the line does not set itself is as the shell has it.
   int run_words(const Words& words, Console console) {
     Words all = {"kv", "--endpoints", endpoints_};
@@ -194,6 +204,10 @@ class Shell {
     for (const Setting& setting : settings_)
       if (!setting.value.empty() && !is_given(setting.flag))
         all.insert(all.end(), {setting.flag, setting.value});
+    for (const auto& [flag, value] : login_flags())
+      if (!is_given(flag)) all.insert(all.end(), {flag, value});
+    if (kept_.credentials.plain_password && !is_given("--plain-password"))
+      all.emplace_back("--plain-password");
     all.insert(all.end(), words.begin(), words.end());
     std::vector<const char*> argv;
     argv.reserve(all.size());

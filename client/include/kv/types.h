@@ -203,6 +203,7 @@ struct WriteOptions {
   // the answer of the first. Its cost and limits: docs/design/request-ids.md.
   std::string request_id{};
   // Nobody has sent a request with this id before: that saves the node a question to the others.
+  // A strict key that is written often needs it (docs/strict.md).
   bool first_attempt = false;
   std::string sticky_to{};  // as in ReadOptions
 };

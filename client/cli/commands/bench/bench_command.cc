@@ -86,6 +86,7 @@ class Bench : public ClientCommand {
     flags.seconds("--seconds", duration_, "How long to measure [10]");
     flags.seconds("--warmup", warmup_, "How long to run before that [2]");
     flags.durability(durability_, "What writes survive: the process, or power loss [os]");
+    flags.choice("--policy", policy_, names({"lww", "strict"}), "Of the records' bucket [lww]");
     flags.on("--keep", keep_, "Leave the records there for the next run");
   }
 
@@ -104,7 +105,7 @@ class Bench : public ClientCommand {
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     client::load::Workload workload(mix_, records_);
     const auto generator = LoadGenerator::create({.endpoints = measured_nodes(options, client),
-                                                  .bucket = kBenchBucket,
+                                                  .bucket = bench_bucket(policy_),
                                                   .level = options.level,
                                                   .durability = durability_,
                                                   .timeout = options.timeout,
@@ -113,7 +114,8 @@ class Bench : public ClientCommand {
                                                   .rate = rate_,
                                                   .value_size = value_size_,
                                                   .warmup = warmup_,
-                                                  .duration = duration_},
+                                                  .duration = duration_,
+                                                  .credentials = options.credentials},
                                                  workload);
     if (!generator.ok()) {
       return report({.code = generator.status().code(),
@@ -127,7 +129,8 @@ class Bench : public ClientCommand {
     DataSet data(client, {.records = records_,
                           .value_size = value_size_,
                           .level = options.level,
-                          .timeout = options.timeout});
+                          .timeout = options.timeout,
+                          .policy = policy_});
     const auto show = [&screen](const char* what, std::uint64_t done, std::uint64_t total) {
       if (!screen.wants_progress()) return;
       screen.progress(absl::StrCat(what, with_commas(done),
@@ -240,6 +243,7 @@ class Bench : public ClientCommand {
                                                                   : "all";
     Json json = {
         {"workload", workload_},
+        {"policy", policy_},
         {"records", records_},
         {"value_size", value_size_},
         {"callers", callers_},
@@ -264,6 +268,7 @@ class Bench : public ClientCommand {
   }
 
   std::string workload_;
+  std::string policy_ = "lww";
   client::load::Mix mix_;
   std::uint64_t records_ = 100'000;
   std::uint64_t value_size_ = 100;
@@ -296,7 +301,8 @@ The last six are the workloads of YCSB, with zipfian keys except for d.
 The records are in a bucket of their own, kv_bench, and are removed at the end,
 also after Ctrl-C; a second Ctrl-C ends the command at once. With --keep they
 stay, and the next run with the same --records and --value-size starts faster.
-Run one kv bench at a time on a cluster.
+Run one kv bench at a time on a cluster. With --policy strict the bucket is
+kv_bench_strict, and each write is on the disks of a majority.
 
 With --pipeline N, N operations travel in one request. Each then takes as long
 as its request does. Errors are counted apart from the times, and the exit code

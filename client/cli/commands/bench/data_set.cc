@@ -69,19 +69,21 @@ class Sender {
 }  // namespace
 
 client::BatchOptions DataSet::batch_options() const {
-  return {.bucket = kBenchBucket, .level = options_.level, .timeout = options_.timeout};
+  return {.bucket = bucket_, .level = options_.level, .timeout = options_.timeout};
 }
 
 std::optional<client::Failure> DataSet::prepare(const Progress& progress) {
-  auto made = client_.create_bucket({.name = kBenchBucket, .policy = "lww"}, options_.timeout);
-  if (!made.ok()) return made.failure();
+  auto made = client_.create_bucket({.name = bucket_, .policy = options_.policy}, options_.timeout);
+  // Who is no admin can use the bucket that one has made.
+  if (!made.ok() && made.failure().code != absl::StatusCode::kPermissionDenied)
+    return made.failure();
   const auto found = client_.get(
-      kLabel, {.bucket = kBenchBucket, .level = options_.level, .timeout = options_.timeout});
+      kLabel, {.bucket = bucket_, .level = options_.level, .timeout = options_.timeout});
   if (!found.ok()) return found.failure();
   const bool same = found->values == std::vector<std::string>{label(options_)};
   if (!found->values.empty()) {
     // From now on the data is a run's, and complete again only when that has ended.
-    const auto removed = client_.del(kLabel, {.bucket = kBenchBucket,
+    const auto removed = client_.del(kLabel, {.bucket = bucket_,
                                               .level = options_.level,
                                               .timeout = options_.timeout,
                                               .token = found->token});
@@ -129,7 +131,7 @@ std::optional<client::Failure> DataSet::clear(const Progress& progress) {
   Sender sender(client_, batch_options(), 0);
   std::uint64_t removed = 0;
   const auto scanned =
-      client_.scan({.bucket = kBenchBucket, .level = options_.level, .timeout = options_.timeout},
+      client_.scan({.bucket = bucket_, .level = options_.level, .timeout = options_.timeout},
                    [&](client::ScanEntry&& entry) {
                      ++removed;
                      return sender.add({.kind = client::Operation::Kind::kDelete,
@@ -160,7 +162,7 @@ std::optional<client::Failure> DataSet::finish(std::uint64_t inserted, bool keep
   if (failure.has_value() || !leave) return failure;
   const auto kept =
       client_.put(kLabel, label(options_),
-                  {.bucket = kBenchBucket, .level = options_.level, .timeout = options_.timeout});
+                  {.bucket = bucket_, .level = options_.level, .timeout = options_.timeout});
   return kept.ok() ? std::nullopt : std::optional(kept.failure());
 }
 

@@ -5,18 +5,22 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "kv/client.h"
 
 namespace kv::cli {
 
-inline constexpr const char* kBenchBucket = "kv_bench";
+inline std::string bench_bucket(const std::string& policy) {
+  return policy == "lww" ? "kv_bench" : "kv_bench_" + policy;
+}
 
 struct DataSetOptions {
   std::uint64_t records = 0;
   std::uint64_t value_size = 0;
   client::Level level = client::Level::kQuorum;
   std::chrono::milliseconds timeout = client::kDefaultTimeout;
+  std::string policy = "lww";
 };
 
 class DataSet {
@@ -26,7 +30,7 @@ class DataSet {
 
   // `client` outlives this.
   DataSet(client::Client& client, const DataSetOptions& options)
-      : client_(client), options_(options) {}
+      : client_(client), options_(options), bucket_(bench_bucket(options.policy)) {}
 
   // Makes the bucket, and stores the records unless an earlier run has left the same ones. What else the bucket holds is
   // removed. Waits for a while until all replicas have them.
@@ -46,6 +50,7 @@ class DataSet {
 
   client::Client& client_;
   const DataSetOptions options_;
+  const std::string bucket_;
   std::uint64_t stored_ = 0;  // how many of the records may be there
 };
 

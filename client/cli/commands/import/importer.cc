@@ -17,7 +17,8 @@ bool concerns_one_record(const client::Failure& failure) {
   if (failure.outcome != client::Outcome::kNotApplied) return false;
   switch (failure.code) {
     case absl::StatusCode::kInvalidArgument:
-    case absl::StatusCode::kAlreadyExists:       // in a bucket where the first write wins
+    case absl::StatusCode::
+        kAlreadyExists:  // in a bucket where the first write wins, or a strict one
     case absl::StatusCode::kFailedPrecondition:  // too many siblings
     case absl::StatusCode::kOutOfRange:          // a counter's sum
       return true;
@@ -115,6 +116,12 @@ bool Importer::take(NumberedRecord next) {
   if (auto* bucket = std::get_if<client::Bucket>(&*next.content); bucket != nullptr) {
     if (buckets_.empty()) first_bucket_line_ = next.line;
     buckets_.push_back(std::move(*bucket));
+    return true;
+  }
+  // A file of records from anywhere must not be able to make an admin.
+  if (!std::holds_alternative<Record>(*next.content)) {
+    if (!std::exchange(has_users_, true))
+      log_.remarked("the backup has users, whom import leaves out: kv user restore FILE adds them");
     return true;
   }
   if (!make_buckets()) return false;

@@ -68,6 +68,7 @@ class Importer {
   ImportLog log_;
   std::vector<client::Bucket> buckets_;  // of a backup, not made yet
   std::uint64_t first_bucket_line_ = 0;
+  bool has_users_ = false;
   int open_backups_ = 0;  // that lack their last line; in a sorted one it comes first
   std::uint64_t last_line_read_ = 0;
   std::uint64_t last_line_sent_ = 0;

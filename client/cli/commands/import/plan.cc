@@ -96,10 +96,14 @@ absl::StatusOr<std::vector<PlannedWrite>> plan(Record record, const PlanContext&
   } else {
     operation.value = std::move(record.value);
   }
+  // An old value in place of a newer one would give out numbers again, or take a lock from its holder.
+  const bool is_strict = policy == "strict";
+  if (is_strict) operation.condition = client::Condition::kIfAbsent;
   // One write without an id keeps its whole batch from being repeated, so all writes to a map have one. What is put into a Redis key
   // may be put again.
   const PolicyEntry traits = policy_named(policy);
-  if (traits.keeps_each || traits.adds || traits.first_wins || !operation.leaf.policy.empty()) {
+  if (traits.keeps_each || traits.adds || traits.first_wins || is_strict ||
+      !operation.leaf.policy.empty()) {
     operation.request_id = absl::StrCat(context.run, ":", context.line);
     operation.first_attempt = true;
   }

@@ -26,7 +26,8 @@ std::optional<client::Failure> Targets::load() {
       loaded_ = true;
       return std::nullopt;
     }
-    if (std::chrono::steady_clock::now() + kPause >= deadline) return found.failure();
+    if (is_denial(found.failure()) || std::chrono::steady_clock::now() + kPause >= deadline)
+      return found.failure();
     std::this_thread::sleep_for(kPause);
   }
 }
