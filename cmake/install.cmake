@@ -4,6 +4,7 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 install(TARGETS kvnode COMPONENT server)
+install(PROGRAMS scripts/dunlin-certificates TYPE BIN COMPONENT server)
 install(TARGETS kv COMPONENT client)
 
 # Manual, completions and service are made when they are installed: the first two are what the programs print, and the prefix may

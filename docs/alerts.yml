@@ -74,6 +74,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left. Below 64 MiB it refuses new values."
 
+      - alert: DunlinCertificateExpires
+        expr: dunlin_certificate_expires_seconds < 14 * 86400
+        annotations:
+          summary: "The certificate of {{ $labels.instance }}, or its authority, ends in {{ $value | humanizeDuration }}. Replace the files of [tls]."
+
       - alert: DunlinMergeFunctionBroken
         expr: increase(dunlin_merges_broken_total[1h]) > 0
         annotations:

@@ -68,7 +68,6 @@ class Page {
 std::optional<double> number(const Message& message, const FieldDescriptor& field) {
   const auto& reflection = *message.GetReflection();
   if (field.is_repeated() || field.name() == "incarnation") return std::nullopt;
-  if (field.has_presence() && !reflection.HasField(message, &field)) return std::nullopt;
   switch (field.cpp_type()) {
     case FieldDescriptor::CPPTYPE_UINT64:
       return static_cast<double>(reflection.GetUInt64(message, &field));
@@ -100,9 +99,14 @@ void add_field(Page& page, const std::string& prefix, MetricType type, const Fie
     name += "_total";
   else if (absl::EndsWith(name, "_total"))  // only counters end so
     name = "all_" + name.substr(0, name.size() - 6);
-  for (const Source& source : sources)
-    if (const auto value = number(*source.message, field); value.has_value())
-      page.add(prefix + name, help_of(field), type, source.labels, *value / unit);
+  for (const Source& source : sources) {
+    const auto value = number(*source.message, field);
+    if (!value.has_value()) continue;
+    page.begin(prefix + name, help_of(field), type);
+    // What is absent is not 0, which might raise an alert.
+    if (!field.has_presence() || source.message->GetReflection()->HasField(*source.message, &field))
+      page.value("", source.labels, *value / unit);
+  }
 }
 
 void add_fields(Page& page, const std::string& prefix, MetricType type,

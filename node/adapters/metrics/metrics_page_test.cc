@@ -45,6 +45,7 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
                    "dunlin_peer_alive{peer=\"n2\"} 1", "dunlin_peer_alive{peer=\"n3\"} 0",
                    "dunlin_peer_debt_age_seconds{peer=\"n3\"} 12.4"}));
   EXPECT_THAT(page, Not(HasSubstr("incarnation")));
+  EXPECT_THAT(page, Not(HasSubstr("\ndunlin_certificate_expires"))) << "it has none";
 }
 
 TEST(MetricsPage, ExplainsEachMetricWithTheCommentOfItsField) {

@@ -7,7 +7,12 @@
 #include <algorithm>
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
+#include <cstdlib>
+#include <filesystem>
 #include <thread>
+
+#include "node/adapters/tls/handshake.h"
+#include "node/adapters/tls/setup.h"
 
 namespace kv {
 namespace {
@@ -89,6 +94,59 @@ TEST_F(ConnectionTest, WhatIsSentFirstOvertakesWhatWaits) {
   EXPECT_LT(std::find(order.begin(), order.end(), "urgent") - order.begin(), kMessages / 2);
   connection_->close("enough");
   running.join();
+}
+
+absl::Status start_with_new_certificates(tls::Setup& setup) {
+  std::string dir = testing::TempDir() + "certificates-XXXXXX";
+  if (::mkdtemp(dir.data()) == nullptr) return absl::InternalError("no folder");
+  const std::string make = "\"$KV_SOURCE_DIR/scripts/dunlin-certificates\" >/dev/null --dir " + dir;
+  EXPECT_EQ(std::system((make + " authority && " + make + " node n1 localhost").c_str()), 0);
+  absl::Status started = setup.start({dir + "/n1.crt", dir + "/n1.key", dir + "/ca.crt"});
+  std::filesystem::remove_all(dir);
+  return started;
+}
+
+// The kernel stops taking in the middle of a message that is sealed as a whole.
+TEST(ConnectionWithTls, WhatIsSentFirstOvertakesOnlyWhatIsNotSealed) {
+  constexpr std::size_t kMessages = 400;
+  tls::Setup setup;
+  ASSERT_EQ(start_with_new_certificates(setup), absl::OkStatus());
+  boost::asio::io_context io;
+  tcp::acceptor acceptor(io, {boost::asio::ip::address_v4::loopback(), 0});
+  tcp::socket calling(io);
+  calling.connect(acceptor.local_endpoint());
+  tcp::socket called = acceptor.accept();
+  std::vector<std::shared_ptr<Connection>> ends;
+  const auto keep = [&](tcp::socket& socket) {
+    return [&](absl::StatusOr<tls::Begun> begun) {
+      if (begun.ok())
+        ends.push_back(
+            std::make_shared<Connection>(std::move(socket), 0, std::move(begun->filter)));
+    };
+  };
+  tls::call(calling, setup, keep(calling));
+  tls::answer(called, &setup, tls::Port::kPeer, "", keep(called));
+  io.run();
+  ASSERT_EQ(ends.size(), 2U);
+
+  const std::string message(50'000, 'x');
+  std::string order;
+  ends[0]->start({[](const std::vector<Frame>&) {}, [](const std::string&) {}});
+  ends[1]->start({[&](const std::vector<Frame>& frames) {
+                    for (const Frame& frame : frames)
+                      order += frame.bytes == message ? "m" : frame.bytes;
+                    if (order.size() > kMessages) ends[1]->close("enough");
+                  },
+                  [](const std::string&) {}});
+  for (std::size_t i = 0; i <= kMessages; ++i) {
+    std::string frame;
+    append_frame(frame, i < kMessages ? message : "!");
+    i < kMessages ? ends[0]->send(frame) : ends[0]->send_first(frame);
+  }
+  io.restart();
+  io.run();
+  EXPECT_EQ(order.size(), kMessages + 1);
+  EXPECT_LT(order.find('!'), kMessages / 2);
 }
 
 }  // namespace

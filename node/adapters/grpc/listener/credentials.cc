@@ -1,8 +1,10 @@
 #include "node/adapters/grpc/listener/credentials.h"
 
 #include <grpc/grpc_security.h>
+#include <grpc/support/log.h>
 #include <grpcpp/security/tls_credentials_options.h>
 
+#include <cstdio>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +14,15 @@
 
 namespace kv {
 namespace {
+
+// gRPC would write a line for each handshake that fails, without saying whose. The node's log has that, once.
+void log_all_but_tls(gpr_log_func_args* line) {
+  const std::string_view file = line->file;
+  if (line->severity == GPR_LOG_SEVERITY_ERROR &&
+      (file.ends_with("ssl_transport_security.cc") || file.ends_with("secure_endpoint.cc")))
+    return;
+  std::fprintf(stderr, "gRPC: %s:%d: %s\n", line->file, line->line, line->message);
+}
 
 // Only gRPC's interface for C asks for the certificates before each handshake.
 class CurrentCredentials final : public grpc::ServerCredentials {
@@ -65,6 +76,7 @@ class NodeVerifier final : public grpc::experimental::ExternalCertificateVerifie
 }  // namespace
 
 std::shared_ptr<grpc::ServerCredentials> credentials_of_server(const tls::Setup& setup) {
+  gpr_set_log_function(log_all_but_tls);
   return std::make_shared<CurrentCredentials>(setup);
 }
 

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Makes in the current folder what the tests need: certificates, good and bad, and the messages for Python.
+set -euo pipefail
+PATH=$KV_SOURCE_DIR/scripts:$PATH
+
+for dir in . strange; do
+  dunlin-certificates --dir $dir authority
+  dunlin-certificates --dir $dir node n1 127.0.0.1 localhost
+done
+dunlin-certificates --days 7 node renewed 127.0.0.1 localhost
+dunlin-certificates user ada
+ln -s . live
+
+openssl req -new -key n1.key -subj /CN=node | openssl x509 -req -CA ca.crt -CAkey ca.key -days -1 -out expired.crt
+cp n1.key expired.key
+
+# As the authority of a company would make one.
+openssl req -x509 -key ada.key -subj /CN=between -CA ca.crt -CAkey ca.key -days 30 -out between.crt
+openssl req -x509 -newkey rsa:2048 -nodes -keyout chained.key -subj /CN=node -CA between.crt -CAkey ada.key -days 90 \
+  -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1 -out chained.crt
+cat between.crt >>chained.crt
+
+protoc -I "$KV_SOURCE_DIR/proto" --python_out=. kv/v1/kv.proto
