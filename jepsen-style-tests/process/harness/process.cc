@@ -60,8 +60,10 @@ std::string content_of(int fd) {
 }
 
 std::vector<std::string> environment_with(const std::map<std::string, std::string>& added) {
-  static const std::set<std::string> kOfKv = {"KV_ENDPOINTS", "KV_BUCKET", "KV_LEVEL", "KV_TIMEOUT",
-                                              "KV_OUTPUT"};
+  static const std::set<std::string> kOfKv = {
+      "KV_TLS_AUTHORITY", "KV_TLS_CERTIFICATE", "KV_TLS_KEY",        "KV_USER",
+      "KV_PASSWORD",      "KV_PASSWORD_FILE",   "KV_PLAIN_PASSWORD", "KV_ENDPOINTS",
+      "KV_BUCKET",        "KV_LEVEL",           "KV_TIMEOUT",        "KV_OUTPUT"};
   std::vector<std::string> result;
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string text = *entry;
