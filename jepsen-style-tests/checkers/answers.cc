@@ -80,7 +80,8 @@ using Shown = std::unordered_map<std::string_view, const Operation*>;
 
 void check_answers(const History& history, const Rules& rules, Verdict& verdict) {
   for (const Operation& op : history.operations) {
-    if (op.outcome == Outcome::kOk && !is_by_redis(op)) check_level(history, op, verdict);
+    if (op.outcome == Outcome::kOk && !is_by_redis(op) && !is_strict(history.setup, op))
+      check_level(history, op, verdict);
     const std::int64_t latest_us = op.start_us + op.timeout_us + rules.late_us;
     if (op.timeout_us > 0 && op.end_us > latest_us && !stalled(history, op.start_us, op.end_us))
       verdict.add(Demand::kAnswered,
@@ -134,8 +135,9 @@ void check_values(const KeyOperations& key, Verdict& verdict) {
 
 void check_dots(const History& history, Verdict& verdict) {
   std::vector<std::pair<Dot, const Operation*>> all;
+  // Writes of a strict key may share a version.
   for (const Operation& op : history.operations)
-    if (is_write(op) && op.dot) all.emplace_back(op.dot, &op);
+    if (is_write(op) && op.dot && !is_strict(history.setup, op)) all.emplace_back(op.dot, &op);
   std::sort(all.begin(), all.end());
   for (std::size_t i = 1; i < all.size(); ++i)
     if (all[i].first == all[i - 1].first && !are_one_write(*all[i].second, *all[i - 1].second))

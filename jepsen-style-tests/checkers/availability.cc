@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "jepsen-style-tests/checkers/checkers.h"
 
@@ -36,14 +37,16 @@ class Able {
         !reaches_for_long(setup_.places[op.client % setup_.places.size()], op.node, at_us))
       return false;
     // A command whose answer decides something is carried out by one node for all.
+    const bool by_majority = is_strict(setup_, op);
     const bool is_sent_on =
-        setup_.nodes.size() > setup_.replicas ||
+        by_majority || setup_.nodes.size() > setup_.replicas ||
         (is_by_redis(op) && (op.kind == history::Kind::kAdd || op.kind == history::Kind::kCommand));
     if (is_sent_on && !may_forward(op.node, at_us)) return false;
     std::uint32_t missing = 0;
     for (const std::string& other : setup_.nodes)
       missing += reaches_for_long(op.node, other, at_us) ? 0 : 1;
-    return needed_at(op.level, setup_.replicas) + missing <= setup_.replicas;
+    return needed_at(by_majority ? history::Level::kQuorum : op.level, setup_.replicas) + missing <=
+           setup_.replicas;
   }
 
  private:
@@ -105,7 +108,7 @@ class Able {
 
 // The node refused it for what it asked, not for the state that the cluster is in.
 bool is_refused_for_itself(const Operation& op) {
-  return absl::StartsWith(op.error, "FAILED_PRECONDITION") ||
+  return op.unmet || absl::StartsWith(op.error, "FAILED_PRECONDITION") ||
          absl::StartsWith(op.error, "ALREADY_EXISTS") || absl::StartsWith(op.error, "ABORTED") ||
          // What the session has seen may be on nodes only that are away.
          (op.session > 0 && absl::StrContains(op.error, "stale"));
@@ -117,12 +120,8 @@ bool changes_within(const std::vector<Condition>& conditions, std::size_t next,
   return next < conditions.size() && conditions[next].at_us <= end_us;
 }
 
-}  // namespace
-
-void check_availability(const history::History& history, const Rules& rules, Verdict& verdict) {
-  std::vector<const Operation*> failed;
-  for (const Operation& op : history.operations)
-    if (op.outcome != Outcome::kOk && !is_refused_for_itself(op)) failed.push_back(&op);
+void check_failures(const history::History& history, std::vector<const Operation*> failed,
+                    const Rules& rules, Verdict& verdict) {
   std::sort(failed.begin(), failed.end(),
             [](const Operation* a, const Operation* b) { return a->start_us < b->start_us; });
   Able able(history.setup, rules);
@@ -146,6 +145,29 @@ void check_availability(const history::History& history, const Rules& rules, Ver
                                rules.grace_us / 1'000'000, " s"),
                   {op});
   }
+}
+
+}  // namespace
+
+void check_availability(const history::History& history, const Rules& rules, Verdict& verdict) {
+  std::vector<const Operation*> failed;
+  std::vector<const Operation*> failed_strict;
+  std::set<std::string_view> requests;
+  for (const Operation& op : history.operations) {
+    const bool by_majority = is_strict(history.setup, op);
+    // A strict key remembers its latest requests only.
+    const bool is_repeated =
+        by_majority && !op.request.empty() && !requests.insert(op.request).second;
+    if (op.outcome == Outcome::kOk || is_refused_for_itself(op) ||
+        (is_repeated && op.outcome == Outcome::kUnknown))
+      continue;
+    (by_majority ? failed_strict : failed).push_back(&op);
+  }
+  Rules own = rules;
+  if (history.setup.is_orderly) own.grace_us = 0;
+  check_failures(history, std::move(failed), own, verdict);
+  own.round_trip_ms /= 3;  // a vote takes more round trips, and waits for the one before it
+  check_failures(history, std::move(failed_strict), own, verdict);
 }
 
 }  // namespace kv::check

@@ -7,6 +7,7 @@ Verdict check(const history::History& history, const Rules& rules) {
   check_answers(history, rules, verdict);
   check_availability(history, rules, verdict);
   if (!history.complete) return verdict;
+  check_progress(history, verdict);
   check_dots(history, verdict);
   const std::vector<KeyOperations> keys = by_key(history);
   for (const KeyOperations& key : keys) {
@@ -19,6 +20,11 @@ Verdict check(const history::History& history, const Rules& rules) {
     if (key.policy == "set") check_elements(history, key, verdict);
     if (key.policy == "siblings") check_siblings(history, key, verdict);
     if (key.policy == "counter") check_counter(history, key, verdict);
+    if (key.policy == "strict") {
+      check_strict(history, key, verdict);
+      check_expiry(history, key, rules, verdict);
+    }
+    if (key.policy == "locks") check_lock(history, key, verdict);
   }
   check_one_server(history, keys, rules, verdict);
   check_watch(history, keys, verdict);

@@ -60,6 +60,11 @@ void check_elements(const history::History& history, const KeyOperations& key, V
 // One key of policy counter. Attempts of one request are one addition.
 void check_counter(const history::History& history, const KeyOperations& key, Verdict& verdict);
 
+// One strict key (strict/linearizable.h). Attempts of one request are one operation, with one answer. Each read counts as one of a majority.
+void check_strict(const history::History& history, const KeyOperations& key, Verdict& verdict);
+// One lock: holders and their lines follow each other as their fences do. Only wrong clocks let two be sure of it at the same time.
+void check_lock(const history::History& history, const KeyOperations& key, Verdict& verdict);
+
 // Any commands of Redis, of stretches of time that have keys of their own: answered as a single server could have done it, where nothing
 // has split the network and nothing took so long that a node may have gone on alone.
 inline constexpr std::int64_t kStretchUs = 80'000;
@@ -80,6 +85,9 @@ void check_convergence(const history::History& history, const std::vector<KeyOpe
 
 // Who should have been able to serve did.
 void check_availability(const history::History& history, const Rules& rules, Verdict& verdict);
+
+// A cluster that refuses nearly everything gives no wrong answer, and must not pass for that.
+void check_progress(const history::History& history, Verdict& verdict);
 
 // All of them. A history that was cut short is not judged by what may be missing from it: only answers are checked.
 Verdict check(const history::History& history, const Rules& rules = {});

@@ -34,6 +34,10 @@ namespace kv::check {
     "a read in a session shows what the session wrote or saw, or what is later")                   \
   X(kOneServer, "one-server",                                                                      \
     "while the network is whole, Redis clients are told what a single server could have told")     \
+  X(kLinearizable, "linearizable",                                                                 \
+    "the answers about a strict key have one order that fits their times, and its fences grow")    \
+  X(kOneHolder, "one-holder",                                                                      \
+    "a lock has one holder at a time, and none writes to its file after a later one has")          \
   X(kWatchOnce, "watch-once", "a watcher is told of a write once, as of its key and its value")    \
   X(kWatchComplete, "watch-complete",                                                              \
     "a watcher is told of every write that its node takes after it began, and of each key last "   \
@@ -46,6 +50,7 @@ namespace kv::check {
   X(kConverges, "converges", "once all is mended, every node gives the same answer at ONE")        \
   X(kAvailable, "available",                                                                       \
     "a node that has been sound and connected to enough others for a while does what it is asked") \
+  X(kProgress, "progress", "so many writes succeed among the faults that the run shows something") \
   X(kAnswered, "answered", "every request is answered by its deadline")                            \
   X(kAlive, "alive", "no node ends by itself")
 

@@ -23,8 +23,10 @@ enum class Kind : std::uint8_t {
   kInsert,  // of an element in a set
   kErase,
   kElements,  // reads all elements of a set
-  kCommand    // any of Redis: its words are the value, and its answer in words is what is read
+  kCommand,   // any of Redis: its words are the value, and its answer in words is what is read
+  kLock       // takes a lock; its times are those of taking it, and then it works for `amount` ms
 };
+enum class If : std::uint8_t { kAlways, kAbsent, kCurrent };
 enum class Level : std::uint8_t { kOne, kQuorum, kAll };
 enum class Durability : std::uint8_t { kOs, kDisk };
 // What the client was told. A read that failed is kNotApplied.
@@ -73,6 +75,17 @@ struct Operation {
   std::vector<Dot> dots{};
   std::vector<std::string> replicas{};
   bool agreed = false;
+
+  // Of a strict key:
+  If only_if = If::kAlways;
+  std::string current{};  // the value that kCurrent asks for; empty: none
+  std::uint64_t current_fence = 0;
+  bool unmet = false;  // not applied because of its condition; or another has the lock
+  std::uint64_t fence = 0;
+  std::int64_t sum = 0;  // that an addition made
+  // Of a lock that was taken:
+  std::int64_t held_until_us = 0;      // when its holder was last sure of it
+  std::vector<std::uint64_t> lines{};  // of the file that it protects: those that the holder wrote
 };
 
 inline bool is_write(const Operation& op) {
@@ -166,7 +179,18 @@ struct Setup {
   std::vector<std::string> watched{};  // buckets
   // Nodes joined and left meanwhile: `nodes` are the members in the end, and these have been at some time.
   std::vector<std::string> others{};
+  std::string security{};           // for people: what TLS and users there were; empty: none
+  std::uint32_t least_percent = 0;  // of the writes to each bucket must succeed
+  // Nodes were only stopped in order, and count as out until all heard them again: nobody needs time to notice anything.
+  bool is_orderly = false;
 };
+
+// Whether a majority decides the keys of a bucket. "locks" is a strict bucket whose keys are taken as locks.
+inline bool is_strict(const std::string& policy) { return policy == "strict" || policy == "locks"; }
+inline bool is_strict(const Setup& setup, const Operation& op) {
+  const auto policy = setup.policies.find(op.bucket);
+  return policy != setup.policies.end() && is_strict(policy->second);
+}
 
 struct History {
   Setup setup{};

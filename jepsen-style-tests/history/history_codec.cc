@@ -15,8 +15,9 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::array<const char*, 8> kKinds{"get",    "put",   "delete",   "add",
-                                            "insert", "erase", "elements", "command"};
+constexpr std::array<const char*, 9> kKinds{"get",   "put",      "delete",  "add", "insert",
+                                            "erase", "elements", "command", "lock"};
+constexpr std::array<const char*, 3> kIfs{"always", "absent", "current"};
 constexpr std::array<const char*, 3> kLevels{"one", "quorum", "all"};
 constexpr std::array<const char*, 2> kDurabilities{"os", "disk"};
 constexpr std::array<const char*, 3> kOutcomes{"ok", "not-applied", "unknown"};
@@ -81,6 +82,9 @@ Setup setup_of(const Json& json) {
   get(json, "places", setup.places);
   get(json, "watched", setup.watched);
   get(json, "others", setup.others);
+  get(json, "security", setup.security);
+  get(json, "least_percent", setup.least_percent);
+  get(json, "is_orderly", setup.is_orderly);
   if (setup.nodes.empty() || setup.replicas == 0)
     throw std::invalid_argument("the setup names no nodes or no number of replicas");
   return setup;
@@ -116,6 +120,14 @@ Operation operation_of(const Json& json) {
   get_dots(json, "dots", op.dots);
   get(json, "replicas", op.replicas);
   get(json, "agreed", op.agreed);
+  get_name(json, "only_if", kIfs, op.only_if);
+  get(json, "current", op.current);
+  get(json, "current_fence", op.current_fence);
+  get(json, "unmet", op.unmet);
+  get(json, "fence", op.fence);
+  get(json, "sum", op.sum);
+  get(json, "held_until_us", op.held_until_us);
+  get(json, "lines", op.lines);
   return op;
 }
 
@@ -201,6 +213,9 @@ std::string to_line(const Setup& setup) {
   put(json, "places", setup.places);
   put(json, "watched", setup.watched);
   put(json, "others", setup.others);
+  put(json, "security", setup.security);
+  put(json, "least_percent", setup.least_percent);
+  put(json, "is_orderly", setup.is_orderly);
   return dump("setup", std::move(json));
 }
 
@@ -228,6 +243,14 @@ std::string to_line(const Operation& op) {
   put_dots(json, "dots", op.dots);
   put(json, "replicas", op.replicas);
   put(json, "agreed", op.agreed);
+  if (op.only_if != If::kAlways) json["only_if"] = kIfs[static_cast<std::size_t>(op.only_if)];
+  put(json, "current", op.current);
+  put(json, "current_fence", op.current_fence);
+  put(json, "unmet", op.unmet);
+  put(json, "fence", op.fence);
+  put(json, "sum", op.sum);
+  put(json, "held_until_us", op.held_until_us);
+  put(json, "lines", op.lines);
   return dump("op", std::move(json));
 }
 
@@ -341,6 +364,8 @@ std::string describe(const Operation& op) {
   if (!op.value.empty()) absl::StrAppend(&text, " \"", op.value.substr(0, 40), "\"");
   if (op.ttl_us > 0) absl::StrAppend(&text, " for ", op.ttl_us / 1000, " ms");
   if (op.kind == Kind::kAdd) absl::StrAppend(&text, " ", op.amount);
+  if (op.only_if == If::kAbsent) text += " if absent";
+  if (op.only_if == If::kCurrent) absl::StrAppend(&text, " if it has \"", op.current, "\"");
   absl::StrAppend(&text, " at ", name_of(op.level),
                   op.durability == Durability::kDisk ? " on disk" : "",
                   op.final ? " in the end" : "", ": ", name_of(op.outcome));
@@ -350,6 +375,11 @@ std::string describe(const Operation& op) {
   if (op.dot) absl::StrAppend(&text, ", dot ", to_string(op.dot));
   if (op.hlc > 0) absl::StrAppend(&text, ", time ", op.hlc >> 16, ".", op.hlc & 0xffff);
   if (op.acks > 0) absl::StrAppend(&text, ", acks ", op.acks);
+  if (op.fence > 0) absl::StrAppend(&text, ", fence ", op.fence);
+  if (op.sum != 0) absl::StrAppend(&text, ", sum ", op.sum);
+  if (op.held_until_us > 0)
+    absl::StrAppendFormat(&text, ", held until %.6f s", op.held_until_us / 1e6);
+  if (!op.lines.empty()) absl::StrAppend(&text, ", wrote lines ", absl::StrJoin(op.lines, ","));
   if (is_write(op) || op.outcome != Outcome::kOk) return text;
   return absl::StrCat(text, ", values ", quoted(op.values));
 }

@@ -19,7 +19,10 @@ Setup setup() {
           .policies = {{"b", "lww"}},
           .memory_bytes = 99,
           .places = {"c1", "c2"},
-          .watched = {"b"}};
+          .watched = {"b"},
+          .security = "on",
+          .least_percent = 5,
+          .is_orderly = true};
 }
 
 Operation operation() {

@@ -16,6 +16,11 @@ using history::Level;
 
 const std::vector<Level> kAnyLevel{Level::kOne, Level::kQuorum, Level::kAll};
 
+constexpr Weights kCompareAndSet{
+    .get = 10, .put = 1, .put_seen = 6, .remove = 1, .remove_seen = 1, .put_absent = 2};
+constexpr Weights kNumbers{.get = 1, .add = 3};
+constexpr Weights kLeases{.get = 5, .put_seen = 1, .put_absent = 5};
+
 const std::vector<Workload> kWorkloads{
     {.name = "registers",
      .text = "lww registers, read and written at QUORUM",
@@ -144,6 +149,45 @@ const std::vector<Workload> kWorkloads{
      .text = "all kinds of commands of Redis for the same keys, answered as a single server could",
      .mixes =
          {{.policy = "commands", .weights = {.command = 1}, .bucket = "redis2", .by_redis = true}}},
+    {.name = "strict",
+     .text = "strict keys: compare-and-set, numbers that never repeat, and values that expire",
+     .mixes = {{.policy = "strict", .weights = kCompareAndSet, .keys = 8},
+               {.policy = "strict",
+                .weights = kCompareAndSet,
+                .keys = 8,
+                .bucket = "retried",
+                .with_requests = true},
+               {.policy = "strict",
+                .weights = kNumbers,
+                .keys = 4,
+                .bucket = "numbers",
+                .with_requests = true},
+               {.policy = "strict",
+                .weights = kLeases,
+                .keys = 8,
+                .bucket = "leases",
+                .expiring_percent = 100}}},
+    {.name = "strict-redis",
+     .text = "the same in strict databases of Redis clients, by SET NX, EVAL and INCRBY",
+     .mixes = {{.policy = "strict",
+                .weights = kCompareAndSet,
+                .keys = 8,
+                .bucket = "redis5",
+                .by_redis = true},
+               {.policy = "strict",
+                .weights = kNumbers,
+                .keys = 4,
+                .bucket = "redis6",
+                .by_redis = true},
+               {.policy = "strict",
+                .weights = kLeases,
+                .keys = 8,
+                .bucket = "redis7",
+                .expiring_percent = 100,
+                .by_redis = true}}},
+    {.name = "locks",
+     .text = "locks whose fence protects a file, to which holders write even if they have lost it",
+     .mixes = {{.policy = "locks", .weights = {.lock = 1}, .keys = 6}}},
     {.name = "mixed",
      .text = "registers, siblings, counters and single-use keys side by side",
      .mixes = {{.weights = {.get = 4, .put = 3, .put_seen = 1, .remove = 1},
@@ -164,24 +208,28 @@ std::string make_value(std::uint32_t client, std::uint64_t number, std::size_t b
   return value;
 }
 
-Kind draw_kind(const Weights& weights, Rng& rng, bool& with_token) {
-  const std::pair<std::uint32_t, std::pair<Kind, bool>> choices[] = {
-      {weights.get, {Kind::kGet, false}},           {weights.put, {Kind::kPut, false}},
-      {weights.put_seen, {Kind::kPut, true}},       {weights.remove, {Kind::kDelete, false}},
-      {weights.remove_seen, {Kind::kDelete, true}}, {weights.add, {Kind::kAdd, false}},
-      {weights.insert, {Kind::kInsert, false}},     {weights.erase, {Kind::kErase, false}},
-      {weights.elements, {Kind::kElements, false}}, {weights.command, {Kind::kCommand, false}}};
+Request draw_kind(const Weights& weights, Rng& rng) {
+  const std::pair<std::uint32_t, Request> choices[] = {
+      {weights.get, {.kind = Kind::kGet}},
+      {weights.put, {.kind = Kind::kPut}},
+      {weights.put_seen, {.kind = Kind::kPut, .with_token = true}},
+      {weights.remove, {.kind = Kind::kDelete}},
+      {weights.remove_seen, {.kind = Kind::kDelete, .with_token = true}},
+      {weights.add, {.kind = Kind::kAdd}},
+      {weights.insert, {.kind = Kind::kInsert}},
+      {weights.erase, {.kind = Kind::kErase}},
+      {weights.elements, {.kind = Kind::kElements}},
+      {weights.command, {.kind = Kind::kCommand}},
+      {weights.put_absent, {.kind = Kind::kPut, .if_absent = true}},
+      {weights.lock, {.kind = Kind::kLock}}};
   std::uint64_t sum = 0;
   for (const auto& choice : choices) sum += choice.first;
   std::uint64_t drawn = rng.below(sum);
-  for (const auto& [weight, kind] : choices) {
-    if (drawn < weight) {
-      with_token = kind.second;
-      return kind.first;
-    }
+  for (const auto& [weight, request] : choices) {
+    if (drawn < weight) return request;
     drawn -= weight;
   }
-  return Kind::kGet;
+  return {};
 }
 
 }  // namespace
@@ -199,6 +247,11 @@ std::string bucket_of(const Mix& mix) {
   return mix.policy == "lww" ? "default" : mix.policy;
 }
 
+bool has_strict_keys(const Workload& workload) {
+  return std::any_of(workload.mixes.begin(), workload.mixes.end(),
+                     [](const Mix& mix) { return history::is_strict(mix.policy); });
+}
+
 Generator::Generator(const Workload& workload, std::uint32_t client, std::uint64_t seed)
     : workload_(workload), client_(client), rng_(seed * 1'000'003 + client) {}
 
@@ -210,14 +263,18 @@ std::string Generator::key_of(const Mix& mix, Kind kind) {
 }
 
 Request Generator::one(const Mix& mix) {
-  Request request{.mix = &mix};
-  request.kind = draw_kind(mix.weights, rng_, request.with_token);
+  Request request = draw_kind(mix.weights, rng_);
+  request.mix = &mix;
+  const bool is_strict = history::is_strict(mix.policy);
   request.key = key_of(mix, request.kind);
   if (request.kind == Kind::kPut) request.value = make_value(client_, ++values_, mix.value_bytes);
   if (request.kind == Kind::kPut && mix.expiring_percent > 0 &&
       rng_.below(100) < mix.expiring_percent)
-    request.ttl_ms = rng_.between(500, 4000);
-  if (request.kind == Kind::kAdd) request.amount = rng_.between(1, 5);
+    request.ttl_ms = is_strict ? rng_.between(100, 800) : rng_.between(500, 4000);
+  if (request.kind == Kind::kAdd) request.amount = is_strict ? 1 : rng_.between(1, 5);
+  // Some work for longer than a lock lasts that cannot be renewed.
+  if (request.kind == Kind::kLock)
+    request.amount = rng_.below(10) == 0 ? rng_.between(1000, 3000) : rng_.between(0, 30);
   if (request.kind == Kind::kInsert || request.kind == Kind::kErase)
     request.value = absl::StrCat("e", rng_.below(kElementsOfASet));
   if (request.kind == Kind::kCommand) {

@@ -20,7 +20,7 @@ namespace kv::workload {
 struct Weights {
   std::uint32_t get = 0;
   std::uint32_t put = 0;  // without a token
-  // With the token of what the client last saw of the key, if it has one.
+  // With the token of what the client last saw of the key, if it has one. Of a strict key: only if that is current.
   std::uint32_t put_seen = 0;
   std::uint32_t remove = 0;       // without a token
   std::uint32_t remove_seen = 0;  // with one; a get where there is none
@@ -29,6 +29,8 @@ struct Weights {
   std::uint32_t erase = 0;
   std::uint32_t elements = 0;  // reads all of a set
   std::uint32_t command = 0;   // any of Redis
+  std::uint32_t put_absent = 0;
+  std::uint32_t lock = 0;
 };
 
 struct Mix {
@@ -61,6 +63,7 @@ const std::vector<Workload>& all();
 const Workload* find(std::string_view name);  // null: none of that name
 
 std::string bucket_of(const Mix& mix);
+bool has_strict_keys(const Workload& workload);
 
 struct Request {
   history::Kind kind = history::Kind::kGet;
@@ -72,7 +75,8 @@ struct Request {
   history::Level level = history::Level::kQuorum;
   history::Durability durability = history::Durability::kOs;
   bool with_token = false;  // if the client has one for the key
-  std::string id{};         // of a write: its request id, like no other's; empty: none
+  bool if_absent = false;
+  std::string id{};  // of a write: its request id, like no other's; empty: none
 };
 
 class Generator {

@@ -12,6 +12,7 @@
 
 #include "jepsen-style-tests/history/history_codec.h"
 #include "jepsen-style-tests/process/jepsen/followers/followers.h"
+#include "jepsen-style-tests/process/jepsen/secure/security.h"
 
 namespace kv::jepsen {
 namespace {
@@ -22,6 +23,8 @@ constexpr const char* kResume = "resume";
 constexpr const char* kPause = "pause";
 constexpr const char* kSurge = "surge ";
 constexpr const char* kAwaitFollowers = "await-followers";
+constexpr const char* kSecure = "secure";
+constexpr const char* kPlain = "plain";
 constexpr const char* kDone = "done\n";
 constexpr std::chrono::seconds kMark{60};  // how long followers may take to be told of it
 
@@ -46,16 +49,18 @@ history::History read_on(const std::filesystem::path& path, const history::Setup
 
 Clients::Clients(const Machine& machine, const std::vector<std::string>& places,
                  const Endpoints& endpoints, const CrowdOptions& options, std::uint32_t most_times,
-                 std::uint64_t seed, const std::filesystem::path& folder, Recorder& recorder)
+                 std::uint64_t seed, Recorder& recorder)
     : recorder_(recorder) {
   const std::size_t count = std::max<std::size_t>(places.size(), 1);
   for (std::size_t i = 0; i < count; ++i) {
-    Group group{.file = folder / absl::StrCat("clients-", i + 1, ".jsonl")};
+    Group group{.file = options.folder / absl::StrCat("clients-", i + 1, ".jsonl")};
     const Json orders = {{"workload", recorder.history().setup.workload},
                          {"nodes", recorder.history().setup.nodes},
                          {"replicas", recorder.history().setup.replicas},
                          {"endpoints", endpoints},
                          {"redis", options.redis},
+                         {"folder", options.folder.string()},
+                         {"is_secure", options.is_secure},
                          {"clients", options.clients},
                          {"most_times", most_times},
                          {"first", i},
@@ -88,6 +93,12 @@ void Clients::surge(std::uint32_t times) { tell(absl::StrCat(kSurge, times)); }
 void Clients::pause() {
   tell(kPause);
   await_done(std::chrono::duration_cast<std::chrono::seconds>(e2e::kDeadline));
+}
+
+void Clients::reconnect(bool is_secure) {
+  pause();
+  tell(is_secure ? kSecure : kPlain);
+  resume();
 }
 
 void Clients::await_followers() {
@@ -147,21 +158,27 @@ int work_as_clients() {
           std::chrono::microseconds(orders.at("begin_us").get<std::int64_t>())));
   const auto endpoints = orders.at("endpoints").get<Endpoints>();
   const auto seed = orders.at("seed").get<std::uint64_t>();
+  const std::filesystem::path folder = orders.at("folder").get<std::string>();
+  const bool is_secure = orders.at("is_secure");
   Crowd crowd(workload, endpoints,
               {.clients = orders.at("clients"),
                .rate = orders.at("rate"),
                .timeout = std::chrono::milliseconds(orders.at("timeout_ms").get<std::int64_t>()),
                .first = orders.at("first"),
                .step = orders.at("step"),
-               .redis = orders.at("redis").get<Endpoints>()},
+               .redis = orders.at("redis").get<Endpoints>(),
+               .folder = folder,
+               .is_secure = is_secure},
               orders.at("most_times"), seed, recorder);
-  Followers followers(workload, followed(endpoints, orders.at("first"), orders.at("step")), seed,
-                      recorder);
+  Followers followers(workload, followed(endpoints, orders.at("first"), orders.at("step")),
+                      is_secure ? worker_of(folder, orders.at("first")) : client::Credentials(),
+                      seed, recorder);
   while (std::getline(std::cin, line)) {
     if (line == kResume) crowd.resume();
     if (line.starts_with(kSurge))
       crowd.surge(static_cast<std::uint32_t>(std::stoul(line.substr(std::string(kSurge).size()))));
     if (line == kPause) crowd.pause();
+    if (line == kSecure || line == kPlain) crowd.reconnect(line == kSecure);
     if (line == kAwaitFollowers) followers.await_mark(kMark);
     if (line != kPause && line != kAwaitFollowers) continue;
     recorder.flush();

@@ -24,11 +24,13 @@ class Clients {
   // be. `recorder` must outlive it.
   Clients(const Machine& machine, const std::vector<std::string>& places,
           const Endpoints& endpoints, const CrowdOptions& options, std::uint32_t most_times,
-          std::uint64_t seed, const std::filesystem::path& folder, Recorder& recorder);
+          std::uint64_t seed, Recorder& recorder);
 
   void resume();
   void pause();  // returns when nothing is under way, and all that was answered is recorded
   void surge(std::uint32_t times);  // 1: as usual
+  // Of clients at work: they go on with new connections, with TLS and a login or without. Followers keep theirs.
+  void reconnect(bool is_secure);
   // Once Followers::mark() has been put: until all followers have been told of it, as far as they are in time; what they were told
   // is recorded then.
   void await_followers();

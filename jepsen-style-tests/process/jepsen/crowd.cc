@@ -116,6 +116,12 @@ void Crowd::surge(std::uint32_t times) {
   changed_.notify_all();
 }
 
+void Crowd::reconnect(bool is_secure) {
+  const std::lock_guard lock(mutex_);
+  is_secure_ = is_secure;
+  ++reconnects_;
+}
+
 bool Crowd::await_turn(std::uint32_t number, Clock::time_point due) {
   std::unique_lock lock(mutex_);
   while (true) {
@@ -131,7 +137,9 @@ bool Crowd::await_turn(std::uint32_t number, Clock::time_point due) {
 }
 
 void Crowd::work(std::uint32_t number) {
-  Session session(endpoints_, options_.redis, number, options_.timeout, recorder_);
+  Session session(endpoints_, options_.redis, number, options_.timeout, options_.folder, recorder_);
+  session.connect(options_.is_secure);
+  std::uint32_t reconnects = 0;
   workload::Generator generator(workload_, number, seed_);
   Asker asker(session, generator, endpoints_, seed_ * 31 + number);
   // Each client waits about twice its share on average, without regularity, less what the call took.
@@ -141,6 +149,7 @@ void Crowd::work(std::uint32_t number) {
     due = std::max(due + asker.draw_pause(2 * share_us),
                    Clock::now() - std::chrono::milliseconds(100));
     if (!await_turn(number, due)) return;
+    if (std::exchange(reconnects, reconnects_) != reconnects_) session.connect(is_secure_);
     asker.take_turn();
     const std::lock_guard lock(mutex_);
     --at_work_;

@@ -22,7 +22,9 @@ struct CrowdOptions {
   // Of all of them those that are here: the first, and each so many after it.
   std::uint32_t first = 0;
   std::uint32_t step = 1;
-  Endpoints redis{};  // where each node listens for Redis clients
+  Endpoints redis{};               // where each node listens for Redis clients
+  std::filesystem::path folder{};  // of the run
+  bool is_secure = false;          // they begin with TLS and a login
 };
 
 class Crowd {
@@ -38,6 +40,7 @@ class Crowd {
   void resume();
   void pause();                     // returns when nothing is under way
   void surge(std::uint32_t times);  // 1: as usual
+  void reconnect(bool is_secure);  // while they pause: each makes new connections before it goes on
 
  private:
   enum class Order { kPause, kWork, kEnd };
@@ -56,6 +59,9 @@ class Crowd {
   Order order_ = Order::kPause;
   std::uint32_t at_work_ = 0;
   std::uint32_t times_ = 1;
+  // Changed only while nobody is at work.
+  bool is_secure_ = options_.is_secure;
+  std::uint32_t reconnects_ = 0;
   std::vector<std::thread> threads_;
 };
 

@@ -205,15 +205,24 @@ void Injector::cut_power(const Spell& spell) {
   nodes_.kill_at_once(nodes);
 }
 
+// Flipped bits may be met at any time until all are equal.
+bool Injector::may_lose_disk(const Spell& spell) const {
+  return std::none_of(states_.begin(), states_.end(), [&spell](const auto& other) {
+    return !spell.nodes.contains(other.first) && (other.second.forgot || other.second.unwell);
+  });
+}
+
 // Faults of data need the node to themselves.
 void Injector::meddle(const std::string& node, const Spell& spell, Begun& begun) {
   State& state = states_.at(node);
-  if (is_taken(node)) {
+  const bool forgets = voters_ && spell.kind != Kind::kPowerLoss;
+  if (is_taken(node) || (forgets && !may_lose_disk(spell))) {
     begun.left_out.insert(node);
     return;
   }
   if (spell.kind == Kind::kPowerLoss) cut_power(spell);
   state.meddled = true;
+  state.forgot |= forgets;
   hold_down(node);
   switch (spell.kind) {
     case Kind::kWipe:
@@ -371,6 +380,17 @@ void Injector::note_members() {
     }
 }
 
+void Injector::note_voters() {
+  constexpr std::int64_t kEveryUs = 200'000;
+  for (auto& [node, state] : states_) {
+    if (!state.forgot || is_taken(node) || recorder_.now_us() - voters_noted_us_ < kEveryUs)
+      continue;
+    state.forgot = !voters_().contains(node);
+    voters_noted_us_ = recorder_.now_us();
+    if (!state.forgot) note_condition();
+  }
+}
+
 bool Injector::all_are_members() const {
   return std::all_of(states_.begin(), states_.end(),
                      [](const auto& state) { return state.second.is_member; });
@@ -378,6 +398,7 @@ bool Injector::all_are_members() const {
 
 void Injector::look_after() {
   note_members();
+  note_voters();
   move_clocks();
   note_memory();
   note_damage();
@@ -419,7 +440,8 @@ void Injector::note_memory() {
 void Injector::note_condition(const std::set<std::string>& in_our_hands, const Directions& broken) {
   history::Condition condition{.at_us = recorder_.now_us(), .out = in_our_hands, .broken = broken};
   for (const auto& [node, state] : states_) {
-    if (state.down + state.paused + state.unsound > 0 || state.unwell || !state.is_member)
+    if (state.down + state.paused + state.unsound > 0 || state.unwell || state.forgot ||
+        !state.is_member)
       condition.out.insert(node);
     if (state.clock_off > 0) condition.clocks_off.insert(node);
   }

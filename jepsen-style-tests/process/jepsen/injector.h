@@ -31,6 +31,12 @@ class Injector {
   void set_reformer(Reformer* reformer) { reformer_ = reformer; }
   bool all_are_members() const;
 
+  // For strict keys, which bear the loss of one disk at a time: from now on none is lost before the node that lost the last one votes
+  // again. `voters` names the nodes that say so of all their replicas.
+  void lose_disks_in_turn(std::function<std::set<std::string>()> voters) {
+    voters_ = std::move(voters);
+  }
+
   // `id`: of the spell, to find it again.
   void begin(std::size_t id, const fault::Spell& spell);
   void end(std::size_t id);
@@ -55,6 +61,7 @@ class Injector {
     bool meddled = false;         // its data is in somebody's hands
     bool may_end = false;         // for what it could not write or read meanwhile
     bool unwell = false;          // bits were flipped, or met, since all were equal
+    bool forgot = false;          // its votes, or will; and has not been seen to vote since
     std::string flipped{};        // where bits were, and may still be, wrong
     std::size_t damage_told = 0;  // lines of its log
     std::size_t put_aside = 0;    // the same
@@ -81,6 +88,8 @@ class Injector {
   void note_damage();
   void move_clocks();
   void note_members();
+  void note_voters();
+  bool may_lose_disk(const fault::Spell& spell) const;
   void note_memory();
   void meddle(const std::string& node, const fault::Spell& spell, Begun& begun);
   void take_foreign_data(const std::string& node, const fault::Spell& spell, Begun& begun);
@@ -97,6 +106,8 @@ class Injector {
   std::map<std::string, std::unique_ptr<e2e::IdleClients>> idle_;  // by the node that has them
   Reformer* reformer_ = nullptr;
   std::function<void(std::int64_t)> surge_;
+  std::function<std::set<std::string>()> voters_;
+  std::int64_t voters_noted_us_ = 0;
   std::int64_t clocks_moved_us_ = 0;
   std::int64_t memory_noted_us_ = 0;
 };

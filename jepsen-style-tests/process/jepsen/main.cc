@@ -1,5 +1,7 @@
 // jepsen: real nodes, real faults, checked histories.
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <csignal>
 #include <fstream>
 #include <iostream>
 #include <random>
@@ -70,6 +72,13 @@ int run_one(RunOptions options) {
       std::cerr << "jepsen: no nemesis \"" << nemesis << "\"; jepsen list names them\n";
       return kUsage;
     }
+  const std::vector<workload::Mix>& mixes = workload::find(options.workload)->mixes;
+  if (options.security == kThereAndBack &&
+      (!options.nemeses.empty() ||
+       std::any_of(mixes.begin(), mixes.end(), [](const auto& mix) { return mix.watched; }))) {
+    std::cerr << "jepsen: there-and-back takes no nemesis, and no workload with watchers\n";
+    return kUsage;
+  }
   if (options.binary.empty()) options.binary = beside("kvnode");
   const RunResult result = run(options);
   std::cout << result.text;
@@ -101,6 +110,10 @@ int main_or_throw(int argc, char** argv) {
   run->add_option("--clients", options.crowd.clients, "Default 10")->check(CLI::Range(1, 200));
   run->add_option("--rate", options.crowd.rate, "Calls a second; default 500")
       ->check(CLI::Range(1, 100'000));
+  run->add_option("--security", options.security,
+                  "TLS for everything, and logins; there-and-back: from plain to that, and back; "
+                  "default off")
+      ->check(CLI::IsMember(std::vector<std::string>{kSecurityOff, kSecurityOn, kThereAndBack}));
   run->add_option("--out", options.folder, "The folder of the results");
   run->add_option("--kvnode", options.binary, "Another program than the kvnode beside this one");
   run->add_flag("--keep-data", options.keep_data, "Leave the nodes' data in the folder, too");
@@ -113,8 +126,9 @@ int main_or_throw(int argc, char** argv) {
   };
   CLI::App* suite = app.add_subcommand("suite", "Many runs, which must all be good");
   suite
-      ->add_option("NAME", suite_options.name,
-                   "ci: known seeds, some six minutes; nightly: every workload under every nemesis")
+      ->add_option(
+          "NAME", suite_options.name,
+          "ci: known seeds, some five minutes; nightly: every workload under every nemesis")
       ->required();
   suite->add_option("--time", suite_options.seconds, "Seconds of faults in each run")
       ->check(CLI::Range(1, 86400));
@@ -122,6 +136,10 @@ int main_or_throw(int argc, char** argv) {
       ->add_option("--seconds", suite_options.limit_s,
                    "Take the runs in any order, and begin no more after this time")
       ->check(CLI::Range(1, 1'000'000));
+  suite
+      ->add_option("--jobs", suite_options.jobs,
+                   "Runs at the same time; default: 2 in ci, 1 in nightly")
+      ->check(CLI::Range(1, 64));
   suite->add_option("--first", suite_options.first, "Begin with this run, counted from 0");
   suite->add_option("--every", suite_options.every, "Only each so many-th run from there")
       ->check(CLI::Range(1, 1'000'000));
@@ -152,6 +170,8 @@ int main_or_throw(int argc, char** argv) {
 }  // namespace kv::jepsen
 
 int main(int argc, char** argv) {
+  // Redis clients write to nodes that have died. Not SIG_IGN, which the nodes would inherit.
+  std::signal(SIGPIPE, [](int) {});
   try {
     return kv::jepsen::main_or_throw(argc, argv);
   } catch (const kv::jepsen::NotPossible& problem) {

@@ -97,7 +97,16 @@ Nodes::Nodes(Machine& machine, std::vector<std::string> names, NodesOptions opti
     if (options_.bad_disks) make_control(node);
     if (options_.fake_clocks) set_clock(node, 0);
   }
-  e2e::write_file(options_.folder / "config.toml", config + settings);
+  config_ = config + settings;
+  configure("");
+}
+
+void Nodes::configure(const std::string& sections) {
+  e2e::write_file(options_.folder / "config.toml", config_ + sections);
+}
+
+void Nodes::reload(const std::string& node) {
+  if (is_running(node)) processes_.at(node)->signal(SIGHUP);
 }
 
 Nodes::~Nodes() = default;

@@ -47,6 +47,10 @@ class Nodes {
   std::size_t times_logged(const std::string& node, std::string_view text) const;
   std::uint64_t resident_bytes(const std::string& node) const;  // 0: it does not run
 
+  // Writes the file of all nodes anew, with these sections at its end. A node reads it when it starts, or is told to.
+  void configure(const std::string& sections);
+  void reload(const std::string& node);
+
   // Does not wait until it answers.
   void start(const std::string& node);
   void kill(const std::string& node);                     // returns when it has ended, as does stop
@@ -92,6 +96,7 @@ class Nodes {
   Machine& machine_;
   const std::vector<std::string> names_;
   const NodesOptions options_;
+  std::string config_;
   std::map<std::string, std::unique_ptr<e2e::Process>> processes_;
   std::map<std::string, std::uint64_t> log_begins_;     // bytes of the log before the last start
   std::map<std::string, bad_disk::Control*> controls_;  // mapped; until this process ends

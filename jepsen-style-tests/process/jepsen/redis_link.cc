@@ -23,7 +23,12 @@ const char* word_for(Level level) {
   return level == Level::kOne ? "ONE" : level == Level::kQuorum ? "QUORUM" : "ALL";
 }
 
-std::vector<std::string> command_of(const Operation& op) {
+// Carries out the command in the further arguments if the key has the first.
+constexpr char kIfCurrentScript[] =
+    "if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return false end "
+    "return redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))";
+
+std::vector<std::string> bare_command_of(const Operation& op) {
   switch (op.kind) {
     case Kind::kGet:
       return {"GET", op.key};
@@ -41,8 +46,35 @@ std::vector<std::string> command_of(const Operation& op) {
       return {"SMEMBERS", op.key};
     case Kind::kCommand:
       return absl::StrSplit(op.value, ' ');
+    case Kind::kLock:
+      break;
   }
   throw std::logic_error("a kind of operation that no client has");
+}
+
+std::vector<std::string> command_of(const Operation& op) {
+  std::vector<std::string> words = bare_command_of(op);
+  if (op.ttl_us > 0) words.insert(words.end(), {"PX", std::to_string(op.ttl_us / 1000)});
+  if (op.only_if == history::If::kAbsent) words.emplace_back("NX");
+  if (op.only_if == history::If::kCurrent) {
+    words.erase(words.begin() + 1);
+    words.insert(words.begin(), {"EVAL", kIfCurrentScript, "1", op.key, op.current});
+  }
+  return words;
+}
+
+// Null: no answer.
+void* ask_over(TlsStream& tls, redisReader* reader, const std::vector<std::string>& args) {
+  std::string bytes = absl::StrCat("*", args.size(), "\r\n");
+  for (const std::string& arg : args) absl::StrAppend(&bytes, "$", arg.size(), "\r\n", arg, "\r\n");
+  if (!tls.write(bytes)) return nullptr;
+  void* reply = nullptr;
+  while (redisReaderGetReply(reader, &reply) == REDIS_OK && reply == nullptr) {
+    bytes = tls.read();
+    if (bytes.empty()) break;
+    redisReaderFeed(reader, bytes.data(), bytes.size());
+  }
+  return reply;
 }
 
 // What a single server would say, too, and not that this command was not carried out.
@@ -81,8 +113,10 @@ RedisAnswer RedisLink::call(Connection& connection, const std::vector<std::strin
     texts.push_back(arg.data());
     sizes.push_back(arg.size());
   }
-  void* reply = redisCommandArgv(connection.context.get(), static_cast<int>(args.size()),
-                                 texts.data(), sizes.data());
+  void* reply = connection.tls
+                    ? ask_over(*connection.tls, connection.context->reader, args)
+                    : redisCommandArgv(connection.context.get(), static_cast<int>(args.size()),
+                                       texts.data(), sizes.data());
   return {static_cast<redisReply*>(reply), [](redisReply* made) { freeReplyObject(made); }};
 }
 
@@ -98,7 +132,14 @@ RedisLink::Connection* RedisLink::connected(const std::string& node) {
                         ++made_};
   if (connection.context == nullptr || connection.context->err != 0) return nullptr;
   redisSetTimeout(connection.context.get(), timeout);
-  const RedisAnswer known = call(connection, {"AUTH", kRedisPassword});
+  std::vector<std::string> login{"AUTH", kRedisPassword};
+  if (!credentials_.authority_file.empty()) {
+    connection.tls =
+        std::make_unique<TlsStream>(connection.context->fd, address.substr(0, colon), credentials_);
+    login = {"AUTH", credentials_.user, credentials_.password};
+    if (credentials_.user.empty()) login = {"PING"};  // the certificate is the login
+  }
+  const RedisAnswer known = call(connection, login);
   if (known == nullptr || known->type != REDIS_REPLY_STATUS) return nullptr;
   return &connections_.emplace(node, std::move(connection)).first->second;
 }
@@ -113,14 +154,19 @@ void RedisLink::send(Operation& op, std::uint32_t replicas) {
   op.session = op.client * kMostConnections + connection->number;
   const std::string node = op.node;
   const auto lost = [&] {
-    fail(op, absl::StrCat("UNAVAILABLE: ", connection->context->errstr), true);
+    fail(op,
+         absl::StrCat("UNAVAILABLE: ",
+                      connection->tls ? "no answer over TLS" : connection->context->errstr),
+         true);
     connections_.erase(node);
   };
   // What has to be said before the command: which database it is about, and its level.
   const std::string database = op.bucket.substr(std::string_view("redis").size());
   for (const std::vector<std::string>& before :
        {std::vector<std::string>{"SELECT", database}, {"CLIENT", "LEVEL", word_for(op.level)}})
-    if (call(*connection, before) == nullptr) {
+    if (const RedisAnswer said = call(*connection, before);
+        said == nullptr || said->type == REDIS_REPLY_ERROR) {
+      if (said != nullptr) return fail(op, {said->str, said->len}, false);
       lost();
       op.outcome = Outcome::kNotApplied;
       return;
@@ -138,6 +184,9 @@ void RedisLink::send(Operation& op, std::uint32_t replicas) {
     if (absl::StartsWith(op.error, "stale")) connections_.erase(node);
     return;
   }
+  op.unmet = op.only_if != history::If::kAlways && answer->type == REDIS_REPLY_NIL;
+  if (op.unmet) return fail(op, "its condition is not met", false);
+  if (op.kind == Kind::kAdd) op.sum = answer->integer;
   op.acks = history::needed_at(op.level, replicas);
   if (is_write(op)) return;
   if (answer->type == REDIS_REPLY_STRING) op.values.emplace_back(answer->str, answer->len);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "jepsen-style-tests/history/history.h"
+#include "jepsen-style-tests/process/jepsen/secure/tls_stream.h"
 
 struct redisContext;
 struct redisReply;
@@ -24,6 +25,12 @@ class RedisLink {
   RedisLink(std::map<std::string, std::string> addresses, std::chrono::milliseconds timeout)
       : addresses_(std::move(addresses)), timeout_(timeout) {}
 
+  // Ends all connections; the next ones are made with these.
+  void reconnect(const client::Credentials& credentials) {
+    connections_.clear();
+    credentials_ = credentials;
+  }
+
   // Sends it, and fills in what became of it: outcome, error, values and who has it.
   void send(history::Operation& op, std::uint32_t replicas);
 
@@ -31,6 +38,7 @@ class RedisLink {
   struct Connection {
     std::unique_ptr<redisContext, void (*)(redisContext*)> context;
     std::uint64_t number = 0;  // unlike that of any other
+    std::unique_ptr<TlsStream> tls{};
   };
 
   Connection* connected(const std::string& node);  // null: the node cannot be reached
@@ -39,6 +47,7 @@ class RedisLink {
   const std::map<std::string, std::string> addresses_;
   const std::chrono::milliseconds timeout_;
   std::map<std::string, Connection> connections_;
+  client::Credentials credentials_;
   std::uint64_t made_ = 0;
 };
 

@@ -27,11 +27,12 @@ constexpr std::uint64_t kStepsToAbort =
 
 class Reformer::Operator {
  public:
-  Operator(const std::map<std::string, std::string>& addresses, std::size_t number,
-           std::uint64_t seed)
+  Operator(const std::map<std::string, std::string>& addresses,
+           const client::Credentials& credentials, std::size_t number, std::uint64_t seed)
       : addresses_(addresses), number_(number), rng_(seed) {
     for (const auto& [node, address] : addresses_) {
-      clients_[node] = client::Client::create({.endpoints = {address}}).value();
+      clients_[node] =
+          client::Client::create({.endpoints = {address}, .credentials = credentials}).value();
       settled_.insert(node);
     }
     thread_ = std::thread([this] { run(); });
@@ -149,9 +150,10 @@ void Reformer::Operator::step() {
     static_cast<void>(now->client->commit_change(planned->version, {}, kAnswerTime));
 }
 
-Reformer::Reformer(const std::map<std::string, std::string>& addresses, std::uint64_t seed) {
+Reformer::Reformer(const std::map<std::string, std::string>& addresses,
+                   const client::Credentials& credentials, std::uint64_t seed) {
   for (std::size_t i = 0; i < fault::kOperators; ++i)
-    operators_.push_back(std::make_unique<Operator>(addresses, i, seed + i));
+    operators_.push_back(std::make_unique<Operator>(addresses, credentials, i, seed + i));
 }
 
 Reformer::~Reformer() = default;

@@ -18,7 +18,8 @@ namespace kv::jepsen {
 class Reformer {
  public:
   // `addresses`: for clients, by the names of all nodes; at first all are members.
-  Reformer(const std::map<std::string, std::string>& addresses, std::uint64_t seed);
+  Reformer(const std::map<std::string, std::string>& addresses,
+           const client::Credentials& credentials, std::uint64_t seed);
   ~Reformer();
 
   void remove(const std::string& node, std::size_t number);  // by the operator of that number

@@ -19,6 +19,7 @@
 #include "jepsen-style-tests/process/jepsen/followers/followers.h"
 #include "jepsen-style-tests/process/jepsen/injector.h"
 #include "jepsen-style-tests/process/jepsen/plot.h"
+#include "jepsen-style-tests/process/jepsen/secure/changeover.h"
 
 namespace kv::jepsen {
 namespace {
@@ -26,6 +27,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::chrono::seconds kConvergence{60};
+// A refusal takes no time, so a short outage has many.
+constexpr std::uint32_t kLeastPercent = 5;
 
 std::vector<std::string> node_names(std::uint32_t count) {
   std::vector<std::string> names;
@@ -64,7 +67,10 @@ history::Setup setup_of(const RunOptions& options, const workload::Workload& wor
                        .replicas = replicas,
                        .policies = {},
                        .memory_bytes = kMostMemoryBytes,
-                       .places = client_places(isolated)};
+                       .places = client_places(isolated),
+                       .security = options.security == kSecurityOff ? "" : options.security,
+                       .least_percent = kLeastPercent,
+                       .is_orderly = options.security == kThereAndBack};
   for (const workload::Mix& mix : workload.mixes) {
     setup.policies[workload::bucket_of(mix)] = mix.policy;
     if (mix.watched) setup.watched.push_back(workload::bucket_of(mix));
@@ -85,6 +91,11 @@ class Run {
 
   void await_ready();
   void make_buckets();
+  void prepare();
+  void connect(const client::Credentials& credentials);
+  std::set<std::string> voters(std::chrono::milliseconds timeout) const;
+  bool can_all_vote() const;
+  void go_there_and_back(Clients& clients);
   void chaos(Clients& clients, std::int64_t round, std::int64_t duration_ms);
   void rest();
   std::string disagreement_of_nodes() const;
@@ -101,6 +112,9 @@ class Run {
   Nodes nodes_;
   Injector injector_;
   Endpoints endpoints_;
+  std::vector<std::string> addresses_;
+  std::optional<Security> security_;
+  client::Credentials credentials_;         // of the operator
   std::unique_ptr<client::Client> client_;  // of all nodes
 };
 
@@ -120,28 +134,84 @@ Run::Run(const RunOptions& options, fs::path folder, bool isolated)
               .bad_disks = some(options, &fault::Nemesis::needs_bad_disks),
               .few_files = some(options, &fault::Nemesis::needs_few_files)}),
       injector_(machine_, nodes_, recorder_) {
-  std::vector<std::string> addresses;
+  crowd_.folder = folder_;
+  crowd_.is_secure = options.security == kSecurityOn;
   for (const std::string& node : nodes_.names()) {
     endpoints_[node] = machine_.client_address(node);
     crowd_.redis[node] = machine_.redis_address(node);
-    addresses.push_back(machine_.client_address(node));
+    addresses_.push_back(machine_.client_address(node));
   }
-  client_ = client::Client::create({.endpoints = addresses}).value();
+  if (options.security == kSecurityOff) return;
+  std::vector<std::string> buckets;
+  for (const auto& [bucket, policy] : history().setup.policies) buckets.push_back(bucket);
+  security_.emplace(folder_, addresses_, buckets);
 }
 
-void Run::go() {
+void Run::connect(const client::Credentials& credentials) {
+  credentials_ = credentials;
+  client_ = client::Client::create({.endpoints = addresses_, .credentials = credentials}).value();
+}
+
+void Run::prepare() {
+  if (crowd_.is_secure) nodes_.configure(security_->settings("everything"));
+  connect(crowd_.is_secure ? security_->stranger() : client::Credentials());
   for (const std::string& node : nodes_.names()) nodes_.start(node);
   await_ready();
   make_buckets();
+  if (crowd_.is_secure) {
+    security_->add_users();
+    security_->require_login(true);
+    connect(admin_of(folder_));
+  }
+  if (!e2e::eventually([this] { return can_all_vote(); }))
+    throw std::runtime_error("the nodes of a new cluster do not vote about strict keys");
+  if (workload::has_strict_keys(workload_))
+    injector_.lose_disks_in_turn([this] { return voters(std::chrono::milliseconds(300)); });
+}
+
+std::set<std::string> Run::voters(std::chrono::milliseconds timeout) const {
+  const auto none_waits = [](const client::NodeReport::Number& number) {
+    return number.name == "strict_waiting" && number.value == 0;
+  };
+  std::set<std::string> all;
+  for (const client::NodeStatus& node : client_->status(timeout))
+    if (node.report.has_value() &&
+        std::any_of(node.report->numbers.begin(), node.report->numbers.end(), none_waits))
+      all.insert(node.id);
+  return all;
+}
+
+bool Run::can_all_vote() const {
+  return !workload::has_strict_keys(workload_) ||
+         voters(std::chrono::seconds(5)).size() == endpoints_.size();
+}
+
+void Run::go_there_and_back(Clients& clients) {
+  const Changeover changeover{*security_,
+                              nodes_,
+                              clients,
+                              recorder_,
+                              [this] { await_ready(); },
+                              [this] { injector_.look_after(); }};
+  clients.resume();
+  changeover.go_there_and_back(options_.seconds * 1000);
+  clients.pause();
+  rest();
+}
+
+void Run::go() {
+  prepare();
   const StallWatch watch(recorder_);
   {
     Clients clients(machine_, history().setup.places, endpoints_, crowd_, greatest_surge(options_),
-                    options_.seed, folder_, recorder_);
+                    options_.seed, recorder_);
     injector_.on_surge(
         [&clients](std::int64_t times) { clients.surge(static_cast<std::uint32_t>(times)); });
-    Reformer reformer(endpoints_, options_.seed);
+    Reformer reformer(endpoints_, credentials_, options_.seed);
     injector_.set_reformer(&reformer);
-    const std::int64_t total_ms = options_.seconds * 1000;
+    const bool changes_over = options_.security == kThereAndBack;
+    if (changes_over) go_there_and_back(clients);
+    const std::int64_t total_ms = changes_over ? 0 : options_.seconds * 1000;
     for (std::int64_t done_ms = 0, round = 0; done_ms < total_ms; ++round) {
       const std::int64_t duration_ms = std::min(options_.round_seconds * 1000, total_ms - done_ms);
       chaos(clients, round, duration_ms);
@@ -155,6 +225,7 @@ void Run::go() {
   await_expiry();
   read_all();
   injector_.look_after();
+  if (crowd_.is_secure && history().rests.back().converged) security_->expect_closed();
   recorder_.complete();
 }
 
@@ -180,7 +251,9 @@ void Run::await_ready() {
 void Run::make_buckets() {
   for (const workload::Mix& mix : workload_.mixes) {
     const std::string bucket = workload::bucket_of(mix);
-    const std::string policy = mix.by_redis ? "redis" : mix.policy;
+    const std::string policy = history::is_strict(mix.policy) ? "strict"
+                               : mix.by_redis                 ? "redis"
+                                                              : mix.policy;
     if (bucket == "default") continue;
     const auto made =
         client_->create_bucket({.name = bucket, .policy = policy}, std::chrono::seconds(20));
@@ -222,7 +295,9 @@ void Run::chaos(Clients& clients, std::int64_t round, std::int64_t duration_ms) 
 std::string Run::disagreement_of_nodes() const {
   std::map<std::string, client::ClusterState> states;
   for (const auto& [node, address] : endpoints_) {
-    auto state = client::Client::create({.endpoints = {address}}).value()->cluster();
+    auto state = client::Client::create({.endpoints = {address}, .credentials = credentials_})
+                     .value()
+                     ->cluster();
     if (!state.ok()) return absl::StrCat(node, ": ", state.failure().message);
     states[node] = *std::move(state);
   }
@@ -237,6 +312,10 @@ void Run::rest() {
         injector_.look_after();
         if (!injector_.all_are_members()) {
           rest.text = "not all nodes are members again";
+          return false;
+        }
+        if (!can_all_vote()) {
+          rest.text = "not all nodes vote about strict keys again";
           return false;
         }
         const auto convergence = client_->converged(std::chrono::seconds(5), true);
@@ -294,10 +373,11 @@ void Run::read_all() {
   const std::int64_t until_us = recorder_.now_us() + kSomeUs;
   std::map<std::string, std::set<std::string>> keys;  // by bucket
   for (const history::Operation& op : history().operations) keys[op.bucket].insert(op.key);
-  Session session(endpoints_, crowd_.redis, crowd_.clients, crowd_.timeout, recorder_);
+  Session session(endpoints_, crowd_.redis, crowd_.clients, crowd_.timeout, folder_, recorder_);
+  session.connect(crowd_.is_secure);
   for (const std::string& node : nodes_.names())
     for (const workload::Mix& mix : workload_.mixes) {
-      if (mix.weights.command > 0) continue;  // judged by their answers alone
+      if (mix.weights.command + mix.weights.lock > 0) continue;  // judged by their answers alone
       const auto& all = keys[workload::bucket_of(mix)];
       for (auto it = all.begin(); it != all.end() && (equal || recorder_.now_us() < until_us);) {
         std::vector<std::string> page;
@@ -322,17 +402,20 @@ RunResult judge(const history::History& history, const fs::path& folder) {
     if (op.final) {
       ++reads_in_the_end;
     } else {
-      ++(op.outcome == history::Outcome::kOk        ? result.acknowledged
-         : op.outcome == history::Outcome::kUnknown ? result.unknown
-                                                    : result.refused);
+      ++(op.outcome == history::Outcome::kOk || op.unmet ? result.acknowledged
+         : op.outcome == history::Outcome::kUnknown      ? result.unknown
+                                                         : result.refused);
     }
   }
   result.text = absl::StrFormat(
-      "%s: %s with %s, seed %d: %d ok, %d refused, %d unknown, %d faults, %d reads in the end\n%s",
+      "%s: %s with %s, seed %d%s: %d ok, %d refused, %d unknown, %d faults, %d reads in the "
+      "end\n%s",
       result.good ? "good" : "VIOLATED", history.setup.workload,
       history.setup.nemeses.empty() ? "no nemesis" : absl::StrJoin(history.setup.nemeses, ","),
-      history.setup.seed, result.acknowledged, result.refused, result.unknown, result.faults,
-      reads_in_the_end, check::to_text(verdict));
+      history.setup.seed,
+      history.setup.security.empty() ? "" : ", security " + history.setup.security,
+      result.acknowledged, result.refused, result.unknown, result.faults, reads_in_the_end,
+      check::to_text(verdict));
   e2e::write_file(folder / "verdict.txt", result.text);
   e2e::write_file(folder / "plot.svg", plot(history));
   nlohmann::json summary = {{"good", result.good},       {"acknowledged", result.acknowledged},

@@ -16,6 +16,11 @@
 
 namespace kv::jepsen {
 
+// TLS for everything and required logins: never, all the time, or from plain to that and back .
+inline constexpr char kSecurityOff[] = "off";
+inline constexpr char kSecurityOn[] = "on";
+inline constexpr char kThereAndBack[] = "there-and-back";
+
 struct RunOptions {
   std::string workload{};
   std::vector<std::string> nemeses{};
@@ -28,6 +33,7 @@ struct RunOptions {
   std::filesystem::path folder{};  // of the results; empty: one in the build folder, by what is run
   std::string binary{};            // kvnode
   bool keep_data = false;
+  std::string security = kSecurityOff;
 };
 
 // What is printed of a run is this, and the evidence.
@@ -45,7 +51,7 @@ struct NotPossible : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Preconditions: the workload and all nemeses exist.
+// Preconditions: the workload and all nemeses exist; there and back with neither nemeses nor watchers.
 RunResult run(const RunOptions& options);
 
 }  // namespace kv::jepsen

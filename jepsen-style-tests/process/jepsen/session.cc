@@ -9,6 +9,8 @@
 
 #include "jepsen-style-tests/checkers/checkers.h"
 #include "jepsen-style-tests/process/harness/process.h"
+#include "jepsen-style-tests/process/jepsen/secure/security.h"
+#include "jepsen-style-tests/process/jepsen/strict/holder.h"
 #include "node/base/hash.h"
 #include "node/causality/token_codec.h"
 #include "node/storage/keys.h"
@@ -30,6 +32,16 @@ client::Durability to_client(history::Durability durability) {
                                                 : client::Durability::kDisk;
 }
 
+client::Condition to_client(history::If only_if) {
+  return only_if == history::If::kAlways   ? client::Condition::kNone
+         : only_if == history::If::kAbsent ? client::Condition::kIfAbsent
+                                           : client::Condition::kIfCurrent;
+}
+
+history::Level final_level(const workload::Mix& mix) {
+  return history::is_strict(mix.policy) ? history::Level::kQuorum : history::Level::kOne;
+}
+
 history::Dot from_client(const client::Dot& dot) { return {dot.actor, dot.counter}; }
 
 // A token states the time of the write that it was returned for. Clients have no business in it; checkers do.
@@ -46,6 +58,9 @@ void fill_failure(Operation& op, const client::Failure& failure, const std::stri
   op.outcome = unknown ? Outcome::kUnknown : Outcome::kNotApplied;
   op.error = absl::StrCat(absl::StatusCodeToString(failure.code), ": ", failure.message);
   op.reached = failure.reached;
+  op.unmet = history::is_strict(policy) && !unknown &&
+             (failure.code == absl::StatusCode::kAlreadyExists ||
+              failure.code == absl::StatusCode::kAborted);
   if (!unknown || !failure.dot.has_value()) return;
   op.dot = from_client(*failure.dot);
   op.hlc = time_of(failure.token, op, policy);
@@ -60,21 +75,30 @@ client::Result<client::OperationAnswer> widen(client::Result<T> result) {
 }  // namespace
 
 Session::Session(const Endpoints& endpoints, const Endpoints& redis, std::uint32_t number,
-                 std::chrono::milliseconds timeout, Recorder& recorder)
-    : number_(number),
+                 std::chrono::milliseconds timeout, std::filesystem::path folder,
+                 Recorder& recorder)
+    : endpoints_(endpoints),
+      folder_(std::move(folder)),
+      number_(number),
       timeout_(timeout),
       recorder_(recorder),
       redis_(redis, timeout),
-      session_number_(number + 1) {
-  for (const auto& [node, address] : endpoints) {
-    auto client = client::Client::create({.endpoints = {address}});
+      session_number_(number + 1) {}
+
+void Session::connect(bool is_secure) {
+  const client::Credentials credentials =
+      is_secure ? worker_of(folder_, number_) : client::Credentials();
+  redis_.reconnect(credentials);
+  clients_.clear();
+  for (const auto& [node, address] : endpoints_) {
+    auto client = client::Client::create({.endpoints = {address}, .credentials = credentials});
     if (!client.ok()) throw std::runtime_error(std::string(client.status().message()));
     clients_[node] = *std::move(client);
   }
 }
 
 Operation Session::prepare(const std::string& node, const workload::Request& request,
-                           std::string& token) const {
+                           std::string& token) {
   Operation op{.kind = request.kind,
                .client = number_,
                .node = node,
@@ -88,6 +112,10 @@ Operation Session::prepare(const std::string& node, const workload::Request& req
                .session = request.mix->in_sessions ? session_number_ : 0,
                .request = request.id,
                .timeout_us = timeout_.count() * 1000};
+  if (history::is_strict(request.mix->policy)) {
+    set_condition(request, op, token);
+    return op;
+  }
   const auto seen = seen_.find({op.bucket, op.key});
   if (request.with_token && seen != seen_.end()) {
     token = seen->second.token;
@@ -99,28 +127,47 @@ Operation Session::prepare(const std::string& node, const workload::Request& req
   return op;
 }
 
+void Session::set_condition(const workload::Request& request, Operation& op, std::string& token) {
+  if (request.if_absent) op.only_if = history::If::kAbsent;
+  if (!request.with_token) return;
+  Seen seen = seen_[{op.bucket, op.key}];
+  if (!request.id.empty()) seen = conditions_.try_emplace(request.id, seen).first->second;
+  if (seen.token.empty() && !request.mix->by_redis) return;
+  op.only_if = history::If::kCurrent;
+  op.current = seen.value;
+  op.current_fence = seen.fence;
+  token = seen.token;
+}
+
 Outcome Session::perform(const std::string& node, const std::vector<workload::Request>& requests) {
   std::vector<Operation> operations;
   std::vector<std::string> tokens(requests.size());
   for (std::size_t i = 0; i < requests.size(); ++i)
     operations.push_back(prepare(node, requests[i], tokens[i]));
-  if (requests.front().mix->by_redis) {
-    Operation& op = operations.front();
-    op.start_us = recorder_.now_us();
-    if (op.kind == history::Kind::kCommand) {
-      op.key = absl::StrCat("t", op.start_us / check::kStretchUs);
-      op.value = absl::StrReplaceAll(op.value, {{"%", op.key + "-"}});
-    }
-    redis_.send(op, recorder_.history().setup.replicas);
-    op.end_us = recorder_.now_us();
-    const Outcome outcome = op.outcome;
-    recorder_.add(std::move(op));
-    return outcome;
-  }
   const std::string& policy = requests.front().mix->policy;
+  if (requests.front().mix->by_redis) return send_by_redis(std::move(operations.front()), policy);
   client::Client& client = *clients_.at(node);
+  if (Operation& op = operations.front(); op.kind == history::Kind::kLock) {
+    const auto failure =
+        hold_lock(client, op, folder_ / ("protected-" + op.key), timeout_, recorder_);
+    if (failure.has_value()) fill_failure(op, *failure, policy);
+    return record(std::move(op), policy);
+  }
   if (requests.size() > 1) return send_batch(client, std::move(operations), tokens, policy);
   return send_one(client, std::move(operations.front()), tokens.front(), *requests.front().mix);
+}
+
+Outcome Session::send_by_redis(Operation op, const std::string& policy) {
+  op.start_us = recorder_.now_us();
+  if (op.kind == history::Kind::kCommand) {
+    op.key = absl::StrCat("t", op.start_us / check::kStretchUs);
+    op.value = absl::StrReplaceAll(op.value, {{"%", op.key + "-"}});
+  }
+  // A strict database must be so for a client that asks for no level.
+  if (history::is_strict(policy)) op.level = history::Level::kOne;
+  redis_.send(op, recorder_.history().setup.replicas);
+  op.end_us = recorder_.now_us();
+  return record(std::move(op), policy);
 }
 
 Outcome Session::send_one(client::Client& client, Operation op, const std::string& token,
@@ -133,6 +180,7 @@ Outcome Session::send_one(client::Client& client, Operation op, const std::strin
                                    .timeout = timeout_,
                                    .token = token,
                                    .durability = to_client(op.durability),
+                                   .condition = to_client(op.only_if),
                                    .ttl = std::chrono::milliseconds(op.ttl_us / 1000),
                                    .session = session,
                                    .request_id = op.request};
@@ -157,6 +205,7 @@ Outcome Session::send_one(client::Client& client, Operation op, const std::strin
       case history::Kind::kElements:
         return read_elements(client, op, timeout_);
       case history::Kind::kCommand:  // only Redis clients
+      case history::Kind::kLock:
         break;
     }
     throw std::logic_error("a kind of operation that no client has");
@@ -225,17 +274,29 @@ Outcome Session::finish(Operation op, const std::string& policy,
     for (const client::Dot& dot : read->dots) op.dots.push_back(from_client(dot));
     op.replicas = read->replicas;
     op.agreed = read->agreed;
+    op.fence = read->fence;
     seen_[{op.bucket, op.key}] = {read->token, op.dots};
   } else {
     const auto& write = std::get<client::WriteResult>(*answer);
     op.dot = from_client(write.dot);
     op.hlc = time_of(write.token, op, policy);
     op.acks = write.acks;
+    op.fence = write.fence;
+    op.sum = write.sum.value_or(0);
     op.coordinator = write.coordinator;
     Seen& seen = seen_[{op.bucket, op.key}];
     seen.token = write.token;
     seen.dots = op.seen;
     seen.dots.push_back(op.dot);
+  }
+  return record(std::move(op), policy);
+}
+
+Outcome Session::record(Operation op, const std::string& policy) {
+  if (history::is_strict(policy) && op.outcome == Outcome::kOk) {
+    Seen& seen = seen_[{op.bucket, op.key}];
+    seen.value = op.values.empty() ? op.value : op.values.front();
+    seen.fence = op.fence;
   }
   const Outcome outcome = op.outcome;
   recorder_.add(std::move(op));
@@ -250,7 +311,7 @@ void Session::read_in_the_end(const std::string& node, const workload::Mix& mix,
   batch.reserve(keys.size());
   for (const std::string& key : keys) batch.push_back({client::Operation::Kind::kGet, key, {}, {}});
   const client::BatchOptions options{.bucket = workload::bucket_of(mix),
-                                     .level = client::Level::kOne,
+                                     .level = to_client(final_level(mix)),
                                      .timeout = std::chrono::seconds(10)};
   std::int64_t start_us = 0;
   client::Result<std::vector<client::OperationResult>> answers = client::Failure{};
@@ -268,7 +329,7 @@ void Session::read_in_the_end(const std::string& node, const workload::Mix& mix,
             .node = node,
             .bucket = options.bucket,
             .key = keys[i],
-            .level = history::Level::kOne,
+            .level = final_level(mix),
             .start_us = start_us,
             .end_us = end_us,
             .timeout_us = 0,

@@ -5,7 +5,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
+#include <future>
 #include <iostream>
+#include <list>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <random>
@@ -18,6 +21,7 @@
 #include "jepsen-style-tests/process/harness/place.h"
 #include "jepsen-style-tests/process/harness/process.h"
 #include "jepsen-style-tests/process/jepsen/planted_bugs.h"
+#include "jepsen-style-tests/process/jepsen/run.h"
 #include "jepsen-style-tests/workloads/workload.h"
 
 namespace kv::jepsen {
@@ -37,20 +41,21 @@ struct Pair {
   std::int64_t seconds = 0;
   std::uint32_t nodes = 3;
   std::uint64_t seed = 1;
+  std::string security = kSecurityOff;
 };
 
-// Each with the same schedule of faults and the same requests every time.
+// Each with the same schedule of faults and the same requests every time. Those that run alone come last.
 const std::vector<Pair> kCi{
+    {"strict", {"members", "wipe"}, 16, 4},
+    {"mixed", {"two-operators", "kill"}, 16, 5},
     {"registers", {"isolate", "kill"}, 16},
     {"registers-any-level", {"one-way", "delay"}, 16},
     {"siblings", {"halves", "file-limit"}, 16},
     {"counter", {"kill-all", "reset"}, 16},
-    {"counter-requests", {"isolate", "busy-stop"}, 10},
     {"append", {"crash-loop", "loss"}, 16},
     {"delete", {"wipe", "flapping"}, 16},
     {"delete", {"roll-back", "duplicate"}, 16},
     {"mixed", {"majority-ring", "kill"}, 16, 5},
-    {"batch", {"swizzle", "slow-link"}, 16},
     {"hot-key", {"clock", "idle-clients"}, 16},
     {"large", {"disk-full", "read-errors"}, 16},
     {"durable", {"blackout"}, 16},
@@ -59,13 +64,30 @@ const std::vector<Pair> kCi{
     {"set", {"half-open", "power-loss"}, 16},
     {"sessions", {"client-cut", "kill"}, 16},
     {"expiry", {"pause", "kill"}, 16},
-    {"watch", {"halves", "kill"}, 10},
-    {"registers", {"busy-pause", "memory-limit"}, 16},
     {"redis", {"halves", "kill"}, 16},
     {"one-server", {"rolling-restart", "clocks-apart"}, 16},
     {"one-server", {"pause", "kill"}, 16},
-    {"mixed", {"two-operators", "kill"}, 16, 5},
+    {"strict-redis", {"bridge", "power-loss"}, 16},
+    {"locks", {"isolate", "client-cut"}, 16},
+    {"watch", {"halves", "kill"}, 10},
+    {.workload = "registers", .seconds = 8, .security = kThereAndBack},
+    {"batch", {"swizzle", "slow-link"}, 16},
+    {"counter-requests", {"isolate", "busy-stop"}, 10},
+    {"registers", {"busy-pause", "memory-limit"}, 16},
 };
+
+// The first run of each workload is secured.
+std::vector<Pair> ci() {
+  std::vector<Pair> pairs = kCi;
+  for (const workload::Workload& workload : workload::all()) {
+    const auto first = std::find_if(pairs.begin(), pairs.end(), [&](const Pair& pair) {
+      return pair.workload == workload.name;
+    });
+    if (first == pairs.end()) throw std::logic_error("suite ci has no run of " + workload.name);
+    first->security = kSecurityOn;
+  }
+  return pairs;
+}
 
 // Every workload under every nemesis, and some under two at once.
 std::vector<Pair> nightly() {
@@ -79,14 +101,16 @@ std::vector<Pair> nightly() {
                        pairs.size() % 3 == 2 || nemesis.least_nodes > 3 ? 5U : 3U});
     pairs.push_back({workload.name, {"halves", "kill", "pause"}, kSeconds, 5});
     pairs.push_back({workload.name, {"isolate", "wipe", "clock"}, kSeconds, 3});
+    if (workload::has_strict_keys(workload))
+      pairs.push_back({workload.name, {"members", "wipe", "kill"}, kSeconds, 5});
   }
   return pairs;
 }
 
 // What a machine that is busy with other things can violate by itself. One that a change violates is violated again.
-const std::set<std::string> kTimed{check::name_of(check::Demand::kAvailable),
-                                   check::name_of(check::Demand::kAnswered),
-                                   check::name_of(check::Demand::kMemory)};
+const std::set<std::string> kTimed{
+    check::name_of(check::Demand::kAvailable), check::name_of(check::Demand::kAnswered),
+    check::name_of(check::Demand::kProgress), check::name_of(check::Demand::kMemory)};
 constexpr int kRunsOfTimed = 3;
 
 std::string title(const Pair& pair) {
@@ -97,7 +121,8 @@ std::string title(const Pair& pair) {
 e2e::Command command_of(const Pair& pair, std::uint64_t seed, const fs::path& folder) {
   e2e::Command command{.argv = {fs::read_symlink("/proc/self/exe"), "run", pair.workload, "--time",
                                 std::to_string(pair.seconds), "--seed", std::to_string(seed),
-                                "--nodes", std::to_string(pair.nodes), "--out", folder}};
+                                "--nodes", std::to_string(pair.nodes), "--security", pair.security,
+                                "--out", folder}};
   if (!pair.nemeses.empty()) {
     command.argv.emplace_back("--nemesis");
     command.argv.push_back(absl::StrJoin(pair.nemeses, ","));
@@ -141,6 +166,78 @@ std::uint64_t acknowledged_in(const fs::path& folder) {
   return summary.is_object() ? summary.at("acknowledged").get<std::uint64_t>() : 0;
 }
 
+// Most runs wait more than they work; these need the machine.
+bool is_heavy(const Pair& pair) {
+  return std::any_of(pair.nemeses.begin(), pair.nemeses.end(),
+                     [](const std::string& name) { return fault::find(name)->surge > 1; });
+}
+
+struct Job {
+  Pair pair{};
+  fs::path folder{};
+  bool is_alone = false;
+  int runs_left = 1;
+  bool has_run = false;
+  std::future<e2e::Result> result{};
+
+  e2e::Command command() const { return command_of(pair, pair.seed, folder); }
+};
+
+struct Tally {
+  std::size_t good = 0;
+  std::size_t bad = 0;
+  std::size_t left_out = 0;
+  std::uint64_t acknowledged = 0;
+};
+
+void conclude(Job job, Tally& tally, std::deque<Job>& waiting) {
+  const e2e::Result result = job.result.get();
+  if (--job.runs_left > 0 && is_only_timed(result, job.folder)) {
+    std::cout << result.out << "once more, later and alone, because a busy machine can do that\n";
+    job.is_alone = true;
+    waiting.push_back(std::move(job));
+  } else if (result.code == kNotAllowed) {
+    ++tally.left_out;
+    std::cout << "left out: " << title(job.pair) << ": " << result.err;
+  } else {
+    ++(result.code == kGood ? tally.good : tally.bad);
+    tally.acknowledged += acknowledged_in(job.folder);
+    std::cout << result.out << result.err;
+    if (result.code != kGood)
+      std::cout << "repeat: " << absl::StrJoin(job.command().argv, " ") << "\n";
+  }
+  std::cout << std::flush;
+}
+
+Tally run_jobs(std::deque<Job> waiting, std::size_t at_once, std::int64_t limit_s) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(limit_s);
+  Tally tally;
+  std::list<Job> running;
+  const auto has_room = [&] {
+    return running.empty() ||
+           (running.size() < at_once && !running.front().is_alone && !waiting.front().is_alone);
+  };
+  while (!waiting.empty() || !running.empty()) {
+    const bool is_late = limit_s > 0 && std::chrono::steady_clock::now() >= end;
+    if (is_late) std::erase_if(waiting, [](const Job& job) { return !job.has_run; });
+    if (!waiting.empty() && has_room()) {
+      Job& job = running.emplace_back(std::move(waiting.front()));
+      waiting.pop_front();
+      job.has_run = true;
+      // The thread lives as long as the process that it starts.
+      job.result = std::async(std::launch::async, run_pair, job.pair, job.command());
+    }
+    e2e::pause_before_next_look();
+    const auto done = std::find_if(running.begin(), running.end(), [](const Job& job) {
+      return job.result.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+    });
+    if (done == running.end()) continue;
+    conclude(std::move(*done), tally, waiting);
+    running.erase(done);
+  }
+  return tally;
+}
+
 }  // namespace
 
 int run_suite(const SuiteOptions& options) {
@@ -148,7 +245,7 @@ int run_suite(const SuiteOptions& options) {
     std::cerr << "jepsen: no suite \"" << options.name << "\"; there are ci and nightly\n";
     return kUsage;
   }
-  std::vector<Pair> pairs = options.name == "ci" ? kCi : nightly();
+  std::vector<Pair> pairs = options.name == "ci" ? ci() : nightly();
   if (options.first >= pairs.size()) {
     std::cerr << "jepsen: no run " << options.first << "; " << options.name << " has "
               << pairs.size() << ", counted from 0\n";
@@ -161,39 +258,29 @@ int run_suite(const SuiteOptions& options) {
   for (std::size_t i = options.first; i < pairs.size(); i += options.every) chosen.push_back(i);
   if (options.limit_s > 0)
     std::shuffle(chosen.begin(), chosen.end(), std::minstd_rand(std::random_device()()));
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(options.limit_s);
-  std::size_t good = 0;
-  std::size_t left_out = 0;
-  std::size_t wanted = 0;
-  std::uint64_t acknowledged = 0;
+  std::deque<Job> jobs;
   for (const std::size_t i : chosen) {
-    if (options.limit_s > 0 && std::chrono::steady_clock::now() >= end) break;
-    ++wanted;
-    if (options.seconds > 0) pairs[i].seconds = options.seconds;
-    const fs::path own =
-        folder / absl::StrCat(pairs[i].workload, "-", absl::StrJoin(pairs[i].nemeses, "+"));
-    const std::uint64_t seed = known_seeds ? pairs[i].seed : first_seed + i;
-    const e2e::Command command = command_of(pairs[i], seed, own);
-    e2e::Result result = run_pair(pairs[i], command);
-    for (int run = 1; known_seeds && run < kRunsOfTimed && is_only_timed(result, own); ++run) {
-      std::cout << result.out << "once more, because a busy machine alone can do that\n"
-                << std::flush;
-      result = run_pair(pairs[i], command);
-    }
-    if (result.code == kNotAllowed) {
-      ++left_out;
-      std::cout << "left out: " << title(pairs[i]) << ": " << result.err << std::flush;
-      continue;
-    }
-    good += result.code == kGood ? 1 : 0;
-    acknowledged += acknowledged_in(own);
-    std::cout << result.out << result.err;
-    if (result.code != kGood) std::cout << "repeat: " << absl::StrJoin(command.argv, " ") << "\n";
-    std::cout << std::flush;
+    Pair& pair = pairs[i];
+    if (options.seconds > 0) pair.seconds = options.seconds;
+    if (!known_seeds) pair.seed = first_seed + i;
+    if (options.name == "nightly" && pair.security == kSecurityOff && pair.seed % 2 == 1)
+      pair.security = kSecurityOn;
+    const std::string what =
+        pair.nemeses.empty() ? pair.security : absl::StrJoin(pair.nemeses, "+");
+    jobs.push_back({.pair = pair,
+                    .folder = folder / absl::StrCat(pair.workload, "-", what),
+                    .is_alone = is_heavy(pair),
+                    .runs_left = known_seeds ? kRunsOfTimed : 1});
   }
-  std::cout << options.name << ": " << good << " of " << wanted - left_out << " runs good, "
-            << left_out << " left out; " << acknowledged << " operations acknowledged\n";
-  return good + left_out == wanted ? kGood : kViolated;
+  const Tally tally = run_jobs(std::move(jobs),
+                               options.jobs > 0       ? options.jobs
+                               : options.name == "ci" ? 2
+                                                      : 1,
+                               options.limit_s);
+  std::cout << options.name << ": " << tally.good << " of " << tally.good + tally.bad
+            << " runs good, " << tally.left_out << " left out; " << tally.acknowledged
+            << " operations acknowledged\n";
+  return tally.bad == 0 ? kGood : kViolated;
 }
 
 namespace {

@@ -1,4 +1,4 @@
-// Many runs, one after the other: suites that must be good, and planted bugs that must be found.
+// Many runs: suites that must be good, and planted bugs that must be found.
 //
 // Each run is a process of its own, because each enters namespaces of its own. Progress goes to standard output.
 #pragma once
@@ -21,6 +21,7 @@ struct SuiteOptions {
   // Begin no more runs after this time, and take them in any order; 0: all, in order.
   std::int64_t limit_s = 0;
   std::filesystem::path folder{};
+  std::size_t jobs = 0;  // runs at the same time; 0: what the suite says
 };
 
 // 0: every run that this machine can do was good; it is said which it cannot do. 1: a run was not. 2: no such suite.

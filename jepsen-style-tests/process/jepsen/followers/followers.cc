@@ -42,12 +42,12 @@ struct Followers::Follower {
 };
 
 Followers::Followers(const workload::Workload& workload, const Endpoints& endpoints,
-                     std::uint64_t seed, Recorder& recorder)
+                     const client::Credentials& credentials, std::uint64_t seed, Recorder& recorder)
     : recorder_(recorder) {
   for (const workload::Mix& mix : workload.mixes)
     for (const auto& [node, address] : endpoints) {
       if (!mix.watched) continue;
-      auto client = client::Client::create({.endpoints = {address}});
+      auto client = client::Client::create({.endpoints = {address}, .credentials = credentials});
       if (!client.ok()) throw std::runtime_error(std::string(client.status().message()));
       const std::string bucket = workload::bucket_of(mix);
       ++following_;

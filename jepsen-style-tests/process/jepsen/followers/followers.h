@@ -24,8 +24,8 @@ namespace kv::jepsen {
 class Followers {
  public:
   // Of these nodes. `recorder` must outlive it.
-  Followers(const workload::Workload& workload, const Endpoints& endpoints, std::uint64_t seed,
-            Recorder& recorder);
+  Followers(const workload::Workload& workload, const Endpoints& endpoints,
+            const client::Credentials& credentials, std::uint64_t seed, Recorder& recorder);
   ~Followers();
   Followers(const Followers&) = delete;
   Followers& operator=(const Followers&) = delete;
