@@ -3,3 +3,5 @@ kv_binary(floor_grpc SRCS floor_grpc.cc DEPS kv_grpc)
 kv_binary(floor_rocksdb SRCS floor_rocksdb.cc DEPS kv_rocksdb_engine benchmark::benchmark)
 # What the client library adds to a get.
 kv_binary(client_cost SRCS client_cost.cc DEPS kv_client kv_proto_services)
+# Clients that connect again and again, wait for a lock, or have wrong passwords.
+kv_binary(other_clients SRCS other_clients.cc DEPS kv_client kv_proto_services)

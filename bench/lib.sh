@@ -14,6 +14,8 @@ bench_folder=$(mktemp -d)
 mkdir "$bench_folder/build"
 ln -s "$(realpath "$bench_bin")" "$bench_folder/build/bin"
 export KV_BUILD_DIR=$bench_folder/build KV_CLUSTER_NETWORK=plain
+# They are for another cluster.
+unset KV_TLS_AUTHORITY KV_TLS_CERTIFICATE KV_TLS_KEY KV_USER KV_PASSWORD KV_PASSWORD_FILE
 
 # Nothing that was started here outlives this.
 clean_up() {

@@ -1,16 +1,17 @@
 # What scripts/bench measures of Dunlin and of the floors under it, and how every figure is noted. Sourced after lib.sh.
-# The caller sets `seconds` (of each measurement), `callers`, `load` (the kv that makes the load) and `records_file`.
+# The caller sets `seconds` (of each measurement), `callers`, `load` (the kv that makes the load), `records_file` and `results` (a file).
 # shellcheck shell=bash disable=SC2154
 
-results=$bench_folder/results
-
 # note WORK SYSTEM RATE OPERATIONS CPU_MS P50_US P99_US: one measurement. bench/report.jq makes the medians. Work is put, get or mixed, in
-# calls of their own; put16, get16: 16 operations in each call; put10k, get10k: values of 10 KB.
+# calls of their own; put16, get16: 16 operations in each call; put10k, get10k: values of 10 KB; connect: a get on a new connection.
 note() {
   jq -cn '$ARGS.positional as $a | ($a[2:] | map(fromjson)) as [$rate, $operations, $cpu_ms, $p50, $p99]
-    | {work: $a[0], system: $a[1], ops_per_second: $rate, cpu_us: ($cpu_ms * 1000 / $operations), p50_us: $p50, p99_us: $p99}' \
+    | {work: $a[0], system: $a[1], operations: $operations, ops_per_second: $rate, cpu_us: ($cpu_ms * 1000 / $operations), p50_us: $p50, p99_us: $p99}' \
     --args "$@" >>"$results"
 }
+
+# note_figure WHAT NUMBER
+note_figure() { jq -cn --arg what "$1" --argjson figure "$2" '{work: "figure", system: $what, figure: $figure}' >>"$results"; }
 
 # note_commands NAME COMMAND...: how long a command takes that a shell script calls again and again.
 note_commands() {

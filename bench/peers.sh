@@ -99,7 +99,7 @@ etcd_run() {
   grpc_message "$bench_folder/call" "$@"
   rm -f "$bench_folder/calls"
   before=$(used_ms)
-  printed=$(h2load --clients 4 --max-concurrent-streams $((callers / 4)) --duration "$seconds" --data "$bench_folder/call" \
+  printed=$(h2load --clients $((callers < 4 ? 1 : 4)) --max-concurrent-streams $(((callers + 3) / 4)) --duration "$seconds" --data "$bench_folder/call" \
     --header 'content-type: application/grpc' --header 'te: trailers' --log-file "$bench_folder/calls" \
     "http://127.0.0.1:$((bench_port + 61))/etcdserverpb.KV/$method")
   spent=$(($(used_ms) - before))
@@ -108,10 +108,15 @@ etcd_run() {
   note "$work" "etcd, 3 members" $((BASH_REMATCH[1] / seconds)) "${BASH_REMATCH[1]}" "$spent" "$p50" "$p99"
 }
 
-etcd_round() {
-  start_etcd
+etcd_put() {
   etcd_run put Put key-00000001 "$(printf 'v%.0s' {1..100})"
   [[ -n $(etcdctl --endpoints "127.0.0.1:$((bench_port + 61))" get key-00000001) ]] || die "etcd answered puts and stored nothing"
-  etcd_run get Range key-00000001
+}
+etcd_get() { etcd_run get Range key-00000001; }
+
+etcd_round() {
+  start_etcd
+  etcd_put
+  etcd_get
   end_servers
 }

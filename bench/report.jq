@@ -23,6 +23,7 @@ counted as $counted
 | (map(select(.work != "count")) | measured + $counted) as $all
 | def of($work; $system): first($all[] | select(.work == $work and .system == $system)) // {};
   def ratio($a; $b): if $a == null or $b == null or $b == 0 then null else $a / $b | rounded end;
+  def rates($work; $a; $b): ratio(of($work; $a).ops_per_second; of($work; $b).ops_per_second);
   "Dunlin, 3 nodes" as $three
 | $about + {
     results: $all,
@@ -43,6 +44,17 @@ counted as $counted
       {what: "gets on 3 nodes, against gRPC alone", ratio: ratio(of("get"; $three).ops_per_second; of("get"; "gRPC alone").ops_per_second)},
       {what: "gets at QUORUM, against ONE", ratio: ratio(of("get"; "\($three), QUORUM").ops_per_second; of("get"; $three).ops_per_second)},
       {what: "`kv import` on 3 nodes, against Redis, pipelined by 16",
-       ratio: ratio(of("put16"; "\($three), kv import").ops_per_second; of("put16"; "Redis, 2 replicas").ops_per_second)}
+       ratio: ratio(of("put16"; "\($three), kv import").ops_per_second; of("put16"; "Redis, 2 replicas").ops_per_second)},
+      (("gRPC", "Redis clients") as $by | ("TLS", "TLS and password") as $how | ("put", "get", "connect") as $work
+       | {what: "\($work)s by \($by) with \($how), against plain", ratio: rates($work; "Dunlin, \($by), \($how)"; "Dunlin, \($by), plain")}),
+      {what: "p99 during wrong logins, against undisturbed",
+       ratio: ratio(of("mixed"; "Dunlin, 1,000 wrong logins a second").p99_us; of("mixed"; "Dunlin, undisturbed").p99_us)},
+      (("put", "get") as $work
+       | {what: "strict \($work)s, against etcd", ratio: rates($work; "Dunlin, strict"; "etcd, 3 members")},
+         {what: "strict \($work)s of one key, against etcd", ratio: rates($work; "Dunlin, strict, one key"; "etcd, 3 members")}),
+      {what: "strict gets, against gets at QUORUM", ratio: rates("get"; "Dunlin, strict"; "Dunlin, lww, QUORUM")},
+      (("lww", "strict") as $policy
+       | {what: "other \($policy) keys while 100 clients wait for a lock, against undisturbed",
+          ratio: rates("mixed"; "Dunlin, \($policy), 100 wait for a lock"; "Dunlin, \($policy), undisturbed")})
     ] | map(select(.ratio != null))
   }

@@ -11,7 +11,7 @@ def table:
     (.[0] | row), ($widths | map([range(.) | "-"] | join("")) | "| " + join(" | ") + " |"), (.[1:][] | row);
 
 {put: "put", get: "get", mixed: "half puts, half gets", put16: "puts, 16 in a call", get16: "gets, 16 in a call",
- put10k: "puts of 10 KB", get10k: "gets of 10 KB"} as $names
+ put10k: "puts of 10 KB", get10k: "gets of 10 KB", connect: "a new connection and a get"} as $names
 | . as $all
 | "Measured on \($all.title).",
   "",
@@ -21,12 +21,12 @@ def table:
    | table),
   "",
   ([["compared", "ratio"]] + [$all.ratios[] | [.what, (.ratio | tostring)]] | table),
-  "",
   ([["what else", "figure"]]
    + [$all.results[] | if .work == "idle" then ["CPU time of an idle node of three", "\(.percent) % of a core"]
         elif .work == "connection" then ["memory of a node for an idle Redis client", "\(.bytes) bytes"]
         elif .work == "library" then ["CPU time that the client library adds to a get of the bare generated stub", "\(.percent) %"]
         elif .work == "command" then ["`\(.system)` in a shell loop", "\(.ms) ms"]
         elif .work == "count" then ["one \(.system) on a single node", "\(.instructions | number) instructions, \(.allocations | number) allocations, \(.switches | number) context switches"]
+        elif .work == "figure" then [.system, (.figure | number)]
         else empty end]
-   | table)
+   | select(length > 1) | "", table)
