@@ -186,7 +186,7 @@ void RedisLink::send(Operation& op, std::uint32_t replicas) {
   }
   op.unmet = op.only_if != history::If::kAlways && answer->type == REDIS_REPLY_NIL;
   if (op.unmet) return fail(op, "its condition is not met", false);
-  if (op.kind == Kind::kAdd) op.sum = answer->integer;
+  if (op.kind == history::Kind::kAdd) op.sum = answer->integer;
   op.acks = history::needed_at(op.level, replicas);
   if (is_write(op)) return;
   if (answer->type == REDIS_REPLY_STRING) op.values.emplace_back(answer->str, answer->len);
