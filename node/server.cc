@@ -8,6 +8,7 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <random>
@@ -18,6 +19,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/adapters/access/guard.h"
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/asio/live_ring.h"
 #include "node/adapters/asio/shards.h"
@@ -195,12 +197,15 @@ struct Server::Impl {
 
   absl::Status start_tls() { return tls_setup->start(options.config.tls); }
   absl::Status start_monitoring();
+  void admit_to_page(const tls::Origin& origin, const std::string& authorization,
+                     const std::function<void(absl::Status)>& done) const;
   absl::Status start_on_disk();
   absl::Status open_storage();
   absl::Status start_shards();
   absl::Status check_rebuildable(const std::string& what) const;
   absl::Status leave_damaged(const absl::Status& damage);
   absl::Status start_peers();
+  void start_guard();
   absl::Status start_clients();
   std::string redis_address_of(const std::string& id) const;
   absl::Status start_redis();
@@ -259,6 +264,7 @@ struct Server::Impl {
   std::optional<PeerGate> peer_gate;
   std::unique_ptr<PeerService> older_peers;
   OverviewService overview_service{[this](const auto& done) { look_at_self(done); }};
+  std::unique_ptr<auth::Guard> guard;
   std::unique_ptr<Operations> operations;
   std::unique_ptr<Watching> watching;
   std::unique_ptr<Inspection> inspection;
@@ -280,12 +286,34 @@ struct Server::Impl {
 absl::Status Server::Impl::start_monitoring() {
   const std::string& address = own().metrics;
   if (address.empty()) return absl::OkStatus();
-  monitoring.set_entrance({tls_setup.get()});
+  monitoring.set_entrance({tls_setup.get(), std::bind_front(&Impl::admit_to_page, this)});
+  monitoring.set_refuses_everybody([this] { return guard->refuses_everybody(); });
   const absl::Status listening = monitoring.start(address, options.client_netns);
   if (!listening.ok())
     log::error(absl::StrCat("no metrics page: ", std::string(listening.message()),
                             ". The node runs without it until its next start"));
   return absl::OkStatus();
+}
+
+void Server::Impl::admit_to_page(const tls::Origin& origin, const std::string& authorization,
+                                 const std::function<void(absl::Status)>& done) const {
+  if (monitoring.stage() == Monitoring::Stage::kStarting)
+    return done(
+        tls_setup->has_certificates() || tls_setup->takes_plain_passwords()
+            ? absl::UnavailableError("The node is starting, and does not know the users yet.")
+            : absl::OkStatus());
+  // A password may be meant for a proxy on the way.
+  if (guard->is_ready() && !guard->is_login_required()) return done(absl::OkStatus());
+  guard->admit(origin, authorization, {auth::Need::Kind::kAnyUser},
+               [done, is_private = guard->check_private(origin).ok()](const auth::Caller&,
+                                                                      const v1::Failure& failure) {
+                 const absl::Status verdict(static_cast<absl::StatusCode>(failure.code()),
+                                            failure.message());
+                 // Or a browser would ask for the password, and send it for all to read.
+                 done(is_private || !absl::IsUnauthenticated(verdict)
+                          ? verdict
+                          : absl::PermissionDeniedError("This page needs a login: use https://"));
+               });
 }
 
 absl::Status Server::Impl::open_storage() {
@@ -462,7 +490,20 @@ absl::Status Server::Impl::start_peers() {
   return absl::OkStatus();
 }
 
+void Server::Impl::start_guard() {
+  auth::Guard::Options node;
+  node.has_tls = tls_setup->has_certificates();
+  node.plain_passwords = [this] { return tls_setup->takes_plain_passwords(); };
+  node.takes_plain_peers = [this] {
+    return tls_setup->connections().takes_plain(tls::Port::kPeer);
+  };
+  node.older_member = [this] { return member_before(kUsersProtocol); };
+  node.address = own().client;
+  guard = std::make_unique<auth::Guard>(*shards, ring(), self, std::move(node));
+}
+
 absl::Status Server::Impl::start_clients() {
+  start_guard();
   operations = std::make_unique<Operations>(*shards, ring(), [this](Buckets::Novelty what) {
     return member_before(what == Buckets::Novelty::kWhole ? kWholeProtocol : kTopologyProtocol);
   });
@@ -482,14 +523,14 @@ absl::Status Server::Impl::start_clients() {
   node.self.set_zone(own().zone);
   cluster_control = std::make_unique<ClusterControl>(*shards, ring(), std::move(node));
   watching.reset(new Watching{operations->buckets(), ring(), self, *watch_hub});
-  key_value_service =
-      std::make_unique<KeyValueService>(*operations, *watching, request_meter, &standstill);
+  key_value_service = std::make_unique<KeyValueService>(*operations, *watching, request_meter,
+                                                        &standstill, guard.get());
   admin_service = std::make_unique<AdminService>(
       [this](const std::function<void(v1::StatusResponse)>& done) {
         inspect_shards(
             [this, done](const std::vector<CoreStatus>& statuses) { done(combine(statuses)); });
       },
-      operations->buckets(), *inspection, *layout, *cluster_control);
+      operations->buckets(), *inspection, *layout, *cluster_control, guard.get());
   if (!own().redis.empty())  // before others can ask for its figures
     redis_server = std::make_unique<RedisServer>(*shards, ring(), operations->buckets(), pubsub);
   tell_whether_member();
@@ -519,6 +560,7 @@ absl::Status Server::Impl::start_redis() {
       .address = own().redis, .netns = options.client_netns, .version = KV_VERSION};
   redis.level = options.config.server.redis_level;
   redis.lowest_socket = storage::lowest_client_socket();
+  redis.guard = guard.get();
   redis.tls = tls_setup.get();
   redis.threads = shards->all().size();
   redis.is_member = [this] { return ring().is_member(self); };
@@ -658,6 +700,7 @@ v1::StatusResponse Server::Impl::combine(const std::vector<CoreStatus>& statuses
   out.set_disk_free_bytes(free_bytes(options.data_dir));
   out.set_memory_bytes(resident_bytes());
   out.set_cpu_ms(cpu_ms());
+  guard->fill(&out);
   describe_tls(*tls_setup, &out);
   const CoreStatus core = sum_of(statuses);
   to_proto(core, &out);
@@ -838,6 +881,7 @@ void Server::stop() {
   if (impl.links != nullptr && impl.operations != nullptr) impl.hand_over();
   impl.monitoring.stop();
   impl.cluster_view.stop();
+  if (impl.guard != nullptr) impl.guard->stop();
   if (impl.links != nullptr) impl.links->stop();
   if (impl.peer_listener != nullptr) impl.peer_listener->stop();
   impl.older_peers_listener.stop(0);

@@ -12,6 +12,7 @@
 #include "node/redis/all_keys.h"
 #include "node/redis/commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/grant.h"
 #include "node/redis/key_events.h"
 #include "node/redis/keyspace.h"
 #include "node/redis/names.h"
@@ -26,11 +27,11 @@ bool makes_room(const std::string& command) { return command == "DEL" || command
 
 // Commands that are not about data, or wait.
 bool is_for_clients_only(const redis::Args& command) {
-  constexpr std::array<std::string_view, 25> kNames{
-      "AUTH",         "CLIENT",      "COMMAND", "CONFIG",   "DISCARD", "EVAL",   "EVAL_RO",
-      "EVALSHA_RO",   "EVALSHA",     "EXEC",    "FLUSHALL", "HELLO",   "INFO",   "MULTI",
-      "PSUBSCRIBE",   "PUBSUB",      "QUIT",    "RESET",    "SCRIPT",  "SELECT", "SUBSCRIBE",
-      "PUNSUBSCRIBE", "UNSUBSCRIBE", "UNWATCH", "WATCH"};
+  constexpr std::array<std::string_view, 26> kNames{
+      "ACL",       "AUTH",         "CLIENT",      "COMMAND", "CONFIG",   "DISCARD", "EVAL",
+      "EVAL_RO",   "EVALSHA_RO",   "EVALSHA",     "EXEC",    "FLUSHALL", "HELLO",   "INFO",
+      "MULTI",     "PSUBSCRIBE",   "PUBSUB",      "QUIT",    "RESET",    "SCRIPT",  "SELECT",
+      "SUBSCRIBE", "PUNSUBSCRIBE", "UNSUBSCRIBE", "UNWATCH", "WATCH"};
   return redis::waits(command) ||
          std::find(kNames.begin(), kNames.end(), command.front()) != kNames.end();
 }
@@ -153,6 +154,10 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
   if (command == nullptr)
     return RedisReply::error(absl::StrCat("ERR unknown command '", args.front(), "'"));
   if (RedisReply error = redis::check_arity(*command, args); error.is_error()) return error;
+  if (!grant_.empty()) {
+    RedisReply error = redis::check_grant(grant_, args.at(1), !redis::only_reads(command->use));
+    if (error.is_error()) return error;
+  }
   // Or it would be stored as a key of a whole database is, and found as another one.
   if (!database.is_whole && args.at(1).starts_with(storage::kWhole))
     return RedisReply::error("ERR a key of a spread database cannot begin with {\\x01}");
@@ -252,6 +257,10 @@ RedisReply CommandRunner::run_several(Together& together, const redis::SeveralKe
                                       const Args& args, std::size_t most_bytes) {
   if (!redis::fits(command.arity, args.size()))
     return redis::wrong_number_of_arguments(args.front());
+  // Or a script's RENAME would write one key, and then be refused the other.
+  if (!grant_.empty())
+    if (RedisReply error = redis::check_grant_of_named(grant_, args); error.is_error())
+      return error;
   const redis::Runner runner{
       .run = [&](const Args& one, const redis::Runner::Done& done) { done(together.run(one)); },
       .run_all =
@@ -301,11 +310,15 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
   if (name == "PING" && command.size() == 1) return {RedisReply::Kind::kStatus, "PONG"};
   if ((name == "PING" || name == "ECHO") && command.size() == 2) return RedisReply::of(command[1]);
   if (name == "PUBLISH" && command.size() == 3) {
+    if (RedisReply error = redis::check_grant_to_publish(grant_, command[1]); error.is_error())
+      return error;
     if (command[1].starts_with('\1')) return RedisReply::of(0);  // among nodes
     published_.push_back({std::move(command[1]), std::move(command[2])});
     return RedisReply::of(0);  // it is sent once the script's writes are stored
   }
   if (database.is_whole && redis::is_about_all(command)) {
+    if (RedisReply error = redis::check_grant(grant_, "", name == "FLUSHDB"); error.is_error())
+      return error;
     const Replica& replica = replicas_.at(together.at.partition);
     return redis::run_about_all(command, {.page =
                                               [&](const std::string& after, std::size_t count) {

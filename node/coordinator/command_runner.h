@@ -58,6 +58,8 @@ class CommandRunner {
   // Precondition: a replica of the partition is here.
   std::optional<RedisReply> run(Step& step, Partition partition, const storage::Bucket& database,
                                 const Args& args, Progress& progress, bool at_once = false);
+  // Which keys the commands of run() may use from now on (node/redis/grant.h).
+  void set_grant(const std::string& grant) { grant_ = grant; }
   void begin_turn() { orders_.begin_turn(); }
 
   // Precondition: likewise.
@@ -112,6 +114,7 @@ class CommandRunner {
   redis::Orders orders_;
   redis::ScanCursors cursors_;
   std::string shortage_;
+  std::string grant_;
   std::vector<Delta> deltas_;
   std::vector<Effects::Publication> published_;
   const redis::WantsKeyEvents wants_key_events_;

@@ -249,6 +249,7 @@ bool Commands::carry_out(Step& step, Task& task) {
   Tally here(0);
   here.add(neighbours_.self);
   const bool is_enough = neighbours_.ring.are_enough(level, partition, here);
+  runner_.set_grant(task.command.grant);
   std::optional<RedisReply> reply =
       runner_.run(step, partition, database_of(task.command), task.command.args, task.progress,
                   is_about_several(task.command)

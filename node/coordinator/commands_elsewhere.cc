@@ -176,7 +176,7 @@ void Commands::start_at(Step& step, Task task, std::vector<NodeIndex> nodes) {
                                        std::clamp<std::int64_t>(left_ms, 1, kMaxDeadlineMs)),
                                    command.level, std::move(after),
                                    neighbours_.clocks.wall_at(target, until_there, step.now),
-                                   command.is_whole, task.from.has_value()});
+                                   command.is_whole, task.from.has_value(), command.grant});
   const Instant until = command.deadline;
   deadlines_.emplace(until, request);
   if (task.alone_at != kNever) patience_.emplace(task.alone_at, request);
@@ -222,7 +222,7 @@ void Commands::on_request(Step& step, NodeIndex from, Partition partition, Comma
   }
   Task task{{request.request, partition, std::move(request.database), std::move(request.args),
              end_of(step.now, request.timeout_ms, request.until), request.level,
-             std::move(request.after), request.is_whole},
+             std::move(request.after), request.is_whole, std::move(request.grant)},
             from};
   task.is_passed_on = request.is_passed_on;
   if (is_write(task.command.args) &&

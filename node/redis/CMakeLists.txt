@@ -1,4 +1,4 @@
-kv_library(kv_redis SRCS all_keys.cc arguments.cc bitmaps.cc commands.cc dump.cc elements.cc exec.cc geo.cc geo_commands.cc glob.cc hashes.cc hyperloglog.cc hyperloglogs.cc key.cc key_events.cc key_positions.cc keys.cc keyspace.cc
+kv_library(kv_redis SRCS all_keys.cc arguments.cc bitmaps.cc commands.cc dump.cc elements.cc exec.cc geo.cc geo_commands.cc glob.cc grant.cc hashes.cc hyperloglog.cc hyperloglogs.cc key.cc key_events.cc key_positions.cc keys.cc keyspace.cc
                 lcs.cc leaves.cc lists.cc names.cc order.cc parts.cc pick.cc position.cc
                 rdb/packed.cc rdb/payload.cc rdb/reader.cc rdb/stream_codec.cc scan.cc sets.cc several.cc several_moves.cc
                 several_sorted.cc several_streams.cc several_strings_and_sets.cc sort.cc sorted_sets.cc stream.cc

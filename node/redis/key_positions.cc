@@ -79,4 +79,12 @@ std::vector<std::string> keys_in(const Args& args) {
   return keys;
 }
 
+bool writes_key(const Args& args, std::size_t place) {
+  const std::string& name = args[0];
+  if (is_one_of(name, {"EVAL", "EVALSHA", "MOVE"})) return true;
+  if (name == "COPY" || may_store(name)) return place > 0;
+  if (name.ends_with("STORE") || is_one_of(name, {"BITOP", "PFMERGE"})) return place == 0;
+  return !only_reads(use_of(args));
+}
+
 }  // namespace kv::redis

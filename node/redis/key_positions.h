@@ -20,5 +20,7 @@ KeyPositions key_positions(std::string_view command);  // in capital letters
 
 // All of them. Precondition: the number of arguments is right.
 std::vector<std::string> keys_in(const Args& args);
+// Whether the command may change the key that has this place among those.
+bool writes_key(const Args& args, std::size_t place);
 
 }  // namespace kv::redis

@@ -1,10 +1,11 @@
-// The Admin service: what a node knows of itself and holds, and the buckets of the cluster. Thread-safe.
+// The Admin service: what a node knows of itself and holds, and the buckets, members and users of the cluster. Thread-safe.
 #pragma once
 
 #include <functional>
 #include <utility>
 
 #include "kv/v1/admin.grpc.pb.h"
+#include "node/adapters/access/guard.h"
 #include "node/adapters/service/buckets.h"
 #include "node/adapters/service/cluster_control.h"
 #include "node/adapters/service/inspection.h"
@@ -17,14 +18,16 @@ class AdminService final : public v1::Admin::CallbackService {
   // Fills a status and calls back, on any thread.
   using Collect = std::function<void(std::function<void(v1::StatusResponse)> done)>;
 
-  // What is given by reference outlives it.
+  // What is given by reference outlives it, and so does `guard`. Without one there are no users.
   AdminService(Collect collect, const Buckets& buckets, const Inspection& inspection,
-               const kv::Layout& layout, const ClusterControl& cluster)
+               const kv::Layout& layout, const ClusterControl& cluster,
+               auth::Guard* guard = nullptr)
       : collect_(std::move(collect)),
         buckets_(buckets),
         inspection_(inspection),
         layout_(layout),
-        cluster_(cluster) {}
+        cluster_(cluster),
+        guard_(guard) {}
 
   grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
                                    v1::StatusResponse* response) override;
@@ -61,12 +64,35 @@ class AdminService final : public v1::Admin::CallbackService {
                                        const v1::SafeToStopRequest* request,
                                        v1::SafeToStopResponse* response) override;
 
+  grpc::ServerUnaryReactor* SetUser(grpc::CallbackServerContext* context,
+                                    const v1::SetUserRequest* request, v1::User* response) override;
+  grpc::ServerUnaryReactor* ListUsers(grpc::CallbackServerContext* context,
+                                      const v1::ListUsersRequest* request,
+                                      v1::ListUsersResponse* response) override;
+  grpc::ServerUnaryReactor* RemoveUser(grpc::CallbackServerContext* context,
+                                       const v1::RemoveUserRequest* request,
+                                       v1::RemoveUserResponse* response) override;
+  grpc::ServerUnaryReactor* SetLogin(grpc::CallbackServerContext* context,
+                                     const v1::SetLoginRequest* request,
+                                     v1::SetLoginResponse* response) override;
+  grpc::ServerUnaryReactor* WhoAmI(grpc::CallbackServerContext* context, const v1::WhoAmIRequest*,
+                                   v1::WhoAmIResponse* response) override;
+
  private:
+  // `start` is copied, and gets the caller, the deadline and what to call in the end.
+  template <typename Response, typename Start>
+  grpc::ServerUnaryReactor* serve(grpc::CallbackServerContext* context, Response* response,
+                                  const auth::Need& need, const Start& start);
+  template <typename Response, typename Start>
+  grpc::ServerUnaryReactor* serve_users(grpc::CallbackServerContext* context, Response* response,
+                                        const auth::Need& need, const Start& start);
+
   const Collect collect_;
   const Buckets& buckets_;
   const Inspection& inspection_;
   const kv::Layout& layout_;
   const ClusterControl& cluster_;
+  auth::Guard* const guard_;
 };
 
 }  // namespace kv

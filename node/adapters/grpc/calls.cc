@@ -36,6 +36,14 @@ grpc::Status pack(const v1::Failure& failure) {
   auto* any = status.add_details();
   any->set_type_url("type.googleapis.com/kv.v1.Failure");
   any->set_value(failure.SerializeAsString());
+  if (const std::uint64_t ms = failure.retry_after_ms(); ms > 0) {
+    v1::RpcRetryInfo retry;
+    retry.mutable_retry_delay()->set_seconds(static_cast<std::int64_t>(ms / 1000));
+    retry.mutable_retry_delay()->set_nanos(static_cast<std::int32_t>(ms % 1000 * 1'000'000));
+    any = status.add_details();
+    any->set_type_url("type.googleapis.com/google.rpc.RetryInfo");
+    any->set_value(retry.SerializeAsString());
+  }
   return grpc::Status(static_cast<grpc::StatusCode>(failure.code()), summary,
                       status.SerializeAsString());
 }

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 
 #include "node/adapters/asio/clock.h"
+#include "node/adapters/grpc/admission.h"
 #include "node/adapters/grpc/calls.h"
 #include "node/adapters/service/convert.h"
 #include "node/base/limits.h"
@@ -16,11 +18,13 @@ namespace {
 // Owned by gRPC from construction until OnDone.
 class ScanCall final : public grpc::ServerWriteReactor<v1::ScanResponse> {
  public:
-  ScanCall(const Operations& operations, const grpc::CallbackServerContext& context,
-           const v1::ScanRequest& request, const Metered& metered)
+  ScanCall(const Operations& operations, auth::Guard* guard,
+           const grpc::CallbackServerContext& context, const v1::ScanRequest& request,
+           const Metered& metered)
       : operations_(operations),
         metered_(metered),
         request_(request),
+        admission_(guard, need_of(request_)),
         left_(request.limit() == 0 ? UINT64_MAX : request.limit()),
         looked_at_(left_) {
     const auto deadline = deadline_of(context);
@@ -29,20 +33,16 @@ class ScanCall final : public grpc::ServerWriteReactor<v1::ScanResponse> {
       return;
     }
     deadline_ = *deadline;
-    operations_.scan_range(
-        request_, deadline_,
-        [this](const storage::Bucket& bucket, const ScanRange& range, const v1::Failure& failure) {
-          if (failure.code() != 0) return fail(failure);
-          bucket_ = bucket;
-          range_ = range;
-          read_page();
-        });
+    admission_.begin(context, [this](const v1::Failure& failure) {
+      failure.code() == 0 ? find_range() : fail(failure);
+    });
   }
 
   void OnWriteDone(bool ok) override {
     if (!ok) return Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client is gone"));
     if (range_.from.empty() || left_ == 0) return Finish(grpc::Status::OK);
-    read_page();
+    admission_.go_on(
+        [this](const v1::Failure& failure) { failure.code() == 0 ? read_page() : fail(failure); });
   }
 
   void OnDone() override { delete this; }
@@ -53,6 +53,17 @@ class ScanCall final : public grpc::ServerWriteReactor<v1::ScanResponse> {
   void fail(const v1::Failure& failure) {
     metered_.count(failure.code(), began_);
     Finish(to_grpc(failure));
+  }
+
+  void find_range() {
+    operations_.scan_range(
+        request_, deadline_,
+        [this](const storage::Bucket& bucket, const ScanRange& range, const v1::Failure& failure) {
+          if (failure.code() != 0) return fail(failure);
+          bucket_ = bucket;
+          range_ = range;
+          read_page();
+        });
   }
 
   void read_page() {
@@ -74,6 +85,7 @@ class ScanCall final : public grpc::ServerWriteReactor<v1::ScanResponse> {
   const Metered metered_;            // each page
   Instant began_ = monotonic_now();  // the page
   const v1::ScanRequest request_;
+  StreamAdmission admission_;
   std::uint64_t left_;
   std::uint64_t
       looked_at_;  // a page may find only deleted keys: each one looks further than that before
@@ -108,10 +120,12 @@ Metered KeyValueService::metered(RequestKind kind, v1::Level level) const {
 grpc::ServerUnaryReactor* KeyValueService::Get(grpc::CallbackServerContext* context,
                                                const v1::GetRequest* request,
                                                v1::GetResponse* response) {
-  return run(
-      context, response,
-      [&](Instant deadline, GetDone done) { operations_.get(*request, deadline, done); },
-      kMetadataBytes, metered(RequestKind::kGet, request->level()));
+  return run(context, response,
+             admitted(guard_, context, need_of(*request),
+                      [this, request](const auth::Caller&, Instant deadline, const GetDone& done) {
+                        operations_.get(*request, deadline, done);
+                      }),
+             kMetadataBytes, metered(RequestKind::kGet, request->level()));
 }
 
 grpc::ServerUnaryReactor* KeyValueService::Put(grpc::CallbackServerContext* context,
@@ -119,9 +133,10 @@ grpc::ServerUnaryReactor* KeyValueService::Put(grpc::CallbackServerContext* cont
                                                v1::WriteResponse* response) {
   return run_change(
       standstill_, context, response,
-      [this, request](Instant deadline, WriteDone done) {
-        operations_.put(own(request), deadline, done);
-      },
+      admitted(guard_, context, need_of(*request),
+               [this, request](const auth::Caller&, Instant deadline, const WriteDone& done) {
+                 operations_.put(own(request), deadline, done);
+               }),
       metadata_room(*context, request->token().size() + request->session().size()),
       metered(RequestKind::kPut, request->level()));
 }
@@ -131,9 +146,10 @@ grpc::ServerUnaryReactor* KeyValueService::Delete(grpc::CallbackServerContext* c
                                                   v1::WriteResponse* response) {
   return run_change(
       standstill_, context, response,
-      [this, request](Instant deadline, WriteDone done) {
-        operations_.del(*request, deadline, done);
-      },
+      admitted(guard_, context, need_of(*request),
+               [this, request](const auth::Caller&, Instant deadline, const WriteDone& done) {
+                 operations_.del(*request, deadline, done);
+               }),
       metadata_room(*context, request->token().size() + request->session().size()),
       metered(RequestKind::kDelete, request->level()));
 }
@@ -143,9 +159,10 @@ grpc::ServerUnaryReactor* KeyValueService::Update(grpc::CallbackServerContext* c
                                                   v1::WriteResponse* response) {
   return run_change(
       standstill_, context, response,
-      [this, request](Instant deadline, WriteDone done) {
-        operations_.update(*request, deadline, done);
-      },
+      admitted(guard_, context, need_of(*request),
+               [this, request](const auth::Caller&, Instant deadline, const WriteDone& done) {
+                 operations_.update(*request, deadline, done);
+               }),
       metadata_room(*context, request->session().size()),
       metered(RequestKind::kUpdate, request->level()));
 }
@@ -155,30 +172,55 @@ grpc::ServerUnaryReactor* KeyValueService::Leaves(grpc::CallbackServerContext* c
                                                   v1::LeavesResponse* response) {
   return run(
       context, response,
-      [&](Instant deadline, LeavesDone done) { operations_.leaves(*request, deadline, done); },
+      admitted(guard_, context, need_of(*request),
+               [this, request](const auth::Caller&, Instant deadline, const LeavesDone& done) {
+                 operations_.leaves(*request, deadline, done);
+               }),
       kMetadataBytes, metered(RequestKind::kLeaves, request->level()));
+}
+
+// An operation without the right is emptied, so that it keeps its place and does nothing.
+void KeyValueService::batch(const auth::Caller& caller, v1::BatchRequest& request, Instant deadline,
+                            const BatchDone& done) const {
+  const bool is_refused = static_cast<std::size_t>(request.operations_size()) > kMaxBatchOperations;
+  if (caller.may_do_all() || is_refused) return operations_.batch(request, deadline, done);
+  std::map<int, v1::Failure> denied;
+  for (int i = 0; i < request.operations_size(); ++i) {
+    v1::Failure failure = guard_->check_right(caller, need_of(request.operations(i)));
+    if (failure.code() == 0) continue;
+    denied.emplace(i, std::move(failure));
+    request.mutable_operations(i)->Clear();
+  }
+  operations_.batch(request, deadline,
+                    [denied, done](v1::BatchResponse response, v1::Failure failure) {
+                      if (failure.code() == 0)
+                        for (const auto& [place, why] : denied)
+                          *response.mutable_results(place)->mutable_failure() = why;
+                      done(std::move(response), std::move(failure));
+                    });
 }
 
 grpc::ServerUnaryReactor* KeyValueService::Batch(grpc::CallbackServerContext* context,
                                                  const v1::BatchRequest* request,
                                                  v1::BatchResponse* response) {
-  return run_change(
-      standstill_, context, response,
-      [this, request](Instant deadline, BatchDone done) {
-        operations_.batch(own(request), deadline, done);
-      },
-      kMetadataBytes, metered(RequestKind::kBatch, level_of(*request)));
+  return run_change(standstill_, context, response,
+                    admitted(guard_, context, need_of(*request),
+                             [this, request](const auth::Caller& caller, Instant deadline,
+                                             const BatchDone& done) {
+                               batch(caller, own(request), deadline, done);
+                             }),
+                    kMetadataBytes, metered(RequestKind::kBatch, level_of(*request)));
 }
 
 grpc::ServerWriteReactor<v1::ScanResponse>* KeyValueService::Scan(
     grpc::CallbackServerContext* context, const v1::ScanRequest* request) {
-  return new ScanCall(operations_, *context, *request,
+  return new ScanCall(operations_, guard_, *context, *request,
                       metered(RequestKind::kScan, request->level()));
 }
 
 grpc::ServerWriteReactor<v1::WatchResponse>* KeyValueService::Watch(
-    grpc::CallbackServerContext* /*context*/, const v1::WatchRequest* request) {
-  return start_watch(watching_, *request);
+    grpc::CallbackServerContext* context, const v1::WatchRequest* request) {
+  return start_watch(watching_, guard_, *context, *request);
 }
 
 }  // namespace kv

@@ -10,10 +10,14 @@ namespace kv {
 
 class KeyValueService final : public v1::KeyValue::CallbackService {
  public:
-  // All outlive it, and so does what `watching` names. `meter` counts the requests. `standstill` may be null.
+  // All outlive it, and so does what `watching` names. `meter` counts the requests. `standstill` and `guard` may be null.
   KeyValueService(const Operations& operations, const Watching& watching, RequestMeter& meter,
-                  const Standstill* standstill = nullptr)
-      : operations_(operations), watching_(watching), meter_(meter), standstill_(standstill) {}
+                  const Standstill* standstill = nullptr, auth::Guard* guard = nullptr)
+      : operations_(operations),
+        watching_(watching),
+        meter_(meter),
+        standstill_(standstill),
+        guard_(guard) {}
 
   grpc::ServerUnaryReactor* Get(grpc::CallbackServerContext* context, const v1::GetRequest* request,
                                 v1::GetResponse* response) override;
@@ -38,11 +42,14 @@ class KeyValueService final : public v1::KeyValue::CallbackService {
 
  private:
   Metered metered(RequestKind kind, v1::Level level) const;
+  void batch(const auth::Caller& caller, v1::BatchRequest& request, Instant deadline,
+             const BatchDone& done) const;
 
   const Operations& operations_;
   const Watching& watching_;
   RequestMeter& meter_;
   const Standstill* standstill_;
+  auth::Guard* const guard_;
 };
 
 }  // namespace kv

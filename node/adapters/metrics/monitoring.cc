@@ -91,6 +91,8 @@ HttpServer::Answer Monitoring::ready() const {
     case Stage::kServing:
       if (!is_member_)
         return {503, "The node is no member of the cluster: it takes no requests of clients.\n"};
+      if (refuses_everybody_())
+        return {503, "The node does not know the users yet: it has to reach other nodes first.\n"};
       return {200, "ready\n"};
     case Stage::kStopping:
       break;

@@ -40,6 +40,8 @@ class Monitoring {
   Stage stage() const { return stage_; }
   // A node that has left the cluster, or waits to join it, serves no clients.
   void set_member(bool is_member) { is_member_ = is_member; }
+  // Nor does one that cannot know the users. Before start(); asked only while the node serves.
+  void set_refuses_everybody(std::function<bool()> ask) { refuses_everybody_ = std::move(ask); }
   int port() const { return server_.port(); }  // once started
 
  private:
@@ -53,6 +55,7 @@ class Monitoring {
   const std::uint64_t memory_limit_bytes_;  // 0: not known
   std::atomic<Stage> stage_ = Stage::kStarting;
   std::atomic<bool> is_member_ = true;
+  std::function<bool()> refuses_everybody_ = [] { return false; };
   HttpServer server_;
 };
 

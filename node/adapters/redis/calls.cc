@@ -8,10 +8,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/adapters/asio/clock.h"
+#include "node/adapters/redis/login.h"
 #include "node/adapters/service/submit_command.h"
 #include "node/base/limits.h"
 #include "node/coordinator/commands.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/grant.h"
 #include "node/redis/names.h"
 #include "node/redis/parts.h"
 #include "node/redis/sequence.h"
@@ -52,12 +54,16 @@ RedisReply RedisCalls::stopping() {
 }
 
 void RedisCalls::open(const std::string& name, OpenDone done) const {
-  const auto made = [done](const storage::Bucket& bucket, const v1::Failure& failure) {
+  const auto made = [this, done](const storage::Bucket& bucket, const v1::Failure& failure) {
+    if (failure.code() == 0 && login_ != nullptr) login_->note_made(bucket.name);
     done(bucket, failure.code() == 0 ? RedisReply{} : unavailable(failure));
   };
   buckets_.find(
       name, deadline(), [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
         if (failure.code() == static_cast<int>(absl::StatusCode::kNotFound)) {
+          if (login_ != nullptr)
+            if (RedisReply error = login_->check_uses(name); error.is_error())
+              return done({}, std::move(error));
           v1::Bucket wanted;
           wanted.set_name(name);
           wanted.set_policy("redis");
@@ -87,11 +93,34 @@ void RedisCalls::note(Partition partition, const storage::Bucket& database, Dot 
   wrote_.try_emplace(partition, Wrote{database, {}}).first->second.dots.add_run(all);
 }
 
+// Every command passes here on its way to a replica. One that is made of several there takes the rights along.
+RedisReply RedisCalls::check_rights(ClientCommand& command) const {
+  if (login_ == nullptr || login_->is_free()) return {};
+  const Args& args = command.args;
+  if (args[0] == kPublish || args[0] == kHomeOf || args[0] == redis::kConfirmed ||
+      command.database == kept_scripts().name)
+    return {};  // about no key of a database
+  if (args[0] == kListKeys) return login_->check({auth::Need::Kind::kPrefix, command.database});
+  if (!redis::is_about_several(args, command.is_whole))
+    return login_->check({auth::Need::Kind::kKey, command.database, args.at(1),
+                          !redis::only_reads(redis::use_of(args))});
+  command.grant = login_->grant(command.database);
+  return command.grant == redis::kGrantOfNothing ? login_->check_uses(command.database)
+                                                 : RedisReply{};
+}
+
 void RedisCalls::submit(Partition partition, const storage::Bucket& database, Args args,
                         Level level, Done done, std::optional<Instant> until) const {
   ClientCommand command{
       0,     partition,       database.name,    std::move(args), until.value_or(deadline()),
       level, seen(partition), database.is_whole};
+  if (RedisReply error = check_rights(command); error.is_error()) return done(std::move(error));
+  if (!command.grant.empty())
+    done = [this, answer = std::move(done)](RedisReply reply) {
+      // By its word, which a script may use too: this is only for the log.
+      if (reply.is_error() && reply.text.starts_with("NOPERM")) login_->note_denied(reply);
+      answer(std::move(reply));
+    };
   submit_command(shards_, std::move(command),
                  [this, partition, database, done](ClientCommandReply reply) {
                    if (reply.wrote.counter > 0)

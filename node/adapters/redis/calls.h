@@ -29,6 +29,8 @@ inline std::string redis_database(int number) { return "redis" + std::to_string(
 // None: it is no such bucket.
 std::optional<int> number_of_database(std::string_view bucket);
 
+class RedisLogin;
+
 class RedisCalls {
  public:
   using Args = redis::Args;
@@ -42,12 +44,15 @@ class RedisCalls {
   };
   // What `nodes` names outlives it, and so does `is_stopping`.
   // `is_stopping`: what has many parts ends with an error after those that are under way.
-  RedisCalls(const Nodes& nodes, Level level, const std::atomic<bool>& is_stopping)
+  // `login`: whose rights each key is checked against; null: it is the node itself.
+  RedisCalls(const Nodes& nodes, Level level, const std::atomic<bool>& is_stopping,
+             const RedisLogin* login = nullptr)
       : shards_(nodes.shards),
         ring_(nodes.ring),
         buckets_(nodes.buckets),
         level_(level),
-        is_stopping_(is_stopping) {}
+        is_stopping_(is_stopping),
+        login_(login) {}
 
   // What is not begun any more is answered so.
   static RedisReply stopping();
@@ -123,6 +128,7 @@ class RedisCalls {
   void await(const storage::Bucket& database, Args command, Instant until, Done done) const;
   void submit(Partition partition, const storage::Bucket& database, Args args, Level level,
               Done done, std::optional<Instant> until = {}) const;
+  RedisReply check_rights(ClientCommand& command) const;  // an error, or null
   void run_for_scripts(const Args& args, Done done) const;
   // One after another. `failed`: they could not be listed.
   void each_database(
@@ -138,6 +144,7 @@ class RedisCalls {
   const Buckets& buckets_;
   std::atomic<Level> level_;
   const std::atomic<bool>& is_stopping_;
+  const RedisLogin* const login_;
   mutable std::mutex mutex_;
   mutable std::map<Partition, Clock> seen_;  // under mutex_
   struct Wrote {

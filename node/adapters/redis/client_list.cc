@@ -19,7 +19,7 @@ std::string RedisClientInfo::line(Instant now) const {
                       " age=", seconds(since), " idle=", seconds(active), " flags=", flags,
                       " db=", database, " sub=", channels, " psub=", patterns, " multi=", queued,
                       " cmd=", command.empty() ? "NULL" : absl::AsciiStrToLower(command),
-                      " user=default resp=", protocol, " lib-name=", library,
+                      " user=", user(), " resp=", protocol, " lib-name=", library,
                       " lib-ver=", library_version, "\n");
 }
 

@@ -29,7 +29,8 @@ struct RedisClientInfo {
   const std::string address;        // of the client
   const std::string local_address;  // where it has connected
   const Instant since;
-  const std::function<void()> close;  // from any thread
+  const std::function<void()> close;    // from any thread
+  std::function<std::string()> user{};  // likewise; set before it is listed
 
   mutable std::mutex mutex;
   // Under mutex:

@@ -137,14 +137,17 @@ absl::Status RedisServer::start(Options options) {
   tcp::acceptor& acceptor = impl_->acceptor;
   const absl::Status listening = listen_at(options.address, options.netns, acceptor);
   if (!listening.ok()) return listening;
-  if (!acceptor.local_endpoint().address().is_loopback() && options.password.empty()) {
+  const bool has_users = options.guard != nullptr && options.guard->expects_users();
+  if (!acceptor.local_endpoint().address().is_loopback() && options.password.empty() &&
+      !has_users) {
     acceptor.close();
     return absl::InvalidArgumentError(absl::StrCat(
         "redis = \"", options.address,
         "\" can be reached from other machines, and there is no password: set redis_password_file, "
-        "or take an address of this machine alone, such as 127.0.0.1"));
+        "or [tls] for users, or take an address of this machine alone, such as 127.0.0.1"));
   }
   impl_->access.password = options.password;
+  impl_->access.guard = options.guard;
   impl_->access.version = options.version;
   impl_->access.max_clients = options.max_clients;
   impl_->access.level = options.level;

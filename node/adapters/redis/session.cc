@@ -27,14 +27,6 @@ RedisReply unknown_command(const RedisSession::Args& args) {
   return RedisReply::error(std::move(text));
 }
 
-// In a time that does not tell how much of it is right.
-bool is_same(const std::string& given, const std::string& password) {
-  unsigned different = given.size() == password.size() ? 0 : 1;
-  for (std::size_t i = 0; i < given.size(); ++i)
-    different |= static_cast<unsigned char>(given[i] ^ password[i % password.size()]);
-  return different == 0;
-}
-
 // For one step of one node: each part of it has to be carried out by itself.
 bool is_too_large(const RedisReply& reply) {
   return reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
@@ -58,6 +50,7 @@ const std::vector<RedisSession::Own>& RedisSession::own_commands() {
         {"ECHO", 2, &S::echo},
         {"HELLO", -1, &S::hello},
         {"AUTH", -2, &S::auth},
+        {"ACL", -2, &S::acl},
         {"SELECT", 2, &S::select},
         {"CLIENT", -2, &S::client},
         {"RESET", 1, &S::reset},
@@ -142,8 +135,10 @@ std::optional<RedisSession::Counted> RedisSession::counted(const Args& args) {
   return Counted{meaning.number, meaning.own != nullptr && may_wait(*meaning.own)};
 }
 
-bool RedisSession::must_wait(const Args& args) const {
+bool RedisSession::must_wait(const Args& args) {
   if (is_put_off_ || access_.client_list.is_paused()) return true;
+  are_users_stale_ = access_.guard != nullptr && !access_.guard->is_ready();
+  if (are_users_stale_) return true;
   const Meaning meaning = meaning_of(absl::AsciiStrToUpper(args[0]));
   if (!meaning.is_about_one_key(args.size()) || queued_.has_value()) return true;
   if (held_up_.empty()) return false;
@@ -156,7 +151,7 @@ bool RedisSession::goes_home(const redis::Command& command, const Args& args) co
 }
 
 void RedisSession::execute(Args args, Instant now, Done done) {
-  if (put_off(args, done)) return;
+  if (wait_for_users(args, done) || put_off(args, done)) return;
   if (const bool is_skipped = std::exchange(skips_next_, false); is_skipped || is_silent_)
     done = [this, is_skipped, done](RedisReply reply) {
       // Of SUBSCRIBE and the like it is no answer, but a message.
@@ -170,8 +165,7 @@ void RedisSession::execute(Args args, Instant now, Done done) {
     is_queue_broken_ |= queued_.has_value();
     done(std::move(error));
   };
-  if (!is_known() && name != "AUTH" && name != "HELLO" && name != "QUIT" && name != "RESET")
-    return refuse(RedisReply::error("NOAUTH Authentication required."));
+  if (RedisReply error = check_known(name); error.is_error()) return refuse(std::move(error));
   if (meaning.is_unknown()) return refuse(unknown_command(args));
   args[0] = name;
   show_command(name, now);
@@ -188,9 +182,11 @@ void RedisSession::execute(Args args, Instant now, Done done) {
   if (queued_.has_value() && args[0] == "WATCH")
     return done(RedisReply::error("ERR WATCH inside MULTI is not allowed"));
   if (queued_.has_value() && !ends_queue && args[0] != "MULTI") {
+    if (RedisReply error = check_to_queue(args); error.is_error()) return refuse(std::move(error));
     queued_->push_back(args);
     return with_script(args, [done] { done({Kind::kStatus, "QUEUED"}); });
   }
+  if (RedisReply error = check_rate(name); error.is_error()) return done(std::move(error));
   run(std::move(args), done);
 }
 
@@ -198,6 +194,9 @@ void RedisSession::run(Args args, const Done& done) {
   const Meaning meaning = meaning_of(args[0]);
   const Own* own = meaning.own;
   const bool is_about_key = meaning.is_about_one_key(args.size());
+  if (!is_about_key)  // else it has no parts, and the check where its key is used is all
+    if (RedisReply error = login_->check_command(args, database_); error.is_error())
+      return done(std::move(error));
   if (!is_about_key && !own->needs_database) return (this->*own->run)(args, done);
   if (is_about_key && (calls_.level() != Level::kOne || goes_home(*meaning.about_key, args)))
     held_up_.insert(args[1]);
@@ -296,26 +295,10 @@ void RedisSession::ping(const Args& args, const Done& done) {
 
 void RedisSession::echo(const Args& args, const Done& done) { done(RedisReply::of(args[1])); }
 
-RedisReply RedisSession::check_password(const std::string& user, const std::string& password) {
-  const bool is_right = access_.password.empty() || is_same(password, access_.password);
-  if (user != "default" || !is_right)
-    return RedisReply::error("WRONGPASS invalid username-password pair or user is disabled.");
-  is_known_ = true;
-  return RedisReply::ok();
-}
-
-void RedisSession::auth(const Args& args, const Done& done) {
-  if (args.size() > 3) return done(redis::syntax_error());
-  if (args.size() == 2 && access_.password.empty())
-    return done(RedisReply::error(
-        "ERR AUTH <password> called without any password configured for the default user. Are you "
-        "sure your configuration is correct?"));
-  done(check_password(args.size() == 3 ? args[1] : "default", args.back()));
-}
-
 void RedisSession::hello(const Args& args, const Done& done) {
   int protocol = protocol_;
   std::string name = name_;
+  std::size_t user_at = 0;
   if (args.size() > 1) {
     const auto wanted = redis::to_number(args[1]);
     if (!wanted.has_value())
@@ -326,8 +309,7 @@ void RedisSession::hello(const Args& args, const Done& done) {
   }
   for (std::size_t i = 2; i < args.size();) {
     if (redis::is_word(args[i], "AUTH") && i + 2 < args.size()) {
-      if (RedisReply refused = check_password(args[i + 1], args[i + 2]); refused.is_error())
-        return done(std::move(refused));
+      user_at = i + 1;
       i += 3;
     } else if (redis::is_word(args[i], "SETNAME") && i + 1 < args.size()) {
       name = args[i + 1];
@@ -339,21 +321,28 @@ void RedisSession::hello(const Args& args, const Done& done) {
           RedisReply::error(absl::StrCat("ERR Syntax error in HELLO option '", args[i], "'")));
     }
   }
+  if (user_at == 0) return done(greet(protocol, name));
+  login_->log_in(args[user_at], args[user_at + 1], [this, protocol, name, done](RedisReply error) {
+    done(error.is_error() ? std::move(error) : greet(protocol, name));
+  });
+}
+
+RedisReply RedisSession::greet(int protocol, std::string name) {
   if (!is_known())
-    return done(RedisReply::error(
+    return RedisReply::error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
-        "RESP protocol version at the same time"));
+        "RESP protocol version at the same time");
   protocol_ = protocol;
   set_name(std::move(name));
   show_state();
-  done(RedisReply::list(
+  return RedisReply::list(
       Kind::kMap,
       {RedisReply::of("server"), RedisReply::of("redis"), RedisReply::of("version"),
        RedisReply::of(redis::kVersion), RedisReply::of("proto"), RedisReply::of(protocol_),
        RedisReply::of("id"), RedisReply::of(static_cast<std::int64_t>(id_)), RedisReply::of("mode"),
        RedisReply::of("standalone"), RedisReply::of("role"), RedisReply::of("master"),
-       RedisReply::of("modules"), RedisReply::list(Kind::kArray, {})}));
+       RedisReply::of("modules"), RedisReply::list(Kind::kArray, {})});
 }
 
 void RedisSession::select(const Args& args, const Done& done) {
@@ -418,7 +407,7 @@ void RedisSession::reset(const Args&, const Done& done) {
   calls_.set_level(access_.level);
   name_.clear();
   protocol_ = 2;
-  is_known_ = false;
+  login_->log_out();
   database_ = 0;
   queued_.reset();
   watched_.clear();

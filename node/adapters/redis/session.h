@@ -18,6 +18,7 @@
 #include "node/adapters/redis/client_list.h"
 #include "node/adapters/redis/command_counts.h"
 #include "node/adapters/redis/error_counts.h"
+#include "node/adapters/redis/login.h"
 #include "node/adapters/redis/pubsub.h"
 #include "node/adapters/redis/queues.h"
 #include "node/adapters/redis/room.h"
@@ -39,7 +40,8 @@ struct RedisAccess {
   Cursors cursors{};
   Queues queues{};  // of consumers, by their group
   RedisRoom room{};
-  std::string password{};               // empty: none is asked for
+  auth::Guard* guard = nullptr;         // null: there are no users
+  std::string password{};               // of redis_password_file; empty: none
   std::string version{};                // of the node
   Level level = Level::kOne;            // of clients that choose none
   std::function<bool()> stood_still{};  // just now; none: it never did
@@ -75,10 +77,12 @@ class RedisSession {
   // `access` outlives it.
   RedisSession(RedisAccess& access, std::uint64_t id, Link link)
       : access_(access),
-        calls_(access.nodes, access.level, access.is_stopping),
+        login_(std::make_shared<RedisLogin>(access.guard, access.password, link.origin)),
+        calls_(access.nodes, access.level, access.is_stopping, login_.get()),
         id_(id),
         link_(std::move(link)),
         info_(link_.info) {
+    info_->user = [login = login_] { return login->name(); };
     access_.client_list.add(info_);
   }
   void end();  // of the connection: no command begins any more
@@ -88,8 +92,8 @@ class RedisSession {
 
   // Whether the command has to wait until all before it have been answered. Those of one key may follow each other, since their replica
   // takes them in that order; but one that is carried out here must not overtake one that another node decides, nor one that asks others
-  // first.
-  bool must_wait(const Args& args) const;
+  // first. To be asked before each execute().
+  bool must_wait(const Args& args);
   // Whether its answer may take as long as the client wants to wait.
   static bool may_block(const Args& args);
   // What is counted of it when it has been answered; none: there is no such command. `waits`: its time says nothing.
@@ -102,7 +106,7 @@ class RedisSession {
   void settle() { held_up_.clear(); }
 
   int protocol() const { return protocol_; }
-  bool is_known() const { return is_known_ || access_.password.empty(); }
+  bool is_known() const { return login_->is_known(); }
   bool is_over() const { return is_over_; }  // once its last answer has been written
 
  private:
@@ -148,7 +152,7 @@ class RedisSession {
   void ping(const Args& args, const Done& done);
   void echo(const Args& args, const Done& done);
   void hello(const Args& args, const Done& done);
-  void auth(const Args& args, const Done& done);
+  RedisReply greet(int protocol, std::string name);
   void select(const Args& args, const Done& done);
   void client(const Args& args, const Done& done);
   RedisReply level(const Args& args);
@@ -172,7 +176,15 @@ class RedisSession {
   void run_whole(const std::vector<Args>& queued, const Transaction& transaction, const Done& done);
   void run_queued(const std::vector<Args>& queued, const RedisCalls::AllDone& done);
   void check_watched(const std::vector<Watched>& watched, const Done& done) const;
-  RedisReply check_password(const std::string& user, const std::string& password);
+
+  // About users (session_users.cc). Each check returns an error, or null.
+  bool wait_for_users(const Args& args, const Done& done);
+  RedisReply check_known(const std::string& command);
+  RedisReply check_rate(const std::string& command);
+  RedisReply check_to_queue(const Args& args);
+  PubSub::Push push_if_permitted() const;
+  void auth(const Args& args, const Done& done);
+  void acl(const Args& args, const Done& done);
 
   // About the clients (session_clients.cc).
   void other_clients(const std::string& what, const Args& args, const Done& done);
@@ -238,6 +250,7 @@ class RedisSession {
   void flushall(const Args& args, const Done& done);
 
   RedisAccess& access_;
+  const std::shared_ptr<RedisLogin> login_;
   RedisCalls calls_;
   const std::uint64_t id_;
   const Link link_;
@@ -245,7 +258,7 @@ class RedisSession {
   std::atomic<bool> is_put_off_{false};  // the last command, by CLIENT PAUSE
   std::string name_;
   int protocol_ = 2;
-  bool is_known_ = false;  // has given the password
+  bool are_users_stale_ = false;  // as must_wait() has found, so the command is alone
   bool is_over_ = false;
   std::atomic<bool> is_silent_{false};  // CLIENT REPLY OFF
   bool skips_next_ = false;             // CLIENT REPLY SKIP
@@ -253,6 +266,7 @@ class RedisSession {
   std::atomic<std::uint64_t> opened_{0};     // opening() of the database that was found last
   std::atomic<bool> is_whole_{false};        // that database
   std::optional<std::vector<Args>> queued_;  // since MULTI
+  int queued_database_ = 0;                  // that will be selected at its end
   bool is_queue_broken_ = false;             // it holds a command that cannot be
   std::atomic<bool> is_executing_{false};    // what was queued
   std::vector<Watched> watched_;             // by WATCH

@@ -20,15 +20,21 @@ struct ClientFilter {
   std::string type{};
   std::string address{};
   std::string local_address{};
+  std::string user{};
   bool spares_self = true;
 
   bool admits(const RedisClientInfo& client) const {
     const bool is_its_type = type.empty() || type == (client.is_subscribed() ? "PUBSUB" : "NORMAL");
-    return is_its_type && (address.empty() || address == client.address) &&
+    return is_its_type && (user.empty() || user == client.user()) &&
+           (address.empty() || address == client.address) &&
            (local_address.empty() || local_address == client.local_address) &&
            (ids.empty() || std::find(ids.begin(), ids.end(), client.id) != ids.end());
   }
 };
+
+RedisReply no_user_named(const std::string& name) {
+  return RedisReply::error(absl::StrCat("ERR No such user '", name, "'"));
+}
 
 // One word and what follows it; an error, or null.
 RedisReply read_client_filter(const std::string& word, const std::string& value,
@@ -47,8 +53,8 @@ RedisReply read_client_filter(const std::string& word, const std::string& value,
   } else if (redis::is_word(word, "LADDR")) {
     filter.local_address = value;
   } else if (redis::is_word(word, "USER")) {
-    if (value != "default")
-      return RedisReply::error(absl::StrCat("ERR No such user '", value, "'"));
+    if (value.empty()) return no_user_named(value);
+    filter.user = value;
   } else if (redis::is_word(word, "SKIPME") &&
              (redis::is_word(value, "YES") || redis::is_word(value, "NO"))) {
     filter.spares_self = redis::is_word(value, "YES");
@@ -98,6 +104,7 @@ RedisReply RedisSession::list_clients(const Args& args) const {
   } else if (args.size() > 2) {
     return redis::syntax_error();
   }
+  if (!login_->may_do_all()) filter.user = login_->name();
   std::string lines;
   for (const auto& client : access_.client_list.all())
     if (filter.admits(*client)) lines += client->line(monotonic_now());
@@ -117,6 +124,9 @@ RedisReply RedisSession::kill_clients(const Args& args) {
   for (std::size_t i = 2; !is_short && i < args.size(); i += 2)
     if (RedisReply error = read_client_filter(args[i], args[i + 1], filter); error.is_error())
       return error;
+  if (!filter.user.empty() && filter.user != RedisLogin::kDefaultUser &&
+      (access_.guard == nullptr || access_.guard->roster().get()->find(filter.user) == nullptr))
+    return no_user_named(filter.user);
   std::int64_t killed = 0;
   for (const auto& client : access_.client_list.all()) {
     if (!filter.admits(*client) || (client->id == id_ && filter.spares_self)) continue;

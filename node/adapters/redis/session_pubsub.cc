@@ -25,7 +25,7 @@ void RedisSession::subscribe(const Args& args, const Done& done) {
   if (is_ended_) return done({});
   for (std::size_t i = 1; i < args.size(); ++i) {
     if (names.insert(args[i]).second)
-      access_.pubsub.subscribe(id_, by_pattern, args[i], link_.push);
+      access_.pubsub.subscribe(id_, by_pattern, args[i], push_if_permitted());
     replies.push_back(subscription(args[0], RedisReply::of(args[i])));
   }
   show_state();

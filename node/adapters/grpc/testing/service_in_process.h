@@ -24,8 +24,12 @@ namespace kv {
 class ServiceInProcess {
  public:
   explicit ServiceInProcess(std::size_t nodes = 1, const Shard::Options& options = {},
-                            const WatchHub::Options& watch = {})
-      : shards_(nodes, options, watch) {
+                            const WatchHub::Options& watch = {},
+                            const std::optional<auth::Guard::Options>& users = std::nullopt)
+      : shards_(nodes, options, watch),
+        guard_(users.has_value() ? std::make_unique<auth::Guard>(shards_.shards(), shards_.ring(),
+                                                                 NodeIndex{0}, *users)
+                                 : nullptr) {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
@@ -58,6 +62,7 @@ class ServiceInProcess {
   v1::Admin::Stub& admin() { return *admin_stub_; }
   storage::GatedEngine& engine() { return shards_.engine(); }
   WatchHub& watch_hub() { return shards_.watch_hub(); }
+  auth::Guard& guard() { return *guard_; }  // with `users`
   const RequestMeter& meter() const { return meter_; }
 
   void set_all_peers_up() { shards_.set_all_peers_up(); }
@@ -147,14 +152,19 @@ class ServiceInProcess {
 
   std::string address_;
   ShardsInMemory shards_;
+  const std::unique_ptr<auth::Guard> guard_;
   RequestMeter meter_;
-  KeyValueService service_{shards_.operations(), shards_.watching(), meter_};
+  KeyValueService service_{shards_.operations(), shards_.watching(), meter_, nullptr, guard_.get()};
   Inspection inspection_{shards_.shards(), shards_.ring(), shards_.operations().buckets(),
                          NodeIndex{0}};
   Layout layout_{shards_.ring(), shards_.operations().buckets(), "test", "n1", address_of};
   ClusterControl cluster_{shards_.shards(), shards_.ring(), node()};
-  AdminService admin_service_{[](const auto& done) { done({}); }, shards_.operations().buckets(),
-                              inspection_, layout_, cluster_};
+  AdminService admin_service_{[](const auto& done) { done({}); },
+                              shards_.operations().buckets(),
+                              inspection_,
+                              layout_,
+                              cluster_,
+                              guard_.get()};
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<v1::KeyValue::Stub> stub_;
   std::unique_ptr<v1::Admin::Stub> admin_stub_;
@@ -164,7 +174,7 @@ class ServiceInProcess {
 inline v1::Failure failure_of(const grpc::Status& status) {
   v1::RpcStatus details;
   v1::Failure failure;
-  if (details.ParseFromString(status.error_details()) && details.details_size() == 1)
+  if (details.ParseFromString(status.error_details()) && details.details_size() > 0)
     failure.ParseFromString(details.details(0).value());
   return failure;
 }

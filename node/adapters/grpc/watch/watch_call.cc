@@ -13,17 +13,19 @@
 namespace kv {
 namespace {
 
-// At each moment exactly one of these is so: the bucket is being looked up, the hub has been asked, a message is being
+// At each moment exactly one of these is so: the bucket is being looked up, the guard or the hub has been asked, a message is being
 // written, it is finished. Whoever ends one begins the next.
 class WatchCall final : public grpc::ServerWriteReactor<v1::WatchResponse> {
  public:
-  WatchCall(const Watching& watching, const v1::WatchRequest& request)
-      : watching_(watching), request_(request), id_(watching.hub.new_id()) {
-    watching_.buckets.find(request_.bucket(), after_ms(monotonic_now(), kDefaultDeadlineMs),
-                           [this](const storage::Bucket& bucket, const v1::Failure& failure) {
-                             if (failure.code() != 0) return Finish(to_grpc(failure));
-                             open(bucket);
-                           });
+  WatchCall(const Watching& watching, auth::Guard* guard,
+            const grpc::CallbackServerContext& context, const v1::WatchRequest& request)
+      : watching_(watching),
+        request_(request),
+        admission_(guard, need_of(request_)),
+        id_(watching.hub.new_id()) {
+    admission_.begin(context, [this](const v1::Failure& failure) {
+      failure.code() == 0 ? find_bucket() : Finish(to_grpc(failure));
+    });
   }
 
   void OnWriteDone(bool ok) override {
@@ -42,6 +44,14 @@ class WatchCall final : public grpc::ServerWriteReactor<v1::WatchResponse> {
   }
 
  private:
+  void find_bucket() {
+    watching_.buckets.find(request_.bucket(), after_ms(monotonic_now(), kDefaultDeadlineMs),
+                           [this](const storage::Bucket& bucket, const v1::Failure& failure) {
+                             if (failure.code() != 0) return Finish(to_grpc(failure));
+                             open(bucket);
+                           });
+  }
+
   void open(const storage::Bucket& bucket) {
     auto range = range_in(bucket);
     if (!range.ok()) return Finish(to_grpc(not_applied(range.status())));
@@ -84,11 +94,14 @@ class WatchCall final : public grpc::ServerWriteReactor<v1::WatchResponse> {
   void write(absl::StatusOr<v1::WatchResponse> response) {
     if (!response.ok()) return Finish(to_grpc(not_applied(response.status())));
     response_ = *std::move(response);
-    StartWrite(&response_);
+    admission_.go_on([this](const v1::Failure& failure) {
+      failure.code() == 0 ? StartWrite(&response_) : Finish(to_grpc(failure));
+    });
   }
 
   const Watching& watching_;
   const v1::WatchRequest request_;
+  StreamAdmission admission_;
   const std::uint64_t id_;
   const std::shared_ptr<std::atomic<bool>> gone_ = std::make_shared<std::atomic<bool>>(false);
   v1::WatchResponse response_;
@@ -97,8 +110,10 @@ class WatchCall final : public grpc::ServerWriteReactor<v1::WatchResponse> {
 }  // namespace
 
 grpc::ServerWriteReactor<v1::WatchResponse>* start_watch(const Watching& watching,
+                                                         auth::Guard* guard,
+                                                         const grpc::CallbackServerContext& context,
                                                          const v1::WatchRequest& request) {
-  return new WatchCall(watching, request);
+  return new WatchCall(watching, guard, context, request);
 }
 
 }  // namespace kv

@@ -3,12 +3,15 @@
 #pragma once
 
 #include "kv/v1/kv.grpc.pb.h"
+#include "node/adapters/grpc/admission.h"
 #include "node/adapters/service/watch_hub.h"
 
 namespace kv {
 
 // Owned by gRPC. All that `watching` names outlives the call.
 grpc::ServerWriteReactor<v1::WatchResponse>* start_watch(const Watching& watching,
+                                                         auth::Guard* guard,
+                                                         const grpc::CallbackServerContext& context,
                                                          const v1::WatchRequest& request);
 
 }  // namespace kv

@@ -1,0 +1,200 @@
+// Real nodes that require logins, and real clients.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <iostream>
+#include <sstream>
+
+#include "jepsen-style-tests/process/harness/cluster.h"
+
+namespace kv::e2e {
+namespace {
+
+using testing::AllOf;
+using testing::HasSubstr;
+using testing::Not;
+
+constexpr int kDenied = 4;
+constexpr int kUnavailable = 5;
+
+// Three nodes with certificates, root, and ada. Each password is "of-" and the name.
+class Users : public testing::Test {
+ protected:
+  void SetUp() override {
+    must(
+        shell("for what in authority 'node n1 127.0.0.1' 'user ada'; do "
+              "\"$KV_SOURCE_DIR/scripts/dunlin-certificates\" $what || exit; done"));
+    cluster_.emplace(ClusterOptions{.settings = std::string(kPatient) + "[tls]\ncertificate = \"" +
+                                                dir_ / "n1.crt" + "\"\nkey = \"" + dir_ / "n1.key" +
+                                                "\"\nauthority = \"" + dir_ / "ca.crt" + "\"\n",
+                                    .with_redis = true});
+    for (const Node& node : cluster_->nodes())
+      ASSERT_TRUE(eventually([&] { return cluster_->status_of(node.id)["replicas_unfit"] == 0; }));
+    must(kv("", "n1", "user add root --admin --new-password-file - --level all", "of-root"));
+    must(kv("root", "n1", "login required --level all"));
+    must(kv("root", "n1",
+            "user add ada --write default/a --write default/b --write redis0/ada: "
+            "--new-password-file - --level all",
+            "of-ada"));
+  }
+
+  static Result must(const Result& result) {
+    EXPECT_EQ(result.code, 0) << result;
+    return result;
+  }
+
+  // In the folder of the certificates.
+  Result shell(const std::string& command) const {
+    return run(
+        {.argv = {"/bin/bash", "-c", "cd \"$0\" && " + command, dir_.path()},
+         .env = {{"HERE", from_environment("KV_SOURCE_DIR") + "/jepsen-style-tests/process/users"},
+                 {"NODE_PATH", "node_modules"}}},
+        std::chrono::minutes(2));
+  }
+
+  Result kv(const std::string& user, const std::string& id, const std::string& line,
+            const std::string& input = "") const {
+    Arguments arguments;
+    std::istringstream words(line);
+    for (std::string word; words >> word;) arguments.push_back(word);
+    if (user.empty()) return cluster_->at(id)(arguments, input);
+    return cluster_->at(id)(arguments, input, {{"KV_USER", user}, {"KV_PASSWORD", "of-" + user}});
+  }
+
+  std::string port(const std::string& id) const {
+    const std::string& address = cluster_->node(id).redis;
+    return " " + address.substr(address.rfind(':') + 1) + " ";
+  }
+  std::string cli(const std::string& id, const std::string& line) const {
+    return shell("redis-cli -p" + port(id) + line).out;
+  }
+
+  // The harness would wait for a status, without a login.
+  void restart(const std::string& id) {
+    restarted_[id] = std::make_unique<Process>(cluster_->command(id));
+    ASSERT_TRUE(eventually([&] { return !cli(id, "PING").empty(); }));
+  }
+
+  Json status_of_n1() const {
+    return Json::parse(must(kv("root", "n1", "-o json status")).out).at("nodes").at(0);
+  }
+
+  TempDir dir_;
+  std::optional<DirectCluster> cluster_;
+  std::map<std::string, std::unique_ptr<Process>> restarted_;
+};
+
+TEST_F(Users, RedisClientsLogInAndTheLogTellsOfIt) {
+  EXPECT_THAT(cli("n1", "GET ada:1"), HasSubstr("NOAUTH"));
+  EXPECT_EQ(cli("n1", "-3 --user ada --pass of-ada SET ada:1 x"), "OK\n");
+  EXPECT_THAT(cli("n1", "--user ada --pass of-ada GET bo:1"), HasSubstr("NOPERM"));
+  EXPECT_THAT(cli("n1", "AUTH of-ada ada"), HasSubstr("WRONGPASS"));
+  EXPECT_EQ(cli("n1", "--tls --cacert ca.crt --cert ada.crt --key ada.key ACL WHOAMI"), "ada\n");
+  must(shell("/usr/bin/python3 \"$HERE/logins.py\"" + port("n1") + port("n2") + port("n3")));
+  if (std::getenv("KV_NO_NODEJS") == nullptr)
+    must(
+        shell("echo {} >package.json && npm install --no-audit --no-fund ioredis@6 && "
+              "node \"$HERE/logins.js\"" +
+              port("n2")));
+
+  must(kv("root", "n1", "bucket create carts --policy lww"));
+  must(kv("root", "n1", "bucket drop carts --yes"));
+  must(kv("root", "n1", "cluster plan --replicas 2"));
+  must(kv("root", "n1", "user rm ada"));
+  const std::string log = cluster_->log("n1");
+  for (const char* line :
+       {"open to everybody who reaches",
+        "audit: (no login) at 127.0.0.1: add user \"root\" (admin) with a new password: done",
+        "audit: root at 127.0.0.1: login required: done",
+        "audit: ada at 127.0.0.1: logged in by password",
+        "audit: ada at 127.0.0.1: logged in by certificate",
+        "audit: ada at 127.0.0.1: refused: wrong name or password",
+        "audit: ada at 127.0.0.1: refused: ada may not read the key \"bo:1\"",
+        "audit: ada at 127.0.0.1: create bucket \"redis0\"",
+        "audit: root at 127.0.0.1: create bucket \"carts\"",
+        "audit: root at 127.0.0.1: drop bucket \"carts\": done",
+        "audit: root at 127.0.0.1: change members (plan { replicas: 2 }): done",
+        "audit: root at 127.0.0.1: remove user \"ada\": done"})
+    EXPECT_THAT(log, HasSubstr(line));
+  EXPECT_THAT(log, AllOf(Not(HasSubstr("of-ada")), Not(HasSubstr("scrypt"))));
+}
+
+// The sides of the split run one after another.
+TEST_F(Users, ANodeAloneKnowsThemAnEmptyOneRefusesAndWhatWasTakenStaysGone) {
+  cluster_->kill("n2");
+  cluster_->wipe("n3");
+  must(kv("ada", "n1", "put b 1 --level one"));
+  must(kv("root", "n1", "user set ada --write default/a --level one"));
+  cluster_->kill("n1");
+
+  restart("n3");
+  for (const char* user : {"", "root"}) {
+    const Result refused = kv(user, "n3", "put sneaked in --level one --timeout 2s");
+    EXPECT_EQ(refused.code, kUnavailable) << refused;
+  }
+  EXPECT_THAT(cli("n3", "SET sneaked in"), HasSubstr("LOADING this node cannot know the users"));
+
+  restart("n2");
+  EXPECT_EQ(kv("", "n2", "get b --level one").code, kDenied);
+  must(kv("root", "n2", "user set ada --write default --level one"));
+  EXPECT_TRUE(eventually([&] { return kv("ada", "n3", "put c 1").code == 0; }));
+  EXPECT_EQ(kv("", "n3", "get c").code, kDenied);
+
+  restart("n1");
+  for (const Node& node : cluster_->nodes()) {
+    EXPECT_TRUE(eventually([&] { return kv("ada", node.id, "get b").code == kDenied; }));
+    EXPECT_TRUE(eventually([&] { return kv("ada", node.id, "put a 1").code == 0; }));
+  }
+  EXPECT_THAT(kv("root", "n2", "-o json user ls").out, HasSubstr("conflicting"));
+  EXPECT_EQ(kv("root", "n3", "get sneaked").code, 1);
+}
+
+TEST_F(Users, WrongPasswordsHoldNobodyUpAndFillNeitherMemoryNorLog) {
+  const Json before = status_of_n1();
+  const std::size_t logged = cluster_->log("n1").size();
+  const Json seen =
+      Json::parse(must(shell("/usr/bin/python3 \"$HERE/wrong_passwords.py\"" + port("n1"))).out);
+  const Json after = status_of_n1();
+  const auto growth = [&](const char* path) {
+    const Json::json_pointer number(path);
+    return after.at(number).get<std::int64_t>() - before.at(number).get<std::int64_t>();
+  };
+  std::cout << seen << ", memory grew by " << growth("/memory_bytes") << "\n";
+  EXPECT_EQ(growth("/access/logins_refused"), seen.at("answers").at("-WRONGPASS"));
+  EXPECT_EQ(growth("/access/logins_refused") + growth("/access/logins_put_off"), 3000);
+  EXPECT_GT(growth("/access/logins_put_off"), 0);
+  // If requests waited behind hashes, there would be one at most for each.
+  EXPECT_GT(seen.at("during").at("requests"), 5 * growth("/access/passwords_hashed"));
+  EXPECT_LT(growth("/memory_bytes"), 64 << 20);
+  EXPECT_LT(cluster_->log("n1").size() - logged, 10'000U);
+}
+
+TEST(UsersBesideReleases, AreNotMadeAndThoseThatExistSurvive) {
+  if (std::getenv("KV_NO_RELEASED") != nullptr) return;
+  std::istringstream folders(
+      run({.argv = {from_environment("KV_SOURCE_DIR") + "/scripts/released", "--find"}}).out);
+  ASSERT_NE(folders.str(), "") << "run scripts/released, then this test again";
+  DirectCluster cluster({.nodes = 2});
+  const auto add = [&](const std::string& name) {
+    return cluster.at("n1")({"user", "add", name, "--no-password", "--level", "all"});
+  };
+  const auto replace_n2 = [&](const std::string& program) {
+    cluster.stop("n2");
+    cluster.replace_program("n2", program);
+    cluster.start("n2");
+    cluster.await_connected();
+  };
+  ASSERT_EQ(add("ada").code, 0);
+  for (std::string folder; std::getline(folders, folder);) {
+    replace_n2(folder + "/kvnode");
+    EXPECT_THAT(add("bo").err, HasSubstr("n2 runs an older version"));
+    EXPECT_EQ(cluster.at("n1")({"user", "set", "ada", "--read", "carts", "--level", "all"}).code,
+              0);
+  }
+  replace_n2(kvnode_binary());
+  EXPECT_THAT(cluster.at("n2")({"user", "ls", "--level", "one"}).out, HasSubstr("carts"));
+}
+
+}  // namespace
+}  // namespace kv::e2e

@@ -1,0 +1,111 @@
+// AUTH and ACL, and what a command has to pass before it is carried out or queued.
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "node/adapters/access/permissions.h"
+#include "node/adapters/asio/clock.h"
+#include "node/adapters/redis/needs.h"
+#include "node/adapters/redis/session.h"
+
+namespace kv {
+namespace {
+
+// In Redis' notation, which knows no databases: of the client's.
+std::string acl_line(const v1::User& user, const std::string& database) {
+  std::string line = absl::StrCat("user ", user.name(), " on");
+  if (user.permissions().admin()) return line + " ~* &* +@all";
+  for (const v1::Right& right : user.permissions().rights())
+    if (auth::is_about(right, database))
+      absl::StrAppend(
+          &line, right.write() ? " ~" : " %R~",
+          absl::StrReplaceAll(absl::CHexEscape(right.prefix()),
+                              {{"*", "\\*"}, {"?", "\\?"}, {"[", "\\["}, {" ", "\\x20"}}),
+          "*");
+  const bool has_channels = auth::permits(user.permissions(), database, "", false);
+  return absl::StrCat(line, has_channels ? " &*" : " resetchannels", " +@all -@admin");
+}
+
+}  // namespace
+
+// Whether the command begins later, when the node has read the users again.
+bool RedisSession::wait_for_users(const Args& args, const Done& done) {
+  if (!std::exchange(are_users_stale_, false)) return false;
+  return access_.guard->roster().after_reading(
+      [this, args, done] { is_ended_ ? done({}) : execute(args, monotonic_now(), done); });
+}
+
+RedisReply RedisSession::check_known(const std::string& command) {
+  if (login_->is_known()) return {};
+  // The connection ends: later commands would count on a SELECT or MULTI that was refused, and in a transaction AUTH would be queued.
+  if (queued_.has_value() || (access_.guard != nullptr && access_.guard->refuses_everybody()))
+    is_over_ = true;
+  else if (command == "AUTH" || command == "HELLO" || command == "QUIT" || command == "RESET")
+    return {};
+  return login_->check({auth::Need::Kind::kAnyUser});
+}
+
+// A transaction counts as a whole, at its end: or one that is longer than the rate would never pass.
+RedisReply RedisSession::check_rate(const std::string& command) {
+  if (login_->is_free() || !counts_as_request(command)) return {};
+  if (!queued_.has_value()) return login_->check_rate(1);
+  RedisReply error = login_->check_rate(queued_->size());
+  if (error.is_error()) {
+    queued_.reset();
+    watched_.clear();
+  }
+  return error;
+}
+
+RedisReply RedisSession::check_to_queue(const Args& args) {
+  if (queued_->empty()) queued_database_ = database_;
+  const std::int64_t selected = args[0] == "SELECT" ? redis::to_number(args[1]).value_or(-1) : -1;
+  if (selected >= 0 && selected < kRedisDatabases) queued_database_ = static_cast<int>(selected);
+  return login_->check_command(args, queued_database_);
+}
+
+// Who has lost the right to subscribe is disconnected, so that it does not take silence for the absence of messages.
+PubSub::Push RedisSession::push_if_permitted() const {
+  return [login = login_, link = link_, own = redis_database(database_)](RedisReply message) {
+    if (login->is_free()) return link.push(std::move(message));
+    if (login->check({auth::Need::Kind::kPrefix, own}).is_error()) return link.info->close();
+    const std::string other = database_of_events(message.items.at(message.items.size() - 2).text);
+    if (other.empty() || login->may_read_all(other)) link.push(std::move(message));
+  };
+}
+
+void RedisSession::auth(const Args& args, const Done& done) {
+  if (args.size() > 3) return done(redis::syntax_error());
+  if (args.size() == 2 && !login_->has_default_password())
+    return done(RedisReply::error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you "
+        "sure your configuration is correct?"));
+  login_->log_in(
+      args.size() == 3 ? args[1] : RedisLogin::kDefaultUser, args.back(),
+      [done](RedisReply error) { done(error.is_error() ? std::move(error) : RedisReply::ok()); });
+}
+
+void RedisSession::acl(const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  if (what == "WHOAMI" && args.size() == 2) return done(RedisReply::of(login_->name()));
+  if (what == "SETUSER" || what == "DELUSER")
+    return done(RedisReply::error("ERR users belong to the whole cluster: use kv user"));
+  if ((what != "LIST" && what != "USERS") || args.size() != 2)
+    return done(no_such_subcommand(args, {"LIST", "USERS", "WHOAMI"}));
+  const auto roster = access_.guard != nullptr ? access_.guard->roster().get()
+                                               : std::make_shared<const auth::Roster>();
+  std::map<std::string, std::string> lines;  // by name
+  if (!access_.password.empty() || !roster->is_login_required)
+    lines[RedisLogin::kDefaultUser] =
+        absl::StrCat("user default on", access_.password.empty() ? " nopass" : "", " ~* &* +@all");
+  for (const auto& [name, account] : roster->accounts)
+    lines[name] = acl_line(account->user, redis_database(database_));
+  std::vector<std::string> texts;
+  texts.reserve(lines.size());
+  for (const auto& [name, line] : lines) texts.push_back(what == "LIST" ? line : name);
+  done(RedisReply::texts(RedisReply::Kind::kArray, std::move(texts)));
+}
+
+}  // namespace kv
