@@ -39,6 +39,6 @@ kv_test(client_test
   SRCS src/batch_pipeline_test.cc src/client_test.cc src/resend_test.cc src/survey/status_test.cc src/watch_test.cc
   DEPS kv_client kv_client_testing)
 kv_test(client_connect_test
-  SRCS src/async_test.cc src/cache/cache_test.cc src/connected/router_test.cc
+  SRCS src/async_test.cc src/cache/cache_test.cc src/connected/router_test.cc src/lock/lock_test.cc src/secure/login_test.cc
   DEPS kv_client kv_client_testing)
 kv_test(load_test SRCS src/load/histogram_test.cc src/load/workload_test.cc DEPS kv_load)

@@ -42,6 +42,16 @@ std::string HelpFormat::make_subcommand(const CLI::App* command) const {
   return out.str();
 }
 
+// A long list of choices goes on below its beginning.
+std::string HelpFormat::make_option_opts(const CLI::Option* option) const {
+  std::string text = CLI::Formatter::make_option_opts(option);
+  const std::size_t indent = 2 + make_option_name(option, option->get_positional()).size();
+  const std::size_t last_bar = text.rfind('|', kWidth - indent - 1);
+  if (indent + text.size() > kWidth && last_bar != std::string::npos)
+    text.insert(last_bar + 1, "\n" + std::string(indent + 1, ' '));
+  return text;
+}
+
 std::string HelpFormat::make_option_desc(const CLI::Option* option) const {
   return wrapped(option->get_description(), kWidth - kFlagColumns);
 }

@@ -11,6 +11,7 @@ class HelpFormat : public CLI::Formatter {
   HelpFormat();
 
   std::string make_subcommand(const CLI::App* command) const override;
+  std::string make_option_opts(const CLI::Option* option) const override;
   std::string make_option_desc(const CLI::Option* option) const override;
   // Fills the lines of paragraphs; what is indented has lines of its own.
   std::string make_footer(const CLI::App* app) const override;

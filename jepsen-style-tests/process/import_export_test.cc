@@ -119,6 +119,7 @@ const std::map<PolicyKind, std::vector<std::string>>& fillings() {
        {"map put ada city London --in address --ttl 30m", "map put ada logins 7 --type counter",
         "map put ada admin true --type flag", "map put ada tags new --type set"}},
       {PolicyKind::kCustom, {"put b {\"pears\":1}"}},
+      {PolicyKind::kStrict, {"incr order 41", "put job me --ttl 30m", "put gone v", "del gone"}},
       {PolicyKind::kRedis,
        {"SET text Ada", "SET ends Bo EX 1800", "INCR count", "SET number 10", "INCRBY number 32",
         "HSET hash name Cy visits 1", "HINCRBY hash visits 6", "EXPIRE hash 1800",
@@ -177,6 +178,7 @@ TEST(Backup, EveryPolicyComesBackWithItsTimesToLive) {
   EXPECT_EQ(imported.code, 0) << imported;
   EXPECT_THAT(imported.err, HasSubstr(" 0 refused"));
   EXPECT_EQ(in_order(to.kv()({"export", "--all"}).out), in_order(backup.out));
+  EXPECT_EQ(to.kv()({"--bucket", "strict", "incr", "order"}).out, "42\n");
   EXPECT_EQ(to.kv()({"--bucket", "counter", "get", "home"}).out, "42");
   for (const char* line :
        {"GET text", "PEXPIRETIME ends", "GET count", "GET number", "HGETALL hash",

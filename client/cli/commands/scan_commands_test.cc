@@ -216,6 +216,7 @@ TEST_F(StatusCommand, AsJson) {
                                              "and mended 6 here"));
   EXPECT_EQ(nodes[0].at("peers"), (nlohmann::json::array({{{"id", "n2"},
                                                            {"alive", false},
+                                                           {"tls", false},
                                                            {"debt_dots", 5003},
                                                            {"debt_age_ms", 12'400},
                                                            {"transfers_owed", 2},

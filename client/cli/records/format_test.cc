@@ -180,6 +180,20 @@ TEST(JsonLine, RefusesNestingThatCouldExhaustTheStack) {
   EXPECT_EQ(refusal_of_json(nested(4'000'000)), "nested deeper than 256");
 }
 
+TEST(JsonLine, UsersComeBackAndADamagedRightIsNoWiderOne) {
+  const client::User ada{
+      .name = "ada",
+      .permissions = {.rights = {{"carts", every_byte(), true}, {"*", "", false}},
+                      .admin = true,
+                      .requests_per_s = 7},
+      .has_password = true,
+      .password_hash = "hash"};
+  EXPECT_EQ(parse_line(format_json_line(ada)).value(), JsonLine(ada));
+  for (const std::string rights :
+       {"7", "[7]", "[{}]", R"([{"bucket":"b","prefx":"p"}])", R"([{"bucket":"b","prefix":7}])"})
+    EXPECT_FALSE(parse_line(R"({"user":"ada","rights":)" + rights + "}").ok()) << rights;
+}
+
 TEST(Tsv, EscapesWhatWouldBreakALine) {
   EXPECT_EQ(escape(std::string("a\tb\nc\rd\\e\0f\x7f\xff", 13)),
             "a\\tb\\nc\\rd\\\\e\\x00f\\x7f\\xff");

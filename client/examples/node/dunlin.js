@@ -39,11 +39,17 @@ export class OutcomeUnknown extends Refused {}
 
 export class Store {
   #nodes;
+  #metadata = new grpc.Metadata();
 
-  constructor(endpoints) {
+  // With `authority` it uses TLS. That, `certificate` and `key` are the bytes of PEM files.
+  constructor(endpoints, { authority, certificate, key, user, password } = {}) {
+    if ((user || certificate) && !authority) throw new Error("a login needs TLS: give the cluster's authority");
+    if (user) this.#metadata.set("authorization", `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`);
     // By default gRPC receives 4 MiB, and a value alone may have that.
     const options = { "grpc.max_receive_message_length": 64 << 20 };
-    const credentials = grpc.credentials.createInsecure();
+    const credentials = authority
+      ? grpc.credentials.createSsl(authority, key, certificate)
+      : grpc.credentials.createInsecure();
     this.#nodes = endpoints.map((endpoint) => ({
       keys: new KeyValue(endpoint, credentials, options),
       admin: new Admin(endpoint, credentials, options),
@@ -65,7 +71,7 @@ export class Store {
       const node = this.#nodes[0][service];
       if (!(await isConnected(node))) continue; // nothing was sent
       try {
-        return await send(node, method, request);
+        return await send(node, method, request, this.#metadata);
       } catch (failed) {
         const failure = failureIn(failed);
         const isUnknown = failure === null || failure.outcome === UNKNOWN;
@@ -74,8 +80,10 @@ export class Store {
         if (!isUnknown && ![Code.UNAVAILABLE, Code.RESOURCE_EXHAUSTED].includes(failed.code)) {
           break; // another node would say the same
         }
-        request.first_attempt = false;
-        await sleep(50);
+        if (mayBeStored) request.first_attempt = false;
+        const wait = 50 + Number(failure?.retryAfterMs ?? 0);
+        if (Date.now() + wait >= end) break;
+        await sleep(wait);
       }
     }
     throw error;
@@ -97,9 +105,9 @@ export class Store {
 const isConnected = (node) =>
   new Promise((resolve) => node.waitForReady(Date.now() + 500, (failed) => resolve(!failed)));
 
-const send = (node, method, request) =>
+const send = (node, method, request, metadata) =>
   new Promise((resolve, reject) =>
-    node[method](request, { deadline: Date.now() + 2000 }, (failed, answer) =>
+    node[method](request, metadata, { deadline: Date.now() + 2000 }, (failed, answer) =>
       failed ? reject(failed) : resolve(answer),
     ),
   );

@@ -3,6 +3,7 @@
 README.md has the command that generates kv.v1. The comments of proto/kv/v1/kv.proto are the reference.
 """
 
+import base64
 import time
 import uuid
 
@@ -28,8 +29,17 @@ class OutcomeUnknown(Refused):
 
 
 class Store:
-    def __init__(self, endpoints):
-        self._channels = [grpc.insecure_channel(endpoint, options=OPTIONS) for endpoint in endpoints]
+    def __init__(self, endpoints, authority=None, certificate=None, key=None, user=None, password=None):
+        """With `authority` it uses TLS. That, `certificate` and `key` are the bytes of PEM files."""
+        if authority is not None:
+            tls = grpc.ssl_channel_credentials(authority, key, certificate)
+            self._channels = [grpc.secure_channel(endpoint, tls, options=OPTIONS) for endpoint in endpoints]
+        elif user or certificate:
+            raise ValueError("a login needs TLS: give the cluster's authority")
+        else:
+            self._channels = [grpc.insecure_channel(endpoint, options=OPTIONS) for endpoint in endpoints]
+        login = base64.b64encode(f"{user}:{password}".encode()).decode()
+        self._metadata = [("authorization", f"Basic {login}")] if user else []
 
     def call(self, method, request, service=kv_pb2_grpc.KeyValueStub, patience=10):
         """Sends the request to one node after another until one answers it, for `patience` seconds.
@@ -47,7 +57,7 @@ class Store:
             channel = self._channels[0]
             try:
                 grpc.channel_ready_future(channel).result(timeout=0.5)
-                return getattr(service(channel), method)(request, timeout=2)
+                return getattr(service(channel), method)(request, timeout=2, metadata=self._metadata)
             except grpc.FutureTimeoutError:
                 pass  # not connected: nothing was sent
             except grpc.RpcError as failed:
@@ -58,9 +68,12 @@ class Store:
                 error = (OutcomeUnknown if may_be_stored else Refused)(failed.code(), message)
                 if not is_unknown and failed.code() not in (Code.UNAVAILABLE, Code.RESOURCE_EXHAUSTED):
                     break  # another node would say the same
-                if is_write:
+                if may_be_stored:
                     request.first_attempt = False
-                time.sleep(0.05)
+                wait = 0.05 + (failure.retry_after_ms / 1000 if failure else 0)
+                if time.monotonic() + wait >= end:
+                    break
+                time.sleep(wait)
             self._channels.append(self._channels.pop(0))  # the next node
         raise error
 

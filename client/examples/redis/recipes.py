@@ -56,7 +56,7 @@ class RateLimiter:
 
 
 class Lock:
-    """One holder at a time, while the nodes reach each other. See the page about what that is good for."""
+    """One holder at a time: always in a strict database, in others while the nodes reach each other."""
 
     _RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
 

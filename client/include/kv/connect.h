@@ -8,6 +8,7 @@
 // Repetition       What failed is sent again, to another node, after exponentially growing pauses with full jitter: reads, and writes too,
 //                  since each write gets a request id, by which it counts once however often it arrives. Only a share of all requests may
 //                  be repetitions: so an overloaded cluster is not kept down by those that try again.
+//                  If a node names a time to wait, as for a user's limit, the request is sent again after it, beside that share.
 // Circuit breaker  A node that fails so many times in a row gets no more requests for a while, unless the health service says earlier that
 //                  it is well; then a few are tried. If no node takes any, a request fails at once. That a node did not answer within less
 //                  than half a second counts only if it does not answer the health service either.

@@ -46,7 +46,7 @@ TEST_F(BashCompletion, OffersCommands) {
   EXPECT_EQ(offers("kv ''"),
             "bench bucket cluster completion conflicts converged count del explain export get help "
             "import "
-            "incr map put scan set shell status top ttl wait watch");
+            "incr lock login map put scan set shell status top ttl user wait watch whoami");
   EXPECT_EQ(offers("kv s"), "scan set shell status");
   EXPECT_EQ(offers("kv --level one p"), "put");
   EXPECT_EQ(offers("kv --level = one p"), "put");
@@ -54,9 +54,12 @@ TEST_F(BashCompletion, OffersCommands) {
 
 TEST_F(BashCompletion, OffersFlagsOfTheCommandAndOfAll) {
   EXPECT_EQ(offers("kv --l"), "--level");
-  EXPECT_EQ(offers("kv put --t"), "--timeout --token --ttl");
-  EXPECT_EQ(offers("kv get --t"), "--timeout --token-only");
-  EXPECT_EQ(offers("kv del a b --t"), "--timeout --token");
+  EXPECT_EQ(offers("kv put --t"),
+            "--timeout --tls-authority --tls-certificate --tls-key --token --ttl");
+  EXPECT_EQ(offers("kv get --t"),
+            "--timeout --tls-authority --tls-certificate --tls-key --token-only");
+  EXPECT_EQ(offers("kv del a b --t"),
+            "--timeout --tls-authority --tls-certificate --tls-key --token");
   EXPECT_EQ(offers("kv del a b"), "");
   EXPECT_EQ(offers("kv import x --in"), "--in-flight");
   EXPECT_EQ(offers("kv status --token"), "");
