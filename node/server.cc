@@ -390,6 +390,7 @@ absl::Status Server::Impl::start_shards() {
     Shard::Options shard = shard_options(options.config, i, count, *watch_hub, pubsub);
     shard.core.of_databases = partitions_of_databases(ring());
     shard.core.votes = true;
+    shard.core.recalls = true;
     shard.core.put_aside = put_aside;
     if (i == 0 && options.join.empty()) shard.core.configured = topology_in(options.config);
     shard.on_topology = [this](const std::string& document) { take_topology(document); };
@@ -505,6 +506,7 @@ void Server::Impl::start_guard() {
 absl::Status Server::Impl::start_clients() {
   start_guard();
   operations = std::make_unique<Operations>(*shards, ring(), [this](Buckets::Novelty what) {
+    if (what == Buckets::Novelty::kStrict) return member_before(kStrictProtocol);
     return member_before(what == Buckets::Novelty::kWhole ? kWholeProtocol : kTopologyProtocol);
   });
   inspection = std::make_unique<Inspection>(*shards, ring(), operations->buckets(), self);

@@ -326,6 +326,42 @@ void add_requests(Plan& plan) {
                    [](const Action& a, const Action& b) { return a.at_ms < b.at_ms; });
 }
 
+// Two of three operations make way for those on a few strict keys, several of which come at the same time, at different nodes.
+void add_strict(Plan& plan) {
+  Rng rng = stream(plan.seed, "strict");
+  plan.strict_keys = static_cast<std::uint32_t>(1 + rng.below(3));
+  plan.cluster.core.recalls = true;
+  plan.cluster.core.requests.window_ms = rng.below(2) == 0 ? 10'000 : rng.between(200, 2'000);
+  const auto any_node = [&] {
+    return static_cast<std::uint32_t>(rng.below(plan.cluster.shards.size()));
+  };
+  const std::uint64_t reads = 1 + rng.below(8);  // of ten
+  std::vector<Action> actions;
+  for (const Action& planned : plan.actions) {
+    const bool stays = index(planned.kind) >= kFirstFault || planned.value % 3 == 0;
+    if (stays) actions.push_back(planned);
+    if (stays || planned.value % 3 == 1) continue;
+    Action action{.at_ms = planned.at_ms, .amount = planned.amount, .is_strict = true};
+    action.key = static_cast<std::uint32_t>(rng.below(plan.strict_keys));
+    for (std::uint64_t together = 1 + rng.below(3); together > 0; --together) {
+      action.kind = rng.below(10) < reads ? Kind::kGet
+                    : rng.below(4) == 0   ? Kind::kDelete
+                                          : Kind::kPut;
+      action.node = any_node();
+      action.value = 1 + actions.size();
+      action.request = action.kind != Kind::kGet && rng.below(8) == 0 ? action.value : 0;
+      actions.push_back(action);
+      if (action.request == 0) continue;
+      Action& again = actions.emplace_back(action);
+      again.at_ms += rng.between(0, rng.below(2) == 0 ? 5 : 2'000);
+      again.node = any_node();
+    }
+  }
+  std::stable_sort(actions.begin(), actions.end(),
+                   [](const Action& a, const Action& b) { return a.at_ms < b.at_ms; });
+  plan.actions = std::move(actions);
+}
+
 }  // namespace
 
 std::string_view to_string(Kind kind) { return kNames[index(kind)]; }
@@ -338,6 +374,7 @@ std::string to_string(const Action& action) {
                   action.durability == Durability::kDisk ? " disk" : "", " within ", action.amount,
                   " ms");
   if (action.kind == Kind::kPut) absl::StrAppend(&out, " v", action.value);
+  if (action.is_strict) out += " (strict)";
   if (action.request > 0) absl::StrAppend(&out, " as request ", action.request);
   if (action.token == TokenUse::kLastRead) out += " with the token last read";
   if (action.token == TokenUse::kOfOtherKey) out += " with a token of another key";
@@ -351,6 +388,8 @@ Plan make_plan(std::uint64_t seed) {
   plan.seed = seed;
   plan.cluster = make_cluster(rng, seed);
   plan.reforms = seed % 1000 / 100 == 8;  // some, so that all others keep their meaning
+  const bool has_strict = seed % 5 == 4;
+  plan.reforms |= has_strict && seed % 20 == 19;
   plan.cluster.core.votes = plan.reforms;
   if (plan.reforms) add_spares(plan.cluster);
   plan.clients = static_cast<std::uint32_t>(1 + rng.below(5));
@@ -392,8 +431,8 @@ Plan make_plan(std::uint64_t seed) {
   const std::int64_t operation_ms = rng.between(2, 40);
   fill(plan, weights, operation_ms, fault_ms);
   if (plan.reforms) add_reforms(plan);
-  if (plan.redis) return plan;
-  add_requests(plan);
+  if (!plan.redis) add_requests(plan);
+  if (has_strict) add_strict(plan);
   return plan;
 }
 
@@ -407,6 +446,7 @@ std::string describe(const Plan& plan) {
       plan.watchers ? absl::StrCat("watchers of ", c.kept_changes, " commits, ") : "",
       plan.history ? "their history judged, " : "", plan.redis ? "of Redis, " : "",
       c.redis_is_whole ? "all keys in one partition, " : "", plan.calm ? "calm, " : "",
+      plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",
       plan.reforms ? absl::StrCat(c.members, " members at first, ") : "", plan.chaos_ms,
       " ms of chaos; skew limit ", c.core.max_clock_skew_ms, " ms, sync interval ",
       c.core.sync_interval_ms, " ms, at most ", c.core.max_pending, " pending, ",

@@ -85,6 +85,7 @@ struct Action {
   Durability durability = Durability::kOs;
   TokenUse token = TokenUse::kNone;
   std::int64_t amount = 0;  // a timeout, a duration, an offset in ms; permille; bytes
+  bool is_strict = false;   // of a client of strict keys
 };
 
 std::string to_string(const Action& action);
@@ -102,7 +103,8 @@ struct Plan {
   bool redis = false;                     // whether its clients speak the commands of Redis
   // Whether the network is whole, and nodes only restart, one after another: then Redis clients see one server.
   bool calm = false;
-  bool reforms = false;  // whether nodes join and leave
+  bool reforms = false;           // whether nodes join and leave
+  std::uint32_t strict_keys = 0;  // beside the others
   std::int64_t chaos_ms = 20'000;
   std::vector<Action> actions;  // ascending in time
 };

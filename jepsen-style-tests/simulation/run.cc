@@ -51,6 +51,9 @@ Run::Run(const Plan& plan, bool with_transcript)
   }
   truth_.attach(cluster_);
   if (plan.history) history_.emplace(plan);
+  if (plan.strict_keys > 0)
+    strict_.emplace(plan, cluster_,
+                    [this](Check check, std::string text) { violate(check, std::move(text)); });
   if (plan.calm)
     one_database_.emplace(
         cluster_, [this](Check check, std::string text) { violate(check, std::move(text)); });
@@ -143,6 +146,7 @@ void Run::check_majority(std::uint32_t members, bool silent) {
     if ((members >> node & 1U) != 0 && (!cluster_.is_up(node) || !cluster_.is_member(node) ||
                                         cluster_.version(node) != cluster_.ring().version()))
       return;
+  if (strict_.has_value() && !silent) strict_->check_served(members);
   const std::size_t keys = std::min(keys_.size(), kCheckedKeys);
   for (std::size_t key = 0; key < keys; ++key) {
     const auto& [name, place] = keys_[key];
@@ -243,6 +247,7 @@ void Run::mend_and_rest() {
   if (!cluster_.run_until(nobody_skewed, kRestWithinMs))
     violate(Check::kSkewGuarded, "all clocks agree, and some node still takes its own for off");
   check_sessions();
+  if (strict_.has_value()) strict_->check_served(UINT32_MAX);
   // Those reads may have found damage.
   if (!cluster_.run_until([&] { return cluster_.is_quiet(); }, kRestWithinMs))
     violate(Check::kAtRest, "damage that was found at last is not mended");
@@ -251,6 +256,7 @@ void Run::mend_and_rest() {
       truth_.not_applied(request.value);
   if (redis_.has_value()) redis_->check_at_end(truth_.lost_something());
   if (one_database_.has_value()) one_database_->check_at_end();
+  if (strict_.has_value()) strict_->check_at_end();
   truth_.check_winners();
   truth_.check_numbers();
   truth_.check_counters();
@@ -325,10 +331,11 @@ std::string Run::announce(const std::string& key, std::uint64_t number, const Cl
 
 void Run::start(const Action& action) {
   if (!cluster_.is_up(action.node)) return;
-  if (redis_.has_value() || one_database_.has_value()) {
+  if (action.is_strict || redis_.has_value() || one_database_.has_value()) {
     ++outcome_.done[static_cast<std::size_t>(action.kind)];
-    const std::string asked =
-        redis_.has_value() ? redis_->start(action) : one_database_->start(action);
+    const std::string asked = action.is_strict     ? strict_->start(action)
+                              : redis_.has_value() ? redis_->start(action)
+                                                   : one_database_->start(action);
     return say([&] { return absl::StrCat("n", action.node + 1, " ", asked); });
   }
   const auto& [name, place] = keys_[action.key];
@@ -447,6 +454,10 @@ const Run::LastRead* Run::read_for(const Action& action, const std::string& key)
 }
 
 bool Run::on_reply(const ClientReply& reply) {
+  if (const std::string told = strict_.has_value() ? strict_->answered(reply) : ""; !told.empty()) {
+    say([&] { return absl::StrCat("  ", told); });
+    return true;
+  }
   if (const auto* change = std::get_if<ClientChangeReply>(&reply); change != nullptr) {
     say([&] {
       return change->message.empty() ? absl::StrCat("  version ", change->version)

@@ -18,6 +18,7 @@
 #include "jepsen-style-tests/simulation/judges/client_session.h"
 #include "jepsen-style-tests/simulation/judges/one_database.h"
 #include "jepsen-style-tests/simulation/judges/redis_clients.h"
+#include "jepsen-style-tests/simulation/judges/strict_clients.h"
 #include "jepsen-style-tests/simulation/plan.h"
 #include "jepsen-style-tests/simulation/truth.h"
 #include "jepsen-style-tests/simulation/violations.h"
@@ -93,6 +94,7 @@ class Run final : private Observer {
   void judge_history();
   void check_majority(std::uint32_t members, bool silent);
   void on_discarded(std::size_t node) {  // a damaged replica: to clients, a lost disk
+    if (strict_.has_value()) strict_->disk_lost(node);
     watchers_.start_anew(node);
     if (history_.has_value()) history_->disk_lost(node, cluster_.now());
   }
@@ -141,6 +143,8 @@ class Run final : private Observer {
   void swizzle(std::uint32_t members, std::int64_t ms);
   void start_on_copy(std::size_t node, std::size_t of);
   void start_swapped(std::size_t a, std::size_t b);
+  bool may_lose_disk(std::size_t node);
+  void replace_disk(std::size_t node);
   bool rot(std::size_t node, std::size_t number);
   void disks_well();
   bool roll_back(std::size_t node);
@@ -197,6 +201,7 @@ class Run final : private Observer {
   std::optional<ClientHistory> history_;     // if the plan wants it
   std::optional<RedisClients> redis_;        // likewise
   std::optional<OneDatabase> one_database_;  // likewise
+  std::optional<StrictClients> strict_;      // likewise
   std::map<std::uint64_t, Operation> pending_;
   std::map<std::uint64_t, Request> requests_;         // by Action::request
   std::map<std::uint32_t, ClientSession> sessions_;   // by client, if the plan has them

@@ -27,6 +27,7 @@ void Run::check_bounds() {
     if (!cluster_.is_up(node)) continue;
     const Held held = cluster_.held(node);
     check_bound(node, "writes under way", held.writes, core.max_pending);
+    check_bound(node, "strict operations under way", held.strict, core.max_pending);
     check_bound(node, "reads under way", held.reads, core.max_pending);
     check_bound(node, "forwarded requests remembered", held.remembered, core.max_remembered);
     check_bound(node, "bytes of deltas under way to a peer", held.window_bytes,

@@ -134,6 +134,17 @@ bool Run::apply_to_process(const Action& action) {
   }
 }
 
+// With the disks of a majority the topology goes, and what strict keys promise.
+bool Run::may_lose_disk(std::size_t node) {
+  return (!plan_.reforms || cluster_.may_lose_voter(node)) &&
+         (!strict_.has_value() || strict_->may_lose_disk(node));
+}
+
+void Run::replace_disk(std::size_t node) {
+  truth_.disk_replaced();
+  if (strict_.has_value()) strict_->disk_lost(node);
+}
+
 bool Run::apply_to_disk(const Action& action) {
   const std::size_t node = action.node;
   const bool up = cluster_.is_up(node);
@@ -141,8 +152,7 @@ bool Run::apply_to_disk(const Action& action) {
   const bool takes_disk =
       action.kind == Kind::kWipe || action.kind == Kind::kRestore || action.kind == Kind::kRollBack;
   if (takes_disk && truth_.is_rotten_beside(node)) return false;  // two of one partition's copies
-  // With the disks of a majority the topology goes.
-  if (takes_disk && plan_.reforms && !cluster_.may_lose_voter(node)) return false;
+  if ((takes_disk || action.kind == Kind::kRot) && !may_lose_disk(node)) return false;
   switch (action.kind) {
     case Kind::kRot:
       return rot(node, static_cast<std::size_t>(action.amount));
@@ -153,7 +163,7 @@ bool Run::apply_to_disk(const Action& action) {
       crash_all(Disk::kUnsyncedLost);
       return true;
     case Kind::kWipe:
-      truth_.disk_replaced();
+      replace_disk(node);
       crash(node, Disk::kWiped);
       return true;
     case Kind::kBackup:
@@ -163,7 +173,7 @@ bool Run::apply_to_disk(const Action& action) {
       return true;
     case Kind::kRestore:
       if (!backed_up_[node]) return false;
-      truth_.disk_replaced();
+      replace_disk(node);
       if (up) crash(node, Disk::kKept);
       cluster_.restore(node);
       return true;
@@ -240,6 +250,7 @@ bool Run::apply_to_clock(const Action& action) {
 
 // Clocks agree again, and have come to the time of the latest write: markers from the future are due.
 void Run::mend_clocks() {
+  if (strict_.has_value()) strict_->clocks_are_set();
   truth_.note_walls();
   std::int64_t latest_ms = truth_.greatest().wall_ms();
   for (std::size_t node = 0; node < cluster_.size(); ++node)
@@ -302,7 +313,7 @@ void Run::start_on_copy(std::size_t node, std::size_t of) {
 // A machine goes back to a snapshot, and nothing on it tells. Its peers can tell, as long as they have all its writes and
 // speak to it before it writes; nobody can help a node that is alone.
 bool Run::roll_back(std::size_t node) {
-  if (!backed_up_[node] || plan_.reforms) return false;
+  if (!backed_up_[node] || plan_.reforms || strict_.has_value()) return false;
   cluster_.heal_all();
   cluster_.set_faults({});
   disks_well();

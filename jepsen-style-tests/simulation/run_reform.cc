@@ -10,7 +10,7 @@ std::size_t Run::fewest_members() const {
   const auto& offered = cluster_.ring().topology().bucket_n;
   // Who judges the clients' history takes the number of replicas for fixed.
   return std::max<std::size_t>(offered.empty() ? 1 : *offered.rbegin(),
-                               plan_.history ? plan_.cluster.n : 1);
+                               plan_.history || strict_.has_value() ? plan_.cluster.n : 1);
 }
 
 // What may be asked of the cluster as it is: by `choice`, a node to be added, removed, or both.
@@ -76,7 +76,7 @@ void Run::check_version(std::size_t node, const Ring& shown) {
 void Run::give_up(std::size_t node, ClientChange& asked) {
   asked.lost.push_back(absl::StrCat("n", node + 1));
   given_up_.insert(node);
-  truth_.disk_replaced();
+  replace_disk(node);
   crash(node, Disk::kWiped);
 }
 
@@ -91,8 +91,7 @@ bool Run::reform(const Action& action) {
     std::size_t staying = 0;
     for (const Member& member : now.members) staying += member.leaves ? 0U : 1U;
     for (std::size_t node = 0; choice % 7 == 1 && node < cluster_.size(); ++node) {
-      if (cluster_.is_up(node) || !cluster_.is_member(node) || !cluster_.may_lose_voter(node))
-        continue;
+      if (cluster_.is_up(node) || !cluster_.is_member(node) || !may_lose_disk(node)) continue;
       const bool stays = !cluster_.ring().member(index_of(node))->leaves;
       if (stays && staying <= fewest_members()) continue;
       asked.kind = ClientChange::Kind::kCommit;
@@ -106,7 +105,7 @@ bool Run::reform(const Action& action) {
     asked.version = now.version;
     for (const std::string& id : now.plan.removes) {
       const std::size_t node = cluster_.ring().find(id)->value;
-      if (cluster_.is_up(node) || choice % 2 == 0 || !cluster_.may_lose_voter(node)) continue;
+      if (cluster_.is_up(node) || choice % 2 == 0 || !may_lose_disk(node)) continue;
       give_up(node, asked);
     }
   } else {

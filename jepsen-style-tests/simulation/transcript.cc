@@ -54,6 +54,15 @@ Level level_of(const Words& words) {
   return has(words, "one") ? Level::kOne : has(words, "all") ? Level::kAll : Level::kQuorum;
 }
 
+// As `hold` names it.
+const char* kind_of(const Message& message) {
+  const auto& body = message.body;
+  if (std::holds_alternative<StrictAsk>(body)) return "asks";
+  if (std::holds_alternative<StrictTake>(body)) return "takes";
+  if (std::holds_alternative<StrictAnswer>(body)) return "answers";
+  return is_anti_entropy(message) ? "pages" : "others";
+}
+
 class Scene {
  public:
   std::string command(const Words& words);
@@ -73,6 +82,8 @@ class Scene {
   std::string until(const Words& words);
   std::string shown();
   std::string answers();
+  std::string about_strict(const WriteResult& result);
+  std::string describe(const ClientReadReply& reply);
   std::string fault(const Words& words);
   std::string life(const Words& words);
   void make_cluster(const Words& words);
@@ -93,7 +104,8 @@ class Scene {
   std::vector<std::size_t> actors_of_;  // by node: how many it has had
   std::optional<Token> token_;
   Session session_;
-  Clock redis_seen_;  // what one client has written through all nodes
+  std::optional<Hlc> fence_;  // the greatest so far, where keys are strict
+  Clock redis_seen_;          // what one client has written through all nodes
   std::size_t warnings_shown_ = 0;
   std::vector<std::pair<std::string, std::uint64_t>> begun_;  // requests that nobody waits for yet
 };
@@ -116,6 +128,9 @@ void Scene::make_cluster(const Words& words) {
     if (option == "log") options.core.max_log_entries = value;
     if (option == "page") options.core.replication.page.bytes = value;
     if (option == "large") options.core.orders.leaves_at_once = value;
+    if (option == "strict") options.core.recalls = true;
+    if (option == "window") options.core.requests.window_ms = value;
+    if (option == "upkeep") options.core.maintenance_interval_ms = value;
     if (option == "kept") options.kept_changes = value;
     if (option == "skew") options.core.max_clock_skew_ms = number_of(word.substr(at + 1));
   }
@@ -125,6 +140,7 @@ void Scene::make_cluster(const Words& words) {
   actors_of_.assign(cluster_->size(), 0);
   token_.reset();
   session_ = {};
+  fence_ = options.core.recalls ? std::optional(Hlc{}) : std::nullopt;
   redis_seen_ = {};
   warnings_shown_ = 0;
   cluster_->run_for(100);
@@ -169,6 +185,20 @@ std::string Scene::describe(const std::vector<Version>& versions) {
   return out;
 }
 
+std::string Scene::describe(const ClientReadReply& reply) {
+  if (reply.code != absl::StatusCode::kOk) return absl::StrCat("refused: ", reply.message, "\n");
+  return absl::StrCat(describe(reply.items.at(0).versions),
+                      reply.agreed ? "" : "; the replicas differed", "\n");
+}
+
+std::string Scene::about_strict(const WriteResult& result) {
+  if (!fence_.has_value()) return "";
+  const bool grows = result.hlc > *fence_;
+  fence_ = std::max(*fence_, result.hlc);
+  return absl::StrCat(result.sum.has_value() ? absl::StrCat(", sum ", *result.sum) : "",
+                      grows ? "" : ", an earlier fence");
+}
+
 std::string Scene::write(const Words& words) {
   const bool is_put = words[0] == "put";
   const Words rest(words.begin() + std::min<long>(is_put ? 4 : 3, static_cast<long>(words.size())),
@@ -177,6 +207,8 @@ std::string Scene::write(const Words& words) {
   options.level = level_of(rest);
   options.durability = has(rest, "disk") ? Durability::kDisk : Durability::kOs;
   if (has(rest, "token")) options.token = token_;
+  options.adds = has(rest, "adds");
+  if (has(rest, "patient")) options.timeout_ms = 20'000;
   if (has(rest, "absent")) options.condition = Condition::kAbsent;
   for (const std::string& word : rest)
     if (word.starts_with("ttl=")) options.ttl_ms = number_of(word.substr(4));
@@ -197,7 +229,8 @@ std::string Scene::write(const Words& words) {
     note_write(session_, cluster_->partition_of(words.at(2)), result.dot);
   }
   if (result.outcome == kv::Outcome::kApplied)
-    return absl::StrCat("ok ", name(result.dot), ", ", result.acks, " acks\n");
+    return absl::StrCat("ok ", name(result.dot), ", ", result.acks, " acks", about_strict(result),
+                        "\n");
   return absl::StrCat(
       result.outcome == kv::Outcome::kNotApplied ? "refused: " : "outcome unknown: ",
       result.message, result.dot.counter > 0 ? absl::StrCat(" (", name(result.dot), ")") : "",
@@ -207,20 +240,24 @@ std::string Scene::write(const Words& words) {
 std::string Scene::read(const Words& words) {
   const std::size_t node = node_of(words.at(1));
   if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
+  if (words.back() == "&") {
+    begun_.emplace_back(absl::StrCat("get ", words[1], " ", words.at(2)),
+                        cluster_->read(node, words[2], level_of(words), 2000));
+    return "";
+  }
   const bool in_session = has(words, "session");
   const Partition partition = cluster_->partition_of(words.at(2));
   std::optional<Clock> needs;
   if (in_session) needs = session_.needs[partition];
   const ClientReadReply reply =
       cluster_->read_now(node, words.at(2), level_of(words), std::move(needs));
-  if (reply.code != absl::StatusCode::kOk) return absl::StrCat("refused: ", reply.message, "\n");
+  if (reply.code != absl::StatusCode::kOk) return describe(reply);
   token_ = reply.items.at(0).token;
   if (in_session) {
     session_.needs[partition] = reply.session;
     session_.hlc = std::max(session_.hlc, token_->hlc);
   }
-  return absl::StrCat(describe(reply.items[0].versions),
-                      reply.agreed ? "" : "; the replicas differed", "\n");
+  return describe(reply);
 }
 
 // redis NODE COMMAND ARGUMENT... [now]: of one client, whichever nodes it uses; redis-other: of one that has seen nothing
@@ -403,11 +440,18 @@ std::string Scene::until(const Words& words) {
 std::string Scene::answers() {
   std::string out;
   for (const auto& [asked, id] : std::exchange(begun_, {})) {
+    if (asked.starts_with("get")) {
+      const bool came =
+          cluster_->run_until([&, id = id] { return cluster_->read_reply(id) != nullptr; }, 2500);
+      absl::StrAppend(&out, asked, ": ",
+                      came ? describe(*cluster_->read_reply(id)) : "no answer\n");
+      continue;
+    }
     cluster_->run_until([&, id = id] { return cluster_->write_result(id) != nullptr; }, 2500);
     const WriteResult* result = cluster_->write_result(id);
     absl::StrAppend(&out, asked, ": ",
                     result == nullptr                             ? "no answer"
-                    : result->outcome == kv::Outcome::kApplied    ? "ok"
+                    : result->outcome == kv::Outcome::kApplied    ? "ok" + about_strict(*result)
                     : result->outcome == kv::Outcome::kNotApplied ? "refused: " + result->message
                                                                   : "outcome unknown",
                     "\n");
@@ -428,6 +472,10 @@ std::string Scene::fault(const Words& words) {
   if (what == "isolate" || what == "clock") return "";
   const std::size_t b = node_of(words.at(2));
   if (what == "cut") cluster_->cut(a, b);
+  if (what == "hold")
+    cluster_->hold(a, b, [words](const Message& message) { return has(words, kind_of(message)); });
+  if (what == "release") cluster_->unclog(a, b);
+  if (what == "link") cluster_->heal(a, b);
   if (what == "block") cluster_->block(a, b, true);
   if (what == "delay") {  // what is sent later may overtake it
     const std::int64_t us = std::max<std::int64_t>(number_of(words.at(3)) * 1000, 50);
@@ -521,7 +569,8 @@ std::string Scene::command(const Words& words) {
              what == "readable" || what == "slow")
     out = life(words);
   else if (what == "heal" || what == "isolate" || what == "cut" || what == "block" ||
-           what == "lose" || what == "jitter" || what == "delay" || what == "clock")
+           what == "lose" || what == "hold" || what == "release" || what == "link" ||
+           what == "jitter" || what == "delay" || what == "clock")
     out = fault(words);
   else
     out = absl::StrCat("unknown command ", what, "\n");

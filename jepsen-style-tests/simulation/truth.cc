@@ -197,9 +197,12 @@ Clock Truth::replace(std::size_t node, Partition partition, Clock clock) {
 }
 
 void Truth::issued(const Delta& delta) {
+  const bool is_strict = storage::is_strict(delta.key);
+  // Commands on a strict key work on a copy that is never stored.
+  if (!is_strict && storage::bucket_of(delta.key) == "strict") return;
   check_request(delta);
   OfKey& known = of(delta.key);
-  check_time(known, delta.version);
+  if (!is_strict) check_time(known, delta.version);  // a ballot may be far ahead
   check_value(known, delta);
   known.issued.push_back(delta.version.hlc);
   known.greatest = std::max(known.greatest, delta.version.hlc);

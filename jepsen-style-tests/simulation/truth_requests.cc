@@ -18,7 +18,7 @@ std::size_t replicas_of(Level level, std::size_t n) {
 
 // Whether its values are stored as they were put, each once.
 bool Truth::keeps_values(std::string_view storage_key) {
-  return !storage::policy_of(storage_key).takes_numbers() &&
+  return !storage::policy_of(storage_key).takes_numbers() && !storage::is_strict(storage_key) &&
          PolicyKind{storage_key.front()} != PolicyKind::kRedis;
 }
 

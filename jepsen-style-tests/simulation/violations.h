@@ -92,6 +92,10 @@ namespace kv::sim {
   X(kOneOrder, "one-order",                                                                       \
     "while all nodes can reach each other, Redis clients are told what one server could have "    \
     "told")                                                                                       \
+  X(kStrictOrder, "strict-order",                                                                 \
+    "all answers about a strict key have one order that fits their times")                        \
+  X(kFenceGrows, "fence-grows",                                                                   \
+    "a write of a strict key has a greater fence than those answered before")                     \
   X(kOneTopology, "one-topology",                                                                 \
     "no two nodes show different things as one version of the topology")                          \
   X(kHistory, "history",                                                                          \

@@ -117,6 +117,14 @@
   X(kReadBeganAnew, "a read began anew, for others answer for its key")                          \
   X(kForwardedPast, "a write was forwarded to a node that its key had left")                     \
   X(kDecisionHandedOver, "a condition waited for the old replicas to decide no more")            \
+  X(kStrictLooked, "a strict key was answered without a write")                                  \
+  X(kStrictRetried, "a round of a strict key was begun again")                                   \
+  X(kStrictProposedAgain, "a strict version was proposed again as it was")                       \
+  X(kStrictShared, "several writes of a strict key shared a proposal")                           \
+  X(kStrictFoundMade, "a coordinator found that its earlier proposal had won")                   \
+  X(kStrictRepeated, "a request for a strict key was known")                                     \
+  X(kStrictExpired, "a strict value was found to have expired")                                  \
+  X(kStrictRecalled, "a replica with a new disk votes about strict keys again")                  \
   X(kVoterRemembers, "a voter with a new disk found out what it may have said")                  \
   X(kVoteContinued, "a vote went on with what an earlier one may have decided")
 
@@ -277,6 +285,21 @@
   X(kMoveEndsTooSoon, "old replicas go before all have heard that the new ones are read from")  \
   X(kWriteToOldOnly, "while a partition moves, a write needs its old replicas only")            \
   X(kWriteToNewOnly, "while a partition moves, a write needs its new replicas only")            \
+  X(kStrictPromise, "a replica does not keep its promise for a strict key")                     \
+  X(kStrictNewest, "a proposal builds on the coordinator's own version")                        \
+  X(kStrictMajority, "one vote decides a strict key")                                           \
+  X(kStrictDecided, "a strict read shows what no majority has voted for")                       \
+  X(kStrictVote, "a strict version that was copied counts as a vote")                           \
+  X(kStrictOnce, "who tries again does not look for its first proposal")                        \
+  X(kStrictExpiry, "a strict value expires without a write")                                    \
+  X(kStrictFloor, "a dropped marker lets earlier ballots in")                                   \
+  X(kStrictFence, "a round goes on across versions of the topology")                            \
+  X(kStrictBoth, "the old or the new replicas alone decide a strict key")                       \
+  X(kStrictRenew, "a replica with a new disk votes without asking the others")                  \
+  X(kStrictReserve, "promises end with the process")                                            \
+  X(kStrictUnsynced, "a vote is told before it is on the disk")                                 \
+  X(kStrictRequestForgotten, "a strict key does not know a request again")                      \
+  X(kStrictFenceByClock, "a fence is the time of the coordinator's clock")                      \
   X(kHomeAsksNobody, "a node becomes the home of a partition without asking the others")        \
   X(kHomeLacksNews, "a home begins before it has what the one before had")                      \
   X(kTwoDecide, "new replicas decide conditions while old ones still do")                       \

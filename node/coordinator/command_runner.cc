@@ -23,8 +23,6 @@ namespace {
 
 using KeyEvents = redis::key_events::Wanted;
 
-bool makes_room(const std::string& command) { return command == "DEL" || command == "UNLINK"; }
-
 // Commands that are not about data, or wait.
 bool is_for_clients_only(const redis::Args& command) {
   constexpr std::array<std::string_view, 26> kNames{
@@ -158,6 +156,7 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
     RedisReply error = redis::check_grant(grant_, args.at(1), !redis::only_reads(command->use));
     if (error.is_error()) return error;
   }
+  if (auto instead = intercepted(args); instead.has_value()) return instead;
   // Or it would be stored as a key of a whole database is, and found as another one.
   if (!database.is_whole && args.at(1).starts_with(storage::kWhole))
     return RedisReply::error("ERR a key of a spread database cannot begin with {\\x01}");
@@ -319,6 +318,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
   if (database.is_whole && redis::is_about_all(command)) {
     if (RedisReply error = redis::check_grant(grant_, "", name == "FLUSHDB"); error.is_error())
       return error;
+    if (auto instead = intercepted(command); instead.has_value()) return *instead;
     const Replica& replica = replicas_.at(together.at.partition);
     return redis::run_about_all(command, {.page =
                                               [&](const std::string& after, std::size_t count) {

@@ -70,6 +70,10 @@ class CommandRunner {
   void set_shortage(std::string why) { shortage_ = std::move(why); }
   bool is_short_of_room() const { return !shortage_.empty(); }
 
+  // It is asked before each command about one key or all keys, also in scripts, and may answer in its place.
+  using Intercept = std::function<std::optional<RedisReply>(const Args&)>;
+  void intercept(Intercept intercept) { intercept_ = std::move(intercept); }
+
   // What has been written since the last call.
   std::vector<Delta> take_deltas() { return std::exchange(deltas_, {}); }
   // Likewise what scripts have published, and keyspace events.
@@ -83,6 +87,10 @@ class CommandRunner {
 
  private:
   class Together;
+
+  std::optional<RedisReply> intercepted(const Args& args) const {
+    return intercept_ ? intercept_(args) : std::nullopt;
+  }
 
   // `at_once`: it cannot be put off, because something has been written before it.
   std::optional<RedisReply> run_one(Step& step, Partition partition,
@@ -115,6 +123,7 @@ class CommandRunner {
   redis::ScanCursors cursors_;
   std::string shortage_;
   std::string grant_;
+  Intercept intercept_;
   std::vector<Delta> deltas_;
   std::vector<Effects::Publication> published_;
   const redis::WantsKeyEvents wants_key_events_;

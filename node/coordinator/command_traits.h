@@ -20,6 +20,9 @@ std::size_t bytes_of(const RedisReply& reply);
 storage::Bucket database_of(const ClientCommand& command);
 
 bool is_write(const std::vector<std::string>& args);
+inline bool makes_room(const std::string& command) {
+  return command == "DEL" || command == "UNLINK";
+}
 
 // Whether one node carries it out for all, as long as that can be reached.
 bool goes_home(const ClientCommand& command);

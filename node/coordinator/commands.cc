@@ -360,7 +360,12 @@ void Commands::publish(Step& step, const ClientCommand& command) {
 
 // What the runner has to say, to the clients of all nodes.
 void Commands::tell_all(Step& step, Partition partition) {
-  for (Effects::Publication& message : runner_.take_published()) {
+  tell_all(step, partition, runner_.take_published());
+}
+
+void Commands::tell_all(Step& step, Partition partition,
+                        std::vector<Effects::Publication> messages) {
+  for (Effects::Publication& message : messages) {
     tell_others(step, partition, {kPublish, message.channel, message.payload});
     step.effects.published.push_back(std::move(message));
   }

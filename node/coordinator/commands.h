@@ -76,6 +76,9 @@ class Commands {
   std::size_t homes() const { return homes_.count_here(); }
   void set_shortage(std::string why) { runner_.set_shortage(std::move(why)); }
 
+  // To the clients of all nodes.
+  void tell_all(Step& step, Partition partition, std::vector<Effects::Publication> messages);
+
  private:
   // The command's id is its client's here, or the request of the node that has sent it on.
   struct Task {

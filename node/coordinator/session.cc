@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 namespace {
@@ -67,7 +68,9 @@ absl::StatusOr<std::optional<Session>> checked_session(bool given, std::string_v
 absl::StatusOr<std::string> session_after_read(Session session, Partition partition,
                                                const ClientReadReply& reply) {
   if (!reply.session.empty()) session.needs[partition] = reply.session;
-  session.hlc = std::max(session.hlc, reply.items.front().token.hlc);
+  // A fence may be ahead of the clocks, and must not take other writes there.
+  if (const ReadItem& item = reply.items.front(); !storage::is_strict(item.key))
+    session.hlc = std::max(session.hlc, item.token.hlc);
   std::string bytes = encode_session(session);
   if (bytes.size() > kMaxTokenBytes) return too_large(bytes.size());
   return bytes;

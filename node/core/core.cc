@@ -62,6 +62,12 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       commands_(neighbours_, replicas_, hlc_, news_.leaves, peer_requests_, options.max_pending,
                 Rng(Rng(rng_).next()), options.run_script, options.orders,
                 options.wants_key_events),
+      strict_(neighbours_, replicas_, peer_requests_, Rng(Rng(rng_).next() ^ 2),
+              {options.max_pending, options.requests.window_ms, options.run_script,
+               options.wants_key_events,
+               [this](Step& step, Partition partition, strict::Publications messages) {
+                 commands_.tell_all(step, partition, std::move(messages));
+               }}),
       scrub_(options.scrub, neighbours_, replicas_, Rng(rng_).next()) {}
 
 absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
@@ -108,6 +114,7 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
     if (KV_PLANTED(kActorKeptAfterLoss)) lost = false;
     if (lost) KV_MARK(kFreshActorAfterLoss);
     if (is_new || lost) replica.renew_actor(rng_);
+    if (is_new || !is_same_disk) forget_votes(replica);
     replica.flush(renewed);
     replicas_.emplace(partition, std::move(replica));
   }
@@ -142,6 +149,27 @@ void Core::step(Event&& event, Now now) {
   exchange_wanted(step);
   sync_wanted_ |= step.outbox.wants_sync;
   if (news_.leaves.has_woken()) commands_.wake(step);
+}
+
+void Core::handle(Step& step, ClientWrite& write) {
+  if (storage::is_strict(write.key)) return strict_.start(step, std::move(write));
+  writes_.start(step, std::move(write));
+}
+
+// What one replica holds of a strict key may still lose, and would break what sessions promise.
+void Core::handle(Step& step, ClientGet& get) {
+  if (storage::is_strict(get.key) && (get.level != Level::kOne || get.session.has_value()))
+    return strict_.start(step, std::move(get));
+  reads_.start(step, std::move(get));
+}
+
+void Core::handle(Step& step, ClientCommand& command) {
+  if (command.is_strict) return strict_.start(step, std::move(command));
+  commands_.start(step, std::move(command));
+}
+
+void Core::forget_votes(Replica& replica) const {
+  if (options_.recalls && replica.partition() != ring_.catalog()) replica.set_forgot(true);
 }
 
 void Core::exchange_wanted(Step& step) {
@@ -219,7 +247,7 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
   else if (auto* answered = std::get_if<CommandReply>(&message.body))
     commands_.on_reply(step, from, std::move(*answered));
   else
-    return false;
+    return strict_.handle(step, from, message);
   return true;
 }
 
@@ -280,12 +308,14 @@ void Core::guard_actor(Step& step, Replica& replica, const Clock& claims) {
                    ": a peer holds writes of this node that are not on its disk; "
                    "the data directory has gone back in time. Taking a new actor"));
   replica.renew_actor(rng_);
+  forget_votes(replica);
 }
 
 void Core::handle(Step& step, PeerUp& event) {
   neighbours_.up[event.peer.value] = true;
   replication_->on_peer_up(step, event.peer);
   commands_.on_peer_up(step, event.peer);
+  strict_.on_peer_up(event.peer);
 }
 
 void Core::handle(Step& step, PeerDown& event) {
@@ -299,6 +329,7 @@ void Core::handle(Step& step, PeerDown& event) {
   writes_.on_peer_down(step, event.peer);
   reads_.on_peer_down(step, event.peer);
   commands_.on_peer_down(step, event.peer);
+  strict_.on_peer_down(step, event.peer);
 }
 
 void Core::handle(Step& step, WallHeard& event) {
@@ -323,6 +354,7 @@ void Core::handle(Step& step, Synced&) {
   for (const auto& [partition, clock] : clocks) replicas_.at(partition).note_durable(clock);
   replication_->on_durable(step, clocks);
   confirm_here(step, clocks);
+  strict_.on_synced();
   if (membership_.has_value()) membership_->on_synced(step);
 }
 
@@ -343,6 +375,7 @@ Effects& Core::flush(Now now) {
   replication_->flush(step);
   push_writes(step);
   const bool maintained = maintain(step);
+  strict_.flush(step);
   tell_damage(step);
   if (maintained) discard_damaged(step);  // last, for it erases what others may have read
   erase_released(step);                   // likewise
@@ -356,10 +389,11 @@ Effects& Core::flush(Now now) {
   news_.changed.clear();
   decide_sync(step);
   next_tick_ = replication_->next_wake();
-  effects_.wake_at = std::min({writes_.next_deadline(), reads_.next_deadline(),
-                               commands_.next_deadline(), next_tick_, held_.next_deadline(),
-                               scrub_.next_wake(), sync_under_way_ ? kNever : next_sync_,
-                               next_maintenance_, to_keep_up_.empty() ? kNever : next_keep_up_});
+  effects_.wake_at =
+      std::min({writes_.next_deadline(), reads_.next_deadline(), commands_.next_deadline(),
+                next_tick_, held_.next_deadline(), scrub_.next_wake(), strict_.next_wake(),
+                sync_under_way_ ? kNever : next_sync_, next_maintenance_,
+                to_keep_up_.empty() ? kNever : next_keep_up_});
   if (membership_.has_value())
     effects_.wake_at = std::min(effects_.wake_at, membership_->next_wake());
   if (next_ring_ != nullptr) effects_.wake_at = after_us(now.mono, 1);
@@ -371,7 +405,8 @@ Effects& Core::flush(Now now) {
 // One sync at a time: what is committed while it runs waits for the next, which all of them share.
 void Core::decide_sync(Step& step) {
   sync_wanted_ |= step.outbox.wants_sync;
-  const bool votes = membership_.has_value() && membership_->awaits_sync();
+  const bool votes =
+      strict_.awaits_sync() || (membership_.has_value() && membership_->awaits_sync());
   if (unsynced_.empty() && !votes) {
     sync_wanted_ &= sync_under_way_;  // nothing new: whoever waits, waits for the sync under way
     next_sync_ = kNever;
@@ -388,6 +423,7 @@ void Core::decide_sync(Step& step) {
   next_sync_ = kNever;
   sync_under_way_ = true;
   if (membership_.has_value()) membership_->on_sync_begun();
+  strict_.on_sync_begun();
   step.effects.sync = true;
 }
 
@@ -402,7 +438,8 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
   for (const absl::StatusOr<std::size_t>& done :
        {replica.prune_log(step.tx, step.now.wall, limit),
         replica.cut_log(step.tx, neighbours_.up, shares * options_.max_log_entries, limit),
-        replica.drop_due(step.tx, step.now.wall, limit),
+        strict_.can_expire_more() ? replica.drop_due(step.tx, step.now.wall, limit)
+                                  : absl::StatusOr<std::size_t>(0),
         is_skewed(step.now) ? absl::StatusOr<std::size_t>(0)
                             : replica.delete_expired(step.tx, hlc_, step.now.wall, limit),
         replica.delete_ended(step.tx, hlc_, limit),
@@ -431,6 +468,7 @@ void Core::keep_up(Step& step) {
     left -= std::min(left, done);
   }
   commands_.tell_expired(step, std::exchange(news_.expired, {}));
+  strict_.expire(step, std::exchange(news_.to_expire, {}));
   next_keep_up_ = after_us(step.now.mono, kUpkeepPauseUs);
 }
 
@@ -445,6 +483,7 @@ bool Core::maintain(Step& step) {
   if (!is_time) return false;
   replication_->set_busy(std::exchange(served_, 0) >= kManyServed);
   note_debts(step.now.mono);
+  strict_.maintain(step.now.mono);
   tell_clock(step);
   next_maintenance_ = after_ms(step.now.mono, options_.maintenance_interval_ms);
   if (KV_PLANTED(kSpins)) next_maintenance_ = step.now.mono;
@@ -504,6 +543,7 @@ void Core::discard_damaged(Step& step) {
       backed.push_back(partition);
   for (const Partition partition : backed) {
     replicas_.at(partition).start_anew(step.effects.batch, rng_);
+    forget_votes(replicas_.at(partition));
     syncing_.erase(partition);
     damaged_since_.erase(partition);
     ++discarded_;
@@ -566,8 +606,12 @@ absl::StatusOr<Object> Core::object(Partition partition, const std::string& key)
 }
 
 Held Core::held() const {
-  return {writes_.pending(), reads_.pending(), peer_requests_.remembered(),
-          replication_->max_window_bytes(), replication_->max_exchanges()};
+  return {writes_.pending(),
+          reads_.pending(),
+          strict_.pending_for_clients(),
+          peer_requests_.remembered(),
+          replication_->max_window_bytes(),
+          replication_->max_exchanges()};
 }
 
 absl::StatusOr<std::vector<NotedConflict>> Core::conflicts() const {
@@ -587,6 +631,7 @@ CoreStatus Core::status(Now now) const {
   for (const auto& [partition, replica] : replicas_) {
     if (partition != ring_.catalog()) {
       ++status.partitions;
+      status.strict_waiting += replica.may_vote() ? 0U : 1U;
       status.keys += replica.live_keys();
     }
     status.markers += replica.markers();
@@ -606,6 +651,7 @@ CoreStatus Core::status(Now now) const {
   status.redis_homes = commands_.homes();
   status.reads = reads_.counters();
   status.scrub = scrub_.counters();
+  status.strict = strict_.counters();
   status.pending_requests = pending();
   status.skewed = neighbours_.clocks.is_off(now);
   status.clock_skew_ms = neighbours_.clocks.skew_ms(now);

@@ -26,6 +26,7 @@
 #include "node/core/status.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
+#include "node/strict/strict_keys.h"
 
 namespace kv {
 
@@ -52,6 +53,8 @@ struct CoreOptions {
   redis::RunScript run_script;             // none: scripts are refused
   redis::WantsKeyEvents wants_key_events;  // none: nobody listens
   bool votes = false;  // about the topology, if it is the first shard; else that never changes
+  // Replicas that begin empty ask the others before they vote about strict keys (node/strict/recall.h); else there must be none.
+  bool recalls = false;
   // The first version of the topology by this node's configuration, which may know more nodes by now; or null.
   std::shared_ptr<const Topology> configured;
   // Where the data is that this node had until it was damaged, for people; empty: it has lost none.
@@ -93,6 +96,7 @@ using Event =
 struct Held {
   std::size_t writes = 0;        // max_pending
   std::size_t reads = 0;         // max_pending
+  std::size_t strict = 0;        // max_pending
   std::size_t remembered = 0;    // max_remembered
   std::size_t window_bytes = 0;  // of one peer: replication.max_in_flight_bytes, or a single delta
   std::size_t exchanges = 0;     // with one peer: replication.max_sessions_per_peer
@@ -162,7 +166,9 @@ class Core {
     return here != replicas_.end() && here->second.is_catching_up();
   }
 
-  std::size_t pending() const { return writes_.pending() + reads_.pending() + commands_.pending(); }
+  std::size_t pending() const {
+    return writes_.pending() + reads_.pending() + commands_.pending() + strict_.pending();
+  }
   bool idle() const { return pending() == 0; }
   const Ring& ring() const { return ring_; }
   bool remembers_votes() const { return membership_.has_value() && membership_->remembers_votes(); }
@@ -172,10 +178,10 @@ class Core {
 
  private:
   Step step_at(Now now);
-  void handle(Step& step, ClientWrite& write) { writes_.start(step, std::move(write)); }
-  void handle(Step& step, ClientGet& get) { reads_.start(step, std::move(get)); }
+  void handle(Step& step, ClientWrite& write);
+  void handle(Step& step, ClientGet& get);
   void handle(Step& step, ClientScan& scan) { reads_.start(step, std::move(scan)); }
-  void handle(Step& step, ClientCommand& command) { commands_.start(step, std::move(command)); }
+  void handle(Step& step, ClientCommand& command);
   void handle(Step& step, FromPeer& event);
   void take(Step& step, NodeIndex from, Message& message);
   void take_held(Step& step, NodeIndex from);
@@ -185,6 +191,7 @@ class Core {
   void handle(Step&, RoomChanged& event) {
     is_short_of_room_ = !event.shortage.empty();
     commands_.set_shortage(event.shortage);
+    strict_.set_shortage(event.shortage);
     writes_.set_shortage(std::move(event.shortage));
   }
   void handle(Step& step, ClientChange& change) {
@@ -217,6 +224,7 @@ class Core {
   bool handle_for_coordinator(Step& step, NodeIndex from, Message& message);
   absl::Status handle_for_replica(Step& step, NodeIndex from, Replica& replica, Message& message);
   void guard_actor(Step& step, Replica& replica, const Clock& claims);
+  void forget_votes(Replica& replica) const;
   void push_writes(Step& step);
   void exchange_wanted(Step& step);
   void on_repair(Step& step, Partition partition, const Repair& repair);
@@ -247,6 +255,7 @@ class Core {
   Writes writes_;
   Reads reads_;
   Commands commands_;
+  StrictKeys strict_;
   Scrub scrub_;
   std::optional<Replication> replication_;  // made by recover()
   std::optional<Membership> membership_;    // likewise, in one shard of a node

@@ -111,6 +111,7 @@ void Core::show_next(Step& step) {
   writes_.on_new_ring(step, changed);
   reads_.on_new_ring(step, changed);
   commands_.on_new_ring(step);
+  strict_.on_new_ring();
   if (membership_.has_value()) membership_->on_taken(step);
   for (FromPeer& event : std::exchange(early_, {})) handle(step, event);
   for (Event& event : std::exchange(ahead_, {}))
@@ -195,6 +196,7 @@ void Core::hold_anew(Step& step, Partition partition, const std::vector<NodeInde
                   {.actor = {}, .clock = {}, .pruned = {}, .rebuilding = !others.empty()}, others,
                   &news_, &cache_);
   replica.renew_actor(rng_);
+  forget_votes(replica);
   replica.flush(step.effects.batch);
   unsynced_.insert(partition);
   replicas_.emplace(partition, std::move(replica));

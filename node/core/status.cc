@@ -12,6 +12,7 @@ CoreStatus sum_of(const std::vector<CoreStatus>& shards) {
     sum.anti_entropy += one->anti_entropy;
     sum.reads += one->reads;
     sum.scrub += one->scrub;
+    sum.strict += one->strict;
     sum.skewed |= one->skewed;
     // A shard may know of a later version of the topology, with more nodes.
     sum.peers.resize(std::max(sum.peers.size(), one->peers.size()));

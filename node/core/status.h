@@ -9,6 +9,7 @@
 #include "node/coordinator/reads.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
+#include "node/strict/rounds.h"
 
 namespace kv {
 
@@ -23,7 +24,7 @@ struct PeerStatus : PeerCounters {
 #define KV_CORE_COUNTERS(X)                                                            \
   X(partitions) X(keys) X(markers) X(dot_log_entries) X(max_dot_log_entries)           \
   X(replicas_unfit) X(replicas_filling) X(replicas_discarded)                          \
-  X(pending_requests) X(queued_requests) X(queued_bytes) X(redis_homes)
+  X(pending_requests) X(queued_requests) X(queued_bytes) X(redis_homes) X(strict_waiting)
 // clang-format on
 KV_COUNTERS(CoreCounters, KV_CORE_COUNTERS);  // what is queued is counted by whoever has the queue
 struct CoreStatus : CoreCounters {
@@ -33,6 +34,7 @@ struct CoreStatus : CoreCounters {
   AntiEntropyCounters anti_entropy;
   ReadCounters reads;
   ScrubCounters scrub;
+  StrictCounters strict;
 };
 
 // Of a whole node. All zero if there is none.

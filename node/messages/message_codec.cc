@@ -627,7 +627,7 @@ MoveReport decode(Reader& in, const Record::MoveReport& record) {
 }
 
 std::string strict_key(Reader& in, const std::string& key) {
-  in.require(!key.empty() && storage::is_strict(key), "key: not a strict one");
+  in.require(storage::is_strict(key), "key: not a strict one");
   return in.key(key);
 }
 

@@ -147,6 +147,35 @@ Ack any_ack() {
 
 Ballot any_ballot() { return {up_to(9), up_to(9)}; }
 
+std::string any_strict_key() {
+  return storage::storage_key({PolicyKind::kStrict, "locks"}, "k" + any_bytes());
+}
+
+Version any_strict_version() {
+  Version version = any_version();
+  version.lineage = SharedLineage(Lineage{any_hlc(),
+                                          {any_hlc(), any_hlc()},
+                                          any_hlc(),
+                                          {{any_id(), any_hlc(), -7, coin()}},
+                                          any_hlc(),
+                                          600});
+  return version;
+}
+
+StrictRequest any_strict_request() {
+  KeyWrite write = any_forward_request().write;
+  write.key = any_strict_key();
+  write.adds = coin();
+  const auto kind = static_cast<StrictOperation::Kind>(1 + up_to(2));
+  return {up_to(9), {kind, write, coin(), {any_bytes(), any_bytes()}, any_bytes()}, 50, WallMs{9}};
+}
+
+StrictReply any_strict_reply() {
+  StrictResult result{any_result(), any_strict_version(), any_reply(), {"n1", "n3"}};
+  if (coin()) result.write.sum = 0;
+  return {up_to(9), result};
+}
+
 decltype(Message::body) any_body(std::size_t kind) {
   const auto number = [] { return static_cast<std::uint32_t>(up_to(UINT32_MAX)); };
   switch (kind) {
@@ -206,6 +235,21 @@ decltype(Message::body) any_body(std::size_t kind) {
                        any_ballot(), any_ballot(), any_bytes(), {{}, any_ballot()}};
     case 20:
       return TopologyNews{any_bytes()};
+    case 22:
+      return StrictAsk{up_to(9), any_strict_key(), any_hlc(), any_hlc()};
+    case 23:
+      return StrictTake{up_to(9), any_strict_key(), any_strict_version()};
+    case 24:
+      return StrictAnswer{up_to(9), StrictVerdict::kOutdone, any_hlc(), any_hlc(),
+                          coin(),   any_strict_version()};
+    case 25:
+      return RecallRequest{up_to(9)};
+    case 26:
+      return RecallReply{up_to(9), any_hlc(), any_clock()};
+    case 27:
+      return any_strict_request();
+    case 28:
+      return any_strict_reply();
     default:
       return MoveReport{{{Partition{3}, up_to(9), coin(), {1, 2}}, {Partition{4}, 1, true, {}}}};
   }

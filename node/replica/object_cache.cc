@@ -18,8 +18,12 @@ std::uint64_t hash_of(std::string_view key) { return std::max<std::uint64_t>(sta
 std::size_t size_of(std::string_view key, const Object& object) {
   std::size_t bytes = key.size() + object.versions.size() * sizeof(Version) +
                       object.context.runs().size() * sizeof(Clock::Run);
-  for (const Version& version : object.versions)
+  for (const Version& version : object.versions) {
     if (version.value.has_value()) bytes += version.value->size();
+    if (version.lineage)
+      bytes += sizeof(Lineage) + version.lineage->proposals.capacity() * sizeof(Hlc) +
+               version.lineage->requests.capacity() * sizeof(Lineage::Request);
+  }
   return bytes;
 }
 

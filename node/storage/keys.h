@@ -51,7 +51,7 @@ std::string_view user_key_of(std::string_view storage_key);
 // By which its versions are resolved: in a map, that of the leaf.
 const Policy& policy_of(std::string_view storage_key);
 inline bool is_strict(std::string_view storage_key) {
-  return PolicyKind{storage_key.front()} == PolicyKind::kStrict;
+  return storage_key.starts_with(static_cast<char>(PolicyKind::kStrict));
 }
 
 // Whether these bytes, which came from elsewhere, are one: a policy that exists, names and sizes within their limits.

@@ -47,7 +47,7 @@ void Truth::check_conflicts() {
   std::map<Partition, std::map<std::string, std::vector<Version>>> held;
   for (const OfKey* stored : stored_keys()) {
     const std::string& key = *stored->name;
-    if (!storage::policy_of(key).is_ordered()) continue;
+    if (!storage::policy_of(key).is_ordered() || storage::is_strict(key)) continue;
     const Partition partition = stored->partition;
     const std::size_t first = cluster_->ring().replicas(partition).front().value;
     if (!held.contains(partition)) held[partition] = cluster_->objects(first, partition);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/redis/login.h"
+#include "node/adapters/service/convert.h"
 #include "node/adapters/service/submit_command.h"
 #include "node/base/limits.h"
 #include "node/coordinator/commands.h"
@@ -25,8 +26,12 @@ namespace {
 // Of one command: the queues of the shards have room for other clients meanwhile.
 constexpr std::size_t kKeysAtOnce = 1000;
 
+bool is_strict(const storage::Bucket& bucket) { return bucket.policy == PolicyKind::kStrict; }
+
 bool is_database(const storage::Bucket& bucket) {
-  return bucket.policy == PolicyKind::kRedis && number_of_database(bucket.name).has_value();
+  return (bucket.policy == PolicyKind::kRedis ||
+          (is_strict(bucket) && bucket.n == 0 && bucket.ttl_ms == 0)) &&
+         number_of_database(bucket.name).has_value();
 }
 
 // Spread over all nodes. Nobody can make a bucket of that name, so it is not listed.
@@ -70,7 +75,12 @@ void RedisCalls::open(const std::string& name, OpenDone done) const {
           return buckets_.create(wanted, deadline(), made);
         }
         if (failure.code() != 0) return done({}, unavailable(failure));
-        if (bucket.policy != PolicyKind::kRedis)
+        if (is_strict(bucket) && !is_database(bucket))
+          return done({}, RedisReply::error(absl::StrCat(
+                              "ERR the bucket \"", name,
+                              "\" is no database, because it has a time to live or a number of "
+                              "replicas of its own; make it without --ttl and --n")));
+        if (bucket.policy != PolicyKind::kRedis && !is_strict(bucket))
           return done({},
                       RedisReply::error(absl::StrCat("ERR the bucket \"", name, "\" is of policy ",
                                                      std::string(policy(bucket.policy).name()),
@@ -121,6 +131,14 @@ void RedisCalls::submit(Partition partition, const storage::Bucket& database, Ar
       if (reply.is_error() && reply.text.starts_with("NOPERM")) login_->note_denied(reply);
       answer(std::move(reply));
     };
+  if (is_strict(database)) {
+    if (command.args[0] == kListKeys) return list_strict(database, command, done);
+    // A majority has whatever was answered.
+    if (command.args[0] == redis::kConfirmed)
+      return done(RedisReply::of(static_cast<std::int64_t>(ring_.replicas(partition).size() / 2)));
+    command.is_strict = true;
+    command.level = Level::kOne;
+  }
   submit_command(shards_, std::move(command),
                  [this, partition, database, done](ClientCommandReply reply) {
                    if (reply.wrote.counter > 0)
@@ -129,12 +147,38 @@ void RedisCalls::submit(Partition partition, const storage::Bucket& database, Ar
                  });
 }
 
+void RedisCalls::list_strict(const storage::Bucket& database, const ClientCommand& command,
+                             const Done& done) const {
+  const storage::KeyRange all = storage::keys_with_prefix(database, "");
+  ClientScan scan{0,
+                  command.partition,
+                  storage::next_key(storage::storage_key(database, command.args[1])),
+                  all.end,
+                  static_cast<std::uint32_t>(std::stoul(command.args[2])),
+                  kMaxScanPageBytes,
+                  Level::kQuorum,
+                  command.deadline};
+  const auto answer = [done](const ClientReadReply& reply) {
+    if (reply.code != absl::StatusCode::kOk) return done(too_few_know(reply));
+    Args found{reply.more ? std::string(storage::user_key_of(reply.last)) : ""};
+    for (const ReadItem& item : reply.items)
+      if (std::any_of(item.versions.begin(), item.versions.end(), is_value))
+        found.insert(found.end(),
+                     {redis::shown_key(std::string(storage::user_key_of(item.key))), "string"});
+    done(RedisReply::texts(RedisReply::Kind::kArray, std::move(found)));
+  };
+  if (!shards_.of(command.partition).submit(std::move(scan), answer))
+    done(unavailable(not_applied(queue_full())));
+}
+
 void RedisCalls::run(const storage::Bucket& database, Args args, Done done) const {
   const Partition partition = partition_of(database, args.at(1));
   submit(partition, database, std::move(args), level_, std::move(done));
 }
 
 Partition RedisCalls::partition_of(const storage::Bucket& database, const std::string& key) const {
+  if (is_strict(database))
+    return ring_.partition_of(storage::storage_key(database, redis::stored_key(key)));
   const storage::KeyRange all = storage::leaves_under(database, redis::stored_key(key), {});
   return ring_.partition_of(storage::placement_of(all.from), 0);
 }

@@ -61,7 +61,7 @@ class RedisCalls {
   Level level() const { return level_; }
   void set_level(Level level) { level_ = level; }
 
-  // Sees to it that the database is there: a bucket of policy redis, which its first user makes. The error says why there is none, or is
+  // Sees to it that the database is there: a bucket of policy redis, which its first user makes, or a strict one. The error says why there is none, or is
   // null.
   using OpenDone = std::function<void(const storage::Bucket& database, RedisReply error)>;
   void open(const std::string& name, OpenDone done) const;
@@ -129,6 +129,9 @@ class RedisCalls {
   void submit(Partition partition, const storage::Bucket& database, Args args, Level level,
               Done done, std::optional<Instant> until = {}) const;
   RedisReply check_rights(ClientCommand& command) const;  // an error, or null
+  // As kListKeys answers it.
+  void list_strict(const storage::Bucket& database, const ClientCommand& command,
+                   const Done& done) const;
   void run_for_scripts(const Args& args, Done done) const;
   // One after another. `failed`: they could not be listed.
   void each_database(

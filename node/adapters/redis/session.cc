@@ -1,6 +1,7 @@
 #include "node/adapters/redis/session.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <unordered_map>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "node/redis/exec.h"
 #include "node/redis/scripts.h"
 #include "node/redis/sequence.h"
+#include "node/strict/commands.h"
 
 namespace kv {
 namespace {
@@ -141,6 +143,8 @@ bool RedisSession::must_wait(const Args& args) {
   if (are_users_stale_) return true;
   const Meaning meaning = meaning_of(absl::AsciiStrToUpper(args[0]));
   if (!meaning.is_about_one_key(args.size()) || queued_.has_value()) return true;
+  // Strict keys are decided at different nodes: who frees a lock must not overtake its own writes.
+  if (is_strict_ || !is_open()) return true;
   if (held_up_.empty()) return false;
   const bool may_follow = calls_.level() == Level::kOne && goes_home(*meaning.about_key, args);
   return !may_follow && held_up_.contains(args[1]);
@@ -204,9 +208,19 @@ void RedisSession::run(Args args, const Done& done) {
   with_database(done, [this, args = std::move(args), done, own, is_about_key] {
     if (is_about_key)
       calls_.run(database(), args, done);
+    else if (is_strict_ && needs_several_keys(*own))
+      done(strict::one_key_only());
     else
       (this->*own->run)(args, done);
   });
+}
+
+// At the same moment: others lose nothing if they go through their keys one by one.
+bool RedisSession::needs_several_keys(const Own& own) const {
+  constexpr std::array<std::string_view, 5> kOneByOne{"DEL", "EXISTS", "MGET", "TOUCH", "UNLINK"};
+  return (own.run == &RedisSession::several || own.run == &RedisSession::block ||
+          own.run == &RedisSession::move) &&
+         std::find(kOneByOne.begin(), kOneByOne.end(), own.name) == kOneByOne.end();
 }
 
 std::uint64_t RedisSession::opening() const {
@@ -215,7 +229,8 @@ std::uint64_t RedisSession::opening() const {
 }
 
 storage::Bucket RedisSession::database() const {
-  storage::Bucket database{PolicyKind::kRedis, redis_database(database_)};
+  storage::Bucket database{is_strict_ ? PolicyKind::kStrict : PolicyKind::kRedis,
+                           redis_database(database_)};
   database.is_whole = is_whole_;
   return database;
 }
@@ -226,6 +241,7 @@ void RedisSession::with_database(const Done& done, std::function<void()> then) {
                                              const storage::Bucket& database, RedisReply error) {
     if (error.is_error() || is_ended_) return done(std::move(error));
     is_whole_ = database.is_whole;
+    is_strict_ = database.policy == PolicyKind::kStrict;
     opened_ = opening;
     then();
   });
@@ -260,6 +276,7 @@ void RedisSession::copy(const Args& args, const Done& done) {
               [this, args, done, replaces = words.replaces, from = calls_.runner(database())](
                   const storage::Bucket& database, RedisReply error) {
                 if (error.is_error()) return done(std::move(error));
+                if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
                 redis::copy_key(from, calls_.runner(database), args, replaces, done);
               });
 }
@@ -275,6 +292,7 @@ void RedisSession::move(const Args& args, const Done& done) {
   calls_.open(redis_database(static_cast<int>(*number)),
               [this, from, key = args[1], done](const storage::Bucket& database, RedisReply error) {
                 if (error.is_error()) return done(std::move(error));
+                if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
                 redis::move_key(from, calls_.runner(database), key, done);
               });
 }
@@ -498,6 +516,20 @@ std::optional<RedisSession::Transaction> RedisSession::as_one(
   return Transaction{redis::encode(exec), std::move(rest)};
 }
 
+// Such a transaction is never carried out in pieces.
+bool RedisSession::is_about_strict(const std::vector<Args>& queued,
+                                   const std::vector<Watched>& watched) const {
+  const auto is_strict = [](const Watched& each) {
+    return each.database.policy == PolicyKind::kStrict;
+  };
+  const auto uses_keys = [](const Args& args) {
+    const Own* own = meaning_of(args[0]).own;
+    return own == nullptr || own->needs_database;
+  };
+  return (is_strict_ || std::any_of(watched.begin(), watched.end(), is_strict)) &&
+         std::any_of(queued.begin(), queued.end(), uses_keys);
+}
+
 void RedisSession::exec(const Args&, const Done& done) {
   if (!queued_.has_value()) return done(RedisReply::error("ERR EXEC without MULTI"));
   const std::vector<Args> queued = *std::exchange(queued_, std::nullopt);
@@ -518,7 +550,8 @@ void RedisSession::exec(const Args&, const Done& done) {
       });
     };
     const std::optional<Transaction> together = as_one(queued, watched);
-    if (!together.has_value()) return in_pieces();
+    if (!together.has_value())
+      return is_about_strict(queued, watched) ? done(strict::one_key_only()) : in_pieces();
     run_whole(queued, *together, [in_pieces, done](RedisReply reply) {
       is_too_large(reply) ? in_pieces() : done(std::move(reply));
     });

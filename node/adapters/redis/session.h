@@ -175,6 +175,8 @@ class RedisSession {
   std::optional<Args> as_part(const Args& queued) const;
   void run_whole(const std::vector<Args>& queued, const Transaction& transaction, const Done& done);
   void run_queued(const std::vector<Args>& queued, const RedisCalls::AllDone& done);
+  bool is_about_strict(const std::vector<Args>& queued, const std::vector<Watched>& watched) const;
+  bool needs_several_keys(const Own& own) const;
   void check_watched(const std::vector<Watched>& watched, const Done& done) const;
 
   // About users (session_users.cc). Each check returns an error, or null.
@@ -265,6 +267,7 @@ class RedisSession {
   int database_ = 0;
   std::atomic<std::uint64_t> opened_{0};     // opening() of the database that was found last
   std::atomic<bool> is_whole_{false};        // that database
+  std::atomic<bool> is_strict_{false};       // likewise
   std::optional<std::vector<Args>> queued_;  // since MULTI
   int queued_database_ = 0;                  // that will be selected at its end
   bool is_queue_broken_ = false;             // it holds a command that cannot be

@@ -237,7 +237,9 @@ void Buckets::create(const v1::Bucket& bucket, Instant deadline, BucketDone done
          if (failure.code() != static_cast<int>(absl::StatusCode::kNotFound))
            return done({}, failure);
          const std::string older =
-             wanted.policy == PolicyKind::kRedis ? older_node_(Novelty::kRedis) : std::string();
+             wanted.policy == PolicyKind::kRedis    ? older_node_(Novelty::kRedis)
+             : wanted.policy == PolicyKind::kStrict ? older_node_(Novelty::kStrict)
+                                                    : std::string();
          if (!older.empty()) return done({}, not_applied(needs_upgrade(wanted, older)));
          if (wanted.is_whole && !may_be_whole()) wanted.is_whole = false;
          const bool is_either = wanted.policy == PolicyKind::kRedis && !request.spread();

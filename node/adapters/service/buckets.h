@@ -39,7 +39,7 @@ using BucketsDone = std::function<void(const std::vector<storage::Bucket>&, cons
 
 class Buckets {
  public:
-  enum class Novelty { kRedis, kWhole };
+  enum class Novelty { kRedis, kWhole, kStrict };
   // A connected node that runs an older version, which does not know this; empty: there is none.
   using OlderNode = std::function<std::string(Novelty)>;
 

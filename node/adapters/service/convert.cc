@@ -111,6 +111,7 @@ void to_proto(const ClientReadReply& reply, const Ring& ring, v1::GetResponse* o
     if (version.value.has_value()) {
       out->add_values(*version.value);
       out->add_expires_ms(version.expires.ms);
+      out->set_fence(fence_of(version).bits);
     }
     *out->add_dots() = to_proto(version.dot);
   }

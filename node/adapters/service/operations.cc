@@ -82,6 +82,17 @@ absl::StatusOr<std::string> key_in(const storage::Bucket& bucket,
   return checked_leaf(bucket, request.key(), *leaf);
 }
 
+v1::WriteResponse response_to(const ClientWriteReply& reply, const Ring& ring,
+                              const std::string& token, const std::string& session) {
+  v1::WriteResponse response;
+  response.set_session(session);
+  *response.mutable_dot() = to_proto(reply.result.dot);
+  response.set_token(token);
+  response.set_acks(reply.result.acks);
+  response.set_coordinator(ring.node_id(reply.coordinator));
+  return response;
+}
+
 }  // namespace
 
 void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone done) const {
@@ -169,6 +180,11 @@ absl::StatusOr<KeyWrite> Operations::stored_by(const v1::UpdateRequest& request,
   const bool is_mark = kind == PolicyKind::kSet || kind == PolicyKind::kFlag;
   switch (request.operation_case()) {
     case v1::UpdateRequest::kAdd:
+      if (bucket.policy == PolicyKind::kStrict)
+        return KeyWrite{.value = absl::StrCat(request.add()),
+                        .ttl_ms = *ttl_ms,
+                        .expires_ms = request.expires_ms(),
+                        .adds = true};
       if (kind != PolicyKind::kCounter) return refused("a counter can be added to");
       return KeyWrite{.value = absl::StrCat(request.add())};
     case v1::UpdateRequest::kPut: {
@@ -275,6 +291,8 @@ void Operations::change(const Request& request, const std::string& token, Condit
 }
 
 void Operations::write(ClientWrite write, std::optional<Session> session, WriteDone done) const {
+  if (storage::is_strict(write.key))
+    return write_strict(std::move(write), session, std::move(done));
   Shard& shard = shards_.of(write.partition);
   const auto answer = [done, this, key = write.key, partition = write.partition,
                        token = write.token, session](const ClientWriteReply& reply) {
@@ -286,12 +304,24 @@ void Operations::write(ClientWrite write, std::optional<Session> session, WriteD
         session.has_value() ? session_after_write(*session, partition, reply.result) : "";
     if (reply.result.outcome != Outcome::kApplied)
       return done({}, to_failure(reply.result, token_after, session_after));
-    v1::WriteResponse response;
-    response.set_session(session_after);
-    *response.mutable_dot() = to_proto(reply.result.dot);
-    response.set_token(token_after);
-    response.set_acks(reply.result.acks);
-    response.set_coordinator(ring_.node_id(reply.coordinator));
+    done(response_to(reply, ring_, token_after, session_after), {});
+  };
+  if (!shard.submit(std::move(write), answer)) done({}, not_applied(queue_full()));
+}
+
+// A session has nothing to remember of it: every later read sees it.
+void Operations::write_strict(ClientWrite write, const std::optional<Session>& session,
+                              WriteDone done) const {
+  Shard& shard = shards_.of(write.partition);
+  const auto answer = [done, this, key = write.key, is_delete = !write.value.has_value(),
+                       same = session.has_value() ? encode_session(*session)
+                                                  : ""](const ClientWriteReply& reply) {
+    const WriteResult& result = reply.result;
+    if (result.outcome != Outcome::kApplied) return done({}, to_failure(result, "", same));
+    v1::WriteResponse response =
+        response_to(reply, ring_, make_token({{}, is_delete ? Hlc{} : result.hlc}, key), same);
+    response.set_fence(result.hlc.bits);
+    if (result.sum.has_value()) response.set_sum(*result.sum);
     done(std::move(response), {});
   };
   if (!shard.submit(std::move(write), answer)) done({}, not_applied(queue_full()));

@@ -99,6 +99,7 @@ class Operations {
   ClientCommand to_command(const storage::Bucket& bucket, Command args, v1::Level level,
                            Instant deadline, const std::optional<Session>& session) const;
   void write(ClientWrite write, std::optional<Session> session, WriteDone done) const;
+  void write_strict(ClientWrite write, const std::optional<Session>& session, WriteDone done) const;
 
   // In buckets of policy custom (operations_merged.cc); of all others the same callback.
   GetDone merged(const storage::Bucket& bucket, GetDone done) const;

@@ -11,6 +11,9 @@ void copy(const AntiEntropyCounters& from, v1::StatusResponse::AntiEntropy* out)
 }
 void copy(const ReadCounters& from, v1::StatusResponse::Reads* out) { KV_READ_COUNTERS(KV_COPY) }
 void copy(const ScrubCounters& from, v1::StatusResponse::Scrub* out) { KV_SCRUB_COUNTERS(KV_COPY) }
+void copy(const StrictCounters& from, v1::StatusResponse::Strict* out) {
+  KV_STRICT_COUNTERS(KV_COPY)
+}
 
 }  // namespace
 
@@ -21,6 +24,7 @@ void to_proto(const CoreStatus& from, v1::StatusResponse* out) {
   copy(from.anti_entropy, out->mutable_anti_entropy());
   copy(from.reads, out->mutable_reads());
   copy(from.scrub, out->mutable_scrub());
+  copy(from.strict, out->mutable_strict());
 }
 
 void to_proto(const PeerStatus& from, v1::StatusResponse::Peer* out) {

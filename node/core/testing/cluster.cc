@@ -246,7 +246,8 @@ std::uint64_t Cluster::write(std::size_t node, const Place& place, std::optional
                      .ttl_ms = options.ttl_ms,
                      .after = options.after,
                      .level = options.level,
-                     .durability = options.durability},
+                     .durability = options.durability,
+                     .adds = options.adds},
                     id,
                     place.partition,
                     after_ms(now_, options.timeout_ms)};
@@ -308,6 +309,24 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
   deliver(node, shard, query_before(command));
   queried_.emplace(id, Queried{node, nodes_[node].incarnation, std::move(command)});
   return id;
+}
+
+std::uint64_t Cluster::strict_command(std::size_t node, std::vector<std::string> args,
+                                      std::int64_t timeout_ms) {
+  const std::uint64_t id = next_request_++;
+  const Partition partition = partition_of(args.at(1));
+  ClientCommand command{id, partition, "strict", std::move(args), after_ms(now_, timeout_ms)};
+  command.is_strict = true;
+  if (nodes_[node].up)
+    deliver(node, partition.value % nodes_[node].shards.size(), std::move(command));
+  return id;
+}
+
+RedisReply Cluster::strict_command_now(std::size_t node, std::vector<std::string> args) {
+  const std::uint64_t id = strict_command(node, std::move(args));
+  const bool answered = run_until([&] { return replies_.contains(id); }, 1100);
+  KV_CHECK(answered, "a request is answered by its deadline");
+  return std::get<ClientCommandReply>(replies_.at(id)).reply;
 }
 
 // As a node's server for Redis clients does it. True: the command goes on.

@@ -70,6 +70,7 @@ struct WriteOptions {
   Hlc after{};               // of the client's session
   std::string request_id{};  // empty: none
   bool is_first_attempt = false;
+  bool adds = false;
 };
 
 // What becomes of a node's disk when the node dies.
@@ -142,6 +143,10 @@ class Cluster {
   std::uint64_t command(std::size_t node, std::vector<std::string> args,
                         std::int64_t timeout_ms = 1000, Level level = Level::kOne,
                         Clock after = {});
+  // On a key whose name begins with "strict:".
+  std::uint64_t strict_command(std::size_t node, std::vector<std::string> args,
+                               std::int64_t timeout_ms = 1000);
+  RedisReply strict_command_now(std::size_t node, std::vector<std::string> args);
   RedisReply command_now(std::size_t node, std::vector<std::string> args,
                          Level level = Level::kOne);
   ClientCommandReply answer_now(std::size_t node, std::vector<std::string> args, Level level,
@@ -178,6 +183,8 @@ class Cluster {
   // One way only, and neither end notices: what is sent is lost, or waits until unclog() lets it go in random order.
   void block(std::size_t from, std::size_t to, bool blocked);
   void clog(std::size_t from, std::size_t to);
+  // Only such messages wait for unclog().
+  void hold(std::size_t from, std::size_t to, std::function<bool(const Message&)> which);
   void unclog(std::size_t from, std::size_t to);
 
   void crash(std::size_t node, Disk disk);
@@ -304,6 +311,7 @@ class Cluster {
     LinkFaults faults;
     bool is_blocked = false;
     bool is_clogged = false;
+    std::function<bool(const Message&)> holds;
     Instant arrived;                // when the last message arrives
     std::vector<std::string> held;  // while clogged
     std::vector<std::string> old;   // the latest messages, for replay; kept while faults ask for it

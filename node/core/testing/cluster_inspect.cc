@@ -100,6 +100,7 @@ Held Cluster::held(std::size_t node) const {
   for (const Shard& shard : nodes_[node].shards) {
     const Held held = shard.core->held();
     most.writes = std::max(most.writes, held.writes);
+    most.strict = std::max(most.strict, held.strict);
     most.reads = std::max(most.reads, held.reads);
     most.remembered = std::max(most.remembered, held.remembered);
     most.window_bytes = std::max(most.window_bytes, held.window_bytes);
@@ -295,7 +296,7 @@ bool Cluster::is_quiet() const {
     const CoreStatus now = status(node);
     if (now.pending_requests > 0 || now.dot_log_entries > 0 || now.replicas_unfit > 0) return false;
     if (now.markers > 0 || has_log(node) || contexts(node) > 0 || expired(node) > 0) return false;
-    if (forgettable(node) > 0) return false;
+    if (forgettable(node) > 0 || now.strict_waiting > 0) return false;
     const Held still = held(node);
     if (still.window_bytes > 0 || still.exchanges > 0) return false;
     if (overdue_conflicts(node) > 0) return false;

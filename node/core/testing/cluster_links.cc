@@ -28,7 +28,8 @@ void Cluster::transmit(std::size_t from, const Envelope& envelope) {
   std::string bytes = encode_message(envelope.message);
   // A forwarded write is tied to its connection: its receiver remembers those it has seen, but not across a restart.
   const bool is_tied = std::holds_alternative<ForwardRequest>(envelope.message.body) ||
-                       std::holds_alternative<CommandRequest>(envelope.message.body);
+                       std::holds_alternative<CommandRequest>(envelope.message.body) ||
+                       std::holds_alternative<StrictRequest>(envelope.message.body);
   for (auto to = envelope.to.begin(); to + 1 != envelope.to.end(); ++to)
     transmit(from, to->value, bytes, is_tied);
   transmit(from, envelope.to.back().value, std::move(bytes), is_tied);
@@ -50,7 +51,8 @@ void Cluster::transmit(std::size_t from, std::size_t to, std::string bytes, bool
   note(bytes);
   Direction& way = direction(from, to);
   if (!link(from, to).connected || way.is_blocked) return;
-  if (way.is_clogged) return way.held.push_back(std::move(bytes));
+  if (way.is_clogged || (way.holds && way.holds(decode_message(bytes).value())))
+    return way.held.push_back(std::move(bytes));
   const LinkFaults& faults = way.faults;
   if (faults.lost_permille > 0 && network_.below(1000) < faults.lost_permille) return;
   const bool is_plain = faults.repeated_permille == 0 && faults.replayed_permille == 0;
@@ -109,9 +111,14 @@ void Cluster::block(std::size_t from, std::size_t to, bool blocked) {
 
 void Cluster::clog(std::size_t from, std::size_t to) { direction(from, to).is_clogged = true; }
 
+void Cluster::hold(std::size_t from, std::size_t to, std::function<bool(const Message&)> which) {
+  direction(from, to).holds = std::move(which);
+}
+
 void Cluster::unclog(std::size_t from, std::size_t to) {
   Direction& way = direction(from, to);
   way.is_clogged = false;
+  way.holds = nullptr;
   for (std::string& bytes : std::exchange(way.held, {}))
     arrive_at(after_us(now_, network_.between(0, kMaxUnclogUs)), from, to, std::move(bytes));
 }

@@ -1,0 +1,182 @@
+// Strict keys as their clients see them. What happens under faults is in the simulator's transcripts and seeds.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "node/core/testing/cluster.h"
+#include "node/redis/commands.h"
+#include "node/redis/exec.h"
+#include "node/redis/testing/say.h"
+
+namespace kv::sim {
+namespace {
+
+using ::testing::HasSubstr;
+
+class StrictTest : public ::testing::Test {
+ protected:
+  static constexpr char kLock[] = "strict:lock";
+
+  static ClusterOptions options() {
+    ClusterOptions options;
+    options.partitions = 1;
+    options.core.recalls = true;
+    options.core.requests.window_ms = 5'000;
+    return options;
+  }
+  StrictTest() { cluster_.run_for(500); }
+
+  WriteResult add(std::size_t node, const std::string& amount, const std::string& id = "",
+                  bool is_first = true) {
+    return cluster_.write_now(
+        node, kLock, amount,
+        {.token = {}, .request_id = id, .is_first_attempt = is_first, .adds = true});
+  }
+  WriteResult replace(Hlc fence, const std::string& value, const std::string& id = "") {
+    return cluster_.write_now(
+        1, kLock, value,
+        {.token = Token{{}, fence}, .condition = Condition::kCurrent, .request_id = id});
+  }
+  std::string ask(std::vector<std::string> args) {
+    return redis::say(cluster_.strict_command_now(2, std::move(args)));
+  }
+  std::uint64_t commits() {
+    return cluster_.engine(0).position() + cluster_.engine(1).position() +
+           cluster_.engine(2).position();
+  }
+  bool rests() {
+    return cluster_.run_until([&] { return cluster_.is_quiet(); }, 30'000);
+  }
+
+  Cluster cluster_{options()};
+};
+
+TEST_F(StrictTest, AHundredWhoWaitForALockMakeNoReplicaWrite) {
+  const WriteOptions if_absent{.token = {}, .condition = Condition::kAbsent};
+  ASSERT_EQ(cluster_.write_now(0, kLock, "me", if_absent).outcome, Outcome::kApplied);
+  ASSERT_TRUE(rests());
+  const std::uint64_t before = commits();
+  std::vector<std::uint64_t> ids(100);
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    ids[i] = cluster_.write(i % 3, kLock, "other", if_absent);
+  cluster_.run_for(1100);
+  for (const std::uint64_t id : ids)
+    EXPECT_EQ(cluster_.write_result(id)->code, absl::StatusCode::kAlreadyExists);
+  EXPECT_EQ(commits(), before);
+}
+
+TEST_F(StrictTest, AdditionsAtOnceShareProposalsAndEachHasItsOwnNumberAndFence) {
+  std::vector<std::uint64_t> ids(600);
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    ids[i] = cluster_.write(i % 3, kLock, "1", {.token = {}, .adds = true});
+  cluster_.run_for(1100);
+  std::map<Hlc, std::int64_t> by_fence;
+  for (const std::uint64_t id : ids)
+    by_fence[cluster_.write_result(id)->hlc] = cluster_.write_result(id)->sum.value_or(0);
+  std::int64_t expected = 0;
+  for (const auto& [fence, sum] : by_fence) ASSERT_EQ(sum, ++expected);
+  EXPECT_EQ(expected, 600);
+  const auto coordinator = cluster_.ring().replicas(Partition{0}).front().value;
+  EXPECT_THAT(cluster_.status(coordinator).strict.proposals,
+              ::testing::AllOf(::testing::Ge(5U), ::testing::Le(8U)));
+}
+
+TEST_F(StrictTest, AnAdditionThatCannotBeMadeChangesNothing) {
+  EXPECT_EQ(add(0, "9223372036854775807").sum, INT64_MAX);
+  EXPECT_EQ(add(1, "1").code, absl::StatusCode::kOutOfRange);
+  EXPECT_EQ(add(1, "-7").sum, INT64_MAX - 7);
+  cluster_.write_now(0, kLock, "text");
+  EXPECT_EQ(add(2, "1").code, absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(cluster_.value(0, kLock), "text");
+}
+
+TEST_F(StrictTest, ARequestIsAnsweredAlikeOrNotAtAllButNeverMadeTwice) {
+  const WriteResult first = add(0, "5", "a");
+  add(1, "1");
+  const WriteResult again = add(2, "5", "a", false);
+  EXPECT_EQ(again.sum, 5);
+  EXPECT_EQ(again.hlc, first.hlc);
+  EXPECT_EQ(add(2, "6", "a", false).code, absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(add(2, "10", "overtakes", false).sum, 16);
+  for (std::size_t i = 0; i < strict::kKeptRequests; ++i) add(0, "0", std::to_string(i));
+  EXPECT_EQ(add(2, "5", "a", false).outcome, Outcome::kUnknown);
+  EXPECT_EQ(add(2, "10", "overtakes").sum, 16) << "its first attempt comes last";
+  const WriteResult last = add(0, "0");
+  EXPECT_EQ(last.sum, 16);
+  EXPECT_EQ(replace(last.hlc, "x", "finds its value").outcome, Outcome::kApplied);
+}
+
+TEST_F(StrictTest, ATokenOutlivesAReadThatProposesTheValueAgainAndNoWrite) {
+  cluster_.isolate(2);
+  cluster_.run_for(100);
+  const WriteResult written = cluster_.write_now(0, kLock, "a");
+  cluster_.heal_all();
+  cluster_.isolate(0);
+  cluster_.run_for(100);
+  const ReadItem read = cluster_.read_now(2, kLock).items.at(0);
+  EXPECT_NE(read.versions.at(0).dot, written.dot);
+  EXPECT_EQ(read.token.hlc, written.hlc);
+  EXPECT_EQ(replace(written.hlc, "a").outcome, Outcome::kApplied);
+  EXPECT_EQ(replace(written.hlc, "b").code, absl::StatusCode::kAborted);
+}
+
+TEST_F(StrictTest, WhatExpiresUnreadLeavesTheDisksAndTheFenceStillGrows) {
+  const WriteResult first = cluster_.write_now(0, kLock, "me", {.token = {}, .ttl_ms = 100});
+  cluster_.run_for(200);
+  ASSERT_TRUE(rests());
+  for (std::size_t node = 0; node < 3; ++node) {
+    EXPECT_TRUE(cluster_.objects(node, Partition{0}).empty());
+    cluster_.crash(node, Disk::kKept);
+    cluster_.set_wall_offset(node, -3'600'000);
+  }
+  for (std::size_t node = 0; node < 3; ++node) cluster_.start(node);
+  cluster_.run_for(1000);
+  EXPECT_GT(cluster_.write_now(1, kLock, "next").hlc, first.hlc);
+}
+
+TEST_F(StrictTest, WithoutAMajorityTheRefusalWaitsForNothing) {
+  cluster_.isolate(1);
+  cluster_.run_for(100);
+  const std::uint64_t id = cluster_.write(1, kLock, "me");
+  cluster_.run_for(1);
+  ASSERT_NE(cluster_.write_result(id), nullptr);
+  EXPECT_EQ(cluster_.write_result(id)->outcome, Outcome::kNotApplied);
+  EXPECT_THAT(cluster_.write_result(id)->message, HasSubstr("needs a majority"));
+  EXPECT_EQ(cluster_.status(1).strict.refused, 1U);
+}
+
+TEST_F(StrictTest, FullDisksRefuseValuesAndTakeDeletes) {
+  cluster_.set_shortage(cluster_.ring().replicas(Partition{0}).front().value, "full");
+  EXPECT_EQ(cluster_.write_now(0, kLock, "a").outcome, Outcome::kApplied);
+  for (std::size_t node = 0; node < 3; ++node) cluster_.set_shortage(node, "full");
+  EXPECT_EQ(cluster_.write_now(0, kLock, "b").outcome, Outcome::kNotApplied);
+  EXPECT_EQ(ask({"GET", kLock}), "a");
+  EXPECT_EQ(ask({"DEL", kLock}), "1");
+}
+
+TEST_F(StrictTest, RedisCommandsWorkOnTheSameKey) {
+  EXPECT_EQ(ask({"SET", kLock, "7", "NX", "EX", "100"}), "OK");
+  EXPECT_EQ(ask({"SETNX", kLock, "8"}), "0");
+  EXPECT_EQ(ask({"INCR", kLock}), "8");
+  EXPECT_EQ(add(0, "1").sum, 9);
+  EXPECT_EQ(ask({"TTL", kLock}), "100");
+  EXPECT_EQ(ask({"PERSIST", kLock}), "1");
+  EXPECT_EQ(ask({"TTL", kLock}), "-1");
+  EXPECT_EQ(ask({"GETDEL", kLock}), "9");
+  EXPECT_THAT(ask({"HSET", kLock, "f", "v"}), HasSubstr("only strings"));
+  EXPECT_EQ(ask({"EXISTS", kLock}), "0");
+}
+
+TEST_F(StrictTest, ATransactionWatchesItsKeyAndMayUseNoOther) {
+  const std::string absent = ask({redis::kDigest, kLock});
+  EXPECT_THAT(ask(redis::encode({{}, {{"SET", kLock, "a"}, {"GET", "strict:other"}}})),
+              HasSubstr("CROSSSLOT"));
+  const auto count = redis::encode({{{kLock, absent}}, {{"INCR", kLock}, {"INCR", kLock}}});
+  EXPECT_EQ(cluster_.strict_command_now(0, count).items.at(1).number, 2);
+  ask({"DEL", kLock});
+  EXPECT_TRUE(cluster_.strict_command_now(1, count).is_null());
+}
+
+}  // namespace
+}  // namespace kv::sim

@@ -1,0 +1,91 @@
+#include "node/strict/commands.h"
+
+#include <utility>
+
+#include "node/coordinator/command_traits.h"
+#include "node/redis/all_keys.h"
+#include "node/redis/commands.h"
+#include "node/redis/names.h"
+
+namespace kv::strict {
+namespace {
+
+StrictResult answered(RedisReply reply) {
+  StrictResult result = carried_out();
+  result.reply = std::move(reply);
+  return result;
+}
+
+redis::Args copy_of(const Draft& draft, const std::string& name) {
+  return {redis::kFill, name, to_string(redis::Type::kString), std::to_string(draft.expires().ms),
+          *draft.value()};
+}
+
+}  // namespace
+
+RedisReply one_key_only() {
+  return RedisReply::error(
+      "CROSSSLOT in a strict database each key is decided by itself: a command, script or "
+      "transaction may use only one. Nothing was changed");
+}
+
+StrictResult Commands::run(Now now, const StrictOperation& operation, Draft& draft,
+                           Publications& published) {
+  const std::string& name = operation.args.at(1);
+  storage::Bucket database{PolicyKind::kRedis,
+                           std::string(storage::bucket_of(operation.write.key))};
+  database.is_whole = true;
+  const Partition partition = neighbours_.ring.partition_of(
+      storage::placement_of(storage::leaves_under(database, redis::stored_key(name), {}).from));
+  ReplicaNews news;
+  Replicas replicas;
+  replicas.emplace(partition, Replica(partition, {Actor{1}, {}, {}}, {}, &news));
+  HlcClock hlc(0);
+  Effects effects;
+  Step step{now, {storage::View(empty_, effects.batch), effects.batch, now.wall}, effects};
+  CommandRunner runner(neighbours_, replicas, hlc, news.leaves, Rng(rng_.next()), run_script_, {},
+                       wants_key_events_);
+  const auto run_there = [&](const redis::Args& args) {
+    CommandRunner::Progress progress;
+    return runner.run(step, partition, database, args, progress, true).value_or(one_key_only());
+  };
+  if (draft.value().has_value()) run_there(copy_of(draft, name));
+  runner.take_deltas();
+  runner.take_published();
+
+  runner.set_grant(operation.grant);
+  bool uses_others = false;
+  runner.intercept([&](const redis::Args& args) -> std::optional<RedisReply> {
+    uses_others |= redis::is_about_all(args) || args.at(1) != name;
+    if (uses_others) return one_key_only();
+    if (args.front() == redis::kDigest) return RedisReply::of(std::to_string(draft.fence().bits));
+    return std::nullopt;
+  });
+  RedisReply reply = run_there(operation.args);
+  if (uses_others) return answered(one_key_only());
+  if (bytes_of(reply) > kMaxSentBytes)
+    return answered(RedisReply::error(
+        "ERR the answer is too large to be sent between nodes; nothing was changed"));
+  if (!runner.take_deltas().empty()) {
+    redis::Key key(replicas.at(partition), step.tx.view, now.wall, database, name, nullptr);
+    if (key.is_other_than(redis::Type::kString))
+      return answered(
+          RedisReply::error("ERR a strict database holds only strings; keep other types in another "
+                            "database. Nothing was changed"));
+    draft.change(key.type() == redis::Type::kNone ? std::nullopt : key.value(redis::string_place()),
+                 WallMs{key.expires_ms()});
+  }
+  published = runner.take_published();
+  return answered(std::move(reply));
+}
+
+// Nodes hand it on to their clients only if the bucket is a database.
+void Commands::tell_expired(const std::string& storage_key, Publications& published) const {
+  namespace events = redis::key_events;
+  if (wants_key_events_ == nullptr || wants_key_events_() == events::Wanted::kNothing) return;
+  const events::Event event{std::string(storage::bucket_of(storage_key)), events::kExpired,
+                            redis::shown_key(std::string(storage::user_key_of(storage_key)))};
+  published.insert(published.begin(), {events::kChannel, events::encode(event)});
+}
+
+}  // namespace kv::strict

@@ -1,0 +1,150 @@
+#include "node/strict/draft.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/base/check.h"
+#include "node/base/limits.h"
+#include "node/base/simulation.h"
+#include "node/redis/arguments.h"
+
+namespace kv::strict {
+
+Draft::Draft(std::optional<Version> newest, const Setting& setting) : setting_(setting) {
+  if (!newest.has_value()) {
+    lineage_.proposals_after = setting.floor;
+    return;
+  }
+  if (newest->lineage) lineage_ = *newest->lineage;
+  std::erase_if(lineage_.requests,
+                [&](const Lineage::Request& each) { return is_old(each.fence); });
+  if (!is_expired(*newest, setting.now)) {
+    value_ = std::move(newest->value);
+    expires_ = newest->expires;
+    return;
+  }
+  if (KV_PLANTED(kStrictExpiry)) return;
+  KV_MARK(kStrictExpired);
+  change(std::nullopt, {});
+}
+
+Draft::Fate Draft::fate_of(Hlc ballot) const {
+  if (KV_PLANTED(kStrictOnce)) return Fate::kNotMade;
+  const auto& made = lineage_.proposals;
+  if (std::find(made.begin(), made.end(), ballot) != made.end()) return Fate::kMade;
+  return ballot > lineage_.proposals_after ? Fate::kNotMade : Fate::kNotKnown;
+}
+
+void Draft::change(std::optional<std::string> value, WallMs expires) {
+  KV_CHECK(changes_ < kBallotStep, "each write of a proposal has a fence of its own");
+  value_ = std::move(value);
+  const bool does_expire = value_.has_value() && expires.ms != 0;
+  expires_.ms = does_expire ? std::clamp(expires.ms, kResetTime.ms + 1, kMaxExpiresMs) : 0;
+  lineage_.fence = Hlc{setting_.ballot.bits - kBallotStep + ++changes_};
+  if (KV_PLANTED(kStrictFenceByClock))
+    lineage_.fence = Hlc{hlc_from_wall(setting_.now).bits + changes_};
+}
+
+StrictResult Draft::get() const {
+  StrictResult result = carried_out();
+  if (value_.has_value())
+    result.shown = Version{{}, fence(), value_, expires_, SharedLineage(Lineage{fence()})};
+  return result;
+}
+
+bool Draft::is_current(const KeyWrite& write) const {
+  return write.token.has_value() && write.token->hlc == (value_.has_value() ? fence() : Hlc{});
+}
+
+// None: the request has not been made.
+std::optional<StrictResult> Draft::answer_repeated(const KeyWrite& write, bool may_be_made) const {
+  if (KV_PLANTED(kStrictRequestForgotten)) return std::nullopt;
+  for (const Lineage::Request& known : lineage_.requests) {
+    if (known.id.name != write.request->name) continue;
+    if (known.id != *write.request)
+      return refused(absl::StatusCode::kInvalidArgument,
+                     "this request id was used for another write of the key");
+    KV_MARK(kStrictRepeated);
+    StrictResult result = carried_out();
+    result.write.hlc = known.fence;
+    if (write.adds) result.write.sum = known.sum;
+    return result;
+  }
+  const bool knows_all =
+      lineage_.requests.size() < kKeptRequests && is_old(lineage_.requests_after);
+  if (!may_be_made || knows_all) return std::nullopt;
+  return unknown(absl::StrCat(
+      "a strict key remembers only its last ", kKeptRequests,
+      " request ids, and this one has had more lately: nobody can tell whether an earlier attempt "
+      "was applied. This one was not. Read the key; send new writes as a first attempt "
+      "(--first-attempt), or without "
+      "an id"));
+}
+
+void Draft::remember(Lineage::Request request) {
+  auto& all = lineage_.requests;
+  all.push_back(request);
+  if (all.size() <= kKeptRequests) return;
+  const auto oldest =
+      std::find_if(all.begin(), all.end() - 1, [](const auto& each) { return !each.is_pinned; });
+  lineage_.requests_after = oldest->fence;
+  all.erase(oldest);
+}
+
+WallMs Draft::expiry_of(const KeyWrite& write) const {
+  if (write.expires_ms != 0) return WallMs{std::max(write.expires_ms, setting_.now.ms + 1)};
+  return WallMs{write.ttl_ms > 0 ? setting_.now.ms + write.ttl_ms : 0};
+}
+
+// The number keeps the time that it got when it began.
+StrictResult Draft::add(const KeyWrite& write) {
+  const auto before = redis::to_number(value_.value_or("0"));
+  const auto amount = redis::to_number(write.value.value_or(""));
+  if (!before.has_value() || !amount.has_value())
+    return refused(absl::StatusCode::kFailedPrecondition,
+                   "the key's value is no whole number of 64 bits; put one, or delete the key");
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*before, *amount, &sum))
+    return refused(absl::StatusCode::kOutOfRange,
+                   absl::StrCat(*before, " plus ", *amount, " is beyond 64 bits"));
+  change(absl::StrCat(sum), value_.has_value() ? expires_ : expiry_of(write));
+  StrictResult result = carried_out();
+  result.write.sum = sum;
+  return result;
+}
+
+StrictResult Draft::write(const KeyWrite& write, bool is_first_attempt) {
+  // Had it been made, the value that it is to replace would be gone.
+  const bool finds_its_value =
+      write.condition == Condition::kCurrent && value_.has_value() && is_current(write);
+  const bool may_be_made = !is_first_attempt && !finds_its_value;
+  if (write.request.has_value())
+    if (auto answer = answer_repeated(write, may_be_made); answer.has_value())
+      return *std::move(answer);
+  if (write.condition == Condition::kAbsent && value_.has_value())
+    return refused(absl::StatusCode::kAlreadyExists, "the key has a value");
+  if (write.condition == Condition::kCurrent && !is_current(write))
+    return refused(absl::StatusCode::kAborted,
+                   "the key has changed since the token was read; read it again");
+  StrictResult result = write.adds ? add(write) : carried_out();
+  if (result.write.outcome != Outcome::kApplied) return result;
+  if (!write.adds) change(write.value, expiry_of(write));
+  result.write.hlc = fence();
+  if (write.request.has_value())
+    remember({*write.request, fence(), result.write.sum.value_or(0), may_be_made});
+  return result;
+}
+
+Version Draft::finish(Dot dot) && {
+  auto& made = lineage_.proposals;
+  if (changes_ > 0) made.push_back(setting_.ballot);
+  while (made.size() > kKeptProposals || (!made.empty() && is_old(made.front()))) {
+    lineage_.proposals_after = made.front();
+    made.erase(made.begin());
+  }
+  lineage_.keep_ms = setting_.window_ms;
+  return {dot, setting_.ballot, std::move(value_), expires_, SharedLineage(std::move(lineage_))};
+}
+
+}  // namespace kv::strict

@@ -1,0 +1,65 @@
+// The next version of a strict key, while operations are carried out on it one after another. Their results count only once a majority has
+// voted for it. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "node/strict/task.h"
+
+namespace kv::strict {
+
+// Ballots are multiples of this. The times between one and the next are the fences of the writes that share a proposal.
+constexpr std::uint64_t kBallotStep = 128;
+constexpr std::size_t kMostInProposal =
+    kBallotStep - 1;  // operations; an expiry may come before them
+
+constexpr std::size_t kKeptProposals = 8;
+constexpr std::size_t kKeptRequests = 16;
+
+constexpr Hlc ballot_after(Hlc time) { return Hlc{(time.bits | (kBallotStep - 1)) + 1}; }
+
+class Draft {
+ public:
+  struct Setting {
+    Hlc ballot;
+    Hlc floor;  // of the replica: up to then the key may have had a marker, which is gone
+    WallMs now;
+    std::int64_t window_ms = 0;  // for how long request ids are known
+  };
+  // If the value has expired, that is the first change.
+  Draft(std::optional<Version> newest, const Setting& setting);
+
+  // Whether the version that this builds on comes from that proposal.
+  enum class Fate : std::uint8_t { kMade, kNotMade, kNotKnown };
+  Fate fate_of(Hlc ballot) const;
+
+  StrictResult get() const;
+  StrictResult write(const KeyWrite& write, bool is_first_attempt);
+
+  const std::optional<std::string>& value() const { return value_; }
+  WallMs expires() const { return expires_; }
+  Hlc fence() const { return lineage_.fence; }  // of a delete, too
+  void change(std::optional<std::string> value, WallMs expires);
+  std::size_t changes() const { return changes_; }
+
+  Version finish(Dot dot) &&;
+
+ private:
+  bool is_current(const KeyWrite& write) const;
+  std::optional<StrictResult> answer_repeated(const KeyWrite& write, bool may_be_made) const;
+  StrictResult add(const KeyWrite& write);
+  WallMs expiry_of(const KeyWrite& write) const;
+  void remember(Lineage::Request request);
+  bool is_old(Hlc time) const { return time.wall_ms() + setting_.window_ms < setting_.now.ms; }
+
+  const Setting setting_;
+  std::optional<std::string> value_;
+  WallMs expires_;
+  Lineage lineage_;
+  std::size_t changes_ = 0;
+};
+
+}  // namespace kv::strict

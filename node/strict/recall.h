@@ -1,0 +1,51 @@
+// How a replica that has forgotten its promises and votes comes to vote again: one that began empty, or from a copy.
+//
+// It asks every other holder of the partition. Only holders coordinate, so these are all who can count on something that it has said. Each
+// begins its rounds again, and names the greatest ballot that it has heard of, and its clock. The replica refuses ballots up to those,
+// which keeps every promise. And it waits until it has all that the clocks name, among which is whatever it has voted for.
+// Not thread-safe: one shard owns it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "node/coordinator/peer_requests.h"
+#include "node/replica/neighbours.h"
+#include "node/strict/voter.h"
+
+namespace kv::strict {
+
+class Recall {
+ public:
+  // All outlive it.
+  Recall(const Neighbours& neighbours, Replicas& replicas, Voter& voter, PeerRequests& numbers)
+      : neighbours_(neighbours), replicas_(replicas), voter_(voter), numbers_(numbers) {}
+
+  void on_reply(NodeIndex from, Replica& replica, const RecallReply& reply);
+  void on_peer_up(NodeIndex peer);
+  void go_on(Step& step);
+
+ private:
+  struct Asked {
+    std::optional<Clock> clock{};  // none: it has not answered
+    Instant again_at{};
+    std::int64_t patience_ms = 250;
+  };
+  struct Inquiry {
+    Actor actor;                // of the replica that asks
+    std::uint64_t version = 0;  // of the topology
+    std::uint64_t request = 0;
+    std::map<NodeIndex, Asked> peers{};
+  };
+
+  Inquiry& inquiry_of(const Replica& replica);
+  void end_if_done(Replica& replica);
+
+  const Neighbours& neighbours_;
+  Replicas& replicas_;
+  Voter& voter_;
+  PeerRequests& numbers_;
+  std::map<Partition, Inquiry> inquiries_;
+};
+
+}  // namespace kv::strict

@@ -1,0 +1,402 @@
+#include "node/strict/rounds.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "node/base/simulation.h"
+
+namespace kv::strict {
+namespace {
+
+constexpr Instant kAtOnce{};
+
+// For answers; twice as long after each round that has failed, so that slow disks and lines get their time.
+constexpr std::int64_t kPatienceMs = 500;
+constexpr int kMostDoublings = 4;
+// For a replica that may be silent, where asking another one or asking again will do.
+constexpr std::int64_t kShortPatienceMs = 50;
+// Replicas that cannot vote are often about to. After so many rounds, about 0.1 s, that is not waited for any more.
+constexpr int kTriesWithoutVoters = 7;
+
+Hlc time_of(const std::optional<Version>& version) {
+  return version.has_value() ? version->hlc : Hlc{};
+}
+
+std::optional<Version> version_in(Object object) {
+  if (object.versions.empty()) return std::nullopt;
+  return std::move(object.versions.front());
+}
+
+}  // namespace
+
+bool Rounds::Waiting::may_be_made() const {
+  return std::any_of(attempts.begin(), attempts.end(),
+                     [](const Attempt& each) { return each.changes; });
+}
+
+std::string Rounds::too_few(Partition partition) const {
+  if (neighbours_.reaches_enough(Level::kQuorum, partition)) return "";
+  return absl::StrCat("a strict key needs a majority: ",
+                      neighbours_.too_few(partition, Level::kQuorum));
+}
+
+std::string Rounds::obstacle(Partition partition, Now now) const {
+  const auto here = replicas_.find(partition);
+  const std::string& self = neighbours_.ring.node_id(neighbours_.self);
+  if (here == replicas_.end()) return absl::StrCat("the key has left ", self);
+  if (!here->second.may_vote())
+    return absl::StrCat("a strict key needs a majority, and the replica at ", self,
+                        " is new or was damaged: it votes once it has caught up with all others");
+  if (neighbours_.clocks.is_off(now))
+    return absl::StrCat(neighbours_.clock_off(now),
+                        ", so it cannot tell what has expired; set its clock");
+  return too_few(partition);
+}
+
+bool Rounds::is_majority(const Key& key, const Tally& replicas) const {
+  const Ring& ring = neighbours_.ring;
+  if (KV_PLANTED(kStrictMajority) && key.round.stage == Stage::kTaking) return replicas.count() > 0;
+  if (KV_PLANTED(kStrictBoth))
+    return 2 * replicas.count_of(ring.replicas(key.partition)) >
+           ring.replicas(key.partition).size();
+  return ring.are_enough(Level::kQuorum, key.partition, replicas);
+}
+
+bool Rounds::may_succeed(const Key& key) const {
+  Tally left{0};
+  for (const NodeIndex node : neighbours_.ring.holders(key.partition))
+    if (key.round.asked.has(node) && !key.round.refusing.has(node)) left.add(node);
+  return is_majority(key, left);
+}
+
+Tally Rounds::voters_of_newest(const Round& round) {
+  if (KV_PLANTED(kStrictDecided)) return round.granted;
+  Tally voters{0};
+  for (const auto& [node, time] : round.votes)
+    if (time == time_of(round.newest)) voters.add(node);
+  return voters;
+}
+
+// ---- Time -----------------------------------------------------------------------------------------------------------
+
+void Rounds::add(Task task) {
+  const auto [it, is_new] =
+      keys_.try_emplace({task.partition, task.operation.write.key}, Key{task.partition});
+  Key& key = it->second;
+  key.name = &it->first.second;
+  deadlines_.emplace(std::pair(task.deadline, next_place_), &key);
+  key.waiting.emplace(next_place_++, Waiting{std::move(task)});
+  if (is_new) wake_at(key, kAtOnce);
+}
+
+void Rounds::wake_at(Key& key, Instant when) {
+  wakes_.erase(key.wake);
+  key.wake = {when, next_wake_++};
+  wakes_.emplace(key.wake, &key);
+}
+
+void Rounds::pause(Key& key, Instant until) {
+  by_round_.erase(key.round.number);
+  key.round = {};
+  wake_at(key, until);
+}
+
+void Rounds::begin_again(std::optional<Partition> partition) {
+  for (auto& [name, key] : keys_)
+    if (partition.value_or(key.partition) == key.partition) pause(key, kAtOnce);
+}
+
+Instant Rounds::next_wake() const {
+  return std::min(wakes_.empty() ? kNever : wakes_.begin()->first.first,
+                  deadlines_.empty() ? kNever : deadlines_.begin()->first.first);
+}
+
+void Rounds::go_on(Step& step) {
+  while (!deadlines_.empty() && deadlines_.begin()->first.first <= step.now.mono) {
+    const auto [deadline, key] = *deadlines_.begin();
+    end_undecided(*key, deadline.second, absl::StatusCode::kDeadlineExceeded,
+                  "no majority of the key's replicas agreed in time");
+    if (key->waiting.empty()) pause(*key, kAtOnce);
+  }
+  while (!wakes_.empty() && wakes_.begin()->first.first <= step.now.mono)
+    wake(step, *wakes_.begin()->second);
+}
+
+void Rounds::wake(Step& step, Key& key) {
+  if (key.round.stage == Stage::kLooking && send_ask(step, key, true)) return;
+  if (key.round.stage != Stage::kPaused) return fail(step, key);
+  if (!key.waiting.empty()) return begin(step, key);
+  wakes_.erase(key.wake);
+  keys_.erase({key.partition, *key.name});
+}
+
+// ---- Questions ------------------------------------------------------------------------------------------------------
+
+void Rounds::begin(Step& step, Key& key) {
+  if (const std::string why = obstacle(key.partition, step.now); !why.empty())
+    return give_up(key, why);
+  Replica& replica = replicas_.at(key.partition);
+  auto held = replica.read(step.tx.view, *key.name);
+  if (!held.ok())
+    return give_up(key,
+                   absl::StrCat("the replica could not read the key: ", held.status().message()));
+  Round& round = key.round;
+  round.actor = replica.actor();
+  round.newest = version_in(*std::move(held));
+  round.until = next_place_;
+  round.ballot = ballot_after(
+      std::max({hlc_from_wall(step.now.wall), voter_.latest(replica), time_of(round.newest)}));
+  const bool looks = !key.must_ask && !would_change(step, key);
+  if (!looks) {
+    for (auto it = key.waiting.begin(); it != key.waiting.end();)
+      if (const auto& [place, waiting] = *it++; waiting.task.only_looks)
+        end(key, place, std::nullopt);
+    if (key.waiting.empty()) return pause(key, kAtOnce);
+  }
+  enter(step, key, looks ? Stage::kLooking : Stage::kAsking);
+  const StrictAsk own{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)};
+  if (!voter_.on_ask(step, neighbours_.self, replica, own)) return fail(step, key);
+  send_ask(step, key, !looks);
+}
+
+// If the key is as the replica here has it.
+bool Rounds::would_change(Step& step, Key& key) {
+  const StrictOperation& first = key.waiting.begin()->second.task.operation;
+  if (first.kind == StrictOperation::Kind::kWrite && first.write.condition == Condition::kAlways)
+    return true;
+  if (first.kind == StrictOperation::Kind::kGet && key.waiting.size() == 1)
+    return key.round.newest.has_value() && is_expired(*key.round.newest, step.now.wall);
+  return draft(step, key).changes() > 0;
+}
+
+void Rounds::enter(Step& step, Key& key, Stage stage) {
+  Round& round = key.round;
+  by_round_.erase(round.number);
+  round = {stage, numbers_.next(), round.actor, round.ballot, round.until, std::move(round.newest)};
+  by_round_.emplace(round.number, &key);
+  round.asked.add(neighbours_.self);
+  wake_at(key, after_ms(step.now.mono, kPatienceMs << std::min(key.failures, kMostDoublings)));
+}
+
+// Of those who have not been asked: all, or as many as make a majority.
+Envelope::Recipients Rounds::ask_more(Key& key, bool all) {
+  Envelope::Recipients to;
+  for (const NodeIndex node : neighbours_.ring.holders(key.partition)) {
+    if (!all && is_majority(key, key.round.asked)) break;
+    if (key.round.asked.has(node) || !neighbours_.is_up(node)) continue;
+    key.round.asked.add(node);
+    to.push_back(node);
+  }
+  return to;
+}
+
+// False: nobody is left to be asked.
+bool Rounds::send_ask(Step& step, Key& key, bool all) {
+  const Round& round = key.round;
+  Envelope::Recipients to = ask_more(key, all);
+  if (to.empty()) return false;
+  const bool looks = round.stage == Stage::kLooking;
+  step.effects.send(
+      std::move(to), key.partition,
+      StrictAsk{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)},
+      false);
+  const bool has_spare = round.asked.count() < neighbours_.count_reachable(key.partition);
+  if (looks) wake_at(key, after_ms(step.now.mono, has_spare ? kShortPatienceMs : kPatienceMs));
+  return true;
+}
+
+// ---- Answers --------------------------------------------------------------------------------------------------------
+
+void Rounds::on_answer(Step& step, NodeIndex from, StrictAnswer answer) {
+  const auto found = by_round_.find(answer.round);
+  if (found == by_round_.end()) return;
+  Key& key = *found->second;
+  Round& round = key.round;
+  if (round.granted.has(from)) return;
+  if (answer.verdict != StrictVerdict::kGranted) {
+    round.refusing.add(from);
+    round.is_outdone |= answer.verdict == StrictVerdict::kOutdone;
+    return judge(step, key);
+  }
+  round.granted.add(from);
+  if (answer.has_voted) round.votes.emplace_back(from, answer.held);
+  if (KV_PLANTED(kStrictNewest)) answer.version.reset();
+  if (time_of(answer.version) > time_of(round.newest)) round.newest = std::move(answer.version);
+  judge(step, key);
+}
+
+void Rounds::on_peer_down(Step& step, NodeIndex peer) {
+  for (auto& [name, key] : keys_)
+    if (key.round.asked.has(peer))
+      on_answer(step, peer, {key.round.number, StrictVerdict::kUnable});
+}
+
+void Rounds::judge(Step& step, Key& key) {
+  const Round& round = key.round;
+  const auto here = replicas_.find(key.partition);
+  if (here == replicas_.end() || here->second.actor() != round.actor || !here->second.may_vote())
+    return pause(key, kAtOnce);
+  if (round.stage != Stage::kTaking && neighbours_.clocks.is_off(step.now))
+    return pause(key, kAtOnce);
+  if (round.stage == Stage::kLooking) return judge_look(step, key);
+  if (is_majority(key, round.granted))
+    return round.stage == Stage::kAsking ? propose(step, key) : decide(key, round.granted);
+  if (!may_succeed(key)) return fail(step, key);
+  if (round.is_outdone)
+    wake_at(key, std::min(key.wake.first, after_ms(step.now.mono, kShortPatienceMs)));
+}
+
+void Rounds::judge_look(Step& step, Key& key) {
+  const Round& round = key.round;
+  if (const Tally voters = voters_of_newest(round); is_majority(key, voters)) {
+    if (draft(step, key).changes() > 0) return fail(step, key);
+    KV_MARK(kStrictLooked);
+    return decide(key, voters);
+  }
+  const bool all_answered = round.granted.count() + round.refusing.count() >= round.asked.count();
+  if (all_answered && !send_ask(step, key, true)) return fail(step, key);
+  if (is_majority(key, round.granted))
+    wake_at(key, std::min(key.wake.first, after_ms(step.now.mono, kShortPatienceMs)));
+}
+
+void Rounds::propose(Step& step, Key& key) {
+  Round& round = key.round;
+  Replica& replica = replicas_.at(key.partition);
+  auto held = replica.read(step.tx.view, *key.name);
+  if (!held.ok()) return fail(step, key);
+  // What this replica has processed and does not hold was replaced, perhaps by a marker that is gone.
+  if (greatest_hlc(*held) >= time_of(round.newest) || replica.clock().contains(round.newest->dot))
+    round.newest = version_in(*std::move(held));
+  Draft next = draft(step, key);
+  // Only a later version makes sure that an earlier proposal cannot win any more.
+  const bool is_first = key.waiting.begin()->second.attempts.empty();
+  if (const Tally voters = voters_of_newest(round);
+      next.changes() == 0 && is_first && is_majority(key, voters))
+    return decide(key, voters);
+  if (next.changes() == 0) KV_MARK(kStrictProposedAgain);
+  if (next.changes() > 1) KV_MARK(kStrictShared);
+  enter(step, key, Stage::kTaking);
+  StrictTake take{round.number, *key.name, std::move(next).finish(replica.next_dot())};
+  if (!voter_.on_take(step, neighbours_.self, replica, take)) {
+    round.is_outdone = voter_.latest(replica) >= round.ballot && !voter_.is_short_of_room();
+    return fail(step, key);
+  }
+  ++counters_.proposals;
+  key.must_ask = true;  // until it is decided
+  round.newest = Version{take.version.dot, round.ballot, {}};
+  for (auto& [place, waiting] : key.waiting) {
+    if (place >= round.until) break;
+    waiting.attempts.push_back(*waiting.answer);
+  }
+  if (auto to = ask_more(key, true); !to.empty())
+    step.effects.send(std::move(to), key.partition, std::move(take), false);
+}
+
+// Carries out the round's operations on its newest version, and notes their answers.
+Draft Rounds::draft(Step& step, Key& key) {
+  Round& round = key.round;
+  Draft next(round.newest,
+             {round.ballot, replicas_.at(key.partition).floor(), step.now.wall, window_ms_});
+  const bool has_expired = next.changes() > 0;
+  std::size_t count = 0;
+  for (auto& [place, waiting] : key.waiting) {
+    if (++count > kMostInProposal) round.until = std::min(round.until, place);
+    if (place >= round.until) break;
+    waiting.answer = carry_out(step, waiting, next, round.ballot);
+    if (has_expired && count == 1) commands_.tell_expired(*key.name, waiting.answer->published);
+  }
+  return next;
+}
+
+Rounds::Attempt Rounds::carry_out(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot) {
+  bool is_in_doubt = false;
+  for (const Attempt& earlier : waiting.attempts) {
+    const Draft::Fate fate = draft.fate_of(earlier.ballot);
+    is_in_doubt |= earlier.changes && fate == Draft::Fate::kNotKnown;
+    if (fate != Draft::Fate::kMade) continue;
+    KV_MARK(kStrictFoundMade);
+    return earlier;
+  }
+  if (is_in_doubt)
+    return {ballot, false,
+            unknown("others have written the key so often meanwhile that nobody can tell whether "
+                    "this was applied")};
+  const StrictOperation& operation = waiting.task.operation;
+  const std::size_t before = draft.changes();
+  Attempt attempt{ballot, false, {}};
+  switch (operation.kind) {
+    case StrictOperation::Kind::kGet:
+      attempt.result = draft.get();
+      break;
+    case StrictOperation::Kind::kWrite:
+      attempt.result = draft.write(operation.write, operation.is_first_attempt);
+      break;
+    case StrictOperation::Kind::kCommand:
+      attempt.result = commands_.run(step.now, operation, draft, attempt.published);
+      break;
+  }
+  attempt.changes = draft.changes() > before;
+  return attempt;
+}
+
+// ---- Ends -----------------------------------------------------------------------------------------------------------
+
+void Rounds::decide(Key& key, const Tally& voters) {
+  const Ring& ring = neighbours_.ring;
+  const Dot dot = key.round.newest.has_value() ? key.round.newest->dot : Dot{};
+  while (!key.waiting.empty() && key.waiting.begin()->first < key.round.until) {
+    auto& [place, waiting] = *key.waiting.begin();
+    StrictResult& result = waiting.answer->result;
+    if (result.write.outcome == Outcome::kApplied) {
+      result.write.dot = dot;
+      result.write.acks = ring.count_of(key.partition, voters);
+    }
+    if (result.shown.has_value()) result.shown->dot = dot;
+    if (waiting.task.operation.kind == StrictOperation::Kind::kGet)
+      for (const NodeIndex node : ring.holders(key.partition))
+        if (voters.has(node)) result.replicas.push_back(ring.node_id(node));
+    ++counters_.operations;
+    end(key, place, std::move(result), std::move(waiting.answer->published));
+  }
+  key.failures = 0;
+  key.must_ask = false;
+  pause(key, kAtOnce);
+}
+
+void Rounds::fail(Step& step, Key& key) {
+  key.must_ask = true;
+  if (key.round.stage == Stage::kLooking) return pause(key, kAtOnce);
+  KV_MARK(kStrictRetried);
+  ++counters_.retries;
+  if (++key.failures >= kTriesWithoutVoters && !key.round.is_outdone && !may_succeed(key))
+    return give_up(
+        key,
+        "a strict key needs a majority, and too few of its replicas can vote: they are new, "
+        "damaged or short of disk space (`kv status`)");
+  // By chance, so that of two coordinators one gets through.
+  pause(key, after_us(step.now.mono,
+                      rng_.between(1, 1000 << std::min(key.failures, kTriesWithoutVoters))));
+}
+
+void Rounds::give_up(Key& key, const std::string& why) {
+  while (!key.waiting.empty())
+    end_undecided(key, key.waiting.begin()->first, absl::StatusCode::kUnavailable, why);
+  pause(key, kAtOnce);
+}
+
+void Rounds::end_undecided(Key& key, std::uint64_t place, absl::StatusCode code,
+                           const std::string& why) {
+  end(key, place,
+      key.waiting.at(place).may_be_made()
+          ? unknown(absl::StrCat(why, "; it was proposed, and may still be applied"))
+          : refused(code, why));
+}
+
+void Rounds::end(Key& key, std::uint64_t place, std::optional<StrictResult> result,
+                 Publications published) {
+  auto waiting = key.waiting.extract(place);
+  deadlines_.erase({waiting.mapped().task.deadline, place});
+  ended_.push_back({std::move(waiting.mapped().task), std::move(result), std::move(published)});
+}
+
+}  // namespace kv::strict
