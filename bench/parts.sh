@@ -19,7 +19,7 @@ fresh_cluster() {
   KV_ENDPOINTS=$(endpoints_of 3)
   watch_cluster 3
   kv_bench get 1 "${few[@]}" >/dev/null
-  settle
+  settle 2>/dev/null
 }
 
 # start_others WHAT N: bench/other_clients.cc, until end_others, which sets `others_done` and `others_rate`.
@@ -75,7 +75,7 @@ both_protocols() {
   note connect "$grpc" "$others_rate" "$others_done" $(($(used_ms) - before)) null null
   redis_run "$redis" "$port" put set $((seconds * 8000)) -r 10000 "$@"
   redis_run "$redis" "$port" get get $((seconds * 16000)) -r 10000 "$@"
-  redis_run "$redis" "$port" connect get $((seconds * 500)) -c 8 -k 0 "$@" 2> >(grep -v 'WARNING: Keepalive' >&2)
+  redis_run "$redis" "$port" connect get $((seconds * ($# > 0 ? 300 : 3000))) -c 8 -k 0 "$@" 2> >(grep -v 'WARNING: Keepalive' >&2)
 }
 
 tls_round() {

@@ -215,14 +215,14 @@ bool Injector::may_lose_disk(const Spell& spell) const {
 // Faults of data need the node to themselves.
 void Injector::meddle(const std::string& node, const Spell& spell, Begun& begun) {
   State& state = states_.at(node);
-  const bool forgets = voters_ && spell.kind != Kind::kPowerLoss;
-  if (is_taken(node) || (forgets && !may_lose_disk(spell))) {
+  const bool must_wait = voters_ && spell.kind != Kind::kPowerLoss;
+  if (is_taken(node) || (must_wait && !may_lose_disk(spell))) {
     begun.left_out.insert(node);
     return;
   }
   if (spell.kind == Kind::kPowerLoss) cut_power(spell);
   state.meddled = true;
-  state.forgot |= forgets;
+  state.forgot = voters_ != nullptr;
   hold_down(node);
   switch (spell.kind) {
     case Kind::kWipe:
@@ -411,6 +411,7 @@ void Injector::look_after() {
       recorder_.death(absl::StrCat(node, " ended by itself, ", recorder_.now_us() / 1'000'000,
                                    " s after the begin; see its log"));
     state.may_end = false;
+    state.forgot = voters_ != nullptr;
     nodes_.start(node);
     note_condition();
   }

@@ -61,7 +61,7 @@ class Injector {
     bool meddled = false;         // its data is in somebody's hands
     bool may_end = false;         // for what it could not write or read meanwhile
     bool unwell = false;          // bits were flipped, or met, since all were equal
-    bool forgot = false;          // its votes, or will; and has not been seen to vote since
+    bool forgot = false;          // perhaps, how it has voted; until it says that it votes
     std::string flipped{};        // where bits were, and may still be, wrong
     std::size_t damage_told = 0;  // lines of its log
     std::size_t put_aside = 0;    // the same

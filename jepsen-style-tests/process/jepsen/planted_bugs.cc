@@ -39,6 +39,10 @@ const std::vector<PlantedBug>& planted_bugs() {
       {"WatchOfAnyFeed", "watch", {"power-loss"}, 20},
       {"WatchNeverResumes", "watch", {"kill"}},
       {"CausalDeleteStays", "siblings", {"isolate"}, 25},
+      {"StrictMajority", "strict", {"isolate"}},
+      {"StrictNewest", "strict-redis", {"flapping"}},
+      {"StrictRequestForgotten", "strict", {}},
+      {"StrictFenceByClock", "locks", {"clock"}, 25},
   };
   return bugs;
 }

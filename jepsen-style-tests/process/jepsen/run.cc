@@ -449,6 +449,9 @@ std::string missing_for(const RunOptions& options, bool isolated) {
 }  // namespace
 
 RunResult run(const RunOptions& options) {
+  // A node that stops waits for its idle clients to notice, which gRPC lets them do every 5 s.
+  if (options.security == kThereAndBack)
+    setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "50", 1);
   const std::string refused = enter_namespaces();
   const std::string missing = missing_for(options, refused.empty());
   if (!missing.empty()) throw NotPossible(missing);

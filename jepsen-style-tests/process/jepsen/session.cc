@@ -175,6 +175,8 @@ Outcome Session::send_one(client::Client& client, Operation op, const std::strin
   client::Session* const session = mix.in_sessions ? &session_ : nullptr;
   const client::ReadOptions read{
       .bucket = op.bucket, .level = to_client(op.level), .timeout = timeout_, .session = session};
+  const bool is_first =
+      history::is_strict(mix.policy) && !op.request.empty() && sent_ids_.insert(op.request).second;
   const client::WriteOptions write{.bucket = op.bucket,
                                    .level = to_client(op.level),
                                    .timeout = timeout_,
@@ -183,7 +185,8 @@ Outcome Session::send_one(client::Client& client, Operation op, const std::strin
                                    .condition = to_client(op.only_if),
                                    .ttl = std::chrono::milliseconds(op.ttl_us / 1000),
                                    .session = session,
-                                   .request_id = op.request};
+                                   .request_id = op.request,
+                                   .first_attempt = is_first};
   using Change = client::LeafChange::Kind;
   op.start_us = recorder_.now_us();
   const auto answer = [&]() -> client::Result<client::OperationAnswer> {
@@ -303,6 +306,10 @@ Outcome Session::record(Operation op, const std::string& policy) {
   return outcome;
 }
 
+void Session::repeat_until(const std::function<bool()>& is_read) {
+  if (!e2e::eventually(is_read, std::chrono::seconds(has_given_up_ ? 0 : 20))) has_given_up_ = true;
+}
+
 void Session::read_in_the_end(const std::string& node, const workload::Mix& mix,
                               const std::vector<std::string>& keys) {
   if (mix.by_redis) return read_by_redis_in_the_end(node, mix, keys);
@@ -315,14 +322,12 @@ void Session::read_in_the_end(const std::string& node, const workload::Mix& mix,
                                      .timeout = std::chrono::seconds(10)};
   std::int64_t start_us = 0;
   client::Result<std::vector<client::OperationResult>> answers = client::Failure{};
-  e2e::eventually(
-      [&] {
-        start_us = recorder_.now_us();
-        answers = clients_.at(node)->batch(batch, options);
-        return answers.ok() && std::all_of(answers->begin(), answers->end(),
-                                           [](const auto& answer) { return answer.ok(); });
-      },
-      std::chrono::seconds(20));
+  repeat_until([&] {
+    start_us = recorder_.now_us();
+    answers = clients_.at(node)->batch(batch, options);
+    return answers.ok() && std::all_of(answers->begin(), answers->end(),
+                                       [](const auto& answer) { return answer.ok(); });
+  });
   const std::int64_t end_us = recorder_.now_us();
   for (std::size_t i = 0; i < keys.size(); ++i)
     finish({.client = number_,
@@ -341,22 +346,20 @@ void Session::read_by_redis_in_the_end(const std::string& node, const workload::
                                        const std::vector<std::string>& keys) {
   for (const std::string& key : keys) {
     Operation op;
-    e2e::eventually(
-        [&] {
-          op = {.kind = mix.policy == "set" ? history::Kind::kElements : history::Kind::kGet,
-                .client = number_,
-                .node = node,
-                .bucket = workload::bucket_of(mix),
-                .key = key,
-                .level = history::Level::kOne,
-                .start_us = recorder_.now_us(),
-                .timeout_us = 0,
-                .final = true};
-          redis_.send(op, recorder_.history().setup.replicas);
-          op.end_us = recorder_.now_us();
-          return op.outcome == Outcome::kOk;
-        },
-        std::chrono::seconds(20));
+    repeat_until([&] {
+      op = {.kind = mix.policy == "set" ? history::Kind::kElements : history::Kind::kGet,
+            .client = number_,
+            .node = node,
+            .bucket = workload::bucket_of(mix),
+            .key = key,
+            .level = history::Level::kOne,
+            .start_us = recorder_.now_us(),
+            .timeout_us = 0,
+            .final = true};
+      redis_.send(op, recorder_.history().setup.replicas);
+      op.end_us = recorder_.now_us();
+      return op.outcome == Outcome::kOk;
+    });
     recorder_.add(std::move(op));
   }
 }
@@ -373,13 +376,11 @@ void Session::read_sets_in_the_end(const std::string& node, const workload::Mix&
                  .timeout_us = 0,
                  .final = true};
     client::Result<client::OperationAnswer> answer = client::Failure{};
-    e2e::eventually(
-        [&] {
-          op.start_us = recorder_.now_us();
-          answer = read_elements(*clients_.at(node), op, std::chrono::seconds(10));
-          return answer.ok();
-        },
-        std::chrono::seconds(20));
+    repeat_until([&] {
+      op.start_us = recorder_.now_us();
+      answer = read_elements(*clients_.at(node), op, std::chrono::seconds(10));
+      return answer.ok();
+    });
     op.end_us = recorder_.now_us();
     finish(std::move(op), mix.policy, answer);
   }

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,6 +39,7 @@ class Session {
                        const std::vector<std::string>& keys);
 
  private:
+  void repeat_until(const std::function<bool()>& is_read);
   void read_by_redis_in_the_end(const std::string& node, const workload::Mix& mix,
                                 const std::vector<std::string>& keys);
   void read_sets_in_the_end(const std::string& node, const workload::Mix& mix,
@@ -75,6 +78,8 @@ class Session {
   std::map<std::string, std::unique_ptr<client::Client>> clients_;  // by node
   std::map<KeyName, Seen> seen_;
   std::map<std::string, Seen> conditions_;  // by request id: each attempt asks for the same
+  std::set<std::string> sent_ids_;          // of strict keys
+  bool has_given_up_ = false;  // a final read: the run has failed, and the others are not repeated
   RedisLink redis_;
   client::Session session_;           // of a workload in sessions
   std::uint64_t session_number_ = 0;  // unlike that of any other
