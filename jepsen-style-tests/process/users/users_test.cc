@@ -85,7 +85,7 @@ class Users : public testing::Test {
   std::map<std::string, std::unique_ptr<Process>> restarted_;
 };
 
-TEST_F(Users, RedisClientsLogInAndTheLogTellsOfIt) {
+TEST_F(Users, RedisClientsLogInABackupKeepsPasswordsAndTheLogTellsOfIt) {
   EXPECT_THAT(cli("n1", "GET ada:1"), HasSubstr("NOAUTH"));
   EXPECT_EQ(cli("n1", "-3 --user ada --pass of-ada SET ada:1 x"), "OK\n");
   EXPECT_THAT(cli("n1", "--user ada --pass of-ada GET bo:1"), HasSubstr("NOPERM"));
@@ -101,7 +101,11 @@ TEST_F(Users, RedisClientsLogInAndTheLogTellsOfIt) {
   must(kv("root", "n1", "bucket create carts --policy lww"));
   must(kv("root", "n1", "bucket drop carts --yes"));
   must(kv("root", "n1", "cluster plan --replicas 2"));
+  const std::string backup = must(kv("root", "n1", "export --all")).out;
   must(kv("root", "n1", "user rm ada"));
+  EXPECT_EQ(kv("ada", "n1", "put a 1").code, kDenied);
+  must(kv("root", "n1", "user restore -", backup));
+  must(kv("ada", "n1", "put a 1"));
   const std::string log = cluster_->log("n1");
   for (const char* line :
        {"open to everybody who reaches",

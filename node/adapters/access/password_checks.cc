@@ -1,8 +1,5 @@
 #include "node/adapters/access/password_checks.h"
 
-#include <sys/resource.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -21,13 +18,6 @@ Fingerprint fingerprint_of(const PasswordChecks::Attempt& attempt) {
 void keep(std::set<Fingerprint>& kept, std::size_t most, const Fingerprint& one) {
   const auto next = std::next(kept.insert(one).first);
   if (kept.size() > most) kept.erase(next == kept.end() ? kept.begin() : next);
-}
-
-// On Linux each thread has a priority of its own.
-void let_requests_go_first() {
-  constexpr int kNicer = 5;
-  const auto thread = static_cast<id_t>(gettid());
-  setpriority(PRIO_PROCESS, thread, getpriority(PRIO_PROCESS, thread) + kNicer);
 }
 
 }  // namespace
@@ -104,7 +94,6 @@ PasswordChecks::Verdict PasswordChecks::judge(const Fingerprint& of, const std::
 }
 
 void PasswordChecks::work() {
-  let_requests_go_first();
   std::string last;  // the host that has had its turn
   std::unique_lock lock(mutex_);
   for (;;) {

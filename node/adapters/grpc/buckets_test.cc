@@ -62,10 +62,11 @@ class BucketsTest : public ::testing::Test {
 };
 
 TEST_F(BucketsTest, AreListedByNameWithTheDefaultOne) {
-  EXPECT_THAT(listed(), ElementsAre("default:lww", "of-counter:counter", "of-custom:custom",
-                                    "of-flag:flag", "of-fww:fww", "of-lww:lww", "of-map:map",
-                                    "of-max:max", "of-min:min", "of-redis:redis",
-                                    "of-register:register", "of-set:set", "of-siblings:siblings"));
+  EXPECT_THAT(listed(),
+              ElementsAre("default:lww", "of-counter:counter", "of-custom:custom", "of-flag:flag",
+                          "of-fww:fww", "of-lww:lww", "of-map:map", "of-max:max", "of-min:min",
+                          "of-redis:redis", "of-register:register", "of-set:set",
+                          "of-siblings:siblings", "of-strict:strict"));
 }
 
 TEST_F(BucketsTest, MakingTheSameOneAgainSucceedsAndAnotherOfThatNameIsRefused) {
@@ -76,7 +77,7 @@ TEST_F(BucketsTest, MakingTheSameOneAgainSucceedsAndAnotherOfThatNameIsRefused) 
     EXPECT_THAT(refused.error_message(), HasSubstr("a bucket never changes"));
   }
   EXPECT_TRUE(service_.create_bucket("default", "lww").first.ok());
-  EXPECT_EQ(listed().size(), 13U);
+  EXPECT_EQ(listed().size(), 14U);
 }
 
 TEST_F(BucketsTest, BadNamesAndPoliciesAreRefusedByName) {
@@ -84,7 +85,7 @@ TEST_F(BucketsTest, BadNamesAndPoliciesAreRefusedByName) {
   EXPECT_EQ(no_policy.error_code(), grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(no_policy.error_message(),
             "there is no policy \"newest\"; it is one of lww, siblings, fww, max, min, counter, "
-            "register, flag, set, map, custom, redis");
+            "register, flag, set, map, custom, redis, strict");
   EXPECT_THAT(service_.create_bucket("a b", "lww").first.error_message(),
               HasSubstr("made of letters, digits"));
   EXPECT_THAT(service_.create_bucket("", "lww").first.error_message(), HasSubstr("empty bucket"));

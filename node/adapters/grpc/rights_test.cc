@@ -161,6 +161,25 @@ TEST_F(RpcRights, AWatchEndsWithItsRight) {
   EXPECT_EQ(of_nobody.end().error_code(), grpc::UNAUTHENTICATED);
 }
 
+TEST_F(RpcRights, AScanEndsWithItsRight) {
+  v1::PutRequest large;
+  large.set_value(std::string(1 << 20, 'x'));
+  for (int i = 0; i < 16; ++i) {
+    large.set_key(std::to_string(i));
+    ASSERT_TRUE(node_.put(large).first.ok());
+  }
+  grpc::ChannelArguments arguments;  // so that the node cannot send far ahead
+  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  const auto channel =
+      grpc::CreateCustomChannel(node_.address(), grpc::InsecureChannelCredentials(), arguments);
+  set("ada", "r=default");
+  AnyCall scan(*channel, "ada:secret", "KeyValue.Scan", "");
+  ASSERT_TRUE(scan.first().ok());
+  set("ada", "");
+  while (scan.next().has_value()) continue;
+  EXPECT_EQ(scan.end().error_code(), grpc::PERMISSION_DENIED);
+}
+
 TEST_F(RpcRights, OverItsRateAUserGetsRetryInfo) {
   set("ada", "r=* rate=1");
   std::string gets;
