@@ -87,13 +87,14 @@ void Guard::admit_now(const tls::Origin& origin, std::string_view authorization,
     if (login.code() != 0) return done(caller, login);
     const v1::Failure right = check_right(caller, need);
     // An admin can always lift its own limit.
-    if (right.code() != 0 || need.kind == Need::Kind::kAdmin) return done(caller, right);
+    const bool is_free = need.kind == Need::Kind::kAdmin && caller.account != nullptr;
+    if (right.code() != 0 || is_free) return done(caller, right);
     done(caller, check_rate(caller, need.requests));
   };
-  // Other schemes are meant for a proxy on the way.
+  // Other schemes are meant for a proxy on the way, and so is this one where nothing speaks of users.
   constexpr absl::string_view kBasic = "Basic ";
   const absl::string_view header(authorization.data(), authorization.size());
-  if (!absl::StartsWithIgnoreCase(header, kBasic)) {
+  if (!absl::StartsWithIgnoreCase(header, kBasic) || (roster_.is_empty() && !expects_users())) {
     const auto caller = without_password(origin);
     if (!caller.ok()) return done({}, refuse({.host = host_of(origin)}, caller.status()));
     return check(*caller, {});
@@ -167,7 +168,7 @@ absl::StatusOr<Caller> Guard::without_password(const tls::Origin& origin) {
     audit_.logged_in(name, caller.host, true);
     return caller;
   }
-  if (!name.empty() && roster->is_login_required)
+  if (!name.empty() && (roster->is_login_required || roster->removed.contains(name)))
     return absl::UnauthenticatedError(
         absl::StrCat("the certificate is for ", in_quotes(name),
                      ", and there is no such user: an admin adds one with `kv user add`"));
@@ -256,11 +257,10 @@ void Guard::look(const Roster& roster) {
               "a login is required, but whoever reaches the peer port counts as a node, and can "
               "read and write everything: set required = \"nodes\" in [tls]");
   if (!expects_users())
-    gaps_.met(
-        "settings",
-        "a login is required, and this node has neither a certificate nor plain_passwords: set "
-        "one, "
-        "or after the loss of its disk it takes anybody's writes until it reaches the others");
+    gaps_.met("settings",
+              "a login is required, and this node has neither a certificate nor plain_passwords: "
+              "set one, or after the loss of its disk it lets everybody in until it has read the "
+              "users again");
 }
 
 }  // namespace kv::auth

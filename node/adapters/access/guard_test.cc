@@ -42,9 +42,9 @@ TEST(Rate, TakesThoseOfASecondAtOnceAndNamesTheWaitForTheNext) {
 TEST(Password, HasItsOwnSaltAndNoOtherIsRight) {
   const std::string hash = hash_password("secret");
   EXPECT_NE(hash, hash_password("secret"));
-  EXPECT_TRUE(is_password_of(hash, "secret"));
-  EXPECT_FALSE(is_password_of(hash, "Secret"));
-  EXPECT_FALSE(is_password_of("", ""));
+  EXPECT_EQ(is_password_of(hash, "secret"), true);
+  EXPECT_EQ(is_password_of(hash, "Secret"), false);
+  EXPECT_EQ(is_password_of("", ""), false);
   EXPECT_NE(fingerprint({"ab", "c"}), fingerprint({"a", "bc"}));
 }
 
@@ -125,6 +125,16 @@ TEST(Guard, TakesPasswordsWhereNobodyListensAndCertificatesOfUsers) {
   EXPECT_EQ(node.guard.passwords().hashed(), 4U) << "a wrong name costs as much";
 }
 
+TEST(Guard, WhoIsRemovedIsNotTakenForAClientWithoutALogin) {
+  GuardedNode node({});
+  EXPECT_EQ(node.admit({}, "of:a-proxy"), Code::kOk);
+  ASSERT_EQ(node.set(user_with("ada", "")), Code::kOk);
+  ASSERT_EQ(remove_named(node.guard, "ada"), Code::kOk);
+  EXPECT_EQ(node.admit({.common_name = "ada"}, ""), Code::kUnauthenticated);
+  EXPECT_EQ(node.admit({.is_tls = true}, "ada:secret"), Code::kUnauthenticated);
+  EXPECT_FALSE(node.guard.is_open());
+}
+
 TEST(Guard, AnEmptyNodeRefusesUntilItKnowsUnlessItsSettingsRuleLoginsOut) {
   GuardedNode secured({.has_tls = true}, 3);
   EXPECT_EQ(secured.admit({}, ""), Code::kUnavailable);
@@ -158,6 +168,10 @@ TEST(UserAdmin, BadRequestsChangeNothingAndTheLastAdminStays) {
   EXPECT_EQ(node.set(user_with("root", "w=*")), Code::kFailedPrecondition);
   EXPECT_EQ(remove_named(node.guard, "root"), Code::kFailedPrecondition);
   EXPECT_EQ(remove_named(node.guard, "ada"), Code::kNotFound);
+  const auto without_login = [](Guard& guard, const Caller&, const auto&... rest) {
+    set_user(guard, {}, rest...);
+  };
+  EXPECT_EQ(as_admin(node.guard, without_login, user_with("bo", "admin")), Code::kUnauthenticated);
   EXPECT_EQ(node.guard.catalog().changes(), changes);
   ASSERT_EQ(node.set(user_with("next", "admin")), Code::kOk);
   EXPECT_EQ(remove_named(node.guard, "root"), Code::kOk);

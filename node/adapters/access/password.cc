@@ -47,14 +47,14 @@ bool is_password_hash(std::string_view text) {
 
 std::string hash_password(std::string_view password) { return hash_with(random_salt(), password); }
 
-bool is_password_of(std::string_view hash, std::string_view password) {
+std::optional<bool> is_password_of(std::string_view hash, std::string_view password) {
   const std::string salt =
       is_password_hash(hash)
           ? absl::HexStringToBytes(std::string(hash.substr(kScheme.size(), 2 * kSaltBytes)))
           : random_salt();
   const std::string made = hash_with(salt, password);
-  return !made.empty() && made.size() == hash.size() &&
-         CRYPTO_memcmp(made.data(), hash.data(), made.size()) == 0;
+  if (made.empty()) return std::nullopt;
+  return made.size() == hash.size() && CRYPTO_memcmp(made.data(), hash.data(), made.size()) == 0;
 }
 
 // SHA-256 with the key in front. An HMAC costs several times as much, and guards against who sees digests: these never leave the process.

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,10 +14,10 @@ constexpr std::size_t kMaxPasswordBytes = 1024;
 
 bool is_password_hash(std::string_view text);
 
-// Both take about 50 ms and 16 MiB. Without that memory the hash is empty, and no password is right.
+// Both take about 50 ms and 16 MiB. Without that memory the hash is empty, and there is no verdict.
 std::string hash_password(std::string_view password);
 // Takes as long if `hash` is none, so that the time does not tell which users there are.
-bool is_password_of(std::string_view hash, std::string_view password);
+std::optional<bool> is_password_of(std::string_view hash, std::string_view password);
 
 // A fast digest under a random key of this process, by which to know texts again without keeping them.
 using Fingerprint = std::array<unsigned char, 32>;

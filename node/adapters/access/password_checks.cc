@@ -81,9 +81,10 @@ PasswordChecks::Verdict PasswordChecks::judge(const Fingerprint& of, const std::
   if (!right_.contains(anywhere)) {
     lock.unlock();
     ++hashed_;
-    const bool is_right = is_password_of(hash, password);
+    const std::optional<bool> is_right = is_password_of(hash, password);
+    if (!is_right.has_value()) return Verdict::kBusy;
     lock.lock();
-    if (!is_right) {
+    if (!*is_right) {
       keep(wrong_, kMostWrong, of);
       return Verdict::kWrong;
     }

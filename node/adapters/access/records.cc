@@ -71,7 +71,10 @@ Records::Records(const std::vector<ReadItem>& items) {
       hashes[name] = values.back();
     } else if (key.starts_with(kRightsOf)) {
       v1::User user = user_of(name, values);
-      if (!user.permissions().removed()) users_.emplace(name, std::move(user));
+      if (user.permissions().removed())
+        removed_.insert(name);
+      else
+        users_.emplace(name, std::move(user));
     }
   }
   for (auto& [name, user] : users_) set_hash(user, hashes[name]);

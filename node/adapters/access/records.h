@@ -11,6 +11,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ class Records {
   explicit Records(const std::vector<ReadItem>& items);  // those with that prefix
 
   const std::map<std::string, v1::User>& users() const { return users_; }  // with their hashes
+  const std::set<std::string>& removed() const { return removed_; }
   bool is_login_required() const { return is_login_required_; }
 
   // `request` has been checked, and has a hash in place of a password. `has_tls`: an admin can log in without one.
@@ -49,6 +51,7 @@ class Records {
   absl::Status check_admin_stays(const v1::User& changed, bool has_tls) const;
 
   std::map<std::string, v1::User> users_;
+  std::set<std::string> removed_;
   std::map<std::string, Token> tokens_;  // by storage key
   bool is_login_required_ = false;
 };

@@ -17,7 +17,9 @@ constexpr std::size_t kMostWaitingForUsers = 20'000;
 
 // What a user has spent of its rate stays spent.
 Roster roster_of(const Records& records, const Roster& before) {
-  Roster roster{.is_known = true, .is_login_required = records.is_login_required()};
+  Roster roster{.is_known = true,
+                .is_login_required = records.is_login_required(),
+                .removed = records.removed()};
   for (const auto& [name, user] : records.users()) {
     Account account{user};
     const std::uint32_t per_s = user.permissions().requests_per_s();
@@ -74,21 +76,32 @@ void LiveRoster::work() {
   }
 }
 
+// A full queue must not keep a change from counting, least of all a limit. It empties, since new requests wait for this.
+ClientReadReply LiveRoster::ask() const {
+  constexpr int kMostTries = 2000;
+  for (int tries = 1;; ++tries) {
+    const auto answer = std::make_shared<std::promise<ClientReadReply>>();
+    auto answered = answer->get_future();
+    catalog_.read(Level::kOne, after_ms(monotonic_now(), kReadMs),
+                  [answer](ClientReadReply all) { answer->set_value(std::move(all)); });
+    ClientReadReply reply = answered.get();
+    if (reply.code != absl::StatusCode::kResourceExhausted || tries == kMostTries) return reply;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+}
+
 // Whether this node's own copy has answered. If none has, what was known goes on to count, as on a node that is cut off.
 bool LiveRoster::read() {
   const std::uint64_t changes = catalog_.changes();
-  const auto answer = std::make_shared<std::promise<ClientReadReply>>();
-  auto answered = answer->get_future();
-  catalog_.read(Level::kOne, after_ms(monotonic_now(), kReadMs),
-                [answer](ClientReadReply all) { answer->set_value(std::move(all)); });
-  const ClientReadReply reply = answered.get();
+  const ClientReadReply reply = ask();
   const bool is_read = reply.code == absl::StatusCode::kOk;
   if (is_read || !is_known_) {
     auto next = std::make_shared<const Roster>(is_read ? roster_of(Records(reply.items), *get())
                                                        : Roster{.why_unknown = reply.message});
     const std::lock_guard lock(mutex_);
     roster_.swap(next);
-    is_empty_ = roster_->accounts.empty() && !roster_->is_login_required;
+    is_empty_ =
+        roster_->accounts.empty() && roster_->removed.empty() && !roster_->is_login_required;
     is_known_ = is_read;
     ++version_;
   }

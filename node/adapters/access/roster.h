@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -29,6 +30,7 @@ struct Roster {
   std::string why_unknown{};  // empty before the first attempt to read it
   bool is_login_required = false;
   std::map<std::string, std::shared_ptr<const Account>> accounts{};
+  std::set<std::string> removed{};
 
   std::shared_ptr<const Account> find(const std::string& name) const {
     const auto it = accounts.find(name);
@@ -46,7 +48,7 @@ class LiveRoster {
   std::shared_ptr<const Roster> get() const;
   std::uint64_t version() const { return version_; }  // grows after get() has changed; never 0
   bool is_known() const { return is_known_; }
-  bool is_empty() const { return is_empty_; }  // no users, and no login required
+  bool is_empty() const { return is_empty_; }  // there never was a user, and no login is required
 
   // Whether the catalog here has not changed since the last attempt to read it.
   bool is_current() const { return read_at_ == catalog_.changes(); }
@@ -56,6 +58,7 @@ class LiveRoster {
  private:
   void work();
   bool read();
+  ClientReadReply ask() const;
 
   const Catalog& catalog_;
   const NodeIndex self_;

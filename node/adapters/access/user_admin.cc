@@ -9,13 +9,21 @@ namespace {
 
 using Planner = std::function<absl::StatusOr<Records::Change>(const Records&)>;
 
+// The records may be ahead of those by which this node has let the caller in.
+absl::Status check_logged_in(const Caller& caller, const Records& records) {
+  if (caller.account != nullptr || !records.is_login_required()) return absl::OkStatus();
+  return absl::UnauthenticatedError("a login is required: log in as an admin");
+}
+
 // The user is what was to be written, also if that has failed.
-void carry_out(const Catalog& catalog, v1::Level level, Instant deadline, const Planner& plan,
-               const Answer<v1::User>& done) {
+void carry_out(const Catalog& catalog, const Caller& caller, v1::Level level, Instant deadline,
+               const Planner& plan, const Answer<v1::User>& done) {
   catalog.read(to_level(level), deadline, [=, &catalog](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk)
       return done({}, not_applied(absl::Status(reply.code, reply.message)));
-    auto change = plan(Records(reply.items));
+    const Records records(reply.items);
+    const absl::Status known = check_logged_in(caller, records);
+    auto change = known.ok() ? plan(records) : known;
     if (!change.ok()) return done({}, not_applied(change.status()));
     change->user.clear_password_hash();
     catalog.write(change->writes, to_level(level), deadline,
@@ -89,14 +97,14 @@ void set_user(Guard& guard, const Caller& caller, const v1::SetUserRequest& requ
     Audit::changed(caller.who(), what, failure);
     done(user, failure);
   };
-  carry_out(guard.catalog(), request.level(), deadline, plan, told);
+  carry_out(guard.catalog(), caller, request.level(), deadline, plan, told);
 }
 
 void remove_user(Guard& guard, const Caller& caller, const v1::RemoveUserRequest& request,
                  Instant deadline, const Answer<v1::RemoveUserResponse>& done) {
   const bool has_tls = guard.options().has_tls;
   carry_out(
-      guard.catalog(), request.level(), deadline,
+      guard.catalog(), caller, request.level(), deadline,
       [=](const Records& records) { return records.remove(request.name(), has_tls); },
       [=](const v1::User&, const v1::Failure& failure) {
         Audit::changed(caller.who(), "remove user " + in_quotes(request.name()), failure);
@@ -110,7 +118,7 @@ void set_login(Guard& guard, const Caller& caller, const v1::SetLoginRequest& re
   const absl::Status allowed = is_required ? check_may_require(guard, caller) : absl::OkStatus();
   if (!allowed.ok()) return done({}, guard.refuse(caller, allowed));
   carry_out(
-      guard.catalog(), request.level(), deadline,
+      guard.catalog(), caller, request.level(), deadline,
       [=](const Records& records) { return records.set_login(is_required); },
       [=](const v1::User&, const v1::Failure& failure) {
         Audit::changed(caller.who(), is_required ? "login required" : "login optional", failure);
@@ -123,6 +131,8 @@ void list_users(Guard& guard, const Caller& caller, const v1::ListUsersRequest& 
   guard.catalog().read(to_level(request.level()), deadline, [=](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
     const Records records(reply.items);
+    if (const absl::Status known = check_logged_in(caller, records); !known.ok())
+      return done({}, not_applied(known));
     v1::ListUsersResponse all;
     all.set_login_required(records.is_login_required());
     for (const auto& [name, user] : records.users()) {

@@ -110,6 +110,8 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   if (args[0] == kPublish || args[0] == kHomeOf || args[0] == redis::kConfirmed ||
       command.database == kept_scripts().name)
     return {};  // about no key of a database
+  // These end a move that was permitted when it began.
+  if (args[0] == redis::kRemoveReserved || args[0] == redis::kFreeReserved) return {};
   if (args[0] == kListKeys) return login_->check({auth::Need::Kind::kPrefix, command.database});
   if (!redis::is_about_several(args, command.is_whole))
     return login_->check({auth::Need::Kind::kKey, command.database, args.at(1),

@@ -1,5 +1,6 @@
 #include "node/adapters/redis/login.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -21,8 +22,11 @@ RedisReply error_of(const char* word, const v1::Failure& failure) {
 
 }  // namespace
 
+// Or had one: removing it must not give all rights to the password of the file.
 bool RedisLogin::has_default_user() const {
-  return guard_ != nullptr && guard_->roster().get()->find(kDefaultUser) != nullptr;
+  if (guard_ == nullptr) return false;
+  const auto roster = guard_->roster().get();
+  return roster->accounts.contains(kDefaultUser) || roster->removed.contains(kDefaultUser);
 }
 
 bool RedisLogin::has_default_password() const { return !password_.empty() || has_default_user(); }
@@ -93,6 +97,13 @@ RedisLogin::Known RedisLogin::caller() const {
 bool RedisLogin::may_do_all() const {
   const Known known = caller();
   return known->ok() && (*known)->may_do_all();
+}
+
+bool RedisLogin::may_write_somewhere() const {
+  const Known known = caller();
+  if (!known->ok() || (*known)->may_do_all()) return known->ok();
+  const auto& rights = (*known)->account->user.permissions().rights();
+  return std::any_of(rights.begin(), rights.end(), [](const auto& right) { return right.write(); });
 }
 
 std::string RedisLogin::name() const {

@@ -84,9 +84,13 @@ std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database) {
   return {{NeedKind::kAdmin, absl::StrCat("use ", name, " ", what)}};
 }
 
-bool counts_as_request(std::string_view command) {
-  return !is_among(command, {"AUTH", "CLIENT", "DISCARD", "HELLO", "MULTI", "PING", "PUNSUBSCRIBE",
-                             "QUIT", "RESET", "SELECT", "UNSUBSCRIBE", "UNWATCH", "WATCH"});
+std::size_t requests_in(const redis::Args& args) {
+  if (redis::find_several(args) != nullptr || args[0] == "WATCH" || args[0].starts_with("EVAL"))
+    return std::max<std::size_t>(1, redis::keys_in(args).size());
+  const bool is_free =
+      is_among(args[0], {"AUTH", "CLIENT", "DISCARD", "HELLO", "MULTI", "PING", "PUNSUBSCRIBE",
+                         "QUIT", "RESET", "SELECT", "UNSUBSCRIBE", "UNWATCH"});
+  return is_free ? 0 : 1;
 }
 
 std::string database_of_events(std::string_view channel) {

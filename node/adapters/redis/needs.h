@@ -20,8 +20,8 @@ struct RedisNeed {
 // Precondition: the name is in capital letters, and the number of arguments is right. A command that is not known here is for admins.
 std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database);
 
-// Whether a limit may refuse it. Not what later commands of a pipeline rely on, such as SELECT and MULTI.
-bool counts_as_request(std::string_view command);
+// For the user's rate; the same precondition. None of what later commands of a pipeline rely on, such as SELECT and MULTI.
+std::size_t requests_in(const redis::Args& args);
 
 // The database whose keyspace events a channel carries; empty: none.
 std::string database_of_events(std::string_view channel);

@@ -191,6 +191,26 @@ TEST_F(RedisRights, CommandsAboutNoKeyNeedWhatTheTableSays) {
   }
 }
 
+TEST_F(RedisRights, TheyHoldInAStrictDatabase) {
+  v1::Bucket strict;
+  strict.set_name(redis_database(0));
+  strict.set_policy("strict");
+  std::promise<int> made;
+  node_.operations().buckets().create(
+      strict, after_ms(monotonic_now(), 30'000),
+      [&](const storage::Bucket&, const v1::Failure& why) { made.set_value(why.code()); });
+  ASSERT_EQ(made.get_future().get(), 0);
+  start_guarded();
+  set("ada", "w=redis0/a r=redis0/b");
+  ASSERT_EQ(once("SET b 1|SET - 2"), "+OK|+OK|");
+  const std::string script = "EVAL return(redis.call(unpack(ARGV))) ";
+  EXPECT_EQ(as_ada("INCR a|GET b|" + script + "1 a INCR a"), ":1|$1|1|:2|");
+  for (const std::string& refused :
+       std::vector<std::string>{"INCR b", "GET c", "DEL a b", "KEYS *", script + "1 b DEL b",
+                                script + "0 GET -", script + "1 a PUBLISH x y"})
+    EXPECT_THAT(as_ada(refused), StartsWith("-NOPERM")) << refused;
+}
+
 TEST_F(RedisRights, ATransactionWithOneRefusedCommandDoesNothing) {
   start_guarded();
   set("ada", "w=redis0/a w=redis1/b");
@@ -260,6 +280,8 @@ TEST_F(RedisRights, ThePasswordOfTheFileCountsUntilThereIsAUserDefault) {
   set("default", "r=redis0");
   EXPECT_THAT(client.ask("GET k|AUTH of-file|AUTH secret|SET k 1"),
               testing::MatchesRegex("-NOAUTH.*-WRONGPASS.*OK.-NOPERM.*"));
+  ASSERT_EQ(remove_named(guard_, "default"), absl::StatusCode::kOk);
+  EXPECT_THAT(once("AUTH of-file"), StartsWith("-WRONGPASS"));
 }
 
 TEST_F(RedisRights, AnotherMachineNeedsALoginAlsoWhileThatIsOptional) {
@@ -281,6 +303,10 @@ TEST_F(RedisRights, OverItsRateAUserIsToldHowLongToWait) {
   EXPECT_THAT(as_ada("MULTI|INCR n|EXEC|DISCARD"),
               AllOf(HasSubstr("QUEUED|-THROTTLED"), HasSubstr("DISCARD without MULTI")));
   EXPECT_EQ(once("AUTH bo secret|INCR n"), "+OK|:601|");
+  set("bo", "w=* rate=1");
+  const std::string keys = absl::StrJoin(std::vector<std::string>(600, "n"), " ");
+  EXPECT_THAT(once("AUTH bo secret|EXISTS " + keys + "|WATCH n"),
+              testing::MatchesRegex(".OK.:600.-THROTTLED.* [0-9]{6} ms."));
 }
 
 }  // namespace

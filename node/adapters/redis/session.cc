@@ -190,7 +190,7 @@ void RedisSession::execute(Args args, Instant now, Done done) {
     queued_->push_back(args);
     return with_script(args, [done] { done({Kind::kStatus, "QUEUED"}); });
   }
-  if (RedisReply error = check_rate(name); error.is_error()) return done(std::move(error));
+  if (RedisReply error = check_rate(args); error.is_error()) return done(std::move(error));
   run(std::move(args), done);
 }
 

@@ -182,7 +182,7 @@ class RedisSession {
   // About users (session_users.cc). Each check returns an error, or null.
   bool wait_for_users(const Args& args, const Done& done);
   RedisReply check_known(const std::string& command);
-  RedisReply check_rate(const std::string& command);
+  RedisReply check_rate(const Args& args);
   RedisReply check_to_queue(const Args& args);
   PubSub::Push push_if_permitted() const;
   void auth(const Args& args, const Done& done);

@@ -58,6 +58,7 @@ void RedisSession::script(const Args& args, const Done& done) {
     if (RedisReply error = scripts::check_redis_script(args[2]); error.is_error())
       return done(std::move(error));
     const std::string sha1 = access_.scripts.add(args[2]);
+    if (!login_->may_write_somewhere()) return done(RedisReply::of(sha1));  // it fills no disk
     return calls_.keep_script(sha1, args[2], [done, sha1](RedisReply reply) {
       done(reply.is_error() ? std::move(reply) : RedisReply::of(sha1));
     });

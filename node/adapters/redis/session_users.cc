@@ -48,10 +48,12 @@ RedisReply RedisSession::check_known(const std::string& command) {
 }
 
 // A transaction counts as a whole, at its end: or one that is longer than the rate would never pass.
-RedisReply RedisSession::check_rate(const std::string& command) {
-  if (login_->is_free() || !counts_as_request(command)) return {};
-  if (!queued_.has_value()) return login_->check_rate(1);
-  RedisReply error = login_->check_rate(queued_->size());
+RedisReply RedisSession::check_rate(const Args& args) {
+  if (login_->is_free()) return {};
+  if (!queued_.has_value() || args[0] != "EXEC") return login_->check_rate(requests_in(args));
+  std::size_t requests = 0;
+  for (const Args& each : *queued_) requests += requests_in(each);
+  RedisReply error = login_->check_rate(requests);
   if (error.is_error()) {
     queued_.reset();
     watched_.clear();
@@ -63,6 +65,9 @@ RedisReply RedisSession::check_to_queue(const Args& args) {
   if (queued_->empty()) queued_database_ = database_;
   const std::int64_t selected = args[0] == "SELECT" ? redis::to_number(args[1]).value_or(-1) : -1;
   if (selected >= 0 && selected < kRedisDatabases) queued_database_ = static_cast<int>(selected);
+  if (!login_->is_free() && args[0].starts_with("EVALSHA") && !access_.scripts.find(args[1]))
+    if (RedisReply error = login_->check_rate(1); error.is_error())
+      return error;  // others are asked now
   return login_->check_command(args, queued_database_);
 }
 
@@ -97,7 +102,8 @@ void RedisSession::acl(const Args& args, const Done& done) {
   const auto roster = access_.guard != nullptr ? access_.guard->roster().get()
                                                : std::make_shared<const auth::Roster>();
   std::map<std::string, std::string> lines;  // by name
-  if (!access_.password.empty() || !roster->is_login_required)
+  if (access_.password.empty() ? !roster->is_login_required
+                               : !roster->removed.contains(RedisLogin::kDefaultUser))
     lines[RedisLogin::kDefaultUser] =
         absl::StrCat("user default on", access_.password.empty() ? " nopass" : "", " ~* &* +@all");
   for (const auto& [name, account] : roster->accounts)
