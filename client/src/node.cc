@@ -113,14 +113,17 @@ absl::StatusOr<std::shared_ptr<Node::Stubs>> Node::connect(Clock::time_point dea
                                                            const std::stop_token& stop) {
   // gRPC's wait cannot be stopped.
   constexpr std::chrono::milliseconds kLookForStopEvery{50};
-  if (absl::Status status = identity_->check_way_to(address_); !status.ok())
-    return absl::UnavailableError(status.message());
+  if (absl::Status status = identity_->check_way_to(address_); !status.ok()) return status;
   const Clock::time_point began = Clock::now();
   std::shared_ptr<Stubs> stubs = this->stubs();
   while (true) {
     const grpc_connectivity_state state = stubs->channel->GetState(true);
     if (state == GRPC_CHANNEL_READY) return stubs;
-    if (is_failed(state)) return cannot_connect(Clock::now() - began, deadline);
+    if (is_failed(state)) {
+      const std::lock_guard lock(mutex_);
+      tried_for_ = Clock::now() - began;
+      return absl::UnavailableError(cannot_connect());
+    }
     const Clock::time_point until =
         stop.stop_possible() ? std::min(deadline, Clock::now() + kLookForStopEvery) : deadline;
     if (stubs->channel->WaitForStateChange(state, wall_deadline(until))) continue;
@@ -130,23 +133,27 @@ absl::StatusOr<std::shared_ptr<Node::Stubs>> Node::connect(Clock::time_point dea
   }
 }
 
-// Looks for the reason now and then, if there is time to do again what has just failed.
-absl::Status Node::cannot_connect(Clock::duration tried_for, Clock::time_point deadline) {
+std::string Node::cannot_connect() const {
+  const bool is_known = !obstacle_.empty() && Clock::now() < next_probe_;
+  return absl::StrCat(address_, ": cannot connect", is_known ? ": " + obstacle_ : "");
+}
+
+// Looks now and then, and only if there is time to do again what has failed: looking up a name cannot be cut short.
+std::string Node::explain(const absl::Status& failed, Clock::time_point deadline) {
   constexpr Clock::duration kProbeEvery = std::chrono::seconds(2);
   constexpr Clock::duration kConnectsWithin = std::chrono::milliseconds(200);
   const Clock::time_point now = Clock::now();
   const Clock::duration time = std::min((deadline - now) / 2, kProbeEvery);
   std::unique_lock lock(mutex_);
-  if (now >= next_probe_ && tried_for < time) {
-    next_probe_ = now + kProbeEvery;
-    lock.unlock();
-    std::string found =
-        identity_->obstacle(address_, now + std::min(time, kConnectsWithin), now + time);
-    lock.lock();
-    obstacle_ = std::move(found);
-  }
-  return absl::UnavailableError(
-      absl::StrCat(address_, ": cannot connect", obstacle_.empty() ? "" : ": ", obstacle_));
+  if (!absl::IsUnavailable(failed) || now < next_probe_ || tried_for_ >= time)
+    return std::string(failed.message());
+  next_probe_ = now + kProbeEvery;
+  lock.unlock();
+  std::string found =
+      identity_->obstacle(address_, now + std::min(time, kConnectsWithin), now + time);
+  lock.lock();
+  obstacle_ = std::move(found);
+  return cannot_connect();
 }
 
 absl::Status check_address(const std::string& text) {

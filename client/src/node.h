@@ -55,9 +55,14 @@ class Node {
 
   // Waits until the channel is connected: at once when it is, else for one fresh attempt that may
   // last until `deadline`, or until it is stopped. Otherwise nothing was sent: kUnavailable, it cannot be connected;
-  // kDeadlineExceeded, not in this time. A request sent on the stubs right after may still meet a broken connection.
+  // kDeadlineExceeded, not in this time; kInvalidArgument, the password may not go there.
+  // A request sent on the stubs right after may still meet a broken connection.
   absl::StatusOr<std::shared_ptr<Stubs>> connect(Clock::time_point deadline,
                                                  const std::stop_token& stop = {});
+
+  // The message of a failed connect(), with what TLS has to do with it. Finding that out may take half of the time that is left, so try
+  // other nodes first.
+  std::string explain(const absl::Status& failed, Clock::time_point deadline);
 
   // No answer came on the connection of these: the next connect() makes another. It may have died without a word, and gRPC
   // would go on using it until TCP gives up.
@@ -65,7 +70,7 @@ class Node {
 
  private:
   std::shared_ptr<Stubs> stubs();
-  absl::Status cannot_connect(Clock::duration tried_for, Clock::time_point deadline);
+  std::string cannot_connect() const;  // with the mutex held
 
   const std::string address_;
   const std::shared_ptr<Identity> identity_;
@@ -74,6 +79,7 @@ class Node {
   std::mutex mutex_;
   std::shared_ptr<Stubs> stubs_;  // null before the first use
   std::string obstacle_;          // why the last connection failed, if that is known
+  Clock::duration tried_for_{};   // until it failed
   Clock::time_point next_probe_{};
 };
 

@@ -26,7 +26,7 @@ class OrderedCluster::Request {
     while (true) {
       const absl::StatusOr<std::shared_ptr<Node::Stubs>> stubs = node().connect(connect_deadline());
       if (!stubs.ok()) {
-        if (!leave_node(stubs.status().message(), false)) return overall(passed_over());
+        if (!leave_node(stubs.status(), false)) return overall(passed_over());
         continue;
       }
       grpc::ClientContext context;
@@ -66,8 +66,8 @@ class OrderedCluster::Request {
 
   // Moves on to the next endpoint; false when none has a turn left or time is up. After `broke_off` this one gets its second
   // turn once the others have had their first.
-  bool leave_node(absl::string_view why, bool broke_off) {
-    reasons_.emplace_back(why);
+  bool leave_node(const absl::Status& why, bool broke_off) {
+    reasons_.emplace_back(&node(), why);
     turns_[index_] = broke_off ? turns_[index_] - 1 : 0;
     do index_ = next_index();
     while (turns_[index_] == 0 && has_turns_left());
@@ -86,7 +86,7 @@ class OrderedCluster::Request {
         return false;
       case Next::kNextEndpoint:
         if (verdict.answered) refusal_ = verdict.failure;
-        if (leave_node(verdict.failure.message, verdict.broke_off)) return true;
+        if (leave_node(absl::UnknownError(verdict.failure.message), verdict.broke_off)) return true;
         if (!has_turns_left()) verdict.failure = passed_over();
         return false;
       case Next::kBackoff:
@@ -115,10 +115,13 @@ class OrderedCluster::Request {
   // The answer when no endpoint is left to try: what a node said goes before what none did.
   Failure passed_over() const {
     if (refusal_.has_value()) return *refusal_;
-    return Failure{
-        .code = absl::StatusCode::kUnavailable,
-        .message = absl::StrCat("no node could be reached: ", absl::StrJoin(reasons_, "; ")),
-        .reached = false};
+    const auto explain = [this](std::string* out, const auto& reason) {
+      out->append(reason.first->explain(reason.second, deadline_));
+    };
+    return Failure{.code = absl::StatusCode::kUnavailable,
+                   .message = absl::StrCat("no node could be reached: ",
+                                           absl::StrJoin(reasons_, "; ", explain)),
+                   .reached = false};
   }
 
   OrderedCluster& cluster_;
@@ -128,8 +131,9 @@ class OrderedCluster::Request {
   Backoff backoff_;
   std::optional<Failure> refusal_;  // by one of those passed over
   std::optional<Failure> unknown_;  // an attempt that may have been applied, with its dot if known
-  std::vector<std::string> reasons_;  // why endpoints were left since the last pause
-  std::vector<int> turns_;            // left to each endpoint until the next pause
+  // Why endpoints were left since the last pause.
+  std::vector<std::pair<Node*, absl::Status>> reasons_;
+  std::vector<int> turns_;  // left to each endpoint until the next pause
 };
 
 OrderedCluster::OrderedCluster(const std::vector<std::string>& addresses,

@@ -102,9 +102,12 @@ class Watching {
     const absl::StatusOr<std::shared_ptr<Node::Stubs>> stubs =
         node->connect(connect_by, options_.stop);
     if (!stubs.ok()) {
-      failure_ = {.code = absl::StatusCode::kUnavailable,
-                  .message = absl::StrCat("no node could be reached: ", stubs.status().message()),
-                  .reached = false};
+      failure_ = {
+          .code = absl::StatusCode::kUnavailable,
+          .message = absl::StrCat("no node could be reached: ",
+                                  node_ == nullptr ? node->explain(stubs.status(), connect_by)
+                                                   : std::string(stubs.status().message())),
+          .reached = false};
       return End::kBroken;
     }
     grpc::ClientContext context;

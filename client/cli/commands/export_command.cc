@@ -1,5 +1,6 @@
 #include <absl/strings/str_cat.h>
 
+#include <algorithm>
 #include <chrono>
 
 #include "client/cli/commands/command.h"
@@ -151,25 +152,35 @@ class Export : public ClientCommand {
     return std::nullopt;
   }
 
-  static client::Result<client::UserList> users_to_save(const Options& options,
-                                                        client::Client& client,
-                                                        Exporter& exporter) {
+  static bool knows_users(const client::NodeStatus& node) {
+    if (!node.report.has_value()) return node.refusal.has_value() && is_denial(*node.refusal);
+    return std::any_of(
+        node.report->numbers.begin(), node.report->numbers.end(),
+        [](const auto& number) { return number.name == "users" && number.value > 0; });
+  }
+
+  static client::Result<client::UserList> users_to_save(
+      const std::vector<client::NodeStatus>& nodes, const Options& options, client::Client& client,
+      Exporter& exporter) {
     auto users = client.users(user_options(options), true);
     if (users.ok()) return users;
     if (users.failure().code == absl::StatusCode::kPermissionDenied)
       exporter.remark("this backup lacks the users, whom only an admin may read");
     else if (users.failure().code != absl::StatusCode::kUnimplemented)
       return users;
+    else if (std::any_of(nodes.begin(), nodes.end(), knows_users))
+      exporter.remark("this backup lacks the users: the endpoints run a version that knows none");
     return client::UserList{};
   }
 
   // The definitions go first, so that an import can refuse them before it has written anything.
   static std::optional<client::Failure> write_all(const Options& options, client::Client& client,
                                                   Exporter& exporter) {
-    if (auto old = old_node(client.status(options.timeout)); old.has_value()) return old;
+    const std::vector<client::NodeStatus> nodes = client.status(options.timeout);
+    if (auto old = old_node(nodes); old.has_value()) return old;
     const auto buckets = client.buckets(options.timeout, options.level);
     if (!buckets.ok()) return buckets.failure();
-    const auto users = users_to_save(options, client, exporter);
+    const auto users = users_to_save(nodes, options, client, exporter);
     if (!users.ok()) return users.failure();
     exporter.write_line(BackupEdge{});
     if (users->login_required) exporter.write_line(LoginRule{.is_required = true});

@@ -189,6 +189,19 @@ class StatusCommand : public CliTest {
   RefusingPort dead_;
 };
 
+TEST_F(StatusCommand, WarnsOfACertificateThatEndsAndExportOfUsersThatItCannotGet) {
+  v1::StatusResponse secured;
+  secured.set_id("n1");
+  secured.set_version("9");
+  secured.set_users(2);
+  secured.set_certificate_expires_ms(1000);
+  node_.set_status(secured);
+  EXPECT_THAT(run({"--endpoints", node_.address(), "status"}).err,
+              testing::HasSubstr("n1 expires within a day"));
+  EXPECT_THAT(run({"--endpoints", node_.address(), "export", "--all"}).err,
+              testing::HasSubstr("lacks the users"));
+}
+
 TEST_F(StatusCommand, AsJson) {
   const CliResult status = run({"--endpoints", node_.address(), "status", "-o", "json"});
   EXPECT_EQ(status.code, 0);

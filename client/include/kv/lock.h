@@ -62,7 +62,7 @@ class Lock {
   std::uint64_t fence() const;
 
   // Asks no node. It counts on this machine's monotonic clock, from before the last request that succeeded, and leaves a tenth of `ttl`
-  // for the nodes' clocks to differ. Once false, it stays false.
+  // for the nodes' clocks to differ; a key with less than 10 s is stored longer, so that this is a second. Once false, it stays false.
   bool is_held() const;
   // Until is_held() is false, if no renewal succeeds any more.
   std::chrono::milliseconds time_left() const;

@@ -420,9 +420,10 @@ absl::StatusOr<std::unique_ptr<LoadGenerator>> LoadGenerator::create(const LoadO
   for (std::size_t i = 0; i < threads; ++i) {
     std::vector<std::shared_ptr<Node::Stubs>> nodes;
     for (const std::string& endpoint : options.endpoints) {
-      absl::StatusOr<std::shared_ptr<Node::Stubs>> node =
-          Node(endpoint, *identity, true).connect(deadline);
-      if (!node.ok()) return node.status();
+      Node measured(endpoint, *identity, true);
+      absl::StatusOr<std::shared_ptr<Node::Stubs>> node = measured.connect(deadline);
+      if (!node.ok())
+        return absl::Status(node.status().code(), measured.explain(node.status(), deadline));
       nodes.push_back(*std::move(node));
     }
     generator->workers_.push_back(

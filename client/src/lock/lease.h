@@ -21,6 +21,9 @@ class Lease {
   // `sent`: before the request that took it, because the node may have begun to count at any moment from then on.
   Lease(Time ttl, Time sent) : ttl_(ttl), sent_(sent) {}
 
+  // For how long the key is stored. It outlasts the lease by a second or more: the clocks of two nodes may differ by that much.
+  static Time stored_for(Time ttl) { return ttl + std::max(Time(1000) - ttl / 10, Time(0)); }
+
   Time left(Time now) const {
     return is_ended_ ? Time(0) : std::max(sent_ + ttl_ - ttl_ / 10 - now, Time(0));
   }

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "client/src/lock/lease.h"
 #include "kv/client.h"
 
 namespace kv::client {
@@ -35,7 +36,7 @@ class LockKey {
   }
   // In place of the value that `token` names; without one, of none.
   Result<WriteResult> put(const std::string& value, const std::string& token, Time timeout) {
-    return client_.put(name_, value, conditional(token, timeout, ttl_));
+    return client_.put(name_, value, conditional(token, timeout, Lease::stored_for(ttl_)));
   }
   Result<WriteResult> del(const std::string& token, Time timeout) {
     return client_.del(name_, conditional(token, timeout, {}));

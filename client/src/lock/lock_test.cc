@@ -25,6 +25,7 @@ class StrictKey : public v1::KeyValue::Service {
   }
   grpc::Status Put(grpc::ServerContext*, const v1::PutRequest* request,
                    v1::WriteResponse* response) override {
+    ttl_ms = request->ttl_ms();
     return write(*request, request->value(), *response);
   }
   grpc::Status Delete(grpc::ServerContext*, const v1::DeleteRequest* request,
@@ -44,6 +45,7 @@ class StrictKey : public v1::KeyValue::Service {
 
   std::atomic<std::uint64_t> fence{0};           // counts the writes that were made
   std::atomic<std::uint64_t> answer_lost_at{0};  // that fence
+  std::atomic<std::uint64_t> ttl_ms{0};
   std::atomic<int> gets{0};
   std::atomic<int> writes{0};  // also those that were refused
   std::atomic<bool> has_majority{true};
@@ -165,6 +167,7 @@ TEST_F(Locks, ARenewalWithoutAnAnswerIsNoLossButAnotherValueIs) {
 TEST_F(Locks, LostWithoutAMajority) {
   const auto lock = take(kMinLockTtl);
   ASSERT_TRUE(lock.ok());
+  EXPECT_EQ(key_.ttl_ms, 1900U) << "a second longer than its holder believes";
   key_.has_majority = false;
   EXPECT_TRUE(is_told_of_loss());
   key_.has_majority = true;

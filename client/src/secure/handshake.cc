@@ -28,7 +28,7 @@ Shaken shake_hands(SSL* ssl, Probe& probe, Probe::Time until) {
 
 std::string why_distrusted(long result, const std::string& host, const Credentials& names) {
   if (names.authority_file.empty())
-    return "it speaks TLS, and has refused a plain connection. Name the cluster's authority "
+    return "it speaks TLS, and may require it. Name the cluster's authority "
            "(kv --tls-authority FILE)";
   if (result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH)
     return absl::StrCat("its certificate is not for ", host,

@@ -35,7 +35,7 @@ NodeAnswer<Response> ask_node(Node& node, std::chrono::milliseconds timeout, con
   for (int turns = 2; turns > 0;) {
     const auto stubs = node.connect(deadline);
     if (!stubs.ok()) {
-      answer.failure = std::string(stubs.status().message());
+      answer.failure = node.explain(stubs.status(), deadline);
       return answer;
     }
     grpc::ClientContext context;

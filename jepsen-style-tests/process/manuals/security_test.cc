@@ -76,7 +76,7 @@ TEST_F(Security, TheLibraryLogsInWithEveryKindOfCall) {
   }));
   const auto put = client::Async(store).put("di", "figs", write).get();
   ASSERT_TRUE(put.ok()) << put.failure().message;
-  EXPECT_TRUE(store.get("di", read).ok());
+  ASSERT_TRUE(store.get("di", read).ok());
   EXPECT_TRUE(store.wait(put->dot, client::Level::kAll, client::Durability::kOs, kTime)->satisfied);
   const auto cache = client::Cache::make(
                          store, {.bucket = "carts", .timeout = kTime, .ttl = std::chrono::hours(1)})
@@ -128,7 +128,7 @@ TEST_F(Security, KvSaysWhatIsWrongWithTls) {
       as_shop(
           "dunlin-certificates --dir other authority && dunlin-certificates --dir other user root"),
       Ends(0, ""));
-  EXPECT_THAT(as_nobody("kv whoami --tls-authority ''"), Ends(3, "has refused a plain connection"));
+  EXPECT_THAT(as_nobody("kv whoami --tls-authority ''"), Ends(3, "may require it"));
   const Result strange = as_shop("kv whoami --tls-authority other/ca.crt -o json");
   EXPECT_THAT(strange, Ends(3, "not from the authority in other/ca.crt"));
   EXPECT_TRUE(Json::accept(strange.err)) << "gRPC has printed something: " << strange;

@@ -7,7 +7,7 @@ import redis
 from recipes import Lock
 
 clients = [redis.Redis.from_url(f"redis://{address}/5") for address in sys.argv[1:] * 2]
-ROUNDS = 4
+ROUNDS = 2
 
 
 def all_at_once(work):

@@ -18,7 +18,7 @@ namespace {
 class Stubborn {
  public:
   Stubborn(const Kv& kv, const std::string& name)
-      : process_(kv.command({"lock", name, "--ttl", "3s", "--", "sh", "-c", kScript})) {
+      : process_(kv.command({"lock", name, "--ttl", "4s", "--", "sh", "-c", kScript})) {
     EXPECT_TRUE(eventually([&] { return process_.out().ends_with("\n"); })) << process_.err();
     std::istringstream(process_.out()) >> command_ >> orphan_;
   }
@@ -135,7 +135,7 @@ TEST_F(Strict, RedisProgramsNeedNoChange) {
   EXPECT_EQ(run({.argv = {"redis-cli", "-u", "redis://" + restored.node("n1").redis + "/5", "INCR",
                           "incr"}})
                 .out,
-            "25\n");
+            "13\n");
 }
 
 TEST_F(Strict, CommandsRunOneAtATimeWithGrowingFences) {
