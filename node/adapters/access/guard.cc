@@ -241,6 +241,7 @@ void Guard::fill(v1::StatusResponse* status) const {
 
 // Tells the operator who gets in.
 void Guard::look(const Roster& roster) {
+  options_.on_look(!roster.is_known && expects_users());
   audit_.tick(monotonic_now());
   if (!roster.is_known) return;
   if (std::exchange(told_required_, roster.is_login_required) != roster.is_login_required)

@@ -27,6 +27,7 @@ class Guard {
     std::function<std::string()> older_member = [] { return std::string(); };
     std::function<bool()> takes_plain_peers = [] { return false; };
     std::string address{};  // for clients, as the log names it
+    std::function<void(bool refuses_everybody)> on_look = [](bool) {};  // often, until stop()
   };
   using Done = std::function<void(const Caller&, const v1::Failure&)>;
 
