@@ -296,6 +296,8 @@
   X(kStrictFence, "a round goes on across versions of the topology")                            \
   X(kStrictBoth, "the old or the new replicas alone decide a strict key")                       \
   X(kStrictRenew, "a replica with a new disk votes without asking the others")                  \
+  X(kStrictRecalledOnce, "a replica with a new disk asks the others only once")                 \
+  X(kStrictAfter, "new replicas decide alone before they have what the old ones held")          \
   X(kStrictReserve, "promises end with the process")                                            \
   X(kStrictUnsynced, "a vote is told before it is on the disk")                                 \
   X(kStrictRequestForgotten, "a strict key does not know a request again")                      \

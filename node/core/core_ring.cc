@@ -242,7 +242,13 @@ void Core::report_moves(Step& step) {
   for (const Move& move : topology.moves) {
     const auto here = replicas_.find(Partition{move.partition});
     if (here == replicas_.end()) continue;
-    MoveReport::Entry entry{here->first, move.since, here->second.is_fit()};
+    // It cannot vote about strict keys while another holder is away, and the next phase would need its votes.
+    const auto& peers = here->second.peers();
+    const bool waits =
+        here->second.forgot() && std::any_of(peers.begin(), peers.end(), [&](const auto& peer) {
+          return !neighbours_.is_up(peer.first);
+        });
+    MoveReport::Entry entry{here->first, move.since, here->second.is_fit() && !waits};
     for (const std::uint16_t place : topology.replicas[move.partition])
       if (const auto peer = here->second.peers().find(ring_.node_at(place));
           peer != here->second.peers().end() && peer->second.covered_since >= move.since)

@@ -61,8 +61,11 @@ absl::StatusOr<Claim> claim(storage::Engine& engine, const Identity& identity) {
     claim.is_same_directory = state->directory == identity.directory_found;
     claim.keep_actors = (state->clean_shutdown || same_boot) && claim.is_same_directory;
   }
+  // A copy stays one until its replicas have noted that, also if this start dies.
+  Identity taken = identity;
+  if (!claim.is_same_directory) taken.directory = "a copy";
   const absl::Status written =
-      write(engine, identity, claim.keep_actors ? identity.boot_id : "", false);
+      write(engine, taken, claim.keep_actors ? identity.boot_id : "", false);
   if (!written.ok()) return written;
   return claim;
 }

@@ -262,6 +262,7 @@ bool Membership::is_ready(const Move& move) const {
     const auto report = reports_.find({move.partition, ring().node_at(to)});
     if (report == reports_.end() || report->second.since != move.since) return false;
     if (move.phase == Phase::kCopying) return report->second.is_fit;
+    if (KV_PLANTED(kStrictAfter)) return true;
     if (KV_PLANTED(kReadsTooSoon) && move.phase == Phase::kJoining) return true;
     if (KV_PLANTED(kMoveEndsTooSoon) && move.phase == Phase::kReading) return true;
     const auto& covered = report->second.covered;

@@ -135,6 +135,15 @@ TEST_F(StrictTest, WhatExpiresUnreadLeavesTheDisksAndTheFenceStillGrows) {
   EXPECT_GT(cluster_.write_now(1, kLock, "next").hlc, first.hlc);
 }
 
+TEST_F(StrictTest, ClientsAreServedWhileManyKeysExpire) {
+  for (int i = 0; i < 200; ++i)
+    cluster_.write(0, "strict:" + std::to_string(i), "v", {.token = {}, .ttl_ms = 3000});
+  cluster_.run_for(3000);
+  for (const Instant until = after_ms(cluster_.now(), 300); cluster_.now() < until;)
+    ASSERT_EQ(cluster_.read_now(0, kLock).message, "");
+  EXPECT_EQ(cluster_.expired(0), 0U);
+}
+
 TEST_F(StrictTest, WithoutAMajorityTheRefusalWaitsForNothing) {
   cluster_.isolate(1);
   cluster_.run_for(100);

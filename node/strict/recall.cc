@@ -21,7 +21,7 @@ Recall::Inquiry& Recall::inquiry_of(const Replica& replica) {
   return inquiry;
 }
 
-void Recall::on_reply(NodeIndex from, Replica& replica, const RecallReply& reply) {
+void Recall::on_reply(Step& step, NodeIndex from, Replica& replica, const RecallReply& reply) {
   if (!replica.forgot()) return;
   Inquiry& inquiry = inquiry_of(replica);
   if (reply.request != inquiry.request) return;
@@ -29,7 +29,7 @@ void Recall::on_reply(NodeIndex from, Replica& replica, const RecallReply& reply
   std::optional<Clock>& clock = inquiry.peers.at(from).clock;
   if (!clock.has_value()) voter_.refuse_up_to(replica, reply.latest);
   clock = clock.has_value() ? clock->intersect(reply.clock) : reply.clock;
-  end_if_done(replica);
+  go_on(step, replica);
 }
 
 void Recall::on_peer_up(NodeIndex peer) {
@@ -38,30 +38,44 @@ void Recall::on_peer_up(NodeIndex peer) {
       asked->second.again_at = {};
 }
 
-void Recall::end_if_done(Replica& replica) {
-  for (const auto& [peer, asked] : inquiry_of(replica).peers) {
-    if (KV_PLANTED(kStrictRenew)) break;
-    if (!asked.clock.has_value() || !replica.clock().covers(*asked.clock)) return;
+bool Recall::is_done(const Replica& replica) {
+  if (KV_PLANTED(kStrictRenew)) return true;
+  Inquiry& inquiry = inquiry_of(replica);
+  auto& peers = inquiry.peers;
+  const auto has_answered = [](const auto& peer) { return peer.second.clock.has_value(); };
+  if (KV_PLANTED(kStrictRecalledOnce)) inquiry.is_second = true;
+  if (!inquiry.is_second && std::all_of(peers.begin(), peers.end(), has_answered)) {
+    inquiry.is_second = true;
+    inquiry.request = numbers_.next();
+    for (auto& [peer, asked] : peers) asked = {};
   }
-  if (!replica.clock().empty()) KV_MARK(kStrictRecalled);
-  replica.set_forgot(false);
-  inquiries_.erase(replica.partition());
+  return std::all_of(peers.begin(), peers.end(), [&](const auto& peer) {
+    return has_answered(peer) && replica.clock().covers(*peer.second.clock);
+  });
 }
 
 void Recall::go_on(Step& step) {
   std::erase_if(inquiries_, [&](const auto& entry) { return !replicas_.contains(entry.first); });
-  for (auto& [partition, replica] : replicas_) {
-    if (replica.forgot()) end_if_done(replica);
-    if (!replica.forgot()) continue;
-    Inquiry& inquiry = inquiry_of(replica);
-    for (auto& [peer, asked] : inquiry.peers) {
-      if (asked.again_at > step.now.mono || !neighbours_.is_up(peer)) continue;
-      if (asked.clock.has_value() && (!replica.is_fit() || replica.clock().covers(*asked.clock)))
-        continue;
-      step.effects.send(peer, partition, RecallRequest{inquiry.request});
-      asked.again_at = after_ms(step.now.mono, asked.patience_ms);
-      asked.patience_ms = std::min(2 * asked.patience_ms, kMostPatienceMs);
-    }
+  for (auto& [partition, replica] : replicas_)
+    if (replica.forgot()) go_on(step, replica);
+}
+
+void Recall::go_on(Step& step, Replica& replica) {
+  if (is_done(replica)) {
+    if (!replica.clock().empty()) KV_MARK(kStrictRecalled);
+    replica.set_forgot(false);
+    step.outbox.wants_sync = true;
+    inquiries_.erase(replica.partition());
+    return;
+  }
+  Inquiry& inquiry = inquiry_of(replica);
+  for (auto& [peer, asked] : inquiry.peers) {
+    if (asked.again_at > step.now.mono || !neighbours_.is_up(peer)) continue;
+    if (asked.clock.has_value() && (!replica.is_fit() || replica.clock().covers(*asked.clock)))
+      continue;
+    step.effects.send(peer, replica.partition(), RecallRequest{inquiry.request});
+    asked.again_at = after_ms(step.now.mono, asked.patience_ms);
+    asked.patience_ms = std::min(2 * asked.patience_ms, kMostPatienceMs);
   }
 }
 

@@ -3,6 +3,8 @@
 // It asks every other holder of the partition. Only holders coordinate, so these are all who can count on something that it has said. Each
 // begins its rounds again, and names the greatest ballot that it has heard of, and its clock. The replica refuses ballots up to those,
 // which keeps every promise. And it waits until it has all that the clocks name, among which is whatever it has voted for.
+//
+// It asks twice. Until the last holder has been asked once, a vote from before can still decide something that the first one's clock lacks.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -21,7 +23,7 @@ class Recall {
   Recall(const Neighbours& neighbours, Replicas& replicas, Voter& voter, PeerRequests& numbers)
       : neighbours_(neighbours), replicas_(replicas), voter_(voter), numbers_(numbers) {}
 
-  void on_reply(NodeIndex from, Replica& replica, const RecallReply& reply);
+  void on_reply(Step& step, NodeIndex from, Replica& replica, const RecallReply& reply);
   void on_peer_up(NodeIndex peer);
   void go_on(Step& step);
 
@@ -36,10 +38,12 @@ class Recall {
     std::uint64_t version = 0;  // of the topology
     std::uint64_t request = 0;
     std::map<NodeIndex, Asked> peers{};
+    bool is_second = false;
   };
 
   Inquiry& inquiry_of(const Replica& replica);
-  void end_if_done(Replica& replica);
+  bool is_done(const Replica& replica);
+  void go_on(Step& step, Replica& replica);
 
   const Neighbours& neighbours_;
   Replicas& replicas_;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/command_traits.h"
 
 namespace kv::strict {
 namespace {
@@ -17,6 +18,18 @@ constexpr int kMostDoublings = 4;
 constexpr std::int64_t kShortPatienceMs = 50;
 // Replicas that cannot vote are often about to. After so many rounds, about 0.1 s, that is not waited for any more.
 constexpr int kTriesWithoutVoters = 7;
+
+// A round is carried out in one step, for which other clients wait, and keeps its answers until it ends.
+constexpr std::size_t kMostRoundBytes = 4 << 20;
+constexpr std::size_t kScriptBytes = kMostRoundBytes / 8;  // what its time counts as
+
+std::size_t weight_of(const StrictOperation& operation, const StrictResult& result,
+                      const Draft& draft) {
+  const bool may_be_script =
+      !operation.args.empty() && redis::is_about_several(operation.args, false);
+  return (may_be_script ? kScriptBytes : 0) + bytes_of(result.reply) +
+         (draft.value().has_value() ? draft.value()->size() : 0);
+}
 
 Hlc time_of(const std::optional<Version>& version) {
   return version.has_value() ? version->hlc : Hlc{};
@@ -299,10 +312,13 @@ Draft Rounds::draft(Step& step, Key& key) {
              {round.ballot, replicas_.at(key.partition).floor(), step.now.wall, window_ms_});
   const bool has_expired = next.changes() > 0;
   std::size_t count = 0;
+  std::size_t weight = 0;
   for (auto& [place, waiting] : key.waiting) {
-    if (++count > kMostInProposal) round.until = std::min(round.until, place);
+    if (++count > kMostInProposal || weight >= kMostRoundBytes)
+      round.until = std::min(round.until, place);
     if (place >= round.until) break;
     waiting.answer = carry_out(step, waiting, next, round.ballot);
+    weight += weight_of(waiting.task.operation, waiting.answer->result, next);
     if (has_expired && count == 1) commands_.tell_expired(*key.name, waiting.answer->published);
   }
   return next;

@@ -61,7 +61,7 @@ class Rounds {
   };
   std::vector<Ended> take_ended() { return std::exchange(ended_, {}); }
 
-  std::size_t pending() const { return deadlines_.size(); }
+  std::size_t pending() const { return deadlines_.size() + ended_.size(); }
   const StrictCounters& counters() const { return counters_; }
 
  private:

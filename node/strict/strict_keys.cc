@@ -226,7 +226,7 @@ void StrictKeys::handle_for_replica(Step& step, NodeIndex from, Message& message
     voter_.hear(replica, said->latest);
     rounds_.on_answer(step, from, std::move(*said));
   } else if (const auto* reply = std::get_if<RecallReply>(&message.body)) {
-    recall_.on_reply(from, replica, *reply);
+    recall_.on_reply(step, from, replica, *reply);
   } else {
     rounds_.begin_again(message.partition);
     step.effects.send(from, message.partition,

@@ -204,12 +204,14 @@ void RedisSession::run(Args args, const Done& done) {
   if (!is_about_key && !own->needs_database) return (this->*own->run)(args, done);
   if (is_about_key && (calls_.level() != Level::kOne || goes_home(*meaning.about_key, args)))
     held_up_.insert(args[1]);
-  if (is_about_key && is_open()) return calls_.run(database(), std::move(args), done);
+  if (is_about_key && is_open() && !is_executing_)
+    return calls_.run(database(), std::move(args), done);
   with_database(done, [this, args = std::move(args), done, own, is_about_key] {
-    if (is_about_key)
-      calls_.run(database(), args, done);
-    else if (is_strict_ && needs_several_keys(*own))
+    // A transaction gets here piece by piece, if it has selected the database itself.
+    if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*own))))
       done(strict::one_key_only());
+    else if (is_about_key)
+      calls_.run(database(), args, done);
     else
       (this->*own->run)(args, done);
   });

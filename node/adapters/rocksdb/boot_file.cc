@@ -22,6 +22,8 @@ constexpr std::uint64_t kEntryBytes = 16;
 
 // A file's times come from a clock that stands still for some milliseconds at a time.
 constexpr std::int64_t kToleranceNs = 100'000'000;
+// Its time gets to the disk with the next sync of any file, and its content within about half a minute.
+constexpr std::int64_t kWriteBackNs = 60'000'000'000;
 
 std::string path_in(const std::string& data_dir) { return data_dir + "/BOOT"; }
 
@@ -108,7 +110,7 @@ std::string directory_mark(const std::string& data_dir) {
                       has_birth ? status.stx_btime.tv_nsec : 0);
 }
 
-std::string mark_as_found(const std::string& data_dir, std::uint64_t position) {
+std::string mark_as_found(const std::string& data_dir, std::uint64_t position, bool may_lack_end) {
   const std::string content = read_whole(data_dir);
   if (content.find('\n') == std::string::npos) return directory_mark(data_dir);
   struct stat status {};
@@ -117,8 +119,12 @@ std::string mark_as_found(const std::string& data_dir, std::uint64_t position) {
   const bool was_set_back = status.st_mtim.tv_sec != status.st_ctim.tv_sec ||
                             status.st_mtim.tv_nsec != status.st_ctim.tv_nsec;
   const Entry last = last_entry(content);
-  const bool is_as_left =
-      !was_set_back && are_close(last.at_ns, in_ns(status.st_mtim)) && last.position <= position;
+  const std::int64_t modified_ns = in_ns(status.st_mtim);
+  const bool lacks_end =
+      may_lack_end &&
+      (last.at_ns == 0 || (last.at_ns < modified_ns && last.at_ns > modified_ns - kWriteBackNs));
+  const bool is_as_left = !was_set_back && (lacks_end || are_close(last.at_ns, modified_ns)) &&
+                          last.position <= position;
   return is_as_left ? directory_mark(data_dir) : "";
 }
 

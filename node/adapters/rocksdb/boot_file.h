@@ -25,8 +25,9 @@ std::string read_boot_file(const std::string& data_dir);
 std::string directory_mark(const std::string& data_dir);
 
 // The same, of a directory that no process has open: empty also if the file shows that its content was replaced. `position`: of the
-// latest commit that is there.
-std::string mark_as_found(const std::string& data_dir, std::uint64_t position);
+// latest commit that is there. `may_lack_end`: the machine has been started anew, and may have lost the last entries with its power.
+std::string mark_as_found(const std::string& data_dir, std::uint64_t position,
+                          bool may_lack_end = false);
 
 // The next start will not know this directory: what was committed may not be there. Failing is no worse than not having
 // tried.

@@ -121,6 +121,24 @@ TEST_F(BootFileTest, AFileThatIsOverwrittenLaterIsNotTheOneThatWasLeft) {
   EXPECT_EQ(mark_as_found(data(), 5), "");
 }
 
+// Or its replicas would not vote about strict keys until all others are back.
+TEST_F(BootFileTest, ALossOfPowerTakesTheLastEntriesAndMakesNoCopy) {
+  open("boot 1", 5);
+  const std::string mark = directory_mark(data());
+  const auto end_with_entry_of = [&](std::chrono::seconds age) {
+    const std::chrono::nanoseconds at = std::chrono::system_clock::now().time_since_epoch() - age;
+    const std::int64_t entry[] = {5, at.count()};
+    std::ofstream(original(), std::ios::binary | std::ios::app)
+        .write(reinterpret_cast<const char*>(entry), sizeof entry);
+  };
+  end_with_entry_of(std::chrono::seconds(20));
+  EXPECT_EQ(mark_as_found(data(), 9, true), mark);
+  EXPECT_EQ(mark_as_found(data(), 9, false), "");
+  EXPECT_EQ(mark_as_found(data(), 4, true), "");
+  end_with_entry_of(std::chrono::hours(1));
+  EXPECT_EQ(mark_as_found(data(), 9, true), "");
+}
+
 TEST_F(BootFileTest, ADirectoryThatIsMovedKeepsItsMark) {
   open("boot 1");
   const std::string mark = directory_mark(data());

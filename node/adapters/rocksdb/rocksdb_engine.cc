@@ -215,8 +215,11 @@ absl::StatusOr<std::unique_ptr<RocksdbEngine>> RocksdbEngine::open(const Rocksdb
   std::error_code ignored;
   fs::remove(options.data_dir + kBeginEmpty, ignored);
   const std::uint64_t position = impl->db->GetLatestSequenceNumber();
-  impl->directory_found = mark_as_found(options.data_dir, position);
+  impl->directory_found =
+      mark_as_found(options.data_dir, position, may_have_holes && impl->recovery_note.empty());
   if (!options.boot_id.empty()) {
+    // Or the next entry would hide that it is a copy, if this start dies.
+    if (impl->directory_found.empty()) distrust_directory(options.data_dir);
     auto boot_file = BootFile::open(options.data_dir, options.boot_id, position);
     if (!boot_file.ok()) return boot_file.status();
     impl->boot_file = *std::move(boot_file);
