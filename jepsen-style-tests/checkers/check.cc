@@ -7,7 +7,7 @@ Verdict check(const history::History& history, const Rules& rules) {
   check_answers(history, rules, verdict);
   check_availability(history, rules, verdict);
   if (!history.complete) return verdict;
-  check_progress(history, verdict);
+  check_progress(history, rules, verdict);
   check_dots(history, verdict);
   const std::vector<KeyOperations> keys = by_key(history);
   for (const KeyOperations& key : keys) {

@@ -87,7 +87,7 @@ void check_convergence(const history::History& history, const std::vector<KeyOpe
 void check_availability(const history::History& history, const Rules& rules, Verdict& verdict);
 
 // A cluster that refuses nearly everything gives no wrong answer, and must not pass for that.
-void check_progress(const history::History& history, Verdict& verdict);
+void check_progress(const history::History& history, const Rules& rules, Verdict& verdict);
 
 // All of them. A history that was cut short is not judged by what may be missing from it: only answers are checked.
 Verdict check(const history::History& history, const Rules& rules = {});

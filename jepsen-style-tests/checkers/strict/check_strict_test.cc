@@ -101,7 +101,8 @@ TEST(Progress, EnoughMustSucceedOnceFaultsHaveBegun) {
   few.setup.least_percent = 5;
   EXPECT_FALSE(check(few).has(Demand::kProgress));
   few.faults.push_back({.start_us = 3 * kTurnUs});
-  EXPECT_TRUE(check(few).has(Demand::kProgress));
+  EXPECT_FALSE(check(few).has(Demand::kProgress));
+  EXPECT_TRUE(check(few, {.grace_us = kTurnUs}).has(Demand::kProgress));
 }
 
 }  // namespace strict_test
