@@ -249,6 +249,7 @@ struct Server::Impl {
   Standstill standstill;
   RequestMeter request_meter;
   std::mutex telling;  // whether this node is a member
+  std::atomic<bool> refuses_everybody = false;
   ClusterView cluster_view{cluster_sources()};
   Monitoring monitoring{[this](const std::function<void(Monitoring::MakeStatus)>& done) {
                           inspect_shards([this, done](const std::vector<CoreStatus>& statuses) {
@@ -500,6 +501,10 @@ void Server::Impl::start_guard() {
   };
   node.older_member = [this] { return member_before(kUsersProtocol); };
   node.address = own().client;
+  refuses_everybody = node.has_tls || node.plain_passwords();  // until it has read the users
+  node.on_look = [this](bool refuses) {
+    if (refuses_everybody.exchange(refuses) != refuses) tell_whether_member();
+  };
   guard = std::make_unique<auth::Guard>(*shards, ring(), self, std::move(node));
 }
 
@@ -617,7 +622,7 @@ void Server::Impl::tell_whether_member() {
   const std::lock_guard lock(telling);  // a start and a new version may want to at once
   const bool is_member = ring().is_member(self);
   monitoring.set_member(is_member);
-  client_listener.set_serving(is_member);
+  client_listener.set_serving(is_member && !refuses_everybody);
 }
 
 void Server::Impl::on_shown(std::uint32_t shard, std::uint64_t version) {

@@ -1,4 +1,5 @@
 """Whom each of the four ports serves."""
+import itertools
 import json
 import ssl
 import unittest
@@ -20,11 +21,14 @@ class Ports(unittest.TestCase):
         self.assertEqual(list(filter(is_served, PORTS)), PORTS)
         self.assertEqual(served(shows="n1"), PORTS)
 
-    def test_all_take_version_1_2(self):
-        for port in PORTS:
+    def test_all_take_both_versions_and_resume_no_session(self):
+        for port, version in itertools.product(PORTS, [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3]):
             context = tls(shows="n1")
-            context.maximum_version = ssl.TLSVersion.TLSv1_2
-            self.assertTrue(is_served(port, context), port)
+            context.maximum_version = version
+            with self.subTest(port=port, version=version), connect(port, context) as first:
+                self.assertTrue(answers(first, port))
+                with connect(port, context, first.session) as second:
+                    self.assertFalse(second.session_reused)
 
     def test_the_peer_port_takes_only_the_certificate_of_a_node(self):
         self.assertEqual(served(), OF_CLIENTS)

@@ -114,7 +114,7 @@ TEST_F(Tls, PortsClientsAndReplacedFiles) {
   const DirectCluster cluster(secured(3));
   configure(cluster, section("nothing"));
   reload(cluster, "n1", "TLS is required for: nothing");
-  expect_python(cluster, "ports clients replacing");
+  expect_python(cluster, "ports clients replacing fleet");
   EXPECT_THAT(cluster.process("n1").err(), testing::Not(HasSubstr("Handshake failed")));
 }
 
@@ -199,6 +199,21 @@ TEST_F(Tls, ANodeWithoutTheRightCertificateStaysOutside) {
             0);
   restart(cluster, "n2", section("nothing", "strange"));
   await_log(cluster, "n1", cluster.node("n2").peer + ": its certificate is not valid");
+}
+
+TEST_F(Tls, ANodeIsNotHealthyUntilItKnowsTheUsers) {
+  DirectCluster cluster(secured(2));
+  ASSERT_TRUE(eventually([&] {
+    return cluster.kv()({"put", "key", "value", "--level", "all"}).code == 0;
+  }));
+  cluster.stop("n2");
+  cluster.wipe("n1");
+  cluster.start("n1");
+  Command check = cluster.command("n1");
+  check.argv.emplace_back("--check-health");
+  EXPECT_THAT(run(check).err, HasSubstr("serves no clients"));
+  cluster.start("n2");
+  EXPECT_TRUE(eventually([&] { return run(check).code == 0; }));
 }
 
 TEST_F(Tls, ANodeJoinsWithoutAFile) {

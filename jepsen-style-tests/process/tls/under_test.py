@@ -34,13 +34,13 @@ def tls(shows=None, trusts="ca"):
     return context
 
 
-def connect(port, context=None):
-    plain = socket.create_connection(("127.0.0.1", number(port)), PATIENCE)
+def connect(port, context=None, session=None, source="127.0.0.1"):
+    plain = socket.create_connection(("127.0.0.1", number(port)), PATIENCE, (source, 0))
     if context is None:
         return plain
     if port == "client":
         context.set_alpn_protocols(["h2"])
-    return context.wrap_socket(plain, server_hostname="127.0.0.1")
+    return context.wrap_socket(plain, server_hostname="127.0.0.1", session=session)
 
 
 def hear(connection, until=None):

@@ -3,22 +3,52 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include <chrono>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/adapters/log/lasting.h"
+#include "node/adapters/log/log.h"
 #include "node/adapters/tls/certificates.h"
 
 namespace kv::tls {
 namespace {
 
+// A whole fleet may try again and again. Unlike log::Lasting, this forgets nobody to make room, who would then be news each time.
+class Refusals {
+ public:
+  void met(const std::string& text) {
+    const auto now = std::chrono::steady_clock::now();
+    const std::lock_guard lock(mutex_);
+    std::erase_if(met_at_,
+                  [&](const auto& each) { return now - each.second > std::chrono::minutes(1); });
+    const std::string line =
+        met_at_.size() < kMost || met_at_.contains(text)
+            ? text
+            : "connections of further machines fail because of TLS: too many to name";
+    if (met_at_.insert_or_assign(line, now).second) log::warn(line);
+  }
+
+ private:
+  static constexpr std::size_t kMost = 100;
+
+  std::mutex mutex_;
+  std::map<std::string, std::chrono::steady_clock::time_point> met_at_;  // under mutex_
+};
+
 thread_local const std::string* address_of_next = nullptr;
 
 // OpenSSL calls these two for each connection of the process, whoever makes it.
-void on_made(void*, void*, CRYPTO_EX_DATA* data, int index, long, void*) {
-  if (address_of_next != nullptr)
-    CRYPTO_set_ex_data(data, index, new std::string(*std::exchange(address_of_next, nullptr)));
+void on_made(void* connection, void*, CRYPTO_EX_DATA* data, int index, long, void*) {
+  if (address_of_next == nullptr) return;
+  CRYPTO_set_ex_data(data, index, new std::string(*std::exchange(address_of_next, nullptr)));
+  // gRPC has no setting for this. Who resumes a session shows no certificate, and so could log in after its end.
+  SSL* ssl = static_cast<SSL*>(connection);
+  SSL_set_options(ssl, SSL_OP_NO_TICKET);
+  SSL_set_num_tickets(ssl, 0);
+  SSL_set_not_resumable_session_callback(ssl, [](SSL*, int) { return 1; });
 }
 
 void on_freed(void* connection, void* noted, CRYPTO_EX_DATA*, int, long, void*) {
@@ -51,14 +81,14 @@ std::string why_failed(const SSL* ssl) {
 }
 
 void log_refusal(Port port, const std::string& address, const std::string& why) {
-  static auto* const refusals = new log::Lasting;  // threads of gRPC outlive everything
+  static auto* const refusals = new Refusals;  // threads of gRPC outlive everything
   const std::string text =
       absl::StrCat("no connection from ", address.substr(0, address.rfind(':')), " at the ",
                    name_of(port), " port: ", why);
-  refusals->met(text, text);
+  refusals->met(text);
 }
 
-void log_if_handshake_fails(const std::string& address, const std::function<void()>& begin) {
+void oversee_handshake(const std::string& address, const std::function<void()>& begin) {
   [[maybe_unused]] static const int kIndex =
       SSL_get_ex_new_index(0, nullptr, on_made, nullptr, on_freed);
   address_of_next = &address;

@@ -14,10 +14,11 @@ namespace kv::tls {
 // Right after it has, on the same thread. "It" is the other side.
 std::string why_failed(const ssl_st* ssl);
 
-// Once for each machine and reason, however often it tries. `address`: "host:port".
+// Once for each machine and reason, however often it tries; for a hundred at a time. `address`: "host:port".
 void log_refusal(Port port, const std::string& address, const std::string& why);
 
 // For gRPC, which shakes hands itself and tells nobody how that went: logs it if the handshake fails that `begin` sets up on this thread.
-void log_if_handshake_fails(const std::string& address, const std::function<void()>& begin);
+// And as at the other ports, the session cannot be resumed.
+void oversee_handshake(const std::string& address, const std::function<void()>& begin);
 
 }  // namespace kv::tls

@@ -115,8 +115,7 @@ class Listener::Acceptor {
     Handover::NewConnectionParameters connection;
     connection.fd = socket.release();
     if (!origin.is_tls) return plain_->HandleNewConnection(&connection);
-    tls::log_if_handshake_fails(origin.address,
-                                [&] { with_tls_->HandleNewConnection(&connection); });
+    tls::oversee_handshake(origin.address, [&] { with_tls_->HandleNewConnection(&connection); });
   }
 
   const int lowest_socket_;
