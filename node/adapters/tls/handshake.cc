@@ -1,5 +1,6 @@
 #include "node/adapters/tls/handshake.h"
 
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -29,6 +30,13 @@ bool begins_tls(std::string_view first, Port port) {
   if (port == Port::kPeer && first.size() == kFrameHead && (frame_head(first) & kControlFrame) != 0)
     return false;
   return first.starts_with(kFirstByte);
+}
+
+// Nothing answers the last message of the handshake. A client without TCP_NODELAY holds its first request back until that is
+// acknowledged, for 40 ms.
+void acknowledge_now(int socket) {
+  const int on = 1;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
 class Handshake : public std::enable_shared_from_this<Handshake> {
@@ -99,6 +107,7 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
       case Filter::Step::kWantsToWrite:
         return wait(tcp::socket::wait_write, &Handshake::shake);
       case Filter::Step::kDone:
+        acknowledge_now(socket_.native_handle());
         begun_.origin.common_name = begun_.filter->common_name();
         return admit();
       case Filter::Step::kFailed:
