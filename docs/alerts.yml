@@ -57,6 +57,12 @@ groups:
         annotations:
           summary: "{{ $value }} replicas of {{ $labels.instance }} are still being rebuilt. Look at its log."
 
+      - alert: DunlinReplicasDoNotVote
+        expr: dunlin_strict_waiting > 0
+        for: 30m
+        annotations:
+          summary: "{{ $value }} replicas of {{ $labels.instance }} do not vote about strict keys. They have to catch up with all other replicas: is a node away?"
+
       - alert: DunlinChangeStandsStill
         expr: dunlin_partitions_moving > 0 and changes(dunlin_cluster_version[30m]) == 0
         for: 5m
