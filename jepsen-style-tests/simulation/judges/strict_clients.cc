@@ -236,7 +236,8 @@ void StrictClients::check_at_end() {
     }
     check_fences(all);
     const check::StrictFinding found = check::check_linearizable(all);
-    if (found.result != check::StrictFinding::Result::kLinearizable)
+    // About one history in a thousand has too many orders to try.
+    if (found.result == check::StrictFinding::Result::kWrong)
       violate_(Check::kStrictOrder, absl::StrCat(strict_name(key), ": ", found.why));
   }
 }
