@@ -274,7 +274,7 @@ Request Generator::one(const Mix& mix) {
   if (request.kind == Kind::kAdd) request.amount = is_strict ? 1 : rng_.between(1, 5);
   // Some work for longer than a lock lasts that cannot be renewed.
   if (request.kind == Kind::kLock)
-    request.amount = rng_.below(10) == 0 ? rng_.between(1000, 3000) : rng_.between(0, 30);
+    request.amount = rng_.below(10) == 0 ? rng_.between(1000, 4000) : rng_.between(0, 30);
   if (request.kind == Kind::kInsert || request.kind == Kind::kErase)
     request.value = absl::StrCat("e", rng_.below(kElementsOfASet));
   if (request.kind == Kind::kCommand) {

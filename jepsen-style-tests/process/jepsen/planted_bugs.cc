@@ -39,7 +39,7 @@ const std::vector<PlantedBug>& planted_bugs() {
       {"WatchOfAnyFeed", "watch", {"power-loss"}, 20},
       {"WatchNeverResumes", "watch", {"kill"}},
       {"CausalDeleteStays", "siblings", {"isolate"}, 25},
-      {"StrictMajority", "strict", {"isolate"}},
+      {"StrictMajority", "strict", {"swizzle"}, 25},
       {"StrictNewest", "strict-redis", {"flapping"}},
       {"StrictRequestForgotten", "strict", {}},
       {"StrictFenceByClock", "locks", {"clock"}, 25},
