@@ -31,8 +31,6 @@ std::size_t weight_of(const StrictOperation& operation, const StrictResult& resu
          (draft.value().has_value() ? draft.value()->size() : 0);
 }
 
-std::int64_t patience_ms(int failures) { return kPatienceMs << std::min(failures, kMostDoublings); }
-
 Hlc time_of(const std::optional<Version>& version) {
   return version.has_value() ? version->hlc : Hlc{};
 }
@@ -138,7 +136,7 @@ void Rounds::go_on(Step& step) {
 }
 
 void Rounds::wake(Step& step, Key& key) {
-  if (send_ask(step, key, true)) return;
+  if (key.round.stage == Stage::kLooking && send_ask(step, key, true)) return;
   if (key.round.stage != Stage::kPaused) return fail(step, key);
   if (!key.waiting.empty()) return begin(step, key);
   wakes_.erase(key.wake);
@@ -171,7 +169,7 @@ void Rounds::begin(Step& step, Key& key) {
   enter(step, key, looks ? Stage::kLooking : Stage::kAsking);
   const StrictAsk own{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)};
   if (!voter_.on_ask(step, neighbours_.self, replica, own)) return fail(step, key);
-  send_ask(step, key, key.failures > 0);
+  send_ask(step, key, !looks);
 }
 
 // If the key is as the replica here has it.
@@ -190,7 +188,7 @@ void Rounds::enter(Step& step, Key& key, Stage stage) {
   round = {stage, numbers_.next(), round.actor, round.ballot, round.until, std::move(round.newest)};
   by_round_.emplace(round.number, &key);
   round.asked.add(neighbours_.self);
-  wake_at(key, after_ms(step.now.mono, patience_ms(key.failures)));
+  wake_at(key, after_ms(step.now.mono, kPatienceMs << std::min(key.failures, kMostDoublings)));
 }
 
 // Of those who have not been asked: all, or as many as make a majority.
@@ -208,16 +206,15 @@ Envelope::Recipients Rounds::ask_more(Key& key, bool all) {
 // False: nobody is left to be asked.
 bool Rounds::send_ask(Step& step, Key& key, bool all) {
   const Round& round = key.round;
-  const bool looks = round.stage == Stage::kLooking;
-  if (!looks && round.stage != Stage::kAsking) return false;
   Envelope::Recipients to = ask_more(key, all);
   if (to.empty()) return false;
+  const bool looks = round.stage == Stage::kLooking;
   step.effects.send(
       std::move(to), key.partition,
       StrictAsk{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)},
       false);
   const bool has_spare = round.asked.count() < neighbours_.count_reachable(key.partition);
-  wake_at(key, after_ms(step.now.mono, has_spare ? kShortPatienceMs : patience_ms(key.failures)));
+  if (looks) wake_at(key, after_ms(step.now.mono, has_spare ? kShortPatienceMs : kPatienceMs));
   return true;
 }
 
@@ -257,7 +254,7 @@ void Rounds::judge(Step& step, Key& key) {
   if (round.stage == Stage::kLooking) return judge_look(step, key);
   if (is_majority(key, round.granted))
     return round.stage == Stage::kAsking ? propose(step, key) : decide(key, round.granted);
-  if (!may_succeed(key) && !send_ask(step, key, true)) return fail(step, key);
+  if (!may_succeed(key)) return fail(step, key);
   if (round.is_outdone)
     wake_at(key, std::min(key.wake.first, after_ms(step.now.mono, kShortPatienceMs)));
 }
