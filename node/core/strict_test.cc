@@ -67,6 +67,7 @@ TEST_F(StrictTest, AHundredWhoWaitForALockMakeNoReplicaWrite) {
 }
 
 TEST_F(StrictTest, AdditionsAtOnceShareProposalsAndEachHasItsOwnNumberAndFence) {
+  cluster_.run_for(10'000);  // until all have heard who may vote, each coordinates for itself
   std::vector<std::uint64_t> ids(600);
   for (std::size_t i = 0; i < ids.size(); ++i)
     ids[i] = cluster_.write(i % 3, kLock, "1", {.token = {}, .adds = true});
@@ -160,7 +161,7 @@ TEST_F(StrictTest, FullDisksRefuseValuesAndTakeDeletes) {
   EXPECT_EQ(cluster_.write_now(0, kLock, "a").outcome, Outcome::kApplied);
   for (std::size_t node = 0; node < 3; ++node) cluster_.set_shortage(node, "full");
   EXPECT_EQ(cluster_.write_now(0, kLock, "b").outcome, Outcome::kNotApplied);
-  EXPECT_EQ(ask({"GET", kLock}), "a");
+  EXPECT_EQ(ask({"GET", kLock}), "\"a\"");
   EXPECT_EQ(ask({"DEL", kLock}), "1");
 }
 
@@ -172,13 +173,13 @@ TEST_F(StrictTest, RedisCommandsWorkOnTheSameKey) {
   EXPECT_EQ(ask({"TTL", kLock}), "100");
   EXPECT_EQ(ask({"PERSIST", kLock}), "1");
   EXPECT_EQ(ask({"TTL", kLock}), "-1");
-  EXPECT_EQ(ask({"GETDEL", kLock}), "9");
+  EXPECT_EQ(ask({"GETDEL", kLock}), "\"9\"");
   EXPECT_THAT(ask({"HSET", kLock, "f", "v"}), HasSubstr("only strings"));
   EXPECT_EQ(ask({"EXISTS", kLock}), "0");
 }
 
 TEST_F(StrictTest, ATransactionWatchesItsKeyAndMayUseNoOther) {
-  const std::string absent = ask({redis::kDigest, kLock});
+  const std::string absent = cluster_.strict_command_now(2, {redis::kDigest, kLock}).text;
   EXPECT_THAT(ask(redis::encode({{}, {{"SET", kLock, "a"}, {"GET", "strict:other"}}})),
               HasSubstr("CROSSSLOT"));
   const auto count = redis::encode({{{kLock, absent}}, {{"INCR", kLock}, {"INCR", kLock}}});
