@@ -64,8 +64,11 @@ TEST(Metrics, EveryNumberOfKvStatusIsOnThePage) {
   for (const auto& [name, value] : status.items()) {
     if (!value.is_number() || name == "/partitions_total") continue;  // dunlin_all_partitions
     // "/reads/hedges" is dunlin_reads_hedges_total, and "/uptime_ms" dunlin_uptime_seconds.
-    const std::string metric = std::regex_replace(
+    std::string metric = std::regex_replace(
         std::regex_replace("dunlin" + name, std::regex("/"), "_"), std::regex("_ms$"), "_seconds");
+    if (std::smatch of; std::regex_match(name, of, std::regex("/connections/(.*)/(plain|tls)")))
+      metric = "dunlin_connections{port=\"" + of.str(1) + "\",tls=\"" +
+               (of.str(2) == "tls" ? "true" : "false") + "\"} ";
     EXPECT_THAT(page, HasSubstr("\n" + metric)) << name;
     ++numbers;
   }
