@@ -185,6 +185,40 @@ TEST_P(Versions, AWipedNodeIsRefilledByNodesOfTheOtherVersion) {
   expect_equal(cluster);
 }
 
+TEST_P(Versions, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMakeItAnew) {
+  if (!has_release()) return;
+  DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis()});
+  for (const Node& node : cluster.nodes())
+    ASSERT_TRUE(eventually([&] { return cluster.status_of(node.id).at("strict_waiting") == 0; }));
+  const auto restart_n3 = [&](const std::string& program) {
+    cluster.replace_program("n3", program);
+    cluster.start("n3");
+    cluster.await_connected();
+  };
+  const auto next_at = [&](const std::string& id) {
+    return cluster.at(id)({"--bucket", "redis0", "incr", "invoice"}).out;
+  };
+  cluster.stop("n3");
+  cluster.await_unheard("n1", "n3");
+  ASSERT_EQ(cluster.at("n1")({"bucket", "create", "redis0", "--policy", "strict"}).code, 0);
+  EXPECT_EQ(next_at("n1"), "1\n");
+
+  restart_n3(released_);
+  if (knows_redis()) {
+    const std::string& address = cluster.node("n3").redis;
+    const Result counted = run(
+        {.argv = {"redis-cli", "-p", address.substr(address.rfind(':') + 1), "INCR", "invoice"}});
+    EXPECT_TRUE(counted.out.starts_with("TRYAGAIN")) << counted;
+  }
+  EXPECT_NE(cluster.at("n3")({"bucket", "create", "redis0", "--policy", "lww"}).code, 0);
+  EXPECT_EQ(next_at("n2"), "2\n");
+
+  cluster.stop("n3");
+  restart_n3(kvnode_binary());
+  EXPECT_EQ(cluster.kv()({"converged", "--wait", "--timeout", "60s"}).code, 0);
+  EXPECT_EQ(next_at("n3"), "3\n");
+}
+
 INSTANTIATE_TEST_SUITE_P(Releases, Versions, testing::Values(kFirst, kWithRedis),
                          [](const auto& each) { return "Of" + std::string(each.param); });
 

@@ -20,6 +20,11 @@ constexpr std::uint32_t kProposedWhole = 1;
 constexpr std::uint32_t kMadeWhole = 2;
 constexpr char kNoOther[] = "all keys in one partition";
 
+// Older nodes overlook a policy that they do not know, and would make the name anew: as a Redis database whose numbers repeat. So a
+// strict bucket is stored as what they leave alone: a proposal of policy lww with one of these as its merge function.
+constexpr char kProposedStrict[] = "strict keys, proposed";
+constexpr char kMadeStrict[] = "strict keys";
+
 std::string key_of(std::string_view name) {
   return storage::storage_key({PolicyKind::kSiblings, "catalog"}, name);
 }
@@ -37,15 +42,22 @@ std::optional<Definition> decode(const Version& version) {
   Definition found{{*policy, bucket.name(), static_cast<std::int64_t>(bucket.ttl_ms()),
                     bucket.merge(), bucket.n(), bucket.whole() != 0},
                    bucket.proposed()};
-  if (!found.bucket.is_whole) return found;
+  const bool is_strict = *policy == PolicyKind::kLww && !bucket.merge().empty();
+  if (!found.bucket.is_whole && !is_strict) return found;
+  if (is_strict) found.bucket.policy = PolicyKind::kStrict;
   found.bucket.merge.clear();
-  found.proposed = bucket.whole() == kProposedWhole;
+  found.proposed = is_strict ? bucket.merge() != kMadeStrict : bucket.whole() == kProposedWhole;
   return found;
 }
 
 std::string encode(const storage::Bucket& bucket, bool proposed) {
   v1::Bucket out = to_proto(bucket);
-  out.set_proposed(proposed || bucket.is_whole);
+  const bool is_strict = bucket.policy == PolicyKind::kStrict;
+  out.set_proposed(proposed || bucket.is_whole || is_strict);
+  if (is_strict) {
+    out.set_policy(std::string(policy(PolicyKind::kLww).name()));
+    out.set_merge(proposed ? kProposedStrict : kMadeStrict);
+  }
   if (bucket.is_whole) {
     out.set_whole(proposed ? kProposedWhole : kMadeWhole);
     out.set_merge(kNoOther);
