@@ -119,7 +119,8 @@ void Writes::refuse_skewed(Step& step, const Asker& asker, Partition partition,
 }
 
 bool Writes::has_room(Step& step, const Asker& asker, const ClientWrite& write) {
-  if (!shortage_.empty() && write.value.has_value() && replicas_.contains(write.partition)) {
+  if (!shortage_.empty() && write.value.has_value() && replicas_.contains(write.partition) &&
+      write.partition != neighbours_.ring.catalog()) {
     // Another replica may have room.
     const bool forwarded = std::holds_alternative<Forwarded>(asker);
     refuse(step, asker, write.partition,

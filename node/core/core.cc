@@ -208,7 +208,8 @@ void Core::take_held(Step& step, NodeIndex from) {
 }
 
 void Core::take(Step& step, NodeIndex from, Message& message) {
-  if (is_short_of_room_ && needs_room(message)) return;
+  // The catalog is small, and a right that was taken away has to count here too.
+  if (is_short_of_room_ && message.partition != ring_.catalog() && needs_room(message)) return;
   if (handle_for_coordinator(step, from, message)) return;
   const auto it = replicas_.find(message.partition);
   // It talks about a partition that is not ours to share, or not any more.

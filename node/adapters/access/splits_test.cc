@@ -91,6 +91,18 @@ TEST(Splits, ALoginIsRequiredIfOneSideSaysSoAndAnEmptyNodeDoesNotSayOtherwise) {
   EXPECT_TRUE(cluster.records_at(2).value().is_login_required());
 }
 
+TEST(Splits, NodesThatAreShortOfDiskSpaceStillTakeRightsAway) {
+  SplitCluster cluster(1);
+  cluster.set(0, user_with("ada", "w=carts w=orders"));
+  cluster.settle();
+  cluster.isolate(2);  // this one learns of it by anti-entropy
+  for (std::size_t node = 0; node < 3; ++node) cluster.set_shortage(node, "disk full");
+  cluster.set(0, user_with("ada", "w=carts"));
+  cluster.settle();
+  for (std::size_t node = 0; node < 3; ++node)
+    EXPECT_EQ(in_words(cluster.ada_at(node).permissions()), "write carts") << node;
+}
+
 // What ada may do, question by question.
 using Answers = std::bitset<32>;
 
