@@ -485,8 +485,8 @@ absl::Status Server::Impl::start_peers() {
                              [this](int socket) { older_peers_listener.take(socket); },
                              [this](const PeerIdentity& peer) { meet(peer); }},
       tls_setup.get());
-  const absl::Status listening =
-      peer_listener->start(own().listen_peer.empty() ? own().peer : own().listen_peer);
+  const absl::Status listening = peer_listener->start(
+      own().listen_peer.empty() ? own().peer : own().listen_peer, storage::lowest_client_socket());
   if (!listening.ok()) return listening;
   links->start();
   return absl::OkStatus();

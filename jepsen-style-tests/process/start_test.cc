@@ -254,6 +254,24 @@ TEST(OpenFiles, IdleClientsTakeNoneFromTheStorageAndOthersAreServedAfterThem) {
   EXPECT_TRUE(node.is_running());
 }
 
+TEST(OpenFiles, SilenceAtThePeerPortTakesNoneFromTheStorageAndKeepsNoNodeOut) {
+  DirectCluster cluster({.nodes = 2});
+  cluster.stop("n2");
+  cluster.stop("n1");
+  Process node(with_open_files(cluster, "300:300"));
+  cluster.await_answer("n1");
+  const IdleClients idle(cluster.node("n1").peer, 600);
+  cluster.start("n2");
+  // n2's connection has come after all of them.
+  const auto peer_of_n2 = [&] { return cluster.status_of("n2").at("peers").at(0); };
+  ASSERT_TRUE(eventually([&] { return peer_of_n2().at("alive") == true; }));
+  const std::filesystem::directory_iterator open("/proc/" + std::to_string(node.pid()) + "/fd");
+  EXPECT_LT(std::distance(open, {}), 200);
+  EXPECT_TRUE(eventually([&] {
+    return cluster.at("n2")({"put", "k", "v", "--level", "all"}).code == 0;
+  }));
+}
+
 // As behind the address translation of a container or a cloud. 192.0.2.1 is kept for examples (RFC 5737): no machine has it.
 TEST(Start, ANodeListensWhereItsConfigurationSays) {
   const TempDir dir;

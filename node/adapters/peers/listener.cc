@@ -8,6 +8,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
+#include <map>
 #include <optional>
 #include <set>
 #include <thread>
@@ -33,6 +34,11 @@ constexpr std::chrono::seconds kHelloTimeout{10};
 
 constexpr std::chrono::milliseconds kAcceptAgain{100};
 
+// Connections that have not been let in. Beyond that the oldest ends, so that they can neither keep a node out nor use up the
+// descriptors. Few, once there are none left but those of the storage.
+constexpr std::size_t kMostStrangers = 1024;
+constexpr std::size_t kFewStrangers = 8;
+
 }  // namespace
 
 struct PeerListener::Impl {
@@ -42,6 +48,7 @@ struct PeerListener::Impl {
   struct Incoming;
 
   void accept();
+  void take(tcp::socket socket);
 
   PeerGate& gate;
   tls::Setup* const setup;
@@ -50,22 +57,24 @@ struct PeerListener::Impl {
   tcp::acceptor acceptor;
   boost::asio::steady_timer retry;
   std::thread thread;
-  std::set<std::shared_ptr<Connection>> open;  // on the thread
+  int lowest_socket = 0;
+  std::set<std::shared_ptr<Connection>> open;                  // on the thread, with the rest
+  std::map<std::uint64_t, std::weak_ptr<Incoming>> strangers;  // the oldest first
+  std::uint64_t accepted = 0;
 };
 
 // One connection, from its first byte on. Kept by its own handlers.
 struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
-  Incoming(Impl& l, tcp::socket s) : listener(l), socket(std::move(s)), timer(l.io) {}
+  Incoming(Impl& l, tcp::socket s, bool low)
+      : listener(l), number(++l.accepted), is_low(low), socket(std::move(s)), timer(l.io) {}
 
   void start() {
+    listener.strangers.emplace(number, weak_from_this());
     // Readable only once it has told by four bytes what it speaks.
     set_low_water(kFrameHead);
     timer.expires_after(kHelloTimeout);
     timer.async_wait([me = shared_from_this()](const boost::system::error_code& error) {
-      if (error || me->peer.has_value()) return;
-      boost::system::error_code ignored;
-      me->socket.close(ignored);
-      if (me->connection != nullptr) me->connection->close("it does not say who it is");
+      if (!error && !me->peer.has_value()) me->send_away();
     });
     socket.async_wait(tcp::socket::wait_read,
                       [me = shared_from_this()](const boost::system::error_code& error) {
@@ -73,6 +82,18 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
                         if (!error && me->socket.is_open() && me->listener.acceptor.is_open())
                           me->recognise();
                       });
+  }
+
+  void send_away() {
+    stop_waiting();
+    boost::system::error_code ignored;
+    socket.close(ignored);
+    if (connection != nullptr) connection->close("it does not say who it is");
+  }
+
+  void stop_waiting() {
+    timer.cancel();
+    listener.strangers.erase(number);
   }
 
   void set_low_water(std::size_t bytes) {
@@ -92,21 +113,22 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
         is_http2 ? ""
                  : refusal_frame("the node there requires TLS: this one needs the section [tls]"),
         [me = shared_from_this(), is_http2](absl::StatusOr<tls::Begun> begun) {
-          if (begun.ok() && me->listener.acceptor.is_open())
+          if (begun.ok() && me->socket.is_open() && me->listener.acceptor.is_open())
             return me->serve(std::move(begun->filter), is_http2);
-          me->timer.cancel();
+          me->stop_waiting();
         });
   }
 
   void serve(std::unique_ptr<tls::Filter> filter, bool is_plain_http2) {
     if (filter != nullptr && filter->is_http2()) {
-      timer.cancel();
+      stop_waiting();
       if (const int plain = tls::relay(std::move(socket), std::move(filter)); plain >= 0)
         listener.handlers.take_older(plain);
       return;
     }
     if (is_plain_http2) {
-      timer.cancel();
+      if (is_low) return send_away();  // gRPC would keep it for as long as the other end likes
+      stop_waiting();
       boost::system::error_code ignored;
       socket.set_option(tcp::no_delay(true), ignored);
       socket.native_non_blocking(true, ignored);
@@ -156,7 +178,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
     const auto found = listener.gate.check(*control->hello);
     if (!found.ok()) return refuse(control->hello->node, found.status().message());
     peer = *found;
-    timer.cancel();
+    stop_waiting();
     listener.gate.enter(*peer, this,
                         [cut = connection] { cut->close("a later one has taken its place"); });
     connection->send(hello_frame(listener.gate.self(control->hello->version)));
@@ -169,13 +191,15 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   }
 
   void end() {
-    timer.cancel();
+    stop_waiting();
     if (peer.has_value()) listener.gate.leave(*peer, this);
     listener.open.erase(connection);
     connection.reset();
   }
 
   Impl& listener;
+  const std::uint64_t number;
+  const bool is_low;   // its descriptor is one of those that are kept for the storage
   tcp::socket socket;  // until it is known what it speaks
   boost::asio::steady_timer timer;
   std::shared_ptr<Connection> connection;
@@ -185,11 +209,19 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   Instant answered{};
 };
 
+void PeerListener::Impl::take(tcp::socket socket) {
+  const bool is_low = !move_up(socket, lowest_socket);
+  while (strangers.size() >= (is_low ? kFewStrangers : kMostStrangers))
+    if (const auto oldest = strangers.extract(strangers.begin()).mapped().lock())
+      oldest->send_away();
+  std::make_shared<Incoming>(*this, std::move(socket), is_low)->start();
+}
+
 void PeerListener::Impl::accept() {
   acceptor.async_accept([this](const boost::system::error_code& error, tcp::socket socket) {
     if (!acceptor.is_open()) return;
     if (!error) {
-      std::make_shared<Incoming>(*this, std::move(socket))->start();
+      take(std::move(socket));
       return accept();
     }
     retry.expires_after(kAcceptAgain);  // out of descriptors, most likely: some will be free again
@@ -204,7 +236,8 @@ PeerListener::PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup)
 
 PeerListener::~PeerListener() { stop(); }
 
-absl::Status PeerListener::start(const std::string& address) {
+absl::Status PeerListener::start(const std::string& address, int lowest_socket) {
+  impl_->lowest_socket = lowest_socket;
   const absl::Status listening = listen_at(address, impl_->acceptor);
   if (!listening.ok()) return listening;
   impl_->accept();

@@ -31,8 +31,9 @@ class PeerListener {
   PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup = nullptr);
   ~PeerListener();  // stops
 
-  // UNAVAILABLE when the address cannot be taken: the text says which and why.
-  absl::Status start(const std::string& address);
+  // UNAVAILABLE when the address cannot be taken: the text says which and why. Connections leave the descriptors below `lowest_socket`
+  // to the storage while others are free.
+  absl::Status start(const std::string& address, int lowest_socket = 0);
   void stop();
 
   int port() const;  // once started

@@ -20,7 +20,9 @@ namespace {
 
 using boost::asio::ip::tcp;
 
-constexpr const char* kLacksTls = "it does not answer with TLS, which this node requires";
+constexpr const char* kLacksTls =
+    "it does not answer with TLS, which this node requires: it has no [tls], or it is stopping or "
+    "out of open files";
 
 // How a server of HTTP/2 begins, before it has heard anything: with a frame of its settings (RFC 9113, 4.1 and 6.5).
 bool is_http2(std::string_view bytes) { return bytes.size() >= 4 && bytes[3] == 4; }
