@@ -145,6 +145,43 @@ TEST_F(StrictTest, ClientsAreServedWhileManyKeysExpire) {
   EXPECT_EQ(cluster_.expired(0), 0U);
 }
 
+TEST_F(StrictTest, LargeValuesThatExpireTogetherTakeTurns) {
+  constexpr std::size_t kValues = 40;
+  const std::string large(1 << 20, 'v');
+  const Instant end = after_ms(cluster_.now(), 5000);
+  for (std::size_t i = 0; i < kValues; ++i) {
+    const WriteOptions until_then{.token = {}, .ttl_ms = elapsed_us(cluster_.now(), end) / 1000};
+    ASSERT_EQ(cluster_.write_now(0, "strict:" + std::to_string(i), large, until_then).outcome,
+              Outcome::kApplied);
+  }
+  std::uint64_t most = 0;
+  cluster_.run_for(elapsed_us(cluster_.now(), end) / 1000 - 100);
+  while (cluster_.now() < after_ms(end, 2000)) {
+    cluster_.run_for(1);
+    for (std::size_t node = 0; node < 3; ++node)
+      most = std::max(most, cluster_.status(node).pending_requests);
+  }
+  EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0U), ::testing::Le(12U)));
+  EXPECT_EQ(cluster_.expired(0), 0U);
+}
+
+TEST_F(StrictTest, ALargeValueOnASlowLineIsProposedOnce) {
+  cluster_.run_for(10'000);
+  const auto coordinator = cluster_.ring().replicas(Partition{0}).front().value;
+  const auto is_proposal = [](const Message& message) {
+    return std::holds_alternative<StrictTake>(message.body);
+  };
+  const std::size_t others[] = {(coordinator + 1U) % 3, (coordinator + 2U) % 3};
+  for (const std::size_t other : others) cluster_.hold(coordinator, other, is_proposal);
+  const std::uint64_t id = cluster_.write(coordinator, kLock, std::string(2 << 20, 'v'),
+                                          {.timeout_ms = 2000, .token = {}});
+  cluster_.run_for(800);
+  for (const std::size_t other : others) cluster_.unclog(coordinator, other);
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.write_result(id) != nullptr; }, 2000));
+  EXPECT_EQ(cluster_.write_result(id)->outcome, Outcome::kApplied);
+  EXPECT_EQ(cluster_.status(coordinator).strict.proposals, 1U);
+}
+
 TEST_F(StrictTest, WithoutAMajorityTheRefusalWaitsForNothing) {
   cluster_.isolate(1);
   cluster_.run_for(100);

@@ -115,6 +115,7 @@ struct ReplicaNews {
     Partition partition;
     std::string key;
     bool is_overdue;  // its coordinator should have seen to that by now
+    std::size_t bytes;
   };
   std::vector<ToExpire> to_expire;
 };
@@ -410,7 +411,8 @@ class Replica {
   void settle();
   void drop_later(storage::WriteBatch& batch, const std::string& key, WallMs at);
   void drop_perished(Transaction& tx, WallMs wall, const std::string& key, Object object);
-  void ask_to_expire(storage::WriteBatch& batch, const std::string& key, WallMs due, WallMs now);
+  void ask_to_expire(storage::WriteBatch& batch, const std::string& key, const Version& version,
+                     WallMs now);
   absl::Status drop_due_since(Transaction& tx, WallMs wall, WallMs from, std::size_t& left);
   // The version says when the key expires that the leaf `key` belongs to.
   void note_expiry(storage::WriteBatch& batch, const std::string& key, const Version& version);

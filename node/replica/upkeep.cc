@@ -15,6 +15,9 @@ using storage::Family;
 
 namespace {
 
+// To read so much of a value takes as long as all else that is done for an entry.
+constexpr std::size_t kBytesAsAnEntry = 4096;
+
 // The keys in [from, to), up to `limit`.
 absl::StatusOr<std::vector<std::string>> keys_in(const storage::View& view, Family family,
                                                  const std::string& from, const std::string& to,
@@ -131,7 +134,7 @@ void Replica::drop_perished(Transaction& tx, WallMs wall, const std::string& key
       return false;
     }
     if (expires && version.lineage) {
-      ask_to_expire(tx.batch, key, *at, wall);
+      ask_to_expire(tx.batch, key, version, wall);
       return false;
     }
     if (expires) KV_MARK(kExpiredDropped);
@@ -250,6 +253,9 @@ absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, WallMs from, 
     }
     auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
+    for (const Version& version : object->versions)
+      if (version.value.has_value())
+        left -= std::min(left, version.value->size() / kBytesAsAnEntry);
     drop_perished(tx, wall, key, *std::move(object));
     tx.batch.erase(Family::kMeta, entry);
   }

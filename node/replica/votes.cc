@@ -29,13 +29,14 @@ void Replica::set_forgot(bool forgot) {
 }
 
 // That may fail for want of a majority, so it comes to mind again, ever more seldom.
-void Replica::ask_to_expire(storage::WriteBatch& batch, const std::string& key, WallMs due,
-                            WallMs now) {
+void Replica::ask_to_expire(storage::WriteBatch& batch, const std::string& key,
+                            const Version& version, WallMs now) {
   constexpr std::int64_t kSoonestMs = 3'000;
   constexpr std::int64_t kLatestMs = 30'000;
-  const std::int64_t late_ms = now.ms - due.ms;
+  const std::int64_t late_ms = now.ms - version.expires.ms;
   drop_later(batch, key, WallMs{now.ms + std::clamp(late_ms, kSoonestMs, kLatestMs)});
-  if (news_ != nullptr) news_->to_expire.push_back({partition_, key, late_ms >= kSoonestMs});
+  if (news_ != nullptr)
+    news_->to_expire.push_back({partition_, key, late_ms >= kSoonestMs, version.value->size()});
 }
 
 }  // namespace kv

@@ -14,6 +14,8 @@ constexpr Instant kAtOnce{};
 // For answers; twice as long after each round that has failed, so that slow disks and lines get their time.
 constexpr std::int64_t kPatienceMs = 500;
 constexpr int kMostDoublings = 4;
+// And longer for a large value, which would otherwise be sent again while it is still under way.
+constexpr std::size_t kSlowBytesPerMs = 4096;
 // For a replica that may be silent, where asking another one or asking again will do.
 constexpr std::int64_t kShortPatienceMs = 50;
 // Replicas that cannot vote are often about to. After so many rounds, about 0.1 s, that is not waited for any more.
@@ -182,13 +184,16 @@ bool Rounds::would_change(Step& step, Key& key) {
   return draft(step, key).changes() > 0;
 }
 
-void Rounds::enter(Step& step, Key& key, Stage stage) {
+void Rounds::enter(Step& step, Key& key, Stage stage, const std::optional<std::string>& value) {
+  const std::int64_t patience_ms =
+      kPatienceMs +
+      static_cast<std::int64_t>(value.has_value() ? value->size() / kSlowBytesPerMs : 0);
   Round& round = key.round;
   by_round_.erase(round.number);
   round = {stage, numbers_.next(), round.actor, round.ballot, round.until, std::move(round.newest)};
   by_round_.emplace(round.number, &key);
   round.asked.add(neighbours_.self);
-  wake_at(key, after_ms(step.now.mono, kPatienceMs << std::min(key.failures, kMostDoublings)));
+  wake_at(key, after_ms(step.now.mono, patience_ms << std::min(key.failures, kMostDoublings)));
 }
 
 // Of those who have not been asked: all, or as many as make a majority.
@@ -288,7 +293,7 @@ void Rounds::propose(Step& step, Key& key) {
     return decide(key, voters);
   if (next.changes() == 0) KV_MARK(kStrictProposedAgain);
   if (next.changes() > 1) KV_MARK(kStrictShared);
-  enter(step, key, Stage::kTaking);
+  enter(step, key, Stage::kTaking, next.value());
   StrictTake take{round.number, *key.name, std::move(next).finish(replica.next_dot())};
   if (!voter_.on_take(step, neighbours_.self, replica, take)) {
     round.is_outdone = voter_.latest(replica) >= round.ballot && !voter_.is_short_of_room();

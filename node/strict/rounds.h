@@ -108,7 +108,7 @@ class Rounds {
   void pause(Key& key, Instant until);
   void begin(Step& step, Key& key);
   bool would_change(Step& step, Key& key);
-  void enter(Step& step, Key& key, Stage stage);
+  void enter(Step& step, Key& key, Stage stage, const std::optional<std::string>& value = {});
   Envelope::Recipients ask_more(Key& key, bool all);
   bool send_ask(Step& step, Key& key, bool all);
   void judge(Step& step, Key& key);

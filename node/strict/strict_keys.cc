@@ -17,7 +17,9 @@ using OperationKind = StrictOperation::Kind;
 using Asker = strict::Task::Asker;
 using absl::StatusCode;
 
+// A round holds its key's value, and each replica that it asks reads it.
 constexpr std::size_t kManyExpiring = 1000;
+constexpr std::size_t kManyExpiringBytes = 4 << 20;
 
 bool takes_room(const StrictOperation& operation) {
   if (operation.kind != OperationKind::kCommand) return operation.write.value.has_value();
@@ -86,14 +88,18 @@ void StrictKeys::expire(Step& step, std::vector<ReplicaNews::ToExpire> keys) {
     Task task{.asker = Asker::kUpkeep,
               .partition = each.partition,
               .operation = {OperationKind::kGet, {.key = std::move(each.key)}},
-              .deadline = after_ms(step.now.mono, kDefaultDeadlineMs)};
+              .deadline = after_ms(step.now.mono, kDefaultDeadlineMs),
+              .expiring_bytes = each.bytes};
     if (!each.is_overdue && coordinator_of(task, step.now) != neighbours_.self) continue;
     ++expiring_;
+    expiring_bytes_ += each.bytes;
     route(step, std::move(task));
   }
 }
 
-bool StrictKeys::can_expire_more() const { return expiring_ < kManyExpiring; }
+bool StrictKeys::can_expire_more() const {
+  return expiring_ < kManyExpiring && expiring_bytes_ < kManyExpiringBytes;
+}
 
 void StrictKeys::admit(Step& step, Task task) {
   if (pending_for_clients() >= options_.max_pending)
@@ -324,6 +330,7 @@ void StrictKeys::on_silence(Step& step, Task task, const char* what) {
 void StrictKeys::answer(Step& step, Task task, StrictResult result) {
   if (task.asker == Asker::kUpkeep) {
     --expiring_;
+    expiring_bytes_ -= task.expiring_bytes;
   } else if (task.asker == Asker::kPeer) {
     step.effects.send(task.peer, task.partition, StrictReply{task.id, std::move(result)});
   } else {

@@ -85,6 +85,7 @@ class StrictKeys {
   std::set<std::pair<Instant, std::uint64_t>> forward_deadlines_;
   std::string shortage_;
   std::size_t expiring_ = 0;
+  std::size_t expiring_bytes_ = 0;
   std::uint64_t refused_ = 0;
   bool is_recall_due_ = true;
 };

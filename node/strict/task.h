@@ -1,6 +1,7 @@
 // An operation on a strict key, on its way through one node. Plain data.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@ struct Task {
   Partition partition{};
   StrictOperation operation{};
   Instant deadline{};
+  std::size_t expiring_bytes = 0;  // of upkeep: the size of the value
 
   // It is at a replica that does not coordinate the key, and goes to that one unless a look answers it.
   bool only_looks = false;
