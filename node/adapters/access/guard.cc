@@ -14,6 +14,9 @@
 namespace kv::auth {
 namespace {
 
+constexpr char kTooManyPasswords[] =
+    "too many passwords wait to be checked at this node, or were wrong lately";
+
 // Who has a node's key could join the cluster with it, so nothing is kept from it.
 const std::shared_ptr<const Account>& account_of_nodes() {
   static const std::shared_ptr<const Account> account = [] {
@@ -58,7 +61,7 @@ std::string host_of(const tls::Origin& origin) {
 
 v1::Failure too_many_logins() {
   constexpr std::uint64_t kWaitMs = 200;
-  return wait_for(kWaitMs, "too many passwords wait to be checked at this node");
+  return wait_for(kWaitMs, kTooManyPasswords);
 }
 
 Guard::Guard(const Shards& shards, const Ring& ring, NodeIndex self, Options options)
@@ -152,7 +155,7 @@ void Guard::conclude(const Caller& claimed, PasswordChecks::Verdict verdict, con
   if (verdict == PasswordChecks::Verdict::kWrong) return done({}, refuse(claimed, wrong_login()));
   if (verdict == PasswordChecks::Verdict::kBusy) {
     ++logins_put_off_;
-    audit_.refused(claimed.who(), "too many passwords wait to be checked");
+    audit_.refused(claimed.who(), kTooManyPasswords);
     return done({}, too_many_logins());
   }
   audit_.logged_in(claimed.account->user.name(), claimed.host, false);

@@ -73,6 +73,27 @@ TEST(PasswordChecks, AMachineThatGuessesFillsOnlyItsOwnQueue) {
   EXPECT_EQ(checks.remembered({"one", "ada", "changed", "secret"}), std::nullopt);
 }
 
+TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecond) {
+  std::atomic<std::int64_t> ms{0};
+  PasswordChecks checks([&] { return after_ms(Instant{}, ms); });
+  const auto verdict_on = [&](const char* host, const std::string& password) {
+    const auto verdict = std::make_shared<std::promise<Verdict>>();
+    auto given = verdict->get_future();
+    checks.check({host, "ada", kHashOfSecret, password},
+                 [verdict](Verdict one) { verdict->set_value(one); });
+    return given.get();
+  };
+  for (std::size_t i = 0; i < PasswordChecks::kMostOfHost; ++i)
+    ASSERT_EQ(verdict_on("guesser", std::to_string(i)), Verdict::kWrong);
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
+  EXPECT_EQ(verdict_on("another", "secret"), Verdict::kRight);
+  ms += PasswordChecks::kWrongMs;
+  EXPECT_EQ(verdict_on("guesser", "one more"), Verdict::kWrong);
+  EXPECT_EQ(verdict_on("guesser", "and another"), Verdict::kBusy);
+  ms += PasswordChecks::kWrongMs;
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kRight);
+}
+
 TEST(Audit, CountsTheRefusalsThatItLeavesOut) {
   Audit audit;
   testing::internal::CaptureStderr();

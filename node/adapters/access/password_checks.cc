@@ -61,16 +61,33 @@ bool PasswordChecks::enqueue(const std::string& host, Job job, const Done& done)
   const std::lock_guard lock(mutex_);
   if (is_stopped_ || attempts_ >= kMostAttempts) return false;
   if (jobs_.size() >= kMostHosts && !jobs_.contains(host)) return false;
+  const std::size_t wrong = places_of_wrong(host);
+  if (wrong >= kMostOfHost) return false;
   std::deque<Job>& jobs = jobs_[host];
   const auto alike = std::find_if(jobs.begin(), jobs.end(), [&](const Job& other) {
     return job.of.has_value() && other.of == job.of;
   });
   const bool is_new = alike == jobs.end();
-  if (is_new ? jobs.size() >= kMostOfHost : alike->waiting.size() >= kMostAlike) return false;
+  if (is_new ? jobs.size() + wrong >= kMostOfHost : alike->waiting.size() >= kMostAlike)
+    return false;
   (is_new ? jobs.emplace_back(std::move(job)) : *alike).waiting.push_back(done);
   ++attempts_;
   wake_.notify_one();
   return true;
+}
+
+std::size_t PasswordChecks::places_of_wrong(const std::string& host) const {
+  const auto until = wrong_until_.find(host);
+  if (until == wrong_until_.end()) return 0;
+  const std::int64_t left_ms = std::max<std::int64_t>(elapsed_us(now_(), until->second) / 1000, 0);
+  return static_cast<std::size_t>((left_ms + kWrongMs - 1) / kWrongMs);
+}
+
+void PasswordChecks::note_wrong(const std::string& host) {
+  const Instant now = now_();
+  std::erase_if(wrong_until_, [now](const auto& entry) { return entry.second <= now; });
+  Instant& until = wrong_until_.try_emplace(host, now).first->second;
+  until = after_ms(until, kWrongMs);
 }
 
 // A password that was right from another machine has had to wait for its turn, but is not hashed again.
@@ -110,6 +127,7 @@ void PasswordChecks::work() {
       verdict = job.run();
       lock.lock();
     }
+    if (verdict == Verdict::kWrong) note_wrong(last);
     std::vector<Done> waiting = std::move(job.waiting);
     attempts_ -= waiting.size();
     host->second.pop_front();

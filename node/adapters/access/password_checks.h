@@ -1,8 +1,9 @@
 // Hashes passwords on a thread of its own, one at a time, and remembers the verdicts: so logins cannot take more than one core and the
 // memory of one hash, and a password that was seen before costs one fingerprint.
 //
-// Machines take turns, and each may have only a few passwords waiting. A verdict is given at once only to a machine that has had it
-// before. Else somebody could fill the queue, and try passwords against the memory as fast as the network allows.
+// Machines take turns, and each has only a few places. A wrong password keeps its place for a while, so that who guesses gets little of
+// the processor. A verdict is given at once only to a machine that has had it before.
+// Else somebody could fill the queue, and try passwords against the memory as fast as the network allows.
 //
 // Thread-safe.
 #pragma once
@@ -17,15 +18,18 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "node/adapters/access/password.h"
+#include "node/adapters/asio/clock.h"
 
 namespace kv::auth {
 
 class PasswordChecks {
  public:
-  static constexpr std::size_t kMostOfHost = 16;  // different passwords that wait
+  static constexpr std::size_t kMostOfHost = 16;  // different passwords that wait, or were wrong
+  static constexpr std::int64_t kWrongMs = 1000;  // so often one of those gives its place back
   static constexpr std::size_t kMostHosts = 256;
   static constexpr std::size_t kMostAlike = 1024;  // attempts that wait for the same verdict
   static constexpr std::size_t kMostAttempts = 32 * 1024;
@@ -39,7 +43,8 @@ class PasswordChecks {
   enum class Verdict { kRight, kWrong, kBusy };
   using Done = std::function<void(Verdict)>;
 
-  PasswordChecks() : thread_([this] { work(); }) {}
+  explicit PasswordChecks(std::function<Instant()> now = monotonic_now)
+      : now_(std::move(now)), thread_([this] { work(); }) {}
   ~PasswordChecks() { stop(); }
   void stop();  // who waits is told kBusy
 
@@ -60,13 +65,17 @@ class PasswordChecks {
 
   bool enqueue(const std::string& host, Job job, const Done& done);
   Verdict judge(const Fingerprint& of, const std::string& hash, const std::string& password);
+  std::size_t places_of_wrong(const std::string& host) const;
+  void note_wrong(const std::string& host);
   void work();
 
+  const std::function<Instant()> now_;
   std::atomic<std::uint64_t> hashed_{0};
   mutable std::mutex mutex_;
   std::condition_variable wake_;
   std::map<std::string, std::deque<Job>> jobs_;  // by host; under mutex_, with the rest
   std::size_t attempts_ = 0;                     // in them
+  std::map<std::string, Instant> wrong_until_;   // by host: when all its places are free again
   std::set<Fingerprint> right_;
   std::set<Fingerprint> wrong_;  // apart, so that they push no right ones out
   bool is_stopped_ = false;
