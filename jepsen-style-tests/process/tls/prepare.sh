@@ -20,4 +20,8 @@ openssl req -x509 -newkey rsa:2048 -nodes -keyout chained.key -subj /CN=node -CA
   -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1 -out chained.crt
 cat between.crt >>chained.crt
 
+# An authority whose key is too short for any handshake.
+openssl req -x509 -newkey rsa:1024 -nodes -keyout short.key -subj /CN=short -out short.crt
+openssl req -x509 -key n1.key -subj /CN=node -CA short.crt -CAkey short.key -addext basicConstraints=CA:FALSE -out of_short.crt
+
 protoc -I "$KV_SOURCE_DIR/proto" --python_out=. kv/v1/kv.proto

@@ -87,6 +87,7 @@ class Replacing(unittest.TestCase):
                     (files_of("strange/n1"), "is not valid by"),
                     (files_of("ada"), 'common name "ada"'),
                     (files_of("expired"), "has expired"),
+                    (files_of("n1", ["short"]) | {"n1.crt": text("of_short.crt")}, "too weak"),
                 ]
                 ports = [PORTS[turn // len(mistakes) % len(PORTS)]]  # each with each mistake
                 put = swap if turn % 3 else overwrite

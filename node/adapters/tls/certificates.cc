@@ -92,6 +92,8 @@ absl::StatusOr<std::int64_t> verify_own(const Files& files, SSL_CTX* context) {
     X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context),
                         SSL_CTX_get0_certificate(context), between);
     X509_STORE_CTX_set_purpose(check.get(), purpose);
+    X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()),
+                                     SSL_CTX_get_security_level(context));
     if (X509_verify_cert(check.get()) != 1) {
       const int error = X509_STORE_CTX_get_error(check.get());
       return unfit(files.certificate,
