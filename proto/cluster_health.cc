@@ -74,6 +74,7 @@ class Report {
     if (!unfit.empty()) warn(listed(unfit) + are(unfit) + " being filled from other nodes");
     if (!full.empty()) warn("disk of " + listed(full) + " is full");
     add_effects(silent.size() + unfit.size(), full.size(), !unfit.empty());
+    if (!silent.empty()) add_voters();
     add_concerns();
     if (health_.severity == Severity::kHealthy)
       say("healthy: " + counted(cluster_.nodes.size(), "node", "nodes") + ", every key has " +
@@ -126,6 +127,13 @@ class Report {
              (quorum_fails ? " at QUORUM fail" : " at ALL fail") +
              (is_every_key ? "" : " for some keys"),
          quorum_fails ? Severity::kCritical : Severity::kWarning);
+  }
+
+  // That lasts only for as long as some node is silent.
+  void add_voters() {
+    const Names waiting = names_of([](const Node& node) { return node.strict_waiting > 0; });
+    if (!waiting.empty())
+      warn(listed(waiting) + " cannot vote on strict keys until all nodes are back or given up");
   }
 
   void add_concerns() {

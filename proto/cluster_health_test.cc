@@ -75,6 +75,16 @@ TEST(ClusterHealth, DamagedReplicasAreNoCopies) {
   expect(cluster, Severity::kWarning, sentence);
 }
 
+TEST(ClusterHealth, NamesWhoWaitsForASilentNodeBeforeItVotes) {
+  ClusterFacts cluster = cluster_of(3);
+  cluster.nodes[2].strict_waiting = 64;
+  expect(cluster, Severity::kHealthy, "healthy: 3 nodes, every key has 3 copies");
+  cluster.nodes[1].is_reachable = false;
+  expect(cluster, Severity::kWarning,
+         "n2 is unreachable; every key still has 2 copies; reads and writes at ALL fail; n3 cannot "
+         "vote on strict keys until all nodes are back or given up");
+}
+
 TEST(ClusterHealth, AChangeOfMembersIsNoTrouble) {
   ClusterFacts cluster = cluster_of(4);
   cluster.nodes[3].replicas_filling = 12;

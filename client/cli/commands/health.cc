@@ -65,6 +65,9 @@ ClusterFacts facts_of(const std::vector<NodeStatus>& nodes) {
       node.is_skewed = report.skewed;
       node.replicas_filling = report.replicas_filling;
       node.replicas_damaged = report.replicas_unfit - report.replicas_filling;
+      for (const NodeReport::Number& number : report.numbers)
+        if (number.name == "strict_waiting")
+          node.strict_waiting = static_cast<std::uint64_t>(number.value);
       if (report.n > 0) facts.replicas = report.n;
       facts.partitions_moving = std::max(facts.partitions_moving, report.partitions_moving);
       facts.keys_different += report.scrub.different;

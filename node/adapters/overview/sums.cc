@@ -86,6 +86,7 @@ ClusterFacts::Node facts_of(const v1::ClusterOverview::Node& node,
   facts.disk_free_bytes = status.disk_free_bytes();
   facts.clock_skew_ms = status.clock_skew_ms();
   facts.is_skewed = status.skewed();
+  facts.strict_waiting = status.strict_waiting();
   facts.replicas_filling = status.replicas_filling();
   facts.replicas_damaged =
       status.replicas_unfit() - std::min(status.replicas_unfit(), status.replicas_filling());
