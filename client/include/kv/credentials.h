@@ -10,6 +10,7 @@
 #include <absl/status/statusor.h>
 
 #include <string>
+#include <string_view>
 
 namespace kv::client {
 
@@ -32,7 +33,9 @@ struct Credentials {
 // KV_PLAIN_PASSWORD=1. kInvalidArgument: the file has no password.
 absl::StatusOr<Credentials> credentials_from_environment();
 
-// The first line of a file, without its end. kInvalidArgument: it cannot be read, or that line is empty.
+// The first line of a text, without its end and without a byte order mark. kInvalidArgument: it is empty, or UTF-16.
+absl::StatusOr<std::string> password_in(std::string_view text);
+// Likewise of a file, which may be unreadable too.
 absl::StatusOr<std::string> read_password(const std::string& file);
 
 }  // namespace kv::client

@@ -28,13 +28,22 @@ absl::StatusOr<Credentials> credentials_from_environment() {
   return credentials;
 }
 
+absl::StatusOr<std::string> password_in(std::string_view text) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+    return absl::InvalidArgumentError("the password is in UTF-16; save it as UTF-8");
+  if (constexpr std::string_view kMark = "\xef\xbb\xbf"; text.starts_with(kMark))
+    text.remove_prefix(kMark.size());
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  if (line.empty()) return absl::InvalidArgumentError("there is no password in the first line");
+  return std::string(line);
+}
+
 absl::StatusOr<std::string> read_password(const std::string& file) {
   const absl::StatusOr<std::string> text = read_small_file("password file", file);
   if (!text.ok()) return text.status();
-  std::string line = text->substr(0, text->find_first_of("\r\n"));
-  if (!line.empty()) return line;
-  return absl::InvalidArgumentError(
-      absl::StrCat("the password file ", file, " has no password in its first line"));
+  absl::StatusOr<std::string> password = password_in(*text);
+  if (password.ok()) return password;
+  return absl::InvalidArgumentError(absl::StrCat(file, ": ", password.status().message()));
 }
 
 }  // namespace kv::client

@@ -23,3 +23,7 @@ for port in sys.argv[1:]:
             read(args=["bo:1"])
         with check.assertRaises(redis.exceptions.NoPermissionError):
             ada.mset({"ada:1": 0, "bo:1": 0})
+
+SECURED = {"username": "ada", "password": "of-ada", "ssl": True, "ssl_ca_certs": "ca.crt"}
+sentinel = redis.Sentinel([("127.0.0.1", port) for port in sys.argv[1:]], sentinel_kwargs=SECURED, **SECURED)
+check.assertEqual(sentinel.master_for("mymaster").acl_whoami(), "ada")

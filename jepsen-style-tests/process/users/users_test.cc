@@ -96,7 +96,7 @@ TEST_F(Users, RedisClientsLogInABackupKeepsPasswordsAndTheLogTellsOfIt) {
     must(
         shell("echo {} >package.json && npm install --no-audit --no-fund ioredis@6 && "
               "node \"$HERE/logins.js\"" +
-              port("n2")));
+              port("n2") + cluster_->node("n2").client));
 
   must(kv("root", "n1", "bucket create carts --policy lww"));
   must(kv("root", "n1", "bucket drop carts --yes"));
@@ -124,6 +124,18 @@ TEST_F(Users, RedisClientsLogInABackupKeepsPasswordsAndTheLogTellsOfIt) {
   EXPECT_THAT(log, AllOf(Not(HasSubstr("of-ada")), Not(HasSubstr("scrypt"))));
 }
 
+TEST_F(Users, PasswordFilesAreTakenAsWindowsSavesThem) {
+  const std::string marked = "\xef\xbb\xbfof-bo\r\n";
+  must(kv("root", "n1", "user add bo --new-password-file -", marked));
+  must(kv("bo", "n1", "whoami"));
+  write_file(dir_ / "marked", marked);
+  must(kv("", "n1", "--user bo whoami --password-file " + dir_ / "marked"));
+  write_file(dir_ / "wide", std::string("\xff\xfeo\0k\0", 6));
+  const Result refused = kv("root", "n1", "user set bo --new-password-file " + dir_ / "wide");
+  EXPECT_THAT(refused.err, HasSubstr("save it as UTF-8"));
+  must(kv("bo", "n1", "whoami"));
+}
+
 // The sides of the split run one after another.
 TEST_F(Users, ANodeAloneKnowsThemAnEmptyOneRefusesAndWhatWasTakenStaysGone) {
   cluster_->kill("n2");
@@ -138,6 +150,9 @@ TEST_F(Users, ANodeAloneKnowsThemAnEmptyOneRefusesAndWhatWasTakenStaysGone) {
     EXPECT_EQ(refused.code, kUnavailable) << refused;
   }
   EXPECT_THAT(cli("n3", "SET sneaked in"), HasSubstr("LOADING this node cannot know the users"));
+  for (const char* connects : {"AUTH root of-root", "HELLO 3", "INFO"})
+    EXPECT_EQ(cli("n3", connects), "")
+        << "libraries keep their commands, as for a node that is down";
 
   restart("n2");
   EXPECT_EQ(kv("", "n2", "get b --level one").code, kDenied);

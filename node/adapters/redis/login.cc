@@ -60,6 +60,11 @@ void RedisLogin::log_in(const std::string& name, const std::string& password,
 
 void RedisLogin::log_out() { set_proof({}); }
 
+bool RedisLogin::has_logged_in() const {
+  const std::lock_guard lock(mutex_);
+  return proof_.has_password_of_file || proof_.user.has_value();
+}
+
 void RedisLogin::set_proof(Proof proof) {
   const std::lock_guard lock(mutex_);
   proof_ = std::move(proof);

@@ -25,6 +25,7 @@ class RedisLogin {
   void log_in(const std::string& name, const std::string& password,
               const std::function<void(RedisReply)>& done);
   void log_out();
+  bool has_logged_in() const;  // with a password, which may no longer count
   bool has_default_password() const;
 
   // Nothing has to be checked or counted; without a lock.

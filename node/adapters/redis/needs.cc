@@ -87,9 +87,11 @@ std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database) {
 std::size_t requests_in(const redis::Args& args) {
   if (redis::find_several(args) != nullptr || args[0] == "WATCH" || args[0].starts_with("EVAL"))
     return std::max<std::size_t>(1, redis::keys_in(args).size());
+  // Among them all that libraries send to connect.
   const bool is_free =
       is_among(args[0], {"AUTH", "CLIENT", "DISCARD", "HELLO", "MULTI", "PING", "PUNSUBSCRIBE",
-                         "QUIT", "RESET", "SELECT", "UNSUBSCRIBE", "UNWATCH"});
+                         "QUIT", "RESET", "SELECT", "SENTINEL", "UNSUBSCRIBE", "UNWATCH"}) ||
+      (args[0] == "INFO" && args.size() == 1);
   return is_free ? 0 : 1;
 }
 

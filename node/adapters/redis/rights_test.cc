@@ -248,12 +248,24 @@ TEST_F(RedisRights, WhatIsTakenAwayReachesOpenConnections) {
   v1::SetUserRequest changed = auth::user_with("ada", "w=redis0");
   changed.set_password("new");
   ASSERT_EQ(as_admin(guard_, auth::set_user, changed), absl::StatusCode::kOk);
-  EXPECT_EQ(idle.ask("GET k|AUTH ada new"), "-NOAUTH Authentication required.|+OK|");
+  queued.send("GET k\r\nQUIT\r\n");
+  EXPECT_EQ(queued.read_to_end(), "-NOAUTH Authentication required.\r\n") << "libraries reconnect";
+  EXPECT_EQ(idle.ask("AUTH ada new|GET k"), "+OK|$-1|");
   ASSERT_EQ(remove_named(guard_, "ada"), absl::StatusCode::kOk);
-  EXPECT_EQ(idle.ask("GET k|RESET"), "-NOAUTH Authentication required.|+RESET|");
+  blocked.send("GET k\r\nQUIT\r\n");
+  EXPECT_THAT(blocked.read_to_end(), testing::EndsWith("-NOAUTH Authentication required.\r\n"));
+  EXPECT_EQ(idle.ask("RESET"), "+RESET|");
   ASSERT_EQ(require_login(guard_), absl::StatusCode::kOk);
   idle.send("GET k\r\nQUIT\r\n");
   EXPECT_THAT(idle.read_to_end(), StartsWith("-NOAUTH"));
+}
+
+TEST_F(RedisRights, AUserOfAnotherDatabaseMayAskForTheMaster) {
+  start_guarded();
+  set("ada", "w=redis5");
+  const std::uint64_t changes = guard_.catalog().changes();
+  EXPECT_THAT(as_ada("SENTINEL MASTERS"), StartsWith("*"));
+  EXPECT_EQ(guard_.catalog().changes(), changes) << "no database is made";
 }
 
 TEST_F(RedisRights, APatternBringsNoEventsOfOtherDatabases) {
@@ -278,8 +290,10 @@ TEST_F(RedisRights, ThePasswordOfTheFileCountsUntilThereIsAUserDefault) {
                     HasSubstr("|user default on ~* &* +@all|")));
   EXPECT_THAT(as_ada("CLIENT LIST"), AllOf(HasSubstr("user=ada"), Not(HasSubstr("user=default"))));
   set("default", "r=redis0");
-  EXPECT_THAT(client.ask("GET k|AUTH of-file|AUTH secret|SET k 1"),
-              testing::MatchesRegex("-NOAUTH.*-WRONGPASS.*OK.-NOPERM.*"));
+  client.send("GET k\r\nQUIT\r\n");
+  EXPECT_EQ(client.read_to_end(), "-NOAUTH Authentication required.\r\n");
+  EXPECT_THAT(once("AUTH of-file|AUTH secret|SET k 1"),
+              testing::MatchesRegex("-WRONGPASS.*OK.-NOPERM.*"));
   ASSERT_EQ(remove_named(guard_, "default"), absl::StatusCode::kOk);
   EXPECT_THAT(once("AUTH of-file"), StartsWith("-WRONGPASS"));
 }
@@ -300,6 +314,7 @@ TEST_F(RedisRights, OverItsRateAUserIsToldHowLongToWait) {
   set("bo", "w=*");
   EXPECT_THAT(as_ada("SELECT 0|INCR n"),
               testing::MatchesRegex(".OK.-THROTTLED ada is over .* try again in [0-9]{6} ms."));
+  EXPECT_THAT(as_ada("INFO|SENTINEL MASTERS"), Not(HasSubstr("-THROTTLED"))) << "it can connect";
   EXPECT_THAT(as_ada("MULTI|INCR n|EXEC|DISCARD"),
               AllOf(HasSubstr("QUEUED|-THROTTLED"), HasSubstr("DISCARD without MULTI")));
   EXPECT_EQ(once("AUTH bo secret|INCR n"), "+OK|:601|");

@@ -34,8 +34,6 @@ bool is_too_large(const RedisReply& reply) {
   return reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
 }
 
-RedisReply no_answer() { return RedisReply::list(Kind::kSequence, {}); }
-
 RedisReply no_such_database() { return RedisReply::error("ERR DB index is out of range"); }
 
 bool may_name_database(const RedisSession::Args& args) {
@@ -65,7 +63,7 @@ const std::vector<RedisSession::Own>& RedisSession::own_commands() {
         {"EVAL_RO", -3, &S::eval, true},
         {"EVALSHA_RO", -3, &S::eval, true},
         {"SCRIPT", -2, &S::script},
-        {"SENTINEL", -2, &S::sentinel, true},
+        {"SENTINEL", -2, &S::sentinel},
         {"SUBSCRIBE", -2, &S::subscribe},
         {"PSUBSCRIBE", -2, &S::subscribe},
         {"UNSUBSCRIBE", -1, &S::unsubscribe},
@@ -169,7 +167,7 @@ void RedisSession::execute(Args args, Instant now, Done done) {
     is_queue_broken_ |= queued_.has_value();
     done(std::move(error));
   };
-  if (RedisReply error = check_known(name); error.is_error()) return refuse(std::move(error));
+  if (RedisReply error = check_known(name); !error.is_null()) return refuse(std::move(error));
   if (meaning.is_unknown()) return refuse(unknown_command(args));
   args[0] = name;
   show_command(name, now);

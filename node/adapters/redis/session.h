@@ -179,7 +179,9 @@ class RedisSession {
   bool needs_several_keys(const Own& own) const;
   void check_watched(const std::vector<Watched>& watched, const Done& done) const;
 
-  // About users (session_users.cc). Each check returns an error, or null.
+  static RedisReply no_answer() { return RedisReply::list(RedisReply::Kind::kSequence, {}); }
+
+  // About users (session_users.cc). Each check returns what a refused command is answered, or null.
   bool wait_for_users(const Args& args, const Done& done);
   RedisReply check_known(const std::string& command);
   RedisReply check_rate(const Args& args);

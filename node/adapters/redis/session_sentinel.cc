@@ -6,7 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "node/adapters/peers/address.h"
 #include "node/adapters/redis/session.h"
+#include "node/base/limits.h"
 #include "node/coordinator/commands.h"
+#include "node/redis/grant.h"
 
 namespace kv {
 namespace {
@@ -41,9 +43,13 @@ void RedisSession::sentinel(const Args& args, const Done& done) {
     RedisReply master = described(name, *address);
     done(is_one ? std::move(master) : RedisReply::list(Kind::kArray, {std::move(master)}));
   };
-  // The home of a spread database is another one for each key.
-  if (!is_whole_) return answer({});
-  calls_.run(database(), {kHomeOf, "any"}, answer);
+  // Clients select no database before they ask, and their user may have rights only in another one.
+  if (login_->grant(redis_database(database_)) == redis::kGrantOfNothing) return answer({});
+  with_database(done, [this, answer] {
+    // The home of a spread database is another one for each key.
+    if (!is_whole_) return answer({});
+    calls_.run(database(), {kHomeOf, "any"}, answer);
+  });
 }
 
 }  // namespace kv

@@ -39,11 +39,15 @@ bool RedisSession::wait_for_users(const Args& args, const Done& done) {
 
 RedisReply RedisSession::check_known(const std::string& command) {
   if (login_->is_known()) return {};
-  // The connection ends: later commands would count on a SELECT or MULTI that was refused, and in a transaction AUTH would be queued.
-  if (queued_.has_value() || (access_.guard != nullptr && access_.guard->refuses_everybody()))
-    is_over_ = true;
-  else if (command == "AUTH" || command == "HELLO" || command == "QUIT" || command == "RESET")
+  const bool logs_in = command == "AUTH" || command == "HELLO";
+  const bool is_loading = access_.guard != nullptr && access_.guard->refuses_everybody();
+  // In a transaction AUTH would be queued.
+  if (!is_loading && !queued_.has_value() && (logs_in || command == "QUIT" || command == "RESET"))
     return {};
+  // The connection ends: later commands would count on a SELECT or MULTI that was refused, and libraries log in only when they connect.
+  is_over_ |= is_loading || queued_.has_value() || login_->has_logged_in();
+  // An error while it connects makes ioredis give up all commands that wait. It keeps them if the node seems down.
+  if (is_loading && (logs_in || command == "INFO")) return no_answer();
   return login_->check({auth::Need::Kind::kAnyUser});
 }
 

@@ -116,7 +116,8 @@ CommandEntry lock_command() {
   constexpr const char* kHelp = R"help(
 Takes the lock, runs COMMAND, and releases the lock when it has ended. Meanwhile
 kv renews the lock whenever a third of --ttl has passed. The lock is a key in a
-bucket of policy strict: "locks", unless --bucket names another than "default".
+bucket of policy strict: "locks", unless --bucket or KV_BUCKET names another
+than "default". Locks of one name in two buckets are two locks.
 
 COMMAND finds a number in KV_FENCE that is greater than that of each earlier
 holder. What it writes to should refuse smaller ones: docs/strict.md.

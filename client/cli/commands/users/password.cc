@@ -12,9 +12,8 @@ absl::StatusOr<std::string> password_line(Console& console) {
   std::string line;
   std::getline(console.in, line);
   console.in.clear();
-  if (line.ends_with('\r')) line.pop_back();
   if (line.empty()) return absl::InvalidArgumentError("the password is empty");
-  return line;
+  return client::password_in(line);
 }
 
 absl::StatusOr<std::string> ask_password(const std::string& question, Console& console) {
