@@ -23,6 +23,9 @@ constexpr std::uint64_t kManyServed = 50;  // between two upkeeps: what can wait
 // So long after damage was found here, another replica that has found some, too, has told of it.
 constexpr std::int64_t kDamageToldMs = 500;
 
+// A version of the topology that waits for partitions to be erased is tried again so soon. While the disk fails, that goes on.
+constexpr std::int64_t kErasedUs = 5'000;
+
 // What has to be stored. It comes again by anti-entropy.
 bool needs_room(const Message& message) {
   if (const auto* delta = std::get_if<Delta>(&message.body)) return is_value(delta->version);
@@ -378,6 +381,7 @@ Effects& Core::flush(Now now) {
   const bool maintained = maintain(step);
   strict_.flush(step);
   tell_damage(step);
+  const bool erases = !released_.empty();
   if (maintained) discard_damaged(step);  // last, for it erases what others may have read
   erase_released(step);                   // likewise
   if (maintained) report_moves(step);
@@ -397,7 +401,8 @@ Effects& Core::flush(Now now) {
                 to_keep_up_.empty() ? kNever : next_keep_up_});
   if (membership_.has_value())
     effects_.wake_at = std::min(effects_.wake_at, membership_->next_wake());
-  if (next_ring_ != nullptr) effects_.wake_at = after_us(now.mono, 1);
+  if (next_ring_ != nullptr)
+    effects_.wake_at = std::min(effects_.wake_at, after_us(now.mono, erases ? kErasedUs : 1));
   for (Envelope& envelope : effects_.messages) envelope.message.version = ring_.version();
   is_flushed_ = true;
   return effects_;

@@ -153,6 +153,8 @@ void Cluster::take_turn(std::size_t node, std::size_t shard) {
   Effects& effects = body.core->flush(now_at(node));
   KV_CHECK(effects.wake_at > now_,
            "a core that wants to be woken at once, without an event, would spin");
+  body.hurried = effects.wake_at <= after_us(now_, 1) ? body.hurried + 1 : 0;
+  KV_CHECK(body.hurried < 10'000, "so does one that wants the next microsecond, again and again");
   carry_out(node, shard, effects);
 }
 

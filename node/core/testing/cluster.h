@@ -280,6 +280,7 @@ class Cluster {
     std::vector<Event> inbox;
     bool turn_is_due = false;
     Instant wake_at = kNever;
+    int hurried = 0;  // turns in a row after which it had no time to rest
   };
   struct Node {
     std::unique_ptr<storage::MemoryEngine> engine;
