@@ -6,6 +6,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "jepsen-style-tests/simulation/coverage.h"
@@ -66,10 +67,11 @@ struct Hunt {
   std::uint64_t catches = 0;
   std::uint64_t seed = 0;  // of those that caught it the one with the fewest checks
   std::size_t checks = 0;  // of that seed
-  bool in_transcript = false;
+  std::string transcript;  // that shows it; empty: none
   std::map<Check, std::uint64_t> caught_by;
 
-  bool missed() const { return catches == 0 && !in_transcript; }
+  bool missed() const { return catches == 0 && transcript.empty(); }
+  std::string catcher() const { return catches > 0 ? std::to_string(seed) : transcript; }
 
   void add(std::uint64_t of_seed, const Violations& violations) {
     ++tried;
@@ -83,9 +85,8 @@ struct Hunt {
   }
 };
 
-// What is known to catch each planted bug, by its name: a seed, or 0 for the transcripts. A line each.
-constexpr const char* kTranscripts = "transcripts";
-using Catchers = std::map<std::string, std::uint64_t>;
+// What is known to catch each planted bug, by its name: a seed, or the file of a transcript. A line each.
+using Catchers = std::map<std::string, std::string>;
 
 Catchers read_catchers(const std::string& file) {
   std::ifstream in(file);
@@ -94,30 +95,31 @@ Catchers read_catchers(const std::string& file) {
     std::istringstream words(line);
     std::string bug, by;
     if (line.starts_with("#") || !(words >> bug >> by)) continue;
-    catchers[bug] = by == kTranscripts ? 0 : std::stoull(by);
+    catchers[bug] = by;
   }
   return catchers;
 }
 
 bool write_catchers(const std::string& file, const Catchers& catchers) {
   std::ofstream out(file);
-  out << "# The seed that catches each planted bug. `simulate planted --record` writes this "
+  out << "# The seed or transcript that catches each planted bug. `simulate planted --record` "
+         "writes this "
          "file.\n";
-  for (const auto& [bug, seed] : catchers)
-    out << bug << " " << (seed == 0 ? kTranscripts : std::to_string(seed)) << "\n";
+  for (const auto& [bug, by] : catchers) out << bug << " " << by << "\n";
   out.close();
   if (!out) absl::FPrintF(stderr, "simulate: cannot write %s\n", file);
   return out.good();
 }
 
 // The bug against what is known to catch it.
-Hunt repeat_catch(simulation::Bug bug, std::uint64_t seed, const std::string& transcripts) {
+Hunt repeat_catch(simulation::Bug bug, const std::string& by, const std::string& transcripts) {
   Hunt found;
   simulation::planted = bug;
-  if (seed == 0)
-    found.in_transcript = transcripts_differ(transcripts);
-  else
+  const std::filesystem::path file = std::filesystem::path(transcripts) / by;
+  if (std::uint64_t seed = 0; absl::SimpleAtoi(by, &seed))
     found.add(seed, try_plan(make_plan(seed), false).outcome.violations);
+  else if (std::filesystem::exists(file) && transcript_differs(file))
+    found.transcript = by;
   simulation::planted = simulation::Bug::kCount;
   return found;
 }
@@ -130,8 +132,13 @@ Hunt hunt(simulation::Bug bug, std::uint64_t first, std::uint64_t max_seeds, std
   Hunt found;
   std::uint64_t begun = 0;
   simulation::planted = bug;
-  found.in_transcript = transcripts_differ(transcripts);
-  if (found.in_transcript) max_seeds /= 4;
+  const std::vector<std::filesystem::path> files = transcripts_in(transcripts);
+  // Later ones are about fewer things, and mostly were written for one bug.
+  if (const auto shows = std::find_if(files.rbegin(), files.rend(), transcript_differs);
+      shows != files.rend()) {
+    found.transcript = shows->filename();
+    max_seeds /= 4;
+  }
   try_plans(
       jobs,
       [&](Plan& plan) {
@@ -152,8 +159,8 @@ void print_hunt(const std::string& bug, const Hunt& found, std::string_view text
   std::string by;
   for (const auto& [check, count] : found.caught_by)
     absl::StrAppend(&by, " ", std::string(name_of(check)), "(", count, ")");
-  if (found.in_transcript && found.catches == 0)
-    absl::PrintF("%-24s caught by a transcript\n", bug);
+  if (!found.transcript.empty() && found.catches == 0)
+    absl::PrintF("%-24s caught by transcript %s\n", bug, found.transcript);
   else if (found.missed())
     absl::PrintF("%-24s NOT CAUGHT in %d seeds: %s\n", bug, found.tried, std::string(text));
   else
@@ -251,7 +258,7 @@ int find_planted(const PlantedOptions& options) {
   const std::string& name = options.name;
   const std::vector<std::uint64_t> kept = read_kept(options.kept);
   const Catchers known_catchers = read_catchers(options.catchers);
-  Catchers catchers;
+  Catchers catchers = name.empty() ? Catchers() : known_catchers;
   std::map<Check, std::string> only_by;  // the bugs that no other check catches
   std::size_t missed = 0;
   std::size_t searched = 0;
@@ -263,14 +270,14 @@ int find_planted(const PlantedOptions& options) {
     const auto which = static_cast<simulation::Bug>(bug);
     const auto catcher = known_catchers.find(bug_name);
     Hunt found;
-    if (!options.record && catcher != known_catchers.end())
+    if (catcher != known_catchers.end())
       found = repeat_catch(which, catcher->second, options.transcripts);
     if (found.missed()) {
       ++searched;
       found =
           hunt(which, options.first, options.max_seeds, options.jobs, kept, options.transcripts);
     }
-    if (!found.missed()) catchers[bug_name] = found.catches > 0 ? found.seed : 0;
+    if (!found.missed()) catchers[bug_name] = found.catcher();
     print_hunt(bug_name, found, simulation::kBugTexts[bug]);
     missed += found.missed() ? 1U : 0U;
     if (found.caught_by.size() == 1)
@@ -286,8 +293,8 @@ int find_planted(const PlantedOptions& options) {
         "\nOf %d bugs nothing that catches them was recorded, or it does no longer: they took a "
         "search.\n`simulate planted --record` records what catches them now.\n",
         searched);
+  if (options.record && !write_catchers(options.catchers, catchers)) return 1;
   if (!name.empty()) return missed == 0 ? 0 : 1;
-  if (options.record && missed == 0 && !write_catchers(options.catchers, catchers)) return 1;
   absl::PrintF("\n%d planted bugs, %d not caught\n", known, missed);
   print_sole_catchers(only_by);
   return missed == 0 ? 0 : 1;

@@ -24,7 +24,7 @@ struct PlantedOptions {
   std::uint64_t first = 1;
   std::uint64_t max_seeds = 3000;  // that a search tries
   std::size_t jobs = 1;
-  bool record = false;        // search for all, and write what was found to `catchers`
+  bool record = false;        // write what was found to `catchers`
   std::string catchers{};     // the file that says which seed catches which bug
   std::string kept{};         // the file of seeds that once found something
   std::string transcripts{};  // the folder: some bugs show nowhere else

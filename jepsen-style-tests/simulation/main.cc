@@ -59,15 +59,13 @@ void add_planted(CLI::App& app, Arguments& a) {
       "planted",
       "Switches planted bugs on, one after another: each must be caught, by the seed that is known "
       "to catch it. Tells which bugs each check alone caught");
-  CLI::Option* name = planted->add_option("NAME", a.planted.name, "Only this one");
+  planted->add_option("NAME", a.planted.name, "Only this one");
   planted->add_option("--max-seeds", a.planted.max_seeds,
                       "Where no seed is known: give up after so many; default 3000");
   planted->add_option("--first", a.planted.first,
                       "The first of them; those from 800 on have nodes that join and leave");
-  planted
-      ->add_flag("--record", a.planted.record,
-                 "Search for each anew, and write the seeds to simulation/planted_seeds.txt")
-      ->excludes(name);
+  planted->add_flag("--record", a.planted.record,
+                    "Write what catches each to simulation/planted_seeds.txt");
   add_jobs(planted, a);
   planted->callback([&a] {
     a.planted.jobs = a.run.jobs;

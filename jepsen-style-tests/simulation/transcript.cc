@@ -614,11 +614,16 @@ std::string replay_transcript(const std::string& text) {
   return out;
 }
 
-int run_transcripts(const std::string& folder, bool rewrite) {
+std::vector<std::filesystem::path> transcripts_in(const std::string& folder) {
   std::vector<std::filesystem::path> files;
   for (const auto& entry : std::filesystem::directory_iterator(folder))
     if (entry.path().extension() == ".txt") files.push_back(entry.path());
   std::sort(files.begin(), files.end());
+  return files;
+}
+
+int run_transcripts(const std::string& folder, bool rewrite) {
+  const std::vector<std::filesystem::path> files = transcripts_in(folder);
   std::size_t differing = 0;
   for (const auto& file : files) {
     const std::string expected = read_file(file);
@@ -641,13 +646,14 @@ int run_transcripts(const std::string& folder, bool rewrite) {
   return (differing == 0 || rewrite) && !files.empty() ? 0 : 1;
 }
 
-bool transcripts_differ(const std::string& folder) {
+bool transcript_differs(const std::filesystem::path& file) {
+  const std::string expected = read_file(file);
   std::fflush(stdout);
   const pid_t child = fork();
   if (child == 0) {
     std::freopen("/dev/null", "w", stdout);
     std::freopen("/dev/null", "w", stderr);
-    _exit(run_transcripts(folder, false));
+    _exit(replay_transcript(expected) == expected ? 0 : 1);
   }
   int status = 0;
   return child > 0 && waitpid(child, &status, 0) == child &&

@@ -14,7 +14,9 @@
 //   clock NODE OFFSET_MS   run MS   show KEY   converge   warnings   clocks   logs   conflicts
 #pragma once
 
+#include <filesystem>
 #include <string>
+#include <vector>
 
 namespace kv::sim {
 
@@ -24,7 +26,9 @@ std::string replay_transcript(const std::string& text);
 // Replays every *.txt in the folder. Prints what differs, or rewrites the files. 0 if nothing differed.
 int run_transcripts(const std::string& folder, bool rewrite);
 
-// True if any differs; in a process of its own.
-bool transcripts_differ(const std::string& folder);
+std::vector<std::filesystem::path> transcripts_in(const std::string& folder);  // by name
+
+// In a process of its own.
+bool transcript_differs(const std::filesystem::path& file);
 
 }  // namespace kv::sim
