@@ -145,24 +145,45 @@ TEST_F(StrictTest, ClientsAreServedWhileManyKeysExpire) {
   EXPECT_EQ(cluster_.expired(0), 0U);
 }
 
-TEST_F(StrictTest, LargeValuesThatExpireTogetherTakeTurns) {
-  constexpr std::size_t kValues = 40;
-  const std::string large(1 << 20, 'v');
-  const Instant end = after_ms(cluster_.now(), 5000);
-  for (std::size_t i = 0; i < kValues; ++i) {
-    const WriteOptions until_then{.token = {}, .ttl_ms = elapsed_us(cluster_.now(), end) / 1000};
-    ASSERT_EQ(cluster_.write_now(0, "strict:" + std::to_string(i), large, until_then).outcome,
-              Outcome::kApplied);
+class LargeValuesThatExpire : public StrictTest {
+ protected:
+  LargeValuesThatExpire() { cluster_.run_for(10'000); }
+
+  void write_and_wait_until_just_before_their_end() {
+    const std::string large(1 << 20, 'v');
+    const Instant end = after_ms(cluster_.now(), 5000);
+    const auto left_ms = [&] { return elapsed_us(cluster_.now(), end) / 1000; };
+    for (int i = 0; i < 40; ++i) {
+      const WriteOptions until_then{.token = {}, .ttl_ms = left_ms()};
+      ASSERT_EQ(cluster_.write_now(0, "strict:" + std::to_string(i), large, until_then).outcome,
+                Outcome::kApplied);
+    }
+    cluster_.run_for(left_ms() - 100);
   }
-  std::uint64_t most = 0;
-  cluster_.run_for(elapsed_us(cluster_.now(), end) / 1000 - 100);
-  while (cluster_.now() < after_ms(end, 2000)) {
-    cluster_.run_for(1);
-    for (std::size_t node = 0; node < 3; ++node)
-      most = std::max(most, cluster_.status(node).pending_requests);
+  void expect_few_rounds_at_a_time() {
+    std::uint64_t most = 0;
+    for (int ms = 0; ms < 5000; ++ms) {
+      cluster_.run_for(1);
+      for (std::size_t node = 0; node < 3; ++node)
+        most = std::max(most, cluster_.status(node).pending_requests);
+    }
+    EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0U), ::testing::Le(12U)));
+    EXPECT_EQ(cluster_.expired(0), 0U);
   }
-  EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0U), ::testing::Le(12U)));
-  EXPECT_EQ(cluster_.expired(0), 0U);
+};
+
+TEST_F(LargeValuesThatExpire, TakeTurns) {
+  write_and_wait_until_just_before_their_end();
+  expect_few_rounds_at_a_time();
+}
+
+TEST_F(LargeValuesThatExpire, TakeTurnsWhenAReplicaReturns) {
+  cluster_.isolate(2);
+  cluster_.run_for(100);
+  write_and_wait_until_just_before_their_end();
+  cluster_.run_for(5000);
+  cluster_.heal_all();
+  expect_few_rounds_at_a_time();
 }
 
 TEST_F(StrictTest, ALargeValueOnASlowLineIsProposedOnce) {

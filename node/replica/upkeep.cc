@@ -107,7 +107,12 @@ absl::Status Replica::prune_run(Transaction& tx, WallMs wall, Clock::Run run) {
     if (!object.ok()) return object.status();
     forget(dots_of_run({run.actor, run.first, dot.counter}));
     run.first = dot.counter + 1;
-    drop_perished(tx, wall, key, *std::move(object));
+    // To expire takes a strict value a round of votes, and drop_due() begins only as many as there is room for.
+    if (const auto& all = object->versions;
+        all.size() == 1 && all.front().lineage && is_expired(all.front(), wall))
+      drop_later(tx.batch, key, all.front().expires);
+    else
+      drop_perished(tx, wall, key, *std::move(object));
   }
   if (run.first <= run.last) forget(dots_of_run(run));
   return absl::OkStatus();

@@ -1,5 +1,6 @@
 #include "node/adapters/peers/listener.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -87,6 +88,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   void send_away() {
     stop_waiting();
     boost::system::error_code ignored;
+    socket.shutdown(tcp::socket::shutdown_both, ignored);  // for a copy, too
     socket.close(ignored);
     if (connection != nullptr) connection->close("it does not say who it is");
   }
@@ -127,12 +129,14 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
       return;
     }
     if (is_plain_http2) {
-      if (is_low) return send_away();  // gRPC would keep it for as long as the other end likes
-      stop_waiting();
       boost::system::error_code ignored;
       socket.set_option(tcp::no_delay(true), ignored);
       socket.native_non_blocking(true, ignored);
-      return listener.handlers.take_older(socket.release());
+      // gRPC would keep it for as long as the other end likes. So a low one stays a stranger, and gRPC gets a copy.
+      if (!is_low) stop_waiting();
+      const int given =
+          is_low ? ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0) : socket.release();
+      return given >= 0 ? listener.handlers.take_older(given) : send_away();
     }
     connection = std::make_shared<Connection>(std::move(socket), 0, std::move(filter));
     listener.open.insert(connection);

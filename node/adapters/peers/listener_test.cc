@@ -7,6 +7,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
+#include <future>
+#include <limits>
 
 #include "node/adapters/peers/control.h"
 #include "node/messages/frames.h"
@@ -55,6 +57,30 @@ TEST(PeerListener, AnswersHeartbeatsWhileALargeMessageIsStillComing) {
     heard.erase(0, heard.size() - left.size());
   }
   EXPECT_EQ(answers, 3) << "to one heartbeat, while the message was not whole";
+}
+
+TEST(PeerListener, WithoutFreeDescriptorsGrpcGetsConnectionsButKeepsFew) {
+  const Ring ring = Ring::make({{"n1", ""}, {"n2", ""}}, 4, 2).value();
+  PeerGate gate({.cluster = "c", .node = "n1", .ring_digest = ring.digest()}, ring);
+  std::array<std::promise<int>, 20> promised;
+  std::size_t next = 0;
+  PeerListener listener(gate, {[](NodeIndex, std::string_view) {},
+                               [&](int socket) { promised.at(next++).set_value(socket); }});
+  ASSERT_TRUE(listener.start("127.0.0.1:0", std::numeric_limits<int>::max()).ok());
+  boost::asio::io_context io;
+  std::vector<tcp::socket> callers;
+  std::vector<int> given;
+  for (std::promise<int>& each : promised) {
+    callers.emplace_back(io).connect(
+        {boost::asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(listener.port())});
+    boost::asio::write(callers.back(), boost::asio::buffer("PRI ", 4));
+    given.push_back(each.get_future().get());
+  }
+  listener.stop();
+  const auto is_open = [](int socket) { return ::send(socket, "x", 1, MSG_NOSIGNAL) == 1; };
+  EXPECT_TRUE(is_open(given.back()));
+  EXPECT_LE(std::count_if(given.begin(), given.end(), is_open), 8);
+  for (const int socket : given) ::close(socket);
 }
 
 }  // namespace

@@ -139,6 +139,9 @@ absl::Status Listener::start(const Options& options, const std::vector<grpc::Ser
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, static_cast<int>(kMaxMetadataBytes));
   if (options.max_held_bytes != 0)
     builder.SetResourceQuota(grpc::ResourceQuota().Resize(options.max_held_bytes));
+  // Of other nodes, which call often. A client that has mistaken the port must not stay.
+  constexpr int kIdleMs = 10'000;
+  if (options.address.empty()) builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kIdleMs);
   for (grpc::Service* service : services) builder.RegisterService(service);
   builder.RegisterService(&health_);
   std::unique_ptr<Acceptor> acceptor;
