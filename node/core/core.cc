@@ -177,7 +177,7 @@ void Core::forget_votes(Replica& replica) const {
 
 void Core::exchange_wanted(Step& step) {
   for (const auto& [partition, repair] : std::exchange(step.outbox.repairs, {}))
-    on_repair(step, partition, repair);
+    if (!is_short_of_room_) on_repair(step, partition, repair);
   for (const auto& [partition, node] : std::exchange(step.outbox.exchanges, {}))
     replication_->exchange(step, node, partition);
 }

@@ -106,6 +106,17 @@ bool is_bulk(const Message& message) {
   std::abort();
 }
 
+// A commit that fails costs all requests under way. So for so long after one, peers are not heard if that would take another.
+constexpr std::int64_t kFullMs = 5'000;
+
+bool is_to_be_stored(const Message& message) {
+  if (const auto* ask = std::get_if<StrictAsk>(&message.body)) return ask->ballot != Hlc{};
+  return std::holds_alternative<Delta>(message.body) ||
+         std::holds_alternative<SyncPage>(message.body) ||
+         std::holds_alternative<Repair>(message.body) ||
+         std::holds_alternative<StrictTake>(message.body);
+}
+
 }  // namespace
 
 struct Shard::Impl {
@@ -176,6 +187,7 @@ struct Shard::Impl {
   std::vector<Queued> taken;
   std::deque<Queued> backlog;     // taken from bulk_queue
   bool is_short_of_room = false;  // as the core was told
+  Instant full_until{};           // a commit has failed lately
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
   std::uint64_t shown = 0;        // version of the topology
@@ -331,6 +343,8 @@ void Shard::Impl::take(Queued& item, Now at) {
     take_request(*asked, at);
   } else if (auto* received = std::get_if<Received>(&item)) {
     if (is_anti_entropy(received->message.message)) anti_entropy_bytes_received += received->bytes;
+    if (is_short_of_room && at.mono < full_until && is_to_be_stored(received->message.message))
+      return;
     core->step(std::move(received->message), at);
   } else if (auto* peer_up = std::get_if<PeerUp>(&item)) {
     up[peer_up->peer.value] = true;
@@ -499,6 +513,8 @@ void Shard::Impl::start_over(const absl::Status& why) {
   for (std::size_t i = 0; i < up.size(); ++i)
     if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, now());
   is_short_of_room = false;  // the new core has not been told
+  look_for_room(now());
+  full_until = after_ms(monotonic_now(), kFullMs);
   for (Asked& read : reads) take_request(read, now());
   wake_up_at(monotonic_now());
 }

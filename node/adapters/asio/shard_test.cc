@@ -95,11 +95,11 @@ class ShardTest : public testing::Test {
     return promise->get_future();
   }
 
-  std::future<ClientReadReply> get(const std::string& name) {
+  std::future<ClientReadReply> get(const std::string& name, Level level = Level::kOne) {
     const auto promise = std::make_shared<std::promise<ClientReadReply>>();
-    EXPECT_TRUE(shard_->submit(
-        ClientGet{0, kP, key_of(name), Level::kOne, after_ms(monotonic_now(), kLongMs)},
-        [promise](ClientReadReply reply) { promise->set_value(std::move(reply)); }));
+    EXPECT_TRUE(
+        shard_->submit(ClientGet{0, kP, key_of(name), level, after_ms(monotonic_now(), kLongMs)},
+                       [promise](ClientReadReply reply) { promise->set_value(std::move(reply)); }));
     return promise->get_future();
   }
 
@@ -488,6 +488,39 @@ TEST_F(ShardTest, ANearlyFullDiskTakesWhatMakesRoom) {
   EXPECT_EQ(await(submit(deletion)).outcome, Outcome::kApplied);
   engine_.set_room(true);
   EXPECT_EQ(await(submit(write_of("more"))).outcome, Outcome::kApplied);
+}
+
+TEST_F(ShardTest, AReadAtAFullDiskDoesWithoutItsRepair) {
+  start(2);
+  settle();
+  engine_.set_room(false);
+  set_full(true);
+  auto read = get("missed", Level::kQuorum);
+  settle();
+  const Dot dot{Actor{9}, 1};
+  ReadReply answer;
+  answer.request = sent<ReadRequest>(kPeer).at(0).request;
+  answer.object.versions.push_back({dot, Hlc{5}, "v", {}});
+  answer.clock = Clock{dot};
+  const std::uint64_t commits = engine_.commits().arrived();
+  shard_->post(FromPeer{kPeer, {kP, std::move(answer)}}, 10);
+  EXPECT_EQ(await(std::move(read)).items.at(0).versions.at(0).value, "v");
+  EXPECT_EQ(engine_.commits().arrived(), commits);
+}
+
+TEST_F(ShardTest, AfterACommitHasFailedPeersCauseNoMoreOfThem) {
+  start(2);
+  ASSERT_EQ(await(submit(write_of("k"))).outcome, Outcome::kApplied);
+  engine_.set_room(false);
+  set_full(true);
+  ClientWrite deletion = write_of("k");
+  deletion.value.reset();
+  ASSERT_EQ(await(submit(deletion)).outcome, Outcome::kNotApplied);
+  const std::uint64_t commits = engine_.commits().arrived();
+  const Dot dot{Actor{9}, 1};
+  shard_->post(FromPeer{kPeer, {kP, Delta{key_of("k"), {dot, Hlc{5}, {}, {}}, Clock{dot}}}}, 0);
+  EXPECT_EQ(value_of("k"), "v of k");
+  EXPECT_EQ(engine_.commits().arrived(), commits);
 }
 
 // The core that asked for the sync is no more when it ends.

@@ -13,8 +13,11 @@ DiskReserve::DiskReserve(std::string dir, std::uint64_t reserve_bytes)
     : dir_(std::move(dir)), reserve_bytes_(reserve_bytes), unchecked_bytes_(reserve_bytes) {}
 
 std::uint64_t DiskReserve::free_bytes() const {
-  const bool is_fresh = unchecked_bytes_ < reserve_bytes_ / 16 && free_bytes_ >= reserve_bytes_;
+  const std::time_t now = std::time(nullptr);
+  const bool is_fresh =
+      unchecked_bytes_ < reserve_bytes_ / 16 && free_bytes_ >= reserve_bytes_ && asked_at_ == now;
   if (is_fresh) return free_bytes_;
+  asked_at_ = now;
   struct statvfs disk = {};
   if (::statvfs(dir_.c_str(), &disk) != 0) return UINT64_MAX;  // the write itself will tell
   free_bytes_ = std::uint64_t{disk.f_bavail} * disk.f_frsize;

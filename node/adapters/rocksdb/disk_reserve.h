@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <ctime>
 #include <string>
 
 #include "absl/status/status.h"
@@ -25,7 +26,8 @@ class DiskReserve {
   absl::Status admit(std::uint64_t bytes);
 
  private:
-  // Asks the file system once per sixteenth of the reserve, and at every call while less than the reserve is free.
+  // Asks the file system once per sixteenth of the reserve; once a second, since other programs write too; and at every call while less
+  // than the reserve is free.
   std::uint64_t free_bytes() const;
   absl::Status refusal(std::uint64_t free) const;
 
@@ -34,6 +36,7 @@ class DiskReserve {
   // Admitted since the file system was last asked.
   mutable std::atomic<std::uint64_t> unchecked_bytes_;
   mutable std::atomic<std::uint64_t> free_bytes_ = 0;  // then
+  mutable std::atomic<std::time_t> asked_at_ = 0;
 };
 
 }  // namespace kv::storage
