@@ -133,7 +133,9 @@ class Report {
   void add_voters() {
     const Names waiting = names_of([](const Node& node) { return node.strict_waiting > 0; });
     if (!waiting.empty())
-      warn(listed(waiting) + " cannot vote on strict keys until all nodes are back or given up");
+      warn(listed(waiting) +
+           " cannot vote until all nodes are back or given up, so reads and writes of strict keys "
+           "may fail");
   }
 
   void add_concerns() {

@@ -82,7 +82,7 @@ TEST(ClusterHealth, NamesWhoWaitsForASilentNodeBeforeItVotes) {
   cluster.nodes[1].is_reachable = false;
   expect(cluster, Severity::kWarning,
          "n2 is unreachable; every key still has 2 copies; reads and writes at ALL fail; n3 cannot "
-         "vote on strict keys until all nodes are back or given up");
+         "vote until all nodes are back or given up, so reads and writes of strict keys may fail");
 }
 
 TEST(ClusterHealth, AChangeOfMembersIsNoTrouble) {

@@ -29,7 +29,7 @@ absl::StatusOr<Credentials> credentials_from_environment() {
 }
 
 absl::StatusOr<std::string> password_in(std::string_view text) {
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff") || text.find('\0') < 2)
     return absl::InvalidArgumentError("the password is in UTF-16; save it as UTF-8");
   if (constexpr std::string_view kMark = "\xef\xbb\xbf"; text.starts_with(kMark))
     text.remove_prefix(kMark.size());

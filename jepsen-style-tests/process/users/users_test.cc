@@ -130,9 +130,12 @@ TEST_F(Users, PasswordFilesAreTakenAsWindowsSavesThem) {
   must(kv("bo", "n1", "whoami"));
   write_file(dir_ / "marked", marked);
   must(kv("", "n1", "--user bo whoami --password-file " + dir_ / "marked"));
-  write_file(dir_ / "wide", std::string("\xff\xfeo\0k\0", 6));
-  const Result refused = kv("root", "n1", "user set bo --new-password-file " + dir_ / "wide");
-  EXPECT_THAT(refused.err, HasSubstr("save it as UTF-8"));
+  for (const std::string& other :
+       {std::string("\xff\xfeo\0k\0", 6), std::string("o\0k\0", 4), std::string("p\xe4ss")}) {
+    write_file(dir_ / "other", other);
+    const Result refused = kv("root", "n1", "user set bo --new-password-file " + dir_ / "other");
+    EXPECT_THAT(refused.err, HasSubstr("save it as UTF-8"));
+  }
   must(kv("bo", "n1", "whoami"));
 }
 

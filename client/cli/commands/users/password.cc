@@ -4,6 +4,7 @@
 
 #include "client/cli/commands/advice.h"
 #include "client/cli/commands/terminal.h"
+#include "client/cli/text/utf8.h"
 
 namespace kv::cli {
 namespace {
@@ -22,6 +23,12 @@ absl::StatusOr<std::string> ask_password(const std::string& question, Console& c
   absl::StatusOr<std::string> line = password_line(console);
   console.err << "\n";
   return line;
+}
+
+// Or nobody could type it.
+absl::StatusOr<std::string> if_utf8(absl::StatusOr<std::string> password) {
+  if (!password.ok() || is_utf8(*password)) return password;
+  return absl::InvalidArgumentError("the new password is no text in UTF-8; save it as UTF-8");
 }
 
 }  // namespace
@@ -45,9 +52,9 @@ absl::StatusOr<std::string> own_password(const Options& options, Console& consol
 
 absl::StatusOr<std::string> new_password(const std::string& user, const std::string& file,
                                          Console& console) {
-  if (!file.empty() && file != "-") return client::read_password(file);
+  if (!file.empty() && file != "-") return if_utf8(client::read_password(file));
   if (!has_person(console)) {
-    if (file == "-") return password_line(console);
+    if (file == "-") return if_utf8(password_line(console));
     return absl::InvalidArgumentError(
         "there is no terminal to ask for the password: --new-password-file FILE, or --no-password "
         "for a user with a certificate");

@@ -68,10 +68,13 @@ ExitCode restore_users(const std::string& file, const Options& options, client::
       console.err << user.name << (added.ok() ? " is added\n" : " is there, and stays as it is\n");
   }
   if (!saved->login_required) return kOk;
-  if (const auto failure = client.require_login(true, user_options(options)); failure.has_value())
+  if (auto failure = client.require_login(true, user_options(options)); failure.has_value()) {
+    if (failure->code == absl::StatusCode::kUnauthenticated)
+      failure->message = "log in as one of the admins for that";
     return fail(
         "the users are there, but the cluster is open until an admin runs kv login required",
         *failure);
+  }
   if (options.output != OutputFormat::kJson) console.err << login_text(true) << "\n";
   return kOk;
 }
