@@ -160,21 +160,21 @@ class LargeValuesThatExpire : public StrictTest {
     }
     cluster_.run_for(left_ms() - 100);
   }
-  void expect_few_rounds_at_a_time() {
+  void expect_at_a_time_at_most(std::uint64_t limit) {
     std::uint64_t most = 0;
     for (int ms = 0; ms < 5000; ++ms) {
       cluster_.run_for(1);
       for (std::size_t node = 0; node < 3; ++node)
         most = std::max(most, cluster_.status(node).pending_requests);
     }
-    EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0U), ::testing::Le(12U)));
+    EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0U), ::testing::Le(limit)));
     EXPECT_EQ(cluster_.expired(0), 0U);
   }
 };
 
 TEST_F(LargeValuesThatExpire, TakeTurns) {
   write_and_wait_until_just_before_their_end();
-  expect_few_rounds_at_a_time();
+  expect_at_a_time_at_most(12);
 }
 
 TEST_F(LargeValuesThatExpire, TakeTurnsWhenAReplicaReturns) {
@@ -183,7 +183,7 @@ TEST_F(LargeValuesThatExpire, TakeTurnsWhenAReplicaReturns) {
   write_and_wait_until_just_before_their_end();
   cluster_.run_for(5000);
   cluster_.heal_all();
-  expect_few_rounds_at_a_time();
+  expect_at_a_time_at_most(36);  // they are overdue, so all three replicas ask the coordinator
 }
 
 TEST_F(StrictTest, ALargeValueOnASlowLineIsProposedOnce) {
