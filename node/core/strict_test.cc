@@ -34,9 +34,9 @@ class StrictTest : public ::testing::Test {
         {.token = {}, .request_id = id, .is_first_attempt = is_first, .adds = true});
   }
   WriteResult replace(Hlc fence, const std::string& value, const std::string& id = "") {
-    return cluster_.write_now(
-        1, kLock, value,
-        {.token = Token{{}, fence}, .condition = Condition::kCurrent, .request_id = id});
+    WriteOptions if_current{.token = {}, .condition = Condition::kCurrent, .request_id = id};
+    if_current.token.emplace().hlc = fence;  // g++ 12 takes a moved empty token for uninitialised
+    return cluster_.write_now(1, kLock, value, if_current);
   }
   std::string ask(std::vector<std::string> args) {
     return redis::say(cluster_.strict_command_now(2, std::move(args)));
