@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/src/secure/tls_files.h"
+#include "proto/password_text.h"
 
 namespace kv::client {
 
@@ -29,11 +30,9 @@ absl::StatusOr<Credentials> credentials_from_environment() {
 }
 
 absl::StatusOr<std::string> password_in(std::string_view text) {
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff") || text.find('\0') < 2)
+  if (is_utf16(text))
     return absl::InvalidArgumentError("the password is in UTF-16; save it as UTF-8");
-  if (constexpr std::string_view kMark = "\xef\xbb\xbf"; text.starts_with(kMark))
-    text.remove_prefix(kMark.size());
-  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  const std::string_view line = first_line_of(text);
   if (line.empty()) return absl::InvalidArgumentError("there is no password in the first line");
   return std::string(line);
 }

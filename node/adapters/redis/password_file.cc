@@ -2,10 +2,8 @@
 
 #include <fstream>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/string_view.h"
-#include "absl/strings/strip.h"
+#include "proto/password_text.h"
 
 namespace kv {
 
@@ -17,11 +15,9 @@ absl::StatusOr<std::string> read_password(const std::string& path) {
   if (!file) return wrong(" cannot be read");
   std::string line;
   std::getline(file, line);
-  if (absl::StartsWith(line, "\xff\xfe") || absl::StartsWith(line, "\xfe\xff"))
+  if (is_utf16(line))
     return wrong(" is UTF-16, so no client could give its password; save it as UTF-8");
-  absl::string_view password = line;
-  absl::ConsumePrefix(&password, "\xef\xbb\xbf");
-  absl::ConsumeSuffix(&password, "\r");
+  const std::string_view password = first_line_of(line);
   if (password.empty()) return wrong(" has no password in its first line");
   return std::string(password);
 }

@@ -30,6 +30,7 @@ TEST(PasswordFile, IsRefusedWithItsNameAndTheReason) {
   for (const char* content : {"", "\n", "\r\n", "\xef\xbb\xbf\r\n"})
     EXPECT_THAT(refusal(content), HasSubstr("password has no password in its first line"));
   EXPECT_THAT(refusal(std::string("\xff\xfes\0\r\0\n\0", 8)), HasSubstr("save it as UTF-8"));
+  EXPECT_THAT(refusal(std::string("s\0\r\0\n\0", 6)), HasSubstr("save it as UTF-8"));
   EXPECT_THAT(std::string(read_password("/nowhere/password").status().message()),
               HasSubstr("/nowhere/password cannot be read"));
 }
