@@ -26,13 +26,6 @@ constexpr std::int64_t kDamageToldMs = 500;
 // A version of the topology that waits for partitions to be erased is tried again so soon. While the disk fails, that goes on.
 constexpr std::int64_t kErasedUs = 5'000;
 
-// What has to be stored. It comes again by anti-entropy.
-bool needs_room(const Message& message) {
-  if (const auto* delta = std::get_if<Delta>(&message.body)) return is_value(delta->version);
-  return std::holds_alternative<SyncPage>(message.body) ||
-         std::holds_alternative<Repair>(message.body);
-}
-
 // What a damaged replica still takes notice of: what others have, and what they ask for.
 bool helps_others(const Message& message) {
   return std::holds_alternative<Ack>(message.body) || std::holds_alternative<Probe>(message.body) ||
@@ -210,9 +203,23 @@ void Core::take_held(Step& step, NodeIndex from) {
   for (Message& message : held_.take(from)) take(step, from, message);
 }
 
-void Core::take(Step& step, NodeIndex from, Message& message) {
+// What is left out comes again by anti-entropy, or with the next round of votes.
+bool Core::has_room_for(const Message& message, Instant now) const {
+  if (!is_short_of_room_) return true;
+  const auto* delta = std::get_if<Delta>(&message.body);
+  const bool is_repair = std::holds_alternative<SyncPage>(message.body) ||
+                         std::holds_alternative<Repair>(message.body);
+  if (now < full_until_) {
+    if (const auto* ask = std::get_if<StrictAsk>(&message.body)) return ask->ballot == Hlc{};
+    return delta == nullptr && !is_repair && !std::holds_alternative<StrictTake>(message.body);
+  }
   // The catalog is small, and a right that was taken away has to count here too.
-  if (is_short_of_room_ && message.partition != ring_.catalog() && needs_room(message)) return;
+  if (message.partition == ring_.catalog()) return true;
+  return delta != nullptr ? !is_value(delta->version) : !is_repair;
+}
+
+void Core::take(Step& step, NodeIndex from, Message& message) {
+  if (!has_room_for(message, step.now.mono)) return;
   if (handle_for_coordinator(step, from, message)) return;
   const auto it = replicas_.find(message.partition);
   // It talks about a partition that is not ours to share, or not any more.

@@ -78,6 +78,7 @@ struct WallHeard {
 };
 struct RoomChanged {
   std::string shortage;  // why there is hardly any disk space; empty: there is enough
+  Instant full_until{};  // a commit has failed for it: so long there is none at all
 };
 struct NewTopology {
   std::shared_ptr<const Ring> ring;  // as it is from now on; is on the disk
@@ -185,11 +186,13 @@ class Core {
   void handle(Step& step, FromPeer& event);
   void take(Step& step, NodeIndex from, Message& message);
   void take_held(Step& step, NodeIndex from);
+  bool has_room_for(const Message& message, Instant now) const;
   void handle(Step& step, PeerUp& event);
   void handle(Step& step, PeerDown& event);
   void handle(Step& step, WallHeard& event);
   void handle(Step&, RoomChanged& event) {
     is_short_of_room_ = !event.shortage.empty();
+    full_until_ = event.full_until;
     commands_.set_shortage(event.shortage);
     strict_.set_shortage(event.shortage);
     writes_.set_shortage(std::move(event.shortage));
@@ -267,8 +270,9 @@ class Core {
   std::map<NodeIndex, Instant> told_at_;
 
   Effects effects_;
-  std::uint64_t served_ = 0;           // requests of clients, or for them, since the last upkeep
-  bool is_short_of_room_ = false;      // on the disk
+  std::uint64_t served_ = 0;       // requests of clients, or for them, since the last upkeep
+  bool is_short_of_room_ = false;  // on the disk
+  Instant full_until_{};
   bool is_flushed_ = true;             // what is in effects_ has been carried out
   std::set<Partition> unsynced_;       // changed since the last sync began
   FlatMap<Partition, Clock> syncing_;  // what the sync under way makes durable

@@ -109,14 +109,6 @@ bool is_bulk(const Message& message) {
 // A commit that fails costs all requests under way. So for so long after one, peers are not heard if that would take another.
 constexpr std::int64_t kFullMs = 5'000;
 
-bool is_to_be_stored(const Message& message) {
-  if (const auto* ask = std::get_if<StrictAsk>(&message.body)) return ask->ballot != Hlc{};
-  return std::holds_alternative<Delta>(message.body) ||
-         std::holds_alternative<SyncPage>(message.body) ||
-         std::holds_alternative<Repair>(message.body) ||
-         std::holds_alternative<StrictTake>(message.body);
-}
-
 }  // namespace
 
 struct Shard::Impl {
@@ -142,7 +134,7 @@ struct Shard::Impl {
   void carry_out_queue(std::unique_lock<std::mutex>& lock, int rounds);
   void carry_out_groups();
   void take_backlog(Now at);
-  void look_for_room(Now at);
+  void look_for_room(Now at, Instant full_until = {});
 
   void take(Queued& item, Now at);
   void take_request(Asked& asked, Now at);
@@ -187,7 +179,6 @@ struct Shard::Impl {
   std::vector<Queued> taken;
   std::deque<Queued> backlog;     // taken from bulk_queue
   bool is_short_of_room = false;  // as the core was told
-  Instant full_until{};           // a commit has failed lately
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
   std::uint64_t shown = 0;        // version of the topology
@@ -327,7 +318,7 @@ void Shard::Impl::take_backlog(Now at) {
 }
 
 // Tells the core when there is hardly any, and when there is again.
-void Shard::Impl::look_for_room(Now at) {
+void Shard::Impl::look_for_room(Now at, Instant full_until) {
   const absl::Status room = engine.room();
   if (is_short_of_room != room.ok()) return;
   is_short_of_room = !room.ok();
@@ -335,7 +326,7 @@ void Shard::Impl::look_for_room(Now at) {
     log::info("there is room on the disk again");
   else
     log::error(std::string(room.message()));
-  core->step(RoomChanged{std::string(room.message())}, at);
+  core->step(RoomChanged{std::string(room.message()), full_until}, at);
 }
 
 void Shard::Impl::take(Queued& item, Now at) {
@@ -343,8 +334,6 @@ void Shard::Impl::take(Queued& item, Now at) {
     take_request(*asked, at);
   } else if (auto* received = std::get_if<Received>(&item)) {
     if (is_anti_entropy(received->message.message)) anti_entropy_bytes_received += received->bytes;
-    if (is_short_of_room && at.mono < full_until && is_to_be_stored(received->message.message))
-      return;
     core->step(std::move(received->message), at);
   } else if (auto* peer_up = std::get_if<PeerUp>(&item)) {
     up[peer_up->peer.value] = true;
@@ -513,8 +502,7 @@ void Shard::Impl::start_over(const absl::Status& why) {
   for (std::size_t i = 0; i < up.size(); ++i)
     if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, now());
   is_short_of_room = false;  // the new core has not been told
-  look_for_room(now());
-  full_until = after_ms(monotonic_now(), kFullMs);
+  look_for_room(now(), after_ms(monotonic_now(), kFullMs));
   for (Asked& read : reads) take_request(read, now());
   wake_up_at(monotonic_now());
 }
