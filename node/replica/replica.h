@@ -443,7 +443,7 @@ class Replica {
   };
   absl::StatusOr<std::vector<Perishable>> perishables_in(const storage::View& view,
                                                          const Clock::Run& run) const;
-  absl::Status prune_run(Transaction& tx, WallMs wall, Clock::Run run);
+  absl::Status prune_run(Transaction& tx, WallMs wall, Clock::Run run, std::size_t& left);
   absl::Status cut_run(Transaction& tx, const Clock::Run& run);
   // Every replica has the dot on its disk, and nothing that was written before it is known can still arrive.
   bool is_stable(Dot dot) const { return state_.pruned.contains(dot) && !state_.cut.contains(dot); }

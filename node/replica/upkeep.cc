@@ -18,6 +18,14 @@ namespace {
 // To read so much of a value takes as long as all else that is done for an entry.
 constexpr std::size_t kBytesAsAnEntry = 4096;
 
+// What it costs to read it, beyond the entry that names it.
+std::size_t cost_in_entries(const Object& object) {
+  std::size_t entries = 0;
+  for (const Version& version : object.versions)
+    if (version.value.has_value()) entries += version.value->size() / kBytesAsAnEntry;
+  return entries;
+}
+
 // The keys in [from, to), up to `limit`.
 absl::StatusOr<std::vector<std::string>> keys_in(const storage::View& view, Family family,
                                                  const std::string& from, const std::string& to,
@@ -67,8 +75,7 @@ absl::StatusOr<std::size_t> Replica::prune_log(Transaction& tx, WallMs wall, std
   for (Clock::Run run : stable.runs()) {
     if (left == 0) break;
     run.last = std::min(run.last, run.first + left - 1);
-    left -= run.last - run.first + 1;
-    if (const absl::Status status = prune_run(tx, wall, run); !status.ok()) return status;
+    if (const absl::Status status = prune_run(tx, wall, run, left); !status.ok()) return status;
   }
   return limit - left;
 }
@@ -90,10 +97,12 @@ absl::StatusOr<std::vector<Replica::Perishable>> Replica::perishables_in(
 }
 
 // Up to the first perishable entry whose object cannot be read: the entry stays, for nothing else names what is to be dropped.
-absl::Status Replica::prune_run(Transaction& tx, WallMs wall, Clock::Run run) {
+// Large values use up `left` before the run is at its end.
+absl::Status Replica::prune_run(Transaction& tx, WallMs wall, Clock::Run run, std::size_t& left) {
   const auto perishable = perishables_in(tx.view, run);
   if (!perishable.ok()) return perishable.status();
   const auto forget = [&](const Clock& dots) {
+    left -= std::min<std::size_t>(left, dots.count());
     for_each_dot(dots,
                  [&](Dot dot) { tx.batch.erase(Family::kLog, storage::log_key(partition_, dot)); });
     state_.pruned.join(dots);
@@ -105,6 +114,8 @@ absl::Status Replica::prune_run(Transaction& tx, WallMs wall, Clock::Run run) {
   for (const auto& [dot, key] : *perishable) {
     auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
+    const std::size_t cost = cost_in_entries(*object);
+    left -= std::min(left, cost);
     forget(dots_of_run({run.actor, run.first, dot.counter}));
     run.first = dot.counter + 1;
     // To expire takes a strict value a round of votes, and drop_due() begins only as many as there is room for.
@@ -113,6 +124,7 @@ absl::Status Replica::prune_run(Transaction& tx, WallMs wall, Clock::Run run) {
       drop_later(tx.batch, key, all.front().expires);
     else
       drop_perished(tx, wall, key, *std::move(object));
+    if (cost > 0 && left == 0) return absl::OkStatus();
   }
   if (run.first <= run.last) forget(dots_of_run(run));
   return absl::OkStatus();
@@ -258,9 +270,7 @@ absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, WallMs from, 
     }
     auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
-    for (const Version& version : object->versions)
-      if (version.value.has_value())
-        left -= std::min(left, version.value->size() / kBytesAsAnEntry);
+    left -= std::min(left, cost_in_entries(*object));
     drop_perished(tx, wall, key, *std::move(object));
     tx.batch.erase(Family::kMeta, entry);
   }
