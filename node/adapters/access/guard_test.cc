@@ -73,7 +73,7 @@ TEST(PasswordChecks, AMachineThatGuessesFillsOnlyItsOwnQueue) {
   EXPECT_EQ(checks.remembered({"one", "ada", "changed", "secret"}), std::nullopt);
 }
 
-TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecond) {
+TEST(PasswordChecks, AMachineThatGuessesGetsOneHashInTenSeconds) {
   std::atomic<std::int64_t> ms{0};
   PasswordChecks checks([&] { return after_ms(Instant{}, ms); });
   const auto verdict_on = [&](const char* host, const std::string& password) {
@@ -87,7 +87,9 @@ TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecond) {
     ASSERT_EQ(verdict_on("guesser", std::to_string(i)), Verdict::kWrong);
   EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
   EXPECT_EQ(verdict_on("another", "secret"), Verdict::kRight);
-  ms += PasswordChecks::kWrongMs;
+  ms += 9'000;
+  EXPECT_EQ(verdict_on("guesser", "too early"), Verdict::kBusy);
+  ms += 1'000;
   EXPECT_EQ(verdict_on("guesser", "one more"), Verdict::kWrong);
   EXPECT_EQ(verdict_on("guesser", "and another"), Verdict::kBusy);
   ms += PasswordChecks::kWrongMs;

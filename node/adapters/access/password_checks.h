@@ -28,8 +28,8 @@ namespace kv::auth {
 
 class PasswordChecks {
  public:
-  static constexpr std::size_t kMostOfHost = 16;  // different passwords that wait, or were wrong
-  static constexpr std::int64_t kWrongMs = 1000;  // so often one of those gives its place back
+  static constexpr std::size_t kMostOfHost = 16;    // different passwords that wait, or were wrong
+  static constexpr std::int64_t kWrongMs = 10'000;  // so often one of those gives its place back
   static constexpr std::size_t kMostHosts = 256;
   static constexpr std::size_t kMostAlike = 1024;  // attempts that wait for the same verdict
   static constexpr std::size_t kMostAttempts = 32 * 1024;
