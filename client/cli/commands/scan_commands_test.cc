@@ -250,6 +250,20 @@ TEST_F(StatusCommand, AsTable) {
   EXPECT_EQ(status.out, run({"--endpoints", node_.address(), "status", "-o", "table"}).out);
 }
 
+TEST_F(StatusCommand, CountsTheCatalogAsNoPartition) {
+  v1::StatusResponse response;
+  response.set_id("n1");
+  response.set_partitions(64);
+  response.set_partitions_total(64);
+  response.set_replicas_unfit(65);
+  response.set_replicas_filling(65);
+  response.add_members()->set_id("n1");
+  response.mutable_members(0)->set_client_address(node_.address());
+  node_.set_status(response);
+  EXPECT_THAT(run({"--endpoints", node_.address(), "status"}).out,
+              testing::HasSubstr("64/64 (64 filling)"));
+}
+
 TEST_F(StatusCommand, BeginsWithASentence) {
   v1::StatusResponse response;
   response.set_id("n1");

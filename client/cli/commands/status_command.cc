@@ -45,11 +45,14 @@ std::string peers_text(const std::vector<client::NodeReport::Peer>& peers) {
 
 // "256/256 (2 damaged, 3 filling)"
 std::string partitions_text(const client::NodeReport& report) {
-  const std::uint64_t damaged = report.replicas_unfit - report.replicas_filling;
   std::vector<std::string> unfit;
-  if (damaged > 0) unfit.push_back(absl::StrCat(damaged, " damaged"));
-  if (report.replicas_filling > 0)
-    unfit.push_back(absl::StrCat(report.replicas_filling, " filling"));
+  // The catalog is among the replicas, and is none of the partitions.
+  const auto name = [&](std::uint64_t replicas, const char* state) {
+    const std::uint64_t most = std::max<std::uint64_t>(report.partitions, 1);
+    if (replicas > 0) unfit.push_back(absl::StrCat(std::min(replicas, most), state));
+  };
+  name(report.replicas_unfit - report.replicas_filling, " damaged");
+  name(report.replicas_filling, " filling");
   const std::string all = absl::StrCat(report.partitions, "/", report.partitions_total);
   return unfit.empty() ? all : absl::StrCat(all, " (", absl::StrJoin(unfit, ", "), ")");
 }
