@@ -272,6 +272,21 @@ TEST(OpenFiles, SilenceAtThePeerPortTakesNoneFromTheStorageAndKeepsNoNodeOut) {
   }));
 }
 
+TEST(OpenFiles, AGrpcClientThatMistookThePeerPortDoesNotStay) {
+  DirectCluster cluster({.nodes = 1});
+  const IdleClients idle(cluster.node("n1").peer, 1);
+  using std::string_view_literals::operator""sv;
+  // The preface of HTTP/2, empty settings, and the acknowledgement of the node's.
+  constexpr auto kHello = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0\0\0\0\4\1\0\0\0\0"sv;
+  ASSERT_EQ(::send(idle.last(), kHello.data(), kHello.size(), MSG_NOSIGNAL), std::ssize(kHello));
+  const timeval patience{.tv_sec = 90, .tv_usec = 0};
+  ::setsockopt(idle.last(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+  std::string heard;
+  for (char byte = 0; !heard.ends_with("max_idle") && ::recv(idle.last(), &byte, 1, 0) == 1;)
+    heard += byte;
+  EXPECT_THAT(heard, testing::EndsWith("max_idle")) << "the reason in gRPC's GOAWAY";
+}
+
 // As behind the address translation of a container or a cloud. 192.0.2.1 is kept for examples (RFC 5737): no machine has it.
 TEST(Start, ANodeListensWhereItsConfigurationSays) {
   const TempDir dir;

@@ -106,6 +106,9 @@ TEST_F(Users, RedisClientsLogInABackupKeepsPasswordsAndTheLogTellsOfIt) {
   EXPECT_EQ(kv("ada", "n1", "put a 1").code, kDenied);
   must(kv("root", "n1", "user restore -", backup));
   must(kv("ada", "n1", "put a 1"));
+  must(kv("root", "n1", "login optional"));
+  EXPECT_THAT(kv("", "n1", "user restore -", backup).err,
+              AllOf(HasSubstr("the cluster is open"), HasSubstr("log in as one of the admins")));
   const std::string log = cluster_->log("n1");
   for (const char* line :
        {"open to everybody who reaches",
