@@ -39,6 +39,8 @@ add_compile_definitions(_GLIBCXX_ASSERTIONS)
 add_compile_options(-fno-omit-frame-pointer -fdiagnostics-color=auto)
 # In every target, because a precompiled header fits only targets that agree on it, and some libraries bring it along.
 add_compile_options(-pthread)
+# Objects do not say where the checkout is, so ccache serves a clone in another folder.
+add_compile_options("-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=")
 
 if(KV_SANITIZE)
   add_compile_options("-fsanitize=${KV_SANITIZE}" -fno-sanitize-recover=all)
