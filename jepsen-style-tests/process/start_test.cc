@@ -281,10 +281,11 @@ TEST(OpenFiles, AGrpcClientThatMistookThePeerPortDoesNotStay) {
   ASSERT_EQ(::send(idle.last(), kHello.data(), kHello.size(), MSG_NOSIGNAL), std::ssize(kHello));
   const timeval patience{.tv_sec = 90, .tv_usec = 0};
   ::setsockopt(idle.last(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-  std::string heard;
-  for (char byte = 0; !heard.ends_with("max_idle") && ::recv(idle.last(), &byte, 1, 0) == 1;)
-    heard += byte;
-  EXPECT_THAT(heard, testing::EndsWith("max_idle")) << "the reason in gRPC's GOAWAY";
+  char byte = 0;
+  ssize_t got = ::recv(idle.last(), &byte, 1, 0);
+  EXPECT_EQ(got, 1) << "gRPC has the connection";
+  while (got == 1) got = ::recv(idle.last(), &byte, 1, 0);
+  EXPECT_EQ(got, 0) << "the node ends it";
 }
 
 // As behind the address translation of a container or a cloud. 192.0.2.1 is kept for examples (RFC 5737): no machine has it.

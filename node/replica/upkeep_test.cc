@@ -450,16 +450,18 @@ TEST(Expired, IsDroppedAtItsTimeAndNotBefore) {
 
 // Clients of the shard wait while it reads them.
 TEST(Expired, LargeValuesArePrunedAFewAtATime) {
-  ReplicaOnDisk alone(0, 1);
-  for (int i = 0; i < 10; ++i) alone.put_for(std::to_string(i), std::string(256 << 10, 'v'), 500);
-  alone->note_durable(alone->clock());
+  ReplicaOnDisk a(0, 2), b(1, 2);
+  for (int i = 0; i < 10; ++i)
+    b.apply(a.put_for(std::to_string(i), std::string(256 << 10, 'v'), 500));
+  hear(a, b);
+  a->note_durable(a->clock());
   for (const std::uint64_t left : {8U, 6U, 4U, 2U, 0U}) {
-    alone.change([&](Transaction& tx) {
-      EXPECT_EQ(alone->prune_log(tx, WallMs{kWall}, 100).value(), 100U) << "it is to go on";
+    a.change([&](Transaction& tx) {
+      EXPECT_EQ(a->prune_log(tx, WallMs{kWall}, 100).value(), 100U) << "it is to go on";
     });
-    EXPECT_EQ(alone->logged().count(), left);
+    EXPECT_EQ(a->logged().count(), left);
   }
-  EXPECT_EQ(alone.due(), 10U);
+  EXPECT_EQ(a.due(), 10U);
 }
 
 TEST(Expired, AWriteTakesItsPlaceAndItsEntryInTheIndex) {

@@ -519,8 +519,15 @@ TEST_F(ShardTest, AfterACommitHasFailedPeersCauseNoMoreOfThem) {
   const std::uint64_t commits = engine_.commits().arrived();
   const Dot dot{Actor{9}, 1};
   shard_->post(FromPeer{kPeer, {kP, Delta{key_of("k"), {dot, Hlc{5}, {}, {}}, Clock{dot}}}}, 0);
+  shard_->post(FromPeer{kPeer, {kP, StrictAsk{1, key_of("k"), Hlc{5}, {}}}}, 0);
+  shard_->post(FromPeer{kPeer, {kP, StrictTake{2, key_of("k"), {dot, Hlc{5}, {}, {}}}}}, 0);
+  shard_->post(FromPeer{kPeer, {kP, StrictAsk{3, key_of("k"), {}, {}}}}, 0);
   EXPECT_EQ(value_of("k"), "v of k");
+  settle();
   EXPECT_EQ(engine_.commits().arrived(), commits);
+  EXPECT_THAT(sent<StrictAnswer>(kPeer),
+              testing::ElementsAre(testing::Field(&StrictAnswer::round, 3U)))
+      << "a look needs no room";
 }
 
 // The core that asked for the sync is no more when it ends.
