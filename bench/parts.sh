@@ -95,7 +95,8 @@ logins_round() {
   logged_in loaded mixed "Dunlin, undisturbed" quorum "${few[@]}" --rate 1000
   logged_in start_others guess 1000
   logged_in loaded mixed "Dunlin, when wrong logins begin" quorum "${few[@]}" --rate 1000
-  # Twice as long as a node leaves between two hashes for one machine.
+  # A node hashes one guess a second until there were 64, and then one in ten seconds.
+  seconds=50 logged_in loaded mixed "Dunlin, in their first minute" quorum "${few[@]}" --rate 1000
   seconds=20 logged_in loaded mixed "Dunlin, 1,000 wrong logins a second" quorum "${few[@]}" --rate 1000
   note_figure "MiB of memory of a node meanwhile" $(($(memory_of_first) / 1024))
   end_others

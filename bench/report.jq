@@ -47,6 +47,8 @@ counted as $counted
        ratio: ratio(of("put16"; "\($three), kv import").ops_per_second; of("put16"; "Redis, 2 replicas").ops_per_second)},
       (("gRPC", "Redis clients") as $by | ("TLS", "TLS and password") as $how | ("put", "get", "connect") as $work
        | {what: "\($work)s by \($by) with \($how), against plain", ratio: rates($work; "Dunlin, \($by), \($how)"; "Dunlin, \($by), plain")}),
+      {what: "p99 in the first minute of wrong logins, against undisturbed",
+       ratio: ratio(of("mixed"; "Dunlin, in their first minute").p99_us; of("mixed"; "Dunlin, undisturbed").p99_us)},
       {what: "p99 during wrong logins, against undisturbed",
        ratio: ratio(of("mixed"; "Dunlin, 1,000 wrong logins a second").p99_us; of("mixed"; "Dunlin, undisturbed").p99_us)},
       (("put", "get") as $work

@@ -73,7 +73,7 @@ TEST(PasswordChecks, AMachineThatGuessesFillsOnlyItsOwnQueue) {
   EXPECT_EQ(checks.remembered({"one", "ada", "changed", "secret"}), std::nullopt);
 }
 
-TEST(PasswordChecks, AMachineThatGuessesGetsOneHashInTenSeconds) {
+TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecondAndThenFewer) {
   std::atomic<std::int64_t> ms{0};
   PasswordChecks checks([&] { return after_ms(Instant{}, ms); });
   const auto verdict_on = [&](const char* host, const std::string& password) {
@@ -87,13 +87,23 @@ TEST(PasswordChecks, AMachineThatGuessesGetsOneHashInTenSeconds) {
     ASSERT_EQ(verdict_on("guesser", std::to_string(i)), Verdict::kWrong);
   EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
   EXPECT_EQ(verdict_on("another", "secret"), Verdict::kRight);
-  ms += 9'000;
-  EXPECT_EQ(verdict_on("guesser", "too early"), Verdict::kBusy);
-  ms += 1'000;
+  ms += PasswordChecks::kWrongMs;
   EXPECT_EQ(verdict_on("guesser", "one more"), Verdict::kWrong);
   EXPECT_EQ(verdict_on("guesser", "and another"), Verdict::kBusy);
   ms += PasswordChecks::kWrongMs;
   EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kRight);
+
+  int guess = 0;
+  const auto hashed_in = [&](int seconds) {
+    const std::uint64_t before = checks.hashed();
+    for (int i = 0; i < seconds; ++i, ms += 1000)
+      verdict_on("guesser", "guess " + std::to_string(++guess));
+    return checks.hashed() - before;
+  };
+  EXPECT_EQ(hashed_in(48), 48U) << "which makes 65";
+  EXPECT_EQ(hashed_in(30), 3U);
+  ms += 30'000;
+  EXPECT_EQ(hashed_in(3), 3U) << "a pause makes up for it";
 }
 
 TEST(Audit, CountsTheRefusalsThatItLeavesOut) {

@@ -77,17 +77,18 @@ bool PasswordChecks::enqueue(const std::string& host, Job job, const Done& done)
 }
 
 std::size_t PasswordChecks::places_of_wrong(const std::string& host) const {
-  const auto until = wrong_until_.find(host);
-  if (until == wrong_until_.end()) return 0;
-  const std::int64_t left_ms = std::max<std::int64_t>(elapsed_us(now_(), until->second) / 1000, 0);
+  const auto wrong = wrong_of_.find(host);
+  if (wrong == wrong_of_.end()) return 0;
+  const std::int64_t left_ms =
+      std::max<std::int64_t>(elapsed_us(now_(), wrong->second.until) / 1000, 0);
   return static_cast<std::size_t>((left_ms + kWrongMs - 1) / kWrongMs);
 }
 
 void PasswordChecks::note_wrong(const std::string& host) {
   const Instant now = now_();
-  std::erase_if(wrong_until_, [now](const auto& entry) { return entry.second <= now; });
-  Instant& until = wrong_until_.try_emplace(host, now).first->second;
-  until = after_ms(until, kWrongMs);
+  std::erase_if(wrong_of_, [now](const auto& entry) { return entry.second.until <= now; });
+  Wrong& wrong = wrong_of_.try_emplace(host, Wrong{now}).first->second;
+  wrong.until = after_ms(wrong.until, ++wrong.count > kMostMistakes ? kGuessMs : kWrongMs);
 }
 
 // A password that was right from another machine has had to wait for its turn, but is not hashed again.

@@ -28,8 +28,11 @@ namespace kv::auth {
 
 class PasswordChecks {
  public:
-  static constexpr std::size_t kMostOfHost = 16;    // different passwords that wait, or were wrong
-  static constexpr std::int64_t kWrongMs = 10'000;  // so often one of those gives its place back
+  static constexpr std::size_t kMostOfHost = 16;  // different passwords that wait, or were wrong
+  static constexpr std::int64_t kWrongMs = 1000;  // so often one of those gives its place back
+  // Programs with outdated passwords come to an end. After so many without a pause, somebody guesses, and waits longer.
+  static constexpr std::size_t kMostMistakes = 64;
+  static constexpr std::int64_t kGuessMs = 10'000;
   static constexpr std::size_t kMostHosts = 256;
   static constexpr std::size_t kMostAlike = 1024;  // attempts that wait for the same verdict
   static constexpr std::size_t kMostAttempts = 32 * 1024;
@@ -63,6 +66,11 @@ class PasswordChecks {
     std::vector<Done> waiting{};
   };
 
+  struct Wrong {
+    Instant until;  // when all places of the host are free again
+    std::size_t count = 0;
+  };
+
   bool enqueue(const std::string& host, Job job, const Done& done);
   Verdict judge(const Fingerprint& of, const std::string& hash, const std::string& password);
   std::size_t places_of_wrong(const std::string& host) const;
@@ -75,7 +83,7 @@ class PasswordChecks {
   std::condition_variable wake_;
   std::map<std::string, std::deque<Job>> jobs_;  // by host; under mutex_, with the rest
   std::size_t attempts_ = 0;                     // in them
-  std::map<std::string, Instant> wrong_until_;   // by host: when all its places are free again
+  std::map<std::string, Wrong> wrong_of_;        // by host
   std::set<Fingerprint> right_;
   std::set<Fingerprint> wrong_;  // apart, so that they push no right ones out
   bool is_stopped_ = false;
