@@ -155,8 +155,11 @@ TEST_F(OnACluster, CallsKeepTheirTimeAndCountOnceWhateverHappensToTheNodes) {
       for (std::size_t at = all.find(line); at != std::string::npos; at = all.find(line, at + 1))
         ++found;
       return found >= times;
-    })) << line;
+    })) << line
+        << ", " << times << " times, in:\n"
+        << counting.err();
   };
+  for (const char* id : {"n1", "n2", "n3"}) await(id, "is well", 1);
   await("", "additions in a second", 1);
   cluster_.kill("n1");
   await("n1", "does not say that it is well", 1);

@@ -94,10 +94,15 @@ void Fleet::end(Name name, End how, std::chrono::microseconds took, Time now) {
   ++place.answers;
   place.late = 0;
   place.heard = now;
-  place.is_well = true;
+  set_well(place, true);
   const bool was_closed = place.breaker.state(now) == Breaker::State::kClosed;
   place.breaker.succeeded();
   if (!was_closed && place.breaker.state(now) == Breaker::State::kClosed) tell(place, "is back");
+}
+
+void Fleet::set_well(Place& place, bool is_well) {
+  if (std::exchange(place.is_well, is_well) != is_well)
+    tell(place, is_well ? "is well" : "does not say that it is well");
 }
 
 void Fleet::note_silence(Place& place, Time now) {
@@ -110,8 +115,7 @@ void Fleet::note_health(Name name, bool is_well, Time now) {
   Place& place = places_[name];
   const std::uint32_t late = std::min(std::exchange(place.late, 0), breaker_.failures_to_open);
   for (std::uint32_t i = 0; i < late && !is_well; ++i) note_silence(place, now);
-  if (place.is_well != is_well) tell(place, is_well ? "is well" : "does not say that it is well");
-  place.is_well = is_well;
+  set_well(place, is_well);
   place.has_been_well |= is_well;
   place.asked = now;
   if (!is_well || place.breaker.state(now) != Breaker::State::kOpen) return;

@@ -90,6 +90,7 @@ class Fleet {
 
   static Rank rank(const Place& place, bool is_preferred, Time now);
   static std::string name_of(const Place& place);
+  void set_well(Place& place, bool is_well);
   void note_silence(Place& place, Time now);
   void tell(const Place& place, std::string_view what);
 

@@ -108,6 +108,15 @@ TEST_F(FleetTest, ShortCallsWithoutAnAnswerCountOnlyIfTheNodeDoesNotSayHowItIs) 
               ElementsAre("n2 (10.0.0.2:7101) is left alone: 3 requests in a row got no answer"));
 }
 
+TEST_F(FleetTest, WhoAnswersBeforeItIsAskedHowItIsIsToldToBeWell) {
+  ASSERT_EQ(take({members_[0]}), members_[0]);
+  fleet_.note_health(members_[0], false, now_);
+  fleet_.end(members_[0], End::kAnswered, milliseconds(900), now_);
+  fleet_.note_health(members_[0], true, now_);
+  EXPECT_THAT(fleet_.take_news(), ElementsAre("n1 (10.0.0.1:7101) does not say that it is well",
+                                              "n1 (10.0.0.1:7101) is well"));
+}
+
 TEST_F(FleetTest, AnAddressThatWasGivenIsAskedOnceItIsTrusted) {
   const Fleet::Name other = fleet_.add({.address = "lb:7001"});
   EXPECT_EQ(take({}, {given_, members_[0], members_[1], members_[2]}), std::nullopt);
