@@ -21,6 +21,7 @@ TEST(PasswordFile, HasThePasswordInItsFirstLineHoweverThatEnds) {
        {"s3cret", "s3cret\n", "s3cret\r\n", "\xef\xbb\xbfs3cret\r\n", "s3cret\r\nnotes\r\n"})
     EXPECT_EQ(read(content).value(), "s3cret") << content;
   EXPECT_EQ(read(" two words \n").value(), " two words ");
+  EXPECT_EQ(read("s\r3cret\r\n").value(), "s\r3cret") << "or \"s\" alone would let anybody in";
 }
 
 TEST(PasswordFile, IsRefusedWithItsNameAndTheReason) {
