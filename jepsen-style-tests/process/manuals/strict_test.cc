@@ -178,6 +178,13 @@ TEST_F(Strict, LockPassesOnSignalsAndTheTerminal) {
   EXPECT_THAT(type("kv --bucket locks get b"), Ends(1, ""));
 }
 
+// As under cron or systemd. If the command were the group's last tie to its session, its end would bring SIGHUP to all.
+TEST_F(Strict, LockSparesAServiceWithAStoppedProcess) {
+  EXPECT_THAT(type(R"(setsid --wait sh -c 'sleep 200 & kill -STOP $!
+                      kv lock service -- kv whoami; kill -KILL $! && echo goes on')"),
+              Ends(0, "goes on"));
+}
+
 // All at the same time, since each takes a time to live.
 TEST_F(Strict, NothingOfACommandOutlivesItsLock) {
   Stubborn renewed(kv(), "renewed");

@@ -65,7 +65,8 @@ class Guard {
     command_ = ::fork();
     if (command_ < 0) return errno;
     if (command_ == 0) become_command(task_, guard, failures[1]);
-    ::setpgid(0, 0);
+    // In another group of the same session, the command's end could orphan the group of kv, and bring SIGHUP to all in it.
+    ::setsid();
     ::close(failures[1]);
     if (int error = 0; ::read(failures[0], &error, sizeof error) > 0) return error;
     // Else a connection that kv closes would stay open.

@@ -2,7 +2,7 @@
 // cannot do once it has been killed or stopped.
 //
 // The command stays in the process group of kv, so the terminal, Ctrl-C and pipelines work as they would without a lock. The guard leaves
-// that group, and inherits every orphan below it: it finds also those that have made a session of their own.
+// the session, and inherits every orphan below it: it finds also those that have made a session of their own.
 #pragma once
 
 #include <signal.h>
