@@ -102,6 +102,20 @@ TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecondAndThenFewer) {
   };
   EXPECT_EQ(hashed_in(48), 48U) << "which makes 65";
   EXPECT_EQ(hashed_in(30), 3U);
+
+  ms += 14'000;  // some places are free, not all
+  std::latch may_begin(1);
+  std::latch judged(PasswordChecks::kMostOfHost);
+  checks.hash("holds the thread", [&](const std::string&) { may_begin.wait(); });
+  for (std::size_t i = 0; i < PasswordChecks::kMostOfHost; ++i)
+    checks.check({"guesser", "ada", kHashOfSecret, "at once " + std::to_string(i)},
+                 [&](Verdict) { judged.count_down(); });
+  may_begin.count_down();
+  judged.wait();
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
+  ms += PasswordChecks::kGuessMs;
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kRight) << "however many came at once";
+
   ms += 30'000;
   EXPECT_EQ(hashed_in(3), 3U) << "a pause makes up for it";
 }

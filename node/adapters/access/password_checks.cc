@@ -89,6 +89,9 @@ void PasswordChecks::note_wrong(const std::string& host) {
   std::erase_if(wrong_of_, [now](const auto& entry) { return entry.second.until <= now; });
   Wrong& wrong = wrong_of_.try_emplace(host, Wrong{now}).first->second;
   wrong.until = after_ms(wrong.until, ++wrong.count > kMostMistakes ? kGuessMs : kWrongMs);
+  // However many had waited together, a place comes back in time.
+  constexpr std::int64_t kLongestMs = std::int64_t{kMostOfHost - 1} * kWrongMs + kGuessMs;
+  wrong.until = std::min(wrong.until, after_ms(now, kLongestMs));
 }
 
 // A password that was right from another machine has had to wait for its turn, but is not hashed again.
