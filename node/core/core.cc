@@ -169,8 +169,9 @@ void Core::forget_votes(Replica& replica) const {
 }
 
 void Core::exchange_wanted(Step& step) {
-  for (const auto& [partition, repair] : std::exchange(step.outbox.repairs, {}))
-    if (!is_short_of_room_) on_repair(step, partition, repair);
+  for (auto& [partition, repair] : std::exchange(step.outbox.repairs, {}))
+    if (const Message own{partition, std::move(repair)}; has_room_for(own, step.now.mono))
+      on_repair(step, partition, std::get<Repair>(own.body));
   for (const auto& [partition, node] : std::exchange(step.outbox.exchanges, {}))
     replication_->exchange(step, node, partition);
 }
@@ -490,7 +491,7 @@ bool Core::maintain(Step& step) {
   if (next_maintenance_ == kNever)
     next_maintenance_ = after_ms(step.now.mono, options_.maintenance_interval_ms);
   const bool is_time = next_maintenance_ <= step.now.mono;
-  if (is_time)
+  if (is_time && step.now.mono >= full_until_)
     for (const auto& [partition, replica] : replicas_) to_keep_up_.insert(partition);
   keep_up(step);
   if (!is_time) return false;

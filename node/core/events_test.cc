@@ -100,6 +100,38 @@ class OneCore : public testing::Test {
   std::uint64_t requests_ = 0;
 };
 
+// ---- Disks without room ---------------------------------------------------------------------------------------------------
+
+TEST_F(OneCore, UpkeepWaitsWhileCommitsWouldFail) {
+  write(Level::kOne);
+  settle();
+  step(RoomChanged{"full", after_ms(now_, 5000)});
+  const std::uint64_t all = stored().clock.digest();
+  for (const NodeIndex peer : {kPeer, kOther}) hear(peer, Probe{all, all});
+  pass_ms(4000);
+  EXPECT_TRUE(step(Tick{}).batch.empty());
+  EXPECT_EQ(core_->status(now()).dot_log_entries, 1U);
+  pass_ms(1000);
+  step(Tick{});
+  EXPECT_EQ(core_->status(now()).dot_log_entries, 0U);
+}
+
+TEST_F(OneCore, AReadRepairsOnlyTheCatalogOfANodeThatIsShortOfRoom) {
+  connect_all();
+  step(RoomChanged{"nearly full"});
+  const auto is_repaired = [&](Partition partition) {
+    const ClientGet get{++requests_, partition, kKey, Level::kQuorum, after_ms(now_, 1000)};
+    for (const Envelope& envelope : step(get).messages)
+      if (const auto* asked = std::get_if<ReadRequest>(&envelope.message.body))
+        hear(envelope.to.front(),
+             ReadReply{asked->request, {{delta(1).version}, {}}, delta(1).context}, partition);
+    return engine_.get(storage::Family::kObjects, storage::object_key(partition, kKey))
+        ->has_value();
+  };
+  EXPECT_FALSE(is_repaired(kP));
+  EXPECT_TRUE(is_repaired(ring_.catalog())) << "a right that was taken away counts here too";
+}
+
 // ---- Syncs ----------------------------------------------------------------------------------------------------------------
 
 TEST_F(OneCore, ADiskWriteSyncsAtOnceAndIsAnsweredWhenItHasEnded) {
