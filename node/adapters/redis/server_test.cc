@@ -139,6 +139,14 @@ TEST_F(RedisServerTest, TheHomeIsTheMasterThatSentinelsAreAskedFor) {
   EXPECT_TRUE(client.ask("SENTINEL FAILOVER any").starts_with("-ERR unknown subcommand"));
 }
 
+// A home that has joined is in no file of the older nodes.
+TEST_F(RedisServerTest, ANodeThatKnowsNoAddressOfTheHomeIsTheMasterItself) {
+  RedisServer::Options options;
+  options.address_of = [](const std::string& node) { return node.empty() ? "10.0.0.1:6379" : ""; };
+  start(std::move(options));
+  EXPECT_EQ(connect().ask("SENTINEL GET-MASTER-ADDR-BY-NAME any"), "*2|$8|10.0.0.1|$4|6379|");
+}
+
 TEST_F(RedisServerTest, ATransactionIsAnsweredAsAWhole) {
   start();
   RedisClient client = connect();

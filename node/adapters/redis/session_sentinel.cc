@@ -35,8 +35,11 @@ void RedisSession::sentinel(const Args& args, const Done& done) {
                                                "' or wrong number of arguments for SENTINEL")));
   const std::string name = args.size() == 3 ? args[2] : "mymaster";
   const auto answer = [this, is_address, is_one, name, done](const RedisReply& home) {
-    const std::string node = home.is_error() ? "" : home.text;
-    const auto address = split_address(access_.address_of ? access_.address_of(node) : "");
+    const auto address_of = [this](const std::string& node) {
+      return split_address(access_.address_of ? access_.address_of(node) : "");
+    };
+    auto address = address_of(home.is_error() ? "" : home.text);
+    if (!address.has_value()) address = address_of("");  // any node takes any command
     if (!address.has_value())
       return done(is_address ? RedisReply{} : RedisReply::list(Kind::kArray, {}));
     if (is_address) return done(RedisReply::texts(Kind::kArray, {address->host, address->port}));
