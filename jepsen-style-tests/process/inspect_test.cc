@@ -35,6 +35,17 @@ class Inspect : public testing::Test {
 
 std::unique_ptr<ScriptCluster> Inspect::cluster_;
 
+// Such as that of a node that was removed.
+TEST_F(Inspect, AnEndpointThatIsNoMembersCountsAsNoReplica) {
+  const std::string gone = "127.0.0.1:" + std::to_string(reserve_port());
+  const Kv kv(gone + "," + cluster_->node("n1").client);
+  const Result converged = kv({"converged", "--wait"});
+  EXPECT_EQ(converged.code, 0) << converged;
+  const std::string status = kv({"status"}).out;
+  EXPECT_THAT(status, HasSubstr("; " + gone + " does not answer, and is no member's address\n"));
+  EXPECT_THAT(status, testing::Not(HasSubstr("at ALL fail")));
+}
+
 TEST_F(Inspect, AReceiptSaysWhenEveryReplicaHasTheWriteAndWhenItsDiskHas) {
   const std::string dot = put("n1", "receipt", "v", "one");
   const Result waited = at("n3")({"wait", dot, "--timeout", "20s"});

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/src/survey/strangers.h"
+
 namespace kv::cli {
 namespace {
 
@@ -78,8 +80,11 @@ ClusterFacts facts_of(const std::vector<NodeStatus>& nodes) {
   return facts;
 }
 
-std::string health_line(const std::vector<NodeStatus>& nodes, client::Client& client,
+std::string health_line(std::vector<NodeStatus> nodes, client::Client& client,
                         std::chrono::milliseconds timeout) {
+  std::string strangers;
+  for (const std::string& address : client::take_strangers(nodes))
+    absl::StrAppend(&strangers, "; ", address, " does not answer, and is no member's address");
   ClusterFacts facts = facts_of(nodes);
   const bool all_answer = std::all_of(
       nodes.begin(), nodes.end(), [](const NodeStatus& node) { return node.report.has_value(); });
@@ -89,7 +94,7 @@ std::string health_line(const std::vector<NodeStatus>& nodes, client::Client& cl
   if (all_answer)
     if (const auto lost = client.conflicts({.timeout = timeout}); lost.ok())
       facts.lost_writes = count_lost(*lost);
-  return absl::StrCat(health_of(facts).sentence, "\n");
+  return absl::StrCat(health_of(facts).sentence, strangers, "\n");
 }
 
 }  // namespace kv::cli

@@ -16,7 +16,7 @@ std::uint64_t owed(const client::NodeReport& report);
 ClusterFacts facts_of(const std::vector<client::NodeStatus>& nodes);
 
 // Asks for what their reports lack, too: who joins and leaves, and which writes were lost.
-std::string health_line(const std::vector<client::NodeStatus>& nodes, client::Client& client,
+std::string health_line(std::vector<client::NodeStatus> nodes, client::Client& client,
                         std::chrono::milliseconds timeout);
 
 }  // namespace kv::cli

@@ -14,6 +14,7 @@
 
 #include "client/src/cluster.h"
 #include "client/src/survey/status.h"
+#include "client/src/survey/strangers.h"
 #include "client/src/survey/survey.h"
 #include "kv/limits.h"
 
@@ -29,7 +30,9 @@ class Survey {
  public:
   // `timeout`: for finding out who they are, which takes two questions.
   Survey(const std::vector<std::shared_ptr<Node>>& endpoints, std::chrono::milliseconds timeout) {
-    for (const NodeStatus& status : collect_status(endpoints, (timeout + Milliseconds(1)) / 2)) {
+    std::vector<NodeStatus> found = collect_status(endpoints, (timeout + Milliseconds(1)) / 2);
+    take_strangers(found);
+    for (const NodeStatus& status : found) {
       ids_.push_back(status.id);
       nodes_.push_back(std::make_unique<Node>(status.address, endpoints.front()->identity()));
       asked_.push_back(nodes_.back().get());
