@@ -8,7 +8,7 @@ const store = new Store(process.argv.slice(2), {
   authority: fileIn("KV_TLS_AUTHORITY"),
   // Either these two,
   user: process.env.KV_USER,
-  password: fileIn("KV_PASSWORD_FILE")?.toString().split(/[\r\n]/)[0] ?? process.env.KV_PASSWORD,
+  password: fileIn("KV_PASSWORD_FILE")?.toString().split("\n")[0].replace(/^\uFEFF|\r+$/g, "") ?? process.env.KV_PASSWORD,
   // or these.
   certificate: fileIn("KV_TLS_CERTIFICATE"),
   key: fileIn("KV_TLS_KEY"),

@@ -20,7 +20,7 @@ store = Store(
     authority=file_in("KV_TLS_AUTHORITY"),
     # Either these two,
     user=os.environ.get("KV_USER"),
-    password=password.splitlines()[0].decode() if password else os.environ.get("KV_PASSWORD"),
+    password=password.split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig") if password else os.environ.get("KV_PASSWORD"),
     # or these.
     certificate=file_in("KV_TLS_CERTIFICATE"),
     key=file_in("KV_TLS_KEY"),

@@ -35,6 +35,11 @@ class Security : public testing::Test {
     return as_nobody("export KV_TLS_CERTIFICATE=root.crt KV_TLS_KEY=root.key\n" + line);
   }
 
+  static Result as_saved_on_windows(const std::string& example) {
+    write_file(file("windows.password"), "\xef\xbb\xbf" + shop().password + "\r\n");
+    return as_shop("KV_PASSWORD_FILE=windows.password " + example + " localhost:7103");
+  }
+
   static std::string file(const std::string& name) { return reader_->path("secure/" + name); }
   static std::string address() { return reader_->with_ports("127.0.0.1:7101"); }
   static client::Credentials shop() {
@@ -51,6 +56,8 @@ TEST_F(Security, PythonLogsInByPasswordAndByCertificate) {
   reader_->follow(kPage, "Python", "Node.js");
   EXPECT_THAT(as_root("/usr/bin/python3 ../dunlin/client/examples/python/secure.py localhost:7103"),
               Ends(0, "root has put pears; hello: world"));
+  EXPECT_THAT(as_saved_on_windows("/usr/bin/python3 ../dunlin/client/examples/python/secure.py"),
+              Ends(0, "shop has put pears"));
 }
 
 TEST_F(Security, NodeJsLogsInByPasswordAndByCertificate) {
@@ -59,6 +66,8 @@ TEST_F(Security, NodeJsLogsInByPasswordAndByCertificate) {
   reader_->follow(kPage, "Node.js", "C++");
   EXPECT_THAT(as_root("node ../dunlin/client/examples/node/secure.js localhost:7103"),
               Ends(0, "root has put plums; hello: world"));
+  EXPECT_THAT(as_saved_on_windows("node ../dunlin/client/examples/node/secure.js"),
+              Ends(0, "shop has put plums"));
 }
 
 // From one address, so that the other nodes are found, and connected to, in each of the library's ways.
@@ -201,6 +210,8 @@ TEST_F(Security, UsersComeBackFromABackupButNotByImport) {
   const std::string whole = read_file(file("backup.gz"));
   write_file(file("cut.gz"), whole.substr(0, whole.size() - 20));
   EXPECT_THAT(as("", {"user", "restore", file("cut.gz")}), Ends(2, ""));
+  ASSERT_THAT(as_shop("zcat backup.gz | head -n -1 > cut.jsonl"), Ends(0, ""));
+  EXPECT_THAT(as("", {"user", "restore", file("cut.jsonl")}), Ends(2, "lacks its last line"));
   EXPECT_EQ(as("", {"user", "ls", "-o", "json"}).out, "");
 
   EXPECT_THAT(as("", {"user", "restore", file("backup.gz")}), Ends(4, "the cluster is open"));

@@ -21,6 +21,7 @@ absl::StatusOr<client::UserList> users_in(const std::string& file, Console& cons
   if (!source.ok()) return source.status();
   RecordReader reader(source->text(), RecordFormat::kJson, false);
   client::UserList list;
+  int open_backups = 0;
   while (std::optional<NumberedRecord> next = reader.next()) {
     if (!next->content.ok())
       return absl::InvalidArgumentError(
@@ -29,10 +30,15 @@ absl::StatusOr<client::UserList> users_in(const std::string& file, Console& cons
       list.users.push_back(std::move(*user));
     if (const auto* rule = std::get_if<LoginRule>(&*next->content))
       list.login_required |= rule->is_required;
+    if (const auto* edge = std::get_if<BackupEdge>(&*next->content))
+      open_backups += edge->is_end ? -1 : 1;
   }
   if (!reader.refusal().ok()) return reader.refusal();
   if (reader.failed())
     return absl::InvalidArgumentError("the backup breaks off; no user was added");
+  if (open_backups > 0)
+    return absl::InvalidArgumentError(
+        "the backup lacks its last line, so users may be missing; no user was added");
   if (list.users.empty() && !list.login_required)
     return absl::InvalidArgumentError(
         "it holds no users; kv export --all saves them if an admin runs it");
