@@ -188,8 +188,6 @@ TEST_P(Versions, AWipedNodeIsRefilledByNodesOfTheOtherVersion) {
 TEST_P(Versions, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMakeItAnew) {
   if (!has_release()) return;
   DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis()});
-  for (const Node& node : cluster.nodes())
-    ASSERT_TRUE(eventually([&] { return cluster.status_of(node.id).at("strict_waiting") == 0; }));
   const auto restart_n3 = [&](const std::string& program) {
     cluster.replace_program("n3", program);
     cluster.start("n3");

@@ -92,7 +92,7 @@ class Replacing(unittest.TestCase):
                 ports = [PORTS[turn // len(mistakes) % len(PORTS)]]  # each with each mistake
                 put = swap if turn % 3 else overwrite
                 mistake, why = mistakes[turn % len(mistakes)]
-                put(files | mistake)
+                put(mistake | files | mistake)  # the mistake first: the node also looks by itself, and would take a set that is whole
                 self.assertIn(why, reload())
                 self.expect_shown(now, ports)
                 put(files)
