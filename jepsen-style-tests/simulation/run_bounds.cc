@@ -33,7 +33,7 @@ void Run::check_bounds() {
     check_bound(node, "bytes of deltas under way to a peer", held.window_bytes,
                 std::max(core.replication.max_in_flight_bytes, kLargestDeltaBytes));
     check_bound(node, "exchanges with a peer", held.exchanges,
-                core.replication.max_sessions_per_peer);
+                core.replication.max_sessions_per_peer + 1);  // for the catalog
     const std::uint64_t shards = plan_.cluster.shards[node];
     const ReadCounters reads = cluster_.reads(node);
     check_bound(node, "hedges, of one read in twenty", reads.hedges, reads.asked / 20 + shards);

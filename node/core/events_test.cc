@@ -132,6 +132,19 @@ TEST_F(OneCore, AReadRepairsOnlyTheCatalogOfANodeThatIsShortOfRoom) {
   EXPECT_TRUE(is_repaired(ring_.catalog())) << "a right that was taken away counts here too";
 }
 
+// Pages that find no room are waited for in vain; and after a long absence the exchanges of data take their time.
+TEST_F(OneCore, TheCatalogWaitsForNoOtherExchange) {
+  options_.replication.max_sessions_per_peer = 1;
+  start(true);
+  connect_all();
+  const Probe ahead{delta(1).context.digest(), delta(1).context.digest()};
+  ASSERT_EQ(sent<SyncRequest>(hear(kPeer, ahead), kPeer).size(), 1U);
+  const Effects effects = hear(kPeer, ahead, ring_.catalog());
+  ASSERT_EQ(effects.messages.size(), 1U);
+  EXPECT_EQ(effects.messages[0].message.partition, ring_.catalog());
+  EXPECT_TRUE(std::holds_alternative<SyncRequest>(effects.messages[0].message.body));
+}
+
 // ---- Syncs ----------------------------------------------------------------------------------------------------------------
 
 TEST_F(OneCore, ADiskWriteSyncsAtOnceAndIsAnsweredWhenItHasEnded) {

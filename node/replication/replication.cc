@@ -56,15 +56,16 @@ void Replication::follow(Step& step, const Ring& ring, const std::vector<bool>& 
       peer.durable_acks.erase(partition);
     }
   }
-  note_distant(ring.catalog(), step.now.mono);
+  catalog_ = ring.catalog();
+  note_distant(step.now.mono);
 }
 
 // The catalog is everywhere: all pairs of nodes would probe it for ever. In a large cluster, each node probes as many others a second
 // as it would in a small one. It still hears of what it lacks as soon, from whoever has it.
-void Replication::note_distant(Partition catalog, Instant now) {
+void Replication::note_distant(Instant now) {
   std::int64_t distant = 0;
   for (auto& [node, peer] : peers_) {
-    peer.is_distant = peer.shared.size() == 1 && peer.shared.front() == catalog;
+    peer.is_distant = peer.shared.size() == 1 && peer.shared.front() == catalog_;
     distant += peer.is_distant ? 1 : 0;
   }
   distant_interval_ms_ =
@@ -326,6 +327,8 @@ void Replication::flush(Step& step) {
     if (!peer.outbound.is_up()) continue;
     for (const Partition partition : peer.sessions.start_wanted(step.now.mono))
       request_page(step, node, peer, partition);
+    // It is small, and a right that was taken away must not wait for the data.
+    if (peer.sessions.start(catalog_, step.now.mono)) request_page(step, node, peer, catalog_);
   }
 }
 

@@ -31,7 +31,7 @@ struct ReplicationOptions {
   std::int64_t probe_interval_ms = 1000;
   std::int64_t overdue_ms = 5000;  // an acknowledgement or a page
   std::size_t max_in_flight_bytes = 16 * 1024 * 1024;
-  std::size_t max_sessions_per_peer = 4;
+  std::size_t max_sessions_per_peer = 4;  // and that of the catalog
   PageLimits page;
 };
 
@@ -114,7 +114,7 @@ class Replication {
   };
 
   void send_probes(Step& step, NodeIndex node, Peer& peer);
-  void note_distant(Partition catalog, Instant now);
+  void note_distant(Instant now);
   void schedule_probe(Peer& peer, Instant now);
   Transfers transfers(Partition partition) const;
   void request_page(Step& step, NodeIndex node, Peer& peer, Partition partition);
@@ -123,7 +123,8 @@ class Replication {
   const ReplicationOptions options_;
   Replicas& replicas_;
   Rng rng_;
-  FlatMap<NodeIndex, Peer> peers_;    // those that share a partition with this node, or did
+  FlatMap<NodeIndex, Peer> peers_;  // those that share a partition with this node, or did
+  Partition catalog_{};
   std::int64_t distant_interval_ms_;  // between probes of a distant one
   AntiEntropyCounters counters_;
 

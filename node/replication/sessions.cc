@@ -17,14 +17,19 @@ std::vector<Partition> Sessions::start_wanted(Instant now) {
   while (active_.size() < most && !wanted_.empty()) {
     auto next = wanted_.upper_bound(last_started_);
     if (next == wanted_.end()) next = wanted_.begin();
-    const Partition partition = last_started_ = *next;
-    wanted_.erase(next);
-    Active& session = active_[partition];
-    session.request = ++last_request_;
-    session.deadline = after_ms(now, page_timeout_ms_);
-    started.push_back(partition);
+    last_started_ = *next;
+    start(last_started_, now);
+    started.push_back(last_started_);
   }
   return started;
+}
+
+bool Sessions::start(Partition partition, Instant now) {
+  if (wanted_.erase(partition) == 0) return false;
+  Active& session = active_[partition];
+  session.request = ++last_request_;
+  session.deadline = after_ms(now, page_timeout_ms_);
+  return true;
 }
 
 SyncRequest Sessions::request_for(Partition partition, const Clock& applied,

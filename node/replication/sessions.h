@@ -46,6 +46,8 @@ class Sessions {
 
   // Starts what is wanted, as far as the limit allows; for each the caller sends request_for(partition).
   std::vector<Partition> start_wanted(Instant now);
+  // Starts it if it is wanted, whatever the limit.
+  bool start(Partition partition, Instant now);
 
   // The request for the next page; `applied` and `durable` are the requester's own clocks.
   SyncRequest request_for(Partition partition, const Clock& applied, const Clock& durable) const;
