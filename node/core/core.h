@@ -100,7 +100,7 @@ struct Held {
   std::size_t strict = 0;        // max_pending
   std::size_t remembered = 0;    // max_remembered
   std::size_t window_bytes = 0;  // of one peer: replication.max_in_flight_bytes, or a single delta
-  std::size_t exchanges = 0;     // with one peer: replication.max_sessions_per_peer
+  std::size_t exchanges = 0;  // with one peer: replication.max_sessions_per_peer, and the catalog
 };
 
 // A replica here, by digests of its clock: equal digests mean that the same writes have been processed.
@@ -194,7 +194,7 @@ class Core {
     is_short_of_room_ = !event.shortage.empty();
     full_until_ = event.full_until;
     commands_.set_shortage(event.shortage);
-    strict_.set_shortage(event.shortage);
+    strict_.set_shortage(event.shortage, event.full_until);
     writes_.set_shortage(std::move(event.shortage));
   }
   void handle(Step& step, ClientChange& change) {

@@ -223,6 +223,23 @@ TEST_F(StrictTest, FullDisksRefuseValuesAndTakeDeletes) {
   EXPECT_EQ(ask({"DEL", kLock}), "1");
 }
 
+TEST_F(StrictTest, AReadAtAFullDiskWritesNothingThere) {
+  const auto replicas = cluster_.ring().replicas(Partition{0});
+  const std::size_t full = replicas[0].value;
+  cluster_.isolate(full);
+  cluster_.run_for(5000);
+  ASSERT_EQ(cluster_.write_now(replicas[1].value, kLock, "a").outcome, Outcome::kApplied);
+  cluster_.set_shortage(full, "full", 60'000);
+  cluster_.heal_all();
+  cluster_.run_for(5000);
+  const std::uint64_t position = cluster_.engine(full).position();
+  EXPECT_EQ(cluster_.read_now(full, kLock).items.at(0).versions.at(0).value, "a");
+  cluster_.crash(replicas[2].value, Disk::kKept);
+  cluster_.run_for(5000);
+  EXPECT_NE(cluster_.read_now(full, kLock).code, absl::StatusCode::kOk) << "one vote is too few";
+  EXPECT_EQ(cluster_.engine(full).position(), position);
+}
+
 TEST_F(StrictTest, RedisCommandsWorkOnTheSameKey) {
   EXPECT_EQ(ask({"SET", kLock, "7", "NX", "EX", "100"}), "OK");
   EXPECT_EQ(ask({"SETNX", kLock, "8"}), "0");

@@ -167,6 +167,9 @@ void Rounds::begin(Step& step, Key& key) {
       if (const auto& [place, waiting] = *it++; waiting.task.only_looks)
         end(key, place, std::nullopt);
     if (key.waiting.empty()) return pause(key, kAtOnce);
+    if (voter_.is_full(step.now.mono))
+      return give_up(key, absl::StrCat("a strict key needs a majority, and the disk of ",
+                                       neighbours_.ring.node_id(neighbours_.self), " is full"));
   }
   enter(step, key, looks ? Stage::kLooking : Stage::kAsking);
   const StrictAsk own{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)};

@@ -261,8 +261,8 @@ void StrictKeys::on_new_ring() {
   rounds_.begin_again(std::nullopt);
 }
 
-void StrictKeys::set_shortage(std::string why) {
-  voter_.set_short_of_room(!why.empty());
+void StrictKeys::set_shortage(std::string why, Instant full_until) {
+  voter_.set_short_of_room(!why.empty(), full_until);
   shortage_ = std::move(why);
 }
 

@@ -42,7 +42,7 @@ class StrictKeys {
   void on_peer_up(NodeIndex peer);
   void on_peer_down(Step& step, NodeIndex peer);
   void on_new_ring();
-  void set_shortage(std::string why);  // of disk space; empty: there is none
+  void set_shortage(std::string why, Instant full_until);  // as in RoomChanged
 
   bool awaits_sync() const { return voter_.awaits_sync(); }
   void on_sync_begun() { voter_.on_sync_begun(); }

@@ -34,7 +34,11 @@ class Voter {
   void hear(const Replica& replica, Hlc ballot);
   void refuse_up_to(Replica& replica, Hlc ballot);
 
-  void set_short_of_room(bool is_short) { is_short_of_room_ = is_short; }
+  void set_short_of_room(bool is_short, Instant full_until) {
+    is_short_of_room_ = is_short;
+    full_until_ = full_until;
+  }
+  bool is_full(Instant now) const { return now < full_until_; }  // not even a promise can be kept
   bool is_short_of_room() const { return is_short_of_room_; }
 
   bool awaits_sync() const { return syncs_wanted_ > syncs_begun_; }
@@ -75,6 +79,7 @@ class Voter {
   std::uint64_t syncs_begun_ = 0;
   std::uint64_t syncs_ended_ = 0;
   bool is_short_of_room_ = false;
+  Instant full_until_{};
 };
 
 }  // namespace kv::strict

@@ -70,11 +70,13 @@ struct Asked {
   std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientChange> request;
   OnAnswer answer;
   std::size_t bytes = 0;
+  int restarts = 0;
 };
 struct UnderWay {
   OnAnswer answer;
   std::size_t bytes = 0;                                     // of the request
   std::variant<std::monostate, ClientGet, ClientScan> read;  // to begin it again
+  int restarts = 0;
 };
 struct SyncEnded {
   std::uint64_t core = 0;  // the one that asked for it
@@ -108,6 +110,17 @@ bool is_bulk(const Message& message) {
 
 // A commit that fails costs all requests under way. So for so long after one, peers are not heard if that would take another.
 constexpr std::int64_t kFullMs = 5'000;
+// Of a read, after commits that have failed: it may be what makes them fail.
+constexpr int kMostRestarts = 3;
+constexpr std::int64_t kLogFailedCommitsEveryMs = 60'000;
+
+ClientReadReply unreadable(std::uint64_t id, const std::string& why) {
+  ClientReadReply reply;
+  reply.id = id;
+  reply.code = absl::StatusCode::kUnavailable;
+  reply.message = why + "; ask another node";
+  return reply;
+}
 
 }  // namespace
 
@@ -134,7 +147,7 @@ struct Shard::Impl {
   void carry_out_queue(std::unique_lock<std::mutex>& lock, int rounds);
   void carry_out_groups();
   void take_backlog(Now at);
-  void look_for_room(Now at, Instant full_until = {});
+  void look_for_room(Now at);
 
   void take(Queued& item, Now at);
   void take_request(Asked& asked, Now at);
@@ -179,6 +192,7 @@ struct Shard::Impl {
   std::vector<Queued> taken;
   std::deque<Queued> backlog;     // taken from bulk_queue
   bool is_short_of_room = false;  // as the core was told
+  Instant log_failed_commit_from{};
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
   std::uint64_t shown = 0;        // version of the topology
@@ -318,7 +332,7 @@ void Shard::Impl::take_backlog(Now at) {
 }
 
 // Tells the core when there is hardly any, and when there is again.
-void Shard::Impl::look_for_room(Now at, Instant full_until) {
+void Shard::Impl::look_for_room(Now at) {
   const absl::Status room = engine.room();
   if (is_short_of_room != room.ok()) return;
   is_short_of_room = !room.ok();
@@ -326,7 +340,7 @@ void Shard::Impl::look_for_room(Now at, Instant full_until) {
     log::info("there is room on the disk again");
   else
     log::error(std::string(room.message()));
-  core->step(RoomChanged{std::string(room.message()), full_until}, at);
+  core->step(RoomChanged{std::string(room.message())}, at);
 }
 
 void Shard::Impl::take(Queued& item, Now at) {
@@ -366,6 +380,7 @@ void Shard::Impl::take_request(Asked& asked, Now at) {
   UnderWay& started = under_way[id];
   started.answer = std::move(asked.answer);
   started.bytes = asked.bytes;
+  started.restarts = asked.restarts;
   if (const auto* get = std::get_if<ClientGet>(&asked.request)) started.read = *get;
   if (const auto* scan = std::get_if<ClientScan>(&asked.request)) started.read = *scan;
   std::visit(
@@ -463,7 +478,10 @@ void Shard::Impl::answer(ClientReply& reply) {
 }
 
 void Shard::Impl::start_over(const absl::Status& why) {
-  log::error(absl::StrCat("nothing of the last group was written: ", std::string(why.message())));
+  if (const Instant at = monotonic_now(); at >= log_failed_commit_from) {
+    log_failed_commit_from = after_ms(at, kLogFailedCommitsEveryMs);
+    log::error(absl::StrCat("nothing of the last group was written: ", std::string(why.message())));
+  }
   const std::string text = absl::StrCat("the node could not write: ", std::string(why.message()));
   WriteResult refused{Outcome::kNotApplied,
                       absl::StatusCode::kResourceExhausted,
@@ -491,18 +509,23 @@ void Shard::Impl::start_over(const absl::Status& why) {
     else if (auto* on_change = std::get_if<OnChange>(&started.answer))
       (*on_change)({id, absl::StatusCode::kDeadlineExceeded,
                     text + "; the cluster may have changed all the same: `kv cluster status`"});
+    else if (started.restarts++ == kMostRestarts)
+      std::get<OnRead>(started.answer)(unreadable(id, text));
     else if (auto* get = std::get_if<ClientGet>(&started.read))
-      reads.push_back({std::move(*get), std::move(started.answer)});
+      reads.push_back({std::move(*get), std::move(started.answer), 0, started.restarts});
     else
-      reads.push_back({std::get<ClientScan>(std::move(started.read)), std::move(started.answer)});
+      reads.push_back({std::get<ClientScan>(std::move(started.read)), std::move(started.answer), 0,
+                       started.restarts});
   }
   make_core();
   const absl::Status recovered = core->recover(true);
   if (!recovered.ok()) die(recovered);
   for (std::size_t i = 0; i < up.size(); ++i)
     if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, now());
-  is_short_of_room = false;  // the new core has not been told
-  look_for_room(now(), after_ms(monotonic_now(), kFullMs));
+  const absl::Status room = engine.room();
+  is_short_of_room = !room.ok();
+  if (is_short_of_room)
+    core->step(RoomChanged{std::string(room.message()), after_ms(monotonic_now(), kFullMs)}, now());
   for (Asked& read : reads) take_request(read, now());
   wake_up_at(monotonic_now());
 }

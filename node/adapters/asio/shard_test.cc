@@ -530,6 +530,25 @@ TEST_F(ShardTest, AfterACommitHasFailedPeersCauseNoMoreOfThem) {
       << "a look needs no room";
 }
 
+// Its peer is silent, so it needs a ballot, for which there is no room.
+TEST_F(ShardTest, AReadThatMakesCommitsFailIsGivenUpAndLoggedOnce) {
+  start(2);
+  settle();
+  set_full(true);
+  testing::internal::CaptureStderr();
+  std::promise<ClientReadReply> reply;
+  ASSERT_TRUE(
+      shard_->submit(ClientGet{0, kP, storage::storage_key({PolicyKind::kStrict, "locks"}, "k"),
+                               Level::kQuorum, after_ms(monotonic_now(), kLongMs)},
+                     [&](ClientReadReply one) { reply.set_value(std::move(one)); }));
+  const ClientReadReply refused = reply.get_future().get();
+  settle();
+  const std::string log = testing::internal::GetCapturedStderr();
+  EXPECT_EQ(refused.code, absl::StatusCode::kUnavailable);
+  EXPECT_THAT(refused.message, HasSubstr("disk full"));
+  EXPECT_EQ(std::count(log.begin(), log.end(), '\n'), 1) << log;
+}
+
 // The core that asked for the sync is no more when it ends.
 TEST_F(ShardTest, AFullDiskMayMeetASyncThatIsUnderWay) {
   start(1);

@@ -194,7 +194,8 @@ class Cluster {
   enum class Until { kUp, kClaimed, kRecovered };  // how far the start gets before the process dies
   bool start(std::size_t node, Until until = Until::kUp);
   void stop(std::size_t node);  // an orderly stop: synced, and recorded as clean
-  void set_shortage(std::size_t node, const std::string& why);  // of disk space; "": none
+  // Of disk space; "": none. For `full_ms` there is no space at all.
+  void set_shortage(std::size_t node, const std::string& why, std::int64_t full_ms = 0);
   void pause(std::size_t node, std::int64_t ms);  // takes no turn for so long; its connections stay
 
   void backup(std::size_t node);  // remembers the disk as it is

@@ -306,9 +306,9 @@ void Cluster::make_cores(std::size_t node, bool keep_actors, bool is_same_disk) 
   if (synced && observer_ != nullptr) observer_->on_synced(node);
 }
 
-void Cluster::set_shortage(std::size_t node, const std::string& why) {
+void Cluster::set_shortage(std::size_t node, const std::string& why, std::int64_t full_ms) {
   for (std::size_t shard = 0; shard < nodes_[node].shards.size(); ++shard)
-    deliver(node, shard, RoomChanged{why});
+    deliver(node, shard, RoomChanged{why, after_ms(now_at(node).mono, full_ms)});
 }
 
 void Cluster::pause(std::size_t node, std::int64_t ms) {
