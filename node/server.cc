@@ -355,6 +355,7 @@ absl::Status Server::Impl::open_storage() {
               engine->directory_found(),
               engine->directory()};
   const auto in_folder = [this](const absl::Status& status) {
+    if (status.message().find(options.data_dir) == 0) return status;
     return absl::Status(status.code(),
                         absl::StrCat(options.data_dir, ": ", std::string(status.message())));
   };

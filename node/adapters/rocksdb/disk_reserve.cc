@@ -26,10 +26,10 @@ std::uint64_t DiskReserve::free_bytes() const {
 }
 
 absl::Status DiskReserve::refusal(std::uint64_t free) const {
-  return absl::ResourceExhaustedError(
-      absl::StrCat(dir_, ": disk full: ", free >> 20, " MiB are free, and ", reserve_bytes_ >> 20,
-                   " MiB are kept in reserve. Delete something, or free some space there: writing "
-                   "resumes by itself"));
+  return absl::ResourceExhaustedError(absl::StrCat(
+      dir_, ": disk full: ", free >> 20, " MiB are free, and ", reserve_bytes_ >> 20,
+      " MiB are kept in reserve. Delete something, or free some space there: a node that "
+      "runs resumes by itself"));
 }
 
 absl::Status DiskReserve::room() const {

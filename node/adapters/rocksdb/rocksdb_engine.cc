@@ -159,6 +159,8 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
                                                                   : Answer::kStopReplay);
   rocksdb::DBOptions database = database_options(options, holes);
   database.wal_filter = filter.get();
+  // Space that is taken ahead for the log and the manifest would use up the reserve.
+  database.allow_fallocate = reserve.room().ok();
   rocksdb::DB* opened = nullptr;
   const auto status =
       rocksdb::DB::Open(database, data_dir, column_families(options), &handles, &opened);

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -545,6 +546,11 @@ TEST_F(RocksdbEngineTest, WhatMakesRoomIsTakenInTheReserve) {
   ASSERT_NE(engine, nullptr);
   EXPECT_EQ(engine->room().code(), absl::StatusCode::kResourceExhausted);
   EXPECT_TRUE(put(*engine, Family::kObjects, "a", "1").ok());
+  for (const auto& file : std::filesystem::directory_iterator(root_.path() / "d")) {
+    struct stat found {};
+    ::stat(file.path().c_str(), &found);
+    EXPECT_LT(found.st_blocks * 512, 1 << 20) << file.path() << " takes space ahead";
+  }
 }
 
 // Neither for more writes nor for a restart.
