@@ -294,7 +294,10 @@ void RedisClients::check_gathered(const std::string& key, const std::vector<std:
   for (const auto& [name, member] : members)
     if (member.is_acknowledged && !member.may_be_removed && !there.contains(name))
       missing.push_back(name);
-  if (missing.size() > lost_pops_[key] && !lost_something)
+  std::size_t pops = lost_pops_[key];
+  for (const auto& [id, asked] : under_way_)  // their nodes have died before they answered
+    pops += asked.args[0].ends_with("POP") && asked.args[1] == key ? 1U : 0U;
+  if (missing.size() > pops && !lost_something)
     violate_(Check::kCommandsMerge,
              absl::StrCat(key, " lacks ", absl::StrJoin(missing, " "), ", which nobody removed"));
 }

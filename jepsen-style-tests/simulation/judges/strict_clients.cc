@@ -181,7 +181,9 @@ bool StrictClients::is_served(std::uint32_t key, std::size_t node, Kind kind) {
            .key = key,
            .value = 1'000'000 + asked_.size(),
            .amount = kWithinMs});
-    cluster_.run_until([&] { return asked_.back().open == 0; }, kWithinMs);
+    const auto is_last = [&](const auto& sent) { return sent.second.asked == asked_.size() - 1; };
+    cluster_.run_until([&] { return std::none_of(under_way_.begin(), under_way_.end(), is_last); },
+                       kWithinMs);
     const StrictEnd outcome = asked_.back().operation.outcome;
     if (outcome == StrictEnd::kOk || outcome == StrictEnd::kNotMet) return true;
   }
