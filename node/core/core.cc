@@ -212,7 +212,8 @@ bool Core::has_room_for(const Message& message, Instant now) const {
                          std::holds_alternative<Repair>(message.body);
   if (now < full_until_) {
     if (const auto* ask = std::get_if<StrictAsk>(&message.body)) return ask->ballot == Hlc{};
-    return delta == nullptr && !is_repair && !std::holds_alternative<StrictTake>(message.body);
+    return delta == nullptr && !is_repair && !std::holds_alternative<StrictTake>(message.body) &&
+           !std::holds_alternative<RecallReply>(message.body);
   }
   // The catalog is small, and a right that was taken away has to count here too.
   if (message.partition == ring_.catalog()) return true;

@@ -240,6 +240,16 @@ TEST_F(StrictTest, AReadAtAFullDiskWritesNothingThere) {
   EXPECT_EQ(cluster_.engine(full).position(), position);
 }
 
+TEST_F(StrictTest, ANewDiskThatIsFullRecallsItsVotesLater) {
+  cluster_.crash(0, Disk::kWiped);
+  cluster_.restart(0, false);
+  cluster_.set_shortage(0, "full", 5000);
+  cluster_.run_for(4000);
+  EXPECT_EQ(cluster_.status(0).strict_waiting, 1U) << "each answer would make a commit fail";
+  cluster_.run_for(4000);
+  EXPECT_EQ(cluster_.status(0).strict_waiting, 0U);
+}
+
 TEST_F(StrictTest, RedisCommandsWorkOnTheSameKey) {
   EXPECT_EQ(ask({"SET", kLock, "7", "NX", "EX", "100"}), "OK");
   EXPECT_EQ(ask({"SETNX", kLock, "8"}), "0");

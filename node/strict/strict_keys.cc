@@ -274,7 +274,7 @@ void StrictKeys::maintain(Instant now) {
 }
 
 void StrictKeys::flush(Step& step) {
-  if (std::exchange(is_recall_due_, false)) recall_.go_on(step);
+  if (std::exchange(is_recall_due_, false) && !voter_.is_full(step.now.mono)) recall_.go_on(step);
   while (!forward_deadlines_.empty() && forward_deadlines_.begin()->first <= step.now.mono)
     on_silence(step, take_forward(forward_deadlines_.begin()->second), "did not answer in time");
   for (bool goes_on = true; goes_on;) {
