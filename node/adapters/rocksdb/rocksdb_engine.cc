@@ -159,8 +159,10 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
                                                                   : Answer::kStopReplay);
   rocksdb::DBOptions database = database_options(options, holes);
   database.wal_filter = filter.get();
-  // Space that is taken ahead for the log and the manifest would use up the reserve.
-  database.allow_fallocate = reserve.room().ok();
+  // RocksDB takes space ahead for its log and its manifest, which must not come out of the reserve.
+  const std::uint64_t ahead = options.write_buffer_bytes + options.write_buffer_bytes / 10 +
+                              database.max_manifest_file_size;
+  database.allow_fallocate = DiskReserve(data_dir, options.reserve_bytes + ahead).room().ok();
   rocksdb::DB* opened = nullptr;
   const auto status =
       rocksdb::DB::Open(database, data_dir, column_families(options), &handles, &opened);

@@ -538,6 +538,14 @@ TEST_F(RocksdbEngineTest, ANearlyFullDiskRefusesWritesAndServesReads) {
   EXPECT_EQ(*engine->get(Family::kObjects, "a"), std::nullopt);
 }
 
+void expect_no_space_ahead(const std::filesystem::path& folder) {
+  for (const auto& file : std::filesystem::directory_iterator(folder)) {
+    struct stat found {};
+    ::stat(file.path().c_str(), &found);
+    EXPECT_LT(found.st_blocks * 512, 1 << 20) << file.path() << " takes space ahead";
+  }
+}
+
 TEST_F(RocksdbEngineTest, WhatMakesRoomIsTakenInTheReserve) {
   RocksdbOptions options = options_for(root_.path() / "d");
   const auto free = std::filesystem::space(root_.path()).available;
@@ -546,11 +554,17 @@ TEST_F(RocksdbEngineTest, WhatMakesRoomIsTakenInTheReserve) {
   ASSERT_NE(engine, nullptr);
   EXPECT_EQ(engine->room().code(), absl::StatusCode::kResourceExhausted);
   EXPECT_TRUE(put(*engine, Family::kObjects, "a", "1").ok());
-  for (const auto& file : std::filesystem::directory_iterator(root_.path() / "d")) {
-    struct stat found {};
-    ::stat(file.path().c_str(), &found);
-    EXPECT_LT(found.st_blocks * 512, 1 << 20) << file.path() << " takes space ahead";
-  }
+  expect_no_space_ahead(root_.path() / "d");
+}
+
+TEST_F(RocksdbEngineTest, NoSpaceIsTakenAheadThatTheReserveWouldLack) {
+  RocksdbOptions options = options_for(root_.path() / "d");
+  options.write_buffer_bytes = 256 << 20;
+  options.reserve_bytes = std::filesystem::space(root_.path()).available - (64 << 20);
+  const auto engine = open(options);
+  ASSERT_NE(engine, nullptr);
+  EXPECT_TRUE(put(*engine, Family::kObjects, "a", "1").ok());
+  expect_no_space_ahead(root_.path() / "d");
 }
 
 // Neither for more writes nor for a restart.
