@@ -42,7 +42,7 @@ TEST_F(Inspect, AnEndpointThatIsNoMembersCountsAsNoReplica) {
   const Result converged = kv({"converged", "--wait"});
   EXPECT_EQ(converged.code, 0) << converged;
   const std::string status = kv({"status"}).out;
-  EXPECT_THAT(status, HasSubstr("; " + gone + " does not answer, and is no member's address\n"));
+  EXPECT_THAT(status, HasSubstr("; " + gone + " does not answer, and no member names it\n"));
   EXPECT_THAT(status, testing::Not(HasSubstr("at ALL fail")));
 }
 

@@ -84,7 +84,7 @@ std::string health_line(std::vector<NodeStatus> nodes, client::Client& client,
                         std::chrono::milliseconds timeout) {
   std::string strangers;
   for (const std::string& address : client::take_strangers(nodes))
-    absl::StrAppend(&strangers, "; ", address, " does not answer, and is no member's address");
+    absl::StrAppend(&strangers, "; ", address, " does not answer, and no member names it");
   ClusterFacts facts = facts_of(nodes);
   const bool all_answer = std::all_of(
       nodes.begin(), nodes.end(), [](const NodeStatus& node) { return node.report.has_value(); });

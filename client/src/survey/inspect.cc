@@ -164,7 +164,7 @@ Result<Receipt> Client::wait(const Dot& dot, Level level, Durability durability,
                              std::chrono::milliseconds timeout) {
   if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
   const Clock::time_point deadline = Clock::now() + timeout;
-  Survey survey(cluster_->nodes(), share_of(deadline, 2));
+  Survey survey(cluster_->nodes(), share_of(deadline, 2), Survey::Strangers::kAsked);
   v1::HoldsRequest request;
   *request.add_dots() = to_message(dot);
   while (true) {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,10 +29,14 @@ struct MemberAnswer : NodeAnswer<Response> {
 // The endpoints and all that they name. Not thread-safe.
 class Survey {
  public:
+  // Endpoints that are silent and that no member names. One may be another way to a member, which is about to come back.
+  enum class Strangers : std::uint8_t { kLeftOut, kAsked };
+
   // `timeout`: for finding out who they are, which takes two questions.
-  Survey(const std::vector<std::shared_ptr<Node>>& endpoints, std::chrono::milliseconds timeout) {
+  Survey(const std::vector<std::shared_ptr<Node>>& endpoints, std::chrono::milliseconds timeout,
+         Strangers strangers = Strangers::kLeftOut) {
     std::vector<NodeStatus> found = collect_status(endpoints, (timeout + Milliseconds(1)) / 2);
-    take_strangers(found);
+    if (strangers == Strangers::kLeftOut) take_strangers(found);
     for (const NodeStatus& status : found) {
       ids_.push_back(status.id);
       nodes_.push_back(std::make_unique<Node>(status.address, endpoints.front()->identity()));

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "client/src/survey/strangers.h"
 #include "client/testing/clients.h"
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"
@@ -167,6 +168,16 @@ TEST(Status, LeavesOutAGuessThatNobodyConfirms) {
   EXPECT_EQ(ids(all, true), (std::vector<std::string>{"n1", "n2"}));
   EXPECT_EQ(ids(all, false), (std::vector<std::string>{"", "n1", "n2"})) << "somebody named it";
   EXPECT_EQ(ids({nothing.address()}, true).size(), 1U) << "nobody can tell";
+}
+
+TEST(Strangers, AreNoneWhileAMemberIsFoundNowhere) {
+  std::vector<NodeStatus> nodes = {answered("n1", "a:1", {{"n1", "a:1"}, {"n2", "a:1"}}),
+                                   {.address = "b:1", .failure = "dead"}};
+  nodes[0].report->partitions = 64;
+  EXPECT_TRUE(take_strangers(nodes).empty()) << "it may be n2, which advertises a wrong address";
+  nodes[0].report->members.pop_back();
+  EXPECT_EQ(take_strangers(nodes), std::vector<std::string>{"b:1"});
+  EXPECT_EQ(nodes.size(), 1U);
 }
 
 TEST(Status, ShowsAllAsUnreachableWhenNobodyAnswers) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,13 @@ inline std::vector<std::string> take_strangers(std::vector<NodeStatus>& nodes) {
     return node.report.has_value() && node.report->partitions > 0;
   };
   if (std::none_of(nodes.begin(), nodes.end(), holds_data)) return addresses;
+  // A member that advertises a wrong address may be behind one of them.
+  std::set<std::string> unfound;
+  for (const NodeStatus& node : nodes)
+    if (node.report.has_value())
+      for (const NodeReport::Member& member : node.report->members) unfound.insert(member.id);
+  for (const NodeStatus& node : nodes) unfound.erase(node.id);
+  if (!unfound.empty()) return addresses;
   const auto is_stranger = [](const NodeStatus& node) {
     return node.id.empty() && !node.report.has_value() && !node.refusal.has_value();
   };

@@ -181,8 +181,8 @@ TEST_F(Strict, LockPassesOnSignalsAndTheTerminal) {
 // As under cron or systemd. If the command were the group's last tie to its session, its end would bring SIGHUP to all.
 TEST_F(Strict, LockSparesAServiceWithAStoppedProcess) {
   EXPECT_THAT(type(R"(setsid --wait sh -c 'sleep 200 & kill -STOP $!
-                      kv lock service -- kv whoami; kill -KILL $! && echo goes on')"),
-              Ends(0, "goes on"));
+                      kv lock service -- kv whoami; code=$?; kill -KILL $! && echo goes on after $code')"),
+              Ends(0, "goes on after 0"));
 }
 
 // All at the same time, since each takes a time to live.
