@@ -68,6 +68,16 @@ TEST(Replica, WithinOneBatchAWriteSeesTheOnesBeforeIt) {
   EXPECT_EQ(replica.log().size(), 3U);
 }
 
+TEST(Replica, ItsVoteIsNoPartOfWhatScrubCompares) {
+  ReplicaOnDisk replica(0);
+  const Version version{replica->next_dot(), Hlc{5}, "v", {}};
+  replica.change([&](Transaction& tx) {
+    replica->vote(tx, storage::storage_key({PolicyKind::kStrict, "locks"}, "k"), {}, version);
+    EXPECT_EQ(replica->read_lasting(tx.view, "", "", 1000).value().items.at(0).object,
+              (Object{{version}, {}}));
+  });
+}
+
 TEST(Replica, ObjectsAtRestAreStripped) {
   ReplicaOnDisk replica(0);
   replica.put("k", "1");

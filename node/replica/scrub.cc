@@ -32,6 +32,7 @@ absl::StatusOr<LastingRange> Replica::read_lasting(const storage::View& view,
     for (const Version& version : item.object.versions)
       range.bytes += version.value.has_value() ? version.value->size() : 0;
     std::erase_if(item.object.versions, std::not_fn(is_lasting));
+    item.object.voted = {};  // each replica has its own
     if (item.object.versions.empty()) continue;
     const std::string object = storage::encode_object({item.object.versions, {}});
     for (const std::string_view part : {std::string_view(item.key), std::string_view(object)}) {
