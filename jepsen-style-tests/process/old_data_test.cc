@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <ctime>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
@@ -14,6 +15,10 @@ namespace {
 
 using testing::HasSubstr;
 using testing::UnorderedElementsAre;
+
+// When the directories were written, in seconds since 1970. The node runs at that time, since some of what they hold is kept only
+// for days.
+constexpr std::time_t kWrittenAt = 1'797'560'100;
 
 class OldData : public testing::TestWithParam<std::string> {
  protected:
@@ -27,14 +32,19 @@ class OldData : public testing::TestWithParam<std::string> {
                                           "-C", folder, GetParam()}});
     EXPECT_EQ(unpacked.code, 0) << unpacked;
     std::filesystem::rename(folder + "/" + GetParam(), folder + "/data");
+    set_age(0);
     cluster_.start("n1");
+  }
+
+  void set_age(int days) const {
+    cluster_.set_clock("n1", static_cast<int>(kWrittenAt - std::time(nullptr)) + days * 24 * 3600);
   }
 
   std::string in(const std::string& bucket, const std::string& key) {
     return cluster_.kv()({"--bucket", bucket, "get", key}).out;
   }
 
-  DirectCluster cluster_{{.nodes = 1}};
+  DirectCluster cluster_{{.nodes = 1, .own_clocks = true}};
 };
 
 INSTANTIATE_TEST_SUITE_P(Of010, OldData, testing::Values("killed", "stopped"),
@@ -64,6 +74,17 @@ TEST_P(OldData, IsAllThere) {
   EXPECT_EQ(cluster_.kv()({"--bucket", "map", "map", "get", "ada"}).out,
             "address\tcity\tLondon\nname\tAda\n");
   EXPECT_THAT(cluster_.kv()({"conflicts", "list"}).out, HasSubstr("\tkey-100\t"));
+}
+
+TEST_P(OldData, ForgetsItsConflictsAfterAWeek) {
+  cluster_.stop("n1");
+  set_age(8);
+  cluster_.start("n1");
+  EXPECT_TRUE(eventually([&] {
+    const Result listed = cluster_.kv()({"conflicts", "list"});
+    return listed.code == 0 && listed.out.empty();
+  }));
+  EXPECT_EQ(cluster_.kv().get("key-100"), "winner");
 }
 
 TEST_P(OldData, IsWrittenTo) {
