@@ -21,6 +21,24 @@ absl::Status size_status(const char* what, std::size_t bytes, std::size_t limit)
       absl::StrCat(what, " of ", bytes, " bytes; it takes 0 to ", limit));
 }
 
+// Every command reads these, so they are made once.
+const Place& the_string() {
+  static const Place place = string_place();
+  return place;
+}
+const storage::Leaf& string_leaf() {
+  static const storage::Leaf leaf = register_leaf(storage::kStringField);
+  return leaf;
+}
+const storage::Leaf& sum_leaf() {
+  static const storage::Leaf leaf{the_string().path, PolicyKind::kCounter, ""};
+  return leaf;
+}
+const storage::Leaf& time_leaf() {
+  static const storage::Leaf leaf = register_leaf(storage::kExpiryField);
+  return leaf;
+}
+
 }  // namespace
 
 RedisReply check_string(const std::string& key, const std::string& value) {
@@ -88,7 +106,7 @@ std::optional<std::string> Key::shown(const storage::Leaf& leaf) {
 
 // What nodes have set at the same time: the latest, or the union of HyperLogLogs.
 std::optional<std::string> Key::shown_string() {
-  static const storage::Leaf leaf = register_leaf(storage::kStringField);
+  const storage::Leaf& leaf = string_leaf();
   Object object = read(leaf);
   if (object.versions.size() < 2) return shown(policy(leaf.policy), std::move(object));
   const std::vector<Version> versions = object.versions;
@@ -142,7 +160,7 @@ void Key::visit(const storage::KeyRange& range,
 
 void Key::load_expiry() {
   if (expiry_.has_value()) return;
-  const Object times = read(register_leaf(storage::kExpiryField));
+  const Object times = read(time_leaf());
   has_times_ = !times.versions.empty();
   const Version* time =
       storage::time_of(times, [this](char field) { return read(register_leaf(field)); });
@@ -157,7 +175,7 @@ bool Key::is_expired() {
 
 std::string Key::newly_expired() {
   if (!is_expired()) return "";
-  std::string leaf = storage::leaf_key(database_, name_, register_leaf(storage::kExpiryField));
+  std::string leaf = storage::leaf_key(database_, name_, time_leaf());
   return replica_.is_to_expire(view_, leaf, WallMs{*expiry_}) ? leaf : "";
 }
 
@@ -186,7 +204,7 @@ Type Key::type() {
   if (type_.has_value()) return *type_;
   type_ = Type::kNone;
   if (is_expired()) return *type_;
-  string_ = value(string_place());
+  string_ = value(the_string());
   if (string_.has_value()) {
     type_ = Type::kString;
     return *type_;
@@ -220,13 +238,13 @@ Type Key::type() {
 }
 
 std::optional<std::string> Key::value(const Place& place) {
-  static const Place kString = string_place();
-  const bool is_string = place == kString;
+  const bool is_string = place == the_string();
   if (string_.has_value() && is_string) return string_;
   if (is_expired()) return std::nullopt;
   std::optional<std::string> set =
       is_string ? shown_string() : shown({place.path, PolicyKind::kRegister, ""});
-  const std::optional<std::string> added = shown({place.path, PolicyKind::kCounter, ""});
+  const std::optional<std::string> added =
+      is_string ? shown(sum_leaf()) : shown({place.path, PolicyKind::kCounter, ""});
   if (is_string) has_no_additions_ = !added.has_value() && status_.ok();
   return joined(std::move(set), added);
 }
@@ -256,7 +274,7 @@ void Key::set(const Place& place, std::string value) {
   add_name(place);
   if (!status_.ok()) return;
   const storage::Leaf added{place.path, PolicyKind::kCounter, ""};
-  const bool is_known = has_no_additions_ && place == string_place();
+  const bool is_known = has_no_additions_ && place == the_string();
   bool has_additions = !is_cleared_ && !is_known && shown(added).has_value();
   if (KV_PLANTED(kSetKeepsAdditions)) has_additions = false;
   if (has_additions) change(added, std::nullopt);
@@ -313,7 +331,7 @@ void Key::remove_member(const std::string& member) {
 void Key::set_expiry(std::int64_t ms) { new_expiry_ = std::min(ms, kMaxExpiresMs); }
 
 void Key::change_expiry() {
-  const storage::Leaf string = register_leaf(storage::kStringField);
+  const storage::Leaf& string = string_leaf();
   const bool is_string_set =
       !changes_.empty() && changes_.back().leaf == storage::leaf_key(database_, name_, string);
   // A string that is changed keeps its time.
@@ -334,23 +352,21 @@ void Key::change_expiry() {
         policy(string.policy).shown(is_string ? read(string).versions : std::vector<Version>());
     if (set.empty()) {
       // First, or a part of the key might stay for ever.
-      change(register_leaf(storage::kExpiryField), "0" + text);
+      change(time_leaf(), "0" + text);
       std::rotate(changes_.begin(), changes_.end() - 1, changes_.end());
       return;
     }
     change(register_leaf(storage::kTimedField), to_string(set.front().dot));
   }
-  change(register_leaf(storage::kExpiryField), std::move(text));
+  change(time_leaf(), std::move(text));
 }
 
 // Everything there is. A large key goes by one write, and not by one for each leaf.
 absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
                              std::vector<Delta>& deltas) {
   const std::size_t most = writes_at_once();
-  std::vector<storage::Leaf> leaves{register_leaf(storage::kExpiryField),
-                                    register_leaf(storage::kTimedField),
-                                    register_leaf(storage::kStringField),
-                                    {string_place().path, PolicyKind::kCounter, ""}};
+  const std::vector<storage::Leaf> leaves{time_leaf(), register_leaf(storage::kTimedField),
+                                          string_leaf(), sum_leaf()};
   std::vector<std::string> gone;
   bool is_large =
       !ended().empty();  // before the first leaf that is shown there may be many that are not

@@ -12,10 +12,12 @@ constexpr char kNext = '\1';       // another component follows
 constexpr char kEnd = '\0';        // the path ends
 
 void append_escaped(std::string& out, std::string_view component) {
-  for (const char c : component) {
-    out.push_back(c);
-    if (c == kZero) out.push_back(kEscaped);
+  for (std::size_t zero = component.find(kZero); zero != std::string_view::npos;
+       zero = component.find(kZero)) {
+    out.append(component.substr(0, zero + 1)).push_back(kEscaped);
+    component.remove_prefix(zero + 1);
   }
+  out.append(component);
 }
 
 void append_component(std::string& out, std::string_view component, char separator) {
@@ -66,7 +68,9 @@ void show(PolicyKind policy, std::string& user_key) {
 }
 
 std::string prefix_of(const Bucket& bucket, std::string_view user_key) {
+  constexpr std::size_t kUsualPath = 32;  // mostly one follows
   std::string out = start_of(bucket);
+  out.reserve(out.size() + user_key.size() + kUsualPath);
   append_component(out, user_key, kNext);
   return out;
 }

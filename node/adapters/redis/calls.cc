@@ -142,7 +142,7 @@ void RedisCalls::submit(Partition partition, const storage::Bucket& database, Ar
     command.level = Level::kOne;
   }
   submit_command(shards_, std::move(command),
-                 [this, partition, database, done](ClientCommandReply reply) {
+                 [this, partition, database, done = std::move(done)](ClientCommandReply reply) {
                    if (reply.wrote.counter > 0)
                      note(partition, database, reply.wrote, reply.is_elsewhere);
                    done(std::move(reply.reply));
