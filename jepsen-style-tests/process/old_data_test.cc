@@ -16,8 +16,7 @@ namespace {
 using testing::HasSubstr;
 using testing::UnorderedElementsAre;
 
-// When the directories were written, in seconds since 1970. The node runs at that time, since some of what they hold is kept only
-// for days.
+// When the directories were written, in seconds since 1970. Some of what they hold is kept only for days.
 constexpr std::time_t kWrittenAt = 1'797'560'100;
 
 class OldData : public testing::TestWithParam<std::string> {
@@ -32,12 +31,11 @@ class OldData : public testing::TestWithParam<std::string> {
                                           "-C", folder, GetParam()}});
     EXPECT_EQ(unpacked.code, 0) << unpacked;
     std::filesystem::rename(folder + "/" + GetParam(), folder + "/data");
-    set_age(0);
-    cluster_.start("n1");
   }
 
-  void set_age(int days) const {
+  void start_days_later(int days) {
     cluster_.set_clock("n1", static_cast<int>(kWrittenAt - std::time(nullptr)) + days * 24 * 3600);
+    cluster_.start("n1");
   }
 
   std::string in(const std::string& bucket, const std::string& key) {
@@ -51,6 +49,7 @@ INSTANTIATE_TEST_SUITE_P(Of010, OldData, testing::Values("killed", "stopped"),
                          [](const auto& each) { return each.param; });
 
 TEST_P(OldData, IsAllThere) {
+  start_days_later(0);
   Records records;
   for (int i = 0; i < 200; ++i) {
     const std::string number = std::to_string(1000 + i).substr(1);
@@ -77,9 +76,7 @@ TEST_P(OldData, IsAllThere) {
 }
 
 TEST_P(OldData, ForgetsItsConflictsAfterAWeek) {
-  cluster_.stop("n1");
-  set_age(8);
-  cluster_.start("n1");
+  start_days_later(8);
   EXPECT_TRUE(eventually([&] {
     const Result listed = cluster_.kv()({"conflicts", "list"});
     return listed.code == 0 && listed.out.empty();
@@ -88,6 +85,8 @@ TEST_P(OldData, ForgetsItsConflictsAfterAWeek) {
 }
 
 TEST_P(OldData, IsWrittenTo) {
+  // With the right clock, or the second start would take the directory for a copy.
+  cluster_.start("n1");
   EXPECT_EQ(cluster_.kv()({"put", "key-100", "new"}).code, 0);
   EXPECT_EQ(cluster_.kv()({"--bucket", "counter", "incr", "visits", "4"}).code, 0);
   EXPECT_EQ(cluster_.kv()({"--bucket", "set", "set", "rm", "tags", "red"}).code, 0);
