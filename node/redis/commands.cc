@@ -1,16 +1,16 @@
 #include "node/redis/commands.h"
 
 #include <algorithm>
-#include <unordered_map>
+#include <map>
 
 #include "absl/strings/ascii.h"
 
 namespace kv::redis {
 namespace {
 
-const std::unordered_map<std::string_view, const Command*>& all() {
-  static const std::unordered_map<std::string_view, const Command*> commands = [] {
-    std::unordered_map<std::string_view, const Command*> by_name;
+const std::map<std::string_view, const Command*>& all() {
+  static const std::map<std::string_view, const Command*> commands = [] {
+    std::map<std::string_view, const Command*> by_name;
     for (const auto* group :
          {&strings(), &bitmaps(), &hyperloglogs(), &keys(), &hashes(), &lists(), &sets(),
           &sorted_sets(), &places(), &streams(), &stream_groups(), &dumps()})
@@ -31,7 +31,6 @@ std::vector<std::string_view> command_names() {
   std::vector<std::string_view> names;
   for (const auto& [name, command] : all())
     if (absl::ascii_isupper(static_cast<unsigned char>(name.front()))) names.push_back(name);
-  std::sort(names.begin(), names.end());
   return names;
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <unordered_map>
+#include <map>
 
 #include "node/redis/exec.h"
 #include "node/redis/scripts.h"
@@ -23,7 +23,7 @@ const std::vector<SeveralKeys>& several_keys() {
 
 const SeveralKeys* find_several(const Args& args) {
   static const auto by_name = [] {
-    std::unordered_map<std::string_view, const SeveralKeys*> names;
+    std::map<std::string_view, const SeveralKeys*> names;
     for (const SeveralKeys& each : several_keys()) names.emplace(each.name, &each);
     return names;
   }();
