@@ -567,6 +567,7 @@ absl::Status Server::Impl::start_redis() {
   RedisServer::Options redis{
       .address = own().redis, .netns = options.client_netns, .version = KV_VERSION};
   redis.level = options.config.server.redis_level;
+  redis.durability = options.config.server.redis_durability;
   redis.lowest_socket = storage::lowest_client_socket();
   redis.guard = guard.get();
   redis.tls = tls_setup.get();

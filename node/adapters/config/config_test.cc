@@ -165,6 +165,7 @@ metrics = "0.0.0.0:7401"
 redis = "0.0.0.0:6379"
 [server]
 redis_level = "quorum"
+redis_durability = "disk"
 )");
   ASSERT_EQ(config.nodes.size(), 2u);
   EXPECT_EQ(config.nodes[0].client, "a.example.com:7101");
@@ -175,6 +176,7 @@ redis_level = "quorum"
   EXPECT_EQ(config.nodes[1].metrics, "0.0.0.0:7401");
   EXPECT_EQ(config.nodes[1].redis, "0.0.0.0:6379");
   EXPECT_EQ(config.server.redis_level, Level::kQuorum);
+  EXPECT_EQ(config.server.redis_durability, Durability::kDisk);
 }
 
 struct Bad {

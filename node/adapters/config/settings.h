@@ -106,7 +106,10 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
     "The first line is the password of Redis clients.") \
   X(Level, redis_level, Level::kOne, \
     rule::one_of<Level>({{"one", Level::kOne}, {"quorum", Level::kQuorum}, {"all", Level::kAll}}), \
-    "The level of Redis clients that choose none.")
+    "The level of Redis clients that choose none.") \
+  X(Durability, redis_durability, Durability::kOs, \
+    rule::one_of<Durability>({{"os", Durability::kOs}, {"disk", Durability::kDisk}}), \
+    "How durable a Redis write is before it is acknowledged.")
 
 #define KV_TLS_SETTINGS(X) \
   X(std::string, certificate, "", rule::file("/etc/dunlin/tls/node.crt"), \

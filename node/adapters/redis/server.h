@@ -22,9 +22,10 @@ class RedisServer {
     std::string address{};                  // "host:port"
     std::string netns{};  // listens in this network namespace; empty: in that of the process
     std::string password{};
-    std::string version{};              // of the node
-    Level level = Level::kOne;          // of clients that choose none
-    std::function<bool()> is_member{};  // of the cluster; none: it always is
+    std::string version{};                    // of the node
+    Level level = Level::kOne;                // of clients that choose none
+    Durability durability = Durability::kOs;  // of a write, before it is acknowledged
+    std::function<bool()> is_member{};        // of the cluster; none: it always is
     std::function<std::string(const std::string& node)> address_of{};  // as in RedisAccess
     // Whether this process stood still until a moment ago; none: it never does.
     std::function<bool()> stood_still{};
