@@ -13,6 +13,15 @@ function(kv_target_defaults name)
   target_include_directories(${name} PRIVATE "${PROJECT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/client/include")
 endfunction()
 
+# Optimising test code takes far longer than running it. The libraries that it tests keep the flags of the build.
+function(kv_unoptimised name)
+  target_compile_options(${name} PRIVATE -O0)
+endfunction()
+# Besides the tests themselves: libraries and programs that only tests use, and that mostly wait.
+set(KV_UNOPTIMISED "kv_e2e_.*|kv_client_testing|example_.*|jepsen")
+# The exception: tests whose own code runs millions of times.
+set(KV_OPTIMISED_TESTS "laws_test")
+
 # --- Precompiled headers ------------------------------------------------------------------------------------------
 
 # A precompiled header is force-included, so it goes only where its headers are allowed: gRPC's into targets that
@@ -38,7 +47,13 @@ if(KV_PCH)
     # CMake would also name the header, by a path that ccache does not make relative. Clang finds it in the precompiled one.
     set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
   endif()
-  kv_precompiled(kv_precompiled_gtest "GTest::gmock" <gmock/gmock.h> <gtest/gtest.h> <string> <vector> <optional>)
+  set(of_tests <gmock/gmock.h> <gtest/gtest.h> <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream>
+               <functional> <future> <map> <mutex> <optional> <random> <set> <span> <thread> <unordered_map> <variant>
+               <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_split.h>)
+  kv_precompiled(kv_precompiled_gtest "GTest::gmock" ${of_tests})
+  kv_precompiled(kv_precompiled_e2e "GTest::gmock" ${of_tests} <nlohmann/json.hpp>)
+  kv_unoptimised(kv_precompiled_gtest)
+  kv_unoptimised(kv_precompiled_e2e)
   kv_precompiled(kv_precompiled_grpc "gRPC::grpc++" <grpcpp/grpcpp.h>)
 endif()
 
@@ -105,7 +120,9 @@ function(kv_library name)
       target_compile_options(${name} PRIVATE -O1)
     endif()
   endif()
-  if("kv_proto_services" IN_LIST arg_DEPS OR "kv_proto_services" IN_LIST arg_PRIVATE_DEPS)
+  if(name MATCHES "^(${KV_UNOPTIMISED})$")
+    kv_unoptimised(${name})
+  elseif("kv_proto_services" IN_LIST arg_DEPS OR "kv_proto_services" IN_LIST arg_PRIVATE_DEPS)
     kv_use_precompiled(${name} kv_precompiled_grpc)
   endif()
 endfunction()
@@ -114,6 +131,9 @@ function(kv_binary name)
   kv_parse_arguments(${ARGV})
   add_executable(${name} ${arg_SRCS})
   kv_target_defaults(${name})
+  if(name MATCHES "^(${KV_UNOPTIMISED})$")
+    kv_unoptimised(${name})
+  endif()
   target_link_libraries(${name} PRIVATE ${arg_DEPS} ${arg_PRIVATE_DEPS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 endfunction()
@@ -166,11 +186,13 @@ function(kv_test name)
   add_executable(${name} ${arg_SRCS})
   kv_target_defaults(${name})
   target_link_libraries(${name} PRIVATE ${arg_DEPS} ${arg_PRIVATE_DEPS} GTest::gmock GTest::gtest_main)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # Long string literals added to strings, which tests do, are reported when optimised (GCC bug 105651).
-    target_compile_options(${name} PRIVATE -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
+  if(arg_E2E)
+    kv_unoptimised(${name})
+    kv_use_precompiled(${name} kv_precompiled_e2e)
+  elseif(NOT name MATCHES "^(${KV_OPTIMISED_TESTS})$")
+    kv_unoptimised(${name})
+    kv_use_precompiled(${name} kv_precompiled_gtest)
   endif()
-  kv_use_precompiled(${name} kv_precompiled_gtest)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/tests")
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
   # These neither wait nor read a clock, so scripts/test runs them on what other tests leave of the processors.

@@ -4,10 +4,9 @@ kv_library(kv_e2e_harness
   SRCS harness/cluster.cc harness/direct_cluster.cc harness/kv.cc harness/script_cluster.cc
   DEPS kv_e2e_process nlohmann_json::nlohmann_json GTest::gtest
   PRIVATE_DEPS kv_client)
-kv_use_precompiled(kv_e2e_harness kv_precompiled_gtest)
+kv_use_precompiled(kv_e2e_harness kv_precompiled_e2e)
 kv_library(kv_e2e_browser SRCS harness/browser.cc DEPS kv_e2e_process nlohmann_json::nlohmann_json PRIVATE_DEPS kv_asio absl::strings)
 kv_library(kv_e2e_grpc_call SRCS harness/grpc_call.cc PRIVATE_DEPS gRPC::grpc++)
-kv_use_precompiled(kv_e2e_grpc_call kv_precompiled_grpc)
 
 kv_test(e2e_browser_test E2E TIMEOUT 120 SRCS browser_test.cc DEPS kv_e2e_browser kv_e2e_harness)
 kv_test(e2e_bucket_drop_test E2E TIMEOUT 120 SRCS bucket_drop_test.cc DEPS kv_e2e_harness)
