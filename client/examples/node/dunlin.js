@@ -2,13 +2,18 @@
 //
 // It reads the .proto files when it starts, so there is no code to generate. Their comments are the reference.
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import grpc from "@grpc/grpc-js";
 import loader from "@grpc/proto-loader";
 import protobuf from "protobufjs";
 
-const protos = fileURLToPath(new URL("../../../proto/", import.meta.url));
+// Beside a copy of this file, or in Dunlin's repository.
+const protos = ["proto/", "../../../proto/"]
+  .map((path) => fileURLToPath(new URL(path, import.meta.url)))
+  .find((path) => existsSync(`${path}kv/v1/kv.proto`));
+if (!protos) throw new Error("kv.proto is missing: copy Dunlin's proto/ directory beside dunlin.js");
 const definition = loader.loadSync(["kv/v1/kv.proto", "kv/v1/admin.proto"], {
   includeDirs: [protos],
   keepCase: true, // fields have the names of the .proto files
@@ -87,6 +92,27 @@ export class Store {
       }
     }
     throw error;
+  }
+
+  // Yields the updates of one node for as long as you read them. The first has no events: the watch has begun.
+  // After a broken connection or a restart it resumes at the same node, because a token is valid only there.
+  async *watch(request) {
+    const node = this.#nodes[0].keys;
+    for (; ; await sleep(500)) {
+      const updates = node.Watch(request, this.#metadata);
+      try {
+        for await (const update of updates) {
+          request.token = update.token;
+          yield update;
+        }
+      } catch (failed) {
+        const failure = failureIn(failed);
+        const mayResume = [Code.UNAVAILABLE, Code.CANCELLED].includes(failed.code) && (failure === null || request.token);
+        if (!mayResume) throw new Refused(failed.code, failure?.message ?? failed.details);
+      } finally {
+        updates.on("error", () => {}).cancel();
+      }
+    }
   }
 
   // Succeeds as well if the bucket exists.

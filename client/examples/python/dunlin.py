@@ -77,6 +77,27 @@ class Store:
             self._channels.append(self._channels.pop(0))  # the next node
         raise error
 
+    def watch(self, request):
+        """Yields the updates of one node for as long as you read them. The first has no events: the watch has begun.
+
+        After a broken connection or a restart it resumes at the same node, because a token is valid only there.
+        """
+        stub = kv_pb2_grpc.KeyValueStub(self._channels[0])
+        while True:
+            updates = stub.Watch(request, metadata=self._metadata, wait_for_ready=True)
+            try:
+                for update in updates:
+                    request.token = update.token
+                    yield update
+            except grpc.RpcError as failed:
+                failure = _failure_in(failed)
+                may_resume = failed.code() in (Code.UNAVAILABLE, Code.CANCELLED) and (failure is None or request.token)
+                if not may_resume:
+                    raise Refused(failed.code(), failure.message if failure else failed.details()) from None
+            finally:
+                updates.cancel()
+            time.sleep(0.5)
+
     def create_bucket(self, bucket):
         """Succeeds as well if the bucket exists."""
         return self.call("CreateBucket", bucket, service=admin_pb2_grpc.AdminStub)
