@@ -33,7 +33,7 @@ counted as $counted
       {what: "puts on 3 nodes, against Redis with 2 replicas", ratio: ratio(of("put"; $three).ops_per_second; of("put"; "Redis, 2 replicas").ops_per_second)},
       {what: "SET by Redis clients on 3 nodes, against Redis with 2 replicas",
        ratio: ratio(of("put"; "\($three), Redis clients").ops_per_second; of("put"; "Redis, 2 replicas").ops_per_second)},
-      {what: "GET, likewise",
+      {what: "GET by Redis clients on 3 nodes, against Redis with 2 replicas",
        ratio: ratio(of("get"; "\($three), Redis clients").ops_per_second; of("get"; "Redis, 2 replicas").ops_per_second)},
       {what: "SET, pipelined by 16",
        ratio: ratio(of("put16"; "\($three), Redis clients").ops_per_second; of("put16"; "Redis, 2 replicas").ops_per_second)},

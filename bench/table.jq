@@ -1,4 +1,5 @@
 # Tables in Markdown from bench.json, their columns aligned: `jq -r -f bench/table.jq bench.json`.
+# With `--arg part PART --arg rows headline` only the rows for docs/figures.md; with `--arg rows others` the rest, for bench/README.md.
 def spaces($n): [range($n) | " "] | join("");
 def thousands: tostring | [while(length > 0; .[:-3]) | .[-3:]] | reverse | join(",");
 def number: if . == null then "" elif . >= 1000 then round | thousands else tostring end;
@@ -10,17 +11,24 @@ def table:
   | def row: to_entries | map(.value + spaces($widths[.key] - (.value | length))) | "| " + join(" | ") + " |";
     (.[0] | row), ($widths | map([range(.) | "-"] | join("")) | "| " + join(" | ") + " |"), (.[1:][] | row);
 
+def is_headline:
+  if $ARGS.named.part == "speed" then
+    IN(.work; "put", "get", "put16", "get16")
+    and IN(.system; "Dunlin, 3 nodes", "Dunlin, 3 nodes, QUORUM", "Dunlin, 3 nodes, Redis clients", "Redis, 2 replicas")
+  else $ARGS.named.part == "strict" and IN(.system; "Dunlin, strict", "Dunlin, strict, one key", "etcd, 3 members") end;
+
 {put: "put", get: "get", mixed: "half puts, half gets", put16: "puts, 16 in a call", get16: "gets, 16 in a call",
  put10k: "puts of 10 KB", get10k: "gets of 10 KB", connect: "a new connection and a get"} as $names
+| if $ARGS.named.rows == "headline" then .results |= map(select(is_headline)) | .ratios = []
+  elif $ARGS.named.rows == "others" then .results |= map(select(is_headline | not)) else . end
 | . as $all
 | "Measured on \($all.title).",
   "",
-  ([["work", "system", "operations a second", "CPU time for each", "p50", "p99"]]
+  ([["work", "system", "per second", "CPU time each", "p50", "p99"]]
    + [$names | keys_unsorted[] as $work | $all.results[] | select(.work == $work)
       | [$names[$work], .system, (.ops_per_second | number), "\(.cpu_us | number) us", (.p50_us | ms), (.p99_us | ms)]]
    | table),
-  "",
-  ([["compared", "ratio"]] + [$all.ratios[] | [.what, (.ratio | tostring)]] | table),
+  ([["compared", "ratio"]] + [$all.ratios[] | [.what, (.ratio | tostring)]] | select(length > 1) | "", table),
   ([["what else", "figure"]]
    + [$all.results[] | if .work == "idle" then ["CPU time of an idle node of three", "\(.percent) % of a core"]
         elif .work == "connection" then ["memory of a node for an idle Redis client", "\(.bytes) bytes"]
