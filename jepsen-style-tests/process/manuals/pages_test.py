@@ -1,0 +1,135 @@
+#!/usr/bin/python3
+"""Types the commands of the manual into one bash, on one cluster, in the order in which a reader meets them.
+
+Usage: KV_BIN_DIR=build/bin pages_test.py
+
+A block of lines that begin with four spaces is typed if it begins with one of PROGRAMS and needs no other machine. Each command must succeed,
+unless its comment begins with "exit code N". If its comment is "prints: TEXT", it must print that. Blocks that partition the network
+need root, and are left out without it.
+
+KV_FIRST_PORT: where the search for free ports begins. KV_NO_NODEJS: leave out the page on Node.js.
+"""
+
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+SOURCE = Path(__file__).resolve().parents[3]
+PAGES = [
+    "README.md",
+    "docs/tour.md",
+    "docs/policies.md",
+    "docs/strict.md",
+    "docs/redis.md",
+    "client/examples/redis/README.md",
+    "client/examples/python/README.md",
+    *([] if "KV_NO_NODEJS" in os.environ else ["client/examples/node/README.md"]),
+]
+PROGRAMS = re.compile(r"(kv|redis-cli|scripts/cluster|printf|protoc|npm|node|/usr/bin/python3) |\w+=\$\(kv |\w+\(\) ")
+# Another machine, a real Redis, or a dialogue with redis-cli.
+ELSEWHERE = re.compile(r"10\.0\.\d+\.\d+|\b6379\b|:7301> ")
+PORTS = re.compile(r"\b7[1-4]0[1-3]\b")
+
+PRELUDE = r"""
+set -e
+trap 'echo "$place: exit code $?: $BASH_COMMAND" >&2' ERR
+# Otherwise an error reply is a success.
+redis-cli() { command redis-cli -e "$@"; }
+# On a busy machine the nodes may need longer than a page waits to notice a partition.
+sleep() {
+  command sleep "$@"
+  [[ ! -s .cluster/partition ]] || until build/bin/kv status -o json 2>/dev/null |
+    jq -e '[.nodes[].peers[] | select(.alive)] | length == 2' >/dev/null; do command sleep 0.2; done
+}
+expect() { [[ $2 == "$3" ]] || { echo "$place: $1 '$3' instead of '$2'" >&2; exit 1; }; }
+"""
+
+claims = []
+
+
+def free_ports():
+    """Claims them as harness/place.cc does, so that tests beside this one take others."""
+    for port in range(int(os.environ.get("KV_FIRST_PORT", 12000)), 32000):
+        claims.append(socket.socket(socket.AF_UNIX))
+        try:
+            claims[-1].bind(f"\0kv-e2e-port-{port}")
+            socket.create_server(("127.0.0.1", port)).close()
+        except OSError:
+            claims.pop().close()
+            continue
+        yield str(port)
+
+
+def blocks_of(page):
+    """Each is a list of (line number, command)."""
+    text = (SOURCE / page).read_text()
+    text = re.sub(r"^```.*?^```", lambda code: "\n" * code[0].count("\n"), text, flags=re.M | re.S)
+    for block in re.finditer(r"(?:^    .*\n)+", text, re.M):
+        if PROGRAMS.match(block[0], 4) and not ELSEWHERE.search(block[0]):
+            yield list(enumerate((line[4:] for line in block[0].splitlines()), text.count("\n", 0, block.start()) + 1))
+
+
+def with_check(line):
+    if found := re.fullmatch(r"(.*)# exit code (\d+).*", line):
+        return f"code=0; {found[1]} || code=$?; expect 'exit code' {found[2]} $code"
+    if found := re.fullmatch(r"(.*)# prints: (.*)", line):
+        return f"out=$({found[1]}); expect prints '{found[2]}' \"$out\""
+    return line
+
+
+def script_of(page):
+    blocks = list(blocks_of(page))
+    if not blocks:
+        sys.exit(f"{page} has no commands")
+    # The page before may have stopped the cluster. Its data stays.
+    lines = [f"place={page}", "scripts/cluster up", "build/bin/kv converged --wait"]
+    for block in blocks:
+        typed = [f"place={page}:{number}; {with_check(line)}" for number, line in block]
+        if any("scripts/cluster isolate" in line for line in typed):
+            typed = ["if [[ $(<.cluster/network) == netns ]]; then", *typed, f"else echo 'left out: {page}:{block[0][0]}' >&2; fi"]
+        lines += typed
+    return "\n".join(lines) + "\n"
+
+
+def copy_repository(clone, with_ports):
+    (clone / "build").mkdir()
+    (clone / "build/bin").symlink_to(Path(os.environ["KV_BIN_DIR"]).resolve())
+    for name in ("scripts", "proto"):
+        (clone / name).symlink_to(SOURCE / name)
+    shutil.copytree(SOURCE / "client/examples", clone / "client/examples", ignore=shutil.ignore_patterns("node_modules"))
+    (clone / "cluster-configs").mkdir()
+    config = "cluster-configs/three-nodes.toml"
+    (clone / config).write_text(with_ports((SOURCE / config).read_text()))
+
+
+def main():
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    free, ports = free_ports(), {}
+
+    def with_ports(text):
+        return PORTS.sub(lambda port: ports.get(port[0]) or ports.setdefault(port[0], next(free)), text)
+
+    with tempfile.TemporaryDirectory() as name:
+        clone = Path(name)
+        copy_repository(clone, with_ports)
+        (clone / "typed").write_text(PRELUDE + with_ports("".join(map(script_of, PAGES))))
+        environment = os.environ | {
+            "KV_BUILD_DIR": str(clone / "build"),
+            "KV_ENDPOINTS": with_ports("127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"),
+            "KV_TIMEOUT": "20s",
+        }
+        try:
+            typed = subprocess.run(["bash", "typed"], cwd=clone, env=environment, stdin=subprocess.DEVNULL, timeout=240)
+        finally:
+            subprocess.run([clone / "scripts/cluster", "down"], env=environment)
+    sys.exit(typed.returncode)
+
+
+if __name__ == "__main__":
+    main()
