@@ -568,6 +568,8 @@ absl::Status Server::Impl::start_redis() {
       .address = own().redis, .netns = options.client_netns, .version = KV_VERSION};
   redis.level = options.config.server.redis_level;
   redis.durability = options.config.server.redis_durability;
+  for (const std::uint32_t number : options.config.server.strict_databases)
+    redis.strict_databases.set(number);
   redis.lowest_socket = storage::lowest_client_socket();
   redis.guard = guard.get();
   redis.tls = tls_setup.get();

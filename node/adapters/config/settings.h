@@ -109,7 +109,9 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
     "The level of Redis clients that choose none.") \
   X(Durability, redis_durability, Durability::kOs, \
     rule::one_of<Durability>({{"os", Durability::kOs}, {"disk", Durability::kDisk}}), \
-    "How durable a Redis write is before it is acknowledged.")
+    "How durable a Redis write is before it is acknowledged.") \
+  X(std::set<std::uint32_t>, strict_databases, {}, rule::numbers(0, 15), \
+    "The Redis databases that are strict.")
 
 #define KV_TLS_SETTINGS(X) \
   X(std::string, certificate, "", rule::file("/etc/dunlin/tls/node.crt"), \

@@ -34,6 +34,22 @@ bool is_database(const storage::Bucket& bucket) {
          number_of_database(bucket.name).has_value();
 }
 
+// An error, or null.
+RedisReply check_database(const storage::Bucket& bucket, bool wants_strict) {
+  if (is_strict(bucket) && !is_database(bucket))
+    return RedisReply::error(absl::StrCat(
+        "ERR the bucket \"", bucket.name,
+        "\" is no database, because it has a time to live or a number of replicas of its own; make "
+        "it without --ttl and --n"));
+  if (is_strict(bucket) || (bucket.policy == PolicyKind::kRedis && !wants_strict)) return {};
+  return RedisReply::error(absl::StrCat(
+      "ERR the bucket \"", bucket.name, "\" is of policy ",
+      std::string(policy(bucket.policy).name()),
+      wants_strict ? ", but strict_databases in the configuration names this database; drop the "
+                     "bucket, or change the setting"
+                   : ", not redis; select another database"));
+}
+
 // Spread over all nodes. Nobody can make a bucket of that name, so it is not listed.
 const storage::Bucket& kept_scripts() {
   static const storage::Bucket bucket{PolicyKind::kRedis, "scripts of Redis clients"};
@@ -58,35 +74,28 @@ RedisReply RedisCalls::stopping() {
   return failed(RedisFailure::kRefused, "TRYAGAIN the node is stopping; nothing was changed");
 }
 
-void RedisCalls::open(const std::string& name, OpenDone done) const {
+void RedisCalls::open(const std::string& name, bool creates, OpenDone done) const {
+  const bool wants_strict =
+      strict_databases_.test(static_cast<std::size_t>(number_of_database(name).value()));
   const auto made = [this, done](const storage::Bucket& bucket, const v1::Failure& failure) {
-    if (failure.code() == 0 && login_ != nullptr) login_->note_made(bucket.name);
-    done(bucket, failure.code() == 0 ? RedisReply{} : unavailable(failure));
+    if (failure.code() != 0) return done({}, false, unavailable(failure));
+    if (login_ != nullptr) login_->note_made(bucket.name);
+    done(bucket, true, {});
   };
-  buckets_.find(
-      name, deadline(), [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
-        if (failure.code() == static_cast<int>(absl::StatusCode::kNotFound)) {
-          if (login_ != nullptr)
-            if (RedisReply error = login_->check_uses(name); error.is_error())
-              return done({}, std::move(error));
-          v1::Bucket wanted;
-          wanted.set_name(name);
-          wanted.set_policy("redis");
-          return buckets_.create(wanted, deadline(), made);
-        }
-        if (failure.code() != 0) return done({}, unavailable(failure));
-        if (is_strict(bucket) && !is_database(bucket))
-          return done({}, RedisReply::error(absl::StrCat(
-                              "ERR the bucket \"", name,
-                              "\" is no database, because it has a time to live or a number of "
-                              "replicas of its own; make it without --ttl and --n")));
-        if (bucket.policy != PolicyKind::kRedis && !is_strict(bucket))
-          return done({},
-                      RedisReply::error(absl::StrCat("ERR the bucket \"", name, "\" is of policy ",
-                                                     std::string(policy(bucket.policy).name()),
-                                                     ", not redis; select another database")));
-        done(bucket, {});
-      });
+  buckets_.find(name, deadline(),
+                [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
+                  if (failure.code() == 0)
+                    return done(bucket, true, check_database(bucket, wants_strict));
+                  if (failure.code() != static_cast<int>(absl::StatusCode::kNotFound))
+                    return done({}, false, unavailable(failure));
+                  v1::Bucket wanted;
+                  wanted.set_name(name);
+                  wanted.set_policy(wants_strict ? "strict" : "redis");
+                  if (creates) return buckets_.create(wanted, deadline(), made);
+                  const auto empty = buckets_.preview(wanted);
+                  if (!empty.ok()) return done({}, false, unavailable(not_applied(empty.status())));
+                  done(*empty, false, {});
+                });
 }
 
 Clock RedisCalls::seen(Partition partition) const {

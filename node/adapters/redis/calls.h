@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <bitset>
 #include <functional>
 #include <map>
 #include <memory>
@@ -23,6 +24,7 @@
 namespace kv {
 
 constexpr int kRedisDatabases = 16;
+using DatabaseSet = std::bitset<kRedisDatabases>;  // by their numbers
 
 // The bucket that clients see as a database by its number.
 inline std::string redis_database(int number) { return "redis" + std::to_string(number); }
@@ -41,6 +43,7 @@ class RedisCalls {
     const Shards& shards;
     const Ring& ring;
     const Buckets& buckets;
+    DatabaseSet strict_databases{};  // by the configuration
   };
   // What `nodes` names outlives it, and so does `is_stopping`.
   // `is_stopping`: what has many parts ends with an error after those that are under way.
@@ -50,6 +53,7 @@ class RedisCalls {
       : shards_(nodes.shards),
         ring_(nodes.ring),
         buckets_(nodes.buckets),
+        strict_databases_(nodes.strict_databases),
         level_(level),
         is_stopping_(is_stopping),
         login_(login) {}
@@ -61,10 +65,11 @@ class RedisCalls {
   Level level() const { return level_; }
   void set_level(Level level) { level_ = level; }
 
-  // Sees to it that the database is there: a bucket of policy redis, which its first user makes, or a strict one. The error says why there is none, or is
-  // null.
-  using OpenDone = std::function<void(const storage::Bucket& database, RedisReply error)>;
-  void open(const std::string& name, OpenDone done) const;
+  // Finds the database: a bucket of policy redis, or a strict one. If there is none and `creates` is false, `database` is the one that a write
+  // would create. It has no keys, so commands that add none can run there. The error is null, or says why there is no database.
+  using OpenDone =
+      std::function<void(const storage::Bucket& database, bool exists, RedisReply error)>;
+  void open(const std::string& name, bool creates, OpenDone done) const;
 
   // A command about the key args[1].
   void run(const storage::Bucket& database, Args args, Done done) const;
@@ -145,6 +150,7 @@ class RedisCalls {
   const Shards& shards_;
   const Ring& ring_;
   const Buckets& buckets_;
+  const DatabaseSet strict_databases_;
   std::atomic<Level> level_;
   const std::atomic<bool>& is_stopping_;
   const RedisLogin* const login_;

@@ -104,11 +104,13 @@ bool RedisLogin::may_do_all() const {
   return known->ok() && (*known)->may_do_all();
 }
 
-bool RedisLogin::may_write_somewhere() const {
+bool RedisLogin::may_write_somewhere(const std::string& database) const {
   const Known known = caller();
   if (!known->ok() || (*known)->may_do_all()) return known->ok();
   const auto& rights = (*known)->account->user.permissions().rights();
-  return std::any_of(rights.begin(), rights.end(), [](const auto& right) { return right.write(); });
+  return std::any_of(rights.begin(), rights.end(), [&](const auto& right) {
+    return right.write() && (database.empty() || auth::is_about(right, database));
+  });
 }
 
 std::string RedisLogin::name() const {
@@ -180,7 +182,7 @@ void RedisLogin::note_made(const std::string& database) const {
   const Known known = caller();
   if (guard_ != nullptr && known->ok())
     auth::Audit::changed((*known)->who(),
-                         absl::StrCat("create bucket \"", database, "\" by its first use"), {});
+                         absl::StrCat("create bucket \"", database, "\" by its first write"), {});
 }
 
 }  // namespace kv

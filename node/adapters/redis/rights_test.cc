@@ -182,6 +182,7 @@ TEST_F(RedisRights, EachKeyOfEachCommandIsCheckedInASpreadDatabase) {
 
 TEST_F(RedisRights, CommandsAboutNoKeyNeedWhatTheTableSays) {
   start_guarded();
+  once("SET k v");  // INFO keyspace needs rights only to databases that exist
   for (std::size_t has = 0; has < kAboutNoKey.size(); ++has) {
     set("ada", kAboutNoKey[has][0]);
     for (std::size_t needs = 0; needs < kAboutNoKey.size(); ++needs)
@@ -258,6 +259,40 @@ TEST_F(RedisRights, WhatIsTakenAwayReachesOpenConnections) {
   ASSERT_EQ(require_login(guard_), absl::StatusCode::kOk);
   idle.send("GET k\r\nQUIT\r\n");
   EXPECT_THAT(idle.read_to_end(), StartsWith("-NOAUTH"));
+}
+
+TEST_F(RedisRights, NoReadCreatesADatabaseAndEachAnswersAsInAnEmptyOne) {
+  start_guarded();
+  once("SCRIPT LOAD \"return 1\"|SELECT 1|SET k v|DEL k");
+  const std::uint64_t changes = guard_.catalog().changes();
+  std::vector<std::string> reads = entries_in(
+      "DBSIZE; KEYS *; SCAN 0; RANDOMKEY; WAIT 0 1; FLUSHDB; BLPOP l 0.01; BLMOVE l n LEFT LEFT "
+      "0.01; BZPOPMIN z 0.01; XREADGROUP GROUP g c STREAMS x 0; WATCH k|MULTI|GET k|EXEC; "
+      "MULTI|EXEC; "
+      "MULTI|SELECT 1|DEL k|EXEC");
+  for (const std::string& entry : entries_in(kAboutKeys))
+    if (entry.find(" >") == std::string::npos) reads.push_back(with_keys(entry));
+  for (const std::string& read : reads) {
+    EXPECT_EQ("+OK|" + once(read), once("SELECT 1|" + read)) << read;
+    ASSERT_EQ(guard_.catalog().changes(), changes) << read;
+  }
+  once("SENTINEL MASTERS|INFO keyspace|FLUSHALL");
+  EXPECT_EQ(guard_.catalog().changes(), changes);
+  EXPECT_EQ(once("MULTI|GET k|SET k v|EXEC"), "+OK|+QUEUED|+QUEUED|*2|$-1|+OK|");
+  EXPECT_GT(guard_.catalog().changes(), changes);
+}
+
+TEST_F(RedisRights, NoCommandOfAReaderCreatesADatabase) {
+  start_guarded();
+  set("ada", "r=redis0 w=redis1");
+  const std::uint64_t changes = guard_.catalog().changes();
+  for (const std::string& entry : entries_in(kAboutKeys)) {
+    as_ada(with_keys(entry));
+    ASSERT_EQ(guard_.catalog().changes(), changes) << entry;
+  }
+  EXPECT_EQ(as_ada("EVAL return(redis.call(ARGV[1])) 0 DBSIZE"), ":0|");
+  EXPECT_THAT(as_ada("SET k v"), StartsWith("-NOPERM"));
+  EXPECT_EQ(guard_.catalog().changes(), changes);
 }
 
 TEST_F(RedisRights, AUserOfAnotherDatabaseMayAskForTheMaster) {

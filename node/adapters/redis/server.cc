@@ -146,6 +146,7 @@ absl::Status RedisServer::start(Options options) {
         "\" can be reached from other machines, and there is no password: set redis_password_file, "
         "or [tls] for users, or take an address of this machine alone, such as 127.0.0.1"));
   }
+  impl_->access.nodes.strict_databases = options.strict_databases;
   impl_->access.password = options.password;
   impl_->access.guard = options.guard;
   impl_->access.version = options.version;

@@ -29,6 +29,7 @@ class RedisServer {
     std::function<std::string(const std::string& node)> address_of{};  // as in RedisAccess
     // Whether this process stood still until a moment ago; none: it never does.
     std::function<bool()> stood_still{};
+    DatabaseSet strict_databases{};
     std::size_t max_clients = 10'000;
     int lowest_socket = 0;  // for clients; who gets none from there on is refused, too
     std::size_t threads = 1;

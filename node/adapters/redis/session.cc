@@ -36,6 +36,12 @@ bool is_too_large(const RedisReply& reply) {
 
 RedisReply no_such_database() { return RedisReply::error("ERR DB index is out of range"); }
 
+// The database was created as another kind than the empty one in which a key was watched.
+bool is_replaced(const storage::Bucket& watched, const storage::Bucket& now) {
+  return watched.name == now.name &&
+         (watched.policy != now.policy || watched.is_whole != now.is_whole);
+}
+
 bool may_name_database(const RedisSession::Args& args) {
   return args[0] == "COPY" && args.size() > 4;
 }
@@ -204,7 +210,8 @@ void RedisSession::run(Args args, const Done& done) {
     held_up_.insert(args[1]);
   if (is_about_key && is_open() && !is_executing_)
     return calls_.run(database(), std::move(args), done);
-  with_database(done, [this, args = std::move(args), done, own, is_about_key] {
+  const bool creates = creates_database(args);
+  with_database(done, creates, [this, args = std::move(args), done, own, is_about_key] {
     // A transaction gets here piece by piece, if it has selected the database itself.
     if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*own))))
       done(strict::one_key_only());
@@ -235,16 +242,17 @@ storage::Bucket RedisSession::database() const {
   return database;
 }
 
-void RedisSession::with_database(const Done& done, std::function<void()> then) {
+void RedisSession::with_database(const Done& done, bool creates, std::function<void()> then) {
   if (is_open()) return then();
-  calls_.open(redis_database(database_), [this, done, opening = opening(), then = std::move(then)](
-                                             const storage::Bucket& database, RedisReply error) {
-    if (error.is_error() || is_ended_) return done(std::move(error));
-    is_whole_ = database.is_whole;
-    is_strict_ = database.policy == PolicyKind::kStrict;
-    opened_ = opening;
-    then();
-  });
+  calls_.open(redis_database(database_), creates,
+              [this, done, opening = opening(), then = std::move(then)](
+                  const storage::Bucket& database, bool exists, RedisReply error) {
+                if (error.is_error() || is_ended_) return done(std::move(error));
+                is_whole_ = database.is_whole;
+                is_strict_ = database.policy == PolicyKind::kStrict;
+                opened_ = exists ? opening : 0;
+                then();
+              });
 }
 
 // In a whole database one replica carries it out, unless it is too large. Else each part of it goes to a replica of its key.
@@ -272,9 +280,9 @@ void RedisSession::copy(const Args& args, const Done& done) {
     if (words.replaces) plain.emplace_back("REPLACE");
     return several(plain, done);
   }
-  calls_.open(redis_database(static_cast<int>(number)),
+  calls_.open(redis_database(static_cast<int>(number)), true,
               [this, args, done, replaces = words.replaces, from = calls_.runner(database())](
-                  const storage::Bucket& database, RedisReply error) {
+                  const storage::Bucket& database, bool, RedisReply error) {
                 if (error.is_error()) return done(std::move(error));
                 if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
                 redis::copy_key(from, calls_.runner(database), args, replaces, done);
@@ -289,12 +297,13 @@ void RedisSession::move(const Args& args, const Done& done) {
   if (*number == database_)
     return done(RedisReply::error("ERR source and destination objects are the same"));
   const redis::Runner from = calls_.runner(database());
-  calls_.open(redis_database(static_cast<int>(*number)),
-              [this, from, key = args[1], done](const storage::Bucket& database, RedisReply error) {
-                if (error.is_error()) return done(std::move(error));
-                if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
-                redis::move_key(from, calls_.runner(database), key, done);
-              });
+  calls_.open(
+      redis_database(static_cast<int>(*number)), true,
+      [this, from, key = args[1], done](const storage::Bucket& database, bool, RedisReply error) {
+        if (error.is_error()) return done(std::move(error));
+        if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
+        redis::move_key(from, calls_.runner(database), key, done);
+      });
 }
 
 // ---- About the connection -----------------------------------------------------------------------------------------------
@@ -538,8 +547,14 @@ void RedisSession::exec(const Args&, const Done& done) {
     return done(RedisReply::error("EXECABORT Transaction discarded because of previous errors."));
   }
   const std::vector<Watched> watched = std::exchange(watched_, {});
+  const auto selects =
+      std::ranges::find(queued, "SELECT", [](const Args& args) { return args[0]; });
+  const bool creates = std::any_of(queued.begin(), selects,
+                                   [this](const Args& args) { return creates_database(args); });
   // Which database it is tells whether the keys are in one partition.
-  with_database(done, [this, queued, watched, done] {
+  with_database(done, creates, [this, queued, watched, done] {
+    for (const Watched& each : watched)
+      if (is_replaced(each.database, database())) return done(redis::no_array());
     const auto in_pieces = [this, queued, watched, done] {
       check_watched(watched, [this, queued, done](RedisReply changed) {
         if (changed.is_null()) return done(redis::no_array());
@@ -598,7 +613,12 @@ void RedisSession::check_watched(const std::vector<Watched>& watched, const Done
       std::move(places),
       [this, watched](const Args& place, const Done& answered) {
         const Watched& each = watched[std::stoul(place[0])];
-        calls_.run(each.database, {redis::kDigest, each.key}, answered);
+        calls_.open(each.database.name, false,
+                    [this, each, answered](const storage::Bucket& now, bool, RedisReply error) {
+                      if (error.is_error() || is_replaced(each.database, now))
+                        return answered(std::move(error));
+                      calls_.run(each.database, {redis::kDigest, each.key}, answered);
+                    });
       },
       [watched, done](std::vector<RedisReply> replies) {
         for (std::size_t i = 0; i < replies.size(); ++i) {

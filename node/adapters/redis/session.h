@@ -142,11 +142,13 @@ class RedisSession {
 
   bool goes_home(const redis::Command& command, const Args& args) const;  // node/redis/several.h
   void run(Args args, const Done& done);
-  void with_database(const Done& done, std::function<void()> then);
+  // `creates`: as in RedisCalls::open. A database that does not exist is never open.
+  void with_database(const Done& done, bool creates, std::function<void()> then);
+  bool creates_database(const Args& args) const;  // session_users.cc
   // The database is there, as it was when this was last asked; it may have been dropped.
   bool is_open() const { return opened_ == opening(); }
   std::uint64_t opening() const;
-  storage::Bucket database() const;  // precondition: it was open
+  storage::Bucket database() const;  // as with_database() found it last
 
   // About the connection (session.cc).
   void ping(const Args& args, const Done& done);

@@ -8,6 +8,7 @@
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/redis/session.h"
 #include "node/messages/redis_failure.h"
+#include "node/strict/commands.h"
 
 namespace kv {
 namespace {
@@ -240,22 +241,30 @@ void RedisSession::block(const Args& args, const Done& done) {
     const bool may_have_taken = reply.is_error() && is_unknown(reply);
     done(may_have_taken ? failed(RedisFailure::kLost, reply.text) : std::move(reply));
   };
+  // While the client waits, the database may be created as another kind than the empty one in which it began.
+  const auto in_database = [this](const Blocked::Try& attempt) -> Blocked::Try {
+    return [this, attempt](const Done& tried) {
+      with_database(tried, false, [this, attempt, tried] {
+        is_strict_ ? tried(strict::one_key_only()) : attempt(tried);
+      });
+    };
+  };
   if (!waiting.again.empty())
     return redis::name_last_ids(
         calls_.runner(database()), waiting,
-        [this, answer, until, waiting](const Args& again, RedisReply error) {
+        [this, answer, until, waiting, in_database](const Args& again, RedisReply error) {
           if (error.is_error()) return answer(std::move(error));
           std::make_shared<BlockedReader>(
               access_, calls_, link_.is_connected, database(), waiting, until,
-              [this, again](const Done& tried) { several(again, tried); }, answer)
+              in_database([this, again](const Done& tried) { several(again, tried); }), answer)
               ->start(again != waiting.again);
         });
-  const auto attempt = [this, waiting, runner = calls_.runner(database())](const Done& tried) {
+  const auto attempt = [this, waiting](const Done& tried) {
     if (!waiting.move.empty()) return several(waiting.move, tried);
-    redis::take_any(runner, waiting, link_.is_connected, tried);
+    redis::take_any(calls_.runner(database()), waiting, link_.is_connected, tried);
   };
   std::make_shared<Blocked>(access_, calls_, link_.is_connected, database(), waiting, until,
-                            attempt, answer)
+                            in_database(attempt), answer)
       ->go_on();
 }
 

@@ -9,6 +9,7 @@
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/redis/needs.h"
 #include "node/adapters/redis/session.h"
+#include "node/redis/grant.h"
 
 namespace kv {
 namespace {
@@ -76,6 +77,18 @@ RedisReply RedisSession::check_to_queue(const Args& args) {
 }
 
 // Who has lost the right to subscribe is disconnected, so that it does not take silence for the absence of messages.
+// Only a write that the user may make does. A blocking pop has nothing to take from an empty database.
+bool RedisSession::creates_database(const Args& args) const {
+  const Own* own = meaning_of(args[0]).own;
+  const bool is_script = args[0] == "EVAL" || args[0] == "EVALSHA";
+  if (!is_script && redis::only_reads(redis::use_of(args))) return false;
+  if (own != nullptr && may_wait(*own)) return false;
+  if (login_->is_free()) return true;
+  const std::string name = redis_database(database_);
+  return login_->may_write_somewhere(name) &&
+         !redis::check_grant_of_named(login_->grant(name), args).is_error();
+}
+
 PubSub::Push RedisSession::push_if_permitted() const {
   return [login = login_, link = link_, own = redis_database(database_)](RedisReply message) {
     if (login->is_free()) return link.push(std::move(message));

@@ -234,6 +234,17 @@ void Buckets::ask(const std::string& name, std::uint64_t changes, Instant deadli
   });
 }
 
+absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const {
+  auto wanted = checked(ring_, bucket);
+  if (!wanted.ok()) return wanted;
+  const std::string older = wanted->policy == PolicyKind::kRedis    ? older_node_(Novelty::kRedis)
+                            : wanted->policy == PolicyKind::kStrict ? older_node_(Novelty::kStrict)
+                                                                    : std::string();
+  if (!older.empty()) return needs_upgrade(*wanted, older);
+  if (wanted->is_whole && !may_be_whole()) wanted->is_whole = false;
+  return wanted;
+}
+
 void Buckets::create(const v1::Bucket& bucket, Instant deadline, BucketDone done) const {
   const auto wanted = checked(ring_, bucket);
   if (!wanted.ok()) return done({}, not_applied(wanted.status()));
@@ -248,12 +259,9 @@ void Buckets::create(const v1::Bucket& bucket, Instant deadline, BucketDone done
                       : done({}, not_applied(stands_in_the_way({found})));
          if (failure.code() != static_cast<int>(absl::StatusCode::kNotFound))
            return done({}, failure);
-         const std::string older =
-             wanted.policy == PolicyKind::kRedis    ? older_node_(Novelty::kRedis)
-             : wanted.policy == PolicyKind::kStrict ? older_node_(Novelty::kStrict)
-                                                    : std::string();
-         if (!older.empty()) return done({}, not_applied(needs_upgrade(wanted, older)));
-         if (wanted.is_whole && !may_be_whole()) wanted.is_whole = false;
+         const auto possible = preview(request);
+         if (!possible.ok()) return done({}, not_applied(possible.status()));
+         wanted = *possible;
          const bool is_either = wanted.policy == PolicyKind::kRedis && !request.spread();
          const auto make_it = [=, this] {
            if (dry_run) return done(wanted, {});

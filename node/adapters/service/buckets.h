@@ -55,6 +55,9 @@ class Buckets {
   // that: a hundred proposals of one name are more siblings than a key may have.
   void create(const v1::Bucket& bucket, Instant deadline, BucketDone done) const;
 
+  // What create() would make if the name were free, or why it would not. Asks nobody.
+  absl::StatusOr<storage::Bucket> preview(const v1::Bucket& bucket) const;
+
   // Removes the definition; the keys are left. NOT_FOUND: there is none.
   void drop(const std::string& name, Instant deadline, DropDone done) const;
 
