@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(dunlin VERSION 0.2.0 LANGUAGES CXX)
+project(dunlin VERSION 0.3.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -22,6 +22,7 @@ include(CTest)
 include(cmake/packages.cmake)
 include(cmake/flags.cmake)
 include(cmake/kv.cmake)
+include(cmake/version.cmake)
 
 # Proto first: others link what it generates. The order of the rest does not matter.
 set(KV_FOLDERS
