@@ -4,6 +4,7 @@
 set(KV_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 option(KV_FUZZ "Build fuzz targets with libFuzzer (clang)" OFF)
 set(KV_FUZZ_RUNS 20000 CACHE STRING "Inputs that ctest gives to each fuzz target under KV_FUZZ")
+option(KV_OPTIMISE_CORE "Compile the core with -O1 in a debug build: its tests play long histories" OFF)
 option(KV_UNITE "Compile each library and each test as one file: headers are most of what is compiled" OFF)
 option(KV_PCH "Precompile the headers of gRPC and GoogleTest" ON)
 
@@ -45,9 +46,6 @@ add_compile_options("-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=")
 if(KV_SANITIZE)
   add_compile_options("-fsanitize=${KV_SANITIZE}" -fno-sanitize-recover=all)
   add_link_options("-fsanitize=${KV_SANITIZE}")
-endif()
-if(KV_FUZZ)
-  add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
 set(KV_WARNINGS

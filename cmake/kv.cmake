@@ -15,7 +15,11 @@ endfunction()
 
 # Optimising test code takes far longer than running it. The libraries that it tests keep the flags of the build.
 function(kv_unoptimised name)
-  target_compile_options(${name} PRIVATE -O0)
+  target_compile_options(${name} PRIVATE -O0 $<$<CONFIG:Release>:-g0>)
+  # These add code to every use of a pointer, and so take most of the sanitizer's compile time.
+  if(KV_SANITIZE MATCHES "undefined")
+    target_compile_options(${name} PRIVATE -fno-sanitize=alignment,null,pointer-overflow,vptr)
+  endif()
 endfunction()
 # Besides the tests themselves: libraries and programs that only tests use, and that mostly wait.
 set(KV_UNOPTIMISED "kv_e2e_.*|kv_client_testing|example_.*|jepsen")
@@ -69,11 +73,11 @@ endfunction()
 # --- Targets ------------------------------------------------------------------------------------------------------
 
 function(kv_parse_arguments)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "E2E;NOT_TSAN" "TIMEOUT" "SRCS;DEPS;PRIVATE_DEPS;LABELS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "E2E;EXTENDED;NOT_TSAN" "TIMEOUT" "SRCS;DEPS;PRIVATE_DEPS;LABELS")
   if(arg_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "${ARGV0}: unknown arguments ${arg_UNPARSED_ARGUMENTS}")
   endif()
-  foreach(key E2E NOT_TSAN TIMEOUT SRCS DEPS PRIVATE_DEPS LABELS)
+  foreach(key E2E EXTENDED NOT_TSAN TIMEOUT SRCS DEPS PRIVATE_DEPS LABELS)
     set(arg_${key} "${arg_${key}}" PARENT_SCOPE)
   endforeach()
 endfunction()
@@ -115,8 +119,7 @@ function(kv_library name)
   target_link_libraries(${name} PUBLIC ${arg_DEPS} PRIVATE ${arg_PRIVATE_DEPS})
   if(CMAKE_CURRENT_SOURCE_DIR MATCHES "/node/(${KV_SIMULATED})$")
     kv_simulated_twin(${name})
-    # Its tests play long histories, so here optimising saves more time than it takes.
-    if(KV_SANITIZE MATCHES "address")
+    if(KV_OPTIMISE_CORE)
       target_compile_options(${name} PRIVATE -O1)
     endif()
   endif()
@@ -147,11 +150,16 @@ function(kv_standalone name)
                         RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/standalone")
 endfunction()
 
-# Names for what scripts/test builds, instead of everything.
-add_custom_target(kv_tests_unit)
-add_custom_target(kv_tests_e2e)
-add_custom_target(kv_tests_threaded)
-add_custom_target(kv_tests_nodes)  # real nodes, under the sanitizers too
+# Each label of ctest has a target kv_tests_LABEL, which builds its tests. A unit test also has one of core, harness and adapters.
+#   core       no I/O and no clock: the core, the checkers, the workloads
+#   harness    the other tools of jepsen-style-tests
+#   adapters   the adapters and the client
+#   threaded   what the thread sanitizer judges
+#   e2e        starts real nodes
+#   nodes      starts real nodes, under the sanitizers too
+foreach(label unit core harness adapters threaded e2e nodes)
+  add_custom_target(kv_tests_${label})
+endforeach()
 add_custom_target(kv_fuzz_targets)
 
 function(kv_register_test name)
@@ -179,12 +187,18 @@ endfunction()
 
 # One ctest entry per binary. E2E: starts the real binaries, found in $KV_BIN_DIR. TIMEOUT: seconds on an idle machine, default
 # 60. NOT_TSAN: the thread sanitizer cannot judge it: what orders the callbacks of gRPC's servers is inside the packaged library,
-# in whose headers it then finds races.
+# in whose headers it then finds races. EXTENDED: an end-to-end test without the label e2e, which has its own stage in
+# `scripts/test --all`.
 function(kv_test name)
   kv_parse_arguments(${ARGV})
   kv_unite()
   add_executable(${name} ${arg_SRCS})
   kv_target_defaults(${name})
+  file(RELATIVE_PATH folder "${PROJECT_SOURCE_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}")
+  # The core's tests share the simulator's build of it, so that `scripts/test --quick` optimises the core once, not twice.
+  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND folder MATCHES "^node/(${KV_SIMULATED})$")
+    list(TRANSFORM arg_DEPS REPLACE "^kv_.+" "$<IF:$<TARGET_EXISTS:\\0_sim>,\\0_sim,\\0>")
+  endif()
   target_link_libraries(${name} PRIVATE ${arg_DEPS} ${arg_PRIVATE_DEPS} GTest::gmock GTest::gtest_main)
   if(arg_E2E)
     kv_unoptimised(${name})
@@ -195,29 +209,50 @@ function(kv_test name)
   endif()
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/tests")
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
-  # These neither wait nor read a clock, so scripts/test runs them on what other tests leave of the processors.
-  if(CMAKE_CURRENT_SOURCE_DIR MATCHES "/node/(${KV_SIMULATED})$")
-    list(APPEND arg_LABELS core)
+
+  set(labels ${arg_LABELS})
+  if(arg_E2E)
+    if(NOT arg_EXTENDED)
+      list(APPEND labels e2e)
+    endif()
+  elseif(folder MATCHES "^node/(${KV_SIMULATED})$|^jepsen-style-tests/(checkers|faults|history|simulation|workloads)$")
+    list(APPEND labels unit core)
     if(NOT arg_TIMEOUT)
       set(arg_TIMEOUT 120)
     endif()
+  elseif(folder MATCHES "^jepsen-style-tests/")
+    list(APPEND labels unit harness)
+  else()
+    list(APPEND labels unit adapters)
+  endif()
+  # Threads live in the adapters and the client, and read the storage port; the rest is single-threaded by construction.
+  if(NOT arg_NOT_TSAN AND folder MATCHES "^(node/adapters|node/storage|client)(/|$)")
+    list(APPEND labels threaded)
   endif()
   kv_register_test(${name})
-  if(arg_E2E)
-    set_property(TEST ${name} APPEND PROPERTY LABELS e2e ${arg_LABELS})
-    add_dependencies(kv_tests_e2e ${name})
-    if("nodes" IN_LIST arg_LABELS)
-      add_dependencies(kv_tests_nodes ${name} kvnode kv)
-    endif()
+  foreach(label IN LISTS labels)
+    set_property(TEST ${name} APPEND PROPERTY LABELS ${label})
+    add_dependencies(kv_tests_${label} ${name})
+  endforeach()
+endfunction()
+
+# Coverage feedback slows compiling and running, so only a fuzz target and the libraries below it get it. Those that precompile
+# gRPC's headers are left out, because a precompiled header fits only the same flags.
+function(kv_instrument_for_fuzzing name)
+  if(NOT name MATCHES "^kv_|_fuzz$" OR NOT TARGET ${name})
     return()
   endif()
-  set_property(TEST ${name} APPEND PROPERTY LABELS unit ${arg_LABELS})
-  add_dependencies(kv_tests_unit ${name})
-  # Threads live in the adapters and the client, and read the storage port; the rest is single-threaded by construction.
-  if(NOT arg_NOT_TSAN AND CMAKE_CURRENT_SOURCE_DIR MATCHES "/(node/adapters|node/storage|client)(/|$)")
-    set_property(TEST ${name} APPEND PROPERTY LABELS threaded)
-    add_dependencies(kv_tests_threaded ${name})
+  get_target_property(type ${name} TYPE)
+  get_target_property(imported ${name} IMPORTED)
+  get_target_property(precompiled ${name} PRECOMPILE_HEADERS_REUSE_FROM)
+  if(type STREQUAL "INTERFACE_LIBRARY" OR imported OR precompiled)
+    return()
   endif()
+  target_compile_options(${name} PRIVATE -fsanitize=fuzzer-no-link)
+  get_target_property(deps ${name} LINK_LIBRARIES)
+  foreach(dep IN LISTS deps)
+    kv_instrument_for_fuzzing(${dep})
+  endforeach()
 endfunction()
 
 # Under KV_FUZZ a libFuzzer binary that ctest runs for KV_FUZZ_RUNS inputs from a fixed seed. Otherwise the same target
@@ -239,8 +274,9 @@ function(kv_fuzz name)
   target_link_libraries(${name} PRIVATE ${arg_DEPS} ${arg_PRIVATE_DEPS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/fuzz")
   kv_register_test(${name})
+  set_property(TEST ${name} APPEND PROPERTY LABELS fuzz)
   if(KV_FUZZ)
-    set_property(TEST ${name} APPEND PROPERTY LABELS fuzz)
+    kv_instrument_for_fuzzing(${name})
   else()
     set_property(TEST ${name} APPEND PROPERTY LABELS unit)
     add_dependencies(kv_tests_unit ${name})

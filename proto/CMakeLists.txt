@@ -36,6 +36,10 @@ function(kv_proto_library name)
   add_library(${name} STATIC ${ARGN})
   target_include_directories(${name} SYSTEM PUBLIC "$<BUILD_INTERFACE:${generated}>")
   target_compile_options(${name} PRIVATE -w)
+  # Generated code is not ours to judge, and these checks make it much slower to compile.
+  if(KV_SANITIZE MATCHES "undefined")
+    target_compile_options(${name} PRIVATE -fno-sanitize=undefined)
+  endif()
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf)
 endfunction()
 

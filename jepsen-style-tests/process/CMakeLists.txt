@@ -8,7 +8,7 @@ kv_use_precompiled(kv_e2e_harness kv_precompiled_e2e)
 kv_library(kv_e2e_browser SRCS harness/browser.cc DEPS kv_e2e_process nlohmann_json::nlohmann_json PRIVATE_DEPS kv_asio absl::strings)
 kv_library(kv_e2e_grpc_call SRCS harness/grpc_call.cc PRIVATE_DEPS gRPC::grpc++)
 
-kv_test(e2e_browser_test E2E TIMEOUT 120 SRCS browser_test.cc DEPS kv_e2e_browser kv_e2e_harness)
+kv_test(e2e_browser_test E2E EXTENDED TIMEOUT 120 SRCS browser_test.cc DEPS kv_e2e_browser kv_e2e_harness)
 kv_test(e2e_bucket_drop_test E2E TIMEOUT 120 SRCS bucket_drop_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_buckets_test E2E TIMEOUT 240 SRCS buckets_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_commands_test E2E TIMEOUT 180 SRCS commands_test.cc DEPS kv_e2e_harness kv_client)
@@ -26,7 +26,7 @@ kv_test(e2e_metrics_test E2E TIMEOUT 120 SRCS metrics_test.cc DEPS kv_e2e_harnes
 kv_test(e2e_old_data_test E2E TIMEOUT 120 SRCS old_data_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_partition_test E2E TIMEOUT 240 SRCS partition_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_proxy_test E2E TIMEOUT 180 SRCS proxy_test.cc DEPS kv_e2e_harness)
-kv_test(e2e_queues_test E2E TIMEOUT 300 SRCS queues_test.cc DEPS kv_e2e_harness)
+kv_test(e2e_queues_test E2E EXTENDED TIMEOUT 300 SRCS queues_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_redis_test E2E TIMEOUT 300 SRCS redis_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_replication_test E2E TIMEOUT 180 SRCS replication_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_requests_test E2E TIMEOUT 240 SRCS requests_test.cc DEPS kv_e2e_harness kv_client)
@@ -35,7 +35,7 @@ kv_test(e2e_sessions_test E2E TIMEOUT 180 SRCS sessions_test.cc DEPS kv_e2e_harn
 kv_test(e2e_skew_test E2E TIMEOUT 180 SRCS skew_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_start_test E2E TIMEOUT 180 SRCS start_test.cc DEPS kv_e2e_harness kv_e2e_grpc_call)
 kv_test(e2e_terminal_test E2E TIMEOUT 60 SRCS terminal_test.cc DEPS kv_e2e_harness)
-kv_test(e2e_versions_test E2E TIMEOUT 240 SRCS versions_test.cc DEPS kv_e2e_harness)
+kv_test(e2e_versions_test E2E EXTENDED TIMEOUT 360 SRCS versions_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_watch_test E2E TIMEOUT 180 SRCS watch_test.cc DEPS kv_e2e_harness kv_client)
 kv_test(e2e_traps_test E2E TIMEOUT 180 SRCS traps_test.cc DEPS kv_e2e_harness)
 
@@ -44,10 +44,11 @@ kv_test(e2e_traps_test E2E TIMEOUT 180 SRCS traps_test.cc DEPS kv_e2e_harness)
 set(around_the_core kvnode kv_server kv_access kv_grpc kv_metrics kv_overview kv_redis_server kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_shards kv_rocksdb_engine kv_config)
 list(TRANSFORM around_the_core REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>")
 kv_binary(kvnode_planted SRCS planted_bug.cc ${around_the_core}
-          DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_log kv_tls OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
+          DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_version kv_log kv_tls OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
                kv_rocksdb gRPC::grpc++_reflection)
 kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted_test.cc DEPS kv_e2e_harness)
 
 # The programs that these tests start.
+add_dependencies(kv_tests_nodes kvnode kv)
 add_dependencies(kv_tests_e2e kvnode kv kvnode_planted jepsen bad_disk
                  example_account example_balancing example_cart example_feed example_resilience example_sessions example_views example_weather)
