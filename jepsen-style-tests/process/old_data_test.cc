@@ -1,11 +1,11 @@
 // Data directories that earlier releases left open with today's node, and everything is there.
 //
 // old_data/VERSION.tar.gz holds two of node n1 of a cluster of one, both with tables, logs and an archive: "killed", and
-// "stopped", of the same node after one more start, one more write and an orderly stop.
+// "stopped", of the same node after one more start, one more write and an orderly stop. old_data/make writes it.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
+#include <algorithm>
 #include <ctime>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
@@ -16,25 +16,38 @@ namespace {
 using testing::HasSubstr;
 using testing::UnorderedElementsAre;
 
-// When the directories were written, in seconds since 1970. Some of what they hold is kept only for days.
-constexpr std::time_t kWrittenAt = 1'797'560'100;
+struct Directory {
+  std::string version;
+  std::string folder;
+  std::time_t written_at;  // some of what it holds is kept only for days
+};
 
-class OldData : public testing::TestWithParam<std::string> {
+auto directories_of(const std::string& version, std::time_t written_at) {
+  return testing::Values(Directory{version, "killed", written_at},
+                         Directory{version, "stopped", written_at});
+}
+std::string name_of(const testing::TestParamInfo<Directory>& each) { return each.param.folder; }
+
+const auto kOf010 = directories_of("0.1.0", 1'797'560'100);
+const auto kOf020 = directories_of("0.2.0", 1'798'283'395);  // commit 5a5086d
+
+class OldData : public testing::TestWithParam<Directory> {
  protected:
   OldData() {
     cluster_.wipe("n1");
     const std::string folder = cluster_.folder("n1");
-    const char* source = std::getenv("KV_SOURCE_DIR");
-    const Result unpacked = run({.argv = {"tar", "-xzf",
-                                          std::string(source == nullptr ? "." : source) +
-                                              "/jepsen-style-tests/process/old_data/0.1.0.tar.gz",
-                                          "-C", folder, GetParam()}});
+    const std::string archive = from_environment("KV_SOURCE_DIR") +
+                                "/jepsen-style-tests/process/old_data/" + GetParam().version +
+                                ".tar.gz";
+    const Result unpacked =
+        run({.argv = {"tar", "-xzf", archive, "-C", folder, GetParam().folder}});
     EXPECT_EQ(unpacked.code, 0) << unpacked;
-    std::filesystem::rename(folder + "/" + GetParam(), folder + "/data");
+    std::filesystem::rename(folder + "/" + GetParam().folder, folder + "/data");
   }
 
   void start_days_later(int days) {
-    cluster_.set_clock("n1", static_cast<int>(kWrittenAt - std::time(nullptr)) + days * 24 * 3600);
+    cluster_.set_clock(
+        "n1", static_cast<int>(GetParam().written_at - std::time(nullptr)) + days * 24 * 3600);
     cluster_.start("n1");
   }
 
@@ -42,11 +55,26 @@ class OldData : public testing::TestWithParam<std::string> {
     return cluster_.kv()({"--bucket", bucket, "get", key}).out;
   }
 
-  DirectCluster cluster_{{.nodes = 1, .own_clocks = true}};
+  // The replies, with a space after each line.
+  std::string redis(int database, const std::string& commands) {
+    const std::string& address = cluster_.node("n1").redis;
+    const std::string port = address.substr(address.rfind(':') + 1);
+    std::string replies = run({.argv = {"redis-cli", "-p", port, "-n", std::to_string(database)},
+                               .input = commands + "\n"})
+                              .out;
+    std::replace(replies.begin(), replies.end(), '\n', ' ');
+    return replies;
+  }
+
+  DirectCluster cluster_{{.nodes = 1, .with_redis = true, .own_clocks = true}};
 };
 
-INSTANTIATE_TEST_SUITE_P(Of010, OldData, testing::Values("killed", "stopped"),
-                         [](const auto& each) { return each.param; });
+// With Redis databases, strict keys and users.
+class OldDataSince020 : public OldData {};
+
+INSTANTIATE_TEST_SUITE_P(Of010, OldData, kOf010, name_of);
+INSTANTIATE_TEST_SUITE_P(Of020, OldData, kOf020, name_of);
+INSTANTIATE_TEST_SUITE_P(Of020, OldDataSince020, kOf020, name_of);
 
 TEST_P(OldData, IsAllThere) {
   start_days_later(0);
@@ -59,7 +87,7 @@ TEST_P(OldData, IsAllThere) {
   records["key-100"] = "winner";
   records["key-101"] = "as it was last";
   records["stays"] = "long";  // for a hundred years; another one has expired
-  if (GetParam() == "stopped") records["key-150"] = "after the restart";
+  if (GetParam().folder == "stopped") records["key-150"] = "after the restart";
   EXPECT_EQ(difference(records, cluster_.held_by("n1")), "");
 
   const Json siblings = cluster_.kv().json({"--bucket", "siblings", "get", "cart"});
@@ -95,6 +123,57 @@ TEST_P(OldData, IsWrittenTo) {
   EXPECT_EQ(cluster_.kv().get("key-100"), "new");
   EXPECT_EQ(in("counter", "visits"), "10");
   EXPECT_EQ(cluster_.kv()({"--bucket", "set", "set", "ls", "tags"}).out, "blue\n");
+}
+
+TEST_P(OldDataSince020, HasRedisKeysOfEveryType) {
+  start_days_later(0);
+  const std::vector<std::pair<std::string, std::string>> replies = {
+      {"DBSIZE", "12 "},
+      {"GET string", "text "},
+      {"INCR number", "43 "},
+      {"PERSIST lasts", "1 "},
+      {"EXISTS expired deleted", "0 "},
+      {"HSET hash d 4\nHGETALL hash", "1 a 1 c 3 d 4 "},
+      {"RPUSH list d\nLRANGE list 0 -1", "3 b c d "},
+      {"LLEN long-list\nLINDEX long-list 299", "300 300 "},
+      {"SADD set a d\nSMISMEMBER set a b c d", "1 1 0 1 1 "},
+      {"ZADD sorted 1.75 d\nZRANGE sorted 0 -1 WITHSCORES", "1 a 1.5 d 1.75 b 2 "},
+      {"XRANGE stream - +", "1-1 f one 2-1 f two "},
+      {"XPENDING stream group", "1 1-1 1-1 ada 1 "},
+      {"XREADGROUP GROUP group bo STREAMS stream >", "stream 2-1 f two "},
+      {"PFADD hll a d\nPFCOUNT hll", "1 4 "},
+      {"BITPOS bits 1", "100 "},
+      {"GEODIST geo Palermo Catania km", "166.2742 "}};
+  for (const int database : {0, 1})  // the second is sharded
+    for (const auto& [commands, expected] : replies)
+      EXPECT_EQ(redis(database, commands), expected) << commands << " in database " << database;
+}
+
+TEST_P(OldDataSince020, HasStrictKeys) {
+  start_days_later(0);
+  const Kv kv = cluster_.kv();
+  ASSERT_TRUE(eventually([&] { return cluster_.status_of("n1")["strict_waiting"] == 0; }));
+  EXPECT_EQ(kv({"--bucket", "strict", "put", "seat", "Bo", "--if-absent"}).code, 8);
+  EXPECT_EQ(in("strict", "seat"), "Ada");
+  EXPECT_EQ(kv({"--bucket", "strict", "put", "freed", "Cy", "--if-absent"}).code, 0);
+  EXPECT_EQ(kv({"--bucket", "strict", "incr", "order"}).out, "102\n");
+  EXPECT_EQ(redis(2, "SETNX lock bo\nGET lock\nINCR invoice"), "0 ada 8 ");
+}
+
+TEST_P(OldDataSince020, HasUsersWithTheirPasswordsAndPermissions) {
+  start_days_later(0);
+  const auto as = [&](const std::string& user, const Arguments& command) {
+    return cluster_.kv()(command, "",
+                         {{"KV_USER", user}, {"KV_PASSWORD", "the secret of " + user}});
+  };
+  const Result listed = as("root", {"user", "ls"});
+  EXPECT_THAT(listed.out, testing::AllOf(HasSubstr("ada"), testing::Not(HasSubstr("bo"))))
+      << listed;
+  EXPECT_EQ(as("ada", {"--bucket", "counter", "incr", "visits"}).code, 0);
+  EXPECT_EQ(as("ada", {"get", "key-000"}).code, 4);
+  EXPECT_THAT(redis(0, "AUTH ada wrong"), testing::StartsWith("WRONGPASS"));
+  EXPECT_THAT(redis(0, "AUTH ada 'the secret of ada'\nGET string\nDEL string"),
+              testing::StartsWith("OK text NOPERM"));
 }
 
 }  // namespace

@@ -1,40 +1,68 @@
 // Nodes of each release beside nodes of this checkout, in one cluster: an upgrade replaces one node at a time, and the cluster
-// serves meanwhile. The old programs come from scripts/released.
+// serves meanwhile. The old programs come from scripts/released. --gtest_filter='*/OfCOMMIT' needs only that release.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-#include <sstream>
+#include <csignal>
+#include <stdexcept>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
 namespace kv::e2e {
 namespace {
 
+using testing::HasSubstr;
+
 const Arguments kLevels = {"one", "quorum", "all"};
 
 // Its commit is the test's parameter.
 constexpr const char* kFirst = "1ef0bbe";
 constexpr const char* kWithRedis = "a3f1ca0";
+constexpr const char* kWithSecurity = "5a5086d";  // TLS, users and strict keys
 
-// Empty where it was not built. It is not built here, because that takes minutes.
+// It is not built here, because that takes minutes.
 std::string released_node(const std::string& commit) {
   const std::string script = from_environment("KV_SOURCE_DIR") + "/scripts/released";
-  std::istringstream folders(run({.argv = {script, "--find"}}).out);
-  for (std::string folder; std::getline(folders, folder);)
-    if (folder.find("released-" + commit) != std::string::npos) return folder + "/kvnode";
-  return "";
+  const Result found = run({.argv = {script, "--find", commit}});
+  if (found.code != 0) throw std::runtime_error("run first: scripts/released " + commit);
+  return found.out.substr(0, found.out.find('\n')) + "/kvnode";
 }
+
+std::string redis_cli(const Node& node, const Arguments& arguments) {
+  Arguments command{"redis-cli", "-p", node.redis.substr(node.redis.rfind(':') + 1)};
+  command.insert(command.end(), arguments.begin(), arguments.end());
+  return run({.argv = command}).out;
+}
+
+void restart_as(DirectCluster& cluster, const std::string& id, const std::string& program) {
+  cluster.stop(id);
+  cluster.replace_program(id, program);
+  cluster.start(id);
+  cluster.await_connected();
+}
+
+// One certificate for all nodes.
+class Certificate {
+ public:
+  Certificate() {
+    const std::string script = from_environment("KV_SOURCE_DIR") + "/scripts/dunlin-certificates";
+    EXPECT_EQ(run({.argv = {script, "--dir", dir_.path(), "authority"}}).code, 0);
+    EXPECT_EQ(run({.argv = {script, "--dir", dir_.path(), "node", "n1", "127.0.0.1"}}).code, 0);
+  }
+
+  std::string section(const std::string& required) const {
+    return "[tls]\ncertificate = \"" + dir_ / "n1.crt" + "\"\nkey = \"" + dir_ / "n1.key" +
+           "\"\nauthority = \"" + dir_ / "ca.crt" + "\"\nrequired = \"" + required + "\"\n";
+  }
+
+ private:
+  TempDir dir_;
+};
 
 class Versions : public testing::TestWithParam<const char*> {
  protected:
-  // Whether the release is here. scripts/test says in the environment that it cannot be built, and reports that itself.
-  bool has_release() {
-    released_ = released_node(GetParam());
-    if (released_.empty() && std::getenv("KV_NO_RELEASED") == nullptr)
-      ADD_FAILURE() << "the releases are not built: run scripts/released, then this test again";
-    return !released_.empty();
-  }
   static bool knows_redis() { return GetParam() != std::string(kFirst); }
+  static bool knows_strict_keys() { return knows_redis() && GetParam() != std::string(kWithRedis); }
 
   // Everything that nodes say to each other, between nodes of both kinds: `name` tells its keys from those of other times.
   void exercise(DirectCluster& cluster, const std::string& name) {
@@ -43,6 +71,7 @@ class Versions : public testing::TestWithParam<const char*> {
     write_and_read(cluster, name);
     count(cluster, name);
     if (knows_redis()) serve_redis_clients(cluster, name);
+    if (knows_strict_keys()) decide_strict_keys(cluster, name);
     // Each node is away in turn, so that both kinds catch up from both.
     for (const Node& node : cluster.nodes()) miss_and_catch_up(cluster, node.id, name);
     expect_equal(cluster);
@@ -89,27 +118,36 @@ class Versions : public testing::TestWithParam<const char*> {
 
   // What clients of one node write, those of the others see.
   static void serve_redis_clients(const DirectCluster& cluster, const std::string& name) {
-    const auto cli = [&](const Node& node, Arguments arguments) {
-      const std::string port = node.redis.substr(node.redis.rfind(':') + 1);
-      Arguments command{"redis-cli", "-p", port};
-      command.insert(command.end(), arguments.begin(), arguments.end());
-      return run({.argv = command}).out;
-    };
     int turn = 0;
     for (const Node& node : cluster.nodes()) {
       ++turn;
-      EXPECT_EQ(cli(node, {"INCRBY", name + ":n", "5"}), std::to_string(5 * turn) + "\n");
-      EXPECT_EQ(cli(node, {"RPUSH", name + ":l", node.id}), std::to_string(turn) + "\n");
-      EXPECT_EQ(cli(node, {"HSET", name + ":h", node.id, "x"}), "1\n");
-      EXPECT_EQ(cli(node, {"SET", name + ":lock", node.id, "NX"}), turn == 1 ? "OK\n" : "\n");
+      EXPECT_EQ(redis_cli(node, {"INCRBY", name + ":n", "5"}), std::to_string(5 * turn) + "\n");
+      EXPECT_EQ(redis_cli(node, {"RPUSH", name + ":l", node.id}), std::to_string(turn) + "\n");
+      EXPECT_EQ(redis_cli(node, {"HSET", name + ":h", node.id, "x"}), "1\n");
+      EXPECT_EQ(redis_cli(node, {"SET", name + ":lock", node.id, "NX"}), turn == 1 ? "OK\n" : "\n");
     }
-    EXPECT_EQ(cli(cluster.nodes().back(), {"DEL", name + ":lock"}), "1\n");
+    EXPECT_EQ(redis_cli(cluster.nodes().back(), {"DEL", name + ":lock"}), "1\n");
     cluster.await_nothing_owed();
     for (const Node& node : cluster.nodes()) {
-      EXPECT_EQ(cli(node, {"GET", name + ":n"}), "15\n") << "at " << node.id;
-      EXPECT_EQ(cli(node, {"LRANGE", name + ":l", "0", "-1"}), "n1\nn2\nn3\n") << "at " << node.id;
-      EXPECT_EQ(cli(node, {"HLEN", name + ":h"}), "3\n") << "at " << node.id;
-      EXPECT_EQ(cli(node, {"EXISTS", name + ":lock"}), "0\n") << "at " << node.id;
+      EXPECT_EQ(redis_cli(node, {"GET", name + ":n"}), "15\n") << "at " << node.id;
+      EXPECT_EQ(redis_cli(node, {"LRANGE", name + ":l", "0", "-1"}), "n1\nn2\nn3\n")
+          << "at " << node.id;
+      EXPECT_EQ(redis_cli(node, {"HLEN", name + ":h"}), "3\n") << "at " << node.id;
+      EXPECT_EQ(redis_cli(node, {"EXISTS", name + ":lock"}), "0\n") << "at " << node.id;
+    }
+  }
+
+  // Each node proposes in turn, and sees what the others decided.
+  static void decide_strict_keys(const DirectCluster& cluster, const std::string& name) {
+    int turn = 0;
+    for (const Node& node : cluster.nodes()) {
+      ++turn;
+      const Kv kv = cluster.at(node.id);
+      const Result added = kv({"--bucket", "strict", "incr", name});
+      EXPECT_EQ(added.out, std::to_string(turn) + "\n") << added;
+      const Result put = kv({"--bucket", "strict", "put", name + "-seat", node.id, "--if-absent"});
+      EXPECT_EQ(put.code, turn == 1 ? 0 : 8) << put;
+      EXPECT_EQ(kv({"--bucket", "strict", "get", name + "-seat"}).out, "n1");
     }
   }
 
@@ -136,21 +174,26 @@ class Versions : public testing::TestWithParam<const char*> {
       EXPECT_EQ(difference(expected_, cluster.held_by(node.id)), "") << "at " << node.id;
   }
 
-  std::string released_;
+  const std::string released_ = released_node(GetParam());
   Records expected_;  // what the default bucket holds
 };
 
+// For releases that know neither TLS, users nor strict keys, and for those that do.
+class VersionsBeforeSecurity : public Versions {};
+class VersionsWithSecurity : public Versions {};
+
 TEST_P(Versions, AClusterIsUpgradedNodeByNodeAndServesMeanwhile) {
-  if (!has_release()) return;
   DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis(), .program = released_});
   ASSERT_EQ(cluster.at("n1")({"bucket", "create", "counter", "--policy", "counter"}).code, 0);
+  if (knows_strict_keys()) {
+    ASSERT_EQ(cluster.at("n1")({"bucket", "create", "strict", "--policy", "strict"}).code, 0);
+    decide_strict_keys(cluster, "before");
+  }
   const Records before = make_records("before-", 300);
   ASSERT_EQ(cluster.kv()({"import", "-", "--level", "all"}, to_tsv(before)).code, 0);
   expected_ = before;
   for (const std::string id : {"n3", "n2", "n1"}) {
-    cluster.stop(id);
-    cluster.replace_program(id, kvnode_binary());
-    cluster.start(id);
+    restart_as(cluster, id, kvnode_binary());
     exercise(cluster, "upgraded-" + id);
     if (knows_redis()) continue;
     // What older nodes do not know is not made while there are some.
@@ -164,12 +207,8 @@ TEST_P(Versions, AClusterIsUpgradedNodeByNodeAndServesMeanwhile) {
 
 // What a node lacks altogether comes to it as pages, in both directions.
 TEST_P(Versions, AWipedNodeIsRefilledByNodesOfTheOtherVersion) {
-  if (!has_release()) return;
   DirectCluster cluster({.settings = kPatient, .program = released_});
-  cluster.stop("n3");
-  cluster.replace_program("n3", kvnode_binary());
-  cluster.start("n3");
-  cluster.await_connected();
+  restart_as(cluster, "n3", kvnode_binary());
   expected_ = make_records("kept-", 1000);
   ASSERT_EQ(cluster.kv()({"import", "-", "--level", "all"}, to_tsv(expected_)).code, 0);
   for (const std::string wiped : {"n3", "n1"}) {
@@ -185,14 +224,8 @@ TEST_P(Versions, AWipedNodeIsRefilledByNodesOfTheOtherVersion) {
   expect_equal(cluster);
 }
 
-TEST_P(Versions, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMakeItAnew) {
-  if (!has_release()) return;
+TEST_P(VersionsBeforeSecurity, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMakeItAnew) {
   DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis()});
-  const auto restart_n3 = [&](const std::string& program) {
-    cluster.replace_program("n3", program);
-    cluster.start("n3");
-    cluster.await_connected();
-  };
   const auto next_at = [&](const std::string& id) {
     return cluster.at(id)({"--bucket", "redis0", "incr", "invoice"}).out;
   };
@@ -201,24 +234,80 @@ TEST_P(Versions, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMakeItAnew) {
   ASSERT_EQ(cluster.at("n1")({"bucket", "create", "redis0", "--policy", "strict"}).code, 0);
   EXPECT_EQ(next_at("n1"), "1\n");
 
-  restart_n3(released_);
+  restart_as(cluster, "n3", released_);
   if (knows_redis()) {
-    const std::string& address = cluster.node("n3").redis;
-    const Result counted = run(
-        {.argv = {"redis-cli", "-p", address.substr(address.rfind(':') + 1), "INCR", "invoice"}});
-    EXPECT_TRUE(counted.out.starts_with("TRYAGAIN")) << counted;
+    EXPECT_THAT(redis_cli(cluster.node("n3"), {"INCR", "invoice"}),
+                testing::StartsWith("TRYAGAIN"));
   }
   EXPECT_NE(cluster.at("n3")({"bucket", "create", "redis0", "--policy", "lww"}).code, 0);
   EXPECT_EQ(next_at("n2"), "2\n");
 
-  cluster.stop("n3");
-  restart_n3(kvnode_binary());
+  restart_as(cluster, "n3", kvnode_binary());
   EXPECT_EQ(cluster.kv()({"converged", "--wait", "--timeout", "60s"}).code, 0);
   EXPECT_EQ(next_at("n3"), "3\n");
 }
 
-INSTANTIATE_TEST_SUITE_P(Releases, Versions, testing::Values(kFirst, kWithRedis),
-                         [](const auto& each) { return "Of" + std::string(each.param); });
+TEST_P(VersionsBeforeSecurity, UsersAreNotMadeAndThoseThatExistSurvive) {
+  DirectCluster cluster({.nodes = 2});
+  const auto add = [&](const std::string& name) {
+    return cluster.at("n1")({"user", "add", name, "--no-password", "--level", "all"});
+  };
+  ASSERT_EQ(add("ada").code, 0);
+  restart_as(cluster, "n2", released_);
+  EXPECT_THAT(add("bo").err, HasSubstr("n2 runs an older version"));
+  EXPECT_EQ(cluster.at("n1")({"user", "set", "ada", "--read", "carts", "--level", "all"}).code, 0);
+  restart_as(cluster, "n2", kvnode_binary());
+  EXPECT_THAT(cluster.at("n2")({"user", "ls", "--level", "one"}).out, HasSubstr("carts"));
+}
+
+TEST_P(VersionsBeforeSecurity, ANewNodeOffersTlsButDoesNotRequireIt) {
+  const Certificate certificate;
+  DirectCluster cluster({.nodes = 2, .program = released_});
+  const std::string plain = read_file(cluster.config());
+  write_file(cluster.config(), plain + certificate.section("nothing"));
+  restart_as(cluster, "n1", kvnode_binary());
+  for (const Node& node : cluster.nodes()) {
+    const Result put = cluster.at(node.id)({"put", node.id, "value", "--level", "all"});
+    EXPECT_EQ(put.code, 0) << put;
+  }
+  write_file(cluster.config(), plain + certificate.section("nodes"));
+  cluster.process("n1").signal(SIGHUP);
+  EXPECT_TRUE(
+      eventually([&] { return cluster.log("n1").find("would cut off n2") != std::string::npos; }));
+}
+
+TEST_P(VersionsWithSecurity, NodesSpeakTlsAndEnforceTheUsersThatTheOtherMade) {
+  const Certificate certificate;
+  DirectCluster cluster(
+      {.nodes = 2, .settings = kPatient + certificate.section("nodes"), .program = released_});
+  restart_as(cluster, "n1", kvnode_binary());
+  for (const std::string maker : {"n1", "n2"}) {
+    const std::string user = "of-" + maker;
+    const Result added = cluster.at(maker)({"user", "add", user, "--write", "default/" + user,
+                                            "--new-password-file", "-", "--level", "all"},
+                                           "a long secret\n");
+    ASSERT_EQ(added.code, 0) << added;
+    const auto put = [&](const std::string& key, const std::string& password) {
+      return cluster.at(maker == "n1" ? "n2" : "n1")(
+          {"put", key, "value", "--level", "all"}, "",
+          {{"KV_USER", user}, {"KV_PASSWORD", password}});
+    };
+    const Result allowed = put(user, "a long secret");
+    EXPECT_EQ(allowed.code, 0) << allowed;
+    EXPECT_EQ(put("other", "a long secret").code, 4);
+    EXPECT_EQ(put(user, "a wrong secret").code, 4);
+  }
+}
+
+std::string name_of(const testing::TestParamInfo<const char*>& release) {
+  return "Of" + std::string(release.param);
+}
+
+INSTANTIATE_TEST_SUITE_P(Releases, Versions, testing::Values(kFirst, kWithRedis, kWithSecurity),
+                         name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, VersionsBeforeSecurity, testing::Values(kFirst, kWithRedis),
+                         name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurity, testing::Values(kWithSecurity), name_of);
 
 }  // namespace
 }  // namespace kv::e2e

@@ -5,7 +5,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <memory>
-#include <sstream>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
@@ -173,20 +172,6 @@ TEST_F(Tls, ThereAndBackWithOneRoundOfRestartsEach) {
   for (const Node& node : cluster.nodes()) {
     restart(cluster, node.id, "");
     expect_whole(cluster);
-  }
-}
-
-// That the releases are built is checked by versions_test.cc.
-TEST_F(Tls, BesideANodeOfEachRelease) {
-  std::istringstream folders(run({.argv = {source("scripts/released"), "--find"}}).out);
-  for (std::string folder; std::getline(folders, folder);) {
-    SCOPED_TRACE(folder);
-    DirectCluster cluster({.nodes = 2, .program = folder + "/kvnode"});
-    cluster.replace_program("n1", kvnode_binary());
-    restart(cluster, "n1", section("nothing"));
-    expect_whole(cluster);
-    configure(cluster, section("nodes"));
-    reload(cluster, "n1", "would cut off n2");
   }
 }
 

@@ -195,31 +195,5 @@ TEST_F(Users, WrongPasswordsHoldNobodyUpAndFillNeitherMemoryNorLog) {
   EXPECT_LT(cluster_->log("n1").size() - logged, 10'000U);
 }
 
-TEST(UsersBesideReleases, AreNotMadeAndThoseThatExistSurvive) {
-  if (std::getenv("KV_NO_RELEASED") != nullptr) return;
-  std::istringstream folders(
-      run({.argv = {from_environment("KV_SOURCE_DIR") + "/scripts/released", "--find"}}).out);
-  ASSERT_NE(folders.str(), "") << "run scripts/released, then this test again";
-  DirectCluster cluster({.nodes = 2});
-  const auto add = [&](const std::string& name) {
-    return cluster.at("n1")({"user", "add", name, "--no-password", "--level", "all"});
-  };
-  const auto replace_n2 = [&](const std::string& program) {
-    cluster.stop("n2");
-    cluster.replace_program("n2", program);
-    cluster.start("n2");
-    cluster.await_connected();
-  };
-  ASSERT_EQ(add("ada").code, 0);
-  for (std::string folder; std::getline(folders, folder);) {
-    replace_n2(folder + "/kvnode");
-    EXPECT_THAT(add("bo").err, HasSubstr("n2 runs an older version"));
-    EXPECT_EQ(cluster.at("n1")({"user", "set", "ada", "--read", "carts", "--level", "all"}).code,
-              0);
-  }
-  replace_n2(kvnode_binary());
-  EXPECT_THAT(cluster.at("n2")({"user", "ls", "--level", "one"}).out, HasSubstr("carts"));
-}
-
 }  // namespace
 }  // namespace kv::e2e
