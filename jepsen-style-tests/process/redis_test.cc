@@ -204,7 +204,7 @@ TEST_F(RedisClients, ALockHasTwoHoldersInASplitNetworkUnlessItIsTakenAtQuorum) {
                          "printf '" + commands + "' | exec redis-cli -p " + port(id)}})
         .out;
   };
-  for (const Node& node : cluster().nodes()) cli(node.id, {"GET", "a"});  // it knows the database
+  for (const Node& node : cluster().nodes()) cli(node.id, {"DEL", "-"});  // it knows the database
   cluster().while_apart(
       "n3",
       [&] {
