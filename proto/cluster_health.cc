@@ -18,6 +18,7 @@ constexpr std::uint64_t kDiskNearlyFull = 1'000'000'000;
 constexpr std::uint64_t kDiskFull = 64 * kMiB;
 constexpr std::uint64_t kClockOffMs = 100;
 constexpr std::uint64_t kManyWrites = 100'000;
+constexpr std::size_t kMostVoters = 9;  // about the members, as in node/base/limits.h
 
 std::string counted(std::uint64_t count, const std::string& one, const std::string& many) {
   return std::to_string(count) + " " + (count == 1 ? one : many);
@@ -74,7 +75,7 @@ class Report {
     if (!unfit.empty()) warn(listed(unfit) + are(unfit) + " being filled from other nodes");
     if (!full.empty()) warn("disk of " + listed(full) + " is full");
     add_effects(silent.size() + unfit.size(), full.size(), !unfit.empty());
-    if (!silent.empty()) add_voters();
+    if (const std::string votes = advice_on_votes(cluster_); !votes.empty()) warn(votes);
     add_concerns();
     if (health_.severity == Severity::kHealthy)
       say("healthy: " + counted(cluster_.nodes.size(), "node", "nodes") + ", every key has " +
@@ -127,15 +128,6 @@ class Report {
              (quorum_fails ? " at QUORUM fail" : " at ALL fail") +
              (is_every_key ? "" : " for some keys"),
          quorum_fails ? Severity::kCritical : Severity::kWarning);
-  }
-
-  // That lasts only for as long as some node is silent.
-  void add_voters() {
-    const Names waiting = names_of([](const Node& node) { return node.strict_waiting > 0; });
-    if (!waiting.empty())
-      warn(listed(waiting) +
-           " cannot vote until all nodes are back or given up, so reads and writes of strict keys "
-           "may fail");
   }
 
   void add_concerns() {
@@ -200,6 +192,24 @@ class Report {
 }  // namespace
 
 ClusterHealth health_of(const ClusterFacts& cluster) { return Report(cluster).take(); }
+
+std::string advice_on_votes(const ClusterFacts& cluster) {
+  Names silent;
+  Names waiting;
+  for (const Node& node : cluster.nodes)
+    if (is_silent(node) || node.strict_waiting > 0)
+      (is_silent(node) ? silent : waiting).push_back(node.name);
+  if (silent.empty() || waiting.empty()) return "";
+  const std::string until = listed(waiting) + " cannot vote until " + listed(silent) +
+                            (silent.size() == 1 ? " is back" : " are back");
+  const std::string effect = ", so reads and writes of strict keys may fail";
+  // Giving a node up is a change of the members, about which those that wait may not vote either.
+  const std::size_t voters = std::min(cluster.nodes.size(), kMostVoters);
+  if (2 * (silent.size() + waiting.size()) < voters) return until + " or given up" + effect;
+  if (silent.size() > 1) return until + effect + ", and so may a change of the members";
+  return until + effect + ", and so may a plan to remove " + silent.front() + ": if the disk of " +
+         silent.front() + " is lost, start it with an empty data directory";
+}
 
 const char* name_of(Severity severity) {
   switch (severity) {

@@ -49,6 +49,9 @@ struct ClusterHealth {
 
 ClusterHealth health_of(const ClusterFacts& cluster);
 
+// Which nodes cannot vote while others are unreachable, and what ends that. Empty: there are none.
+std::string advice_on_votes(const ClusterFacts& cluster);
+
 // "healthy", "warning", "critical"
 const char* name_of(Severity severity);
 

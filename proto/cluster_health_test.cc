@@ -82,7 +82,21 @@ TEST(ClusterHealth, NamesWhoWaitsForASilentNodeBeforeItVotes) {
   cluster.nodes[1].is_reachable = false;
   expect(cluster, Severity::kWarning,
          "n2 is unreachable; every key still has 2 copies; reads and writes at ALL fail; n3 cannot "
-         "vote until all nodes are back or given up, so reads and writes of strict keys may fail");
+         "vote until n2 is back, so reads and writes of strict keys may fail, and so may a plan to "
+         "remove n2: if the disk of n2 is lost, start it with an empty data directory");
+}
+
+TEST(ClusterHealth, AdvisesToGiveANodeUpOnlyWhileAMajorityCanVoteOnThat) {
+  ClusterFacts cluster = cluster_of(5);
+  cluster.nodes[0].strict_waiting = 64;
+  cluster.nodes[1].is_reachable = false;
+  EXPECT_EQ(advice_on_votes(cluster),
+            "n1 cannot vote until n2 is back or given up, so reads and writes of strict keys may "
+            "fail");
+  cluster.nodes[2].is_reachable = false;
+  EXPECT_EQ(advice_on_votes(cluster),
+            "n1 cannot vote until n2 and n3 are back, so reads and writes of strict keys may fail, "
+            "and so may a change of the members");
 }
 
 TEST(ClusterHealth, AChangeOfMembersIsNoTrouble) {

@@ -2,10 +2,15 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
+#include <algorithm>
+#include <chrono>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "client/cli/commands/advice.h"
 #include "client/cli/commands/command.h"
+#include "client/cli/commands/health.h"
 #include "client/cli/commands/output.h"
 #include "client/cli/text/human.h"
 
@@ -93,6 +98,53 @@ std::string state_text(const client::ClusterState& state) {
                       table.take(), plan_text(state));
 }
 
+// For what is asked beside the change: a node that hangs is not to hold it up.
+std::chrono::milliseconds aside(const Options& options) {
+  return std::min<std::chrono::milliseconds>(options.timeout, std::chrono::seconds(2));
+}
+
+// Members whose replicas do not count once `lost` are given up: these, those given up before, and those that are being rebuilt.
+std::vector<client::ClusterState::Member> without_data(const client::ClusterState& state,
+                                                       const ClusterFacts& facts,
+                                                       const std::vector<std::string>& lost) {
+  std::vector<client::ClusterState::Member> found;
+  for (const client::ClusterState::Member& member : state.members) {
+    const auto node = std::ranges::find(facts.nodes, member.id, &ClusterFacts::Node::name);
+    // While a plan runs, it is the new replicas that fill.
+    const bool is_rebuilt = node != facts.nodes.end() && state.plan != "running" &&
+                            node->replicas_filling + node->replicas_damaged > 0;
+    const bool is_lost = member.state == "lost" || std::ranges::count(lost, member.id) > 0;
+    if (member.replicas > 0 && (is_lost || is_rebuilt)) found.push_back(member);
+  }
+  return found;
+}
+
+// Empty: every write that a majority has acknowledged is on a node that stays.
+std::string loss_warning(const client::ClusterState& state,
+                         const std::vector<client::ClusterState::Member>& gone,
+                         const std::set<std::uint64_t>& replica_counts) {
+  std::set<std::string> zones;
+  for (const auto& member : state.members)
+    if (member.replicas > 0) zones.insert(member.zone.empty() ? "node " + member.id : member.zone);
+  std::set<std::string> zones_gone;
+  std::vector<std::string> ids;
+  for (const auto& member : gone) {
+    zones_gone.insert(member.zone.empty() ? "node " + member.id : member.zone);
+    ids.push_back(member.id);
+  }
+  for (const std::uint64_t n : replica_counts) {
+    // With enough zones, none has two replicas of a key.
+    const std::uint64_t most = zones.size() >= n ? zones_gone.size() : gone.size();
+    if (2 * most > n)
+      return absl::StrCat(
+          absl::StrJoin(ids, " and "), " may have held ", std::min(most, n), " of the ", n,
+          " replicas of some keys. Acknowledged writes that no other node has are lost, also of "
+          "strict keys: counters and fencing tokens may repeat, and a held lock may be given out. "
+          "Bring a node back with its disk if you can");
+  }
+  return "";
+}
+
 class ClusterCommand : public ClientCommand {
  public:
   void declare(Flags& flags) override {
@@ -109,6 +161,7 @@ class ClusterCommand : public ClientCommand {
     flags.repeated("--lost", "ID", lost_,
                    "Of commit: a node that the plan removes, or that a running plan waits for, and "
                    "that will not return; may be repeated");
+    flags.on("--yes", is_sure_, "With --lost: do not ask, also on a terminal");
   }
 
   absl::Status check(const Options&) override {
@@ -140,20 +193,53 @@ class ClusterCommand : public ClientCommand {
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     if (action_ == "safe-to-stop") return advise(options, client, console);
     const bool changes = action_ != "status";
+    if (!lost_.empty())
+      if (const ExitCode code = confirm_loss(options, client, console); code != kOk) return code;
     const auto state = action_ == "plan" ? client.plan_change(plan_, options.timeout)
                        : action_ == "commit"
                            ? client.commit_change(version_, lost_, options.timeout)
                        : action_ == "abort" ? client.abort_change(options.timeout)
                                             : client.cluster(options.timeout);
-    if (!state.ok()) return report(state.failure(), changes, options.output, console);
-    console.out << (options.output == OutputFormat::kJson ? to_line(state_json(*state))
-                                                          : state_text(*state));
+    if (!state.ok()) {
+      client::Failure failure = state.failure();
+      if (changes && failure.code == absl::StatusCode::kDeadlineExceeded)
+        if (const std::string votes = advice_on_votes(facts_of(client.status(aside(options))));
+            !votes.empty())
+          absl::StrAppend(&failure.message, "; ", votes);
+      return report(failure, changes, options.output, console);
+    }
+    client::ClusterState shown = *state;
+    if (action_ == "commit")
+      for (std::string& warning : rejoin_warnings(client.status(aside(options))))
+        shown.warnings.push_back(std::move(warning));
+    console.out << (options.output == OutputFormat::kJson ? to_line(state_json(shown))
+                                                          : state_text(shown));
     if (options.output != OutputFormat::kJson)
-      for (const std::string& warning : state->warnings) console.err << "kv: " << warning << "\n";
+      for (const std::string& warning : shown.warnings) console.err << "kv: " << warning << "\n";
     return finish_output(kOk, options.output, console);
   }
 
  private:
+  ExitCode confirm_loss(const Options& options, client::Client& client, Console& console) const {
+    const ClusterFacts facts = facts_of(client.status(aside(options)));
+    const auto buckets = client.buckets(aside(options));
+    const auto state = client.cluster(options.timeout);
+    if (!state.ok()) return report(state.failure(), true, options.output, console);
+    std::set<std::uint64_t> replica_counts{facts.replicas};
+    if (buckets.ok())
+      for (const client::Bucket& bucket : *buckets)
+        if (bucket.n > 0) replica_counts.insert(bucket.n);
+    const std::string warning =
+        loss_warning(*state, without_data(*state, facts, lost_), replica_counts);
+    if (warning.empty()) return kOk;
+    console.err << remark_line(warning, options.output);
+    if (is_sure_ || !has_person(console) ||
+        is_confirmed(absl::StrCat("Give up ", absl::StrJoin(lost_, " and "), "?"), console))
+      return kOk;
+    console.err << "nothing was committed\n";
+    return kRefused;
+  }
+
   ExitCode advise(const Options& options, client::Client& client, Console& console) const {
     const auto advice = client.safe_to_stop(node_, options.level, options.timeout);
     if (!advice.ok()) return report(advice.failure(), false, options.output, console);
@@ -174,6 +260,7 @@ class ClusterCommand : public ClientCommand {
   std::uint64_t replicas_ = 0;
   std::uint64_t version_ = 0;
   std::vector<std::string> lost_;
+  bool is_sure_ = false;
 };
 
 }  // namespace
@@ -183,8 +270,10 @@ CommandEntry cluster_command() {
   status        who is in the cluster, and how far the last change is
   plan          stores a change and shows what it would do; moves nothing
   commit        begins the planned change. Exit code 8 if somebody else has
-                changed the cluster since: look at it, and plan anew. With
-                --lost while a change runs: it goes on without that node
+                changed the cluster since: look at it, and plan again. With
+                --lost while a change runs: it goes on without that node. Warns
+                if the lost nodes may have held a majority of a key's replicas,
+                and then asks on a terminal
   abort         back to how it was, as long as no new replica is read from
   safe-to-stop  exit code 0 if enough other nodes have all that NODE has, and
                 clients at --level would not miss it; 9 if not within --timeout

@@ -13,6 +13,12 @@ namespace {
 using client::NodeReport;
 using client::NodeStatus;
 
+// 0 from a node that is too old to tell it.
+std::uint64_t reported(const NodeReport& report, const std::string& name) {
+  const auto found = std::ranges::find(report.numbers, name, &NodeReport::Number::name);
+  return found == report.numbers.end() ? 0 : static_cast<std::uint64_t>(found->value);
+}
+
 // What the others say of a node.
 void add_peers(const std::vector<NodeStatus>& nodes, ClusterFacts::Node& node) {
   for (const NodeStatus& other : nodes) {
@@ -67,9 +73,7 @@ ClusterFacts facts_of(const std::vector<NodeStatus>& nodes) {
       node.is_skewed = report.skewed;
       node.replicas_filling = report.replicas_filling;
       node.replicas_damaged = report.replicas_unfit - report.replicas_filling;
-      for (const NodeReport::Number& number : report.numbers)
-        if (number.name == "strict_waiting")
-          node.strict_waiting = static_cast<std::uint64_t>(number.value);
+      node.strict_waiting = reported(report, "strict_waiting");
       if (report.n > 0) facts.replicas = report.n;
       facts.partitions_moving = std::max(facts.partitions_moving, report.partitions_moving);
       facts.keys_different += report.scrub.different;
@@ -78,6 +82,18 @@ ClusterFacts facts_of(const std::vector<NodeStatus>& nodes) {
     facts.nodes.push_back(std::move(node));
   }
   return facts;
+}
+
+std::vector<std::string> rejoin_warnings(const std::vector<NodeStatus>& nodes) {
+  std::vector<std::string> lines;
+  for (const NodeStatus& node : nodes)
+    if (node.report.has_value() && reported(*node.report, "cannot_rejoin") > 0)
+      lines.push_back(absl::StrCat(
+          "if ", node.id,
+          " lost its disk, it would not find this cluster again, and might give out locks that are "
+          "held: its configuration names no other member. Add `expect_data = true` under [storage] "
+          "there, or the [[node]] sections of the others, and restart it"));
+  return lines;
 }
 
 std::string health_line(std::vector<NodeStatus> nodes, client::Client& client,

@@ -127,8 +127,8 @@ class Status : public ClientCommand {
       console.out << health_line(nodes, client, options.timeout) << status_table(nodes, console);
     console.out.flush();
     if (options.output != OutputFormat::kJson)
-      for (const std::string& line : openness(nodes))
-        console.err << remark_line(line, options.output);
+      for (const auto& lines : {rejoin_warnings(nodes), openness(nodes)})
+        for (const std::string& line : lines) console.err << remark_line(line, options.output);
     return finish_output(kOk, options.output, console);
   }
 };
@@ -141,7 +141,8 @@ Asks the endpoints, and every member of the cluster that they name. Exit code 0
 if at least one answers, 3 if none does, 4 if they refuse the login.
 
 The first line says how the cluster is. On a narrow terminal the table has fewer
-columns. Standard error says whether it is open to everybody.
+columns. Standard error says whether the cluster is open to everybody, and names
+each node that would not find it again after the loss of its disk.
 
   KEYS        of all buckets, also those of Redis clients
   OWES        writes that other nodes are not known to have; while clients
@@ -175,6 +176,8 @@ With -o json one object: nodes[], each with
   cluster_version, partitions_moving
                        of the cluster's nodes (see kv cluster), and partitions
                        that are on their way to other replicas
+  cannot_rejoin        1 if its configuration names no other member, and it has
+                       neither --join nor expect_data
   redis_homes          partitions of Redis clients' data whose writes it orders
   reads                gets for which other nodes were asked: hedges and spares
                        sent to one more replica, versions sent to repair those
