@@ -31,7 +31,7 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
 // Before the first section.
 #define KV_CLUSTER_SETTINGS(X) \
   X(std::string, cluster, "", rule::required(rule::name("dunlin")), \
-    "A node refuses a data directory, and a peer, of another cluster.") \
+    "A node rejects a data directory or a peer of another cluster.") \
   X(std::uint32_t, partitions, 64, rule::number(1, kMaxPartitions), \
     "Parts of the key space, a power of two.") \
   X(std::uint32_t, replicas, 3, rule::number(1, kMaxReplicas), \
@@ -48,7 +48,7 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   X(std::string, peer, "", rule::required(rule::address("127.0.0.1:7201")), \
     "Where the other nodes connect to it.") \
   X(std::string, zone, "", rule::zone("rack1"), \
-    "What fails together.") \
+    "The failure domain: a rack, an availability zone or a region.") \
   X(std::string, listen_client, "", rule::address("0.0.0.0:7101", "client"), \
     "Where it listens for clients, if that is not where they reach it.") \
   X(std::string, listen_peer, "", rule::address("0.0.0.0:7201", "peer"), \
@@ -77,7 +77,7 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   X(std::size_t, max_pending_bytes, 64 * kMiB, rule::bytes(kMinQueueBytes, 64 * kGiB), \
     "Size of the requests that a shard holds at once.") \
   X(std::size_t, max_replication_in_flight_bytes, 16 * kMiB, rule::bytes(kMinQueueBytes, 4 * kGiB), \
-    "Sent to one peer and not yet acknowledged.") \
+    "Bytes sent to one peer and not yet acknowledged.") \
   X(std::uint64_t, max_dot_log_entries, 250'000, rule::number(100, 1'000'000'000), \
     "Writes of a partition that its log names for replicas that lack them.") \
   X(std::size_t, max_watchers, 1000, rule::number(1, 100'000), \
@@ -87,13 +87,13 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   X(std::int64_t, probe_interval_ms, 1000, rule::ms(10, kHourMs), \
     "How often replicas compare what they hold, on average.") \
   X(std::int64_t, heartbeat_interval_ms, 250, rule::ms(10, kMinuteMs), \
-    "How often a node asks each peer for a sign of life.") \
+    "How often a node sends each peer a heartbeat.") \
   X(std::int64_t, failure_timeout_ms, 2000, rule::ms(20, 10 * kMinuteMs), \
     "A peer silent for this long is not alive.") \
   X(std::size_t, page_bytes, 64 * kKiB, rule::bytes(4 * kKiB, 4 * kMiB), \
-    "How much catching up sends at once.") \
+    "The size of one page of anti-entropy.") \
   X(std::size_t, scrub_bytes_per_s, 256 * kKiB, rule::bytes(kKiB, kGiB), \
-    "How fast the background scrub reads all data, to find damage.")
+    "How fast the background scrub reads all data, to find corruption.")
 
 #define KV_CLOCK_SETTINGS(X) \
   X(std::int64_t, max_skew_ms, 500, rule::ms(1, kHourMs), \
@@ -106,7 +106,7 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
     "The first line is the password of Redis clients.") \
   X(Level, redis_level, Level::kOne, \
     rule::one_of<Level>({{"one", Level::kOne}, {"quorum", Level::kQuorum}, {"all", Level::kAll}}), \
-    "The level of Redis clients that choose none.") \
+    "The default consistency level of Redis clients.") \
   X(Durability, redis_durability, Durability::kOs, \
     rule::one_of<Durability>({{"os", Durability::kOs}, {"disk", Durability::kDisk}}), \
     "How durable a Redis write is before it is acknowledged.") \
@@ -115,11 +115,11 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
 
 #define KV_TLS_SETTINGS(X) \
   X(std::string, certificate, "", rule::file("/etc/dunlin/tls/node.crt"), \
-    "The node's certificate, and all between it and the authority.") \
+    "The node's certificate, with any intermediate certificates.") \
   X(std::string, key, "", rule::file("/etc/dunlin/tls/node.key"), \
     "The private key of that certificate.") \
   X(std::string, authority, "", rule::file("/etc/dunlin/tls/ca.crt"), \
-    "The certificates of those who vouch for nodes and users.") \
+    "The CA certificates for nodes and users.") \
   X(TlsRequired, required, TlsRequired::kNothing, \
     rule::one_of<TlsRequired>({{"nothing", TlsRequired::kNothing}, {"nodes", TlsRequired::kNodes}, \
                                {"everything", TlsRequired::kEverything}}), \
