@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <optional>
+#include <system_error>
 #include <thread>
 #include <vector>
 
@@ -10,6 +12,7 @@
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/log/log.h"
 #include "node/adapters/peers/introduction.h"
+#include "node/adapters/rocksdb/damaged_directory.h"
 #include "node/core/identity.h"
 #include "node/core/membership.h"
 #include "node/ring/topology_codec.h"
@@ -86,6 +89,7 @@ absl::StatusOr<Ring> make_ring(const Config& config) {
 
 absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
+                                       const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup) {
   const auto recorded = recorded_cluster(engine);
   if (!recorded.ok()) return recorded.status();
@@ -98,7 +102,11 @@ absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& co
   if (!configured.ok()) return configured.status();
   std::optional<Heard> heard;
   PeerIdentity asking = self;
-  if (!join.empty()) {
+  if (told_by.has_value()) {
+    auto topology = decode_topology(told_by->topology);
+    if (!topology.ok()) return topology.status();
+    heard = Heard{*told_by, *std::move(topology)};
+  } else if (!join.empty()) {
     auto told = ask_member(join, asking, setup);
     if (!told.ok()) return told.status();
     heard = *std::move(told);
@@ -114,6 +122,35 @@ absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& co
   const absl::Status kept = written.ok() ? engine.sync() : written;
   if (!kept.ok()) return kept;
   return Beginning{heard->by.cluster, Ring(heard->topology, {self.node}), false, heard->by};
+}
+
+const Member* member_to_name(const Config& config, const std::string& self, const Ring& ring) {
+  const auto staying = [&](const std::string& id) -> const Member* {
+    const auto node = ring.find(id);
+    const Member* const member = node.has_value() ? ring.member(*node) : nullptr;
+    return member == nullptr || member->leaves ? nullptr : member;
+  };
+  if (staying(self) == nullptr) return nullptr;
+  for (const ConfigNode& node : config.nodes)
+    if (node.id != self && staying(node.id) != nullptr) return nullptr;
+  for (const Member& member : ring.topology().members)
+    if (member.id != self && !member.leaves) return &member;
+  return nullptr;
+}
+
+absl::StatusOr<std::string> put_away_own_data(const std::string& data_dir) {
+  auto kept = storage::move_aside(data_dir);
+  if (!kept.ok()) return kept;
+  // It is not damaged, and no operator is to bring it back as the last whole replica.
+  const std::string base = kept->substr(0, kept->rfind("damaged")) + "alone";
+  constexpr int kMostKept = 100;
+  for (int i = 1; i <= kMostKept; ++i) {
+    std::string name = i == 1 ? base : absl::StrCat(base, "-", i);
+    std::error_code error;
+    std::filesystem::rename(*kept, name, error);  // fails where one is kept already
+    if (!error) return name;
+  }
+  return kept;
 }
 
 }  // namespace kv

@@ -1,6 +1,7 @@
-// Which cluster a node finds itself in when it starts. Blocks, and opens connections to others.
+// Which cluster a node finds itself in when it starts, and what it does when that turns out to be wrong.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -23,8 +24,16 @@ absl::StatusOr<Ring> make_ring(const Config& config);
 
 // As its disk says. With an empty one: as others say, if they know of a later version than the file, or of none with this node in it; else
 // as the file says. `join`: peer address of a member to ask, instead of the file; empty: none. What others said is kept on the disk.
+// `told_by`: a member that has said it already, so that nobody is asked. Blocks, and opens connections to others.
 absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
+                                       const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup);
+
+// Another member, if the node would ask none of them when it starts with an empty directory; else null.
+const Member* member_to_name(const Config& config, const std::string& self, const Ring& ring);
+
+// Moves the data of a node that has served alone to DIR.alone, or DIR/alone for a mount point, and returns where it is.
+absl::StatusOr<std::string> put_away_own_data(const std::string& data_dir);
 
 }  // namespace kv

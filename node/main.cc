@@ -16,6 +16,7 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -213,6 +214,23 @@ void read_tls_again(const Flags& flags, kv::Server& server) {
   if (!changed.ok()) kv::log::error("[tls] stays as it was: " + std::string(changed.message()));
 }
 
+// What may be asked for before it can be done.
+class Deferred {
+ public:
+  void ask() {
+    is_due_ = action_ == nullptr;
+    if (!is_due_) action_();
+  }
+  void enable(std::function<void()> action) {
+    action_ = std::move(action);
+    if (is_due_) ask();
+  }
+
+ private:
+  std::function<void()> action_;
+  bool is_due_ = false;
+};
+
 // Taken before any thread starts, and waited for on a thread of its own, because a start may take long: a large log, a name that no
 // DNS server answers for, a member that is silent.
 class Signals {
@@ -242,13 +260,20 @@ class Signals {
   }
 
   // Returns when the node is to stop. Until then SIGHUP calls `reload`; so does one that came during the start.
-  void wait(const std::function<void()>& reload) {
-    boost::asio::post(io_, [this, reload] {
-      reload_ = reload;
-      if (was_hung_up_) reload_();
+  // ask_to_rejoin() calls `rejoin` in the same way, whose failure ends the wait.
+  void wait(const std::function<void()>& reload, const std::function<bool()>& rejoin) {
+    boost::asio::post(io_, [this, reload, rejoin] {
+      reload_.enable(reload);
+      rejoin_.enable([this, rejoin] {
+        if (!rejoin()) io_.stop();
+      });
     });
     is_serving_ = true;
     thread_.join();
+  }
+
+  void ask_to_rejoin() {
+    boost::asio::post(io_, [this] { rejoin_.ask(); });
   }
 
  private:
@@ -259,13 +284,13 @@ class Signals {
       const absl::Status reopened = kv::log::reopen();
       if (!reopened.ok())
         kv::log::error(std::string(reopened.message()) + "; it goes on in the file of before");
-      reload_();
+      reload_.ask();
       await_hangup();
     });
   }
 
-  bool was_hung_up_ = false;  // on the thread, with the next
-  std::function<void()> reload_ = [this] { was_hung_up_ = true; };
+  Deferred reload_;  // on the thread, with the next
+  Deferred rejoin_;
   boost::asio::io_context io_;
   boost::asio::signal_set ends_{io_, SIGTERM, SIGINT};
   boost::asio::signal_set hangup_{io_};
@@ -282,6 +307,7 @@ void raise_open_files() {
 }
 
 int run(const char* program, const Flags& flags, const kv::Config& config) {
+  std::signal(SIGPIPE, SIG_IGN);  // the reader of the log may end, as in `kvnode | tee`
   kv::log::log_crashes(program);  // before Signals, which takes SIGTERM from it
   Signals signals(flags.log_file.empty() && ::isatty(STDERR_FILENO) == 1);
   const absl::Status log =
@@ -293,14 +319,20 @@ int run(const char* program, const Flags& flags, const kv::Config& config) {
   signals.start();
   raise_open_files();
   const kv::SpareMemory spare_memory;
-  auto server =
-      kv::Server::start({config, flags.node, flags.data_dir, flags.client_netns, flags.join});
-  if (!server.ok()) {
-    kv::log::error(std::string(server.status().message()));
-    if (!flags.log_file.empty()) std::cerr << "kvnode: " << server.status().message() << "\n";
+  auto server = kv::Server::start({config, flags.node, flags.data_dir, flags.client_netns,
+                                   flags.join, [&] { signals.ask_to_rejoin(); }});
+  absl::Status status = server.status();
+  if (status.ok())
+    signals.wait([&] { read_tls_again(flags, **server); },
+                 [&] {
+                   status = (*server)->rejoin();
+                   return status.ok();
+                 });
+  if (!status.ok()) {
+    kv::log::error(std::string(status.message()));
+    if (!flags.log_file.empty()) std::cerr << "kvnode: " << status.message() << "\n";
     return kFailed;
   }
-  signals.wait([&] { read_tls_again(flags, **server); });
   kv::log::info("stopping");
   const kv::StopLimit limit(kStopLimit);
   (*server)->stop();

@@ -5,10 +5,12 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <random>
@@ -59,6 +61,7 @@
 #include "node/ring/plan.h"
 #include "node/ring/topology_codec.h"
 #include "node/storage/collections.h"
+#include "node/ticker.h"
 
 namespace kv {
 namespace {
@@ -66,6 +69,7 @@ namespace {
 constexpr std::int64_t kStopGraceMs = 10'000;
 constexpr std::int64_t kHandOverMs = 100;
 constexpr std::int64_t kListBucketsMs = 500;
+constexpr std::chrono::milliseconds kTickPeriod{1000};
 constexpr std::int64_t kScrubRestMs = 3600 * 1000;  // between two passes through everything
 constexpr int kMaxClientMessageBytes =
     16 << 20;  // above every limit of ours, so that ours give the error
@@ -128,7 +132,7 @@ std::set<Partition> partitions_of_databases(const Ring& ring) {
 }
 
 Shard::Options shard_options(const Config& config, std::uint32_t shard, std::uint32_t shards,
-                             WatchHub& watch_hub, PubSub& pubsub) {
+                             PubSub& pubsub) {
   Shard::Options options;
   options.core.shard = shard;
   options.core.shards = shards;
@@ -148,7 +152,6 @@ Shard::Options shard_options(const Config& config, std::uint32_t shard, std::uin
   options.max_queued_requests = config.limits.max_pending_requests;
   options.max_queued_bytes = config.limits.max_pending_bytes;
   options.seed = random_bits();
-  options.on_commit = [&watch_hub] { watch_hub.committed(); };
   options.core.run_script = scripts::run_redis_script;
   options.core.wants_key_events = [&pubsub] { return pubsub.wants_key_events(); };
   options.on_published = [&pubsub](const std::string& channel, const std::string& payload) {
@@ -214,7 +217,12 @@ struct Server::Impl {
   void meet(const PeerIdentity& peer);
   void take_topology(const std::string& document);
   void on_shown(std::uint32_t shard, std::uint64_t version);
-  void tell_whether_member();
+  void tick();
+  bool finds_data_lacking() const;
+  Monitoring::Obstacle obstacle(bool lacks_users) const;
+  void tell_readiness();
+  void create_strict_databases();
+  const Member* unnamed_member(const Ring& now) const;
   void hand_over();
   LinkStatus link_to(const std::string& id) const;
   void ask_peer(const std::string& id, std::function<void(ClusterView::Answer)> done) const;
@@ -243,13 +251,20 @@ struct Server::Impl {
   PeerIdentity peer_identity;
   Identity identity;
   Claim claimed;
+  std::optional<PeerIdentity> told_by;   // before the start: where to take the topology from
+  std::atomic<bool> is_found = false;    // by the cluster that it belongs to, while it serves alone
+  std::optional<PeerIdentity> found_by;  // written by who sets is_found
 
   // In the order in which they are made; later ones use earlier ones.
   const std::unique_ptr<tls::Setup> tls_setup = std::make_unique<tls::Setup>();
   Standstill standstill;
   RequestMeter request_meter;
-  std::mutex telling;  // whether this node is a member
+  Ticker ticker;
+  std::mutex telling;  // whether this node is ready
   std::atomic<bool> refuses_everybody = false;
+  std::atomic<bool> lacks_data = true;
+  std::atomic<std::size_t> databases_in_creation = 0;
+  log::Lasting configuration_troubles;
   ClusterView cluster_view{cluster_sources()};
   Monitoring monitoring{[this](const std::function<void(Monitoring::MakeStatus)>& done) {
                           inspect_shards([this, done](const std::vector<CoreStatus>& statuses) {
@@ -288,7 +303,7 @@ absl::Status Server::Impl::start_monitoring() {
   const std::string& address = own().metrics;
   if (address.empty()) return absl::OkStatus();
   monitoring.set_entrance({tls_setup.get(), std::bind_front(&Impl::admit_to_page, this)});
-  monitoring.set_refuses_everybody([this] { return guard->refuses_everybody(); });
+  monitoring.set_obstacle([this] { return obstacle(guard->refuses_everybody()); });
   const absl::Status listening = monitoring.start(address, options.client_netns);
   if (!listening.ok())
     log::error(absl::StrCat("no metrics page: ", std::string(listening.message()),
@@ -325,8 +340,15 @@ absl::Status Server::Impl::open_storage() {
   rocksdb.write_buffer_bytes = options.config.storage.write_buffer_bytes;
   rocksdb.change_log_bytes = options.config.storage.change_log_bytes;
   rocksdb.boot_id = identity.boot_id;
-  rocksdb.expects_data = options.config.storage.expect_data;
+  rocksdb.expects_data = options.config.storage.expect_data && !told_by.has_value();
   auto opened = storage::RocksdbEngine::open(rocksdb);
+  const bool asks_nobody = options.join.empty() && options.config.nodes.size() == 1;
+  if (absl::IsFailedPrecondition(opened.status()) && rocksdb.expects_data && asks_nobody &&
+      !storage::has_data(options.data_dir))
+    return absl::FailedPreconditionError(absl::StrCat(
+        opened.status().message(),
+        ". The configuration names no other node: if the cluster has others, also pass --join with "
+        "the peer address of one, or this node starts a new cluster"));
   if (!opened.ok()) return opened.status();
   engine = *std::move(opened);
   if (!engine->recovery_note().empty()) log::warn(engine->recovery_note());
@@ -337,7 +359,8 @@ absl::Status Server::Impl::open_storage() {
                    .client_address = own().client,
                    .peer_address = own().peer,
                    .has_tls = tls_setup->has_certificates()};
-  const auto found = find_cluster(*engine, options.config, peer_identity, options.join, *tls_setup);
+  const auto found =
+      find_cluster(*engine, options.config, peer_identity, options.join, told_by, *tls_setup);
   if (!found.ok()) return found.status();
   cluster = peer_identity.cluster = found->cluster;
   rings = std::make_unique<LiveRing>(found->ring, shards_of(options.config, found->ring));
@@ -365,7 +388,8 @@ absl::Status Server::Impl::open_storage() {
   const absl::Status placed =
       found->is_configured ? check_placement(*engine, ring(), self) : absl::OkStatus();
   if (!placed.ok()) return in_folder(placed);
-  if (claimed.is_new && options.join.empty() && storage::put_aside(options.data_dir).empty())
+  if (claimed.is_new && options.join.empty() && !told_by.has_value() &&
+      storage::put_aside(options.data_dir).empty())
     log::warn(
         absl::StrCat(options.data_dir,
                      ": there is no data here, so the node begins empty. If it had some, stop "
@@ -389,7 +413,11 @@ absl::Status Server::Impl::start_shards() {
   const std::uint32_t count = shards_of(options.config, ring());
   const std::string put_aside = storage::put_aside(options.data_dir);
   for (std::uint32_t i = 0; i < count; ++i) {
-    Shard::Options shard = shard_options(options.config, i, count, *watch_hub, pubsub);
+    Shard::Options shard = shard_options(options.config, i, count, pubsub);
+    shard.on_commit = [this] {
+      watch_hub->committed();
+      if (lacks_data) ticker.poke();
+    };
     shard.core.of_databases = partitions_of_databases(ring());
     shard.core.votes = true;
     shard.core.recalls = true;
@@ -457,9 +485,11 @@ absl::Status Server::Impl::start_peers() {
   PeerLinks::Handlers handlers;
   handlers.on_up = [this](NodeIndex peer) {
     for (const auto& shard : shards->all()) shard->post(PeerUp{peer});
+    ticker.poke();
   };
   handlers.on_down = [this](NodeIndex peer) {
     for (const auto& shard : shards->all()) shard->post(PeerDown{peer});
+    ticker.poke();
   };
   handlers.on_wall = [this](NodeIndex peer, const WallBounds& wall) {
     for (const auto& shard : shards->all()) shard->post(WallHeard{peer, wall});
@@ -504,7 +534,7 @@ void Server::Impl::start_guard() {
   node.address = own().client;
   refuses_everybody = node.has_tls || node.plain_passwords();  // until it has read the users
   node.on_look = [this](bool refuses) {
-    if (refuses_everybody.exchange(refuses) != refuses) tell_whether_member();
+    if (refuses_everybody.exchange(refuses) != refuses) tell_readiness();
   };
   guard = std::make_unique<auth::Guard>(*shards, ring(), self, std::move(node));
 }
@@ -541,7 +571,7 @@ absl::Status Server::Impl::start_clients() {
       operations->buckets(), *inspection, *layout, *cluster_control, guard.get());
   if (!own().redis.empty())  // before others can ask for its figures
     redis_server = std::make_unique<RedisServer>(*shards, ring(), operations->buckets(), pubsub);
-  tell_whether_member();
+  ticker.start(kTickPeriod, [this] { tick(); });
   return client_listener.start(
       {own().listen_client.empty() ? own().client : own().listen_client, options.client_netns,
        kMaxClientMessageBytes, true, storage::lowest_client_socket(),
@@ -596,8 +626,16 @@ void Server::Impl::send(NodeIndex to, const std::string& frames) {
 void Server::Impl::meet(const PeerIdentity& peer) {
   if (peer.cluster != cluster || peer.node == options.node) return;
   if (peer.protocol >= kTopologyProtocol) addresses->note(peer);
-  if (peer.version > ring().version() && !peer.topology.empty())
-    shards->all().front()->post(TopologyHeard{peer.topology});
+  const Ring now(ring());  // one version
+  const bool may_be_news = peer.version > now.version() || now.topology().members.size() == 1;
+  if (!may_be_news || peer.topology.empty()) return;
+  const auto topology = decode_topology(peer.topology);
+  if (!topology.ok()) return;
+  const Kinship kind = kinship(now.topology(), *topology, options.node);
+  if (kind == Kinship::kLater) shards->all().front()->post(TopologyHeard{peer.topology});
+  if (kind != Kinship::kTrueCluster || is_found.exchange(true)) return;
+  found_by = peer;
+  options.on_found();
 }
 
 // On the first shard's thread: it is on the disk.
@@ -609,7 +647,7 @@ void Server::Impl::take_topology(const std::string& document) {
   const auto next = rings->take(*topology);
   if (next == nullptr) return;
   for (const auto& shard : shards->all()) shard->post(NewTopology{next});
-  tell_whether_member();
+  tell_readiness();
   const std::string version = absl::StrCat("version ", next->version(), " of the cluster");
   if (was_member && !next->is_member(self))
     log::warn(absl::StrCat(options.node, " is no member any more, by ", version,
@@ -621,12 +659,87 @@ void Server::Impl::take_topology(const std::string& document) {
                            std::string(to_string(topology->plan.state))));
 }
 
-// To load balancers.
-void Server::Impl::tell_whether_member() {
-  const std::lock_guard lock(telling);  // a start and a new version may want to at once
-  const bool is_member = ring().is_member(self);
-  monitoring.set_member(is_member);
-  client_listener.set_serving(is_member && !refuses_everybody);
+void Server::Impl::tick() {
+  lacks_data = finds_data_lacking();
+  tell_readiness();
+  const Ring now(ring());  // one version
+  if (!lacks_data && now.is_member(self)) create_strict_databases();
+  if (const Member* const other = unnamed_member(now); other != nullptr)
+    configuration_troubles.met(
+        "members",
+        absl::StrCat("if this node lost its disk, it would not find its cluster again: its "
+                     "configuration names no other member. Start it with --join ",
+                     addresses->of(other->id).peer, ", or add expect_data = true under [storage]"));
+}
+
+// While its replicas are rebuilt, the node serves through others. The catalog is small: it is filled as soon as one of them has data.
+bool Server::Impl::finds_data_lacking() const {
+  const std::vector<ClusterView::Peer> others = peers();
+  const bool has_peer =
+      std::any_of(others.begin(), others.end(), [](const auto& peer) { return peer.is_connected; });
+  const auto count = static_cast<std::uint32_t>(shards->all().size());
+  for (std::uint32_t shard = 0; shard < count; ++shard) {
+    const auto lacks = std::make_shared<std::promise<bool>>();
+    std::future<bool> answer = lacks->get_future();
+    shards->all()[shard]->look([=, this](const Core& core) {
+      const Ring& shown = core.ring();
+      bool is_lacking = false;
+      for (std::uint32_t p = shard; p < shown.all_partitions(); p += count) {
+        const Partition partition{static_cast<std::uint16_t>(p)};
+        is_lacking |= (!has_peer || partition == shown.catalog()) &&
+                      shown.is_replica(partition, self) && shown.replicas(partition).size() > 1 &&
+                      !core.is_fit(partition);
+      }
+      lacks->set_value(is_lacking);
+    });
+    if (answer.get()) return true;
+  }
+  return false;
+}
+
+Monitoring::Obstacle Server::Impl::obstacle(bool lacks_users) const {
+  using Obstacle = Monitoring::Obstacle;
+  if (!ring().is_member(self)) return Obstacle::kNoMember;
+  if (tls_setup->has_certificates() && tls_setup->certificates()->ends_ms() <= wall_now().ms)
+    return Obstacle::kCertificateExpired;
+  if (lacks_users) return Obstacle::kUsersUnknown;
+  return lacks_data ? Obstacle::kNoData : Obstacle::kNone;
+}
+
+// To load balancers that ask by gRPC.
+void Server::Impl::tell_readiness() {
+  const std::lock_guard lock(telling);  // a tick and a new version may want to at once
+  client_listener.set_serving(obstacle(refuses_everybody) == Monitoring::Obstacle::kNone);
+}
+
+// Before a write does it at a node whose configuration does not name them. One that exists costs a look into a cache.
+void Server::Impl::create_strict_databases() {
+  const std::set<std::uint32_t>& numbers = options.config.server.strict_databases;
+  if (databases_in_creation > 0) return;
+  databases_in_creation = numbers.size();
+  for (const std::uint32_t number : numbers) {
+    v1::Bucket wanted;
+    wanted.set_name(redis_database(static_cast<int>(number)));
+    wanted.set_policy("strict");
+    operations->buckets().create(
+        wanted, after_ms(monotonic_now(), kDefaultDeadlineMs),
+        [this, name = wanted.name()](const storage::Bucket&, const v1::Failure& failure) {
+          if (failure.code() == 0)
+            configuration_troubles.ended(name,
+                                         absl::StrCat("strict_databases: ", name, " is strict"));
+          else
+            configuration_troubles.met(name,
+                                       absl::StrCat("strict_databases: ", name,
+                                                    " cannot be created: ", failure.message()));
+          --databases_in_creation;
+        });
+  }
+}
+
+// Null: with an empty directory the node would find its cluster, or would not start.
+const Member* Server::Impl::unnamed_member(const Ring& now) const {
+  if (!options.join.empty() || options.config.storage.expect_data) return nullptr;
+  return member_to_name(options.config, options.node, now);
 }
 
 void Server::Impl::on_shown(std::uint32_t shard, std::uint64_t version) {
@@ -707,6 +820,7 @@ v1::StatusResponse Server::Impl::combine(const std::vector<CoreStatus>& statuses
   out.set_n(now.n());
   out.set_cluster_version(now.version());
   out.set_partitions_moving(now.topology().moves.size());
+  out.set_cannot_rejoin(unnamed_member(now) == nullptr ? 0 : 1);
   out.set_disk_bytes(engine->disk_bytes());
   out.set_disk_free_bytes(free_bytes(options.data_dir));
   out.set_memory_bytes(resident_bytes());
@@ -846,7 +960,8 @@ ClusterView::Sources Server::Impl::cluster_sources() {
           }};
 }
 
-Server::Server(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Server::Server(ServerOptions options)
+    : options_(std::move(options)), impl_(std::make_unique<Impl>(options_)) {}
 
 Server::~Server() { stop(); }
 
@@ -857,17 +972,42 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(const ServerOptions& optio
                    [&](const ConfigNode& node) { return node.id == options.node; }))
     return absl::InvalidArgumentError(
         absl::StrCat("the configuration names no node \"", options.node, "\""));
-  std::unique_ptr<Server> server(new Server(std::make_unique<Impl>(options)));
+  std::unique_ptr<Server> server(new Server(options));
+  if (const absl::Status opened = server->open(); !opened.ok()) return opened;
+  return server;
+}
+
+absl::Status Server::open() {
   for (const auto step : {&Impl::start_tls, &Impl::start_monitoring, &Impl::start_on_disk,
                           &Impl::start_peers, &Impl::start_clients, &Impl::start_redis}) {
-    const absl::Status status = ((*server->impl_).*step)();
+    const absl::Status status = ((*impl_).*step)();
     if (!status.ok()) return status;
   }
-  server->impl_->start_overview();
-  server->impl_->monitoring.enter(Monitoring::Stage::kServing);
-  log::info(absl::StrCat("node ", options.node, " of cluster ", server->impl_->cluster,
-                         " serves clients at ", server->impl_->own().client));
-  return server;
+  impl_->start_overview();
+  impl_->monitoring.enter(Monitoring::Stage::kServing);
+  log::info(absl::StrCat("node ", options_.node, " of cluster ", impl_->cluster,
+                         " serves clients at ", impl_->own().client));
+  return absl::OkStatus();
+}
+
+// If the process dies on the way, the next one is alone again, and is found again.
+absl::Status Server::rejoin() {
+  stop();
+  const PeerIdentity member = impl_->found_by.value();
+  impl_ = std::make_unique<Impl>(options_);
+  impl_->told_by = member;
+  const std::string what = absl::StrCat(options_.node, " has served as a cluster of its own, but ",
+                                        member.node, " knows it as a member of a larger one");
+  const auto kept = put_away_own_data(options_.data_dir);
+  if (!kept.ok())
+    return absl::Status(
+        kept.status().code(),
+        absl::StrCat(what, ". Its data cannot be put away: ", kept.status().message()));
+  log::error(absl::StrCat(what, ". What it took meanwhile is not merged, and has been moved to ",
+                          *kept,
+                          ". Locks and numbers that it gave out may have been given out twice. It "
+                          "starts empty and takes everything from the other members"));
+  return open();
 }
 
 absl::Status Server::change_tls(const Config::Tls& settings) {
@@ -877,13 +1017,16 @@ absl::Status Server::change_tls(const Config::Tls& settings) {
         return absl::FailedPreconditionError(
             absl::StrCat("required = \"", tls::name_of(settings.required), "\" would cut off ",
                          peer.id, ", which speaks no TLS: restart that node with [tls] first"));
-  return impl_->tls_setup->change(settings);
+  absl::Status changed = impl_->tls_setup->change(settings);
+  if (changed.ok()) options_.config.tls = settings;
+  return changed;
 }
 
 void Server::stop() {
   Impl& impl = *impl_;
   if (impl.is_stopped) return;
   impl.is_stopped = true;
+  impl.ticker.stop();
   if (impl.operations != nullptr) impl.monitoring.enter(Monitoring::Stage::kStopping);
   if (impl.watch_hub != nullptr) impl.watch_hub->stop();  // or watches would go on for ever
   if (impl.redis_server != nullptr) impl.redis_server->stop();

@@ -1,8 +1,9 @@
 // One node: every part made, connected, started and stopped in the right order.
 //
-// Not thread-safe: one thread opens it, waits, and stops it.
+// Not thread-safe: one call at a time.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -18,6 +19,8 @@ struct ServerOptions {
   std::string client_netns;  // network namespace to listen for clients in; empty: the process's own
   // The peer address of a member, to ask about the cluster at the first start; empty: the configuration names the first members.
   std::string join;
+  // The node serves as a cluster of its own, and has been reached by the one that it belongs to: rejoin() is due. Called on any thread.
+  std::function<void()> on_found = [] {};
 };
 
 class Server {
@@ -26,15 +29,21 @@ class Server {
   static absl::StatusOr<std::unique_ptr<Server>> start(const ServerOptions& options);
   ~Server();
 
-  // From any thread, before stop(). After an error all is as before.
+  // Before stop(). After an error all is as before.
   absl::Status change_tls(const Config::Tls& settings);
+
+  // Stops, puts away all that the node has taken while alone, and starts empty as a member. After an error only stop() may follow.
+  absl::Status rejoin();
 
   // Takes no more requests, finishes those under way, syncs, and records the clean stop.
   void stop();
 
  private:
   struct Impl;
-  explicit Server(std::unique_ptr<Impl> impl);
+  explicit Server(ServerOptions options);
+  absl::Status open();
+
+  ServerOptions options_;
   std::unique_ptr<Impl> impl_;
 };
 

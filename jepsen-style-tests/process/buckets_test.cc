@@ -245,6 +245,21 @@ TEST_F(BucketsOfAll, AMapsFieldsOfTwoSidesAreBothThere) {
   EXPECT_EQ(map("n2", {"get", "ada", "address"}).code, 1);
 }
 
+TEST(NewCluster, CreatesTheStrictDatabasesOfItsConfigurationAndNoneByARead) {
+  const DirectCluster cluster(
+      {.settings = "[server]\nstrict_databases = [5]\n", .with_redis = true});
+  const std::string& address = cluster.node("n2").redis;
+  const std::string port = address.substr(address.rfind(':') + 1);
+  EXPECT_EQ(run({.argv = {"redis-cli", "-p", port, "-n", "4", "EXISTS", "lock"}}).out, "0\n");
+  std::string listed;
+  EXPECT_TRUE(eventually([&] {
+    listed = cluster.kv()({"bucket", "ls"}).out;
+    return listed.find("redis5") != std::string::npos;
+  }));
+  EXPECT_THAT(listed, testing::ContainsRegex("redis5\\s+strict"));
+  EXPECT_THAT(listed, testing::Not(HasSubstr("redis4")));
+}
+
 // Whoever comes first makes the database; nobody else may be refused for that.
 TEST(NewCluster, TheFirstPipelineOfRedisCommandsIsStored) {
   const DirectCluster cluster({.nodes = 3, .with_redis = true});

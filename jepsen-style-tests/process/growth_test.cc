@@ -2,12 +2,16 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+
 #include "jepsen-style-tests/process/harness/cluster.h"
 
 namespace kv::e2e {
 namespace {
 
+using testing::AllOf;
 using testing::HasSubstr;
+using testing::Not;
 
 Json cluster_seen_by(const DirectCluster& cluster, const std::string& id) {
   const Result result = cluster.at(id)({"cluster", "status", "-o", "json"});
@@ -154,6 +158,175 @@ TEST(Growth, SectionsThatAreAddedToTheFileBecomeAPlan) {
   const Result held = Kv(n2)({"export", "--level", "one"});
   EXPECT_EQ(difference(records, parse_json_lines(held.out)), "");
   EXPECT_EQ(cluster_seen_by(cluster, "n1")["members"].size(), 2);
+}
+
+// n1 is the first node, and its file names no other.
+void grow_to_three(DirectCluster& cluster, Result* committed = nullptr) {
+  cluster.join("n2", "n1");
+  cluster.join("n3", "n1");
+  const std::uint64_t planned =
+      plan(cluster, "n1", {"--add", add(cluster, "n2"), "--add", add(cluster, "n3")});
+  const Result result =
+      cluster.at("n1")({"cluster", "commit", "--version", std::to_string(planned)});
+  EXPECT_EQ(result.code, 0) << result;
+  if (committed != nullptr) *committed = result;
+  await_done(cluster, "n1");
+}
+
+void await_votes(const DirectCluster& cluster) {
+  for (const Node& node : cluster.nodes())
+    EXPECT_TRUE(eventually([&] {
+      Json status = cluster.status_of(node.id);
+      return status["strict_waiting"] == 0 && status["peers"].size() + 1 == cluster.nodes().size();
+    })) << node.id;
+}
+
+TEST(Growth, AMemberThatWouldNotFindItsClusterAgainIsNamedUntilTheAdviceIsFollowed) {
+  DirectCluster cluster({.nodes = 1});
+  EXPECT_THAT(cluster.at("n1")({"status"}).err, Not(HasSubstr("expect_data")));
+  Result committed;
+  grow_to_three(cluster, &committed);
+  const auto names_n1 = AllOf(HasSubstr("if n1 lost its disk"), HasSubstr("expect_data = true"),
+                              Not(HasSubstr("if n2")), Not(HasSubstr("if n3")));
+  EXPECT_THAT(committed.err, names_n1);
+  EXPECT_THAT(cluster.at("n2")({"status"}).err, names_n1);
+  EXPECT_EQ(cluster.status_of("n1")["cannot_rejoin"], 1);
+  EXPECT_TRUE(eventually([&] {
+    return cluster.log("n1").find("--join " + cluster.node("n2").peer) != std::string::npos;
+  }));
+
+  const std::string alone = read_file(cluster.config());
+  const Node n2 = cluster.node("n2");
+  const std::string section =
+      "[[node]]\nid = \"n2\"\nclient = \"" + n2.client + "\"\npeer = \"" + n2.peer + "\"\n";
+  for (const std::string& added : {section, std::string("[storage]\nexpect_data = true\n")}) {
+    cluster.stop("n1");
+    write_file(cluster.config(), alone + added);
+    cluster.start("n1");
+    EXPECT_THAT(cluster.at("n1")({"status"}).err, Not(HasSubstr("lost its disk"))) << added;
+  }
+  cluster.wipe("n1");
+  const Result rejected = run(cluster.command("n1"));
+  EXPECT_EQ(rejected.code, 1);
+  EXPECT_THAT(rejected.err, AllOf(HasSubstr("BEGIN_EMPTY"), HasSubstr("also pass --join")));
+}
+
+TEST(Growth, WhatTheFirstNodeTookAloneAfterTheLossOfItsDiskIsNotMerged) {
+  DirectCluster cluster({.nodes = 1});
+  ASSERT_EQ(cluster.at("n1")({"bucket", "create", "ids", "--policy", "strict"}).code, 0);
+  grow_to_three(cluster);
+  await_votes(cluster);
+  ASSERT_EQ(cluster.at("n2")({"put", "key", "of the cluster", "--level", "all"}).code, 0);
+  ASSERT_EQ(cluster.at("n2")({"--bucket", "ids", "put", "invoice", "1000"}).code, 0);
+
+  cluster.wipe("n1");
+  for (const char* id : {"n2", "n3"}) cluster.stop(id);
+  cluster.start("n1");
+  const Kv n1 = cluster.at("n1");
+  ASSERT_EQ(n1({"put", "key", "taken alone"}).code, 0);
+  ASSERT_EQ(n1({"bucket", "create", "ids", "--policy", "strict"}).code, 0);
+  ASSERT_EQ(n1({"bucket", "create", "other", "--policy", "lww"}).code, 0);
+  ASSERT_EQ(n1({"--bucket", "ids", "put", "invoice", "1"}).code, 0);
+  for (const char* id : {"n2", "n3"}) cluster.start(id);
+  await_votes(cluster);
+  ASSERT_EQ(cluster.at("n2")({"converged", "--wait", "--timeout", "30s"}).code, 0);
+
+  for (const Node& node : cluster.nodes()) {
+    const Kv kv = cluster.at(node.id);
+    EXPECT_EQ(kv.get("key", "one"), "of the cluster") << node.id;
+    EXPECT_EQ(kv({"--bucket", "ids", "get", "invoice"}).out, "1000") << node.id;
+    EXPECT_THAT(kv({"bucket", "ls"}).out, Not(HasSubstr("other"))) << node.id;
+  }
+  const std::string kept = cluster.folder("n1") + "/data.alone";
+  EXPECT_THAT(cluster.log("n1"), HasSubstr("moved to " + kept));
+  EXPECT_TRUE(std::filesystem::exists(kept + "/CURRENT"));
+  cluster.stop("n1");
+  EXPECT_EQ(cluster.process("n1").wait()->code, 0);
+}
+
+TEST(Growth, WithANodeDeadAndAnotherCopiedTheAdviceOfKvStatusBringsStrictKeysBack) {
+  DirectCluster cluster;
+  const Kv n1 = cluster.at("n1");
+  ASSERT_EQ(n1({"bucket", "create", "ids", "--policy", "strict"}).code, 0);
+  cluster.kill("n3");
+  ASSERT_TRUE(eventually([&] { return n1({"--bucket", "ids", "put", "k", "7"}).code == 0; }));
+  cluster.stop("n2");
+  const std::string data = cluster.folder("n2") + "/data";
+  std::filesystem::rename(data, data + ".old");
+  ASSERT_EQ(run({.argv = {"cp", "-a", data + ".old", data}}).code, 0);
+  cluster.start("n2");
+
+  const auto advises =
+      AllOf(HasSubstr("n2 cannot vote until n3 is back"),
+            HasSubstr("start it with an empty data directory"), Not(HasSubstr("given up")));
+  EXPECT_THAT(n1({"status"}).out, advises);
+  Result planned;
+  EXPECT_TRUE(eventually([&] {  // at first n1 may not be connected to n2
+    planned = n1({"cluster", "plan", "--remove", "n3", "--timeout", "2s"});
+    return planned.err.find("cannot vote") != std::string::npos;
+  })) << planned;
+  EXPECT_THAT(planned.err, advises);
+
+  std::filesystem::remove_all(cluster.folder("n3") + "/data");
+  cluster.start("n3");
+  await_votes(cluster);
+  EXPECT_EQ(n1({"--bucket", "ids", "get", "k"}).out, "7");
+  // Now it can be removed, too.
+  cluster.kill("n3");
+  cluster.await_unheard("n1", "n3");
+  commit(cluster, "n1", plan(cluster, "n1", {"--remove", "n3"}), {"--lost", "n3"});
+  await_done(cluster, "n1");
+  EXPECT_TRUE(eventually([&] { return n1({"--bucket", "ids", "get", "k"}).out == "7"; }));
+}
+
+// `kv ARGUMENTS` at n1, on a terminal at which somebody types `answer`.
+Result on_terminal(const DirectCluster& cluster, const std::string& arguments,
+                   const std::string& answer) {
+  Process process({.argv = {"script", "-qec", "\"$kv\" --timeout 30s " + arguments, "/dev/null"},
+                   .env = {{"kv", kv_binary()},
+                           {"KV_ENDPOINTS", cluster.node("n1").client},
+                           {"SHELL", "/bin/sh"}},
+                   .feeds_input = true});
+  process.feed(answer);
+  return process.wait().value();
+}
+
+TEST(Growth, GivingUpAMajorityOfSomeKeysReplicasIsWarnedOfAndAskedAbout) {
+  for (const std::string how : {"answer", "--yes", "script"}) {
+    SCOPED_TRACE(how);
+    DirectCluster cluster({.nodes = 5});
+    for (const char* id : {"n4", "n5"}) {
+      cluster.kill(id);
+      cluster.await_unheard("n1", id);
+    }
+    const std::string version =
+        std::to_string(plan(cluster, "n1", {"--remove", "n4", "--remove", "n5"}));
+    const std::string both = "cluster commit --version " + version + " --lost n4 --lost n5";
+    const auto warns = HasSubstr("n4 and n5 may have held 2 of the 3 replicas");
+    if (how == "answer") {
+      const Result declined = on_terminal(cluster, both, "n\n");
+      EXPECT_EQ(declined.code, 5) << declined;
+      EXPECT_THAT(declined.out, AllOf(warns, HasSubstr("Give up n4 and n5? [y/N]")));
+      EXPECT_EQ(cluster_seen_by(cluster, "n1")["plan"]["state"], "planned");
+      EXPECT_EQ(on_terminal(cluster, both, "y\n").code, 0);
+    } else if (how == "--yes") {
+      EXPECT_THAT(on_terminal(cluster, both + " --yes", "n\n").out,
+                  AllOf(warns, Not(HasSubstr("[y/N]"))));
+    } else {  // and one after the other
+      const Kv n1 = cluster.at("n1");
+      const Result first = n1({"cluster", "commit", "--version", version, "--lost", "n4"});
+      EXPECT_EQ(first.code, 0) << first;
+      EXPECT_THAT(first.err, Not(HasSubstr("may have held")));
+      Result second;
+      EXPECT_TRUE(eventually([&] {  // the version changes until the plan waits
+        const std::string now = cluster_seen_by(cluster, "n1")["version"].dump();
+        second = n1({"cluster", "commit", "--version", now, "--lost", "n5"});
+        return second.code == 0;
+      }));
+      EXPECT_THAT(second.err, warns);
+    }
+    await_done(cluster, "n1");
+  }
 }
 
 // As after growing from one node to three, while the first has not come back yet.

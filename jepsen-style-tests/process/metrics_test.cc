@@ -46,7 +46,7 @@ TEST(Metrics, ANodeThatHasLeftTheClusterIsNotReady) {
   const auto status_of = [&](const std::string& id) {
     return fetch(cluster.node(id), "/ready").status;
   };
-  EXPECT_EQ(status_of("n2"), 200U);
+  EXPECT_TRUE(eventually([&] { return status_of("n2") == 200; }));
   const Kv n1 = cluster.at("n1");
   const Result planned = n1({"cluster", "plan", "--remove", "n2", "-o", "json"});
   ASSERT_EQ(planned.code, 0) << planned;
@@ -54,6 +54,58 @@ TEST(Metrics, ANodeThatHasLeftTheClusterIsNotReady) {
   ASSERT_EQ(n1({"cluster", "commit", "--version", version}).code, 0);
   EXPECT_TRUE(eventually([&] { return status_of("n2") == 503; }));
   EXPECT_EQ(status_of("n1"), 200U);
+}
+
+// /ready and the health service of gRPC come to say the same.
+bool becomes(const DirectCluster& cluster, const std::string& id, bool is_ready) {
+  Command check = cluster.command(id);
+  check.argv.emplace_back("--check-health");
+  return eventually([&] {
+    return fetch(cluster.node(id), "/ready").status == (is_ready ? 200U : 503U) &&
+           run(check).code == (is_ready ? 0 : 1);
+  });
+}
+
+TEST(Metrics, AnEmptiedNodeIsReadyOnceItReachesOneThatHasData) {
+  DirectCluster cluster({.with_metrics = true});
+  ASSERT_EQ(cluster.kv()({"put", "key", "value", "--level", "all"}).code, 0);
+  cluster.stop("n3");
+  cluster.wipe("n1");
+  cluster.wipe("n2");
+  cluster.start("n1");
+  EXPECT_TRUE(becomes(cluster, "n1", false));
+  EXPECT_THAT(fetch(cluster.node("n1"), "/ready").body, HasSubstr("lacks its data"));
+  cluster.start("n2");
+  ASSERT_TRUE(eventually([&] {
+    return cluster.log("n1").find("connected to n2", cluster.log("n1").rfind("begins empty")) !=
+           std::string::npos;
+  }));
+  EXPECT_EQ(fetch(cluster.node("n1"), "/ready").status, 503U) << "n2 is as empty";
+  cluster.start("n3");
+  EXPECT_TRUE(becomes(cluster, "n1", true));
+  EXPECT_TRUE(eventually([&] { return cluster.at("n1").get("key", "one") == "value"; }));
+}
+
+TEST(Metrics, ANodeWhoseCertificateHasExpiredIsNotReady) {
+  const TempDir dir;
+  const std::string files = dir / "tls";
+  const std::string tool = from_environment("KV_SOURCE_DIR") + "/scripts/dunlin-certificates";
+  ASSERT_EQ(run({.argv = {tool, "--dir", files, "authority"}}).code, 0);
+  ASSERT_EQ(run({.argv = {tool, "--dir", files, "--days", "1", "node", "n1", "127.0.0.1"}}).code,
+            0);
+  const DirectCluster cluster({.nodes = 1,
+                               .settings = "[tls]\ncertificate = \"" + files +
+                                           "/n1.crt\"\nkey = \"" + files +
+                                           "/n1.key\"\nauthority = \"" + files + "/ca.crt\"\n",
+                               .with_metrics = true,
+                               .own_clocks = true});
+  EXPECT_TRUE(becomes(cluster, "n1", true));
+  cluster.set_clock("n1", 2 * 86'400);
+  EXPECT_TRUE(becomes(cluster, "n1", false));
+  EXPECT_THAT(fetch(cluster.node("n1"), "/ready").body, HasSubstr("certificate has expired"));
+  EXPECT_EQ(fetch(cluster.node("n1"), "/alive").status, 200U);
+  cluster.set_clock("n1", 0);
+  EXPECT_TRUE(becomes(cluster, "n1", true));
 }
 
 TEST(Metrics, EveryNumberOfKvStatusIsOnThePage) {

@@ -332,6 +332,23 @@ TEST(Start, LogRotationLeavesTheNodeRunningAndTheNewFileInUse) {
   EXPECT_THAT(read_file(log + ".1"), testing::Not(HasSubstr("stopped cleanly")));
 }
 
+TEST(Start, ANodeOutlivesTheReaderOfItsLog) {
+  const TempDir dir;
+  const std::string config = dir / "config.toml";
+  const std::string client = reserve_address();
+  write_file(config, "cluster = \"e2e\"\n[[node]]\nid = \"n1\"\nclient = \"" + client +
+                         "\"\npeer = \"" + reserve_address() + "\"\n");
+  // The reader has ended before the node writes its first line.
+  Process node(
+      {.argv = {"bash", "-c", "exec 2> >(true); wait $!; exec env --default-signal=PIPE \"$@\"",
+                "bash", kvnode_binary(), "--config", config, "--data-dir", dir / "data"}});
+  ASSERT_TRUE(eventually([&] {
+    return !node.is_running() || Kv(client)({"put", "k", "v"}).code == 0;
+  }));
+  node.signal(SIGTERM);
+  EXPECT_EQ(node.wait().value().code, 0);
+}
+
 TEST(Start, BothProgramsAndEachNodeSayTheirVersion) {
   const Result kv = run({.argv = {kv_binary(), "--version"}});
   const Result kvnode = run({.argv = {kvnode_binary(), "--version"}});

@@ -1,5 +1,7 @@
 #include "node/core/identity.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/storage/keys.h"
@@ -35,6 +37,16 @@ absl::Status check_owner(const storage::NodeState& state, const Identity& identi
                      " partitions and the configuration says ", identity.partitions,
                      "; the number is fixed when a cluster is created"));
   return absl::OkStatus();
+}
+
+bool is_among_members(const Topology& topology, const std::string& id) {
+  return std::any_of(topology.members.begin(), topology.members.end(),
+                     [&](const Member& member) { return member.id == id; });
+}
+
+bool has_known(const Topology& topology, const std::string& id) {
+  return is_among_members(topology, id) ||
+         std::find(topology.removed.begin(), topology.removed.end(), id) != topology.removed.end();
 }
 
 }  // namespace
@@ -96,6 +108,22 @@ absl::Status check_placement(const storage::Engine& engine, const Ring& ring, No
       " partitions that this configuration gives to other nodes only, so nobody would find them. "
       "Start the node with the configuration that it had, save everything "
       "with `kv export --all`, and import it into a new cluster"));
+}
+
+Kinship kinship(const Topology& own, const Topology& of_peer, const std::string& self) {
+  const bool is_later = of_peer.version > own.version;
+  const bool is_alone = own.members.size() == 1 && is_among_members(own, self);
+  // Version 1 is only what some file says.
+  if (is_alone && of_peer.version > 1 && of_peer.members.size() > 1 &&
+      is_among_members(of_peer, self)) {
+    const auto is_stranger = [&](const Member& member) { return !has_known(own, member.id); };
+    if (is_later || std::any_of(of_peer.members.begin(), of_peer.members.end(), is_stranger))
+      return Kinship::kTrueCluster;
+  }
+  // A later version of the same history remembers every member. A node that only its own file names is not one yet.
+  const bool was_admitted = is_among_members(own, self) && (is_alone || own.version > 1);
+  return is_later && (!was_admitted || has_known(of_peer, self)) ? Kinship::kLater
+                                                                 : Kinship::kNothingNew;
 }
 
 absl::Status record_recovered(storage::Engine& engine, const Identity& identity) {

@@ -43,6 +43,16 @@ absl::StatusOr<Claim> claim(storage::Engine& engine, const Identity& identity);
 // FAILED_PRECONDITION when the directory holds keys that the ring gives to other nodes only: nobody would find them any more.
 absl::Status check_placement(const storage::Engine& engine, const Ring& ring, NodeIndex self);
 
+// What the topology of a peer is to the one that this node has.
+enum class Kinship {
+  kNothingNew,  // not later, or of a cluster that has never had this node
+  kLater,
+  // This node is the only member of its own, and a member of that one. The only member decides every next version itself, so the two have
+  // different histories: the node has lost its disk, or has an old copy of it, and has served as a cluster of its own.
+  kTrueCluster,
+};
+Kinship kinship(const Topology& own, const Topology& of_peer, const std::string& self);
+
 // Records that every replica has been recovered, and a new actor is on disk where the old one was not kept: from now on this
 // boot and this directory speak for the actors.
 absl::Status record_recovered(storage::Engine& engine, const Identity& identity);

@@ -38,6 +38,25 @@ HttpServer::Answer as_json(const v1::ClusterOverview& cluster) {
   return answer;
 }
 
+HttpServer::Answer readiness(Monitoring::Obstacle obstacle) {
+  using Obstacle = Monitoring::Obstacle;
+  switch (obstacle) {
+    case Obstacle::kNoMember:
+      return {503, "The node is no member of the cluster: it takes no requests of clients.\n"};
+    case Obstacle::kCertificateExpired:
+      return {503, "The node's certificate has expired: replace the files named under [tls].\n"};
+    case Obstacle::kUsersUnknown:
+      return {503, "The node does not know the users yet: it has to reach other nodes first.\n"};
+    case Obstacle::kNoData:
+      return {503,
+              "The node lacks its data, and reaches no node that has it. A new cluster waits for "
+              "all of its nodes.\n"};
+    case Obstacle::kNone:
+      break;
+  }
+  return {200, "ready\n"};
+}
+
 }  // namespace
 
 Monitoring::Monitoring(Collect collect, const RequestMeter& requests, ClusterView& cluster,
@@ -61,7 +80,7 @@ Monitoring::Monitoring(Collect collect, const RequestMeter& requests, ClusterVie
                    respond([] { return HttpServer::Answer{200, "alive\n"}; });
                  }}},
                {"/ready",
-                {"200 while the node takes requests of clients, else 503",
+                {"200 while the node can serve clients, else 503",
                  [this](const HttpServer::Respond& respond) {
                    respond([this] { return ready(); });
                  }}}}) {}
@@ -89,11 +108,7 @@ HttpServer::Answer Monitoring::ready() const {
     case Stage::kStarting:
       return {503, "The node is starting: it reads its data, and takes no requests yet.\n"};
     case Stage::kServing:
-      if (!is_member_)
-        return {503, "The node is no member of the cluster: it takes no requests of clients.\n"};
-      if (refuses_everybody_())
-        return {503, "The node does not know the users yet: it has to reach other nodes first.\n"};
-      return {200, "ready\n"};
+      return readiness(obstacle_());
     case Stage::kStopping:
       break;
   }

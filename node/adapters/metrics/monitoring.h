@@ -21,6 +21,8 @@ namespace kv {
 class Monitoring {
  public:
   enum class Stage { kStarting, kServing, kStopping };
+  // Why a node that has started cannot serve clients.
+  enum class Obstacle { kNone, kNoMember, kCertificateExpired, kUsersUnknown, kNoData };
 
   // `collect` calls back, on any thread, with what makes the status: that takes a while, and is done on a thread that has no
   // requests to carry out. It is not called before the node serves. `requests` and `cluster` outlive this, and this outlives
@@ -38,10 +40,8 @@ class Monitoring {
 
   void enter(Stage stage) { stage_ = stage; }
   Stage stage() const { return stage_; }
-  // A node that has left the cluster, or waits to join it, serves no clients.
-  void set_member(bool is_member) { is_member_ = is_member; }
-  // Nor does one that cannot know the users. Before start(); asked only while the node serves.
-  void set_refuses_everybody(std::function<bool()> ask) { refuses_everybody_ = std::move(ask); }
+  // Before start(); asked only while the node serves.
+  void set_obstacle(std::function<Obstacle()> ask) { obstacle_ = std::move(ask); }
   int port() const { return server_.port(); }  // once started
 
  private:
@@ -54,8 +54,7 @@ class Monitoring {
   ClusterView& cluster_;
   const std::uint64_t memory_limit_bytes_;  // 0: not known
   std::atomic<Stage> stage_ = Stage::kStarting;
-  std::atomic<bool> is_member_ = true;
-  std::function<bool()> refuses_everybody_ = [] { return false; };
+  std::function<Obstacle()> obstacle_ = [] { return Obstacle::kNone; };
   HttpServer server_;
 };
 

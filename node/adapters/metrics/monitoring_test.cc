@@ -24,6 +24,8 @@ ClusterView::Sources one_node() {
 }
 
 TEST(Monitoring, SaysHowFarTheNodeIs) {
+  using Obstacle = Monitoring::Obstacle;
+  std::atomic<Obstacle> obstacle = Obstacle::kNone;
   const RequestMeter requests;
   ClusterView cluster(one_node());
   Monitoring monitoring(
@@ -35,6 +37,7 @@ TEST(Monitoring, SaysHowFarTheNodeIs) {
         });
       },
       requests, cluster);
+  monitoring.set_obstacle([&] { return obstacle.load(); });
   ASSERT_TRUE(monitoring.start("127.0.0.1:0", "").ok());
   HttpClient client(monitoring.port());
 
@@ -48,11 +51,11 @@ TEST(Monitoring, SaysHowFarTheNodeIs) {
   EXPECT_EQ(client.get("/ready").status, 200U);
   EXPECT_THAT(client.get("/metrics").body, HasSubstr("\ndunlin_keys 7\n"));
 
-  monitoring.set_member(false);
+  obstacle = Obstacle::kNoMember;
   const auto removed = client.get("/ready");
   EXPECT_EQ(removed.status, 503U);
   EXPECT_THAT(removed.body, HasSubstr("no member of the cluster"));
-  monitoring.set_member(true);
+  obstacle = Obstacle::kNone;
   EXPECT_EQ(client.get("/ready").status, 200U);
 
   monitoring.enter(Monitoring::Stage::kStopping);
