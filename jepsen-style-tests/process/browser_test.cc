@@ -78,7 +78,7 @@ TEST(ClusterPage, ShowsANodeThatIsDownAndAPlanUnderWay) {
   DirectCluster cluster({.name = "shop", .with_metrics = true, .with_redis = true});
   const Kv kv = cluster.kv();
   ASSERT_EQ(kv({"import", "-"}, to_tsv(make_records("user-", 500))).code, 0);
-  ASSERT_EQ(kv({"bucket", "create", "carts", "--policy", "set"}).code, 0);
+  ASSERT_EQ(kv({"bucket", "create", "carts", "--policy", "set", "--ttl", "2h"}).code, 0);
   const std::string redis = cluster.node("n1").redis;
   const std::string redis_port = redis.substr(redis.rfind(':') + 1);
   ASSERT_EQ(run({.argv = {"redis-cli", "-p", redis_port, "INCR", "visits"}}).code, 0);
@@ -87,6 +87,9 @@ TEST(ClusterPage, ShowsANodeThatIsDownAndAPlanUnderWay) {
   EXPECT_TRUE(page.comes("nodes", "n3", "alive"));
   EXPECT_TRUE(page.comes("buckets", "default", "500"));
   EXPECT_TRUE(page.comes("buckets", "redis0", "1"));
+  EXPECT_TRUE(page.comes("buckets", "carts", "TTL 2 h"));
+  EXPECT_THAT(browser.text("#nodes thead"), HasSubstr("Lag"));
+  EXPECT_THAT(browser.text("#requests thead"), AllOf(HasSubstr("p50"), HasSubstr("p99")));
 
   cluster.kill("n3");
   cluster.join("n4", "n1");

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "node/ring/testing/changes.h"
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"
 
@@ -112,6 +113,47 @@ TEST(Identity, ADamagedRecordIsNotAnEmptyDirectory) {
   damage.put(storage::Family::kMeta, storage::node_key(), "rubbish");
   ASSERT_TRUE(engine.commit(damage).ok());
   EXPECT_EQ(start(engine, kNode).status().code(), absl::StatusCode::kDataLoss);
+}
+
+Topology first_of(std::vector<RingNode> nodes) {
+  return Ring::make(std::move(nodes), 4, 3).value().topology();
+}
+
+TEST(Kinship, NoVersionOfItsOwnHistoryMakesANodeGiveItsDataUp) {
+  std::vector<Topology> history{first_of({{"n1", ""}})};
+  const auto add = [&](Topology next) { history.push_back(std::move(next)); };
+  add(planned(history.back(), {.adds = {{"n9", ""}}}).value());
+  add(committed(history.back(), {}, 0).value());
+  add(aborted(history.back(), 0).value());
+  add(changed(history.back(), {.adds = {{"n2", ""}, {"n3", ""}}}));
+  add(changed(history.back(), {.removes = {"n2", "n3"}}));
+  add(changed(history.back(), {.adds = {{"n2", ""}}}));
+  add(changed(history.back(), {.removes = {"n1"}}));
+  for (const Topology& own : history)
+    for (const Topology& other : history) {
+      const bool is_later = other.version > own.version;
+      // Nobody is ahead of the only member.
+      if (is_later && own.members.size() == 1) continue;
+      EXPECT_EQ(kinship(own, other, "n1"), is_later ? Kinship::kLater : Kinship::kNothingNew)
+          << own.version << " hears of " << other.version;
+    }
+}
+
+TEST(Kinship, ANodeThatBeganAloneAgainAndItsClusterDoNotTakeEachOthersVersions) {
+  Topology alone = first_of({{"n1", ""}});
+  const Topology grown = changed(alone, {.adds = {{"n2", ""}, {"n3", ""}}});
+  for (; alone.version < grown.version + 3; alone = planned(alone, {.replicas = 2}).value()) {
+    EXPECT_EQ(kinship(alone, grown, "n1"), Kinship::kTrueCluster) << alone.version;
+    EXPECT_EQ(kinship(grown, alone, "n2"), Kinship::kNothingNew) << alone.version;
+  }
+}
+
+TEST(Kinship, AFileAloneProvesNothing) {
+  const Topology alone = first_of({{"n1", ""}});
+  const Topology of_file = first_of({{"n1", ""}, {"n2", ""}});
+  EXPECT_EQ(kinship(alone, of_file, "n1"), Kinship::kNothingNew);
+  EXPECT_EQ(kinship(of_file, planned(alone, {.replicas = 2}).value(), "n2"), Kinship::kLater)
+      << "n2 learns that it is no member yet";
 }
 
 }  // namespace
