@@ -68,6 +68,8 @@ namespace {
 
 constexpr std::int64_t kStopGraceMs = 10'000;
 constexpr std::int64_t kHandOverMs = 100;
+// For a command that is executed in parts, and for another replica to have what this one has written.
+constexpr std::int64_t kFinishMs = 30'000;
 constexpr std::int64_t kListBucketsMs = 500;
 constexpr std::chrono::milliseconds kTickPeriod{1000};
 constexpr std::int64_t kScrubRestMs = 3600 * 1000;  // between two passes through everything
@@ -141,6 +143,10 @@ Shard::Options shard_options(const Config& config, std::uint32_t shard, std::uin
       std::max<std::uint64_t>(options.core.orders.bytes, cache_bytes(config) / 4 / shards);
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;
   options.core.sync_interval_ms = config.storage.sync_interval_ms;
+  const std::int64_t heartbeat_ms = config.replication.heartbeat_interval_ms;
+  options.core.standstill_ms = std::min(
+      options.core.standstill_ms,
+      std::max(config.replication.failure_timeout_ms - 2 * heartbeat_ms, heartbeat_ms * 3 / 2));
   options.core.max_pending = config.limits.max_pending_requests;
   options.core.max_log_entries = config.limits.max_dot_log_entries;
   options.core.replication.probe_interval_ms = config.replication.probe_interval_ms;
@@ -606,6 +612,7 @@ absl::Status Server::Impl::start_redis() {
   redis.threads = shards->all().size();
   redis.is_member = [this] { return ring().is_member(self); };
   redis.address_of = [this](const std::string& id) { return redis_address_of(id); };
+  redis.max_commands = options.config.limits.max_pending_requests / 2;
   redis.max_held_bytes = options.config.limits.max_pending_bytes;
   redis.stood_still = [this] { return standstill.is_just_over(monotonic_now()); };
   if (const std::string& path = options.config.server.redis_password_file; !path.empty()) {
@@ -785,10 +792,10 @@ void Server::Impl::hand_over() {
                     Partition{static_cast<std::uint16_t>(i)},
                     "",
                     {kLeave, ""},
-                    after_ms(monotonic_now(), kHandOverMs)},
+                    after_ms(monotonic_now(), kFinishMs)},
                    [left](const ClientCommandReply&) { left->release(); });
   for (std::size_t i = 0; i < count; ++i)
-    if (!left->try_acquire_for(std::chrono::milliseconds(kHandOverMs))) return;
+    if (!left->try_acquire_for(std::chrono::milliseconds(kFinishMs + kHandOverMs))) return;
   // For what others have sent here before they hear of it.
   std::this_thread::sleep_for(std::chrono::milliseconds(kHandOverMs));
 }

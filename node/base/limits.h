@@ -46,6 +46,8 @@ constexpr std::uint64_t kMaxRequestsForAbsent = 25'000;
 // A watch with nothing to tell says so this often.
 constexpr std::int64_t kWatchHeartbeatMs = 5'000;
 constexpr std::int64_t kDefaultDeadlineMs = 2'000;
+// How long a command of a Redis client may wait for a primary that is slow, before it begins.
+constexpr std::int64_t kRedisPatienceMs = 30'000;
 constexpr std::int64_t kMaxDeadlineMs = 60'000;
 
 constexpr std::size_t kMaxNodes = 1024;

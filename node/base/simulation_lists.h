@@ -105,7 +105,8 @@
   X(kLargeWritten, "a command that changes very much did so in parts")                           \
   X(kLargeEnded, "a large key was deleted by one write")                                         \
   X(kCommandFetched, "what a command waited for was fetched from another replica")               \
-  X(kCommandAlone, "a write was carried out without its home")                                   \
+  X(kReadAfterClock, "a replica served reads in the state that the home had named")              \
+  X(kReadSentHome, "a replica that was not in that state left reads to the home")                \
   X(kCommandConfirmed, "a command waited for other replicas to have its writes")                 \
   X(kHomeBegins, "a node became the home of a partition")                                        \
   X(kHomeHandsOver, "a home handed over")                                                        \
@@ -304,6 +305,10 @@
   X(kStrictFenceByClock, "a fence is the time of the coordinator's clock")                      \
   X(kHomeAsksNobody, "a node becomes the home of a partition without asking the others")        \
   X(kHomeLacksNews, "a home begins before it has what the one before had")                      \
+  X(kReadSkipsPrimary, "a replica serves reads without all that the home had")                  \
+  X(kReadAheadOfClock, "a replica serves reads with a part of what the home wrote later")       \
+  X(kPipelineOvertakes, "the commands of a connection overtake each other")                     \
+  X(kPartsHoldNothing, "other commands come between the parts of one")                          \
   X(kTwoDecide, "new replicas decide conditions while old ones still do")                       \
   X(kVoteForgotten, "a voter with a new disk votes as if it had never voted")                   \
   X(kVoteIgnoresAccepted, "a proposal takes no notice of what others have accepted")            \

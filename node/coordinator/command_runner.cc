@@ -25,11 +25,11 @@ using KeyEvents = redis::key_events::Wanted;
 
 // Commands that are not about data, or wait.
 bool is_for_clients_only(const redis::Args& command) {
-  constexpr std::array<std::string_view, 26> kNames{
-      "ACL",       "AUTH",         "CLIENT",      "COMMAND", "CONFIG",   "DISCARD", "EVAL",
-      "EVAL_RO",   "EVALSHA_RO",   "EVALSHA",     "EXEC",    "FLUSHALL", "HELLO",   "INFO",
-      "MULTI",     "PSUBSCRIBE",   "PUBSUB",      "QUIT",    "RESET",    "SCRIPT",  "SELECT",
-      "SUBSCRIBE", "PUNSUBSCRIBE", "UNSUBSCRIBE", "UNWATCH", "WATCH"};
+  constexpr std::array<std::string_view, 28> kNames{
+      "ACL",       "AUTH",         "CLIENT",      "COMMAND", "CONFIG",   "DISCARD",  "EVAL",
+      "EVAL_RO",   "EVALSHA_RO",   "EVALSHA",     "EXEC",    "FLUSHALL", "HELLO",    "INFO",
+      "MULTI",     "PSUBSCRIBE",   "PUBSUB",      "QUIT",    "RESET",    "SCRIPT",   "SELECT",
+      "SUBSCRIBE", "PUNSUBSCRIBE", "UNSUBSCRIBE", "UNWATCH", "WATCH",    "READONLY", "READWRITE"};
   return redis::waits(command) ||
          std::find(kNames.begin(), kNames.end(), command.front()) != kNames.end();
 }
@@ -44,28 +44,24 @@ class CommandRunner::Together {
     Partition partition;
     const storage::Bucket& database;
   };
-  // `may_be_in_pieces`: whoever has sent it carries out each part by itself, if it is too large for one step.
-  Together(CommandRunner& runner, const Where& where, bool at_once, bool may_be_in_pieces)
+  // `may_take_steps`: it is put off if it is too large for one step.
+  Together(CommandRunner& runner, const Where& where, bool at_once, bool may_take_steps)
       : at(where),
         runner_(runner),
         written_(runner.deltas_.size()),
         at_once_(at_once),
-        may_be_in_pieces_(may_be_in_pieces) {}
+        may_take_steps_(may_take_steps) {}
 
   RedisReply run(const Args& args) {
     if (args.front() != redis::kFreeReserved) {  // which lets go what an earlier one holds
       if (is_put_off_) return put_off();
-      if (may_be_in_pieces_ && !has_written() && reads_very_much(args)) return too_large();
+      if (may_take_steps_ && !has_written() && reads_very_much(args)) return put_off();
     }
-    const bool at_once = has_written() || (at_once_ && !may_be_in_pieces_);
+    const bool at_once = has_written() || (at_once_ && !may_take_steps_);
     auto reply = runner_.run_one(at.step, at.partition, at.database, args, at_once);
-    if (!reply.has_value()) return at_once_ ? too_large() : put_off();
-    return *std::move(reply);
+    return reply.has_value() ? *std::move(reply) : put_off();
   }
 
-  static RedisReply too_large() {
-    return failed(RedisFailure::kInPieces, "TRYAGAIN the keys are too large for one step");
-  }
   RedisReply put_off() {
     is_put_off_ = true;
     return failed(RedisFailure::kRefused, "TRYAGAIN the command is run again later");
@@ -89,7 +85,7 @@ class CommandRunner::Together {
   CommandRunner& runner_;
   const std::size_t written_;  // before them
   const bool at_once_;
-  const bool may_be_in_pieces_;
+  const bool may_take_steps_;
   bool is_put_off_ = false;  // whatever a script makes of that
   std::size_t read_ = 0;     // elements of whole keys
 };
@@ -99,50 +95,28 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
                                              Progress& progress, bool at_once) {
   KV_CHECK(replicas_.contains(partition), "only a replica of the partition carries a command out");
   client_command_ = &args;
-  if (progress.has_begun() && progress.fill.empty())
-    return go_on(step, partition, database, args, progress);
+  if (progress.steps != nullptr) return take_steps(step, partition, database, progress);
+  if (progress.has_begun()) return go_on(step, partition, database, args, progress);
   if (args.front() == kListKeys) return list_keys(step, replicas_.at(partition), database, args);
   if (!redis::is_about_several(args, database.is_whole)) {
     if (at_once && !progress.has_part()) return run_one(step, partition, database, args, true);
     return run_one(step, partition, database, args, false, &progress);
   }
-  const bool may_be_in_pieces = redis::find_several(args) != nullptr;
-  if (may_be_in_pieces && args.size() > orders_.leaves_at_once()) return Together::too_large();
-  const bool is_rename = args.front() == "RENAME" || args.front() == "RENAMENX";
-  if (is_rename && progress.has_part()) return rename(step, partition, database, args, progress);
-  Together together(*this, {step, partition, database}, at_once, may_be_in_pieces);
-  RedisReply reply = args.front() == redis::kExec ? execute(together, args) : call(together, args);
-  if (together.is_put_off()) {
+  const bool may_take_steps = args.front() != redis::kExec && args.front() != redis::kEval;
+  if (!may_take_steps ||
+      (args.front() != redis::kFlush && args.size() <= orders_.leaves_at_once())) {
+    Together together(*this, {step, partition, database}, at_once, may_take_steps);
+    RedisReply reply =
+        args.front() == redis::kExec ? execute(together, args) : call(together, args);
+    if (!together.is_put_off()) return reply;
     published_.clear();
-    return std::nullopt;
   }
-  if (is_rename && reply.is_error() && failure_of(reply) == RedisFailure::kInPieces)
-    return rename(step, partition, database, args, progress);
-  return reply;
-}
-
-// Of a large key, over several turns. Other commands about either name wait for it, so nothing is lost on the way.
-std::optional<RedisReply> CommandRunner::rename(Step& step, Partition partition,
-                                                const storage::Bucket& database, const Args& args,
-                                                Progress& progress) {
-  const bool only_new = args.front() == "RENAMENX";
-  if (progress.fill.empty()) {
-    if (only_new && exists(step, partition, database, args[2])) return RedisReply::of(0);
-    auto dumped = run_one(step, partition, database, {redis::kDump, args[1]}, false, &progress);
-    if (!dumped.has_value() || dumped->is_error()) return dumped;
-    if (dumped->is_null()) return RedisReply::error("ERR no such key");
-    progress.fill = {redis::kFill, args[2]};
-    for (RedisReply& item : dumped->items) progress.fill.push_back(std::move(item.text));
-  }
-  const auto filled = progress.has_begun()
-                          ? go_on(step, partition, database, progress.fill, progress)
-                          : run_one(step, partition, database, progress.fill, false, &progress);
-  if (!filled.has_value() || filled->is_error()) return filled;
-  const auto deleted = run_one(step, partition, database, {"DEL", args[1]}, true);
-  if (deleted->is_error())
-    return redis::error_after("the new key was written, and the old one may still be there",
-                              *deleted);
-  return only_new ? RedisReply::of(1) : RedisReply::ok();
+  if (!may_take_steps || at_once) return std::nullopt;
+  if (!grant_.empty() && args.front() != redis::kFlush)
+    if (RedisReply error = redis::check_grant_of_named(grant_, args); error.is_error())
+      return error;
+  begin_steps(args, progress);
+  return take_steps(step, partition, database, progress);
 }
 
 std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition,

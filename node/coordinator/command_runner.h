@@ -1,16 +1,18 @@
-// Carries commands out at the replicas of this node, each as a whole and in one step (node/redis/commands.h).
+// Carries commands out at the replicas of this node (node/redis/commands.h): each in one step, unless it is very large.
 // Not thread-safe: one shard owns it.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "node/base/rng.h"
+#include "node/coordinator/command_traits.h"
 #include "node/redis/key.h"
 #include "node/redis/key_events.h"
 #include "node/redis/order.h"
@@ -21,10 +23,6 @@
 #include "node/replica/step.h"
 
 namespace kv {
-
-// The name of a command that only nodes send: the keys of one partition, args[2] of them after args[1]. The answer is the last one looked
-// at, empty at the end, and then names and types.
-constexpr char kListKeys[] = "list keys";
 
 class CommandRunner {
  public:
@@ -42,6 +40,7 @@ class CommandRunner {
         orders_(leaves, orders),
         wants_key_events_(std::move(wants_key_events)) {}
 
+  struct Steps;
   // Of a command that reads or changes very much, and therefore goes on in several turns.
   struct Progress {
     redis::Key::Gathered gathered;
@@ -49,12 +48,13 @@ class CommandRunner {
     RedisReply reply;                      // once that is done
     std::int64_t expires_ms = 0;           // the key, when it began
     bool is_done = false;                  // it took several turns to write
-    Args fill{};                           // of RENAME: what writes the new key
-    bool has_begun() const { return !rest.empty(); }
-    bool has_part() const { return has_begun() || !gathered.fields.empty() || !fill.empty(); }
+    std::shared_ptr<Steps> steps{};        // of a command about several keys
+    bool must_end = false;                 // those have changed something
+    bool has_begun() const { return !rest.empty() || must_end; }
+    bool has_part() const { return has_begun() || !gathered.fields.empty() || steps != nullptr; }
   };
-  // None: it takes longer, and is to be run again in a later turn, with the same `progress`; not what has yet to do its first part if
-  // `at_once`.
+  // None: it takes longer, and is to be run again in a later turn, with the same `progress`. `at_once`: no first part is done; a command about
+  // several keys is then put off if it is large, and any other is executed whole.
   // Precondition: a replica of the partition is here.
   std::optional<RedisReply> run(Step& step, Partition partition, const storage::Bucket& database,
                                 const Args& args, Progress& progress, bool at_once = false);
@@ -102,8 +102,10 @@ class CommandRunner {
   void tell(Step& step, Partition partition, const storage::Bucket& database, const Args& args,
             const RedisReply& reply, redis::key_events::Wanted wanted);
   RedisReply not_applied(Step& step, const absl::Status& status);
-  std::optional<RedisReply> rename(Step& step, Partition partition, const storage::Bucket& database,
-                                   const Args& args, Progress& progress);
+  // Commands about several keys that are too large for one step (command_steps.cc).
+  static void begin_steps(const Args& args, Progress& progress);
+  std::optional<RedisReply> take_steps(Step& step, Partition partition,
+                                       const storage::Bucket& database, Progress& progress);
   // An error, if what it reads of its keys is more than that.
   RedisReply run_several(Together& together, const redis::SeveralKeys& command, const Args& args,
                          std::size_t most_bytes = SIZE_MAX);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/redis/commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/key_positions.h"
 #include "node/redis/scripts.h"
 #include "node/redis/several.h"
 
@@ -33,21 +34,49 @@ bool is_write(const std::vector<std::string>& args) {
 }
 
 bool goes_home(const ClientCommand& command) {
-  return redis::goes_home(redis::use_of(command.args), command.is_whole);
+  return (command.is_whole && !command.may_be_stale) || command.args.front() == kCountOnDisk ||
+         redis::goes_home(redis::use_of(command.args), command.is_whole);
+}
+
+bool is_script_or_exec(const ClientCommand& command) {
+  return command.args.front() == redis::kExec || command.args.front() == redis::kEval;
 }
 
 bool is_about_any(const ClientCommand& command) {
-  return command.args.front() == redis::kExec || command.args.front() == redis::kEval;
+  const std::string& name = command.args.front();
+  const auto is_pattern = [](const std::string& word) {
+    return redis::is_word(word, "BY") || redis::is_word(word, "GET");
+  };
+  return is_script_or_exec(command) || name == redis::kFlush || name == kListKeys ||
+         (name.starts_with("SORT") &&
+          std::any_of(command.args.begin(), command.args.end(), is_pattern));
 }
 
 bool is_about_several(const ClientCommand& command) {
   return redis::is_about_several(command.args, command.is_whole);
 }
 
-bool may_name(const ClientCommand& command, const std::string& key) {
+std::set<std::string> keys_held_by(const ClientCommand& command) {
+  if (is_script_or_exec(command) || !is_about_several(command)) return {command.args.at(1)};
+  const std::vector<std::string> keys = redis::keys_in(command.args);
+  return {keys.begin(), keys.end()};
+}
+
+bool may_name(const ClientCommand& command, const std::set<std::string>& keys) {
   const auto first = command.args.begin() + 1;
   const auto end = is_about_several(command) ? command.args.end() : first + 1;
-  return std::find(first, end, key) != end;
+  return std::any_of(first, end, [&](const std::string& word) { return keys.contains(word); });
+}
+
+bool is_abandoned(const ClientCommand& command, Instant now) {
+  return command.is_wanted != nullptr && command.wanted_until <= now && !(*command.is_wanted)();
+}
+
+Clock own_writes(const Replica& replica) {
+  Clock own;
+  const std::uint64_t last = replica.clock().base(replica.actor());
+  if (last > 0) own.add_run({replica.actor(), 1, last});
+  return own;
 }
 
 RedisFailure in_pieces_or(const ClientCommand& command, RedisFailure otherwise) {

@@ -2,15 +2,27 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "node/base/time.h"
 #include "node/messages/redis_failure.h"
 #include "node/messages/request.h"
+#include "node/replica/replica.h"
 #include "node/storage/keys.h"
 
 namespace kv {
+
+// Commands that only nodes send. The keys of one partition, args[2] of them after args[1]. The answer is the last one looked at, empty at the
+// end, and then names and types.
+constexpr char kListKeys[] = "list keys";
+// The clock of the home, and its wall time, for a replica that serves reads.
+constexpr char kReadClock[] = "read clock";
+// Whether the home has the command's `after` on its disk, and how many other replicas have.
+constexpr char kCountOnDisk[] = "count on disk";
+
+constexpr char kTooMany[] = "too many commands are under way at this node";
 
 // What nodes send each other has 32 MiB at most.
 constexpr std::size_t kMaxSentBytes = 24 << 20;
@@ -27,10 +39,19 @@ inline bool makes_room(const std::string& command) {
 // Whether one node carries it out for all, as long as that can be reached.
 bool goes_home(const ClientCommand& command);
 
+bool is_script_or_exec(const ClientCommand& command);
 // With keys that nobody can tell before.
 bool is_about_any(const ClientCommand& command);
 bool is_about_several(const ClientCommand& command);
-bool may_name(const ClientCommand& command, const std::string& key);
+// While it takes several turns.
+std::set<std::string> keys_held_by(const ClientCommand& command);
+bool may_name(const ClientCommand& command, const std::set<std::string>& keys);
+
+// It has waited long, and its client has gone meanwhile: that may have sent it again elsewhere, and more since.
+bool is_abandoned(const ClientCommand& command, Instant now);
+
+// All that this replica has written itself.
+Clock own_writes(const Replica& replica);
 
 // If whoever has sent it can carry out each part by itself.
 RedisFailure in_pieces_or(const ClientCommand& command, RedisFailure otherwise);

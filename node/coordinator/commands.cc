@@ -1,10 +1,9 @@
+// The execution of commands at this node, and their answers.
 #include "node/coordinator/commands.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/coordinator/command_traits.h"
@@ -24,24 +23,10 @@ constexpr std::int64_t kAskAgainUs = 100'000;
 
 // Others have their turn between two parts of a command.
 constexpr std::int64_t kGoOnUs = 100;
+// So long a script or transaction lets others go on while its keys are read.
+constexpr std::int64_t kPutOffMs = 1000;
 
 }  // namespace
-
-// Of a key that nobody can write: what the replicas know of it is all that they know.
-ClientGet query_before(const ClientCommand& command) {
-  const storage::Leaf nothing{{"?"}, PolicyKind::kCounter, ""};
-  return {command.id,
-          command.partition,
-          storage::leaf_key(database_of(command), command.args.at(1), nothing),
-          command.level,
-          command.deadline,
-          command.after};
-}
-
-RedisReply too_few_know(const ClientReadReply& reply) {
-  return failed(RedisFailure::kTooFew,
-                absl::StrCat("NOREPLICAS ", reply.message, "; the command was not carried out"));
-}
 
 Commands::Commands(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc,
                    LeafWatch& leaves, PeerRequests& peer_requests, std::size_t max_pending, Rng rng,
@@ -57,146 +42,214 @@ Commands::Commands(const Neighbours& neighbours, Replicas& replicas, HlcClock& h
       confirmations_(neighbours.ring),
       leaves_(leaves) {}
 
-// ---- Here -----------------------------------------------------------------------------------------------------------
+// ---- Waiting here -----------------------------------------------------------------------------------------------------
 
-// Precondition: it may run here. Commands do not overtake each other where one has to wait.
+// A command of a client that may run here, or any of another node.
 void Commands::take(Step& step, Task task) {
-  if (wait_for_news_ > 0) go_on(step, false);
-  const bool needs_news = must_wait(step, task);
-  const bool is_behind = needs_news || is_held_up(late_, task.command);
-  if (!is_behind && carry_out(step, task)) return;
+  Late late{std::move(task), step.now.mono};
+  if (advance(step, late, true, true)) return;
   KV_MARK(kCommandLate);
-  if (pending() >= max_pending_ && !task.progress.has_begun())
-    return answer(step, task, not_here(task, "too many commands are under way at this node"));
-  wait_for_news_ += needs_news ? 1U : 0U;
-  const Instant until = patience(task, !needs_news);
-  late_.push_back({std::move(task), after_us(step.now.mono, is_behind ? kOnItsWayUs : kGoOnUs),
-                   !is_behind, false, until});
-  note_groups();
-}
-
-// For what its client has seen, or until this node is the home.
-bool Commands::must_wait(const Step& step, const Task& task) {
-  const ClientCommand& command = task.command;
-  const Replica& here = replicas_.at(command.partition);
-  if (goes_home(command) && !task.is_alone &&
-      (neighbours_.still_deciding(here).has_value() ||
-       homes_.must_wait(command.partition, step.now)))
-    return true;
-  if (KV_PLANTED(kCommandIgnoresSeen)) return false;
-  return !here.clock().covers(command.after);
-}
-
-// By one about the same key that goes on in parts. Transactions and scripts wait for all that have done a part.
-bool Commands::is_held_up(const std::vector<Late>& earlier, const ClientCommand& command) {
-  if (earlier.empty()) return false;
-  return std::any_of(earlier.begin(), earlier.end(), [&](const Late& late) {
-    const ClientCommand& other = late.task.command;
-    if (other.partition != command.partition || other.database != command.database) return false;
-    if (is_about_any(command) && late.task.progress.has_part()) return true;
-    if (!late.is_long && !late.is_elsewhere) return false;
-    // RENAME and the like have a second one.
-    return may_name(command, other.args.at(1)) ||
-           (other.args.size() > 2 && is_about_several(other) && may_name(command, other.args[2]));
-  });
-}
-
-// While such a command waits, others do no parts, or it would wait for ever.
-void Commands::note_groups() {
-  groups_.clear();
-  for (const Late& late : late_)
-    if (is_about_any(late.task.command))
-      groups_.emplace(late.task.command.partition, late.task.command.database);
-}
-
-// Whether it cannot go on, and has been answered.
-bool Commands::is_over(Step& step, Late& late) {
-  const ClientCommand& command = late.task.command;
-  const auto here = replicas_.find(command.partition);
-  const bool is_here = here != replicas_.end() && here->second.is_fit();
-  if (late.task.progress.has_begun()) {
-    if (!is_here)
-      answer(
-          step, late.task,
-          failed(RedisFailure::kUnknown,
-                 "PARTIAL a part of the command was carried out, and then the key left this node"));
-    return !is_here;
-  }
-  if (here != replicas_.end() || late.is_elsewhere) return false;
-  if (goes_home(command)) {
-    late.is_elsewhere = true;
-    return false;
-  }
-  if (late.task.from.has_value())
-    answer(step, late.task, unavailable("the key has left this node"));
-  else
-    start(step, std::move(late.task.command));
-  return true;
+  if (is_full(late.task) && !late.task.progress.has_begun())
+    return answer(step, late.task, unavailable(kTooMany));
+  if (!late.task.from.has_value() && !late.task.is_answered)
+    lanes_.leave(late.task, {Way::Kind::kBusy});
+  late_.push_back(std::move(late));
+  note_late(late_.back());
 }
 
 // `is_new_turn`: what is done in parts goes on.
 void Commands::go_on(Step& step, bool is_new_turn) {
-  std::vector<Late> still_late;
-  std::vector<Task> elsewhere;
-  wait_for_news_ = 0;
-  bool has_holder = false;  // of others behind it
-  for (Late& late : std::exchange(late_, {})) {
-    if (is_over(step, late)) continue;
-    const ClientCommand& command = late.task.command;
-    const bool is_held = has_holder && is_held_up(still_late, command);
-    const bool has_begun = late.task.progress.has_begun();
-    look_whether_alone(step, late.task);
-    late.is_elsewhere |= !has_begun && !late.task.is_alone && goes_home(command) &&
-                         !homes_.is_here(command.partition);
-    if (late.is_elsewhere && !is_held && late.look_at <= step.now.mono &&
-        command.deadline > step.now.mono) {
-      elsewhere.push_back(std::move(late.task));
+  late_wake_ = kNever;
+  const bool has_any = !late_.empty();
+  for (auto it = late_.begin(); it != late_.end();) {
+    const bool was_long = it->is_long;
+    if (advance(step, *it, false, is_new_turn)) {
+      if (was_long) {
+        std::erase(holders_, &*it);
+        late_wake_ = after_us(step.now.mono, kGoOnUs);  // earlier ones may have waited for it
+      }
+      it = late_.erase(it);
       continue;
     }
-    const bool needs_news = !has_begun && !late.is_elsewhere && must_wait(step, late.task);
-    const bool may_go_on =
-        has_begun || (!late.is_elsewhere && !needs_news && !is_held && may_run_here(step, command));
-    if (may_go_on && (is_new_turn || !late.is_long)) {
-      if (carry_out(step, late.task)) continue;
-      late.is_long = true;
-    }
-    late.until =
-        patience(late.task, late.is_long || (is_held && !needs_news && !late.is_elsewhere));
-    if (late.until > command.deadline) tell_longer(step, late.task);
-    if (late.until <= step.now.mono && !late.task.is_answered) {
-      answer(step, late.task, too_late(step, late));
-      if (!late.task.progress.has_begun()) continue;
-      late.task.is_answered = true;
-    }
-    if (late.is_long) {
-      late.next_at = after_us(step.now.mono, kGoOnUs);
-    } else if (late.next_at <= step.now.mono) {
-      if (needs_news) fetch(step, command.partition);
-      late.next_at = after_us(step.now.mono, kAskAgainUs);
-    }
-    late.next_at = std::min(late.next_at, late.task.alone_at);
-    wait_for_news_ += needs_news ? 1U : 0U;
-    has_holder |= late.is_long || late.is_elsewhere || late.task.progress.has_part();
-    still_late.push_back(std::move(late));
+    if (it->is_long && !was_long) note_late(*it);
+    ++it;
   }
-  // What has been started meanwhile, because its key has left this node, comes after these.
-  std::move(late_.begin(), late_.end(), std::back_inserter(still_late));
-  late_ = std::move(still_late);
-  note_groups();
-  for (Task& task : elsewhere) go_home(step, std::move(task));
+  if (has_any) note_all_late();
+  advance_lanes(step);
 }
 
-// What a command waits for, from whoever has it.
+void Commands::note_late(const Late& late) {
+  const ClientCommand& command = late.task.command;
+  if (late.is_long) holders_.push_back(&late);
+  if (is_about_any(command)) groups_.emplace(command.partition, command.database);
+}
+
+void Commands::note_all_late() {
+  holders_.clear();
+  groups_.clear();
+  for (const Late& late : late_) note_late(late);
+}
+
+// True: it is not here any more. `is_new`: it has just been taken.
+bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
+  Task& task = late.task;
+  const ClientCommand& command = task.command;
+  if (task.progress.has_begun()) {
+    const auto here = replicas_.find(command.partition);
+    if (here == replicas_.end() || !here->second.is_fit()) {
+      answer(
+          step, task,
+          failed(RedisFailure::kUnknown,
+                 "PARTIAL a part of the command was carried out, and then the key left this node"));
+      return true;
+    }
+  } else {
+    const auto turn = task.from.has_value() && !late.is_long
+                          ? peer_commands_.turn_after(*task.from, task.follows)
+                          : PeerCommands::Turn::kNow;
+    if (turn == PeerCommands::Turn::kNever) {
+      reject(step, task, "an earlier command of the connection has to come first");
+      return true;
+    }
+    if (turn == PeerCommands::Turn::kLater) return wait_on(step, late, Wait::kForTurn);
+    if ((task.from.has_value() || !is_new) && !stays(step, task, is_new)) return true;
+    if (const Wait wait = why_wait(late); wait != Wait::kNo) return wait_on(step, late, wait);
+  }
+  if (is_new_turn || !late.is_long) {
+    const bool is_overdue = after_ms(late.since, kPutOffMs) <= step.now.mono ||
+                            command.deadline <= after_ms(step.now.mono, kPutOffMs);
+    const bool at_once = is_script_or_exec(command)
+                             ? is_overdue
+                             : !groups_.empty() &&
+                                   groups_.contains({command.partition, command.database}) &&
+                                   !is_about_any(command);
+    if (carry_out(step, task, at_once)) return true;
+    if (!std::exchange(late.is_long, true)) late.keys = keys_held_by(command);
+  }
+  return wait_on(step, late, Wait::kNo);
+}
+
+// False: it has been passed on, rejected, or put back into its lane.
+bool Commands::stays(Step& step, Task& task, bool is_new) {
+  const Partition partition = task.command.partition;
+  std::optional<NodeIndex> home;
+  if (task.needs_home)
+    home = homes_.of(step, partition, may_write_here(step, partition),
+                     is_new ? task.from : std::nullopt);
+  if (task.needs_home ? home == neighbours_.self : may_run_here(step, task)) return true;
+  // A node that is about to stop might not see the answer.
+  if (task.from.has_value() && home.has_value() && home != task.from && !task.is_passed_on &&
+      !homes_.has_left()) {
+    task.progress = {};
+    forward(step, std::move(task), *home, 0);
+    return false;
+  }
+  reject(step, task,
+         home.has_value() ? "another node is about to take such commands"
+                          : why_not_here(step, partition));
+  return false;
+}
+
+// Precondition: it has not begun. The node where it has come in looks for another place.
+void Commands::reject(Step& step, Task& task, const std::string& why) {
+  if (task.from.has_value()) return answer(step, task, unavailable(why));
+  task.progress = {};
+  task.refusal = unavailable(why);
+  lanes_.wait(std::move(task));
+}
+
+// What other nodes, or that one, have sent and may have given up.
+void Commands::reject_late(Step& step, std::optional<NodeIndex> sender, const std::string& why) {
+  for (auto it = late_.begin(); it != late_.end();) {
+    Task& task = it->task;
+    if (!task.from.has_value() || (sender.has_value() && task.from != sender) ||
+        task.progress.has_begun()) {
+      ++it;
+      continue;
+    }
+    reject(step, task, why);
+    it = late_.erase(it);
+  }
+  note_all_late();
+}
+
+Commands::Wait Commands::why_wait(const Late& late) {
+  const ClientCommand& command = late.task.command;
+  const Replica& here = replicas_.at(command.partition);
+  if (late.task.needs_home &&
+      (neighbours_.still_deciding(here).has_value() || homes_.must_wait(command.partition)))
+    return Wait::kForHome;
+  bool lacks = !here.clock().covers(command.after);
+  if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
+  if (lacks) return Wait::kForWrites;
+  return is_held_up(late) ? Wait::kForKey : Wait::kNo;
+}
+
+// By another one that takes several turns. One that has done a part holds its keys against all, else only against those that come later.
+bool Commands::is_held_up(const Late& late) const {
+  if (KV_PLANTED(kPartsHoldNothing)) return false;
+  const ClientCommand& command = late.task.command;
+  return std::any_of(holders_.begin(), holders_.end(), [&](const Late* holder) {
+    const ClientCommand& other = holder->task.command;
+    if (holder == &late || other.partition != command.partition ||
+        other.database != command.database)
+      return false;
+    const bool has_part = holder->task.progress.has_part();
+    if (is_about_any(command)) return has_part;
+    if (has_part && is_about_any(other)) return true;
+    return (has_part || !late.is_long) && may_name(command, holder->keys);
+  });
+}
+
+bool Commands::is_writing_parts(Partition partition) const {
+  return std::any_of(holders_.begin(), holders_.end(), [&](const Late* holder) {
+    return holder->task.command.partition == partition && holder->task.progress.has_begun();
+  });
+}
+
+// True: its time is over, and it has been answered. A write that has not begun by its deadline is not made any more: its client may have
+// gone elsewhere.
+bool Commands::wait_on(Step& step, Late& late, Wait wait) {
+  Task& task = late.task;
+  const ClientCommand& command = task.command;
+  const Instant now = step.now.mono;
+  const bool has_begun = task.progress.has_begun();
+  const bool takes_long =
+      (late.is_long || wait == Wait::kForKey) && (task.is_tried || !task.writes);
+  Instant until = has_begun && command.is_patient ? kNever
+                  : takes_long                    ? end_of_work(command)
+                                                  : command.deadline;
+  late.lacks_since = wait == Wait::kForWrites ? std::min(late.lacks_since, now) : kNever;
+  // It may have been lost with the last home.
+  if (command.is_patient) until = std::min(until, after_ms(late.lacks_since, kDefaultDeadlineMs));
+  if (until > command.deadline) tell_longer(step, task);
+  if (until <= now && !task.is_answered) {
+    answer(step, task, too_late(late, wait));
+    if (!has_begun) return true;
+  }
+  Instant next = wait == Wait::kNo ? after_us(now, kGoOnUs) : after_us(now, kAskAgainUs);
+  if (wait == Wait::kForWrites || wait == Wait::kForHome) {
+    if (late.fetch_at == kNever) late.fetch_at = after_us(now, kOnItsWayUs);
+    if (late.fetch_at <= now) {
+      fetch(step, command.partition);
+      late.fetch_at = after_us(now, kAskAgainUs);
+    }
+    next = late.fetch_at;
+  }
+  late_wake_ = std::min({late_wake_, next, task.is_answered ? kNever : until});
+  return false;
+}
+
+// What commands wait for, from whoever has it.
 void Commands::fetch(Step& step, Partition partition) {
   KV_MARK(kCommandFetched);
-  for (const auto& [peer, clock] : replicas_.at(partition).peers())
-    if (neighbours_.is_up(peer)) step.outbox.exchanges.emplace_back(partition, peer);
-}
-
-// A write that has not begun by its deadline is not made any more: its client may have gone elsewhere.
-Instant Commands::patience(const Task& task, bool takes_long) {
-  const bool may_wait = task.is_tried || !is_write(task.command.args);
-  return takes_long && may_wait ? end_of_work(task.command) : task.command.deadline;
+  auto& exchanges = step.outbox.exchanges;
+  for (const auto& [peer, clock] : replicas_.at(partition).peers()) {
+    const std::pair<Partition, NodeIndex> exchange{partition, peer};
+    if (neighbours_.is_up(peer) &&
+        std::find(exchanges.begin(), exchanges.end(), exchange) == exchanges.end())
+      exchanges.push_back(exchange);
+  }
 }
 
 // The node that has sent it on would otherwise take it for lost.
@@ -205,39 +258,49 @@ void Commands::tell_longer(Step& step, Task& task) {
   if (!task.from.has_value() || task.has_told) return;
   if (after_ms(step.now.mono, kBeforeMs) < task.command.deadline) return;
   task.has_told = true;
-  send(step, task,
-       failed(RedisFailure::kLonger, "TIMEOUT the command takes longer, and may be carried out"));
+  send(step, *task.from, task.command.partition,
+       {task.command.id,
+        failed(RedisFailure::kLonger, "TIMEOUT the command takes longer, and may be carried out")});
 }
 
-RedisReply Commands::too_late(const Step& step, const Late& late) {
+RedisReply Commands::too_late(const Late& late, Wait wait) const {
   const std::string& self = neighbours_.ring.node_id(neighbours_.self);
   if (late.task.progress.has_begun())
     return failed(RedisFailure::kUnknown,
                   "TIMEOUT the command takes longer, and will be carried out");
-  if (late.is_long)
-    return not_here(late.task,
-                    absl::StrCat("the key is large, and ", self, " has not read it in time"));
-  if (late.is_elsewhere && late.task.refusals > 0)
-    return unavailable("no node could take the command in time");
-  if (late.is_elsewhere || !must_wait(step, late.task))
-    return unavailable("commands about the same key that came earlier take long");
-  return unavailable(absl::StrCat("the replica at ", self,
-                                  " lacks a write that this client has seen, and did not get it in "
-                                  "time"));
+  if (wait == Wait::kNo)
+    return unavailable(absl::StrCat("the key is large, and ", self, " has not read it in time"));
+  if (wait == Wait::kForHome)
+    return unavailable(absl::StrCat(
+        self, " is to be the primary, and has yet to hear what the other replicas have"));
+  if (wait != Wait::kForWrites) return unavailable("commands that came earlier take long");
+  RedisReply lacks = unavailable(
+      absl::StrCat("the replica at ", self,
+                   " lacks a write that this client has seen, and did not get it in time"));
+  // No other node is to be tried while this one is the home.
+  if (late.task.needs_home) lacks.number = static_cast<std::int64_t>(RedisFailure::kTooFew);
+  return lacks;
 }
 
-// Where an answer decides something, no other node is to give one while this one is there.
-RedisReply Commands::not_here(const Task& task, const std::string& why) {
-  RedisReply reply = unavailable(why);
-  if (task.from.has_value() && redis::use_of(task.command.args) == redis::Use::kDecides)
-    reply.number = static_cast<std::int64_t>(RedisFailure::kTooFew);
-  return reply;
+// ---- Executing --------------------------------------------------------------------------------------------------------
+
+// Why it is not begun, or null.
+RedisReply Commands::refuse(const Step& step, const Task& task) const {
+  const ClientCommand& command = task.command;
+  if (command.deadline <= step.now.mono && task.writes && !task.is_tried)
+    return unavailable("the command's time was over before it could begin");
+  if (task.writes && is_abandoned(command, step.now.mono))
+    return unavailable("the client has gone");
+  if (neighbours_.reaches_enough(command.level, command.partition)) return {};
+  return failed(RedisFailure::kTooFew,
+                absl::StrCat("NOREPLICAS ", neighbours_.too_few(command.partition, command.level),
+                             "; nothing was changed"));
 }
 
-// False: it goes on in a later turn.
-bool Commands::carry_out(Step& step, Task& task) {
-  const Partition partition = task.command.partition;
-  const Level level = task.command.level;
+// False: it goes on in a later turn. `at_once`: as for CommandRunner::run.
+bool Commands::carry_out(Step& step, Task& task, bool at_once) {
+  const ClientCommand& command = task.command;
+  const Partition partition = command.partition;
   if (!task.progress.has_begun()) {
     RedisReply refusal = refuse(step, task);
     if (refusal.is_error()) {
@@ -246,15 +309,31 @@ bool Commands::carry_out(Step& step, Task& task) {
     }
     task.is_tried = true;
   }
+  if (command.args.front() == kReadClock) {
+    tell_clock(step, task);
+    return true;
+  }
   Tally here(0);
   here.add(neighbours_.self);
-  const bool is_enough = neighbours_.ring.are_enough(level, partition, here);
-  runner_.set_grant(task.command.grant);
-  std::optional<RedisReply> reply =
-      runner_.run(step, partition, database_of(task.command), task.command.args, task.progress,
-                  is_about_several(task.command)
-                      ? task.command.deadline <= after_ms(step.now.mono, kDefaultDeadlineMs / 2)
-                      : groups_.contains({partition, task.command.database}));
+  const bool is_enough = command.durability == Durability::kOs &&
+                         neighbours_.ring.are_enough(command.level, partition, here);
+  runner_.set_grant(command.grant);
+  std::optional<RedisReply> reply = command.args.front() == kCountOnDisk
+                                        ? count_on_disk(step, command)
+                                        : runner_.run(step, partition, database_of(command),
+                                                      command.args, task.progress, at_once);
+  push(step, task, is_enough);
+  tell_all(step, partition);
+  if (!reply.has_value()) {
+    task.progress.has_begun() ? KV_MARK(kLargeWritten) : KV_MARK(kLargeRead);
+    return false;
+  }
+  finish(step, task, *std::move(reply), is_enough);
+  return true;
+}
+
+// What it has written in this turn. `is_enough`: this replica is all that its answer needs.
+void Commands::push(Step& step, Task& task, bool is_enough) {
   std::vector<Delta> deltas = runner_.take_deltas();
   for (std::size_t i = 0; i < deltas.size(); ++i) {
     Delta& delta = deltas[i];
@@ -262,87 +341,141 @@ bool Commands::carry_out(Step& step, Task& task) {
     if (!is_enough) task.dots.add(task.wrote);
     // Else the acknowledgement, or the client's next command, is waited for.
     delta.answered = is_enough && !task.from.has_value();
+    delta.wants_durable = task.command.durability == Durability::kDisk;
     delta.is_bulk = task.progress.has_begun() || task.progress.is_done;
     delta.has_next = i + 1 < deltas.size();
     if (KV_PLANTED(kHalfOfACommand)) delta.has_next = false;
-    step.outbox.pushes.emplace_back(partition, std::move(delta));
+    step.outbox.wants_sync |= delta.wants_durable;
+    step.outbox.pushes.emplace_back(task.command.partition, std::move(delta));
   }
-  tell_all(step, partition);
-  if (!reply.has_value()) {
-    task.progress.has_begun() ? KV_MARK(kLargeWritten) : KV_MARK(kLargeRead);
-    return false;
-  }
+}
+
+// It has been executed: the next one of its connection may be, and it is answered once its level is met.
+void Commands::finish(Step& step, Task& task, RedisReply reply, bool is_enough) {
+  const ClientCommand& command = task.command;
+  const Partition partition = command.partition;
+  const Replica& replica = replicas_.at(partition);
+  const Dot latest{replica.actor(), replica.clock().base(replica.actor())};
   // What its client watches it also reads, or something later.
-  if (task.command.args.front() == redis::kDigest) {
-    const Replica& replica = replicas_.at(partition);
-    task.wrote = {replica.actor(), replica.clock().base(replica.actor())};
+  if (command.args.front() == redis::kDigest) task.wrote = latest;
+  if (task.from.has_value() && !task.is_answered) {
+    const std::size_t bytes = bytes_of(reply);
+    peer_commands_.executed(*task.from, command.id, task.follows, bytes);
+    if (bytes > kMaxSentBytes) {
+      RedisReply error = failed(
+          task.writes && task.wrote.counter > 0 ? RedisFailure::kUnknown
+                                                : in_pieces_or(command, RedisFailure::kAnswer),
+          absl::StrCat("ERR the answer has more than ", kMaxSentBytes >> 20,
+                       " MiB, and another node has it: ask for less at once"));
+      return answer(step, task, std::move(error), 0, task.writes ? Clock{} : replica.clock());
+    }
   }
-  bool is_confirmed = task.dots.empty() || task.is_answered;
+  lanes_.end(task, End::kExecuted);
+  // A write that finds nothing to do says that an earlier one has been made.
+  const bool relies = command.durability == Durability::kDisk && task.writes && task.dots.empty() &&
+                      !reply.is_error() && latest.counter > 0;
+  if (relies) task.dots.add(latest);
+  bool is_confirmed = is_enough || task.dots.empty() || task.is_answered;
   if (KV_PLANTED(kCommandUnconfirmed)) is_confirmed = true;
-  if (is_confirmed) {
-    answer(step, task, *std::move(reply), task.wrote);
-    return true;
-  }
+  if (is_confirmed) return answer(step, task, std::move(reply), 1);
   KV_MARK(kCommandConfirmed);
   std::vector<NodeIndex> others;
-  for (const auto& [peer, clock] : replicas_.at(partition).peers()) others.push_back(peer);
+  for (const auto& [peer, clock] : replica.peers()) others.push_back(peer);
   const std::uint64_t number = next_unconfirmed_++;
   const bool was_long = task.progress.is_done;
-  const Instant until =
-      was_long ? std::max(task.command.deadline, after_ms(step.now.mono, kDefaultDeadlineMs))
-               : task.command.deadline;
-  confirmations_.add(number, partition, task.dots, neighbours_.self, others, level, until);
+  const std::int64_t at_least_ms = command.is_patient ? kRedisPatienceMs : kDefaultDeadlineMs;
+  const Instant until = was_long ? std::max(command.deadline, after_ms(step.now.mono, at_least_ms))
+                                 : command.deadline;
+  confirmations_.add(number, partition, task.dots, neighbours_.self, others, command.level, until,
+                     command.durability);
   task.command.args.clear();
-  const Dot wrote = task.wrote;
-  unconfirmed_.emplace(number, Unconfirmed{std::move(task), *std::move(reply), wrote});
-  if (was_long) confirm_parts(step, partition);
-  return true;
+  unconfirmed_.emplace(number, Unconfirmed{std::move(task), std::move(reply)});
+  if (was_long || relies) confirm_known(step, partition);
+  if (relies && unconfirmed_.contains(number)) {
+    step.outbox.wants_sync = true;
+    fetch(step, partition);
+  }
 }
 
-// The others may have confirmed the first parts of a command before its last one was written.
-void Commands::confirm_parts(Step& step, Partition partition) {
-  for (const auto& [peer, clock] : replicas_.at(partition).peers())
-    answer_confirmed(step, confirmations_.confirm(peer, partition, clock.applied));
+// Whether this replica has the client's writes on its disk, and how many others are known to.
+RedisReply Commands::count_on_disk(Step& step, const ClientCommand& command) {
+  const Replica& here = replicas_.at(command.partition);
+  const bool is_here = here.durable().covers(command.after);
+  const auto others =
+      std::count_if(here.peers().begin(), here.peers().end(),
+                    [&](const auto& peer) { return peer.second.durable.covers(command.after); });
+  step.outbox.wants_sync |= !is_here;
+  if (static_cast<std::size_t>(others) < here.peers().size()) fetch(step, command.partition);
+  return RedisReply::list(RedisReply::Kind::kArray, {RedisReply::of(std::int64_t{is_here ? 1 : 0}),
+                                                     RedisReply::of(std::int64_t{others})});
 }
 
-// Why it is not begun, or null.
-RedisReply Commands::refuse(const Step& step, const Task& task) const {
-  const ClientCommand& command = task.command;
-  if (command.deadline <= step.now.mono && is_write(command.args) && !task.is_tried)
-    return unavailable("the command's time was over before it could begin");
-  if (neighbours_.reaches_enough(command.level, command.partition)) return {};
-  return failed(RedisFailure::kTooFew,
-                absl::StrCat("NOREPLICAS ", neighbours_.too_few(command.partition, command.level),
-                             "; nothing was changed"));
+// Replicas may have confirmed some writes before anybody waited for that.
+void Commands::confirm_known(Step& step, Partition partition) {
+  const Replica& here = replicas_.at(partition);
+  answer_confirmed(step, confirmations_.confirm(neighbours_.self, partition, here.durable(), true));
+  for (const auto& [peer, known] : here.peers()) {
+    answer_confirmed(step, confirmations_.confirm(peer, partition, known.applied, false));
+    answer_confirmed(step, confirmations_.confirm(peer, partition, known.durable, true));
+  }
 }
 
-void Commands::on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots) {
-  if (!unconfirmed_.empty()) answer_confirmed(step, confirmations_.confirm(node, partition, dots));
+void Commands::on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
+                            bool durable) {
+  if (!unconfirmed_.empty())
+    answer_confirmed(step, confirmations_.confirm(node, partition, dots, durable));
 }
 
-void Commands::answer_confirmed(Step& step, const std::vector<std::uint64_t>& numbers) {
-  for (const std::uint64_t number : numbers) {
+void Commands::answer_confirmed(Step& step, const std::vector<Confirmations::Confirmed>& all) {
+  for (const auto& [number, replicas] : all) {
     Unconfirmed done = std::move(unconfirmed_.extract(number).mapped());
-    answer(step, done.task, std::move(done.reply), done.wrote);
+    answer(step, done.task, std::move(done.reply), replicas);
   }
 }
 
 void Commands::on_new_ring(Step& step) {
+  look_whether_awake(step);
   homes_.on_new_ring(step);
   answer_confirmed(step, confirmations_.look_again());
+  lanes_.look_at_all();
   go_on(step, false);
 }
 
+// ---- What is about no data ------------------------------------------------------------------------------------------------
+
+// Nothing is half done, and whoever follows this node can have all that it has written.
+bool Commands::has_handed_over() const {
+  if (!unconfirmed_.empty()) return false;
+  if (std::any_of(holders_.begin(), holders_.end(),
+                  [](const Late* holder) { return holder->task.progress.has_begun(); }))
+    return false;
+  return std::all_of(handed_over_.begin(), handed_over_.end(), [&](Partition partition) {
+    const auto here = replicas_.find(partition);
+    if (here == replicas_.end()) return true;
+    const Clock own = own_writes(here->second);
+    bool is_alone = true;
+    for (const auto& [peer, known] : here->second.peers()) {
+      if (!neighbours_.is_up(peer) || !homes_.may_follow(peer)) continue;
+      if (known.applied.covers(own)) return true;
+      is_alone = false;
+    }
+    return is_alone;
+  });
+}
+
 void Commands::await(Step& step, const ClientCommand& command) {
+  const auto say = [&](RedisReply reply) {
+    step.effects.replies.push_back(ClientCommandReply{command.id, std::move(reply)});
+  };
   const auto it = replicas_.find(command.partition);
   if (it == replicas_.end() || !it->second.is_fit() || waits_.size() >= max_pending_)
-    return answer(step, {command}, {});
+    return say({});
   const std::string& key = command.args.at(1);
   std::string all = storage::leaves_under(database_of(command), redis::stored_key(key), {}).from;
   if (command.args.size() > 2)
     all = redis::summary_prefix(all);
   else if (runner_.exists(step, command.partition, database_of(command), key))
-    return answer(step, {command}, RedisReply::of(1));
+    return say(RedisReply::of(1));
   leaves_.await(all);
   waits_.add(all, command.deadline, command.id);
 }
@@ -351,11 +484,6 @@ void Commands::wake(Step& step) {
   for (const std::string& key : leaves_.take_woken())
     for (const std::uint64_t client : waits_.take(key))
       step.effects.replies.push_back(ClientCommandReply{client, RedisReply::of(1)});
-}
-
-void Commands::publish(Step& step, const ClientCommand& command) {
-  const std::size_t nodes = tell_others(step, command.partition, command.args);
-  answer(step, {command}, RedisReply::of(static_cast<std::int64_t>(nodes)));
 }
 
 // What the runner has to say, to the clients of all nodes.
@@ -396,77 +524,66 @@ std::size_t Commands::tell_others(Step& step, Partition partition, const redis::
 // ---- Answers --------------------------------------------------------------------------------------------------------
 
 void Commands::expire(Step& step) {
+  const Instant now = step.now.mono;
   look_whether_awake(step);
   homes_.note_room(step, runner_.is_short_of_room());
   runner_.begin_turn();
   homes_.tick(step);
-  take_alone(step);
-  if (!late_.empty()) go_on(step, true);
+  look_at_forwarded(step);
+  serve_reads(step);
+  go_on(step, true);
+  while (!gathering_.empty()) {
+    ask_for_clocks(step);
+    advance_lanes(step);
+  }
+  lanes_.sweep(now);
   const auto end_await = [this](const std::string& key) { leaves_.end_await(key); };
-  for (const std::uint64_t client : waits_.take_expired(step.now.mono, end_await))
+  for (const std::uint64_t client : waits_.take_expired(now, end_await))
     step.effects.replies.push_back(ClientCommandReply{client, RedisReply::of(0)});
-  for (const std::uint64_t number : confirmations_.take_expired(step.now.mono)) {
-    const Unconfirmed ended = std::move(unconfirmed_.extract(number).mapped());
+  for (const std::uint64_t number : confirmations_.take_expired(now)) {
+    Unconfirmed ended = std::move(unconfirmed_.extract(number).mapped());
     answer(step, ended.task,
            failed(RedisFailure::kUnknown,
                   absl::StrCat("TIMEOUT the command was carried out, but fewer replicas than ",
                                to_string(ended.task.command.level),
                                " needs confirmed it in time; it may spread")));
   }
-  while (!deadlines_.empty() && deadlines_.begin()->first <= step.now.mono) {
-    const auto it = forwarded_.find(deadlines_.begin()->second);
-    KV_CHECK(it != forwarded_.end(), "every deadline has its command");
-    fail(step, it,
-         absl::StrCat(neighbours_.ring.node_id(it->second.target), " did not answer in time"));
-  }
+  std::erase_if(leaving_, [&](const ClientCommand& leave) {
+    if (now < leave.deadline && !has_handed_over()) return false;
+    step.effects.replies.push_back(ClientCommandReply{leave.id, {}});
+    return true;
+  });
 }
 
 Instant Commands::next_deadline() const {
-  Instant next =
-      std::min({waits_.next_deadline(), confirmations_.next_deadline(), homes_.next_deadline()});
+  Instant next = std::min({waits_.next_deadline(), confirmations_.next_deadline(),
+                           homes_.next_deadline(), lanes_.next_deadline(), late_wake_});
   if (!deadlines_.empty()) next = std::min(next, deadlines_.begin()->first);
-  if (!patience_.empty()) next = std::min(next, patience_.begin()->first);
-  for (const Late& late : late_) {
-    next = std::min(next, late.next_at);
-    if (!late.task.is_answered) next = std::min(next, late.until);
-  }
+  for (const auto& [request, group] : asked_) next = std::min(next, group.until);
+  for (const ClientCommand& leave : leaving_) next = std::min(next, leave.deadline);
   return next;
 }
 
-void Commands::fail(Step& step, Iterator it, const std::string& why) {
-  const Task task = end(it).task;
-  answer(step, task,
-         failed(RedisFailure::kLost,
-                absl::StrCat("TIMEOUT ", why,
-                             is_write(task.command.args) ? "; the command may have been carried out"
-                                                         : "; try again")));
+// After what has been written.
+void Commands::send(Step& step, NodeIndex to, Partition partition, CommandReply reply) {
+  step.outbox.messages.push_back({{to}, {partition, std::move(reply)}});
 }
 
-// To the node that has sent the command on; after what it has written.
-void Commands::send(Step& step, const Task& task, RedisReply reply, Dot wrote) {
-  step.outbox.messages.push_back(
-      {{*task.from},
-       {task.command.partition, CommandReply{task.command.id, std::move(reply), wrote}}});
-}
-
-void Commands::answer(Step& step, const Task& task, RedisReply reply, Dot wrote) {
-  if (task.is_answered) return;
+// `acks`: replicas that are known to have what it has written.
+void Commands::answer(Step& step, Task& task, RedisReply reply, std::uint32_t acks, Clock has) {
   const ClientCommand& command = task.command;
-  if (task.was_sent && reply.is_error() && failure_of(reply) != RedisFailure::kAnswer &&
-      failure_of(reply) != RedisFailure::kWrongType)
-    reply = failed(RedisFailure::kLost,
-                   "TIMEOUT another node did not answer in time; the command may have been carried "
-                   "out");
-  if (task.from.has_value() && bytes_of(reply) > kMaxSentBytes)
-    reply = failed(
-        wrote.counter == 0 ? in_pieces_or(command, RedisFailure::kAnswer) : RedisFailure::kUnknown,
-        absl::StrCat("ERR the answer has more than ", kMaxSentBytes >> 20,
-                     " MiB, and another node has it: ask for less at once"));
-  if (task.from.has_value())
-    send(step, task, std::move(reply), wrote);
-  else
+  const bool is_lost = reply.is_error() && failure_of(reply) == RedisFailure::kLost;
+  lanes_.end(task, is_lost ? End::kLost : End::kNoEffect);
+  if (std::exchange(task.is_answered, true)) return;
+  const Dot wrote = reply.is_error() && is_unknown(reply) ? Dot{} : task.wrote;
+  if (!task.from.has_value()) {
     step.effects.replies.push_back(
-        ClientCommandReply{command.id, std::move(reply), wrote, neighbours_.self});
+        ClientCommandReply{command.id, std::move(reply), wrote, neighbours_.self, false, acks});
+    return;
+  }
+  peer_commands_.close(*task.from, command.id);
+  send(step, *task.from, command.partition,
+       {command.id, std::move(reply), wrote, acks, std::move(has)});
 }
 
 }  // namespace kv

@@ -1,15 +1,19 @@
-// Commands of Redis clients under way: which replica carries each out, what it has to have before, and who has to have its writes
-// before the client is answered.
+// Commands of Redis clients under way: which replica executes each, what it has to have before, and who has to have its writes before the
+// client is answered.
 //
-// A read goes to this node's own replica, if it has one that may serve, or to the next. What decides something, and in a whole database
-// every write, goes to the home of the partition (homes.h). If that does not answer in kAloneMs, a write that may be made twice is made here.
-// A replica that lacks a write which the client has seen gets it first: so a client sees its own writes, whoever made them. At QUORUM and
-// ALL the client's side asks first what as many replicas know (query_before), and the command comes after all of that.
+// What decides something, and in a whole database every write, waits for the home of the partition (homes.h), however slow that is. Only a
+// command that was not sent, or was rejected, goes to the next home; of any other that is not answered the outcome is unknown.
 //
-// Every command gets exactly one reply, at its deadline at the latest. Not thread-safe: one shard owns it.
+// A read of a whole database sees all that was acknowledged before it. The home is asked for its clock, once for all reads of a turn, and they
+// are served here if this replica comes to exactly that state; else the home serves them. Other reads go to this node's own replica, or to the
+// next. A replica that lacks a write which the client has seen gets it first. At QUORUM and ALL a query asks first what as many replicas know.
+//
+// The commands of one connection take effect in their order (command_lanes.h, peer_commands.h). One that takes several turns holds its keys.
+//
+// Every command gets exactly one reply. Not thread-safe: one shard owns it.
 #pragma once
 
-#include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -17,9 +21,11 @@
 #include <utility>
 #include <vector>
 
+#include "node/coordinator/command_lanes.h"
 #include "node/coordinator/command_runner.h"
 #include "node/coordinator/confirmations.h"
 #include "node/coordinator/homes.h"
+#include "node/coordinator/peer_commands.h"
 #include "node/coordinator/peer_requests.h"
 #include "node/coordinator/waits.h"
 
@@ -36,15 +42,11 @@ constexpr char kPublish[] = "publish";
 // Another: the name of the node that is the home of the key args[1]; "" if there is none.
 constexpr char kHomeOf[] = "home of";
 
-// Another: this node is about to stop, and hands over what it is the home of.
+// Another: this node is about to stop, and hands over what it is the home of. It is answered once what has begun here is done, and
+// another replica has it; at its deadline at the latest.
 constexpr char kLeave[] = "leave";
 
-// How long a write waits for its home, if it comes to the same when it is carried out twice.
-constexpr std::int64_t kAloneMs = 100;
-
-// To be asked first for a command at a level above ONE: it comes after the session of the answer.
-ClientGet query_before(const ClientCommand& command);
-// What the client is told if there was no answer in time.
+// What the client is told if the query before its command had no answer in time.
 RedisReply too_few_know(const ClientReadReply& reply);
 
 class Commands {
@@ -55,18 +57,28 @@ class Commands {
            redis::RunScript run_script = nullptr, const redis::Orders::Limits& orders = {},
            redis::WantsKeyEvents wants_key_events = nullptr);
 
-  void start(Step& step, ClientCommand command);
+  // Returns the query that the command's level needs. The command waits until on_query_reply() gets its answer.
+  std::optional<ClientGet> start(Step& step, ClientCommand command);
+  bool is_queried(std::uint64_t id) const { return queries_.contains(id); }
+  bool has_queries() const { return !queries_.empty(); }
+  void on_query_reply(Step& step, ClientReadReply reply);
 
   void on_request(Step& step, NodeIndex from, Partition partition, CommandRequest request);
   void on_reply(Step& step, NodeIndex from, CommandReply reply);
-  void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots);
+  void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
+                    bool durable = false);
+  void on_page(Partition partition);  // of anti-entropy: it may have a part of a later command
   void on_peer_up(Step& step, NodeIndex peer);
   void on_peer_down(Step& step, NodeIndex peer);
   // The ring shows a later version.
   void on_new_ring(Step& step);
-  void expire(Step& step);  // carries out what had to wait, and answers what is past its deadline
+  // To be called after each event: a replica may be in the state that reads wait for only until the next.
+  void serve_reads(Step& step);
+  void expire(Step& step);  // executes what had to wait, and answers what is past its deadline
   Instant next_deadline() const;
-  std::size_t pending() const { return forwarded_.size() + late_.size() + confirmations_.size(); }
+  std::size_t pending() const {
+    return lanes_.waiting() + forwarded_.size() + grouped_ + late_.size() + confirmations_.size();
+  }
   void wake(Step& step);        // those who wait for what has changed
   bool has_listeners() const {  // to keyspace events
     return runner_.wants_key_events() != redis::key_events::Wanted::kNothing;
@@ -80,78 +92,106 @@ class Commands {
   void tell_all(Step& step, Partition partition, std::vector<Effects::Publication> messages);
 
  private:
-  // The command's id is its client's here, or the request of the node that has sent it on.
-  struct Task {
-    ClientCommand command;
-    std::optional<NodeIndex> from{};
-    // If it goes on in several turns:
-    CommandRunner::Progress progress{};
-    Clock dots{};           // of what it has written
-    Dot wrote{};            // the latest
-    bool is_tried = false;  // in time
-    bool has_told = false;  // the node that has sent it on that it takes longer
-    bool is_answered = false;
-    bool is_alone = false;      // carried out here although this is not its home
-    bool was_sent = false;      // to that, which may have carried it out, too
-    Instant alone_at = kNever;  // until then it waits for its home
-    std::size_t refusals = 0;
-    bool is_passed_on = false;  // by a node that was not its home: not once more
-  };
+  using Task = CommandTask;
+  using Way = CommandLanes::Way;
+  using End = CommandLanes::End;
+
   struct Forwarded {
     Task task;
     NodeIndex target;
-    std::vector<NodeIndex> others;  // who may be asked when the target refuses, the best first
-    std::uint64_t version = 0;      // of the topology by which they were chosen
-    Instant until{};                // the answer is not waited for any longer
-  };
-  struct Late {
-    Task task;
-    Instant next_at;       // by then what it lacks would have come by itself
-    bool is_long = false;  // it has what it needs, but its key is large: it goes on in every turn
-    // Its home is another node, or none: it is looked for from then on, after what has begun here about its key.
-    bool is_elsewhere = false;
-    Instant until{};  // it does not wait any longer
-    Instant look_at{};
-  };
-  struct Unconfirmed {
-    Task task;  // without its arguments
-    RedisReply reply;
-    Dot wrote;
+    bool follows = false;  // another one
+    Instant sent_at{};
+    Instant until{};    // the answer is not waited for any longer
+    Instant look_at{};  // whether it can still come
   };
   using Iterator = std::map<std::uint64_t, Forwarded>::iterator;
 
-  bool may_run_here(const Step& step, const ClientCommand& command) const;
-  std::vector<NodeIndex> candidates(const Step& step, const ClientCommand& command);
-  std::string why_not_here(const Step& step, const ClientCommand& command);
-  void go_home(Step& step, Task task);
-  void look_whether_alone(const Step& step, Task& task) const;
-  void wait_for_home(Step& step, Task task, std::int64_t us);
-  void start_at(Step& step, Task task, std::vector<NodeIndex> nodes);
+  // Reads that came in one turn.
+  struct ReadGroup {
+    Partition partition{};
+    std::vector<Task> tasks{};
+    NodeIndex home{};
+    Instant until{};               // then the home serves them
+    std::optional<Clock> clock{};  // of the home
+    Actor actor{};                 // its own
+    WallMs wall{};                 // and its time then
+    bool is_spoiled = false;
+  };
+
+  // A command that is to be executed here, and has to wait or takes several turns.
+  struct Late {
+    Task task;
+    Instant since{};
+    Instant lacks_since = kNever;  // what its client has seen
+    Instant fetch_at = kNever;
+    bool is_long = false;          // it has what it needs, and goes on in every turn
+    std::set<std::string> keys{};  // that it holds meanwhile
+  };
+  enum class Wait : std::uint8_t { kNo, kForTurn, kForKey, kForHome, kForWrites };
+
+  struct Unconfirmed {
+    Task task;  // without its arguments
+    RedisReply reply;
+  };
+
+  // Where a command goes (commands_elsewhere.cc).
+  bool start_own(Step& step, ClientCommand& command);
+  bool may_read_here(Partition partition) const;
+  bool may_write_here(const Step& step, Partition partition) const;
+  bool may_run_here(const Step& step, const Task& task) const;
+  std::vector<NodeIndex> candidates(const Step& step, Task& task) const;
+  std::string why_not_here(const Step& step, Partition partition) const;
+  bool is_full(const Task& task) const;
+  bool dispatch(Step& step, Task& task, const Way& way);
+  bool go_home(Step& step, Task& task, const Way& way);
+  bool go_to(Step& step, Task& task, NodeIndex node, const Way& way);
+  void forward(Step& step, Task task, NodeIndex target, std::uint64_t follows);
+  Forwarded end(Iterator it);
+  void on_refused(Step& step, Forwarded ended, RedisReply refusal);
+  void lose(Step& step, Iterator it, const std::string& why);
+  void look_at_forwarded(Step& step);
+  void on_probe(Step& step, NodeIndex from, Partition partition, const CommandRequest& probe);
+  void advance_lanes(Step& step);
+  void look_whether_awake(Step& step);
+
+  // Reads at a replica that is not the home (commands_reads.cc).
+  bool may_join_group(const Step& step, const Task& task, NodeIndex home) const;
+  void join_group(Task task);
+  void ask_for_clocks(Step& step);
+  bool on_clock(Step& step, NodeIndex from, CommandReply& reply);
+  void tell_clock(Step& step, Task& task);
+  bool serve(Step& step, ReadGroup& group);
+  void give_up(Step& step, ReadGroup& group);
+
+  // Execution at this node (commands.cc).
   void take(Step& step, Task task);
   void go_on(Step& step, bool is_new_turn);
-  bool must_wait(const Step& step, const Task& task);
-  Forwarded end(Iterator it);
-  void take_alone(Step& step);
-  void look_whether_awake(Step& step);
-  void answer_confirmed(Step& step, const std::vector<std::uint64_t>& numbers);
-  bool is_over(Step& step, Late& late);
-  static bool is_held_up(const std::vector<Late>& earlier, const ClientCommand& command);
-  void note_groups();
-  void confirm_parts(Step& step, Partition partition);
+  bool advance(Step& step, Late& late, bool is_new, bool is_new_turn);
+  bool stays(Step& step, Task& task, bool is_new);
+  void reject(Step& step, Task& task, const std::string& why);
+  void reject_late(Step& step, std::optional<NodeIndex> sender, const std::string& why);
+  Wait why_wait(const Late& late);
+  bool is_held_up(const Late& late) const;
+  bool is_writing_parts(Partition partition) const;
+  bool wait_on(Step& step, Late& late, Wait wait);
+  RedisReply too_late(const Late& late, Wait wait) const;
+  void note_late(const Late& late);
+  void note_all_late();
   void fetch(Step& step, Partition partition);
-  RedisReply too_late(const Step& step, const Late& late);
-  static RedisReply not_here(const Task& task, const std::string& why);
   RedisReply refuse(const Step& step, const Task& task) const;
-  static Instant patience(const Task& task, bool takes_long);
   void tell_longer(Step& step, Task& task);
-  bool carry_out(Step& step, Task& task);
+  bool carry_out(Step& step, Task& task, bool at_once);
+  void push(Step& step, Task& task, bool is_enough);
+  void finish(Step& step, Task& task, RedisReply reply, bool is_enough);
+  RedisReply count_on_disk(Step& step, const ClientCommand& command);
+  void confirm_known(Step& step, Partition partition);
+  void answer_confirmed(Step& step, const std::vector<Confirmations::Confirmed>& all);
+  bool has_handed_over() const;
   void await(Step& step, const ClientCommand& command);
-  void publish(Step& step, const ClientCommand& command);
   std::size_t tell_others(Step& step, Partition partition, const redis::Args& args);
   void tell_all(Step& step, Partition partition);
-  void answer(Step& step, const Task& task, RedisReply reply, Dot wrote = {});
-  void fail(Step& step, Iterator it, const std::string& why);
-  static void send(Step& step, const Task& task, RedisReply reply, Dot wrote = {});
+  void answer(Step& step, Task& task, RedisReply reply, std::uint32_t acks = 0, Clock has = {});
+  static void send(Step& step, NodeIndex to, Partition partition, CommandReply reply);
 
   const Neighbours& neighbours_;
   Replicas& replicas_;
@@ -160,17 +200,33 @@ class Commands {
   Instant woke_at_{};
   Homes homes_;
   CommandRunner runner_;
-  std::map<std::uint64_t, Forwarded> forwarded_;
-  std::set<std::pair<Instant, std::uint64_t>> deadlines_;  // of those
-  std::set<std::pair<Instant, std::uint64_t>> patience_;   // until they are carried out here
-  std::vector<Late> late_;                                 // in the order in which they came
-  // Databases in which a command about many keys waits.
+
+  std::uint64_t last_number_ = 0;
+  CommandLanes lanes_;
+  std::map<std::uint64_t, std::pair<CommandLanes::Key, std::uint64_t>> queries_;  // by id
+  std::map<std::uint64_t, Forwarded> forwarded_;                                  // by request
+  std::set<std::pair<Instant, std::uint64_t>> deadlines_;                         // of those
+  std::map<NodeIndex, Instant> heard_at_;  // the last answer of each peer
+
+  std::map<Partition, ReadGroup> gathering_;
+  std::map<std::uint64_t, ReadGroup> asked_;  // by request
+  std::size_t grouped_ = 0;                   // reads in both
+  std::size_t with_clock_ = 0;                // groups in asked_
+  std::map<Partition, Instant> lags_until_;   // till then reads go to the home at once
+
+  PeerCommands peer_commands_;
+  std::list<Late> late_;              // in the order in which they came
+  std::vector<const Late*> holders_;  // those that are long
+  // Databases in which a command about any keys waits. Others do no parts there, or it would wait for ever.
   std::set<std::pair<Partition, std::string>> groups_;
-  // How many wait for something else than their turn.
-  std::size_t wait_for_news_ = 0;
+  Instant late_wake_ = kNever;
+
   std::map<std::uint64_t, Unconfirmed> unconfirmed_;
   Confirmations confirmations_;  // of those
   std::uint64_t next_unconfirmed_ = 0;
+
+  std::vector<ClientCommand> leaving_;  // kLeave, not answered yet
+  std::vector<Partition> handed_over_;
   LeafWatch& leaves_;
   Waits waits_;
 };

@@ -1,4 +1,4 @@
-// Which node carries a command out, and what comes back from there.
+// Which node executes a command, and what comes back from there.
 #include <algorithm>
 
 #include "absl/strings/match.h"
@@ -13,17 +13,14 @@
 namespace kv {
 namespace {
 
-// After what time a home is looked for again, and how often.
-constexpr std::int64_t kLookAgainUs = 10'000;
-constexpr std::size_t kMostRefusals = 100;
+// A command that only nodes send: is the one that it follows still under way? Its answer may have been lost with a connection of which
+// only the other node knows that it broke.
+constexpr char kProbe[] = "is it under way";
 
-// From when on it may be carried out without its home.
-Instant alone_from(const Now& now, const ClientCommand& command) {
-  constexpr std::size_t kMany = 1000;  // arguments: it takes longer
-  const bool may_be =
-      command.is_whole && command.args.size() < kMany && redis::may_repeat(command.args);
-  return may_be ? after_ms(now.mono, kAloneMs) : kNever;
-}
+constexpr std::int64_t kLookAgainUs = 10'000;  // for a home
+constexpr std::int64_t kProbeEveryMs = 1000;
+// A node that answers its heartbeats, and for so long nothing else, cannot reach this one.
+constexpr std::int64_t kMuteMs = 10'000;
 
 // What an error means that a node of an earlier version has sent: it says so by the first word alone. A script's own error may begin with
 // the same, so of a script nothing is concluded.
@@ -38,122 +35,243 @@ RedisFailure failure_by_word(const RedisReply& error, const std::vector<std::str
                                  : RedisFailure::kAnswer;
 }
 
-// All that this replica has written itself.
-Clock own_writes(const Replica& replica) {
-  Clock own;
-  const std::uint64_t last = replica.clock().base(replica.actor());
-  if (last > 0) own.add_run({replica.actor(), 1, last});
-  return own;
+// An error of a node that may run an earlier version, as this version would have said it.
+RedisReply in_own_terms(RedisReply error, const ClientCommand& command, const std::string& node) {
+  if (error.number != 0 || (command.args.front() == redis::kEval &&
+                            !absl::StartsWith(error.text, "ERR unknown command '")))
+    return error;
+  const auto knows_not = [&](const char* word) {
+    return absl::StartsWith(error.text, absl::StrCat("ERR unknown command '", word, "'"));
+  };
+  const auto upgrade = [&](const char* what) {
+    return absl::StrCat("TRYAGAIN ", node, " runs an older version, which ", what,
+                        ": upgrade it; nothing was changed");
+  };
+  if (knows_not(kInWhole))
+    return failed(RedisFailure::kRefused, upgrade("does not know such databases"));
+  if (knows_not(kToDisk) || knows_not(kCountOnDisk))
+    return failed(RedisFailure::kTooFew, upgrade("does not wait for the disk"));
+  if (knows_not(redis::kFlush)) return failed(RedisFailure::kInPieces, std::move(error.text));
+  const RedisFailure failure = failure_by_word(error, command.args);
+  return failed(failure, std::move(error.text));
+}
+
+// Of a key that nobody can write: what the replicas know of it is all that they know.
+ClientGet query_before(const ClientCommand& command) {
+  const storage::Leaf nothing{{"?"}, PolicyKind::kCounter, ""};
+  return {command.id,
+          command.partition,
+          storage::leaf_key(database_of(command), command.args.at(1), nothing),
+          command.level,
+          command.deadline,
+          command.after};
 }
 
 }  // namespace
 
-bool Commands::may_run_here(const Step& step, const ClientCommand& command) const {
-  const auto here = replicas_.find(command.partition);
-  if (here == replicas_.end() || !here->second.is_fit()) return false;
-  if (!neighbours_.ring.is_replica(command.partition, neighbours_.self)) return false;
-  return !is_write(command.args) ||
-         (!here->second.is_catching_up() && !neighbours_.clocks.is_off(step.now));
+RedisReply too_few_know(const ClientReadReply& reply) {
+  return failed(RedisFailure::kTooFew,
+                absl::StrCat("NOREPLICAS ", reply.message, "; the command was not carried out"));
 }
 
-// Those that can be asked, the best first: a replica that is being filled does not know what there is, and one whose clock is off orders
-// no writes.
-std::vector<NodeIndex> Commands::candidates(const Step& step, const ClientCommand& command) {
-  std::vector<NodeIndex> nodes = neighbours_.reachable(command.partition);
-  const auto here = replicas_.find(command.partition);
+// ---- Who can ----------------------------------------------------------------------------------------------------------
+
+bool Commands::may_read_here(Partition partition) const {
+  const auto here = replicas_.find(partition);
+  return here != replicas_.end() && here->second.is_fit() &&
+         neighbours_.ring.is_replica(partition, neighbours_.self);
+}
+
+bool Commands::may_write_here(const Step& step, Partition partition) const {
+  return may_read_here(partition) && !replicas_.at(partition).is_catching_up() &&
+         !neighbours_.clocks.is_off(step.now);
+}
+
+bool Commands::may_run_here(const Step& step, const Task& task) const {
+  const Partition partition = task.command.partition;
+  return task.writes ? may_write_here(step, partition) : may_read_here(partition);
+}
+
+// The other replicas that can be asked, the best first: one that is being filled does not know what there is, and one whose clock is off
+// orders no writes.
+std::vector<NodeIndex> Commands::candidates(const Step& step, Task& task) const {
+  if (std::exchange(task.refused_at_version, neighbours_.ring.version()) !=
+      neighbours_.ring.version())
+    task.refused_by.clear();
+  std::vector<NodeIndex> nodes = neighbours_.reachable(task.command.partition);
+  const auto here = replicas_.find(task.command.partition);
   std::erase_if(nodes, [&](NodeIndex node) {
-    if (node == neighbours_.self) return !may_run_here(step, command);
-    return here != replicas_.end() && !here->second.peers().at(node).is_fit;
+    return node == neighbours_.self ||
+           std::find(task.refused_by.begin(), task.refused_by.end(), node) !=
+               task.refused_by.end() ||
+           (here != replicas_.end() && !here->second.peers().at(node).is_fit);
   });
-  if (is_write(command.args))
+  if (task.writes)
     std::stable_partition(nodes.begin(), nodes.end(), [&](NodeIndex node) {
-      return node == neighbours_.self || !neighbours_.clocks.seems_off(node, step.now);
+      return !neighbours_.clocks.seems_off(node, step.now);
     });
   return nodes;
 }
 
-std::string Commands::why_not_here(const Step& step, const ClientCommand& command) {
-  const auto here = replicas_.find(command.partition);
+std::string Commands::why_not_here(const Step& step, Partition partition) const {
+  const auto here = replicas_.find(partition);
   if (here == replicas_.end()) return "no replica of the key can be reached";
   const std::string& self = neighbours_.ring.node_id(neighbours_.self);
   if (here->second.is_fit() && neighbours_.clocks.is_off(step.now))
     return absl::StrCat(neighbours_.clock_off(step.now), ", so it orders no writes");
+  if (homes_.has_left()) return absl::StrCat(self, " is stopping");
   return absl::StrCat("the replica at ", self, " has yet to catch up with the others");
 }
 
-// The others may have another home by now.
+// A connection hands over no more while this node is busy, so its commands need not be rejected.
+bool Commands::is_full(const Task& task) const {
+  return pending() >= max_pending_ && task.command.connection == 0;
+}
+
+// The others may have another home by now, and may have given up what they had sent here.
 void Commands::look_whether_awake(Step& step) {
   const Instant woke_at = peer_requests_.woke_at(step.now.mono);
-  if (std::exchange(woke_at_, woke_at) != woke_at) homes_.ask_again(step);
+  if (std::exchange(woke_at_, woke_at) == woke_at) return;
+  homes_.ask_again(step);
+  reject_late(step, {}, "the node stood still");
+  heard_at_.clear();
+  for (auto& [request, forwarded] : forwarded_) forwarded.sent_at = step.now.mono;
 }
 
-void Commands::start(Step& step, ClientCommand command) {
+// ---- From a client ------------------------------------------------------------------------------------------------------
+
+std::optional<ClientGet> Commands::start(Step& step, ClientCommand command) {
   look_whether_awake(step);
-  if (command.args.front() == kAwait) return await(step, command);
-  if (command.args.front() == kPublish) return publish(step, command);
-  if (command.args.front() == kHomeOf) {
-    const auto home = homes_.of(step, command.partition, may_run_here(step, command));
-    RedisReply name = RedisReply::of(home.has_value() ? neighbours_.ring.node_id(*home) : "");
-    return answer(step, {std::move(command)}, std::move(name));
+  if (start_own(step, command)) return std::nullopt;
+  Task task(std::move(command));
+  task.number = ++last_number_;
+  task.came_at = step.now.mono;
+  std::optional<ClientGet> query;
+  task.is_querying = task.command.level != Level::kOne;
+  const Way way = lanes_.way_of_new(task);
+  if (task.is_querying || way.kind == Way::Kind::kBusy || !dispatch(step, task, way)) {
+    if (is_full(task)) {
+      answer(step, task, unavailable(kTooMany));
+      return std::nullopt;
+    }
+    if (task.is_querying) {
+      query = query_before(task.command);
+      queries_.emplace(task.command.id, std::pair(CommandLanes::key_of(task), task.number));
+    }
+    lanes_.wait(std::move(task));
   }
-  if (command.args.front() == kLeave) {
-    homes_.leave(step);
-    return answer(step, {std::move(command)}, {});
-  }
-  if (goes_home(command)) {
-    Task task{std::move(command)};
-    if (replicas_.contains(task.command.partition))
-      task.alone_at = alone_from(step.now, task.command);
-    const bool is_held = pending() < max_pending_ && is_held_up(late_, task.command);
-    return is_held ? wait_for_home(step, std::move(task), 0) : go_home(step, std::move(task));
-  }
-  if (may_run_here(step, command)) return take(step, {std::move(command)});
-  std::vector<NodeIndex> nodes = candidates(step, command);
-  if (!nodes.empty()) return start_at(step, {std::move(command)}, std::move(nodes));
-  RedisReply refusal = unavailable(why_not_here(step, command));
-  answer(step, {std::move(command)}, std::move(refusal));
+  advance_lanes(step);
+  return query;
 }
 
-// To the partition's home, which may be here; from another node, too, if that does not know where it is.
-void Commands::go_home(Step& step, Task task) {
-  const bool may_be_here = may_run_here(step, task.command);
-  look_whether_alone(step, task);
-  task.is_alone &= may_be_here;
-  if (task.is_alone) {
-    KV_MARK(kCommandAlone);
-    return take(step, std::move(task));
+// Whether it is about no data.
+bool Commands::start_own(Step& step, ClientCommand& command) {
+  const std::string& name = command.args.front();
+  const auto say = [&](RedisReply reply) {
+    step.effects.replies.push_back(
+        ClientCommandReply{command.id, std::move(reply), {}, neighbours_.self});
+  };
+  if (name == kAwait) {
+    await(step, command);
+  } else if (name == kPublish) {
+    const std::size_t nodes = tell_others(step, command.partition, command.args);
+    say(RedisReply::of(static_cast<std::int64_t>(nodes)));
+  } else if (name == kHomeOf) {
+    const auto home = homes_.of(step, command.partition, may_write_here(step, command.partition));
+    say(RedisReply::of(home.has_value() ? neighbours_.ring.node_id(*home) : ""));
+  } else if (name == kLeave) {
+    for (const Partition partition : homes_.leave(step)) handed_over_.push_back(partition);
+    leaving_.push_back(std::move(command));
+  } else {
+    return false;
   }
-  const std::optional<NodeIndex> home =
-      homes_.of(step, task.command.partition, may_be_here, task.from);
-  if (home == neighbours_.self) return take(step, std::move(task));
-  if (home.has_value() && !task.is_passed_on) return start_at(step, std::move(task), {*home});
-  if (!task.from.has_value() && (home.has_value() || task.alone_at != kNever))
-    return wait_for_home(step, std::move(task), kLookAgainUs);
+  return true;
+}
+
+void Commands::on_query_reply(Step& step, ClientReadReply reply) {
+  const auto [key, number] = queries_.extract(reply.id).mapped();
+  Task* const task = lanes_.find(key, number);
+  if (task == nullptr) return;  // its connection has ended
+  task->is_querying = false;
+  if (reply.code == absl::StatusCode::kOk)
+    task->command.after = std::move(reply.session);
+  else
+    answer(step, *task, too_few_know(reply));
+  lanes_.look_at(key);
+  advance_lanes(step);
+}
+
+void Commands::advance_lanes(Step& step) {
+  lanes_.advance(
+      step.now.mono, [&](Task& task, Way way) { return dispatch(step, task, way); },
+      [&](Task& task) {
+        constexpr char kWhy[] = "the command could not be executed in the order of its connection";
+        answer(step, task,
+               task.writes
+                   ? unavailable(kWhy)
+                   : failed(RedisFailure::kLost, absl::StrCat("TIMEOUT ", kWhy, "; try again")));
+      });
+}
+
+// False: it has to wait, until `not_before` or for those that are away. True: it has been taken, or answered.
+bool Commands::dispatch(Step& step, Task& task, const Way& way) {
+  if (task.is_answered) return true;
+  if (task.refusal.is_error() && task.command.deadline <= step.now.mono) {
+    answer(step, task, std::move(task.refusal));
+    return true;
+  }
+  if (task.needs_home) return go_home(step, task, way);
+  if (may_run_here(step, task)) return go_to(step, task, neighbours_.self, way);
+  const std::vector<NodeIndex> nodes = candidates(step, task);
+  if (!nodes.empty()) return go_to(step, task, nodes.front(), way);
   answer(step, task,
-         unavailable(home.has_value() ? "another node is about to take such commands"
-                                      : why_not_here(step, task.command)));
+         task.refusal.is_error() ? std::move(task.refusal)
+                                 : unavailable(why_not_here(step, task.command.partition)));
+  return true;
 }
 
-void Commands::look_whether_alone(const Step& step, Task& task) const {
-  if (step.now.mono < task.alone_at) return;
-  task.is_alone = may_run_here(step, task.command);
-  task.alone_at = kNever;
+bool Commands::go_home(Step& step, Task& task, const Way& way) {
+  const Partition partition = task.command.partition;
+  const std::optional<NodeIndex> home = homes_.of(step, partition, may_write_here(step, partition));
+  if (home.has_value()) {
+    if (*home == neighbours_.self || !may_join_group(step, task, *home) ||
+        way.kind == Way::Kind::kTo)
+      return go_to(step, task, *home, way);
+    if (is_full(task))
+      answer(step, task, unavailable(kTooMany));
+    else
+      join_group(std::move(task));
+    return true;
+  }
+  if (homes_.may_meet_more(partition, step.now) && step.now.mono < task.command.deadline) {
+    task.not_before = std::min(after_us(step.now.mono, kLookAgainUs), task.command.deadline);
+    return false;
+  }
+  if (task.writes) {
+    answer(step, task, unavailable(why_not_here(step, partition)));
+    return true;
+  }
+  // No node that can be reached takes writes, so there is no later state to be missed.
+  task.needs_home = false;
+  task.command.may_be_stale = true;
+  return dispatch(step, task, way);
 }
 
-// `us`: then it is looked for; 0: as soon as nothing that came earlier is in the way.
-void Commands::wait_for_home(Step& step, Task task, std::int64_t us) {
-  const Instant until = task.command.deadline;
-  const Instant look_at = after_us(step.now.mono, us);
-  late_.push_back({std::move(task), us == 0 ? until : look_at, false, true, until, look_at});
-  note_groups();
+bool Commands::go_to(Step& step, Task& task, NodeIndex node, const Way& way) {
+  const bool follows = way.kind == Way::Kind::kTo && way.node == node;
+  if (way.kind != Way::Kind::kFree && !follows) return false;
+  if (node == neighbours_.self)
+    take(step, std::move(task));
+  else
+    forward(step, std::move(task), node, follows ? way.request : 0);
+  return true;
 }
 
-// Precondition: there is one.
-void Commands::start_at(Step& step, Task task, std::vector<NodeIndex> nodes) {
-  const NodeIndex target = nodes.front();
+void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t follows) {
   const ClientCommand& command = task.command;
-  if (pending() >= max_pending_)
-    return answer(step, task, unavailable("too many commands are under way at this node"));
+  if (is_full(task)) return answer(step, task, unavailable(kTooMany));
+  if (is_abandoned(command, step.now.mono))
+    return answer(step, task, unavailable("the client has gone"));
   if (bytes_of(command.args) > kMaxSentBytes) {
     const std::string why = absl::StrCat("ERR the command has more than ", kMaxSentBytes >> 20,
                                          " MiB, and another node has to carry it out: send it in "
@@ -161,53 +279,43 @@ void Commands::start_at(Step& step, Task task, std::vector<NodeIndex> nodes) {
     return answer(step, task, failed(in_pieces_or(command, RedisFailure::kAnswer), why));
   }
   KV_MARK(kCommandForwarded);
-  nodes.erase(nodes.begin());
-  const std::uint64_t request = peer_requests_.next();
-  // If it is carried out here, it must not come back there after what its client does next.
-  const Instant until_there = std::min(task.alone_at, command.deadline);
-  const std::int64_t left_ms = elapsed_us(step.now.mono, until_there) / 1000;
-  // The target must have what has been written here: the client may have seen it.
-  Clock after = command.after;
-  if (const auto here = replicas_.find(command.partition); here != replicas_.end())
-    after.join(own_writes(here->second));
-  step.effects.send(target, command.partition,
-                    CommandRequest{request, command.database, command.args,
-                                   static_cast<std::uint32_t>(
-                                       std::clamp<std::int64_t>(left_ms, 1, kMaxDeadlineMs)),
-                                   command.level, std::move(after),
-                                   neighbours_.clocks.wall_at(target, until_there, step.now),
-                                   command.is_whole, task.from.has_value(), command.grant});
-  const Instant until = command.deadline;
-  deadlines_.emplace(until, request);
-  if (task.alone_at != kNever) patience_.emplace(task.alone_at, request);
-  forwarded_.emplace(request, Forwarded{std::move(task), target, std::move(nodes),
-                                        neighbours_.ring.version(), until});
+  const std::uint64_t number = peer_requests_.next();
+  const std::int64_t left_ms = elapsed_us(step.now.mono, command.deadline) / 1000;
+  CommandRequest request{.request = number,
+                         .database = command.database,
+                         .args = command.args,
+                         .timeout_ms = static_cast<std::uint32_t>(
+                             std::clamp<std::int64_t>(left_ms, 1, kMaxDeadlineMs)),
+                         .level = command.level,
+                         .after = command.after,
+                         .until = neighbours_.clocks.wall_at(target, command.deadline, step.now),
+                         .is_whole = command.is_whole,
+                         .is_passed_on = task.from.has_value(),
+                         .grant = command.grant,
+                         .follows = follows,
+                         .needs_home = !command.may_be_stale,
+                         .is_patient = command.is_patient,
+                         .durability = task.writes ? command.durability : Durability::kOs};
+  // The target must have what has been written here: the client may have seen it. In a whole database only a home writes.
+  if (const auto here = replicas_.find(command.partition);
+      here != replicas_.end() && !command.is_whole)
+    request.after.join(own_writes(here->second));
+  step.effects.send(target, command.partition, std::move(request));
+  if (!task.from.has_value()) lanes_.leave(task, {Way::Kind::kTo, target, number});
+  // The target answers by the deadline, unless the command has begun.
+  const Instant until = command.is_patient ? kNever : command.deadline;
+  const Instant look_at = std::min(until, after_ms(step.now.mono, kProbeEveryMs));
+  deadlines_.emplace(look_at, number);
+  forwarded_.emplace(
+      number, Forwarded{std::move(task), target, follows != 0, step.now.mono, until, look_at});
 }
 
 Commands::Forwarded Commands::end(Iterator it) {
-  deadlines_.erase({it->second.until, it->first});
-  patience_.erase({it->second.task.alone_at, it->first});
+  deadlines_.erase({it->second.look_at, it->first});
   return std::move(forwarded_.extract(it).mapped());
 }
 
-// As if the network were split: the home does not take them in time.
-void Commands::take_alone(Step& step) {
-  while (!patience_.empty() && patience_.begin()->first <= step.now.mono) {
-    const auto it = forwarded_.find(patience_.begin()->second);
-    if (!may_run_here(step, it->second.task.command)) {
-      if (!neighbours_.is_up(it->second.target)) {
-        fail(step, it, "the node that takes such commands has gone");
-        continue;
-      }
-      patience_.erase(patience_.begin());
-      it->second.task.alone_at = kNever;
-      continue;
-    }
-    Task task = end(it).task;
-    task.was_sent = true;
-    go_home(step, std::move(task));
-  }
-}
+// ---- From another node ----------------------------------------------------------------------------------------------------
 
 void Commands::on_request(Step& step, NodeIndex from, Partition partition, CommandRequest request) {
   if (!peer_requests_.add(from, request.request)) return;
@@ -216,89 +324,172 @@ void Commands::on_request(Step& step, NodeIndex from, Partition partition, Comma
     step.effects.published.push_back({std::move(request.args[1]), std::move(request.args[2])});
     return;
   }
+  if (request.args.front() == kProbe) return on_probe(step, from, partition, request);
   if (Homes::is_message(request.args)) {
-    homes_.on_message(step, from, partition, request.args, request.after);
+    homes_.on_message(step, from, partition, request.args, request.after,
+                      {may_write_here(step, partition), is_writing_parts(partition)});
+    lanes_.look_at_all();
     return go_on(step, false);
   }
-  Task task{{request.request, partition, std::move(request.database), std::move(request.args),
-             end_of(step.now, request.timeout_ms, request.until), request.level,
-             std::move(request.after), request.is_whole, std::move(request.grant)},
-            from};
+  Task task({.id = request.request,
+             .partition = partition,
+             .database = std::move(request.database),
+             .args = std::move(request.args),
+             .deadline = end_of(step.now, request.timeout_ms, request.until),
+             .level = request.level,
+             .after = std::move(request.after),
+             .is_whole = request.is_whole,
+             .grant = std::move(request.grant),
+             .may_be_stale = !request.needs_home,
+             .durability = request.durability,
+             .is_patient = request.is_patient},
+            from);
+  task.follows = request.follows;
   task.is_passed_on = request.is_passed_on;
-  if (is_write(task.command.args) &&
-      peer_requests_.is_from_before(step.now, request.timeout_ms, request.until))
+  if (task.writes && peer_requests_.is_from_before(step.now, request.timeout_ms, request.until))
     return answer(step, task, unavailable("the node stood still"));
-  if (goes_home(task.command)) return go_home(step, std::move(task));
-  if (!may_run_here(step, task.command))
-    return answer(step, task, unavailable(why_not_here(step, task.command)));
+  peer_commands_.open(from, request.request);
   take(step, std::move(task));
 }
 
+void Commands::on_probe(Step& step, NodeIndex from, Partition partition,
+                        const CommandRequest& probe) {
+  if (peer_commands_.is_open(from, probe.follows))
+    return send(step, from, partition, {probe.request, {}});
+  send(step, from, partition,
+       {probe.follows, failed(RedisFailure::kLost, "TIMEOUT the answer was lost on its way")});
+}
+
+// ---- What comes back ------------------------------------------------------------------------------------------------------
+
 void Commands::on_reply(Step& step, NodeIndex from, CommandReply reply) {
+  look_whether_awake(step);
+  heard_at_[from] = step.now.mono;
   const auto it = forwarded_.find(reply.request);
   if (it == forwarded_.end()) {
-    if (homes_.on_reply(step, from, reply.request)) go_on(step, false);
+    if (!on_clock(step, from, reply) && homes_.on_reply(step, from, reply.request))
+      go_on(step, false);
     return;
   }
   if (it->second.target != from) return;
-  if (reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kLonger) {
-    const Task& task = it->second.task;
-    deadlines_.erase({it->second.until, it->first});
-    it->second.until = end_of_work(task.command);
-    deadlines_.emplace(it->second.until, it->first);
-    if (task.from.has_value()) answer(step, task, std::move(reply.reply));
+  Task& waiting = it->second.task;
+  const bool is_error = reply.reply.is_error();
+  if (is_error)
+    reply.reply =
+        in_own_terms(std::move(reply.reply), waiting.command, neighbours_.ring.node_id(from));
+  const RedisFailure failure = is_error ? failure_of(reply.reply) : RedisFailure::kAnswer;
+  if (failure == RedisFailure::kLonger) {
+    it->second.until = std::max(it->second.until, end_of_work(waiting.command));
+    if (waiting.from.has_value())
+      send(step, *waiting.from, waiting.command.partition,
+           {waiting.command.id, std::move(reply.reply)});
     return;
+  }
+  if (failure == RedisFailure::kLost) {
+    lose(step, it, absl::StrCat("the answer of ", neighbours_.ring.node_id(from), " was lost"));
+    return go_on(step, false);
   }
   Forwarded ended = end(it);
   Task& task = ended.task;
-  const ClientCommand& command = task.command;
-  std::erase_if(ended.others, [&](NodeIndex node) { return !neighbours_.is_up(node); });
-  if (command.is_whole && reply.reply.is_error() &&
-      absl::StartsWith(reply.reply.text, absl::StrCat("ERR unknown command '", kInWhole)))
-    reply.reply = unavailable(absl::StrCat(neighbours_.ring.node_id(from),
-                                           " runs an older version, which does not know such "
-                                           "databases: upgrade it"));
-  if (reply.reply.is_error() && reply.reply.number == 0)
-    reply.reply = failed(failure_by_word(reply.reply, command.args), reply.reply.text);
-  const bool is_refused =
-      reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kRefused;
-  if (is_refused && goes_home(command) && !task.from.has_value() &&
-      ++task.refusals < kMostRefusals) {
-    KV_MARK(kCommandTakenOn);
-    return wait_for_home(step, std::move(task), kLookAgainUs);
+  task.wrote = reply.wrote;
+  if (task.from.has_value()) {
+    if (failure != RedisFailure::kRefused)
+      peer_commands_.executed(*task.from, task.command.id, task.follows, bytes_of(reply.reply));
+    answer(step, task, std::move(reply.reply), reply.acks, std::move(reply.has));
+    return go_on(step, false);
   }
-  if (is_refused && ended.version < neighbours_.ring.version() && !task.from.has_value())
-    return start(step, std::move(task.command));  // others answer for it by now
-  if (is_refused && !ended.others.empty()) {
-    KV_MARK(kCommandTakenOn);
-    return start_at(step, std::move(task), std::move(ended.others));
+  if (failure == RedisFailure::kRefused) {
+    on_refused(step, std::move(ended), std::move(reply.reply));
+  } else if (!reply.has.empty() && task.needs_home && may_read_here(task.command.partition)) {
+    // The answer is too large to be sent. It is made here, from at least what the home had.
+    task.command.after.join(reply.has);
+    task.command.may_be_stale = true;
+    task.needs_home = false;
+    lanes_.wait(std::move(task));
+  } else {
+    lanes_.end(task, End::kExecuted, reply.wrote);
+    step.effects.replies.push_back(ClientCommandReply{task.command.id, std::move(reply.reply),
+                                                      reply.wrote, from, true, reply.acks});
   }
-  if (task.from.has_value()) return answer(step, task, std::move(reply.reply), reply.wrote);
-  step.effects.replies.push_back(
-      ClientCommandReply{command.id, std::move(reply.reply), reply.wrote, from, true});
+  advance_lanes(step);
+}
+
+// A home that is only busy is waited for. While there is none, one is looked for only for a while.
+void Commands::on_refused(Step& step, Forwarded ended, RedisReply refusal) {
+  Task& task = ended.task;
+  KV_MARK(kCommandTakenOn);
+  if (!ended.follows && !task.needs_home) task.refused_by.push_back(ended.target);
+  if (!ended.follows && task.needs_home) {
+    const bool is_home = homes_.known(task.command.partition) == ended.target;
+    task.refused_since = is_home ? kNever : std::min(task.refused_since, step.now.mono);
+    if (after_ms(task.refused_since, kDefaultDeadlineMs) <= step.now.mono)
+      return answer(step, task, std::move(refusal));
+    task.not_before = std::min(after_us(step.now.mono, kLookAgainUs), task.command.deadline);
+  }
+  task.refusal = std::move(refusal);
+  lanes_.wait(std::move(task));
+}
+
+// What only reads is asked again. A write may have been executed, and must not be once more.
+void Commands::lose(Step& step, Iterator it, const std::string& why) {
+  Task task = end(it).task;
+  if (!task.writes && task.from.has_value()) return answer(step, task, unavailable(why));
+  if (!task.writes && step.now.mono < task.command.deadline) return lanes_.wait(std::move(task));
+  answer(step, task,
+         failed(RedisFailure::kLost,
+                absl::StrCat(
+                    "TIMEOUT ", why,
+                    task.writes ? "; the command may have been carried out" : "; try again")));
+}
+
+void Commands::look_at_forwarded(Step& step) {
+  const Instant now = step.now.mono;
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+    const auto it = forwarded_.find(deadlines_.begin()->second);
+    Forwarded& sent = it->second;
+    const Instant heard_at = std::max(sent.sent_at, heard_at_[sent.target]);
+    const bool is_mute = sent.task.command.is_patient && after_ms(heard_at, kMuteMs) <= now;
+    if (sent.until <= now || is_mute) {
+      lose(step, it,
+           absl::StrCat(neighbours_.ring.node_id(sent.target), " did not answer in time"));
+      continue;
+    }
+    step.effects.send(sent.target, sent.task.command.partition,
+                      CommandRequest{.request = peer_requests_.next(),
+                                     .database = "",
+                                     .args = {kProbe, ""},
+                                     .timeout_ms = kProbeEveryMs,
+                                     .follows = it->first});
+    deadlines_.erase(deadlines_.begin());
+    sent.look_at = std::min(sent.until, after_ms(now, kProbeEveryMs));
+    deadlines_.emplace(sent.look_at, it->first);
+  }
 }
 
 void Commands::on_peer_up(Step& step, NodeIndex peer) {
+  look_whether_awake(step);
   homes_.on_peer_up(step, peer);
+  lanes_.look_at_all();
   go_on(step, false);
 }
 
-// What only reads is asked of another replica. A write may have been made; some are made here as well, in a moment.
 void Commands::on_peer_down(Step& step, NodeIndex peer) {
+  look_whether_awake(step);
   homes_.on_peer_down(step, peer);
-  std::vector<std::uint64_t> broken;
-  for (const auto& [request, forwarded] : forwarded_)
-    if (forwarded.target == peer) broken.push_back(request);
-  for (const std::uint64_t request : broken) {
-    const auto it = forwarded_.find(request);
-    if (it->second.task.alone_at != kNever) continue;
-    if (is_write(it->second.task.command.args)) {
-      fail(step, it, absl::StrCat("the connection to ", neighbours_.ring.node_id(peer), " broke"));
-      continue;
-    }
-    Task task = end(it).task;
-    goes_home(task.command) ? go_home(step, std::move(task)) : start(step, std::move(task.command));
+  const std::string why =
+      absl::StrCat("the connection to ", neighbours_.ring.node_id(peer), " broke");
+  for (auto it = forwarded_.begin(); it != forwarded_.end();) {
+    const auto one = it++;
+    if (one->second.target == peer) lose(step, one, why);
   }
+  for (auto& [request, group] : asked_) group.is_spoiled |= group.home == peer;
+  reject_late(step, peer, why);
+  // A connection that has broken is often back in a moment.
+  confirmations_.shorten(after_ms(step.now.mono, kDefaultDeadlineMs),
+                         [this](Level level, Partition partition) {
+                           return !neighbours_.reaches_enough(level, partition);
+                         });
+  lanes_.look_at_all();
   go_on(step, false);
 }
 

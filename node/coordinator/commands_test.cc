@@ -199,8 +199,6 @@ TEST_F(CommandsTest, WhatAHomeRefusesGoesToTheNextOneOnceThereIsOne) {
     EXPECT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }), "");
     const CommandRequest home{++messages_, "", {"home", "2"}, 1};
     with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, home); });
-    now_.mono = after_ms(now_.mono, 10);
-    with_step([&](Step& step) { commands_.expire(step); });
     EXPECT_EQ(effects_.messages.at(0).to.front(), NodeIndex{2});
     const CommandRequest gone{++messages_, "", {"home: no more", "0"}, 1};
     with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, gone); });
@@ -275,13 +273,18 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
   const Partition partition = partition_of(key);
   ClientCommand set{1, partition, "redis0", {"SET", key, "v"}, after_ms(now_.mono, 100)};
   set.level = Level::kQuorum;
-  EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, set); }), "");
+  const auto start_queried = [&](Step& step) {
+    ClientReadReply known;
+    known.id = commands_.start(step, set).value().id;
+    commands_.on_query_reply(step, std::move(known));
+  };
+  EXPECT_EQ(with_step(start_queried), "");
   const Dot dot = left_.pushes.at(0).second.version.dot;
   EXPECT_EQ(with_step([&](Step& step) {
               commands_.on_confirmed(step, NodeIndex{2}, partition, Clock{dot});
             }),
             "OK");
-  with_step([&](Step& step) { commands_.start(step, set); });
+  with_step(start_queried);
   now_.mono = after_ms(now_.mono, 100);
   EXPECT_EQ(
       with_step([&](Step& step) { commands_.expire(step); }),
@@ -326,7 +329,7 @@ TEST_F(CommandsTest, ATransactionSeesNoPartsAndIsNotKeptWaitingByLaterOnes) {
   EXPECT_EQ(turns(60), (std::vector<std::string>{"40", "[40 40]"}));
 }
 
-TEST_F(CommandsTest, SeveralKeysAreChangedInOneStepUnlessTheyAreTooLarge) {
+TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
   is_whole_ = true;
   neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
   EXPECT_EQ(start({"MSET", "a", "1", "b", "2"}), "OK");
@@ -334,9 +337,13 @@ TEST_F(CommandsTest, SeveralKeysAreChangedInOneStepUnlessTheyAreTooLarge) {
   EXPECT_EQ(start({"MGET", "a", "b", "c"}), "[nil \"2\" \"1\"]");
   EXPECT_EQ(start(many_members("large")), "");
   EXPECT_EQ(turns(60), std::vector<std::string>{"40"});
-  EXPECT_EQ(start({"SUNIONSTORE", "c", "s", "large"}),
-            "TRYAGAIN the keys are too large for one step");
-  EXPECT_EQ(start({"GET", "c"}), "\"1\"");
+  EXPECT_EQ(start({"SUNIONSTORE", "c", "c2", "large"}), "");
+  EXPECT_EQ(start({"GET", "b"}), "\"2\"");
+  EXPECT_EQ(start({"SADD", "c2", "source"}), "");
+  EXPECT_EQ(start({"SADD", "c", "target"}), "");
+  EXPECT_EQ(turns(90), (std::vector<std::string>{"40", "1", "1"}));
+  EXPECT_EQ(start({"SMISMEMBER", "c", "source", "target", "m7"}), "[0 1 1]");
+  leaves_.note_all();  // nothing of it is in memory any more
   EXPECT_EQ(start(redis::encode({{}, {{"RENAME", "large", "c"}, {"SCARD", "c"}}})), "");
   EXPECT_EQ(turns(60), std::vector<std::string>{"[OK 40]"});
 }
@@ -347,7 +354,11 @@ TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
   for (const char* id : {"1", "2"}) start({"XADD", "s", id, "f", "v"});
   EXPECT_EQ(start({"XREAD", "STREAMS", "s", "1"}), "[[\"s\" [[\"2-0\" [\"f\" \"v\"]]]]]");
   for (int i = 3; i < 20; ++i) start({"XADD", "s", std::to_string(i), "f", "v"});
-  EXPECT_EQ(start({"XREAD", "STREAMS", "s", "1"}), "TRYAGAIN the keys are too large for one step");
+  EXPECT_EQ(start({"XREAD", "STREAMS", "s", "1"}), "");
+  const std::vector<std::string> all = turns(30);
+  ASSERT_EQ(all.size(), 1U);
+  EXPECT_TRUE(all[0].starts_with("[[\"s\" [[\"2-0\"") && all[0].find("19-0") != std::string::npos)
+      << all[0];
   EXPECT_EQ(start({"XREAD", "COUNT", "1", "STREAMS", "s", "1"}),
             "[[\"s\" [[\"2-0\" [\"f\" \"v\"]]]]]");
 }
@@ -362,25 +373,30 @@ TEST_F(CommandsTest, AScriptReadsStreamsButDoesNotWait) {
             "ERR xread command is not allowed with BLOCK option from scripts");
 }
 
-TEST_F(CommandsTest, TheHomeOfADatabaseTakesAllWritesUnlessItIsNotThere) {
+TEST_F(CommandsTest, AWriteWaitsForItsHomeAndIsNotMadeElsewhereOnceItWasSent) {
   use_whole_database_at(0);
   EXPECT_EQ(start({"SET", "k", "v"}), "");
   EXPECT_EQ(sent().args, (std::vector<std::string>{"SET", "k", "v"}));
-  EXPECT_EQ(start({"GET", "k"}), "nil");
-  EXPECT_EQ(start({"RPUSH", "l", "a"}), "");
-  EXPECT_EQ(turns(900), std::vector<std::string>{});
-  EXPECT_EQ(turns(200), std::vector<std::string>{"OK"}) << "after 100 ms, what may be done twice";
-  EXPECT_EQ(start({"GET", "k"}), "\"v\"");
-  EXPECT_EQ(commands_.pending(), 1U);
-
-  EXPECT_EQ(start({"SET", "k", "w"}), "");
+  EXPECT_EQ(turns(20'000), std::vector<std::string>{});
   neighbours_.up[0] = false;
-  with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); });
-  EXPECT_EQ(redis::say(std::get<ClientCommandReply>(effects_.replies.at(0)).reply),
+  EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }),
             "TIMEOUT the connection to n1 broke; the command may have been carried out");
-  EXPECT_EQ(turns(2500), std::vector<std::string>{"OK"})
-      << "n3, the next home, does not answer either";
   EXPECT_EQ(commands_.pending(), 0U);
+  EXPECT_TRUE(left_.pushes.empty());
+}
+
+TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
+  is_whole_ = true;
+  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  const std::function<bool()> is_there = [] { return false; };
+  ClientCommand set{1, partition_of("k"), database_, {"SET", "k", "v"}, after_ms(now_.mono, 5000)};
+  set.is_whole = true;
+  set.is_wanted = &is_there;
+  set.wanted_until = after_ms(now_.mono, 1);
+  EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, set); }), "OK");
+  now_.mono = set.wanted_until;
+  EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, set); }),
+            "TRYAGAIN the client has gone; nothing was changed");
 }
 
 TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughTheHomeHasGone) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -23,12 +24,21 @@ class Confirmations {
 
   // `self` has written these dots; `others` may get them. `command` is unlike that of any other here.
   void add(std::uint64_t command, Partition partition, const Clock& dots, NodeIndex self,
-           const std::vector<NodeIndex>& others, Level level, Instant deadline);
+           const std::vector<NodeIndex>& others, Level level, Instant deadline,
+           Durability durability = Durability::kOs);
 
-  // The node has these dots. The commands for which that was enough; they are forgotten here.
-  std::vector<std::uint64_t> confirm(NodeIndex node, Partition partition, const Clock& dots);
-  // Likewise, for the ring shows other replicas than before.
-  std::vector<std::uint64_t> look_again();
+  struct Confirmed {
+    std::uint64_t command = 0;
+    std::uint32_t replicas = 0;  // that have its writes
+    bool operator==(const Confirmed&) const = default;
+  };
+  // The node has these dots; `durable`: on its disk. The commands for which that was enough; they are forgotten here.
+  std::vector<Confirmed> confirm(NodeIndex node, Partition partition, const Clock& dots,
+                                 bool durable = false);
+  // The same, when the ring shows other replicas than before.
+  std::vector<Confirmed> look_again();
+  // Those whose level cannot be reached wait until then at most.
+  void shorten(Instant until, const std::function<bool(Level, Partition)>& is_out_of_reach);
   std::vector<std::uint64_t> take_expired(Instant now);
 
   Instant next_deadline() const { return deadlines_.empty() ? kNever : deadlines_.begin()->first; }
@@ -40,12 +50,13 @@ class Confirmations {
     Tally confirmed;
     Level level;
     Instant deadline;
+    Durability durability;
   };
   using Key = std::pair<Partition, std::uint64_t>;
   using Iterator = std::map<Key, Waiting>::iterator;
 
   // The next one; if this one has enough, it goes.
-  Iterator settle(Iterator it, std::vector<std::uint64_t>& enough);
+  Iterator settle(Iterator it, std::vector<Confirmed>& enough);
 
   const Ring& ring_;
   std::map<Key, Waiting> waiting_;

@@ -13,17 +13,20 @@ namespace {
 constexpr char kHome[] = "home";  // h: the sender is the home
 constexpr char kMayI[] =
     "home: may I";  // q, h, and whether the sender is one already: it wants to be the only one
-constexpr char kYes[] = "home: yes";  // q; 0: it follows the receiver now, and not another one
-constexpr char kNo[] = "home: no";    // q, h, and the id of the home
-constexpr char kNoMore[] =
-    "home: no more";  // 1: the sender is about to stop; 2: it is short of disk space; 0: neither
+constexpr char kYes[] =
+    "home: yes";  // q, or 0: it follows the receiver now, and not another one; 1: it could be the home
+constexpr char kNo[] = "home: no";  // q, h, and the id of the home
+// 1: the sender is about to stop; 2: it is short of disk space; 0: neither. Then perhaps the id of who is to follow.
+constexpr char kNoMore[] = "home: no more";
 
 // After a start, all that are there have connected by then.
 constexpr std::int64_t kMeetMs = 1000;
 constexpr std::int64_t kAskAgainMs = 100;
 constexpr std::int64_t kThroughMs = 200;
-// For writes that others had. Whoever has them may have gone meanwhile.
-constexpr std::int64_t kNeedsMs = 1000;
+// A connection that broke while both nodes run is back by then.
+constexpr std::int64_t kReconnectsMs = 600;
+// Fewer writes are fetched as quickly as another node is asked to be the home.
+constexpr std::uint64_t kFarBehind = 1000;
 
 std::int64_t number_in(const std::vector<std::string>& args, std::size_t at) {
   return at < args.size() ? redis::to_number(args[at]).value_or(0) : 0;
@@ -42,7 +45,8 @@ void Homes::say(Step& step, const std::vector<NodeIndex>& to, Partition partitio
   if (sent_.size() >= kMostSent) sent_.erase(sent_.begin());
   CommandRequest request{peer_requests_.next(), "", std::move(args), 1};
   sent_.insert(request.request);
-  if (const auto here = replicas_.find(partition); here != replicas_.end())
+  if (const auto here = replicas_.find(partition);
+      here != replicas_.end() && !here->second.is_damaged())
     request.after = here->second.clock();
   step.outbox.messages.push_back({{to.begin(), to.end()}, {partition, std::move(request)}});
 }
@@ -106,27 +110,41 @@ std::size_t Homes::count_here() const {
       places_.begin(), places_.end(), [&](const auto& each) { return is_here(each.first); }));
 }
 
-bool Homes::must_wait(Partition partition, Now now) {
+std::optional<NodeIndex> Homes::known(Partition partition) const {
+  const auto it = places_.find(partition);
+  if (it == places_.end()) return std::nullopt;
+  const Place& place = it->second;
+  return place.home.has_value() && place.has_begun && neighbours_.is_up(*place.home) ? place.home
+                                                                                     : std::nullopt;
+}
+
+// What is short of disk space takes no writes of others, and has to take deletes to get some.
+bool Homes::must_wait(Partition partition) {
   const auto it = places_.find(partition);
   if (it == places_.end()) return false;
-  Place& place = it->second;
-  if (place.is_asking) return true;
-  if (KV_PLANTED(kHomeLacksNews)) place.needs = {};
+  return it->second.is_asking || (lacks_some(partition, it->second) && !is_short_);
+}
+
+bool Homes::lacks_some(Partition partition, Place& place) const {
+  if (KV_PLANTED(kHomeLacksNews)) place.needs.clear();
   if (place.needs.empty()) return false;
   const auto here = replicas_.find(partition);
-  if (here != replicas_.end() && !here->second.clock().covers(place.needs) &&
-      now.mono < place.needs_until)
-    return true;
-  place.needs = {};
-  return false;
+  std::erase_if(place.needs, [&](const auto& need) {
+    return here == replicas_.end() || !neighbours_.is_up(need.first) ||
+           !here->second.peers().contains(need.first) || here->second.clock().covers(need.second);
+  });
+  return !place.needs.empty();
 }
 
 // ---- The next one -----------------------------------------------------------------------------------------------------
 
 // `other`: another home, which this one has met. Then only that is asked.
 void Homes::ask(Step& step, Partition partition, Place& place, std::optional<NodeIndex> other) {
-  place.is_home = place.home == self();
+  place.is_home = place.home == self() && place.has_begun;
   place.home = self();
+  place.has_begun = place.is_home;
+  place.is_named = false;
+  place.able.clear();
   place.is_asking = true;
   place.question = ++last_question_;
   place.agreed = 1;
@@ -140,34 +158,56 @@ void Homes::ask(Step& step, Partition partition, Place& place, std::optional<Nod
   begin(step, partition, place);
 }
 
+// Those whose writes are waited for are asked, too: they may have lost them meanwhile.
 void Homes::repeat(Step& step, Partition partition, Place& place) {
   place.asked_at = step.now.mono;
-  say(step, {place.unanswered.begin(), place.unanswered.end()}, partition,
+  std::set<NodeIndex> asked = place.unanswered;
+  if (lacks_some(partition, place))
+    for (const auto& [node, clock] : place.needs) asked.insert(node);
+  say(step, {asked.begin(), asked.end()}, partition,
       {kMayI, std::to_string(place.question), std::to_string(place.rank),
-       place.is_home ? "1" : "0"});
+       place.has_begun ? "1" : "0"});
 }
 
-// Right after a start this node may know nobody yet, although all are there.
-bool Homes::has_met_all(Partition partition, Now now) const {
-  if (started_.has_value() && after_ms(*started_, kMeetMs) <= now.mono) return true;
+bool Homes::may_meet_more(Partition partition, Now now) const {
+  if (meets_until_ <= now.mono) return false;
   const std::vector<NodeIndex>& replicas = neighbours_.ring.replicas(partition);
-  return std::all_of(replicas.begin(), replicas.end(),
-                     [&](NodeIndex node) { return node == self() || met_.contains(node); });
+  return std::any_of(replicas.begin(), replicas.end(), [&](NodeIndex node) {
+    return node != self() && !neighbours_.is_up(node) && !met_.contains(node);
+  });
+}
+
+// The replica that has most, if this one would need long to get that.
+std::optional<NodeIndex> Homes::far_ahead(Partition partition, const Place& place) const {
+  const auto here = replicas_.find(partition);
+  if (here == replicas_.end()) return std::nullopt;
+  std::optional<NodeIndex> best;
+  std::uint64_t most = here->second.clock().count() + kFarBehind;
+  for (const auto& [node, has] : place.needs) {
+    if (!place.able.contains(node) || !neighbours_.is_up(node) || has.count() <= most) continue;
+    best = node;
+    most = has.count();
+  }
+  return best;
 }
 
 // Once all have answered.
 void Homes::begin(Step& step, Partition partition, Place& place) {
-  bool have_all_agreed = place.unanswered.empty() && has_met_all(partition, step.now);
+  const bool are_most = place.agreed > neighbours_.ring.replicas(partition).size() / 2;
+  bool have_all_agreed = place.unanswered.empty() && !may_meet_more(partition, step.now) &&
+                         (are_most || place.is_home || alone_from_ <= step.now.mono);
   if (KV_PLANTED(kHomeAsksNobody)) have_all_agreed = true;
   if (!place.is_asking || !have_all_agreed) return;
+  if (!place.is_home) {
+    if (const auto better = far_ahead(partition, place); better.has_value() && !place.is_named)
+      return hand_over(step, partition, place, better);
+    // One that fewer than most replicas have agreed to gives way to the one before.
+    place.rank += are_most ? 2 : -1;
+    KV_MARK(kHomeBegins);
+  }
   place.is_asking = false;
-  asking_.erase(partition);
-  place.needs_until = after_ms(step.now.mono, kNeedsMs);
-  if (place.is_home) return;
-  // One that fewer than most replicas have agreed to gives way to the one before.
-  const bool are_most = place.agreed > neighbours_.ring.replicas(partition).size() / 2;
-  place.rank += are_most ? 2 : -1;
-  KV_MARK(kHomeBegins);
+  place.has_begun = true;
+  place.unanswered.clear();
   say(step, everyone(), partition, {kHome, std::to_string(place.rank)});
 }
 
@@ -181,12 +221,16 @@ void Homes::follow(Partition partition, Place& place, NodeIndex home, std::int64
   asking_.erase(partition);
 }
 
-void Homes::hand_over(Step& step, Partition partition, Place& place) {
+void Homes::hand_over(Step& step, Partition partition, Place& place, std::optional<NodeIndex> to) {
   KV_MARK(kHomeHandsOver);
   place.home.reset();
   place.is_asking = false;
+  place.through = to;
+  place.through_until = after_ms(step.now.mono, kThroughMs);
   asking_.erase(partition);
-  say(step, everyone(), partition, {kNoMore, why_no_more()});
+  std::vector<std::string> args{kNoMore, why_no_more()};
+  if (to.has_value()) args.push_back(neighbours_.ring.node_id(*to));
+  say(step, everyone(), partition, std::move(args));
 }
 
 std::string Homes::why_no_more() const { return has_left_ ? "1" : is_short_ ? "2" : "0"; }
@@ -204,15 +248,24 @@ void Homes::give_room(Step& step) {
       hand_over(step, partition, place);
 }
 
+// Those that seem to be connected may have given this node up, and connect again in a moment.
 void Homes::ask_again(Step& step) {
+  meets_until_ = after_ms(step.now.mono, kMeetMs);
+  for (std::size_t i = 0; i < neighbours_.up.size(); ++i)
+    if (!neighbours_.up[i]) met_.insert(NodeIndex{static_cast<std::uint16_t>(i)});
   for (auto& [partition, place] : places_)
-    if (place.home == self() && !place.is_asking) ask(step, partition, place);
+    if (place.home == self()) ask(step, partition, place);
 }
 
-void Homes::leave(Step& step) {
+std::vector<Partition> Homes::leave(Step& step) {
   has_left_ = true;
-  for (auto& [partition, place] : places_)
-    if (place.home == self()) hand_over(step, partition, place);
+  std::vector<Partition> left;
+  for (auto& [partition, place] : places_) {
+    if (place.home != self()) continue;
+    hand_over(step, partition, place);
+    left.push_back(partition);
+  }
+  return left;
 }
 
 // ---- What others say ----------------------------------------------------------------------------------------------------
@@ -225,28 +278,16 @@ bool Homes::gives_way(const Place& place, NodeIndex other, std::int64_t rank) co
 }
 
 void Homes::on_message(Step& step, NodeIndex from, Partition partition,
-                       const std::vector<std::string>& args, const Clock& has) {
+                       const std::vector<std::string>& args, const Clock& has, Here here) {
   Place& place = places_[partition];
   if (args.front() == kHome) return on_home(step, from, partition, place, number_in(args, 1));
-  if (args.front() == kMayI) return on_question(step, from, partition, place, args);
+  if (args.front() == kMayI) return on_question(step, from, partition, place, args, here);
+  if (args.front() == kYes) return on_yes(step, from, partition, place, args, has);
   if (args.front() == kNoMore) {
-    if (number_in(args, 1) == 1) leaving_.insert(from);
-    short_.erase(from);
-    if (number_in(args, 1) == 2) short_.insert(from);
-    if (place.home == from) place.home.reset();
-    place.needs.join(has);
-    if (is_short_ && number_in(args, 1) == 0) give_room(step);
-    return;
+    if (place.home == from) place.needs[from] = has;  // it may be no replica any more
+    return on_no_more(step, from, partition, place, args, here);
   }
   const auto question = static_cast<std::uint64_t>(number_in(args, 1));
-  if (args.front() == kYes) {
-    if (question != 0 && (!place.is_asking || question != place.question)) return;
-    place.needs.join(has);
-    place.needs_until = after_ms(step.now.mono, kNeedsMs);
-    if (question == 0 || place.unanswered.erase(from) == 0) return;
-    ++place.agreed;
-    return begin(step, partition, place);
-  }
   const auto home = args.size() > 3 ? neighbours_.ring.find(args[3]) : std::nullopt;
   if (args.front() != kNo || !place.is_asking || question != place.question || !home.has_value() ||
       *home == self())
@@ -254,6 +295,42 @@ void Homes::on_message(Step& step, NodeIndex from, Partition partition,
   follow(partition, place, *home, number_in(args, 2));
   place.through = from;
   place.through_until = after_ms(step.now.mono, kThroughMs);
+}
+
+void Homes::on_yes(Step& step, NodeIndex from, Partition partition, Place& place,
+                   const std::vector<std::string>& args, const Clock& has) {
+  const auto question = static_cast<std::uint64_t>(number_in(args, 1));
+  if (place.home != self() || (question != 0 && question != place.question)) return;
+  if (question == 0) {
+    place.needs[from].join(has);
+    if (!place.is_asking) place.question = ++last_question_;  // earlier answers say less
+    asking_.insert(partition);
+  } else if (place.is_asking && place.unanswered.erase(from) > 0) {
+    place.needs[from].join(has);
+    ++place.agreed;
+    if (number_in(args, 2) == 1) place.able.insert(from);
+    begin(step, partition, place);
+  } else if (const auto need = place.needs.find(from); need != place.needs.end()) {
+    need->second = need->second.intersect(has);
+  }
+}
+
+void Homes::on_no_more(Step& step, NodeIndex from, Partition partition, Place& place,
+                       const std::vector<std::string>& args, Here here) {
+  if (number_in(args, 1) == 1) leaving_.insert(from);
+  short_.erase(from);
+  if (number_in(args, 1) == 2) short_.insert(from);
+  if (place.home == from) place.home.reset();
+  if (is_short_ && number_in(args, 1) == 0) give_room(step);
+  const auto named = args.size() > 2 ? neighbours_.ring.find(args[2]) : std::nullopt;
+  if (!named.has_value() || place.home.has_value()) return;
+  if (*named != self()) {
+    place.through = named;
+    place.through_until = after_ms(step.now.mono, kThroughMs);
+  } else if (here.takes_writes && !has_left_) {
+    ask(step, partition, place);
+    place.is_named = true;
+  }
 }
 
 void Homes::on_home(Step& step, NodeIndex from, Partition partition, Place& place,
@@ -273,7 +350,8 @@ void Homes::on_home(Step& step, NodeIndex from, Partition partition, Place& plac
 }
 
 void Homes::on_question(Step& step, NodeIndex from, Partition partition, Place& place,
-                        const std::vector<std::string>& args) {
+                        const std::vector<std::string>& args, Here here) {
+  if (args.size() < 2) return;
   const std::int64_t rank = number_in(args, 2);
   const bool is_home = number_in(args, 3) == 1;
   bool agrees = !place.home.has_value() || place.home == from || !neighbours_.is_up(*place.home) ||
@@ -287,7 +365,9 @@ void Homes::on_question(Step& step, NodeIndex from, Partition partition, Place& 
     agrees = neighbours_.ring.node_id(from) < neighbours_.ring.node_id(*place.home);
   if (agrees) {
     follow(partition, place, from, std::max(place.rank, rank), is_home);
-    return say(step, {from}, partition, {kYes, args.at(1)});
+    if (here.is_writing_parts) return;  // it asks again
+    const bool is_able = here.takes_writes && !has_left_ && !is_short_;
+    return say(step, {from}, partition, {kYes, args.at(1), is_able ? "1" : "0"});
   }
   say(step, {from}, partition,
       {kNo, args.at(1), std::to_string(place.rank), neighbours_.ring.node_id(*place.home)});
@@ -320,18 +400,26 @@ void Homes::on_peer_up(Step& step, NodeIndex peer) {
   for (auto& [partition, place] : places_) {
     if (place.home != self()) continue;
     const std::vector<NodeIndex>& replicas = neighbours_.ring.replicas(partition);
-    if (!place.is_asking)
+    if (!place.is_asking) {
       say(step, {peer}, partition, {kHome, std::to_string(place.rank)});
-    else if (std::find(replicas.begin(), replicas.end(), peer) != replicas.end())
+    } else if (std::find(replicas.begin(), replicas.end(), peer) != replicas.end()) {
       place.unanswered.insert(peer);
+      repeat(step, partition, place);
+    }
   }
   tick(step);
 }
 
 // If it has only lost this node, it says again that it is the home, or another node says so.
 void Homes::on_peer_down(Step& step, NodeIndex peer) {
-  for (auto& [partition, place] : places_)
+  if (!leaving_.contains(peer)) {
+    alone_from_ = after_ms(step.now.mono, kReconnectsMs);
+    if (step.now.mono < meets_until_) met_.erase(peer);
+  }
+  for (auto& [partition, place] : places_) {
     if (place.home == peer) place.home.reset();
+    place.needs.erase(peer);
+  }
   answer_for(step, peer);
 }
 
@@ -342,11 +430,13 @@ void Homes::on_new_ring(Step& step) {
 }
 
 void Homes::tick(Step& step) {
-  if (!started_.has_value()) started_ = step.now.mono;
+  if (meets_until_ == kNever) meets_until_ = after_ms(step.now.mono, kMeetMs);
   for (const Partition partition : std::set<Partition>(asking_)) {
     Place& place = places_[partition];
     begin(step, partition, place);
-    if (place.is_asking && after_ms(place.asked_at, kAskAgainMs) <= step.now.mono)
+    if (!place.is_asking && (place.home != self() || !lacks_some(partition, place)))
+      asking_.erase(partition);
+    else if (after_ms(place.asked_at, kAskAgainMs) <= step.now.mono)
       repeat(step, partition, place);
   }
 }

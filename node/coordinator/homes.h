@@ -3,7 +3,8 @@
 //
 // There is one at a time, as long as the replicas can reach each other. A home changes only when it has gone or hands over. Who is to follow
 // it asks all other replicas that it reaches: each says what it has, and keeps the answer back if it still reaches another home. The next one
-// begins when all have answered, and once it has what they had. So a node that comes back takes nothing away.
+// begins when all have answered, and once it has what they had: no timer ends that wait, only the loss of the replica. One that is far behind
+// names the replica that has most instead. So a node that comes back takes nothing away.
 //
 // If the network splits, each side has a home. When two homes meet, the one that most replicas had agreed to goes on, and the other hands over.
 //
@@ -37,7 +38,14 @@ class Homes {
 
   // This node is the home, or about to be: then commands have to wait.
   bool is_here(Partition partition) const;
-  bool must_wait(Partition partition, Now now);
+  bool must_wait(Partition partition);
+  // The home, if it has begun and can be reached.
+  std::optional<NodeIndex> known(Partition partition) const;
+  // This node has just started or stood still, and a replica that it does not reach may yet connect.
+  bool may_meet_more(Partition partition, Now now) const;
+  bool may_follow(NodeIndex peer) const {
+    return !leaving_.contains(peer) && !short_.contains(peer);
+  }
   std::size_t count_here() const;  // partitions
 
   // This node stood still: before it goes on as a home, the others say whether they have another one by now.
@@ -46,13 +54,18 @@ class Homes {
   // This node has hardly any disk space, or has some again. Until then it is a home only if no other node has more.
   void note_room(Step& step, bool is_short);
 
-  // Hands over everything, for good: the node is about to stop.
-  void leave(Step& step);
+  // Hands over everything, and says what that was: the node is about to stop.
+  std::vector<Partition> leave(Step& step);
+  bool has_left() const { return has_left_; }
 
   // What nodes say to each other about it, as a command that only nodes send. `has`: what the sender's replica has.
   static bool is_message(const std::vector<std::string>& args);
+  struct Here {  // this node's replica
+    bool takes_writes = false;
+    bool is_writing_parts = false;  // of a command: no other home may begin before the last
+  };
   void on_message(Step& step, NodeIndex from, Partition partition,
-                  const std::vector<std::string>& args, const Clock& has);
+                  const std::vector<std::string>& args, const Clock& has, Here here);
   // Whether that answers such a message. Only nodes of older versions do.
   bool on_reply(Step& step, NodeIndex from, std::uint64_t request);
 
@@ -77,9 +90,9 @@ class Homes {
     std::set<NodeIndex> unanswered{};
     std::size_t agreed = 0;
     Instant asked_at{};
-    // What others had, and until when it is waited for.
-    Clock needs{};
-    Instant needs_until{};
+    bool is_named = false;               // by one that was far behind: it names no other in turn
+    std::set<NodeIndex> able{};          // those that have agreed, and could be the home themselves
+    std::map<NodeIndex, Clock> needs{};  // what others had, until it is here
   };
 
   NodeIndex self() const { return neighbours_.self; }
@@ -88,7 +101,8 @@ class Homes {
            std::vector<std::string> args);
   void ask(Step& step, Partition partition, Place& place, std::optional<NodeIndex> other = {});
   void repeat(Step& step, Partition partition, Place& place);
-  bool has_met_all(Partition partition, Now now) const;
+  bool lacks_some(Partition partition, Place& place) const;
+  std::optional<NodeIndex> far_ahead(Partition partition, const Place& place) const;
   void begin(Step& step, Partition partition, Place& place);
   void follow(Partition partition, Place& place, NodeIndex home, std::int64_t rank,
               bool has_begun = true);
@@ -96,23 +110,28 @@ class Homes {
                                 std::optional<NodeIndex> sender, bool may_be_short) const;
   std::string why_no_more() const;
   void give_room(Step& step);
-  void hand_over(Step& step, Partition partition, Place& place);
+  void hand_over(Step& step, Partition partition, Place& place, std::optional<NodeIndex> to = {});
   bool gives_way(const Place& place, NodeIndex other, std::int64_t rank) const;
   void on_home(Step& step, NodeIndex from, Partition partition, Place& place, std::int64_t rank);
   void on_question(Step& step, NodeIndex from, Partition partition, Place& place,
-                   const std::vector<std::string>& args);
+                   const std::vector<std::string>& args, Here here);
+  void on_yes(Step& step, NodeIndex from, Partition partition, Place& place,
+              const std::vector<std::string>& args, const Clock& has);
+  void on_no_more(Step& step, NodeIndex from, Partition partition, Place& place,
+                  const std::vector<std::string>& args, Here here);
   void answer_for(Step& step, NodeIndex peer);
 
   const Neighbours& neighbours_;
   const Replicas& replicas_;
   PeerRequests& peer_requests_;
   std::map<Partition, Place> places_;
-  std::set<Partition> asking_;
-  std::set<NodeIndex> met_;      // since the start
+  std::set<Partition> asking_;   // or waiting for what others had
+  std::set<NodeIndex> met_;      // since the start, or found to be down before a standstill
   std::set<NodeIndex> leaving_;  // have said that they are about to stop
   std::set<NodeIndex> short_;    // have said that they are short of disk space
   std::set<NodeIndex> older_;
-  std::optional<Instant> started_;
+  Instant meets_until_ = kNever;  // set in the first turn
+  Instant alone_from_{};          // till then a broken connection may be made again
   std::uint64_t last_question_ = 0;
   bool has_left_ = false;
   bool is_short_ = false;         // this node, of disk space

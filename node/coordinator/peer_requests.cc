@@ -23,10 +23,8 @@ bool PeerRequests::add(NodeIndex from, std::uint64_t request) {
 }
 
 Instant PeerRequests::woke_at(Instant now) {
-  // An idle node has a turn every second. Others give a node up after two.
-  constexpr std::int64_t kStandstillMs = 1500;
   const Instant before = std::exchange(last_turn_, now);
-  if (before != Instant{} && after_ms(before, kStandstillMs) < now) woke_at_ = now;
+  if (before != Instant{} && after_ms(before, standstill_ms_) < now) woke_at_ = now;
   return woke_at_;
 }
 

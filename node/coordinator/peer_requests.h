@@ -16,10 +16,14 @@ namespace kv {
 class PeerRequests {
  public:
   static constexpr std::size_t kRemembered = 16 * 1024;
+  // An idle node has several turns a second. By default others give a node up after two.
+  static constexpr std::int64_t kStandstillMs = 1500;
 
   // `first`: random, so that a restarted node does not take an old answer for a new one. `most`: how many are remembered.
-  explicit PeerRequests(std::uint64_t first, std::size_t most = kRemembered)
-      : next_(first), most_(most) {}
+  // `standstill_ms`: the time between two turns after which others may have given this node up.
+  explicit PeerRequests(std::uint64_t first, std::size_t most = kRemembered,
+                        std::int64_t standstill_ms = kStandstillMs)
+      : next_(first), most_(most), standstill_ms_(standstill_ms) {}
 
   std::uint64_t next() { return next_++; }
 
@@ -37,6 +41,7 @@ class PeerRequests {
  private:
   std::uint64_t next_;
   const std::size_t most_;
+  const std::int64_t standstill_ms_;
   Instant last_turn_{};
   Instant woke_at_{};
   std::set<std::pair<NodeIndex, std::uint64_t>> seen_;

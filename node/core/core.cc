@@ -51,7 +51,7 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       hlc_(options.max_clock_skew_ms),
       neighbours_(ring_, self, options.max_clock_skew_ms),
       cache_(options.object_cache_bytes),
-      peer_requests_(rng_.next(), options.max_remembered),
+      peer_requests_(rng_.next(), options.max_remembered, options.standstill_ms),
       writes_(neighbours_, replicas_, hlc_, peer_requests_, options.max_pending, options.requests),
       reads_(neighbours_, replicas_, options.max_pending, options.spare_read_after_ms, rng_.next(),
              options.repair_bytes_per_s),
@@ -131,6 +131,7 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
 Step Core::step_at(Now now) {
   const bool begins = std::exchange(is_flushed_, false);
   if (begins) effects_.clear();
+  if (begins) replies_seen_ = 0;
   Step step{now, {storage::View(engine_, effects_.batch), effects_.batch, now.wall}, effects_};
   if (begins && next_ring_ != nullptr) show_next(step);
   return step;
@@ -141,6 +142,8 @@ void Core::step(Event&& event, Now now) {
   Step step = step_at(now);
   served_ += is_for_clients(event) ? 1U : 0U;
   if (!is_ahead(event)) std::visit([&](auto& e) { handle(step, e); }, event);
+  pass_queries_on(step);
+  commands_.serve_reads(step);
   push_writes(step);
   exchange_wanted(step);
   sync_wanted_ |= step.outbox.wants_sync;
@@ -161,7 +164,23 @@ void Core::handle(Step& step, ClientGet& get) {
 
 void Core::handle(Step& step, ClientCommand& command) {
   if (command.is_strict) return strict_.start(step, std::move(command));
-  commands_.start(step, std::move(command));
+  if (auto query = commands_.start(step, std::move(command)); query.has_value())
+    reads_.start(step, *std::move(query));
+}
+
+// The answers to reads that commands have asked for are not for clients.
+void Core::pass_queries_on(Step& step) {
+  std::vector<ClientReply>& replies = step.effects.replies;
+  while (commands_.has_queries() && replies_seen_ < replies.size()) {
+    auto* const read = std::get_if<ClientReadReply>(&replies[replies_seen_]);
+    if (read == nullptr || !commands_.is_queried(read->id)) {
+      ++replies_seen_;
+      continue;
+    }
+    ClientReadReply known = std::move(*read);
+    replies.erase(replies.begin() + static_cast<std::ptrdiff_t>(replies_seen_));
+    commands_.on_query_reply(step, std::move(known));
+  }
 }
 
 void Core::forget_votes(Replica& replica) const {
@@ -274,7 +293,7 @@ absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& repli
     replica.note_acknowledged(from, ack->dots, ack->durable);
     replication_->on_acknowledged(step, from, replica, ack->dots);
     writes_.on_acknowledged(step, from, replica.partition(), *ack);
-    commands_.on_confirmed(step, from, replica.partition(), ack->dots);
+    commands_.on_confirmed(step, from, replica.partition(), ack->dots, ack->durable);
     return absl::OkStatus();
   }
   if (auto* probe = std::get_if<Probe>(&message.body)) {
@@ -297,6 +316,7 @@ absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& repli
   auto* page = std::get_if<SyncPage>(&message.body);
   KV_CHECK(page != nullptr, "every kind of message is handled");
   guard_actor(step, replica, page->applied);
+  if (page->more || page->full) commands_.on_page(replica.partition());
   const absl::Status status =
       replication_->on_sync_page(step, from, replica, *page, message.version);
   confirm_known(step, from, replica, page->applied);
@@ -309,6 +329,7 @@ void Core::confirm_known(Step& step, NodeIndex peer, const Replica& replica, con
   [[maybe_unused]] const std::size_t before = writes_.pending();
   writes_.on_exchanged(step, peer, replica, stated);
   commands_.on_confirmed(step, peer, replica.partition(), known.applied);
+  commands_.on_confirmed(step, peer, replica.partition(), known.durable, true);
   if (writes_.pending() < before) KV_MARK(kWriteConfirmedByExchange);
 }
 
@@ -372,8 +393,10 @@ void Core::handle(Step& step, Synced&) {
 }
 
 void Core::confirm_here(Step& step, const FlatMap<Partition, Clock>& clocks) {
-  for (const auto& [partition, clock] : clocks)
+  for (const auto& [partition, clock] : clocks) {
     writes_.on_confirmed(step, neighbours_.self, partition, clock, true);
+    commands_.on_confirmed(step, neighbours_.self, partition, clock, true);
+  }
 }
 
 Effects& Core::flush(Now now) {
@@ -381,6 +404,7 @@ Effects& Core::flush(Now now) {
   for (const NodeIndex from : held_.late(now.mono)) take_held(step, from);
   writes_.expire(step);
   reads_.expire(step);
+  pass_queries_on(step);
   commands_.expire(step);
   exchange_wanted(step);
   if (next_tick_ <= now.mono) replication_->tick(step);

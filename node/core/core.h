@@ -46,6 +46,7 @@ struct CoreOptions {
   RequestLimits requests;
   // Forwarded requests, against repetition.
   std::size_t max_remembered = PeerRequests::kRemembered;
+  std::int64_t standstill_ms = PeerRequests::kStandstillMs;
   std::size_t object_cache_bytes = 0;  // of what has been read or written lately
   redis::Orders::Limits orders;        // large keys of Redis clients
   ReplicationOptions replication;
@@ -228,6 +229,7 @@ class Core {
   absl::Status handle_for_replica(Step& step, NodeIndex from, Replica& replica, Message& message);
   void guard_actor(Step& step, Replica& replica, const Clock& claims);
   void forget_votes(Replica& replica) const;
+  void pass_queries_on(Step& step);
   void push_writes(Step& step);
   void exchange_wanted(Step& step);
   void on_repair(Step& step, Partition partition, const Repair& repair);
@@ -270,6 +272,7 @@ class Core {
   std::map<NodeIndex, Instant> told_at_;
 
   Effects effects_;
+  std::size_t replies_seen_ = 0;   // of those, by pass_queries_on()
   std::uint64_t served_ = 0;       // requests of clients, or for them, since the last upkeep
   bool is_short_of_room_ = false;  // on the disk
   Instant full_until_{};

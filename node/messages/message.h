@@ -244,6 +244,8 @@ struct ScrubReply {
 constexpr char kInWhole[] = "in a whole database";
 // Stands, with the grant, before the name of a command that has one; likewise.
 constexpr char kWithGrant[] = "with a grant";
+// Stands before the name of a command of durability disk; likewise.
+constexpr char kToDisk[] = "to the disk";
 
 // A command of a Redis client, sent on to the replica that is to carry it out.
 struct CommandRequest {
@@ -257,13 +259,20 @@ struct CommandRequest {
   bool is_whole = false;      // as in ClientCommand
   bool is_passed_on = false;  // by a node that is not where it has come in
   std::string grant{};        // as in ClientCommand
+  std::uint64_t follows = 0;  // the request after which it is to be executed; 0: none
+  bool needs_home = false;    // a read, too: see ClientCommand::may_be_stale
+  bool is_patient = false;    // as in ClientCommand, like the next
+  Durability durability = Durability::kOs;
   bool operator==(const CommandRequest&) const = default;
 };
 
 struct CommandReply {
   std::uint64_t request = 0;
   RedisReply reply;
-  Dot wrote{};  // as in ClientCommandReply
+  Dot wrote{};  // as in ClientCommandReply, like the next
+  std::uint32_t acks = 0;
+  Clock
+      has{};  // the replica clock: if that was asked for, or a read's answer is too large to be sent
   bool operator==(const CommandReply&) const = default;
 };
 

@@ -261,6 +261,7 @@ void encode(const CommandRequest& request, Record& out) {
   record->set_request(request.request);
   record->set_database(request.database);
   if (request.is_whole) record->add_args(kInWhole);
+  if (request.durability == Durability::kDisk) record->add_args(kToDisk);
   if (!request.grant.empty()) {
     record->add_args(kWithGrant);
     record->add_args(request.grant);
@@ -271,6 +272,9 @@ void encode(const CommandRequest& request, Record& out) {
   if (!request.after.empty()) encode_clock(request.after, record->mutable_after());
   record->set_until_ms(request.until.ms);
   record->set_passed_on(request.is_passed_on);
+  record->set_follows(request.follows);
+  record->set_needs_home(request.needs_home);
+  record->set_patient(request.is_patient);
 }
 
 void encode(const CommandReply& reply, Record& out) {
@@ -279,6 +283,8 @@ void encode(const CommandReply& reply, Record& out) {
   encode(reply.reply, record->mutable_reply());
   record->set_actor(reply.wrote.actor.id);
   record->set_counter(reply.wrote.counter);
+  record->set_acks(reply.acks);
+  if (!reply.has.empty()) encode_clock(reply.has, record->mutable_has());
 }
 
 void encode(const StrictAsk& ask, Record& out) {
@@ -578,8 +584,15 @@ CommandRequest decode(Reader& in, const Record::CommandRequest& record) {
                          in.clock(record.after()),
                          WallMs{record.until_ms()}};
   request.is_passed_on = record.passed_on();
+  request.follows = record.follows();
+  request.needs_home = record.needs_home();
+  request.is_patient = record.patient();
   request.is_whole = !request.args.empty() && request.args.front() == kInWhole;
   if (request.is_whole) request.args.erase(request.args.begin());
+  if (!request.args.empty() && request.args.front() == kToDisk) {
+    request.durability = Durability::kDisk;
+    request.args.erase(request.args.begin());
+  }
   if (request.args.size() > 2 && request.args.front() == kWithGrant) {
     request.grant = std::move(request.args[1]);
     request.args.erase(request.args.begin(), request.args.begin() + 2);
@@ -593,7 +606,7 @@ CommandRequest decode(Reader& in, const Record::CommandRequest& record) {
 
 CommandReply decode(Reader& in, const Record::CommandReply& record) {
   return {record.request(), decode(in, record.reply()),
-          Dot{Actor{record.actor()}, record.counter()}};
+          Dot{Actor{record.actor()}, record.counter()}, record.acks(), in.clock(record.has())};
 }
 
 Ballot decode(const Record::Ballot& record) { return {record.round(), record.by()}; }

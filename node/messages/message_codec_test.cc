@@ -225,9 +225,14 @@ decltype(Message::body) any_body(std::size_t kind) {
                             any_clock(),
                             WallMs{},
                             coin(),
-                            coin()};
+                            coin(),
+                            coin() ? "" : "grant",
+                            up_to(9),
+                            coin(),
+                            coin(),
+                            *rc::gen::element(Durability::kOs, Durability::kDisk)};
     case 17:
-      return CommandReply{up_to(9), any_reply(), Dot{Actor{up_to(9)}, up_to(9)}};
+      return CommandReply{up_to(9), any_reply(), Dot{Actor{up_to(9)}, up_to(9)}, 2, any_clock()};
     case 18:
       return VoteRequest{up_to(9), any_ballot(), any_bytes(), coin()};
     case 19:

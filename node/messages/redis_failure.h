@@ -19,7 +19,7 @@ enum class RedisFailure : std::uint8_t {
   kUnknown = 5,    // it, or a part of it, may have been carried out
   // Between nodes: the answer takes longer, and follows. Who does not know that takes it for the answer.
   kLonger = 6,
-  // Between nodes, of a command about several keys: nothing was changed, and it is too large to be carried out in one step.
+  // Between nodes, of a command about several keys: nothing was changed, and it is too large to be sent to the node that executes it.
   kInPieces = 7,
   // Whoever had it has gone or is silent, so nobody can say whether it was carried out.
   kLost = 8,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
@@ -57,6 +58,14 @@ struct ClientCommand {
   bool is_whole = false;   // the database: storage::Bucket
   std::string grant{};     // which keys it may use; empty: all
   bool is_strict = false;  // the database is a bucket of policy strict
+  // Commands with the same one take effect in the order in which they came; 0: none. It hands over only so many as may be under way.
+  std::uint64_t connection = 0;
+  bool may_be_stale = false;  // a read of a whole database need not see all that was acknowledged
+  Durability durability = Durability::kOs;
+  bool is_patient = false;  // once it has begun, its answer is waited for however long that takes
+  // Whether its client is still there; asked if it begins after `wanted_until`. Valid until it is answered; null: it is.
+  const std::function<bool()>* is_wanted = nullptr;
+  Instant wanted_until{};
 };
 
 struct ClientCommandReply {
@@ -66,6 +75,7 @@ struct ClientCommandReply {
   NodeIndex at{};  // who has carried it out
   bool is_elsewhere =
       false;  // not the node that was asked: the client's next commands must come after that write
+  std::uint32_t acks = 0;  // replicas known to have its writes; 0: an older node does not say
 };
 
 struct ClientWriteReply {

@@ -1,7 +1,6 @@
 #include "node/redis/several.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 
 #include "node/redis/exec.h"
@@ -51,25 +50,18 @@ bool waits(const Args& args) {
 }
 
 bool is_about_several(const Args& args, bool is_whole_database) {
-  return args.front() == kExec || args.front() == kEval ||
+  return args.front() == kExec || args.front() == kEval || args.front() == kFlush ||
          (is_whole_database && find_several(args) != nullptr);
 }
 
 Use use_of(const Args& args) {
   if (args.front() == kExec || args.front() == kEval) return Use::kDecides;
+  if (args.front() == kFlush) return Use::kWrites;
   if (const Command* command = find_command(args.front()); command != nullptr)
     return use_of(*command, args);
   const SeveralKeys* several = find_several(args);
   if (several == nullptr) return Use::kReads;
   return may_store(args.front()) && !stores(args) ? Use::kReads : several->use;
-}
-
-bool may_repeat(const Args& args) {
-  static constexpr std::array<std::string_view, 10> kOnce = {
-      "LPUSH", "RPUSH", "LPUSHX", "RPUSHX",          "LINSERT",
-      "LSET",  "LTRIM", "APPEND", "ZREMRANGEBYRANK", "GETEX"};
-  return use_of(args) == Use::kWrites &&
-         std::find(kOnce.begin(), kOnce.end(), args.front()) == kOnce.end();
 }
 
 }  // namespace kv::redis

@@ -1,7 +1,7 @@
 // The commands of Redis clients about several keys, and those that move something from one key to another. Each is made of commands about
 // one key (commands.h), whose answers tell it how to go on.
 //
-// In a whole database (storage::Bucket) one replica carries all of them out in one step. Else each is carried out at a replica of its key,
+// In a whole database (storage::Bucket) one replica carries all of them out, and nothing comes in between. Else each is carried out at a replica of its key,
 // and others may see some of it done.
 #pragma once
 
@@ -35,6 +35,9 @@ struct SeveralKeys {
 
 const std::vector<SeveralKeys>& several_keys();
 
+// A command that only nodes send: deletes all keys of a whole database. Its argument says nothing.
+constexpr char kFlush[] = "flush";
+
 // Null: it is about one key or none, as DEL is with one argument.
 const SeveralKeys* find_several(const Args& args);
 
@@ -56,9 +59,6 @@ Use use_of(const Args& args);
 inline bool goes_home(Use use, bool is_whole_database) {
   return use == Use::kDecides || use == Use::kFollows || (is_whole_database && use == Use::kWrites);
 }
-
-// A write that comes to the same if it is carried out once more.
-bool may_repeat(const Args& args);
 
 // Of COPY, after the names of the keys.
 struct CopyWords {

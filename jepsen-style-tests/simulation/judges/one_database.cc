@@ -17,7 +17,7 @@ using check::Asked;
 constexpr std::size_t kCommands = 40;  // of a stretch, then it ends
 constexpr std::int64_t kTimeoutMs = 2000;
 // As far as clocks are apart, and what a command may take.
-constexpr std::int64_t kClockMs = 2 * kCalmClockMs + kAloneMs;
+constexpr std::int64_t kClockMs = 2 * kCalmClockMs + 100;
 
 std::string as_one_server(const RedisReply& reply) {
   if (reply.is_null()) return "nil";
@@ -99,11 +99,6 @@ std::string OneDatabase::answered(const ClientCommandReply& reply) {
 void OneDatabase::check_at_end() {
   std::size_t judged = 0;
   for (const std::vector<Asked>& all : stretches_) {
-    // What took longer may have been made by a node alone, as in a split network.
-    const bool took_long = std::any_of(all.begin(), all.end(), [](const Asked& asked) {
-      return asked.is_known && asked.end_us - asked.start_us >= 1000 * kAloneMs;
-    });
-    if (took_long) continue;
     const check::Order order = check::look_for_order(all, kClockMs);
     judged += order == check::Order::kNotKnown ? 0 : 1;
     if (order != check::Order::kNone) continue;

@@ -199,12 +199,8 @@ void RedisClients::answered_own_set(const Asked& asked, Own& own, const RedisRep
                                                  : now;
   std::vector<std::string> shown = texts_of(reply);
   std::sort(shown.begin(), shown.end());
-  // Its home may have carried it out, and this node after it: then that finds less to do.
-  const bool is_repeated = cluster_.redis_is_whole() && (name == "SADD" || name == "DEL") &&
-                           after_ms(asked.at, kAloneMs) <= cluster_.now();
   const bool is_right = name == "SMEMBERS" ? std::equal(shown.begin(), shown.end(),
                                                         own.members.begin(), own.members.end())
-                        : is_repeated      ? reply.number >= 0 && reply.number <= expected
                                            : reply.number == expected;
   if (!is_right)
     violate_(Check::kCommandSees,

@@ -214,10 +214,13 @@ struct Shard::Impl {
 
 bool Shard::Impl::ask(Asked asked) {
   const std::lock_guard lock(mutex);
-  if (!accepting || queue_load.requests + bulk_load.requests >= options.max_queued_requests ||
+  const bool is_full =
+      queue_load.requests + bulk_load.requests >= options.max_queued_requests ||
       queue_load.bytes + bulk_load.bytes + asked.bytes > options.max_queued_bytes ||
-      held_bytes + asked.bytes > kHeldTimes * options.max_queued_bytes)
-    return false;
+      held_bytes + asked.bytes > kHeldTimes * options.max_queued_bytes;
+  // A connection of a Redis client bounds by itself what it hands over.
+  const auto* command = std::get_if<ClientCommand>(&asked.request);
+  if (!accepting || (is_full && (command == nullptr || command->connection == 0))) return false;
   held_bytes += asked.bytes;
   Load& load = submits_bulk ? bulk_load : queue_load;
   ++load.requests;

@@ -25,6 +25,7 @@ namespace {
 
 // Of one command: the queues of the shards have room for other clients meanwhile.
 constexpr std::size_t kKeysAtOnce = 1000;
+constexpr std::size_t kKeysOfConnection = 16;
 
 bool is_strict(const storage::Bucket& bucket) { return bucket.policy == PolicyKind::kStrict; }
 
@@ -54,6 +55,18 @@ RedisReply check_database(const storage::Bucket& bucket, bool wants_strict) {
 const storage::Bucket& kept_scripts() {
   static const storage::Bucket bucket{PolicyKind::kRedis, "scripts of Redis clients"};
   return bucket;
+}
+
+// Of numbers, or of lists of them; an error goes before all.
+void keep_least(RedisReply& least, RedisReply other) {
+  if (least.is_null() || other.is_error()) {
+    least = std::move(other);
+    return;
+  }
+  if (least.is_error()) return;
+  least.number = std::min(least.number, other.number);
+  for (std::size_t i = 0; i < std::min(least.items.size(), other.items.size()); ++i)
+    keep_least(least.items[i], std::move(other.items[i]));
 }
 
 Instant deadline() { return after_ms(monotonic_now(), kDefaultDeadlineMs); }
@@ -117,7 +130,7 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   if (login_ == nullptr || login_->is_free()) return {};
   const Args& args = command.args;
   if (args[0] == kPublish || args[0] == kHomeOf || args[0] == redis::kConfirmed ||
-      command.database == kept_scripts().name)
+      args[0] == kCountOnDisk || command.database == kept_scripts().name)
     return {};  // about no key of a database
   // These end a move that was permitted when it began.
   if (args[0] == redis::kRemoveReserved || args[0] == redis::kFreeReserved) return {};
@@ -130,11 +143,33 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
                                                  : RedisReply{};
 }
 
-void RedisCalls::submit(Partition partition, const storage::Bucket& database, Args args,
-                        Level level, Done done, std::optional<Instant> until) const {
-  ClientCommand command{
-      0,     partition,       database.name,    std::move(args), until.value_or(deadline()),
-      level, seen(partition), database.is_whole};
+ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& database, Args args,
+                               Level level) const {
+  const Instant now = monotonic_now();
+  const bool is_patient = database.is_whole && !is_strict(database);
+  return {.id = 0,
+          .partition = partition,
+          .database = database.name,
+          .args = std::move(args),
+          .deadline = after_ms(now, is_patient ? kRedisPatienceMs : kDefaultDeadlineMs),
+          .level = level,
+          .after = seen(partition),
+          .is_whole = database.is_whole,
+          .may_be_stale = may_be_stale_,
+          .durability = durability_,
+          .is_patient = is_patient,
+          .wanted_until = after_ms(now, kDefaultDeadlineMs)};
+}
+
+ClientCommand RedisCalls::make(const storage::Bucket& database, Args args) const {
+  const Partition partition = partition_of(database, args.at(1));
+  ClientCommand command = make(partition, database, std::move(args), level_);
+  if (!is_strict(database)) command.connection = connection_;
+  return command;
+}
+
+void RedisCalls::submit(const storage::Bucket& database, ClientCommand command, Done done) const {
+  const Partition partition = command.partition;
   if (RedisReply error = check_rights(command); error.is_error()) return done(std::move(error));
   if (!command.grant.empty())
     done = [this, answer = std::move(done)](RedisReply reply) {
@@ -145,8 +180,11 @@ void RedisCalls::submit(Partition partition, const storage::Bucket& database, Ar
   if (is_strict(database)) {
     if (command.args[0] == kListKeys) return list_strict(database, command, done);
     // A majority has whatever was answered.
-    if (command.args[0] == redis::kConfirmed)
-      return done(RedisReply::of(static_cast<std::int64_t>(ring_.replicas(partition).size() / 2)));
+    const RedisReply others =
+        RedisReply::of(static_cast<std::int64_t>(ring_.replicas(partition).size() / 2));
+    if (command.args[0] == redis::kConfirmed) return done(others);
+    if (command.args[0] == kCountOnDisk)
+      return done(RedisReply::list(RedisReply::Kind::kArray, {RedisReply::of(1), others}));
     command.is_strict = true;
     command.level = Level::kOne;
   }
@@ -183,8 +221,9 @@ void RedisCalls::list_strict(const storage::Bucket& database, const ClientComman
 }
 
 void RedisCalls::run(const storage::Bucket& database, Args args, Done done) const {
-  const Partition partition = partition_of(database, args.at(1));
-  submit(partition, database, std::move(args), level_, std::move(done));
+  ClientCommand command = make(database, std::move(args));
+  command.is_wanted = is_connected_;
+  submit(database, std::move(command), std::move(done));
 }
 
 Partition RedisCalls::partition_of(const storage::Bucket& database, const std::string& key) const {
@@ -214,10 +253,32 @@ void RedisCalls::await(const storage::Bucket& database, Args command, Instant un
 }
 
 void RedisCalls::publish(const std::string& channel, const std::string& payload, Done done) const {
-  submit(ring_.first_partition(0), {}, {kPublish, channel, payload}, Level::kOne, std::move(done));
+  submit({}, make(ring_.first_partition(0), {}, {kPublish, channel, payload}, Level::kOne),
+         std::move(done));
 }
 
 void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until, Done done) const {
+  const auto ask = [](ClientCommand& command, const Clock& dots) {
+    command.args = {redis::kConfirmed, ""};
+    for (const Clock::Run& run : dots.runs()) {
+      command.args.push_back(std::to_string(static_cast<std::int64_t>(run.actor.id)));
+      command.args.push_back(std::to_string(run.last));
+    }
+  };
+  count_written(database, until, ask, std::move(done));
+}
+
+void RedisCalls::count_on_disk(const storage::Bucket& database, Instant until, Done done) const {
+  const auto ask = [](ClientCommand& command, const Clock& dots) {
+    command.args = {kCountOnDisk, ""};
+    command.after = dots;
+  };
+  count_written(database, until, ask, std::move(done));
+}
+
+void RedisCalls::count_written(const storage::Bucket& database, Instant until,
+                               const std::function<void(ClientCommand&, const Clock&)>& ask,
+                               Done done) const {
   std::map<Partition, Wrote> wrote;
   {
     const std::lock_guard lock(mutex_);
@@ -232,23 +293,17 @@ void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until,
   const auto least = std::make_shared<Least>();
   least->missing = wrote.size();
   for (const auto& [partition, each] : wrote) {
-    Args command{redis::kConfirmed, ""};
-    for (const Clock::Run& run : each.dots.runs()) {
-      command.push_back(std::to_string(static_cast<std::int64_t>(run.actor.id)));
-      command.push_back(std::to_string(run.last));
-    }
-    submit(
-        partition, each.database, std::move(command), Level::kOne,
-        [least, done](RedisReply reply) {
-          std::unique_lock lock(least->mutex);
-          const bool is_less = least->reply.is_null() || reply.is_error() ||
-                               (!least->reply.is_error() && reply.number < least->reply.number);
-          if (is_less) least->reply = std::move(reply);
-          if (--least->missing > 0) return;
-          lock.unlock();
-          done(std::move(least->reply));
-        },
-        until);
+    ClientCommand command = make(partition, each.database, {}, Level::kOne);
+    command.deadline = until;
+    command.is_patient = false;
+    ask(command, each.dots);
+    submit(each.database, std::move(command), [least, done](RedisReply reply) {
+      std::unique_lock lock(least->mutex);
+      keep_least(least->reply, std::move(reply));
+      if (--least->missing > 0) return;
+      lock.unlock();
+      done(std::move(least->reply));
+    });
   }
 }
 
@@ -257,10 +312,10 @@ void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until,
 // At QUORUM each node finds what another has just been given. Where that cannot be had, one replica is asked.
 void RedisCalls::run_for_scripts(const Args& args, Done done) const {
   const Partition partition = partition_of(kept_scripts(), args.at(1));
-  submit(partition, kept_scripts(), args, Level::kQuorum,
+  submit(kept_scripts(), make(partition, kept_scripts(), args, Level::kQuorum),
          [this, partition, args, done = std::move(done)](RedisReply reply) {
            if (!reply.is_error()) return done(std::move(reply));
-           submit(partition, kept_scripts(), args, Level::kOne, done);
+           submit(kept_scripts(), make(partition, kept_scripts(), args, Level::kOne), done);
          });
 }
 
@@ -303,13 +358,16 @@ void RedisCalls::run_all(const storage::Bucket& database, std::vector<Args> comm
   run_next(group);
 }
 
+// What has begun goes on without its client: it may have to put something back.
 redis::Runner RedisCalls::runner(const storage::Bucket& database) const {
-  return {
-      .run = [this, database](Args command,
-                              Done done) { run(database, std::move(command), std::move(done)); },
-      .run_all = [this, database](
-                     std::vector<Args> commands,
-                     AllDone done) { run_all(database, std::move(commands), std::move(done)); }};
+  return {.run =
+              [this, database](Args command, Done done) {
+                submit(database, make(database, std::move(command)), std::move(done));
+              },
+          .run_all =
+              [this, database](std::vector<Args> commands, AllDone done) {
+                run_all(database, std::move(commands), std::move(done));
+              }};
 }
 
 void RedisCalls::run_next(const std::shared_ptr<Group>& group) const {
@@ -318,8 +376,11 @@ void RedisCalls::run_next(const std::shared_ptr<Group>& group) const {
   if (first == end) return group->done(std::move(group->replies));
   group->begun = end;
   group->missing = end - first;
-  for (std::size_t i = first; i < end; ++i)
-    run(group->database, std::move(group->commands[i]), [this, group, first, i](RedisReply reply) {
+  for (std::size_t i = first; i < end; ++i) {
+    ClientCommand command = make(group->database, std::move(group->commands[i]));
+    // So many at once are not what a connection has room for.
+    if (end - first > kKeysOfConnection) command.connection = 0;
+    submit(group->database, std::move(command), [this, group, first, i](RedisReply reply) {
       group->replies[i] = std::move(reply);
       if (--group->missing > 0) return;
       const auto rest = group->replies.begin() + static_cast<std::ptrdiff_t>(group->begun);
@@ -330,6 +391,7 @@ void RedisCalls::run_next(const std::shared_ptr<Group>& group) const {
                 reason == rest ? stopping() : failed(RedisFailure::kRefused, reason->text));
       group->done(std::move(group->replies));
     });
+  }
 }
 
 void RedisCalls::list_keys(const storage::Bucket& database, Cursors::Position from,
@@ -339,7 +401,8 @@ void RedisCalls::list_keys(const storage::Bucket& database, Cursors::Position fr
           ? partition_of(database, "")
           : Partition{static_cast<std::uint16_t>(ring_.first_partition(0).value + from.partition)};
   submit(
-      partition, database, {kListKeys, from.after, std::to_string(count)}, Level::kOne,
+      database,
+      make(partition, database, {kListKeys, from.after, std::to_string(count)}, Level::kOne),
       [=, this](RedisReply reply) {
         if (reply.is_error()) return done({}, std::move(reply));
         KeyPage page;
@@ -430,7 +493,16 @@ void RedisCalls::count_all(std::function<void(std::string, RedisReply)> done) co
       [done](RedisReply error) { done("", std::move(error)); });
 }
 
+// Only a home of an older version cannot do it by itself.
 void RedisCalls::clear(const storage::Bucket& database, Done done) const {
+  if (!database.is_whole || is_strict(database)) return clear_by_pages(database, std::move(done));
+  run(database, {redis::kFlush, ""}, [this, database, done = std::move(done)](RedisReply reply) {
+    const bool is_older = reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
+    is_older ? clear_by_pages(database, done) : done(std::move(reply));
+  });
+}
+
+void RedisCalls::clear_by_pages(const storage::Bucket& database, Done done) const {
   const auto cleared = std::make_shared<std::int64_t>(0);  // keys
   each_page(
       database,

@@ -64,6 +64,14 @@ class RedisCalls {
   // How many replicas must know of a command, and tell what they know before it.
   Level level() const { return level_; }
   void set_level(Level level) { level_ = level; }
+  void set_durability(Durability durability) { durability_ = durability; }
+  // READONLY: reads are served by this node's replica as it is.
+  void set_may_be_stale(bool may_be) { may_be_stale_ = may_be; }
+  // The commands of run() then take effect in their order, and are dropped if they wait long and the client goes. `is_connected` outlives it.
+  void set_connection(std::uint64_t id, const std::function<bool()>& is_connected) {
+    connection_ = id;
+    is_connected_ = &is_connected;
+  }
 
   // Finds the database: a bucket of policy redis, or a strict one. If there is none and `creates` is false, `database` is the one that a write
   // would create. It has no keys, so commands that add none can run there. The error is null, or says why there is no database.
@@ -94,6 +102,8 @@ class RedisCalls {
 
   // How many replicas beside the one that took them have all that this client has written; an error: nobody could tell by then.
   void count_confirmed(const storage::Bucket& database, Instant until, Done done) const;
+  // Two numbers: whether the replica that took them has them on its disk, and how many others have.
+  void count_on_disk(const storage::Bucket& database, Instant until, Done done) const;
 
   // Scripts, by their SHA-1, that each node is to know: for a month after they were kept last, and in no database that clients see.
   void keep_script(const std::string& sha1, const std::string& source, Done done) const;
@@ -131,8 +141,15 @@ class RedisCalls {
   struct Group;
   void run_next(const std::shared_ptr<Group>& group) const;
   void await(const storage::Bucket& database, Args command, Instant until, Done done) const;
-  void submit(Partition partition, const storage::Bucket& database, Args args, Level level,
-              Done done, std::optional<Instant> until = {}) const;
+  ClientCommand make(Partition partition, const storage::Bucket& database, Args args,
+                     Level level) const;
+  ClientCommand make(const storage::Bucket& database, Args args) const;  // about the key args[1]
+  void submit(const storage::Bucket& database, ClientCommand command, Done done) const;
+  // The least of the answers to a command about each partition in which the client has written.
+  void count_written(const storage::Bucket& database, Instant until,
+                     const std::function<void(ClientCommand&, const Clock& dots)>& ask,
+                     Done done) const;
+  void clear_by_pages(const storage::Bucket& database, Done done) const;
   RedisReply check_rights(ClientCommand& command) const;  // an error, or null
   // As kListKeys answers it.
   void list_strict(const storage::Bucket& database, const ClientCommand& command,
@@ -152,6 +169,10 @@ class RedisCalls {
   const Buckets& buckets_;
   const DatabaseSet strict_databases_;
   std::atomic<Level> level_;
+  Durability durability_ = Durability::kOs;
+  std::atomic<bool> may_be_stale_{false};
+  std::uint64_t connection_ = 0;
+  const std::function<bool()>* is_connected_ = nullptr;
   const std::atomic<bool>& is_stopping_;
   const RedisLogin* const login_;
   mutable std::mutex mutex_;

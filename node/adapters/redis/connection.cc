@@ -31,6 +31,7 @@ constexpr std::size_t kCommandsAtOnce =
     128;  // so much is started before the size of the answers is looked at
 constexpr std::size_t kMostPushedBytes = 32 * 1024 * 1024;
 constexpr std::chrono::milliseconds kLookForRoomAfter{10};
+constexpr std::chrono::seconds kStuckAfter{10};
 constexpr std::size_t kWriteBytes = 1024 * 1024;  // of answers, after which those to come wait
 
 // A client whose machine has gone without a word is noticed after ten minutes, as by Redis.
@@ -129,41 +130,84 @@ void RedisConnection::hold(std::size_t bytes) {
   access_.room.change(id_, std::exchange(held_, bytes), bytes);
 }
 
+// For more input, with nothing under way.
 void RedisConnection::wait() {
   if (is_ended_) return;
-  if (filter_ != nullptr && filter_->is_over()) return end();
+  if (!ahead_.empty()) {
+    ahead_bytes_ -= ahead_.front().size();
+    incoming_ += ahead_.front();
+    ahead_.pop_front();
+    return boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->go_on(); });
+  }
+  if (has_sent_all_ || (filter_ != nullptr && filter_->is_over())) return end();
+  wants_input_ = true;
+  listen();
+}
+
+void RedisConnection::listen() {
+  if (is_ended_ || is_listening_ || has_sent_all_ || (!wants_input_ && writing_.empty())) return;
+  if (ahead_bytes_ >= (session_->is_known() ? access_.room.most_unread() : kReadBytes))
+    return end_if_stuck();
+  is_listening_ = true;
   if (!access_.room.has_more_for(id_, held_)) {
     const auto timer =
         std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kLookForRoomAfter);
-    return timer->async_wait(
-        [timer, me = shared_from_this()](const boost::system::error_code&) { me->wait(); });
+    return timer->async_wait([timer, me = shared_from_this()](const boost::system::error_code&) {
+      me->is_listening_ = false;
+      me->listen();
+    });
   }
   socket_.async_wait(boost::asio::socket_base::wait_read,
                      [me = shared_from_this()](const boost::system::error_code& error) {
+                       me->is_listening_ = false;
                        error ? me->end() : me->read();
                      });
+}
+
+// No more is read ahead. A client that reads no answers until it has sent everything would wait for ever.
+void RedisConnection::end_if_stuck() {
+  stuck_timer_.expires_after(kStuckAfter);
+  stuck_timer_.async_wait([me = shared_from_this()](const boost::system::error_code& cancelled) {
+    if (cancelled || me->is_ended_ || me->writing_.empty()) return;
+    log::warn(absl::StrCat("closed the connection of Redis client ", me->id_, ": it has sent ",
+                           me->ahead_bytes_ >> 20,
+                           " MiB without reading its answers. Send shorter pipelines, or raise "
+                           "max_pending_bytes"));
+    me->end();
+  });
 }
 
 void RedisConnection::read() {
   if (is_ended_) return;
   thread_local std::array<char, kReadBytes> buffer;
   const ssize_t bytes = recv(socket_.native_handle(), buffer.data(), buffer.size(), 0);
-  if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) return wait();
-  if (bytes <= 0) return end();
-  const std::string_view come(buffer.data(), static_cast<std::size_t>(bytes));
-  const std::size_t before = incoming_.size();
+  if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) return listen();
+  if (bytes < 0 || (bytes == 0 && wants_input_)) return end();
+  has_sent_all_ = bytes == 0;
+  if (has_sent_all_) return;
+  std::string& into = wants_input_ ? incoming_ : ahead_.emplace_back();
+  const std::size_t before = into.size();
+  if (!open({buffer.data(), static_cast<std::size_t>(bytes)}, into)) return end();
+  hold(held_ + into.size() - before);
+  if (std::exchange(wants_input_, false)) return go_on();
+  ahead_bytes_ += into.size();
+  listen();
+}
+
+// False: the client speaks TLS where there is none, and each side would wait for the other.
+bool RedisConnection::open(std::string_view come, std::string& into) {
   if (filter_ != nullptr) {
-    filter_->open(come, incoming_);
-  } else if (std::exchange(has_spoken_, true) || !come.starts_with(tls::kFirstByte)) {
-    incoming_.append(come);
-  } else {  // or each side would wait for the other
-    boost::system::error_code ignored;
-    tls::log_refusal(tls::Port::kRedis, tls::address_of(socket_.remote_endpoint(ignored)),
-                     "it speaks TLS, and this node has no section [tls]");
-    return end();
+    filter_->open(come, into);
+    return true;
   }
-  hold(held_ + incoming_.size() - before);
-  go_on();
+  if (std::exchange(has_spoken_, true) || !come.starts_with(tls::kFirstByte)) {
+    into.append(come);
+    return true;
+  }
+  boost::system::error_code ignored;
+  tls::log_refusal(tls::Port::kRedis, tls::address_of(socket_.remote_endpoint(ignored)),
+                   "it speaks TLS, and this node has no section [tls]");
+  return false;
 }
 
 void RedisConnection::parse() {
@@ -195,7 +239,7 @@ void RedisConnection::go_on() {
   if (is_ended_) return;
   if (next_ == commands_.size()) {
     commands_.clear();
-    hold(incoming_.size() + parser_.bytes());
+    hold(incoming_.size() + parser_.bytes() + ahead_bytes_);
     next_ = 0;
     first_ = 0;
     parse();
@@ -214,11 +258,14 @@ void RedisConnection::start_some() {
         std::exchange(has_waited_, false) || (access_.stood_still && access_.stood_still());
     if (may_have_gone && !is_connected()) return end();
     under_way_ = 1;  // this loop
-    const std::size_t end = std::min(next_ + kCommandsAtOnce, commands_.size());
+    // A node that is busy slows its clients down, so that it need not reject what they send.
+    const bool is_busy = access_.under_way >= access_.max_commands + access_.blocked;
+    const std::size_t end = std::min(next_ + (is_busy ? 1 : kCommandsAtOnce), commands_.size());
     while (next_ < end && !is_last()) {
       if (under_way_ > 1 && session_->must_wait(commands_[next_])) break;
       const std::size_t command = next_++;
       ++under_way_;
+      ++access_.under_way;
       const bool is_alone = session_->must_wait(commands_[command]);
       const auto counted = RedisSession::counted(commands_[command]);
       has_waited_ |= counted.has_value() && counted->waits;
@@ -241,7 +288,6 @@ void RedisConnection::start_some() {
 
 // With nothing under way.
 bool RedisConnection::is_to_write() {
-  session_->settle();
   std::size_t bytes = 0;
   for (std::size_t i = first_; i < next_; ++i) bytes += answers_[i].size();
   // What has been answered does not wait with a command that waits itself: a job that was taken would be lost with its client.
@@ -254,6 +300,7 @@ bool RedisConnection::is_last() const { return session_->is_over() || lost_ != k
 // Programs know what to do when a connection ends: Redis ends it when another server takes over. They do not with an error that
 // Redis does not have.
 void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
+  --access_.under_way;
   if (reply.is_error()) access_.errors.add(reply.text);
   if (reply.is_error() && failure_of(reply) == RedisFailure::kLost) {
     std::size_t first = lost_;
@@ -304,10 +351,12 @@ void RedisConnection::flush() {
                            [me = shared_from_this(), next = std::exchange(after_write_, nullptr)](
                                const boost::system::error_code& error, std::size_t) {
                              std::string().swap(me->writing_);
+                             me->stuck_timer_.cancel();
                              if (error) return me->end();
                              if (next) next();
                              me->flush();
                            });
+  listen();
 }
 
 void RedisConnection::end() {
@@ -317,6 +366,7 @@ void RedisConnection::end() {
   hold(0);
   boost::system::error_code ignored;
   socket_.close(ignored);
+  stuck_timer_.cancel();
   on_end_();
 }
 

@@ -1,7 +1,8 @@
 // One Redis client: what it sends, in; the answers, out, in the same order.
 //
-// All commands that one read has brought are handed over together, share a commit, and are answered by one write. Nothing more is read
-// before that write has been taken, so a client that reads slowly holds no more than one group of answers. A connection that is idle has no
+// All commands that one read has brought are handed over together, share a commit, and are answered by one write. Nothing more is executed
+// before that write has been taken, so a client that reads slowly holds no more than one group of answers. What it sends meanwhile is read
+// ahead, for it may read nothing until it has sent everything. A connection that is idle has no
 // buffer. All clients together hold no more than there is room for (room.h).
 // After the end nothing begins: a command that was under way is finished, and those that came behind it are dropped.
 // Runs on the executor of its socket, one handler at a time.
@@ -9,8 +10,10 @@
 
 #include <atomic>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <functional>
 #include <limits>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,8 +43,11 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   void serve(tls::Begun begun);
   bool is_connected() const;
   void wait();
+  void listen();
+  void end_if_stuck();
   void hold(std::size_t bytes);
   void read();
+  bool open(std::string_view come, std::string& into);
   void parse();
   void go_on();
   void start_some();
@@ -63,7 +69,13 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   bool has_spoken_ = false;
   const std::function<void()> on_end_;
   RespParser parser_;
-  std::string incoming_;  // a command that is not whole yet
+  std::string incoming_;          // a command that is not whole yet
+  std::list<std::string> ahead_;  // what was read behind that
+  std::size_t ahead_bytes_ = 0;
+  bool wants_input_ = false;   // nothing is under way
+  bool is_listening_ = false;  // for the socket, or for room
+  bool has_sent_all_ = false;  // as was found by reading ahead
+  boost::asio::steady_timer stuck_timer_{socket_.get_executor()};
   std::size_t held_ = 0;  // bytes of what was sent and has not been answered
   std::string outgoing_;  // to be written next
   std::string writing_;   // not empty: a write is under way

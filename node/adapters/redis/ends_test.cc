@@ -141,6 +141,7 @@ TEST_F(RedisServerTest, AfterTheEndOfAConnectionNothingBegins) {
 // However many keys there are, only those whose turn it is are still deleted.
 TEST_F(RedisServerTest, WhatHasManyPartsDoesNotKeepTheServerFromStopping) {
   start({.threads = 2});
+  make_spread();
   const int port = server_.port();
   RedisClient client = connect();
   for (int i = 0; i < 10; ++i) {

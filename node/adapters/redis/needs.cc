@@ -55,9 +55,10 @@ bool is_for_any_user(const std::string& name, const std::string& what) {
   if (name == "SCRIPT") return is_among(what, {"LOAD", "EXISTS", "HELP"});
   if (name == "FUNCTION") return is_among(what, {"LIST", "HELP"});
   if (name == "ACL") return is_among(what, {"WHOAMI", "HELP"});
-  return is_among(name, {"AUTH", "COMMAND", "DISCARD", "ECHO", "EXEC", "HELLO", "INFO", "MULTI",
-                         "PING", "PUNSUBSCRIBE", "QUIT", "RESET", "SELECT", "SENTINEL", "TIME",
-                         "UNSUBSCRIBE", "UNWATCH", "WAIT"});
+  return is_among(name, {"AUTH",      "COMMAND", "DISCARD", "ECHO",         "EXEC", "HELLO",
+                         "INFO",      "MULTI",   "PING",    "PUNSUBSCRIBE", "QUIT", "READONLY",
+                         "READWRITE", "RESET",   "SELECT",  "SENTINEL",     "TIME", "UNSUBSCRIBE",
+                         "UNWATCH",   "WAIT",    "WAITAOF"});
 }
 
 }  // namespace
@@ -88,10 +89,10 @@ std::size_t requests_in(const redis::Args& args) {
   if (redis::find_several(args) != nullptr || args[0] == "WATCH" || args[0].starts_with("EVAL"))
     return std::max<std::size_t>(1, redis::keys_in(args).size());
   // Among them all that libraries send to connect.
-  const bool is_free =
-      is_among(args[0], {"AUTH", "CLIENT", "DISCARD", "HELLO", "MULTI", "PING", "PUNSUBSCRIBE",
-                         "QUIT", "RESET", "SELECT", "SENTINEL", "UNSUBSCRIBE", "UNWATCH"}) ||
-      (args[0] == "INFO" && args.size() == 1);
+  const bool is_free = is_among(args[0], {"AUTH", "CLIENT", "DISCARD", "HELLO", "MULTI", "PING",
+                                          "PUNSUBSCRIBE", "QUIT", "READONLY", "READWRITE", "RESET",
+                                          "SELECT", "SENTINEL", "UNSUBSCRIBE", "UNWATCH"}) ||
+                       (args[0] == "INFO" && args.size() == 1);
   return is_free ? 0 : 1;
 }
 

@@ -234,6 +234,65 @@ TEST_F(SmallSteps, LargeKeysAreMovedAndPutTogetherPieceByPiece) {
             ":101|*1|$3|a:1|:101|:101|:101|");
 }
 
+TEST_F(SmallQueue, PipelinesAreSlowedDownAndNotRejected) {
+  start({.max_commands = 5});
+  std::string pipeline;
+  for (int i = 0; i < 500; ++i) pipeline += "INCR n|";
+  RedisClient first = connect();
+  RedisClient second = connect();
+  first.start(pipeline + "GET other");
+  second.start(pipeline + "GET other");
+  EXPECT_EQ((first.answer() + second.answer()).find("TRYAGAIN"), std::string::npos);
+  EXPECT_EQ(first.ask("GET n"), "$4|1000|");
+}
+
+TEST_F(RedisServerTest, APipelineMayBeSentWholeBeforeAnythingIsRead) {
+  start();
+  RedisClient client = connect();
+  const std::string page(200'000, 'x');
+  ASSERT_EQ(ask(client, "SET page " + page), "+OK|");
+  std::string pipeline;
+  for (int i = 0; i < 100; ++i) pipeline += command("GET page");
+  for (int i = 0; i < 100; ++i) pipeline += command(absl::StrCat("SET page", i, " ", page));
+  client.send(pipeline);
+  client.end_sending();
+  EXPECT_EQ(client.read_to_end().size(), 100 * (page.size() + 11) + 100 * 5);
+}
+
+TEST_F(RedisServerTest, AClientThatNeverReadsIsDisconnectedAtTheLimit) {
+  start({.max_held_bytes = 1 << 20});
+  RedisClient client = connect();
+  const std::string echo = command("ECHO " + std::string(200'000, 'x'));
+  const auto send_much = [&] {
+    for (int i = 0; i < 1000; ++i) client.send(echo);
+  };
+  EXPECT_THROW(send_much(), boost::system::system_error);
+  EXPECT_EQ(connect().ask("ECHO a"), "$1|a|");
+}
+
+TEST_F(RedisServerTest, AClientWaitsForTheDisk) {
+  start();
+  RedisClient client = connect();
+  EXPECT_EQ(client.ask("SET k v|WAITAOF 1 0 0|WAITAOF 1 1 20"), "+OK|*2|:1|:0|*2|:1|:0|");
+  EXPECT_THAT(client.ask("WAITAOF 2 0 0"), StartsWith("-ERR value is out of range"));
+  node_.engine().syncs().hold();
+  EXPECT_EQ(client.ask("SET k w|WAITAOF 1 0 20"), "+OK|*2|:0|:0|");
+  node_.engine().syncs().open();
+}
+
+TEST_F(RedisServerTest, WithDurabilityDiskAWriteIsAnsweredAfterTheSync) {
+  start({.durability = Durability::kDisk});
+  RedisClient client = connect();
+  RedisClient other = connect();
+  EXPECT_EQ(client.ask("SET k v"), "+OK|");
+  node_.engine().syncs().hold();
+  client.start("SET k w");
+  node_.engine().syncs().await_waiting();
+  EXPECT_THAT(other.ask("INFO commandstats"), testing::HasSubstr("cmdstat_set:calls=1,"));
+  node_.engine().syncs().open();
+  EXPECT_EQ(client.answer(), "+OK|");
+}
+
 TEST_F(SmallSteps, LargeStreamsAreReadPieceByPiece) {
   start();
   RedisClient client = connect();

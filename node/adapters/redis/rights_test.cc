@@ -48,7 +48,8 @@ constexpr std::array<std::array<const char*, 2>, 5> kAboutNoKey = {{
     {"w=redis0/mine",
      "ACL WHOAMI; AUTH default x; CLIENT LIST; CLIENT SETNAME x; COMMAND COUNT; CONFIG GET save; "
      "DISCARD; ECHO x; EXEC; FUNCTION LIST; HELLO; INFO; MULTI; PING; PUNSUBSCRIBE; QUIT; RESET; "
-     "SCRIPT LOAD return; SELECT 1; SENTINEL MASTERS; TIME; UNSUBSCRIBE; UNWATCH; WAIT 0 1"},
+     "SCRIPT LOAD return; SELECT 1; SENTINEL MASTERS; TIME; UNSUBSCRIBE; UNWATCH; WAIT 0 1; "
+     "WAITAOF 0 0 1; READONLY; READWRITE"},
     {"r=redis0",
      "DBSIZE; INFO keyspace; KEYS mine*; PSUBSCRIBE x*; PUBSUB CHANNELS; RANDOMKEY; SCAN 0; "
      "SUBSCRIBE x; EVAL return(redis.call(ARGV[1])) 0 DBSIZE"},

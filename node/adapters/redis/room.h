@@ -12,6 +12,8 @@ namespace kv {
 class RedisRoom {
  public:
   void set_limit(std::size_t bytes) { limit_ = bytes; }
+  // What one client may send before it reads its answers.
+  std::size_t most_unread() const { return 4 * limit_; }
 
   // `client`, which is not 0, held so many bytes, and now holds so many.
   void change(std::uint64_t client, std::size_t before, std::size_t now) {
@@ -28,7 +30,7 @@ class RedisRoom {
  private:
   static constexpr std::size_t kAlways = 64 * 1024;  // of each client
 
-  std::atomic<std::size_t> limit_{SIZE_MAX};
+  std::atomic<std::size_t> limit_{SIZE_MAX / 4};
   std::atomic<std::size_t> held_{0};
   std::atomic<std::uint64_t> favoured_{0};  // 0: nobody
 };

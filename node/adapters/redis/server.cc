@@ -151,7 +151,9 @@ absl::Status RedisServer::start(Options options) {
   impl_->access.guard = options.guard;
   impl_->access.version = options.version;
   impl_->access.max_clients = options.max_clients;
+  impl_->access.max_commands = options.max_commands;
   impl_->access.level = options.level;
+  impl_->access.durability = options.durability;
   impl_->access.is_member = options.is_member;
   impl_->access.address_of = options.address_of;
   impl_->access.room.set_limit(options.max_held_bytes);

@@ -31,7 +31,8 @@ class RedisServer {
     std::function<bool()> stood_still{};
     DatabaseSet strict_databases{};
     std::size_t max_clients = 10'000;
-    int lowest_socket = 0;  // for clients; who gets none from there on is refused, too
+    std::size_t max_commands = 5'000;  // as in RedisAccess
+    int lowest_socket = 0;             // for clients; who gets none from there on is refused, too
     std::size_t threads = 1;
     tls::Setup* tls = nullptr;     // outlives it
     auth::Guard* guard = nullptr;  // likewise; none: there are no users

@@ -29,7 +29,7 @@ RedisReply unknown_command(const RedisSession::Args& args) {
   return RedisReply::error(std::move(text));
 }
 
-// For one step of one node: each part of it has to be carried out by itself.
+// To be sent to the node that executes it, or for an older one: each part of it has to be carried out by itself.
 bool is_too_large(const RedisReply& reply) {
   return reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
 }
@@ -59,6 +59,8 @@ const std::vector<RedisSession::Own>& RedisSession::own_commands() {
         {"ACL", -2, &S::acl},
         {"SELECT", 2, &S::select},
         {"CLIENT", -2, &S::client},
+        {"READONLY", 1, &S::read_only},
+        {"READWRITE", 1, &S::read_only},
         {"RESET", 1, &S::reset},
         {"QUIT", -1, &S::quit},
         {"MULTI", 1, &S::multi},
@@ -93,6 +95,7 @@ const std::vector<RedisSession::Own>& RedisSession::own_commands() {
         {"FLUSHALL", -1, &S::flushall, true},
         {"MOVE", 3, &S::move, true},
         {"WAIT", 3, &S::wait, true},
+        {"WAITAOF", 4, &S::wait, true},
     };
     for (const redis::SeveralKeys& each : redis::several_keys())
       all.push_back({each.name, each.arity, each.waits ? &S::block : &S::several, true});
@@ -148,14 +151,7 @@ bool RedisSession::must_wait(const Args& args) {
   const Meaning meaning = meaning_of(absl::AsciiStrToUpper(args[0]));
   if (!meaning.is_about_one_key(args.size()) || queued_.has_value()) return true;
   // Strict keys are decided at different nodes: who frees a lock must not overtake its own writes.
-  if (is_strict_ || !is_open()) return true;
-  if (held_up_.empty()) return false;
-  const bool may_follow = calls_.level() == Level::kOne && goes_home(*meaning.about_key, args);
-  return !may_follow && held_up_.contains(args[1]);
-}
-
-bool RedisSession::goes_home(const redis::Command& command, const Args& args) const {
-  return redis::goes_home(redis::use_of(command, args), is_whole_);
+  return is_strict_ || !is_open();
 }
 
 void RedisSession::execute(Args args, Instant now, Done done) {
@@ -206,8 +202,6 @@ void RedisSession::run(Args args, const Done& done) {
     if (RedisReply error = login_->check_command(args, database_); error.is_error())
       return done(std::move(error));
   if (!is_about_key && !own->needs_database) return (this->*own->run)(args, done);
-  if (is_about_key && (calls_.level() != Level::kOne || goes_home(*meaning.about_key, args)))
-    held_up_.insert(args[1]);
   if (is_about_key && is_open() && !is_executing_)
     return calls_.run(database(), std::move(args), done);
   const bool creates = creates_database(args);
@@ -255,7 +249,7 @@ void RedisSession::with_database(const Done& done, bool creates, std::function<v
               });
 }
 
-// In a whole database one replica carries it out, unless it is too large. Else each part of it goes to a replica of its key.
+// In a whole database one replica carries it out, unless it cannot be sent there. Else each part of it goes to a replica of its key.
 void RedisSession::several(const Args& args, const Done& done) {
   if (may_name_database(args)) return copy(args, done);
   const storage::Bucket database = this->database();
@@ -428,10 +422,16 @@ RedisReply RedisSession::set_replies(const Args& args) {
   return skips || is_off ? no_answer() : RedisReply::ok();
 }
 
+void RedisSession::read_only(const Args& args, const Done& done) {
+  calls_.set_may_be_stale(args[0] == "READONLY");
+  done(RedisReply::ok());
+}
+
 void RedisSession::reset(const Args&, const Done& done) {
   is_silent_ = false;
   unsubscribe_all();
   calls_.set_level(access_.level);
+  calls_.set_may_be_stale(false);
   name_.clear();
   protocol_ = 2;
   login_->log_out();

@@ -40,10 +40,11 @@ struct RedisAccess {
   Cursors cursors{};
   Queues queues{};  // of consumers, by their group
   RedisRoom room{};
-  auth::Guard* guard = nullptr;         // null: there are no users
-  std::string password{};               // of redis_password_file; empty: none
-  std::string version{};                // of the node
-  Level level = Level::kOne;            // of clients that choose none
+  auth::Guard* guard = nullptr;  // null: there are no users
+  std::string password{};        // of redis_password_file; empty: none
+  std::string version{};         // of the node
+  Level level = Level::kOne;     // of clients that choose none
+  Durability durability = Durability::kOs;
   std::function<bool()> stood_still{};  // just now; none: it never did
   std::function<bool()> is_member{};    // of the cluster: else the node serves no keys
   // Where a node listens for Redis clients, "host:port", by its name; "": this one. Empty: it is not known.
@@ -51,10 +52,12 @@ struct RedisAccess {
   std::function<void(std::chrono::milliseconds, std::function<void()>)> after{};  // calls back then
   Instant started{};
   std::size_t max_clients = 0;
+  std::size_t max_commands = 0;  // under way; beyond that, each client has one at a time
   RedisClientList client_list{};
-  std::atomic<std::uint64_t> clients{0};   // connected
-  std::atomic<std::uint64_t> blocked{0};   // of those: they wait with BLPOP or the like
-  std::atomic<std::uint64_t> commands{0};  // since the start
+  std::atomic<std::uint64_t> clients{0};    // connected
+  std::atomic<std::uint64_t> blocked{0};    // of those: they wait with BLPOP or the like
+  std::atomic<std::uint64_t> under_way{0};  // commands, those of blocked clients too
+  std::atomic<std::uint64_t> commands{0};   // since the start
   ErrorCounts errors{};
   CommandCounts counts{command_names_of_clients()};
   std::atomic<bool> is_stopping{false};  // what has many parts ends before it is done
@@ -82,6 +85,8 @@ class RedisSession {
         id_(id),
         link_(std::move(link)),
         info_(link_.info) {
+    calls_.set_durability(access.durability);
+    calls_.set_connection(id, link_.is_connected);
     info_->user = [login = login_] { return login->name(); };
     access_.client_list.add(info_);
   }
@@ -90,9 +95,8 @@ class RedisSession {
   // Calls back once, on any thread. The next command may come before that only if must_wait() allows.
   void execute(Args args, Instant now, Done done);
 
-  // Whether the command has to wait until all before it have been answered. Those of one key may follow each other, since their replica
-  // takes them in that order; but one that is carried out here must not overtake one that another node decides, nor one that asks others
-  // first. To be asked before each execute().
+  // Whether the command has to wait until all before it have been answered. Those about one key may follow each other, since the shard
+  // of their partition keeps their order. To be asked before each execute().
   bool must_wait(const Args& args);
   // Whether its answer may take as long as the client wants to wait.
   static bool may_block(const Args& args);
@@ -102,8 +106,6 @@ class RedisSession {
     bool waits = false;
   };
   static std::optional<Counted> counted(const Args& args);
-  // All have been answered.
-  void settle() { held_up_.clear(); }
 
   int protocol() const { return protocol_; }
   bool is_known() const { return login_->is_known(); }
@@ -140,7 +142,6 @@ class RedisSession {
   static Meaning meaning_of(std::string_view name);
   friend const std::vector<std::string_view>& command_names_of_clients();
 
-  bool goes_home(const redis::Command& command, const Args& args) const;  // node/redis/several.h
   void run(Args args, const Done& done);
   // `creates`: as in RedisCalls::open. A database that does not exist is never open.
   void with_database(const Done& done, bool creates, std::function<void()> then);
@@ -160,6 +161,7 @@ class RedisSession {
   RedisReply level(const Args& args);
   RedisReply set_replies(const Args& args);
   void set_name(std::string name);
+  void read_only(const Args& args, const Done& done);
   void reset(const Args& args, const Done& done);
   void quit(const Args& args, const Done& done);
   void multi(const Args& args, const Done& done);
@@ -245,7 +247,7 @@ class RedisSession {
   void move(const Args& args, const Done& done);
   void block(const Args& args,
              const Done& done);  // those that wait for something to take (session_blocked.cc)
-  void wait(const Args& args, const Done& done);  // for other replicas
+  void wait(const Args& args, const Done& done);  // for other replicas, or for disks
 
   // About all keys (session_keyspace.cc).
   void scan(const Args& args, const Done& done);
@@ -281,8 +283,6 @@ class RedisSession {
   std::mutex subscribing_;
   std::set<std::string> channels_;  // subscribed to
   std::set<std::string> patterns_;  // likewise
-  std::set<std::string>
-      held_up_;  // keys of commands under way that may take longer than later ones
 };
 
 }  // namespace kv

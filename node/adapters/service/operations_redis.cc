@@ -79,6 +79,7 @@ ClientCommand Operations::to_command(const storage::Bucket& bucket, Command args
   const Partition partition = ring_.partition_of(storage::placement_of(all), bucket.n);
   ClientCommand command{0, partition, bucket.name, std::move(args), deadline, to_level(level)};
   command.is_whole = bucket.is_whole;
+  command.may_be_stale = command.level == Level::kOne;
   if (session.has_value())
     if (const auto needs = session->needs.find(partition); needs != session->needs.end())
       command.after = needs->second;
@@ -90,8 +91,9 @@ void Operations::get_string(const storage::Bucket& bucket, const v1::GetRequest&
   const auto session =
       checked_session(request.has_session(), request.session(), ring_.all_partitions());
   if (!session.ok()) return done({}, not_applied(session.status()));
-  const ClientCommand end =
+  ClientCommand end =
       to_command(bucket, {"PEXPIRETIME", request.key()}, v1::LEVEL_ONE, deadline, *session);
+  end.may_be_stale = to_level(request.level()) == Level::kOne;
   submit_command(shards_,
                  to_command(bucket, {"GET", request.key()}, request.level(), deadline, *session),
                  [done, this, end, session = request.session()](const ClientCommandReply& reply) {
@@ -165,16 +167,19 @@ void Operations::change_by_command(const storage::Bucket& bucket, const Request&
   if (!args.ok()) return done({}, not_applied(args.status()));
   ClientCommand command = to_command(bucket, *std::move(args), request.level(), deadline, *session);
   const Partition partition = command.partition;
-  const auto acks =
+  command.durability = to_durability(request.durability());
+  // An older node does not count them, and answers once the level is met.
+  const auto at_least =
       static_cast<std::uint32_t>(needed(command.level, ring_.replicas(partition).size()));
   submit_command(shards_, std::move(command),
-                 [done, this, acks, partition,
+                 [done, this, at_least, partition,
                   session = *std::move(session)](const ClientCommandReply& reply) {
                    if (reply.reply.is_error()) return done({}, to_failure(reply.reply));
                    if (reply.reply.is_null())
                      return done(
                          {},
                          not_applied(absl::AlreadyExistsError("the key has a value; not applied")));
+                   const std::uint32_t acks = reply.acks > 0 ? reply.acks : at_least;
                    v1::WriteResponse response;
                    if (session.has_value())
                      response.set_session(session_after_write(

@@ -1,4 +1,4 @@
-// Has a command carried out at its level: above ONE the key's replicas are asked first what they know.
+// Hands a command to the shard of its partition, or answers that the queue is full.
 #pragma once
 
 #include <functional>

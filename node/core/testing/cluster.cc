@@ -291,7 +291,8 @@ std::string Cluster::stored_by_redis(const std::string& key) const {
 }
 
 std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
-                               std::int64_t timeout_ms, Level level, Clock after) {
+                               std::int64_t timeout_ms, Level level, Clock after,
+                               const CommandOptions& options) {
   const std::uint64_t id = next_request_++;
   if (!nodes_[node].up) return id;
   const Partition partition = home_of_redis(args.at(1));
@@ -304,12 +305,11 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
                         level,
                         std::move(after),
                         options_.redis_is_whole};
-  if (level == Level::kOne) {
-    deliver(node, shard, std::move(command));
-    return id;
-  }
-  deliver(node, shard, query_before(command));
-  queried_.emplace(id, Queried{node, nodes_[node].incarnation, std::move(command)});
+  command.connection = options.connection;
+  command.may_be_stale = options.may_be_stale;
+  command.durability = options.durability;
+  command.is_patient = options.is_patient;
+  deliver(node, shard, std::move(command));
   return id;
 }
 
@@ -331,25 +331,6 @@ RedisReply Cluster::strict_command_now(std::size_t node, std::vector<std::string
   return std::get<ClientCommandReply>(replies_.at(id)).reply;
 }
 
-// As a node's server for Redis clients does it. True: the command goes on.
-bool Cluster::carry_on(const ClientReply& reply) {
-  const auto* known = std::get_if<ClientReadReply>(&reply);
-  if (known == nullptr) return false;
-  auto found = queried_.extract(known->id);
-  if (found.empty()) return false;
-  Queried& queried = found.mapped();
-  ClientCommand command = std::move(queried.command);
-  if (known->code != absl::StatusCode::kOk) {
-    answer(ClientCommandReply{command.id, too_few_know(*known)});
-    return true;
-  }
-  command.after = known->session;
-  const std::size_t shard = command.partition.value % nodes_[queried.node].shards.size();
-  if (nodes_[queried.node].incarnation == queried.incarnation)
-    deliver(queried.node, shard, std::move(command));
-  return true;
-}
-
 RedisReply Cluster::command_now(std::size_t node, std::vector<std::string> args, Level level) {
   return answer_now(node, std::move(args), level, {}).reply;
 }
@@ -364,7 +345,6 @@ ClientCommandReply Cluster::answer_now(std::size_t node, std::vector<std::string
 }
 
 void Cluster::answer(ClientReply reply) {
-  if (!queried_.empty() && carry_on(reply)) return;
   const std::uint64_t id = std::visit([](const auto& r) { return r.id; }, reply);
   note(absl::StrCat("reply ", id));
   answered_.resize(std::max<std::size_t>(answered_.size(), id + 1));

@@ -73,6 +73,13 @@ struct WriteOptions {
   bool adds = false;
 };
 
+struct CommandOptions {  // as in ClientCommand
+  std::uint64_t connection = 0;
+  bool may_be_stale = false;
+  Durability durability = Durability::kOs;
+  bool is_patient = false;
+};
+
 // What becomes of a node's disk when the node dies.
 enum class Disk {
   kKept,          // only the process died
@@ -141,8 +148,8 @@ class Cluster {
 
   // A command of a Redis client, in capital letters, on its key in the database redis0. `after`: what the client has seen.
   std::uint64_t command(std::size_t node, std::vector<std::string> args,
-                        std::int64_t timeout_ms = 1000, Level level = Level::kOne,
-                        Clock after = {});
+                        std::int64_t timeout_ms = 1000, Level level = Level::kOne, Clock after = {},
+                        const CommandOptions& options = {});
   // On a key whose name begins with "strict:".
   std::uint64_t strict_command(std::size_t node, std::vector<std::string> args,
                                std::int64_t timeout_ms = 1000);
@@ -370,7 +377,6 @@ class Cluster {
   Identity identity(std::size_t node) const;
   void make_cores(std::size_t node, bool keep_actors, bool is_same_disk);
   void answer(ClientReply reply);
-  bool carry_on(const ClientReply& reply);
   Link& link(std::size_t a, std::size_t b) {
     return links_[std::min(a, b) * nodes_.size() + std::max(a, b)];
   }
@@ -413,12 +419,6 @@ class Cluster {
   std::uint64_t next_request_ = 1;
   std::vector<bool> answered_;                    // by id
   std::map<std::uint64_t, ClientReply> replies_;  // that are kept
-  struct Queried {                                // a command that comes after what a query tells
-    std::size_t node;
-    std::uint64_t incarnation;
-    ClientCommand command;
-  };
-  std::map<std::uint64_t, Queried> queried_;
   std::uint64_t trace_ = 0;
   std::uint64_t messages_sent_ = 0;
   std::uint64_t bytes_sent_ = 0;

@@ -1,0 +1,111 @@
+#include "node/coordinator/command_lanes.h"
+
+#include <algorithm>
+
+#include "node/base/simulation.h"
+
+namespace kv {
+
+CommandLanes::Key CommandLanes::key_of(const CommandTask& task) {
+  std::uint64_t connection = task.command.connection;
+  if (KV_PLANTED(kPipelineOvertakes)) connection = 0;
+  return {connection, task.command.partition, connection == 0 ? task.number : 0};
+}
+
+CommandLanes::Way CommandLanes::way_of_new(CommandTask& task) const {
+  const auto it = lanes_.find(key_of(task));
+  if (it == lanes_.end()) return {};
+  const Lane& lane = it->second;
+  if (!lane.waiting.empty() || lane.is_broken) return {Way::Kind::kBusy};
+  if (!lane.seen.empty()) task.command.after.join(lane.seen);
+  return lane.way;
+}
+
+// The time that a command spends behind others of its own connection does not count against it.
+void CommandLanes::offer(Lane& lane, CommandTask& task, Instant now) {
+  if (!lane.seen.empty()) task.command.after.join(lane.seen);
+  if (task.command.connection == 0 || task.number <= lane.offered) return;
+  task.command.deadline = after_us(task.command.deadline, elapsed_us(task.came_at, now));
+  task.came_at = now;
+  if (lane.away == 0) lane.offered = task.number;
+}
+
+void CommandLanes::come_back(Lane& lane, CommandTask& task) {
+  task.is_away = false;
+  if (--lane.away == 0) lane.way = {};
+}
+
+void CommandLanes::wait(CommandTask task) {
+  const Key key = key_of(task);
+  Lane& lane = lanes_[key];
+  if (task.is_away) {
+    lane.way = {Way::Kind::kBusy};
+    come_back(lane, task);
+  }
+  // Its own time runs from now on.
+  if (lane.waiting.empty() && lane.away == 0) lane.offered = std::max(lane.offered, task.number);
+  lane.is_used = true;
+  const std::uint64_t number = task.number;
+  lane.waiting.emplace(number, std::move(task));
+  ++waiting_;
+  ready_.insert(key);
+}
+
+void CommandLanes::leave(CommandTask& task, Way way) {
+  Lane& lane = lanes_[key_of(task)];
+  if (!std::exchange(task.is_away, true)) ++lane.away;
+  lane.offered = std::max(lane.offered, task.number);
+  lane.way = way;
+  lane.is_used = true;
+}
+
+void CommandLanes::hold_back(const CommandTask& task) {
+  lanes_.at(key_of(task)).way = {Way::Kind::kBusy};
+}
+
+bool CommandLanes::is_behind_waiting(const CommandTask& task) const {
+  const Lane& lane = lanes_.at(key_of(task));
+  return !lane.waiting.empty() && lane.waiting.begin()->first < task.number;
+}
+
+void CommandLanes::end(CommandTask& task, End how, Dot wrote) {
+  if (!task.is_away) return;
+  const Key key = key_of(task);
+  Lane& lane = lanes_.at(key);
+  come_back(lane, task);
+  lane.is_used = true;
+  if (how != End::kNoEffect) lane.passed = std::max(lane.passed, task.number);
+  lane.is_broken |= how == End::kLost;
+  if (wrote.counter > 0) lane.seen.add_run({wrote.actor, 1, wrote.counter});
+  if (!lane.waiting.empty() || std::get<0>(key) == 0) ready_.insert(key);
+}
+
+CommandTask* CommandLanes::find(const Key& key, std::uint64_t number) {
+  const auto lane = lanes_.find(key);
+  if (lane == lanes_.end()) return nullptr;
+  const auto it = lane->second.waiting.find(number);
+  return it == lane->second.waiting.end() ? nullptr : &it->second;
+}
+
+void CommandLanes::look_at_all() {
+  if (waiting_ == 0) return;
+  for (auto& [key, lane] : lanes_) {
+    if (lane.waiting.empty()) continue;
+    lane.waiting.begin()->second.not_before = {};
+    ready_.insert(key);
+  }
+}
+
+void CommandLanes::sweep(Instant now) {
+  constexpr std::int64_t kIdleMs = 1000;
+  if (now < next_sweep_) return;
+  next_sweep_ = after_ms(now, kIdleMs);
+  for (auto it = lanes_.begin(); it != lanes_.end();) {
+    Lane& lane = it->second;
+    const bool is_idle =
+        !std::exchange(lane.is_used, false) && lane.waiting.empty() && lane.away == 0;
+    it = is_idle ? lanes_.erase(it) : std::next(it);
+  }
+}
+
+}  // namespace kv

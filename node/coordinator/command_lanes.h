@@ -1,0 +1,112 @@
+// Keeps the commands of each client connection in their order, at the node where they come in.
+//
+// A lane is the commands of one connection about one partition. A command waits in its lane until it can leave without overtaking an earlier
+// one: when none is away any more, or when it goes the same way as those that are. One that is rejected elsewhere comes back to its place.
+// A command without a connection has a lane of its own.
+// Not thread-safe: one shard owns it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "node/coordinator/command_task.h"
+
+namespace kv {
+
+class CommandLanes {
+ public:
+  // Where the commands of a lane are that have left it.
+  struct Way {
+    enum class Kind : std::uint8_t {
+      kFree,     // none has
+      kTo,       // at `node`, which executes another one after `request`
+      kInGroup,  // in a group of reads that still takes others
+      kBusy,     // nothing may follow them
+    };
+    Kind kind = Kind::kFree;
+    NodeIndex node{};
+    std::uint64_t request = 0;
+  };
+  using Key = std::tuple<std::uint64_t, Partition, std::uint64_t>;
+  static Key key_of(const CommandTask& task);
+
+  // Of a command that has just come: kBusy if others wait.
+  Way way_of_new(CommandTask& task) const;
+
+  void wait(CommandTask task);  // also if it comes back
+  void leave(CommandTask& task, Way way);
+  void hold_back(const CommandTask& task);  // it is away: no other is to follow it any more
+  bool is_behind_waiting(const CommandTask& task) const;  // an earlier one has come back
+
+  enum class End : std::uint8_t { kNoEffect, kExecuted, kLost };
+  // `wrote`: at another node; later commands have to see it.
+  void end(CommandTask& task, End how, Dot wrote = {});
+
+  CommandTask* find(const Key& key, std::uint64_t number);  // among those that wait; or null
+  void look_at(const Key& key) { ready_.insert(key); }
+  void look_at_all();
+
+  // Offers the first command of each lane in which something has changed, or whose time has come. `start` takes it and returns true, or
+  // leaves it waiting. `drop` gets those that can no longer be executed in their order.
+  template <typename Start, typename Drop>
+  void advance(Instant now, Start start, Drop drop);
+
+  Instant next_deadline() const { return due_.empty() ? kNever : due_.begin()->first; }
+  std::size_t waiting() const { return waiting_; }
+  void sweep(Instant now);  // forgets lanes that have been idle for a while
+
+ private:
+  struct Lane {
+    std::map<std::uint64_t, CommandTask> waiting;  // by number
+    std::size_t away = 0;
+    Way way;
+    std::uint64_t passed = 0;   // the latest command that has taken effect, or may have
+    std::uint64_t offered = 0;  // the latest that has been the first
+    bool is_broken = false;     // the outcome of one is unknown, so its connection ends
+    bool is_used = true;        // since the last sweep
+    Clock seen;
+  };
+  static void come_back(Lane& lane, CommandTask& task);
+  static void offer(Lane& lane, CommandTask& task, Instant now);
+
+  // An idle lane stays for a moment: its connection may have handed over a command before it had the answer to the one before.
+  std::map<Key, Lane> lanes_;
+  std::set<Key> ready_;
+  std::set<std::pair<Instant, Key>> due_;
+  std::size_t waiting_ = 0;
+  Instant next_sweep_{};
+};
+
+template <typename Start, typename Drop>
+void CommandLanes::advance(Instant now, Start start, Drop drop) {
+  while (!due_.empty() && due_.begin()->first <= now)
+    ready_.insert(due_.extract(due_.begin()).value().second);
+  while (!ready_.empty()) {
+    const Key key = ready_.extract(ready_.begin()).value();
+    const auto it = lanes_.find(key);
+    if (it == lanes_.end()) continue;
+    Lane& lane = it->second;
+    while (!lane.waiting.empty()) {
+      CommandTask& task = lane.waiting.begin()->second;
+      if (lane.is_broken || task.number < lane.passed) {
+        drop(task);
+      } else {
+        if (task.is_querying || lane.way.kind == Way::Kind::kBusy) break;
+        offer(lane, task, now);
+        if (task.not_before > now || !start(task, lane.way)) {
+          if (task.not_before > now) due_.emplace(task.not_before, key);
+          break;
+        }
+      }
+      lane.waiting.erase(lane.waiting.begin());
+      --waiting_;
+    }
+    if (std::get<0>(key) == 0 && lane.waiting.empty() && lane.away == 0) lanes_.erase(it);
+  }
+}
+
+}  // namespace kv

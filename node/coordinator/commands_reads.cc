@@ -1,0 +1,160 @@
+// Reads of a whole database at a replica that is not its home.
+//
+// The home's clock, asked for after the reads have come, names every write that was acknowledged before them. They are served at the moment
+// when this replica has all of it and no later write of the home: a later one may be a part of a command, or have overtaken another.
+#include <algorithm>
+
+#include "node/base/simulation.h"
+#include "node/coordinator/command_traits.h"
+#include "node/coordinator/commands.h"
+#include "node/redis/several.h"
+
+namespace kv {
+namespace {
+
+constexpr std::int64_t kClockWithinMs = 1000;
+// What the home has sent before its clock is here by then, unless this replica lags.
+constexpr std::int64_t kInStepUs = 5'000;
+constexpr std::int64_t kLagsMs = 50;
+
+bool has_later(const Clock& here, const Clock& home, Actor actor) {
+  const std::uint64_t last = home.base(actor);
+  return std::any_of(here.runs().begin(), here.runs().end(),
+                     [&](const Clock::Run& run) { return run.actor == actor && run.last > last; });
+}
+
+}  // namespace
+
+bool Commands::may_join_group(const Step& step, const Task& task, NodeIndex home) const {
+  const Partition partition = task.command.partition;
+  if (task.writes || task.must_be_sent || !task.command.is_whole ||
+      redis::use_of(task.command.args) != redis::Use::kReads ||
+      task.command.args.front() == kCountOnDisk)
+    return false;
+  const auto lags = lags_until_.find(partition);
+  return (lags == lags_until_.end() || lags->second <= step.now.mono) &&
+         homes_.known(partition) == home && may_read_here(partition);
+}
+
+void Commands::join_group(Task task) {
+  lanes_.leave(task, {Way::Kind::kInGroup});
+  ReadGroup& group = gathering_[task.command.partition];
+  group.partition = task.command.partition;
+  group.tasks.push_back(std::move(task));
+  ++grouped_;
+}
+
+// At the end of a turn.
+void Commands::ask_for_clocks(Step& step) {
+  for (auto& [partition, group] : std::exchange(gathering_, {})) {
+    for (const Task& task : group.tasks) lanes_.hold_back(task);
+    const std::optional<NodeIndex> home = homes_.known(partition);
+    if (!home.has_value() || *home == neighbours_.self) {
+      give_up(step, group);
+      continue;
+    }
+    group.home = *home;
+    group.until = after_ms(step.now.mono, kClockWithinMs);
+    for (const Task& task : group.tasks) group.until = std::min(group.until, task.command.deadline);
+    group.until = std::max(group.until, after_ms(step.now.mono, 1));
+    const std::uint64_t request = peer_requests_.next();
+    step.effects.send(*home, partition,
+                      CommandRequest{.request = request,
+                                     .database = "",
+                                     .args = {kReadClock, ""},
+                                     .timeout_ms = kClockWithinMs,
+                                     .is_whole = true,
+                                     .is_passed_on = true,  // only the home itself is to answer
+                                     .needs_home = true});
+    asked_.emplace(request, std::move(group));
+  }
+}
+
+// At the home. In the midst of a command its clock names no state that a client may see.
+void Commands::tell_clock(Step& step, Task& task) {
+  if (is_writing_parts(task.command.partition))
+    return answer(step, task, unavailable("a command is executed in parts"));
+  const Replica& here = replicas_.at(task.command.partition);
+  task.wrote = {here.actor(), here.clock().base(here.actor())};
+  answer(step, task, RedisReply::of(step.now.wall.ms), 0, here.clock());
+}
+
+bool Commands::on_clock(Step& step, NodeIndex from, CommandReply& reply) {
+  const auto it = asked_.find(reply.request);
+  if (it == asked_.end()) return false;
+  ReadGroup& group = it->second;
+  if (group.home != from || group.clock.has_value()) return true;
+  group.is_spoiled |= reply.reply.is_error();
+  group.clock = std::move(reply.has);
+  group.actor = reply.wrote.actor;
+  group.wall = WallMs{reply.reply.number};
+  group.until = std::min(group.until, after_us(step.now.mono, kInStepUs));
+  ++with_clock_;
+  serve_reads(step);
+  return true;
+}
+
+void Commands::on_page(Partition partition) {
+  for (auto& [request, group] : asked_) group.is_spoiled |= group.partition == partition;
+}
+
+void Commands::serve_reads(Step& step) {
+  if (asked_.empty()) return;
+  if (with_clock_ > 0) look_whether_awake(step);
+  const std::size_t before = asked_.size();
+  for (auto it = asked_.begin(); it != asked_.end();) {
+    if (!serve(step, it->second)) {
+      ++it;
+      continue;
+    }
+    with_clock_ -= it->second.clock.has_value() ? 1U : 0U;
+    it = asked_.erase(it);
+  }
+  if (asked_.size() < before) advance_lanes(step);
+}
+
+// False: the group goes on waiting.
+bool Commands::serve(Step& step, ReadGroup& group) {
+  const bool is_late = group.until <= step.now.mono;
+  if (!group.clock.has_value() && !is_late && !group.is_spoiled) return false;
+  bool can_serve = group.clock.has_value() && !group.is_spoiled && may_read_here(group.partition) &&
+                   homes_.known(group.partition) == group.home;
+  if (can_serve) {
+    const Clock& here = replicas_.at(group.partition).clock();
+    bool is_ahead = has_later(here, *group.clock, group.actor);
+    if (KV_PLANTED(kReadAheadOfClock)) is_ahead = false;
+    bool has_all = here.covers(*group.clock);
+    if (KV_PLANTED(kReadSkipsPrimary)) has_all = true;
+    if (!is_ahead && !has_all && !is_late) return false;
+    can_serve = has_all && !is_ahead;
+  }
+  if (!can_serve) {
+    give_up(step, group);
+    return true;
+  }
+  KV_MARK(kReadAfterClock);
+  grouped_ -= group.tasks.size();
+  // A key that has expired since may have been given more time.
+  const WallMs wall = std::exchange(step.now.wall, group.wall);
+  for (Task& task : group.tasks) {
+    // A read that takes several turns would see what comes in between.
+    if (!lanes_.is_behind_waiting(task) &&
+        replicas_.at(group.partition).clock().covers(task.command.after) &&
+        carry_out(step, task, false))
+      continue;
+    task.progress = {};
+    task.must_be_sent = true;
+    lanes_.wait(std::move(task));
+  }
+  step.now.wall = wall;
+  return true;
+}
+
+void Commands::give_up(Step& step, ReadGroup& group) {
+  KV_MARK(kReadSentHome);
+  lags_until_[group.partition] = after_ms(step.now.mono, kLagsMs);
+  grouped_ -= group.tasks.size();
+  for (Task& task : group.tasks) lanes_.wait(std::move(task));
+}
+
+}  // namespace kv

@@ -1,0 +1,282 @@
+// A whole database behaves like one server while its home is slow, hands over or is replaced, and while replicas lag.
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "node/core/testing/cluster.h"
+#include "node/messages/redis_failure.h"
+#include "node/redis/several.h"
+#include "node/redis/testing/say.h"
+
+namespace kv {
+namespace {
+
+class OneServer : public testing::Test, public sim::Observer {
+ protected:
+  using Words = std::vector<std::string>;
+  using Ids = std::vector<std::uint64_t>;
+
+  OneServer() : cluster_(options(), this) {
+    cluster_.run_for(3000);
+    ask(0, "SET first 1");
+    cluster_.run_for(100);
+    home_ = home_by(0);
+    for (const NodeIndex node : cluster_.ring().replicas(cluster_.home_of_redis("k")))
+      if (node.value != home_) others_.push_back(node.value);
+  }
+  static sim::ClusterOptions options() {
+    sim::ClusterOptions options;
+    options.redis_is_whole = true;
+    options.partitions = 1;
+    options.core.orders.leaves_at_once = 16;
+    options.core.replication.page.dots = 20;
+    return options;
+  }
+
+  bool on_reply(const ClientReply& reply) override {
+    const auto* command = std::get_if<ClientCommandReply>(&reply);
+    if (command != nullptr) replies_.emplace(command->id, *command);
+    return command != nullptr;
+  }
+
+  // Commands of one connection, separated by "|", without waiting for answers.
+  Ids send(std::size_t node, const std::string& pipeline, Level level = Level::kOne,
+           sim::CommandOptions how = {}) {
+    how.connection = ++connections_;
+    how.is_patient = true;
+    Ids ids;
+    for (const auto line : absl::StrSplit(pipeline, '|')) {
+      Words args = absl::StrSplit(line, ' ');
+      ids.push_back(cluster_.command(node, std::move(args), kRedisPatienceMs, level, {}, how));
+    }
+    return ids;
+  }
+  std::string answers(const Ids& ids) {
+    Words all;
+    for (const std::uint64_t id : ids) {
+      if (!cluster_.run_until([&] { return replies_.contains(id); }, 60'000)) return "no answer";
+      const RedisReply& reply = replies_.at(id).reply;
+      const bool is_lost = reply.is_error() && failure_of(reply) == RedisFailure::kLost;
+      all.push_back(is_lost ? "lost" : redis::say(reply));
+    }
+    return absl::StrJoin(all, "|");
+  }
+  std::string ask(std::size_t node, const std::string& pipeline, Level level = Level::kOne) {
+    return answers(send(node, pipeline, level));
+  }
+  std::size_t home_by(std::size_t node) {
+    const std::uint64_t id = cluster_.command(node, {kHomeOf, "k"});
+    answers({id});
+    return static_cast<std::size_t>(replies_.at(id).reply.text.back() - '1');
+  }
+  static std::string numbered(const std::string& command, int count,
+                              const std::string& after = "") {
+    std::string all = command;
+    for (int i = 0; i < count; ++i) absl::StrAppend(&all, " m", i, after);
+    return all;
+  }
+  // What brings writes from there to there waits for unclog().
+  void hold_writes(std::size_t from, std::size_t to) {
+    cluster_.hold(from, to, [](const Message& message) {
+      return std::holds_alternative<Delta>(message.body) ||
+             std::holds_alternative<SyncPage>(message.body);
+    });
+  }
+
+  std::map<std::uint64_t, ClientCommandReply> replies_;
+  std::uint64_t connections_ = 0;
+  std::size_t home_ = 0;
+  std::vector<std::size_t> others_;  // in the order in which they would follow it
+  sim::Cluster cluster_;
+};
+
+TEST_F(OneServer, APipelineKeepsItsOrderWhileTheHomeIsSlow) {
+  for (const Level level : {Level::kOne, Level::kQuorum})
+    for (const std::int64_t pause_ms : {0, 300, 1400, 1900}) {
+      cluster_.pause(home_, pause_ms);
+      EXPECT_EQ(ask(others_[0], "SET k 5|GET k|INCR k|DEL k|GET k|HSET k f v|HLEN k|DEL k", level),
+                "OK|\"5\"|6|1|nil|1|1|1")
+          << pause_ms;
+      EXPECT_EQ(ask(others_[1], "EXISTS k"), "0");
+    }
+}
+
+TEST_F(OneServer, APipelineKeepsItsOrderWhenMessagesOvertakeEachOther) {
+  cluster_.set_faults({.repeated_permille = 100, .reordered = true, .max_delay_us = 3000});
+  for (int round = 0; round < 30; ++round)
+    EXPECT_EQ(ask(round % 3U, "GET k|APPEND k a|APPEND k b|GET k|APPEND k c|GET k|DEL k"),
+              "nil|1|2|\"ab\"|3|\"abc\"|1");
+}
+
+TEST_F(OneServer, AWriteDoesNotOvertakeAReadThatTakesLong) {
+  ask(home_, numbered("SADD large", 200));
+  for (std::size_t node = 0; node < 3; ++node) {
+    const Ids ids = send(node, "SET k v|SMEMBERS large|GET k|DEL k");
+    answers(ids);
+    EXPECT_EQ(replies_.at(ids[1]).reply.items.size(), 200U);
+    EXPECT_EQ(answers({ids[2], ids[3]}), "\"v\"|1");
+  }
+}
+
+TEST_F(OneServer, AReadSeesWhatWasAcknowledgedAtAnotherNodeUnlessItMayBeStale) {
+  const std::size_t lagging = others_[1];
+  const Ids served = send(lagging, "GET first");
+  EXPECT_EQ(answers(served), "\"1\"");
+  EXPECT_FALSE(replies_.at(served[0]).is_elsewhere) << "a replica that is in step serves it";
+  hold_writes(home_, lagging);
+  hold_writes(others_[0], lagging);
+  EXPECT_EQ(ask(others_[0], "SET k v|DEL first"), "OK|1");
+  EXPECT_EQ(ask(lagging, "GET k|GET first"), "\"v\"|nil");
+  EXPECT_EQ(answers(send(lagging, "GET k", Level::kOne, {.may_be_stale = true})), "nil");
+}
+
+TEST_F(OneServer, ANodeThatReturnsShowsNothingOld) {
+  for (const sim::Disk disk : {sim::Disk::kKept, sim::Disk::kUnsyncedLost})
+    for (const std::size_t away : {others_[0], home_}) {
+      const std::size_t stays = others_[1];
+      EXPECT_EQ(ask(stays, "SET k old"), "OK");
+      cluster_.run_for(1500);
+      cluster_.crash(away, disk);
+      cluster_.run_for(1500);
+      EXPECT_EQ(ask(stays, "DEL k"), "1");
+      cluster_.restart(away, disk == sim::Disk::kKept);
+      EXPECT_EQ(ask(away, "GET k"), "nil");
+      cluster_.run_for(3000);
+    }
+}
+
+TEST_F(OneServer, AHomeThatStoodStillServesNoReadBeforeItHasAsked) {
+  EXPECT_EQ(ask(home_, "SET k old"), "OK");
+  cluster_.pause(home_, 5000);
+  cluster_.isolate(home_);
+  cluster_.run_for(3000);
+  EXPECT_EQ(ask(others_[0], "SET k new"), "OK");
+  const Ids read = send(home_, "GET k");
+  cluster_.run_for(2200);
+  cluster_.heal_all();
+  EXPECT_EQ(answers(read), "\"new\"");
+}
+
+TEST_F(OneServer, EachSideOfAPartitionServes) {
+  cluster_.isolate(others_[0]);
+  cluster_.run_for(3000);
+  EXPECT_EQ(ask(others_[0], "GET first|INCR a"), "\"1\"|1");
+  EXPECT_EQ(ask(others_[1], "GET first|INCR b"), "\"1\"|1");
+}
+
+TEST_F(OneServer, TheNextHomeWaitsForWhatConnectedReplicasHoldHoweverLongItTakes) {
+  const std::size_t next = others_[0];
+  hold_writes(home_, next);
+  hold_writes(others_[1], next);
+  EXPECT_EQ(ask(home_, "INCRBY n 100", Level::kQuorum), "100");
+  cluster_.crash(home_, sim::Disk::kKept);
+  cluster_.run_for(100);
+  const Ids ids = send(others_[1], "INCR n");
+  cluster_.run_for(8000);
+  EXPECT_FALSE(replies_.contains(ids[0]));
+  cluster_.unclog(others_[1], next);
+  EXPECT_EQ(answers(ids), "101");
+}
+
+TEST_F(OneServer, TheNextHomeDoesNotWaitForAReplicaThatHasGone) {
+  const std::size_t next = others_[0];
+  hold_writes(home_, next);
+  hold_writes(others_[1], next);
+  EXPECT_EQ(ask(home_, "SET k v", Level::kQuorum), "OK");
+  cluster_.crash(home_, sim::Disk::kKept);
+  cluster_.run_for(100);
+  const Ids ids = send(next, "INCR n");
+  cluster_.run_for(1000);
+  cluster_.crash(others_[1], sim::Disk::kKept);
+  EXPECT_EQ(answers(ids), "1");
+}
+
+TEST_F(OneServer, AReplicaThatIsFarBehindLeavesTheLeadToTheOneThatHasMost) {
+  const std::size_t behind = others_[0];
+  hold_writes(home_, behind);
+  hold_writes(others_[1], behind);
+  EXPECT_EQ(ask(home_, numbered("SADD many", 1100) + "|INCRBY n 100", Level::kQuorum), "1100|100");
+  cluster_.crash(home_, sim::Disk::kKept);
+  cluster_.run_for(100);
+  EXPECT_EQ(ask(behind, "INCR n|GET n"), "101|\"101\"");
+  EXPECT_EQ(home_by(behind), others_[1]);
+}
+
+TEST_F(OneServer, NoNodeShowsAPartOfACommand) {
+  const std::vector<std::pair<std::string, std::string>> commands = {
+      {"RENAME new live", "SCARD live"},
+      {"SUNIONSTORE live new", "SCARD live"},
+      {"SORT new BY nosort STORE list", "LLEN list"},
+      {numbered("MSET", 100, " v"), "EXISTS m0 m99"},
+      {absl::StrCat(redis::kFlush, " "), "EXISTS live new m0 m99"}};
+  for (const auto& [command, look] : commands) {
+    ask(home_, "DEL live|SADD live old|" + numbered("SADD new", 200));
+    const std::string before = ask(home_, look);
+    const Ids ids = send(others_[0], command);
+    Ids looks;
+    for (int i = 0; i < 30; ++i) {
+      for (std::size_t node = 0; node < 3; ++node) looks.push_back(send(node, look)[0]);
+      cluster_.run_for(1);
+    }
+    EXPECT_FALSE(answers(ids).starts_with("T")) << command;
+    const std::string after = ask(home_, look);
+    EXPECT_NE(before, after) << command;
+    for (const std::uint64_t id : looks) {
+      const std::string seen = answers({id});
+      ASSERT_TRUE(seen == before || seen == after) << command << ": " << seen;
+    }
+  }
+}
+
+TEST_F(OneServer, AHomeThatStopsFinishesWhatItHasBegun) {
+  ask(home_, numbered("SADD new", 600));
+  const Ids renamed = send(others_[1], "RENAME new live");
+  ASSERT_TRUE(cluster_.run_until(
+      [&] {
+        const auto all = cluster_.objects(home_, cluster_.home_of_redis("live"));
+        const auto first = all.lower_bound(cluster_.stored_by_redis("live"));
+        return first != all.end() && first->first.starts_with(cluster_.stored_by_redis("live"));
+      },
+      1000));
+  ASSERT_FALSE(replies_.contains(renamed[0]));
+  const std::uint64_t left = cluster_.command(home_, {kLeave, "k"}, 30'000);
+  cluster_.run_for(1);
+  const Ids counted = send(others_[0], "SCARD live|EXISTS new");
+  answers({left});
+  cluster_.run_for(5);
+  cluster_.crash(home_, sim::Disk::kKept);
+  EXPECT_EQ(answers(renamed), "OK");
+  EXPECT_EQ(answers(counted), "600|0");
+}
+
+TEST_F(OneServer, AnAnswerThatWasLostEndsItsConnectionSoonAndAReadIsAskedAgain) {
+  cluster_.block(home_, others_[0], true);
+  const Ids write = send(others_[0], "INCR n");
+  const Ids read = send(others_[0], "GET first");
+  cluster_.run_for(1500);
+  cluster_.block(home_, others_[0], false);
+  cluster_.run_for(1500);
+  EXPECT_TRUE(replies_.contains(write[0]));
+  EXPECT_EQ(answers(write), "lost");
+  EXPECT_EQ(answers(read), "\"1\"");
+  EXPECT_EQ(ask(others_[0], "GET n"), "\"1\"");
+}
+
+TEST_F(OneServer, AWriteForTheDiskSurvivesALossOfPowerEverywhere) {
+  for (std::size_t node = 0; node < 3; ++node) cluster_.set_sync_time(node, 50'000);
+  for (int round = 1; round <= 6; ++round) {
+    const Level level = round % 2 == 0 ? Level::kOne : Level::kAll;
+    const Ids ids = send(round % 3U, "INCR n", level, {.durability = Durability::kDisk});
+    EXPECT_EQ(answers(ids), absl::StrCat(round));
+    EXPECT_EQ(replies_.at(ids[0]).acks, level == Level::kOne ? 1U : 3U);
+    for (std::size_t node = 0; node < 3; ++node) cluster_.crash(node, sim::Disk::kUnsyncedLost);
+    for (std::size_t node = 0; node < 3; ++node) cluster_.restart(node, false);
+    cluster_.run_for(4000);
+  }
+}
+
+}  // namespace
+}  // namespace kv
