@@ -44,7 +44,9 @@ class Guard {
     while (reap()) {
       take_orders();
       const Time now = client::since_boot();
-      if (!is_ending_ && (command_ == 0 || !has_kv_ || now >= until_ - task_.grace)) begin_end(now);
+      const bool is_lock_ending = !has_kv_ || now >= until_ - task_.grace;
+      const bool has_lingered = command_ == 0 && now >= lingers_until_;
+      if (!is_ending_ && (is_lock_ending || has_lingered)) begin_end(now, is_lock_ending);
       if (now >= until_) signal_all(SIGKILL);  // again and again: one may just have been started
       wait(until_ - now - (is_ending_ ? Time(0) : task_.grace));
     }
@@ -88,6 +90,7 @@ class Guard {
       if (ended != command_) continue;
       report_.code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
       command_ = 0;
+      lingers_until_ = client::since_boot() + task_.linger;
     }
   }
 
@@ -98,13 +101,21 @@ class Guard {
       if (size < 0 && errno == EAGAIN) return;
       has_kv_ = size > 0;
       if (!is_ending_) until_ = std::max(until_, Time(order.until_ms));
-      if (order.signal != 0 && command_ != 0) ::kill(command_, static_cast<int>(order.signal));
+      if (order.signal != 0) pass_on(static_cast<int>(order.signal));
     }
   }
 
-  void begin_end(Time now) {
+  void pass_on(int number) {
+    if (command_ != 0)
+      ::kill(command_, number);
+    else if (number != SIGUSR1 && number != SIGUSR2)
+      lingers_until_ = {};
+  }
+
+  void begin_end(Time now, bool is_lock_ending) {
     is_ending_ = true;
-    if (command_ != 0) report_.end = GuardReport::End::kByGuard;
+    if (is_lock_ending) report_.end = GuardReport::End::kByGuard;
+    report_.has_ended_others = command_ == 0;
     if (now >= until_) return;
     until_ = std::min(until_, now + task_.grace);
     signal_all(SIGTERM);
@@ -129,6 +140,7 @@ class Guard {
 
   const GuardTask& task_;
   Time until_;
+  Time lingers_until_{};
   pid_t command_ = 0;  // 0: it has ended
   int ended_ = -1;     // readable when a child has
   bool has_kv_ = true;

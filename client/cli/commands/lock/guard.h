@@ -22,16 +22,18 @@ struct GuardOrder {
 struct GuardReport {
   enum class End : int { kByItself, kByGuard, kNotStarted };
   End end = End::kByItself;
-  int code = 0;  // as a shell says it; with kNotStarted, errno
+  int code = 0;                   // as a shell says it; with kNotStarted, errno
+  bool has_ended_others = false;  // processes that the command left behind outlasted `linger`
 };
 
 struct GuardTask {
   int socket = -1;
   char* const* arguments = nullptr;
   char* const* environment = nullptr;
-  sigset_t blocked{};                 // for the command
-  std::chrono::milliseconds until{};  // when SIGKILL comes, unless an order names a later time
-  std::chrono::milliseconds grace{};  // SIGTERM comes so much before it
+  sigset_t blocked{};                  // for the command
+  std::chrono::milliseconds until{};   // when SIGKILL comes, unless an order names a later time
+  std::chrono::milliseconds grace{};   // SIGTERM comes so much before it
+  std::chrono::milliseconds linger{};  // for what the command leaves behind to end by itself
 };
 
 // In a new process, with all signals blocked.

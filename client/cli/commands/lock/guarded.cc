@@ -103,7 +103,8 @@ std::optional<GuardReport> await_report(const client::Lock& lock) {
 }  // namespace
 
 std::optional<GuardReport> run_guarded(std::vector<std::string> command, const client::Lock& lock,
-                                       std::chrono::milliseconds grace) {
+                                       std::chrono::milliseconds grace,
+                                       std::chrono::milliseconds linger) {
   if (!lock.is_held()) return GuardReport{.end = GuardReport::End::kByGuard};
   std::vector<std::string> environment = environment_with_fence(lock.fence());
   const std::vector<char*> argv = for_exec(command);
@@ -116,7 +117,8 @@ std::optional<GuardReport> run_guarded(std::vector<std::string> command, const c
                                    .arguments = argv.data(),
                                    .environment = envp.data(),
                                    .until = held_until(lock),
-                                   .grace = grace});
+                                   .grace = grace,
+                                   .linger = linger});
   std::optional<GuardReport> told = GuardReport{GuardReport::End::kNotStarted, errno};
   ::close(sockets[1]);
   if (guard > 0) told = await_report(lock);

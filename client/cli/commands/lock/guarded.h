@@ -13,6 +13,7 @@ namespace kv::cli {
 
 // Passes signals on to it meanwhile. None: the guard was killed, and the command's children may still run.
 std::optional<GuardReport> run_guarded(std::vector<std::string> command, const client::Lock& lock,
-                                       std::chrono::milliseconds grace);
+                                       std::chrono::milliseconds grace,
+                                       std::chrono::milliseconds linger);
 
 }  // namespace kv::cli

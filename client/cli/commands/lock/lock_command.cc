@@ -21,6 +21,7 @@ class LockCommand : public ClientCommand {
     flags.list("COMMAND", command_, "After --: a program and its arguments");
     flags.duration("--ttl", ttl_, "For how long a holder that died keeps it, 1s to 24h [30s]");
     flags.duration("--wait", wait_, "For how long to wait if another has it; 0s: not [for ever]");
+    flags.duration("--linger", linger_, "How long to wait for what COMMAND leaves running [10s]");
   }
 
   absl::Status check(const Options& options) override {
@@ -45,7 +46,7 @@ class LockCommand : public ClientCommand {
     console.out.flush();
     constexpr std::chrono::milliseconds kLongestGrace{10'000};
     const std::optional<GuardReport> told =
-        run_guarded(command_, **lock, std::min(ttl_ / 5, kLongestGrace));
+        run_guarded(command_, **lock, std::min(ttl_ / 5, kLongestGrace), linger_);
     if (told.has_value()) return finish(*told, (*lock)->release(), options, console);
     // So that the next holder waits for the time to live.
     if (console.is_process) static_cast<void>(lock.value().release());
@@ -94,6 +95,11 @@ class LockCommand : public ClientCommand {
     if (is_lost)
       return lost(absl::StrCat("the command has ended with exit code ", told.code, ", but ", why),
                   options, console);
+    if (told.has_ended_others)
+      console.err << remark_line(
+          "the command left processes running, and kv terminated them: their output may be "
+          "incomplete. To wait longer for them: --linger",
+          options.output);
     if (unreleased.has_value())
       console.err << remark_line("the lock stays until its time is over: " + why, options.output);
     return foreign_code(told.code);
@@ -108,6 +114,7 @@ class LockCommand : public ClientCommand {
   std::vector<std::string> command_;
   std::chrono::milliseconds ttl_{30'000};
   std::chrono::milliseconds wait_ = client::kWaitForever;
+  std::chrono::milliseconds linger_{10'000};
 };
 
 }  // namespace
@@ -124,8 +131,11 @@ holder. What it writes to should refuse smaller ones: docs/strict.md.
 
 If the lock cannot be renewed, somebody changes its key, or kv is killed or
 stopped, COMMAND and all that it has started get SIGTERM. A fifth of --ttl later
-(at most 10s), and before the lock's time is over, they get SIGKILL. Processes
-that COMMAND leaves behind are ended in the same way.
+(at most 10s), and before the lock's time is over, they get SIGKILL.
+
+When COMMAND exits, kv keeps the lock until the processes that it leaves running
+have exited too, such as a gzip that still writes its output. After --linger kv
+terminates them in the same way, and says so.
 
 COMMAND has the terminal and the standard input and output of kv. Signals to kv
 (HUP, INT, QUIT, TERM, USR1, USR2) are passed on to it.
