@@ -70,6 +70,53 @@ TEST(Ends, ABusyNodeThatWasPausedForFourSecondsServesOn) {
   }
 }
 
+// Each level of gsub has a buffer of 8 KiB on the stack.
+TEST(Ends, ScriptsAndMergeFunctionsHaveTheirStackWhateverTheUlimit) {
+  DirectCluster cluster({.nodes = 1, .with_redis = true});
+  cluster.stop("n1");
+  Command command = cluster.command("n1");
+  command.argv.insert(command.argv.begin(),
+                      {"/bin/bash", "-c", "ulimit -s 256; exec \"$@\"", "bash"});
+  Process node(command);
+  ASSERT_TRUE(eventually([&] { return !cluster.status_of("n1").is_null(); }));
+  const std::string deep = "local function deep() return (string.gsub('x', '.', deep)) end ";
+  EXPECT_THAT(run({.argv = {"redis-cli", "-u", "redis://" + cluster.node("n1").redis, "EVAL",
+                            deep + "return deep()", "0"}})
+                  .out,
+              HasSubstr("stack overflow"));
+  const std::string merge = cluster.dir() / "deep.lua";
+  write_file(merge,
+             "local function deep() table.sort({1, 2}, deep) end "
+             "function merge(a, b) return deep() end");
+  EXPECT_THAT(cluster.kv()({"bucket", "create", "b", "--policy", "custom", "--merge", merge}).err,
+              HasSubstr("stack overflow"));
+  node.signal(SIGTERM);
+  EXPECT_EQ(node.wait().value().code, 0);
+}
+
+TEST(Ends, KvLockWaitsForWhatItsCommandLeavesRunning) {
+  const DirectCluster cluster({.nodes = 1});
+  ASSERT_EQ(cluster.kv()({"bucket", "create", "locks", "--policy", "strict"}).code, 0);
+  const std::string go = cluster.dir() / "go";
+  // The child speaks once its parent is gone, and ends when the test lets it.
+  Process job(cluster.kv().command(
+      {"lock", "job", "--linger", "1h", "--", "sh", "-c",
+       "(while kill -0 $$; do sleep 0.05; done; echo alone; "
+       "until [ -e \"$0\" ]; do sleep 0.05; done; echo done) 2>/dev/null & exit 3",
+       go}));
+  ASSERT_TRUE(eventually([&] { return job.out() == "alone\n"; })) << job.err();
+  EXPECT_EQ(cluster.kv()({"lock", "job", "--wait", "0s", "--", "true"}).code, 8) << "it is held";
+  write_file(go, "");
+  const Result whole = job.wait().value();
+  EXPECT_EQ(whole.code, 3);
+  EXPECT_EQ(whole.out, "alone\ndone\n");
+  EXPECT_EQ(whole.err, "");
+  const Result cut =
+      cluster.kv()({"lock", "job", "--linger", "50ms", "--", "sh", "-c", "sleep 200 &"});
+  EXPECT_EQ(cut.code, 0);
+  EXPECT_THAT(cut.err, AllOf(HasSubstr("kv terminated them"), HasSubstr("--linger")));
+}
+
 // Some clients wait, some listen, and half of them leave in that moment.
 TEST(Ends, ANodeThatIsStoppedAmongBusyClientsEndsInOrder) {
   DirectCluster cluster({.with_redis = true});

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <ctime>
 
+#include "node/adapters/asio/thread_stacks.h"
 #include "node/adapters/lua/sandbox.h"
 #include "node/base/check.h"
 

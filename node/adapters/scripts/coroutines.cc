@@ -34,6 +34,7 @@ int resume_with(lua_State* lua, lua_State* coroutine, int arguments) {
   {
     const State::Within within(State::of(lua), coroutine);
     lua_xmove(lua, coroutine, arguments);
+    lua_setlevel(lua, coroutine);  // they share one C stack, and so its limit of nested calls
     code = lua_resume(coroutine, arguments);
   }
   State::of(lua).charge(1);  // what a bound has ended goes on ending

@@ -364,6 +364,16 @@ TEST_F(RedisScript, HasCoroutines) {
               HasSubstr("attempt to yield across metamethod/C-call boundary"));
 }
 
+TEST_F(RedisScript, CoroutinesShareTheLimitOfNestedCalls) {
+  const std::string nested =
+      "local function deep(n, f) if n == 0 then return f() end "
+      "local ok, why = pcall(deep, n - 1, f) if not ok then error(why, 0) end end "
+      "local function go(c) if c > 0 then deep(80, function() coroutine.wrap(go)(c - 1) end) end "
+      "end go(tonumber(ARGV[1])) return 1";
+  EXPECT_EQ(run(nested, {"2"}), "1");
+  EXPECT_THAT(run(nested, {"3"}), HasSubstr("C stack overflow"));
+}
+
 TEST_F(RedisScript, LoadsWhatAFunctionGives) {
   EXPECT_EQ(
       run("local t = {'return ', '5'} return load(function() return table.remove(t, 1) end)()"),

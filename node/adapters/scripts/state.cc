@@ -8,6 +8,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "node/adapters/asio/thread_stacks.h"
 #include "node/base/check.h"
 #include "node/base/rng.h"
 
