@@ -243,6 +243,30 @@ TEST(Backup, OlderBackupsOfRedisKeysComeBack) {
   EXPECT_EQ(redis(cluster, "SMEMBERS set"), "x\n");
 }
 
+TEST(Backup, AHyperLogLogKeepsBothSidesOfAPartition) {
+  DirectCluster from({.nodes = 3, .name = "from", .with_redis = true});
+  ASSERT_EQ(from.kv()({"bucket", "create", "redis0", "--policy", "redis"}).code, 0);
+  redis(from, "SET first 1");
+  from.await_nothing_owed();
+  const auto add = [&](const std::string& elements, const std::string& id) {
+    EXPECT_TRUE(eventually([&] {
+      redis(from, "PFADD seen " + elements, id);
+      return redis(from, "PFCOUNT seen", id) == "3\n";
+    }));
+  };
+  from.stop("n3");
+  add("a b c", "n1");
+  for (const char* id : {"n1", "n2"}) from.stop(id);
+  from.start("n3");
+  add("x y z", "n3");
+  for (const char* id : {"n1", "n2"}) from.start(id);
+  from.await_nothing_owed();
+  ASSERT_EQ(redis(from, "PFCOUNT seen"), "6\n");
+  const DirectCluster to({.nodes = 1, .name = "to", .with_redis = true});
+  ASSERT_EQ(to.kv()({"import", "-"}, from.kv()({"export", "--all"}).out).code, 0);
+  EXPECT_EQ(redis(to, "PFCOUNT seen"), "6\n");
+}
+
 // Two of three machines are lost. The third has every key.
 TEST(Backup, TheLastNodeSavesEverythingAtLevelOne) {
   DirectCluster cluster({.nodes = 3, .with_redis = true});

@@ -7,6 +7,7 @@
 
 #include "node/base/check.h"
 #include "node/coordinator/join_answers.h"
+#include "node/redis/leaves.h"
 #include "node/storage/collections.h"
 
 namespace kv {
@@ -21,6 +22,18 @@ std::size_t bytes_of(const ReadItem& item) {
   std::size_t bytes = item.key.size();
   for (const Version& version : item.versions) bytes += version.value ? version.value->size() : 0;
   return bytes;
+}
+
+// A string of Redis clients is shown as they see it.
+ReadItem to_scan_item(std::string_view key, Joined joined, const Policy& policy, WallMs now) {
+  std::vector<Version> concurrent;
+  if (joined.object.versions.size() > 1 && storage::is_string(key))
+    concurrent = joined.object.versions;
+  ReadItem item = to_read_item(std::string(key), std::move(joined), policy, now);
+  if (concurrent.empty()) return item;
+  for (Version& shown : item.versions)
+    if (shown.value.has_value()) shown.value = redis::merged_string(*shown.value, concurrent);
+  return item;
 }
 
 }  // namespace
@@ -49,7 +62,7 @@ void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadRep
     const Policy& policy = storage::policy_of(key);
     Joined joined = join_answers(replicas, policy, now);
     reply.agreed &= joined.agreed;
-    ReadItem item = to_read_item(std::string(key), std::move(joined), policy, now);
+    ReadItem item = to_scan_item(key, std::move(joined), policy, now);
     if (has_value(item)) reply.items.push_back(std::move(item));
   }
   reply.more = horizon.has_value();

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/redis/arguments.h"
+#include "node/redis/hyperloglog.h"
 #include "node/redis/names.h"
 
 namespace kv::redis {
@@ -38,6 +39,16 @@ Place score_place(std::string member) {
 }
 Place element_place(std::string position) {
   return {{field_of(storage::kListField), std::move(position)}};
+}
+
+std::string merged_string(std::string latest, const std::vector<Version>& concurrent) {
+  bool is_sound = true;
+  auto all = HyperLogLog::of(latest, is_sound);
+  if (!all.has_value()) return latest;
+  for (const Version& version : concurrent)
+    if (const auto other = HyperLogLog::of(version.value.value_or(""), is_sound); other.has_value())
+      all->join(*other);
+  return all->to_text();
 }
 
 std::optional<std::string> joined(std::optional<std::string> set,

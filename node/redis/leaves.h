@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "node/storage/database.h"
 
@@ -24,6 +25,9 @@ storage::Leaf register_leaf(char field);  // of the key itself
 storage::Leaf member_leaf(const std::string& member);
 storage::Leaf name_leaf(const std::string& stored);  // of a name that is stored by a shorter one
 std::string field_of(char kind);                     // which the paths of such leaves begin with
+
+// What is shown of strings that nodes have set concurrently: the latest, or the union of HyperLogLogs.
+std::string merged_string(std::string latest, const std::vector<Version>& concurrent);
 
 // What was set and what was added since, as one value. A text takes no additions: they were made by who had not seen it.
 std::optional<std::string> joined(std::optional<std::string> set,

@@ -38,6 +38,7 @@ std::string ordered_prefix(std::string_view key, char kind) {
 
 bool is_expiry(std::string_view storage_key) { return is_register(storage_key, kExpiryField); }
 bool is_timed(std::string_view storage_key) { return is_register(storage_key, kTimedField); }
+bool is_string(std::string_view storage_key) { return is_register(storage_key, kStringField); }
 bool is_end(std::string_view storage_key) { return is_register(storage_key, kEndField); }
 
 bool is_of_spread(std::string_view storage_key) {

@@ -62,6 +62,8 @@ std::string ordered_prefix(std::string_view key, char kind);
 bool is_expiry(std::string_view storage_key);
 // Or which string that is for.
 bool is_timed(std::string_view storage_key);
+// Or the string that was set.
+bool is_string(std::string_view storage_key);
 
 // Whether it is of a database that is spread over all partitions, as those are that released nodes serve, too.
 bool is_of_spread(std::string_view storage_key);
