@@ -321,7 +321,7 @@ std::unique_ptr<DirectCluster> Import::cluster_;
 TEST_F(Import, RefusedLinesOfTsvAreNamedAndTheOthersStored) {
   const std::string lines =
       "a1\tfine\nno tab here\na3\tfine\n\tno key\n" + std::string(4097, 'k') + "\tlong\na6\tfine\n";
-  const Result result = kv()({"import", "-", "--format", "tsv"}, lines);
+  const Result result = kv()({"import", "-", "--format", "tsv", "--no-header"}, lines);
   EXPECT_EQ(result.code, 2) << result;
   EXPECT_THAT(result.err, AllOf(HasSubstr("line 2: refused"), HasSubstr("line 4: refused"),
                                 HasSubstr("line 5: refused"), HasSubstr("4097"),

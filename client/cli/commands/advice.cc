@@ -52,6 +52,15 @@ void advise_unreachable(const Options& options, Console& console) {
   }
 }
 
+void advise_denied(const Options& options, Console& console) {
+  const std::string& password = options.credentials.password;
+  if (options.output == OutputFormat::kJson || absl::StripAsciiWhitespace(password) == password)
+    return;
+  console.err << "The password"
+              << (options.password_file.empty() ? "" : " in " + options.password_file)
+              << " begins or ends with a blank, which counts as part of it\n";
+}
+
 std::string pattern_advice(const std::string& key, const std::string& command) {
   const std::size_t star = key.find('*');
   if (star == std::string::npos) return "";

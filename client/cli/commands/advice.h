@@ -11,6 +11,9 @@ namespace kv::cli {
 // After "no node could be reached".
 void advise_unreachable(const Options& options, Console& console);
 
+// After a failed authentication: what cannot be seen in a password.
+void advise_denied(const Options& options, Console& console);
+
 // "; user:* is one key, ..." if the key looks like a pattern, which there are none of. `command`: takes --prefix.
 std::string pattern_advice(const std::string& key, const std::string& command);
 

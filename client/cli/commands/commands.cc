@@ -51,6 +51,7 @@ ExitCode ClientCommand::run(const Options& options, Console& console) {
   complete.credentials.password = *password;
   const ExitCode code = run_with_client(complete, console);
   if (code == kUnreachable && !is_foreign_code_) advise_unreachable(options, console);
+  if (code == kNotAllowed && !is_foreign_code_) advise_denied(complete, console);
   return code;
 }
 

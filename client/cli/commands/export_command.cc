@@ -8,6 +8,7 @@
 #include "client/cli/commands/output.h"
 #include "client/cli/records/json_lines.h"
 #include "client/cli/records/redis_keys.h"
+#include "client/cli/records/sheet.h"
 #include "client/cli/records/tsv.h"
 #include "client/cli/text/human.h"
 #include "client/cli/text/progress.h"
@@ -15,10 +16,14 @@
 namespace kv::cli {
 namespace {
 
+const char* table_name(RecordFormat format) { return format == RecordFormat::kCsv ? "CSV" : "TSV"; }
+
 class Exporter {
  public:
-  Exporter(const Options& options, bool tsv, Console& console)
-      : options_(options), tsv_(tsv), console_(console), screen_(console) {}
+  Exporter(const Options& options, RecordFormat format, Console& console)
+      : options_(options), format_(format), console_(console), screen_(console) {
+    if (format == RecordFormat::kCsv) console.out << kSheetHeader << "\r\n";
+  }
 
   // `bucket`: of what is written from now on; empty: the lines do not name it.
   void begin_bucket(const std::string& bucket, bool is_redis) {
@@ -29,7 +34,7 @@ class Exporter {
 
   // Siblings are a line each. False when standard output takes no more, or the format has no room for what the bucket holds.
   bool write(client::ScanEntry&& entry) {
-    has_no_room_ = tsv_ && entry.leaf.has_value() && !entry.leaf->path.empty();
+    has_no_room_ = is_table() && entry.leaf.has_value() && !entry.leaf->path.empty();
     if (has_no_room_) return false;
     for (std::size_t i = 0; i < entry.values.size(); ++i) {
       Record record{.key = entry.key,
@@ -58,10 +63,15 @@ class Exporter {
     screen_.clear();
     tick();
     if (endless_ > 0)
-      screen_.message(
-          absl::StrCat("kv: ", with_commas(endless_),
-                       " of the values expire, and TSV cannot say when: imported again, "
-                       "they stay. --format json keeps the time\n"));
+      screen_.message(absl::StrCat("kv: ", with_commas(endless_), " of the values expire, and ",
+                                   table_name(format_),
+                                   " cannot say when: imported again, "
+                                   "they stay. --format json keeps the time\n"));
+    if (escaped_ > 0)
+      remark(absl::StrCat(
+          with_commas(escaped_),
+          " of the records are not text, and are written with escapes such as "
+          "\\xff, which an import of CSV does not undo. --format json keeps their bytes"));
     if (options_.output == OutputFormat::kJson) {
       screen_.message(
           to_line({{"records", progress_.records}, {"bytes", progress_.bytes}, {"refused", 0}}));
@@ -76,13 +86,21 @@ class Exporter {
   void write(std::optional<Record> complete) {
     if (!complete.has_value()) return;
     Record& record = *complete;
-    if (tsv_ && record.expires_ms != 0) ++endless_;
-    if (tsv_ && record.leaf.has_value()) record.value = std::move(record.leaf->element);
-    const std::string line =
-        tsv_ ? format_tsv(record, options_.base64) : format_json_line(record, options_.base64);
+    if (is_table() && record.expires_ms != 0) ++endless_;
+    if (is_table() && record.leaf.has_value()) record.value = std::move(record.leaf->element);
+    const std::string line = line_of(record);
     console_.out << line << "\n";
     ++progress_.records;
     progress_.bytes += line.size() + 1;
+  }
+
+  bool is_table() const { return format_ != RecordFormat::kJson; }
+
+  std::string line_of(const Record& record) {
+    if (format_ == RecordFormat::kJson) return format_json_line(record, options_.base64);
+    if (format_ == RecordFormat::kTsv) return format_tsv(record, options_.base64);
+    if (!options_.base64 && !(fits_in_cell(record.key) && fits_in_cell(record.value))) ++escaped_;
+    return format_sheet_row(record, options_.base64) + "\r";
   }
 
   void tick() {
@@ -96,7 +114,7 @@ class Exporter {
   }
 
   const Options& options_;
-  const bool tsv_;
+  const RecordFormat format_;
   Console& console_;
   Screen screen_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
@@ -106,32 +124,38 @@ class Exporter {
   RedisKeys redis_keys_;
   bool has_no_room_ = false;
   std::uint64_t endless_ = 0;  // values whose end the format cannot hold
+  std::uint64_t escaped_ = 0;  // records whose bytes a spreadsheet cannot hold
 };
 
 class Export : public ClientCommand {
  public:
   void declare(Flags& flags) override {
     flags.on("--all", all_, "Every bucket with its definition: a backup");
+    flags.bytes("--prefix", "PREFIX", prefix_, "Only keys that begin with this");
     flags.format(format_, "json");
     flags.base64("Print keys and values as base64, also where they are text");
   }
 
   absl::Status check(const Options&) override {
-    if (all_ && is_tsv())
-      return absl::InvalidArgumentError("--all needs --format json: TSV has no room for buckets");
+    if (all_ && format() != RecordFormat::kJson)
+      return absl::InvalidArgumentError(absl::StrCat(
+          "--all needs --format json: ", table_name(format()), " has no room for buckets"));
+    if (all_ && !prefix_.empty())
+      return absl::InvalidArgumentError(
+          "--all saves every key; --prefix is for one bucket: kv --bucket NAME export --prefix "
+          "PREFIX");
     return absl::OkStatus();
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
-    Exporter exporter(options, is_tsv(), console);
+    Exporter exporter(options, format(), console);
     const auto failure =
         all_ ? write_all(options, client, exporter) : write_one(options, client, exporter);
     if (exporter.has_no_room())
-      return report_usage(
-          absl::InvalidArgumentError(absl::StrCat("bucket \"", options.bucket,
-                                                  "\" holds maps, which TSV has no room for: "
-                                                  "--format json")),
-          options.output, console);
+      return report_usage(absl::InvalidArgumentError(absl::StrCat(
+                              "bucket \"", options.bucket, "\" holds maps, which ",
+                              table_name(format()), " has no room for: --format json")),
+                          options.output, console);
     exporter.finish();
     const ExitCode code =
         failure.has_value() ? report(*failure, false, options.output, console) : kOk;
@@ -139,7 +163,7 @@ class Export : public ClientCommand {
   }
 
  private:
-  bool is_tsv() const { return format_ == RecordFormat::kTsv; }
+  RecordFormat format() const { return format_.value_or(RecordFormat::kJson); }
 
   // Nodes of version 0.1.0 say in no scan when values expire, and what sets and maps hold comes in another form.
   static std::optional<client::Failure> old_node(const std::vector<client::NodeStatus>& nodes) {
@@ -174,8 +198,8 @@ class Export : public ClientCommand {
   }
 
   // The definitions go first, so that an import can refuse them before it has written anything.
-  static std::optional<client::Failure> write_all(const Options& options, client::Client& client,
-                                                  Exporter& exporter) {
+  std::optional<client::Failure> write_all(const Options& options, client::Client& client,
+                                           Exporter& exporter) const {
     const std::vector<client::NodeStatus> nodes = client.status(options.timeout);
     if (auto old = old_node(nodes); old.has_value()) return old;
     const auto buckets = client.buckets(options.timeout, options.level);
@@ -205,8 +229,8 @@ class Export : public ClientCommand {
     return std::nullopt;
   }
 
-  static std::optional<client::Failure> write_one(const Options& options, client::Client& client,
-                                                  Exporter& exporter) {
+  std::optional<client::Failure> write_one(const Options& options, client::Client& client,
+                                           Exporter& exporter) const {
     if (!options.bucket.empty() && options.bucket != "default") {
       // If that cannot be known, the keys of Redis clients come out in pieces, which can be imported, too.
       const auto buckets = client.buckets(options.timeout, options.level);
@@ -217,18 +241,18 @@ class Export : public ClientCommand {
     return write_bucket(options.bucket, options, client, exporter);
   }
 
-  static std::optional<client::Failure> write_bucket(const std::string& bucket,
-                                                     const Options& options, client::Client& client,
-                                                     Exporter& exporter) {
-    const client::Result<std::uint64_t> count =
-        client.scan({.bucket = bucket, .level = options.level, .timeout = options.timeout},
-                    [&](client::ScanEntry&& entry) { return exporter.write(std::move(entry)); });
+  std::optional<client::Failure> write_bucket(const std::string& bucket, const Options& options,
+                                              client::Client& client, Exporter& exporter) const {
+    const client::Result<std::uint64_t> count = client.scan(
+        {.bucket = bucket, .level = options.level, .timeout = options.timeout, .prefix = prefix_},
+        [&](client::ScanEntry&& entry) { return exporter.write(std::move(entry)); });
     exporter.end_bucket();
     return count.ok() ? std::nullopt : std::optional(count.failure());
   }
 
   static constexpr const char* kRedis = "redis";
   bool all_ = false;
+  std::string prefix_;
   std::optional<RecordFormat> format_;
 };
 
@@ -241,7 +265,11 @@ reads the output back to exactly the same records, whatever bytes they hold.
 Siblings have a line each, and so have the elements of a set, the fields of a
 map, and what the keys of Redis clients hold. A value that expires has the time
 of its end with it, in JSON lines only. docs/import.md shows how to edit an
-export, and how to open it in a spreadsheet.
+export.
+
+--format csv is for spreadsheets. Text that they would turn into a number, a date
+or a formula is written as ="00742", which they show as 00742. kv import reads
+that back, but not bytes that are no text.
 
 --all prints a backup: the definitions of all buckets, their records, and the
 users with the hashes of their passwords (see kv user restore). The
@@ -252,6 +280,7 @@ is left, --level one saves what it has.
 Examples
   kv export --all | gzip > backup.jsonl.gz
   kv --bucket carts export > carts.jsonl
+  kv export --prefix user: --format csv > users.csv
   kv export --format tsv | kv --endpoints other:7101 import -
 )help";
   return {"export", "Print every record, for import; make a backup", kHelp, make_command<Export>};

@@ -239,8 +239,8 @@ Flag Flags::durability(client::Durability& target, Description description) {
 }
 
 Flag Flags::format(std::optional<RecordFormat>& target, const std::string& fallback) {
-  const Choices<RecordFormat> choices = {{"json", RecordFormat::kJson},
-                                         {"tsv", RecordFormat::kTsv}};
+  const Choices<RecordFormat> choices = {
+      {"json", RecordFormat::kJson}, {"tsv", RecordFormat::kTsv}, {"csv", RecordFormat::kCsv}};
   return choice("--format", target, choices, "Format of the records [" + fallback + "]");
 }
 

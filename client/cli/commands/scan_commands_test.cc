@@ -107,6 +107,23 @@ TEST_F(ScanCommands, ExportIsReadBackByImport) {
   }
 }
 
+TEST_F(ScanCommands, ExportWritesAPrefixForASpreadsheet) {
+  ASSERT_EQ(run({"put", "zip:1", "00742"}).code, 0);
+  ASSERT_EQ(run({"put", "zip:2", "a\xff"}).code, 0);
+  const CliResult sheet = run({"export", "--prefix", "zip:", "--format", "csv"});
+  EXPECT_EQ(sheet.out,
+            "\xef\xbb\xbfkey,value\r\n"
+            "zip:1,\"=\"\"00742\"\"\"\r\n"
+            "zip:2,a\\xff\r\n");
+  EXPECT_THAT(sheet.err, testing::HasSubstr("1 of the records are not text"));
+  EXPECT_EQ(run({"export", "--all", "--prefix", "zip:"}).code, 2);
+  EXPECT_EQ(run({"export", "--all", "--format", "csv"}).code, 2);
+}
+
+TEST_F(ScanCommands, InvisibleCharactersOfEndpointsAreIgnored) {
+  EXPECT_EQ(run({"--endpoints", "\xef\xbb\xbf" + node_.address(), "export"}).code, 0);
+}
+
 TEST_F(ScanCommands, ExportWritesALineForEachSibling) {
   node_.store().add_sibling("a", "other");
   const CliResult exported = run({"export"});

@@ -1,6 +1,6 @@
 kv_library(kv_cli_records
   SRCS batcher.cc byte_source.cc columns.cc csv.cc gunzip.cc json_document.cc json_lines.cc line_reader.cc record_reader.cc redis_keys.cc
-       suspicions.cc table_shape.cc text_source.cc tsv.cc utf16.cc
+       sheet.cc suspicions.cc table_shape.cc text_source.cc tsv.cc utf16.cc
   DEPS absl::status absl::statusor absl::strings kv_client
   PRIVATE_DEPS absl::str_format kv_cli_text nlohmann_json::nlohmann_json ZLIB::ZLIB)
 

@@ -91,7 +91,7 @@ TEST(FileKinds, PathsAndQuotesInTsvAreWarnedOfOnce) {
   EXPECT_THAT(quoted.warnings, ElementsAre(HasSubstr("1: its quotes are stored")));
   EXPECT_THAT(import("a\t\"so-called \"\"b\"\"\"\n").warnings, ElementsAre(HasSubstr("plain-tsv")));
   // What export has written is no cause for it.
-  EXPECT_THAT(import("a\tC:\\\\new\nb\t\\x5cd\nc\t\"1\"\n").warnings, IsEmpty());
+  EXPECT_THAT(import("a\tC:\\\\new\nb\t\\x01d\nc\t\"1\"\n").warnings, IsEmpty());
 }
 
 TEST(FileKinds, BackslashesThatExportHasNotWrittenAreWarnedOf) {
@@ -112,7 +112,7 @@ TEST(FileKinds, PlainTsvIsTakenAsItStands) {
 }
 
 TEST(FileKinds, OtherEncodingsAreWarnedOfOnce) {
-  const Imported latin = import("a\tx\nb\tJ\xfcrgen\nc\t\xfc\n");
+  const Imported latin = import("a\tx\nb\tJ\xfcrgen\nc\t\xfc\n", {.no_header = true});
   EXPECT_THAT(latin.warnings, ElementsAre(HasSubstr("2: it is not UTF-8")));
   EXPECT_EQ(latin.records.size(), 3U);
 }

@@ -36,6 +36,7 @@ class LineReader {
   absl::string_view look_ahead(std::size_t lines);
   // What has been read of the lines after the last one, without waiting for more.
   absl::string_view buffered() const { return absl::string_view(buffer_).substr(start_); }
+  char line_end() const { return line_end_; }
   void set_line_end(char line_end) { line_end_ = line_end; }
 
   // Whether reading broke off with an error.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/cli/records/csv.h"
+#include "client/cli/records/sheet.h"
 #include "client/cli/records/tsv.h"
 #include "client/cli/text/utf8.h"
 #include "kv/codec.h"
@@ -18,7 +19,8 @@
 namespace kv::cli {
 namespace {
 
-// A line that has a tab may be a record of two empty columns, which is refused rather than skipped.
+constexpr std::size_t kShapeLines = 50;  // the first ones, which show what a table is like
+
 bool is_blank(const Line& line) {
   return !line.too_long && line.text.find_first_not_of(" \r") == absl::string_view::npos;
 }
@@ -132,16 +134,26 @@ bool RecordReader::is_sheet() const {
 }
 
 bool RecordReader::has_columns() const {
-  return is_sheet() ||
-         (format_ == RecordFormat::kTsv && (options_.header || !options_.key.empty()));
+  return is_sheet() || (format_ == RecordFormat::kTsv &&
+                        (shape_.has_value() || options_.header || !options_.key.empty()));
+}
+
+bool RecordReader::is_tsv_pair() const {
+  return format_ == RecordFormat::kTsv && !has_header_ && !options_.header && options_.key.empty();
+}
+
+bool RecordReader::may_be_header(const Line& line) const {
+  if (begun_) return false;
+  if (options_.header || has_columns()) return true;
+  return format_.value_or(detect_format(line.text)) == RecordFormat::kTsv &&
+         absl::StrContains(line.text, '\t');
 }
 
 std::optional<NumberedRecord> RecordReader::next() {
   Line line;
   while (refusal_.ok() && lines_.next(&line)) {
     if (is_blank(line)) continue;
-    const bool may_be_header = !begun_ && (options_.header || has_columns());
-    if (line.number <= options_.skip && !may_be_header) continue;
+    if (line.number <= options_.skip && !may_be_header(line)) continue;
     std::optional<NumberedRecord> record = begun_ ? read(line) : begin(line);
     if (record.has_value()) return record;
   }
@@ -160,6 +172,7 @@ std::optional<NumberedRecord> RecordReader::begin(const Line& line) {
   if (!choose_format(line.text))
     return skipped ? std::nullopt
                    : refuse(line.number, why_no_tab(line.text, lines_.buffered(), line.number));
+  if (format_ == RecordFormat::kTsv && !shape_.has_value()) find_tsv_shape(line);
   if (!has_columns()) return begin_lines(line);
   if (!is_sheet()) return begin_table(line);
   if (format_ == RecordFormat::kCsv && names_separator(line.text)) {
@@ -177,14 +190,16 @@ std::optional<NumberedRecord> RecordReader::begin_lines(const Line& line) {
   if (format_ == RecordFormat::kJson && options_.header)
     return refuse(line.number, "it is JSON, and --header is for tables");
   begun_ = true;
+  if (line.number <= options_.skip) return std::nullopt;
   const std::string text(line.text);
   std::optional<NumberedRecord> record = read(line);
-  const std::string lines = absl::StrCat(text, "\n", lines_.buffered());
   if (format_ == RecordFormat::kTsv) {
-    if (record->warning.empty() && !options_.no_header && !options_.base64)
-      record->warning = suspicions_.of_names(lines);
+    const TableRow row = absl::StrSplit(text, '\t');
+    if (record->warning.empty() && !options_.no_header && is_obvious_header(row))
+      record->warning = if_names(row);
     return record;
   }
+  const std::string lines = absl::StrCat(text, "\n", lines_.buffered());
   // The others may have one.
   const absl::string_view key = options_.key.empty() ? "key" : absl::string_view(options_.key);
   if (record->content.ok() || absl::StrContains(lines, absl::StrCat("\"", key))) return record;
@@ -192,12 +207,35 @@ std::optional<NumberedRecord> RecordReader::begin_lines(const Line& line) {
 }
 
 void RecordReader::find_shape(const Line& first) {
-  constexpr std::size_t kLines = 50;
   const std::uint64_t before = first.number - 1;
-  shape_ = shape_of(lines_.look_ahead(kLines), format_ == RecordFormat::kCsv ? separator_ : '\t',
-                    std::max(options_.skip, before) - before);
+  shape_ =
+      shape_of(lines_.look_ahead(kShapeLines), format_ == RecordFormat::kCsv ? separator_ : '\t',
+               std::max(options_.skip, before) - before);
   shape_->first_line += before;
   lines_.set_line_end(shape_->line_end);
+}
+
+// By the lines that have arrived: TSV often comes through a pipe, and its records must not wait for later ones.
+void RecordReader::find_tsv_shape(const Line& first) {
+  if (first.too_long || options_.base64) return;
+  std::string text = absl::StrCat(first.text, "\n");
+  absl::string_view more = lines_.buffered();
+  for (std::size_t lines = 1; lines < kShapeLines; ++lines) {
+    const std::size_t end = more.find(lines_.line_end());
+    if (end == absl::string_view::npos) break;
+    absl::StrAppend(&text, more.substr(0, end), "\n");
+    more.remove_prefix(end + 1);
+  }
+  if (is_tsv_pair() && may_be_export(text)) return;
+  const std::uint64_t before = first.number - 1;
+  shape_ = shape_of_tsv(text, std::max(options_.skip, before) - before);
+  shape_->first_line += before;
+}
+
+std::string RecordReader::suspicion_of(const Line& line) {
+  std::string what = suspicions_.of(line.text, *format_, options_.format.has_value());
+  const bool is_foreign_tsv = format_ == RecordFormat::kTsv && shape_.has_value();
+  return what.empty() && is_foreign_tsv ? suspicions_.of_quotes(line.text) : what;
 }
 
 std::optional<NumberedRecord> RecordReader::begin_table(const Line& line) {
@@ -205,10 +243,13 @@ std::optional<NumberedRecord> RecordReader::begin_table(const Line& line) {
   if (shape_.has_value() && line.number < shape_->first_line)
     return skipped ? std::nullopt : refuse(line.number, above_the_table(*shape_, options_));
   const bool is_first = !shape_.has_value() || line.number == shape_->first_line;
-  std::string warning = suspicions_.of(line.text, *format_, options_.format.has_value());
   absl::StatusOr<TableRow> row = cells_of(line);
+  if (!row.ok() && is_tsv_pair()) {  // a wrong escape spoils this line alone
+    if (skipped) return std::nullopt;
+    return read(line);
+  }
   if (!row.ok()) return refuse(line.number, row.status().message());
-  const bool may_have_names = is_first && is_sheet() && !options_.no_header;
+  const bool may_have_names = is_first && shape_.has_value() && !options_.no_header;
   const bool is_header =
       (is_first && options_.header) || (may_have_names && is_obvious_header(*row));
   if (skipped && !is_header) return std::nullopt;
@@ -223,12 +264,19 @@ std::optional<NumberedRecord> RecordReader::begin_table(const Line& line) {
     return skipped && !shape_.has_value() ? std::nullopt : refuse(line.number, status.message());
   begun_ = true;
   remark_ = shape_.has_value() ? rival_of(*shape_) : "";
+  has_header_ = is_header;
   if (is_header) return std::nullopt;
+  std::string warning = suspicion_of(line);
   if (warning.empty()) warning = std::exchange(remark_, "");
   if (warning.empty() && is_pair && may_be_names(*row)) warning = if_names(*row);
+  absl::StatusOr<JsonLine> content = checked(columns_.record_of(*std::move(row)));
+  if (content.ok()) {
+    std::string of_key = suspicions_.of_key(std::get<Record>(*content).key, line.number);
+    if (!of_key.empty()) (warning.empty() ? warning : remark_) = std::move(of_key);
+  }
   return NumberedRecord{.line = line.number,
                         .last_line = last_line_,
-                        .content = checked(columns_.record_of(*std::move(row))),
+                        .content = std::move(content),
                         .warning = std::move(warning)};
 }
 
@@ -248,16 +296,18 @@ std::optional<NumberedRecord> RecordReader::read(const Line& line) {
     record.content = absl::InvalidArgumentError(
         absl::StrCat("line is longer than ", LineReader::kMaxLine, " bytes"));
   } else {
-    record.warning = suspicions_.of(line.text, *format_, options_.format.has_value());
+    record.warning = suspicion_of(line);
     if (record.warning.empty()) record.warning = std::exchange(remark_, "");
     if (has_columns()) {
       absl::StatusOr<TableRow> row = cells_of(line);
-      if (row.ok() && is_sheet() && is_empty(*row)) return std::nullopt;
+      if (row.ok() && is_empty(*row)) return std::nullopt;
       record.content = row.ok() ? checked(columns_.record_of(*std::move(row))) : row.status();
+      if (!record.content.ok() && is_tsv_pair())  // its reasons speak of tabs
+        record.content = checked(parse(line.text));
     } else {
       record.content = checked(parse(line.text));
     }
-    const bool has_chosen_key = is_sheet() || !options_.key.empty();
+    const bool has_chosen_key = shape_.has_value() || !options_.key.empty();
     if (record.warning.empty() && has_chosen_key && record.content.ok())
       record.warning = suspicions_.of_key(std::get<Record>(*record.content).key, line.number);
   }
@@ -276,6 +326,7 @@ absl::StatusOr<JsonLine> RecordReader::parse(absl::string_view line) const {
 }
 
 absl::StatusOr<TableRow> RecordReader::cells_of(const Line& line) {
+  last_line_ = line.number;
   if (format_ == RecordFormat::kTsv) {
     absl::string_view text = line.text;
     absl::ConsumeSuffix(&text, "\r");
@@ -289,7 +340,6 @@ absl::StatusOr<TableRow> RecordReader::cells_of(const Line& line) {
     return cells;
   }
   CsvRow row(shape_->separator, shape_->is_spaced);
-  last_line_ = line.number;
   absl::Status status = row.add(line.text);
   Line more;
   while (status.ok() && row.is_open()) {
@@ -300,6 +350,8 @@ absl::StatusOr<TableRow> RecordReader::cells_of(const Line& line) {
     status = row.add(more.text);
   }
   if (!status.ok()) return status;
+  if (format_ == RecordFormat::kCsv)
+    for (std::string& cell : row.cells()) cell = unguarded(std::move(cell));
   return std::move(row.cells());
 }
 

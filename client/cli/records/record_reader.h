@@ -66,6 +66,8 @@ class RecordReader {
  private:
   bool is_sheet() const;     // a table as spreadsheets write it
   bool has_columns() const;  // any table whose rows need not be a key and a value
+  bool is_tsv_pair() const;  // TSV whose rows are a key and a value, since nothing says otherwise
+  bool may_be_header(const Line& line) const;
   void make_plain();
   std::optional<NumberedRecord> begin(const Line& line);
   std::optional<NumberedRecord> begin_lines(const Line& line);
@@ -73,6 +75,8 @@ class RecordReader {
   std::nullopt_t refuse(std::uint64_t line, absl::string_view why);
   bool choose_format(absl::string_view line);
   void find_shape(const Line& first);
+  void find_tsv_shape(const Line& first);
+  std::string suspicion_of(const Line& line);
   std::optional<NumberedRecord> read(const Line& line);
   absl::StatusOr<JsonLine> parse(absl::string_view line) const;
   absl::StatusOr<std::vector<std::string>> cells_of(const Line& line);
@@ -81,9 +85,10 @@ class RecordReader {
   const ReaderOptions options_;
   std::optional<RecordFormat> format_;
   absl::Status refusal_;
-  bool begun_ = false;  // the format is known, and so are the columns
-  char separator_ = 0;  // that somebody has named, or the file's first line
-  std::optional<TableShape> shape_;
+  bool begun_ = false;               // the format is known, and so are the columns
+  char separator_ = 0;               // that somebody has named, or the file's first line
+  std::optional<TableShape> shape_;  // of any table, except TSV that export may have written
+  bool has_header_ = false;
   Columns columns_;
   std::uint64_t last_line_ = 0;
   Suspicions suspicions_;

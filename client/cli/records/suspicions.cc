@@ -20,6 +20,9 @@ namespace {
 
 using Cells = std::vector<absl::string_view>;
 
+constexpr const char* kQuotesStay =
+    "its quotes are stored, too. To read them as a spreadsheet writes them: --format plain-tsv";
+
 // `C:\new` and `\\server\table`, of which export would write each backslash twice.
 bool is_like_path(absl::string_view cell) {
   const auto is_name = [](char c) {
@@ -111,9 +114,7 @@ std::string Suspicions::of(absl::string_view line, RecordFormat format, bool is_
         "its JSON has escapes, which are read as those of the table, so that it is no JSON any "
         "more. To read backslashes as they are: --format plain-tsv");
   if (any(has_doubled_quotes) || std::all_of(cells.begin(), cells.end(), is_in_quotes))
-    return once(
-        "its quotes are stored, too. To read them as a spreadsheet writes them: --format "
-        "plain-tsv");
+    return once(kQuotesStay);
   return "";
 }
 
@@ -134,17 +135,9 @@ std::string Suspicions::of_key(const std::string& key, std::uint64_t line) {
                       "keys, name it with --key");
 }
 
-std::string Suspicions::of_names(absl::string_view lines) {
-  constexpr std::size_t kEnough = 50;
-  std::vector<TableRow> rows;
-  for (const absl::string_view line : absl::StrSplit(lines, '\n')) {
-    const Cells cells = cells_of(line);
-    if (cells.size() == 2) rows.emplace_back(cells.begin(), cells.end());
-    if (rows.size() == kEnough) break;
-  }
-  // Export puts the keys in order, where names seldom fit in.
-  if (rows.size() < 2 || rows[0][0] < rows[1][0] || !begins_with_names(rows)) return "";
-  return if_names(rows[0]);
+std::string Suspicions::of_quotes(absl::string_view line) {
+  const Cells cells = cells_of(line);
+  return std::any_of(cells.begin(), cells.end(), is_in_quotes) ? once(kQuotesStay) : "";
 }
 
 std::string if_names(const TableRow& row) {

@@ -28,8 +28,8 @@ class Suspicions {
   // Of the key that a row has in the column that was chosen for it.
   std::string of_key(const std::string& key, std::uint64_t line);
 
-  // Of a table that export writes, by its first lines: whether the first of them has names.
-  std::string of_names(absl::string_view lines);
+  // Of a line of TSV that export has not written.
+  std::string of_quotes(absl::string_view line);
 
  private:
   std::string once(const std::string& what);

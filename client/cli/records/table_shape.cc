@@ -2,6 +2,7 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_split.h>
+#include <absl/strings/strip.h>
 
 #include <algorithm>
 #include <map>
@@ -181,6 +182,21 @@ std::size_t first_of(const Rows& rows, std::size_t size, std::size_t columns,
   return first;
 }
 
+// Adds where the table begins, and what its columns are.
+TableShape with_table(const Rows& rows, std::uint64_t skipped, TableShape shape) {
+  if (rows.empty()) return shape;
+  const std::size_t size = usual_size(rows);
+  if (size == 0) return shape;
+  for (const NumberedRow& row : rows)
+    if (row.cells.size() == size) shape.columns = std::max(shape.columns, row.width());
+  shape.columns = std::max<std::size_t>(shape.columns, 2);
+  const std::size_t first = first_of(rows, size, shape.columns, skipped);
+  shape.first_line = rows[first].line;
+  shape.first_row = rows[first].cells;
+  shape.has_names = has_names_at(rows, first);
+  return shape;
+}
+
 }  // namespace
 
 TableShape shape_of(absl::string_view text, char separator, std::uint64_t skipped) {
@@ -193,18 +209,16 @@ TableShape shape_of(absl::string_view text, char separator, std::uint64_t skippe
     shape.rival = 0;
   }
   shape.is_spaced = is_spaced(shape.separator, lines);
-  const Rows rows = rows_of(text, shape);
-  if (rows.empty()) return shape;
-  const std::size_t size = usual_size(rows);
-  if (size == 0) return shape;
-  for (const NumberedRow& row : rows)
-    if (row.cells.size() == size) shape.columns = std::max(shape.columns, row.width());
-  shape.columns = std::max<std::size_t>(shape.columns, 2);
-  const std::size_t first = first_of(rows, size, shape.columns, skipped);
-  shape.first_line = rows[first].line;
-  shape.first_row = rows[first].cells;
-  shape.has_names = has_names_at(rows, first);
-  return shape;
+  return with_table(rows_of(text, shape), skipped, shape);
+}
+
+TableShape shape_of_tsv(absl::string_view text, std::uint64_t skipped) {
+  Rows rows;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    absl::ConsumeSuffix(&line, "\r");
+    rows.push_back({rows.size() + 1, absl::StrSplit(line, '\t')});
+  }
+  return with_table(rows, skipped, {.separator = '\t'});
 }
 
 bool may_be_names(const TableRow& row) {

@@ -29,6 +29,9 @@ struct TableShape {
 // stand above the table.
 TableShape shape_of(absl::string_view text, char separator, std::uint64_t skipped);
 
+// Likewise of TSV with escapes, in which quotes mean nothing. `text`: whole lines.
+TableShape shape_of_tsv(absl::string_view text, std::uint64_t skipped);
+
 // Whether each cell is different, and begins as a name does.
 bool may_be_names(const TableRow& row);
 

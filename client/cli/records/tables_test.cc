@@ -5,6 +5,7 @@
 
 #include <random>
 
+#include "client/cli/records/sheet.h"
 #include "client/cli/records/testing/import.h"
 
 namespace kv::cli {
@@ -189,12 +190,75 @@ TEST(Tables, WordsInTheFirstRowMayBeNamesOrARecord) {
   EXPECT_THAT(import("host,box\nport,80\n", {}, "a.csv").records.size(), 2U);
 }
 
-// Export never writes any, so that its files need no flag.
-TEST(Tables, NamesInTsvAreOnlyWarnedOf) {
-  const Imported sheet = import("sku\tprice\nA-1\t10\nA-2\t12\n");
-  EXPECT_EQ(sheet.records.size(), 3U);
-  EXPECT_THAT(sheet.warnings, ElementsAre(HasSubstr("1: it is stored as a record. If sku, price")));
-  EXPECT_THAT(import("admin\troot\nuser:1\tAda\nuser:2\tBo\n").warnings, IsEmpty());
+TEST(Tables, TsvIsJudgedAsCsvIs) {
+  const std::vector<ReaderOptions> ways = {{},
+                                           kHeader,
+                                           {.no_header = true},
+                                           {.header = true, .key = "2"},
+                                           {.skip = 2},
+                                           {.header = true, .skip = 2}};
+  for (const std::string csv :
+       {"sku,price\nA-1,10\nA-2,12\n", "part,size,weight,\nM4,4,1,\nM5,5,2,\n",
+        "part,size\nM4,4\nM5,5\n,\n,\n", "Stock in May,\n,\nbin:1,nuts\nbin:2,bolts\n",
+        "Stock,\n,\npart,size\nM4,4\nM5,5\n", "bin:1,nuts\n bin:2 ,bolts\nbin:3,pins\n",
+        " bin:1,nuts\nbin:2,bolts\n", "value,key\n1,a\n2,b\n", "b:1,x\na:1,y\nb:1,z\n",
+        "river,sea\nElbe,North\n", "a,1,\nb,2,\n"})
+    for (std::size_t way = 0; way < ways.size(); ++way) {
+      SCOPED_TRACE(csv + "way " + std::to_string(way));
+      const Imported wanted = import(csv, ways[way], "a.csv");
+      const Imported tsv = import(absl::StrReplaceAll(csv, {{",", "\t"}}), ways[way], "a.tsv");
+      EXPECT_EQ(tsv.records, wanted.records);
+      EXPECT_EQ(tsv.warnings, wanted.warnings);
+      EXPECT_EQ(tsv.refusal, wanted.refusal);
+    }
+  EXPECT_THAT(import("sku\tprice\nA-1\t10\nA-2\t12\n").refusal, HasSubstr("--no-header"));
+  EXPECT_THAT(import(" a\t1\nb\t2\n").warnings, ElementsAre(HasSubstr("1: its key begins")));
+}
+
+// Export writes no names, so that its files need no flag.
+TEST(Tables, WhatExportMayHaveWrittenIsTakenAsItIs) {
+  const Imported exported = import("admin\troot\nuser:1 \t\"Ada\"\nuser:2\t\n");
+  EXPECT_THAT(exported.records, ElementsAre("1: admin=root", "2: user:1 =\"Ada\"", "3: user:2="));
+  EXPECT_THAT(exported.warnings, IsEmpty());
+  const Imported in_doubt = import("key\tvalue\nuser:1\tAda\n");
+  EXPECT_EQ(in_doubt.records.size(), 2U);
+  EXPECT_THAT(in_doubt.warnings, ElementsAre(HasSubstr("--header")));
+}
+
+TEST(Tables, QuotesOfASheetSavedAsTextAreWarnedOf) {
+  EXPECT_THAT(import("no\ttown\r\n1\t\"Hull, East\"\r\n", kHeader, "sheet.txt").warnings,
+              ElementsAre(AllOf(HasSubstr("2: its quotes"), HasSubstr("--format plain-tsv"))));
+}
+
+TEST(Tables, ASheetGetsTextAsText) {
+  const auto cell = [](const std::string& value) {
+    return format_sheet_row({"k", value}, false).substr(2);
+  };
+  for (const std::string text :
+       {"00742", "=1+1", "+4411", "-x", "@a", "1e5", "MAR1", "True", " 7", "'a", "$5", "\u20ac5"})
+    EXPECT_EQ(cell(text), "\"=\"\"" + text + "\"\"\"");
+  for (const std::string text : {"Ada", "user:1", "March", "[1]", ""}) EXPECT_EQ(cell(text), text);
+  EXPECT_EQ(cell("=\"&A1"), R"("=""=""&CHAR(34)&""&A1""")") << "no text breaks out";
+  EXPECT_EQ(cell(std::string("a\xff\0", 3)), "a\\xff\\x00");
+}
+
+TEST(Tables, WhatIsWrittenForASheetComesBack) {
+  const std::vector<std::string> pieces = {"0",  "=",      "\"",       "\\", "\n",
+                                           "\r", "\t",     ",",        ";",  " ",
+                                           "a",  "\u00e9", "CHAR(34)", "&",  std::string(249, '7')};
+  std::mt19937 random(1);
+  for (int table = 0; table < 300; ++table) {
+    std::string text = std::string(kSheetHeader) + "\r\n";
+    std::vector<testing::Matcher<std::string>> wanted;
+    for (int row = 0; row < 3; ++row) {
+      Record record{std::to_string(row)};
+      for (auto left = random() % 6; left > 0; --left)
+        record.value += pieces[random() % pieces.size()];
+      text += format_sheet_row(record, false) + "\r\n";
+      wanted.push_back(testing::EndsWith(": " + record.key + "=" + record.value));
+    }
+    EXPECT_THAT(import(text, {}, "a.csv").records, testing::ElementsAreArray(wanted)) << text;
+  }
 }
 
 TEST(Tables, KeysThatAreLostAreWarnedOf) {

@@ -1,6 +1,7 @@
 #include "client/cli/records/tsv.h"
 
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_split.h>
 #include <absl/strings/strip.h>
 
 #include <optional>
@@ -144,6 +145,17 @@ absl::StatusOr<Record> parse_tsv(absl::string_view line, bool base64) {
   if (!value.ok())
     return absl::InvalidArgumentError(absl::StrCat("value: ", value.status().message()));
   return Record{.key = *std::move(key), .value = *std::move(value)};
+}
+
+bool may_be_export(absl::string_view lines) {
+  std::string before;
+  for (const absl::string_view line : absl::StrSplit(lines, '\n', absl::SkipEmpty())) {
+    absl::StatusOr<Record> record = parse_tsv(line, false);
+    if (!record.ok() || record->key.empty() || record->key < before) return false;
+    if (format_tsv(*record, false) != line) return false;
+    before = std::move(record->key);
+  }
+  return true;
 }
 
 }  // namespace kv::cli

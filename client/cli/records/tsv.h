@@ -29,4 +29,7 @@ std::string format_tsv(const Record& record, bool base64);
 // what is wrong. Does not check sizes.
 absl::StatusOr<Record> parse_tsv(absl::string_view line, bool base64);
 
+// Whether kv export may have written these whole lines: each is as format_tsv() writes it, and the keys ascend.
+bool may_be_export(absl::string_view lines);
+
 }  // namespace kv::cli

@@ -34,8 +34,10 @@ absl::StatusOr<std::string> parse_one(absl::string_view given) {
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> parse_endpoints(absl::string_view text) {
-  // Web pages have blanks of their own.
-  const std::string plain = absl::StrReplaceAll(text, {{"\xc2\xa0", " "}, {"\"", " "}, {"'", " "}});
+  // Web pages have blanks of their own, and editors write a byte order mark.
+  const std::string plain = absl::StrReplaceAll(
+      text,
+      {{"\xc2\xa0", " "}, {"\xe2\x80\x8b", ""}, {"\xef\xbb\xbf", ""}, {"\"", " "}, {"'", " "}});
   std::vector<std::string> endpoints;
   for (const absl::string_view each :
        absl::StrSplit(plain, absl::ByAnyChar(", \t\r\n;"), absl::SkipEmpty())) {

@@ -105,10 +105,11 @@ Unix, Windows or old Macs. If kv cannot make sense of the file, it stores nothin
 and says what the file is.
 
 A table with more than two columns needs --header, because the value is a JSON
-object of the other columns. --key names the column of the keys. In CSV and
-plain-tsv a first line with the names "key" and "value" is a header without the
-flag. If another first line looks like a header, kv asks for --header or
---no-header. It says how many lines of a title stand above a table, for --skip.
+object of the other columns. --key names the column of the keys. A first line with
+the names "key" and "value" is a header without the flag. If another first line
+looks like a header, kv asks for --header or --no-header. It says how many lines
+of a title stand above a table, for --skip. TSV with two columns and ascending
+keys may be from kv export, so each of its lines is a record.
 docs/import.md shows files from spreadsheets and databases.
 
 A backup of kv export --all is restored with its buckets, which need not exist.
