@@ -277,6 +277,7 @@
   X(kPositionsCollide, "elements that two nodes push at the same time get one position")        \
   X(kSetKeepsAdditions, "a value that is set leaves what was added before")                     \
   X(kOrderStale, "what other nodes change in a list is not noticed")                            \
+  X(kExpiryCertain, "a write deletes an expired key though others may have given it time")      \
   X(kEndedShown, "what a delete of a whole key had seen is still shown")                        \
   X(kCacheStale, "what was read lately is shown although it has changed")                       \
   X(kFenceIgnored, "what was said at a later version of the topology counts at an earlier one") \
@@ -293,6 +294,8 @@
   X(kStrictVote, "a strict version that was copied counts as a vote")                           \
   X(kStrictOnce, "who tries again does not look for its first proposal")                        \
   X(kStrictExpiry, "a strict value expires without a write")                                    \
+  X(kStrictOwnClockEnds, "a strict value expires by its coordinator's clock alone")             \
+  X(kStrictOwnClockStarts, "a strict time to live starts by its coordinator's clock alone")     \
   X(kStrictFloor, "a dropped marker lets earlier ballots in")                                   \
   X(kStrictFence, "a round goes on across versions of the topology")                            \
   X(kStrictBoth, "the old or the new replicas alone decide a strict key")                       \

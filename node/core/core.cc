@@ -297,6 +297,7 @@ absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& repli
     return absl::OkStatus();
   }
   if (auto* probe = std::get_if<Probe>(&message.body)) {
+    replica.note_knows_provisional_ends(from, probe->knows_provisional_ends);
     replication_->on_probe(step, from, replica, *probe, message.version);
     const bool is_equal = probe->applied == replica.clock().digest();
     confirm_known(step, from, replica, is_equal ? replica.clock() : Clock{});

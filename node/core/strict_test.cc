@@ -136,6 +136,92 @@ TEST_F(StrictTest, WhatExpiresUnreadLeavesTheDisksAndTheFenceStillGrows) {
   EXPECT_GT(cluster_.write_now(1, kLock, "next").hlc, first.hlc);
 }
 
+// The parameter: how far the coordinator's clock is ahead. The third node is down, so nobody can tell which clock is wrong.
+class OneWrongClock : public StrictTest, public ::testing::WithParamInterface<std::int64_t> {
+ protected:
+  OneWrongClock() {
+    cluster_.crash(node(2), Disk::kKept);
+    cluster_.run_for(1000);
+  }
+  std::size_t node(std::size_t place) {
+    return cluster_.ring().replicas(Partition{0})[place].value;
+  }
+  void set_clock(std::int64_t ahead_ms) {
+    cluster_.set_wall_offset(node(0), ahead_ms);
+    cluster_.run_for(1000);
+  }
+  std::string tell(std::vector<std::string> args) {
+    return redis::say(cluster_.strict_command_now(node(0), std::move(args)));
+  }
+  WriteResult take(const std::string& key) {
+    return cluster_.write_now(node(0), key, "me",
+                              {.token = {}, .condition = Condition::kAbsent, .ttl_ms = 10'000});
+  }
+  std::string in_ten_seconds() { return std::to_string(cluster_.wall(node(1)).ms + 10'000); }
+
+  void take_all() {
+    EXPECT_EQ(take("strict:a").outcome, Outcome::kApplied);
+    EXPECT_EQ(tell({"SET", "strict:b", "1", "NX", "PX", "10000"}), "OK");
+    EXPECT_EQ(tell({"SET", "strict:c", "1", "NX", "PXAT", in_ten_seconds()}), "OK");
+    EXPECT_EQ(tell({"SET", "strict:d", "1"}), "OK");
+    EXPECT_EQ(tell({"PEXPIREAT", "strict:d", in_ten_seconds()}), "1");
+  }
+  void expect_all_held() {
+    for (const char* key : {"strict:a", "strict:b", "strict:c", "strict:d"}) {
+      EXPECT_EQ(take(key).code, absl::StatusCode::kAlreadyExists) << key;
+      EXPECT_EQ(tell({"SETNX", key, "other"}), "0") << key;
+      EXPECT_GE(cluster_.strict_command_now(node(0), {"PTTL", key}).number, 0) << key;
+    }
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Strict, OneWrongClock, ::testing::Values(3'600'000, -3'600'000));
+
+TEST_P(OneWrongClock, EndsNoLock) {
+  take_all();
+  set_clock(GetParam());
+  EXPECT_EQ(tell({"INCR", "strict:b"}), "2");
+  cluster_.run_for(8000);
+  expect_all_held();
+  set_clock(0);
+  cluster_.run_for(5000);
+  EXPECT_EQ(cluster_.expired(node(1)), 0U);
+  EXPECT_EQ(tell({"EXISTS", "strict:b"}), "0");
+}
+
+TEST_P(OneWrongClock, EndsNoLockBeforeOtherClocksAreHeard) {
+  take_all();
+  cluster_.crash(node(0), Disk::kKept);
+  cluster_.set_wall_offset(node(0), GetParam());
+  cluster_.start(node(0));
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.status(node(0)).peers[node(1)].up; }, 5000));
+  expect_all_held();
+}
+
+TEST_P(OneWrongClock, ShortensNoLockThatItGivesOut) {
+  set_clock(GetParam());
+  take_all();
+  set_clock(0);
+  cluster_.run_for(8000);
+  expect_all_held();
+}
+
+TEST_F(StrictTest, WhatExpiresIsDeletedWhileAReplicaIsDown) {
+  const auto replicas = cluster_.ring().replicas(Partition{0});
+  for (const NodeIndex down : replicas) {
+    cluster_.crash(down.value, Disk::kKept);
+    const std::size_t up = (down.value + 1U) % 3;
+    cluster_.set_wall_offset(up, 300);  // it finds the value expired before a majority does
+    cluster_.run_for(1000);
+    ASSERT_EQ(cluster_.write_now(up, kLock, "me", {.token = {}, .ttl_ms = 1000}).outcome,
+              Outcome::kApplied);
+    cluster_.run_for(2500);
+    EXPECT_EQ(cluster_.expired(up), 0U);
+    cluster_.set_wall_offset(up, 0);
+    cluster_.start(down.value);
+    ASSERT_TRUE(rests());
+  }
+}
+
 TEST_F(StrictTest, ClientsAreServedWhileManyKeysExpire) {
   for (int i = 0; i < 200; ++i)
     cluster_.write(0, "strict:" + std::to_string(i), "v", {.token = {}, .ttl_ms = 3000});
@@ -177,11 +263,12 @@ TEST_F(LargeValuesThatExpire, TakeTurns) {
   expect_at_a_time_at_most(12);
 }
 
-TEST_F(LargeValuesThatExpire, TakeTurnsWhenAReplicaReturns) {
+TEST_F(LargeValuesThatExpire, TakeTurnsWhenAMajorityReturns) {
   cluster_.isolate(2);
   cluster_.run_for(100);
   write_and_wait_until_just_before_their_end();
-  cluster_.run_for(5000);
+  cluster_.isolate(1);
+  cluster_.run_for(3000);
   cluster_.heal_all();
   expect_at_a_time_at_most(36);  // they are overdue, so all three replicas ask the coordinator
 }

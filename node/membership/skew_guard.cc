@@ -79,6 +79,11 @@ bool SkewGuard::seems_off(NodeIndex peer, Now now) const {
   return is_outvoted(found->second, &peer, &own);
 }
 
+std::optional<WallBounds> SkewGuard::heard(NodeIndex peer) const {
+  const auto found = heard_.find(peer);
+  return found == heard_.end() ? std::nullopt : std::optional(found->second);
+}
+
 WallMs SkewGuard::wall_at(NodeIndex peer, Instant when, Now now) const {
   const auto found = heard_.find(peer);
   const std::int64_t low_us =

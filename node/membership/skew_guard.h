@@ -38,6 +38,8 @@ class SkewGuard {
   // Whether, as far as can be told from here, a peer's is. False for one that is not heard.
   bool seems_off(NodeIndex peer, Now now) const;
 
+  std::optional<WallBounds> heard(NodeIndex peer) const;  // none: it is not
+
   // What the peer's clock will show at that moment: a little less, or, while it is not heard, up to the limit more or less.
   WallMs wall_at(NodeIndex peer, Instant when, Now now) const;
 

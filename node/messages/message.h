@@ -175,10 +175,11 @@ struct ScanChunkReply {
 
 // "This is what I hold": starts an exchange when it differs from what the receiver holds or remembers.
 struct Probe {
-  std::uint64_t applied = 0;  // digest of the replica clock
-  std::uint64_t durable = 0;  // digest of its durable part
-  bool unfit = false;         // the sender's replica is damaged, or is being rebuilt
-  bool lost_data = false;     // and its node had data that it had to put aside
+  std::uint64_t applied = 0;           // digest of the replica clock
+  std::uint64_t durable = 0;           // digest of its durable part
+  bool unfit = false;                  // the sender's replica is damaged, or is being rebuilt
+  bool lost_data = false;              // and its node had data that it had to put aside
+  bool knows_provisional_ends = true;  // node/replica/ended.h
   bool operator==(const Probe&) const = default;
 };
 

@@ -199,6 +199,7 @@ void encode(const Probe& probe, Record& out) {
   out.mutable_probe()->set_durable(probe.durable);
   out.mutable_probe()->set_unfit(probe.unfit);
   out.mutable_probe()->set_lost_data(probe.lost_data);
+  out.mutable_probe()->set_knows_provisional_ends(probe.knows_provisional_ends);
 }
 
 void encode(const SyncRequest& request, Record& out) {
@@ -521,7 +522,8 @@ WriteAnswer decode(Reader& in, const Record::WriteAnswer& record) {
 }
 
 Probe decode(Reader&, const Record::Probe& record) {
-  return {record.applied(), record.durable(), record.unfit(), record.lost_data()};
+  return {record.applied(), record.durable(), record.unfit(), record.lost_data(),
+          record.knows_provisional_ends()};
 }
 
 SyncRequest decode(Reader& in, const Record::SyncRequest& record) {

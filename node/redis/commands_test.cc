@@ -534,6 +534,152 @@ TEST_F(Concurrent, AKeyThatWasGivenMoreTimeStays) {
   EXPECT_EQ(ask("HGETALL h"), "[\"f\" \"1\"]");
 }
 
+// a_ has missed what b_ did to the key's time, and writes when the old one is over.
+struct StaleWrite {
+  const char* first;
+  const char* later;
+  const char* question;
+  const char* alone;  // the answer if the key has expired
+  const char* both;   // if it has not
+};
+class StaleTime : public Concurrent, public testing::WithParamInterface<StaleWrite> {
+ protected:
+  StaleTime() {
+    both(GetParam().first);
+    both("PEXPIRE k 1000");
+    live_on(0);
+  }
+  void wait(std::int64_t ms) {
+    for (Database* db : {&a_, &b_}) {
+      db->set_wall(db->wall().ms + ms);
+      for (int i = 0; i < 3; ++i) db->keep_up();
+    }
+  }
+  void write_late() {
+    wait(1100);
+    a_.run(GetParam().later);
+    EXPECT_EQ(a_.run(GetParam().question), GetParam().alone);
+    EXPECT_EQ(a_.run("TTL k"), "-1");
+  }
+  // At once, and when upkeep is done.
+  void expect_merged(const std::string& answer) {
+    a_.replica().repair_from(b_.replica());
+    b_.replica().repair_from(a_.replica());
+    EXPECT_EQ(ask(GetParam().question), answer);
+    redis::live_on(a_, b_, 40'000, 16);
+    EXPECT_EQ(ask(GetParam().question), answer);
+  }
+  void expect_nothing_left_after_its_end() {
+    both("PEXPIRE k 10");
+    redis::live_on(a_, b_, 40'000, 16);
+    EXPECT_EQ(a_.stored_objects() + b_.stored_objects(), 0U);
+  }
+};
+INSTANTIATE_TEST_SUITE_P(
+    Types, StaleTime,
+    testing::Values(StaleWrite{"HSET k a 1", "HSET k b 2", "HLEN k", "1", "2"},
+                    StaleWrite{"HINCRBY k a 5", "HINCRBY k a 1", "HGET k a", "\"1\"", "\"6\""},
+                    StaleWrite{"SADD k a b", "SADD k b c", "SCARD k", "2", "3"},
+                    StaleWrite{"ZADD k 5 a", "ZINCRBY k 1 a", "ZSCORE k a", "\"1\"", "\"6\""},
+                    StaleWrite{"RPUSH k a b", "RPUSH k c", "LLEN k", "1", "3"},
+                    StaleWrite{"XADD k 1-1 f v", "XADD k 2-1 f v", "XLEN k", "1", "2"},
+                    StaleWrite{"INCRBY k 5", "INCR k", "GET k", "\"1\"", "\"6\""},
+                    StaleWrite{"SET k 5", "INCR k", "GET k", "\"1\"", "\"6\""},
+                    StaleWrite{"PFADD k a b", "PFADD k c", "PFCOUNT k", "1", "3"}),
+    [](const auto& each) { return std::to_string(each.index); });
+
+TEST_P(StaleTime, DestroysNothingThatWasGivenMoreTime) {
+  b_.run("EXPIRE k 1800");
+  write_late();
+  a_.restart();
+  expect_merged(GetParam().both);
+  expect_nothing_left_after_its_end();
+}
+
+TEST_P(StaleTime, DestroysNothingThatWasMadePersistent) {
+  b_.run("PERSIST k");
+  write_late();
+  expect_merged(GetParam().both);
+}
+
+TEST_P(StaleTime, DestroysNothingIfBothChangedTheTime) {
+  a_.run("PEXPIRE k 900");
+  wait(10);
+  b_.run("EXPIRE k 1800");
+  write_late();
+  a_.run("EXPIRE k 900");
+  expect_merged(GetParam().both);
+}
+
+TEST_P(StaleTime, BringsNothingBackThatHasExpired) {
+  write_late();
+  expect_merged(GetParam().alone);
+  expect_nothing_left_after_its_end();
+}
+
+TEST_P(StaleTime, BringsNothingBackThatWasDeleted) {
+  b_.run("DEL k");
+  write_late();
+  expect_merged(GetParam().alone);
+}
+
+TEST_P(StaleTime, BringsNothingBackWithTheNextTime) {
+  write_late();
+  b_.replica().repair_from(a_.replica());
+  a_.run("EXPIRE k 900");
+  a_.run("PERSIST k");
+  b_.run("EXPIRE k 1800");
+  expect_merged(GetParam().alone);
+}
+
+TEST_F(Concurrent, AQueueThatSeemedToHaveExpiredOutlivesBeingEmptied) {
+  both("RPUSH k a b");
+  both("PEXPIRE k 1000");
+  b_.run("PERSIST k");
+  a_.set_wall(a_.wall().ms + 2000);
+  for (const char* line : {"RPUSH k c", "EXPIRE k 900", "LPOP k", "RPUSH k d"}) a_.run(line);
+  EXPECT_EQ(a_.run("TTL k"), "-1");
+  live_on(2000);
+  EXPECT_EQ(ask("LLEN k"), "3");
+}
+
+TEST_F(Concurrent, ACountThatWentOnUnseenExpiresWhole) {
+  b_.run("INCRBY k 100");
+  a_.apply(b_.deltas());
+  both("PEXPIRE k 1000");
+  b_.run("INCRBY k 5");
+  a_.set_wall(a_.wall().ms + 2000);
+  EXPECT_EQ(a_.run("INCR k"), "1");
+  redis::live_on(a_, b_, 2000, 16);
+  EXPECT_EQ(ask("GET k"), "\"1\"");
+}
+
+TEST_F(Concurrent, AKeyThatExpiresAgainAndAgainWhileTheOtherIsAwayDoesNotGrow) {
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(a_.run("INCR k"), "1");
+    ASSERT_EQ(a_.run("INCR k"), "2");
+    a_.run("PEXPIRE k 10");
+    a_.set_wall(a_.wall().ms + 20);
+  }
+  const storage::WriteBatch none;
+  std::vector<Item> items;
+  bool more = false;
+  ASSERT_TRUE(a_.replica()
+                  ->read_range(storage::View(a_.replica().engine(), none), "", "", 100, 1 << 20,
+                               items, more)
+                  .ok());
+  for (const Item& item : items) EXPECT_LE(item.object.versions.size(), 10U);
+}
+
+TEST_F(Concurrent, WhatHasExpiredIsDeletedAtOnceBesideAReplicaThatKnowsNoProvisionalEnds) {
+  both("HSET k a 1");
+  both("PEXPIRE k 10");
+  a_.replica()->note_knows_provisional_ends(b_.replica().index(), false);
+  a_.set_wall(a_.wall().ms + 20);
+  a_.run("HSET k b 2");
+  EXPECT_EQ(a_.stored_objects(), 1U);
+}
+
 // The new one comes in parts, first the value, when all know that the old one has expired.
 TEST_F(Concurrent, AKeyThatIsWrittenOnceItHasExpiredStays) {
   both("SET k old PX 10");

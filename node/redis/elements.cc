@@ -257,7 +257,7 @@ void Key::add_dots(const storage::KeyRange& range, std::uint64_t& digest) {
     if (!read.ok()) return;
     for (const Item& item : items)
       for (const Version& version : item.object.versions)
-        if (is_value(version) && !ended().contains(version.dot))
+        if (is_value(version) && !ended().has(storage::policy_of(item.key), version))
           digest += stable_hash(to_string(version.dot));
     if (!items.empty()) from = storage::next_key(items.back().key);
   }

@@ -70,7 +70,7 @@ RedisReply hdel(Call& call) {
     if (std::find(gone.begin(), gone.end(), call.args[i]) == gone.end() &&
         call.key.value(field_place(call.args[i])).has_value())
       gone.push_back(call.args[i]);
-  if (call.key.expires_ms() > 0 && gone.size() == call.key.field_names().size()) {
+  if (call.key.is_cleared_when_empty() && gone.size() == call.key.field_names().size()) {
     call.key.clear();
     return RedisReply::of(static_cast<std::int64_t>(gone.size()));
   }

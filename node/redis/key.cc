@@ -91,9 +91,7 @@ Object Key::read(const storage::Leaf& leaf) {
   if (!status_.ok()) return {};
   auto object = replica_.read(view_, storage::leaf_key(database_, name_, leaf));
   if (object.ok()) {
-    if (!ended().empty())
-      std::erase_if(object->versions,
-                    [&](const Version& version) { return is_ended(version, *ended_); });
+    if (!ended().empty()) ended().erase_from(policy(leaf.policy), *object);
     return *std::move(object);
   }
   status_ = object.status();
@@ -120,18 +118,24 @@ std::optional<std::string> Key::shown_string() {
   return all->to_text();
 }
 
-const Clock& Key::ended() {
-  if (ended_.has_value()) return *ended_;
+const Hidden& Key::ended() {
+  if (ended_.has_value()) return ended_->hidden;
   auto ended = replica_.ended(view_, database_, name_);
   if (!ended.ok()) status_ = ended.status();
-  if (KV_PLANTED(kEndedShown)) ended = Clock{};
-  return ended_.emplace(ended.ok() ? *std::move(ended) : Clock{});
+  if (KV_PLANTED(kEndedShown)) ended = Replica::KeyEnd{};
+  return ended_.emplace(ended.ok() ? *std::move(ended) : Replica::KeyEnd{}).hidden;
+}
+
+bool Key::is_stored(const storage::Leaf& leaf) {
+  if (shown(leaf).has_value()) return true;
+  if (!may_return()) return false;
+  const auto object = replica_.read(view_, storage::leaf_key(database_, name_, leaf));
+  if (!object.ok()) status_ = object.status();
+  return object.ok() && std::any_of(object->versions.begin(), object->versions.end(), is_value);
 }
 
 std::optional<std::string> Key::shown(const Policy& policy, Object object) {
-  if (!ended().empty())
-    std::erase_if(object.versions,
-                  [&](const Version& version) { return is_ended(version, *ended_); });
+  ended().erase_from(policy, object);
   if (object.versions.empty()) return std::nullopt;
   std::vector<Version> versions = policy.shown(std::move(object.versions));
   return versions.empty() ? std::nullopt : std::move(versions.front().value);
@@ -166,11 +170,12 @@ void Key::load_expiry() {
       storage::time_of(times, [this](char field) { return read(register_leaf(field)); });
   if (KV_PLANTED(kTimeOfAnyValue) && has_times_) time = &times.versions.back();
   expiry_ = time == nullptr ? 0 : storage::expiry_ms(time->value.value_or(""));
+  if (time != nullptr) time_ = time->dot;
 }
 
 bool Key::is_expired() {
   load_expiry();
-  return *expiry_ > 0 && *expiry_ <= now_.ms;
+  return *expiry_ > 0 && is_past(*expiry_);
 }
 
 std::string Key::newly_expired() {
@@ -274,8 +279,8 @@ void Key::set(const Place& place, std::string value) {
   add_name(place);
   if (!status_.ok()) return;
   const storage::Leaf added{place.path, PolicyKind::kCounter, ""};
-  const bool is_known = has_no_additions_ && place == the_string();
-  bool has_additions = !is_cleared_ && !is_known && shown(added).has_value();
+  const bool is_known = has_no_additions_ && place == the_string() && !may_return();
+  bool has_additions = !is_cleared_ && !is_known && is_stored(added);
   if (KV_PLANTED(kSetKeepsAdditions)) has_additions = false;
   if (has_additions) change(added, std::nullopt);
   change({place.path, PolicyKind::kRegister, ""}, std::move(value));
@@ -288,7 +293,7 @@ void Key::add(const Place& place, std::int64_t number) {
 
 void Key::remove(const Place& place) {
   for (const PolicyKind policy : {PolicyKind::kCounter, PolicyKind::kRegister})
-    if (const storage::Leaf leaf{place.path, policy, ""}; shown(leaf).has_value())
+    if (const storage::Leaf leaf{place.path, policy, ""}; is_stored(leaf))
       change(leaf, std::nullopt);
   if (place.whole.has_value()) change(name_leaf(place.path.back()), std::nullopt);
 }
@@ -397,13 +402,33 @@ absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
   return absl::OkStatus();
 }
 
+// What is left of a key that is not there, before it is written. Another replica may hold the key alive, so that is hidden, not deleted.
+absl::Status Key::put_aside(Replica& replica, Transaction& tx, HlcClock& hlc,
+                            std::vector<Delta>& deltas) {
+  if (is_expired() && replica.may_end_provisionally(database_, name_)) {
+    auto delta = replica.end_provisionally(tx, hlc, database_, name_, time_, WallMs{*expiry_});
+    if (!delta.ok()) return delta.status();
+    deltas.push_back(*std::move(delta));
+    ended_.reset();
+    return absl::OkStatus();
+  }
+  if (is_expired() || !may_return()) return delete_all(replica, tx, hlc, deltas);
+  for (const storage::Leaf& leaf : {time_leaf(), register_leaf(storage::kTimedField)}) {
+    if (!shown(leaf).has_value()) continue;
+    auto delta = replica.write(tx, hlc, {.key = storage::leaf_key(database_, name_, leaf)});
+    if (!delta.ok()) return delta.status();
+    deltas.push_back(*std::move(delta));
+  }
+  return status_;
+}
+
 // What was added to a number before all of it was deleted is not to count again.
 absl::Status Key::delete_ended(Replica& replica, Transaction& tx, HlcClock& hlc,
                                const std::string& leaf, std::vector<Delta>& deltas) {
-  if (ended().empty() || !storage::policy_of(leaf).adds()) return status_;
+  if (ended().empty() || may_return() || !storage::policy_of(leaf).adds()) return status_;
   const auto object = replica.read(tx.view, leaf);
   if (!object.ok()) return object.status();
-  const Clock dead = ended_of(*object, ended());
+  const Clock dead = ended().dots_in(storage::policy_of(leaf), *object);
   if (dead.empty()) return absl::OkStatus();
   auto delta = replica.write(tx, hlc, {.key = leaf, .token = Token{dead, {}}});
   if (!delta.ok()) return delta.status();
@@ -418,9 +443,12 @@ absl::Status Key::apply(Replica& replica, Transaction& tx, HlcClock& hlc,
   if (!is_cleared_ && changes_.empty()) return status_;
   // What has expired is not to come back with what is written now; nor is a time whose key was deleted while it was set elsewhere.
   const bool has_leftovers = type() == Type::kNone && has_times_;
-  const bool is_to_go = has_leftovers || (is_cleared_ && type() != Type::kNone);
+  const bool is_to_go = is_cleared_ && (has_leftovers || type() != Type::kNone || may_return());
   absl::Status status = status_;
   if (status.ok() && is_to_go) status = delete_all(replica, tx, hlc, deltas);
+  if (status.ok() && !is_cleared_ && has_leftovers) status = put_aside(replica, tx, hlc, deltas);
+  if (status.ok() && new_expiry_.value_or(0) != 0 && may_return())
+    status = replica.second_end(tx, hlc, database_, name_, deltas);
   if (!status.ok()) return status;
   return write_some(replica, tx, hlc, deltas, parts ? writes_at_once() : kAll);
 }

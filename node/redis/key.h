@@ -47,7 +47,7 @@ class Key {
   struct Gathered {
     std::vector<std::pair<std::string, std::string>> fields;  // or positions and elements of a list
     std::string last;                                         // of the fields, as stored
-    Clock ended;                                              // by a delete before that
+    Hidden ended;                                             // by a delete before that
   };
   // `at_once`: nothing is put off because it takes long.
   Key(const Replica& replica, const storage::View& view, WallMs now,
@@ -60,6 +60,8 @@ class Key {
   void gather_nothing() { gathered_ = nullptr; }
 
   WallMs now() const { return now_; }
+  // Whether a time, since 1970, has certainly come.
+  bool is_past(std::int64_t ms) const { return ms <= now_.ms - replica_.doubt_ms(); }
   const absl::Status& status() const { return status_; }  // of the reads so far
   bool is_being_read() const { return is_being_read_; }   // the command is to be run again later
 
@@ -70,6 +72,8 @@ class Key {
   // The storage key of its time, if that is over, and clients have not been told yet (ReplicaNews); or "".
   std::string newly_expired();
   std::int64_t expires_ms();  // since 1970; 0: never, or there is no key
+  // Whether to remove its last element takes clear(), so that its time goes too. Otherwise the next write deletes that.
+  bool is_cleared_when_empty() { return expires_ms() > 0 && !may_return(); }
 
   // ---- Reads: of the type that the key has ---------------------------------------------------------------------------
 
@@ -169,13 +173,17 @@ class Key {
   std::optional<std::string> shown(const storage::Leaf& leaf);
   std::optional<std::string> shown_string();  // that was set
   std::optional<std::string> shown(const Policy& policy, Object object);
-  // What a delete of the whole key had seen: it is not shown.
-  const Clock& ended();
+  // What an end of the whole key had seen: it is not shown.
+  const Hidden& ended();
+  bool may_return() { return !ended().empty() && ended_->is_provisional; }  // some of that
+  bool is_stored(const storage::Leaf& leaf);  // shown, or it may be again
   storage::KeyRange leaves_of(char kind, const std::string& name) const;
   storage::KeyRange range_of_parts(const std::string& from, const std::string& end) const;
   void add_dots(const storage::KeyRange& range, std::uint64_t& digest);
   absl::Status delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
                           std::vector<Delta>& deltas);
+  absl::Status put_aside(Replica& replica, Transaction& tx, HlcClock& hlc,
+                         std::vector<Delta>& deltas);
   absl::Status write_some(Replica& replica, Transaction& tx, HlcClock& hlc,
                           std::vector<Delta>& deltas, std::size_t most);
   std::size_t writes_at_once() const;
@@ -203,8 +211,9 @@ class Key {
   bool is_being_read_ = false;
   Gathered* gathered_ = nullptr;
   absl::Status status_;
-  std::optional<Clock> ended_;              // none: not looked up yet
+  std::optional<Replica::KeyEnd> ended_;    // none: not looked up yet
   std::optional<std::int64_t> expiry_;      // that counts; none: not read yet
+  Dot time_{};                              // the version that says so
   bool has_times_ = false;                  // counting or not
   std::optional<std::int64_t> new_expiry_;  // set by the command
   std::optional<Type> type_;

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "node/redis/commands.h"
 #include "node/redis/position.h"
 #include "node/redis/stream_group.h"
@@ -161,7 +163,7 @@ RedisReply expire_at(Call& call, const ExpiryUnit& unit) {
   if (!at.has_value()) return invalid_expire_time(args[0]);
   if (call.key.type() == Type::kNone) return RedisReply::of(0);
   if (!words.admit(call.key.expires_ms(), *at)) return RedisReply::of(0);
-  if (*at <= call.key.now().ms)
+  if (call.key.is_past(*at))
     call.key.clear();
   else
     call.key.set_expiry(*at);
@@ -184,7 +186,7 @@ RedisReply time_left(Call& call, std::int64_t unit_ms, bool is_absolute) {
   if (call.key.type() == Type::kNone) return RedisReply::of(-2);
   const std::int64_t at = call.key.expires_ms();
   if (at == 0) return RedisReply::of(-1);
-  const std::int64_t ms = is_absolute ? at : at - call.key.now().ms;
+  const std::int64_t ms = is_absolute ? at : std::max<std::int64_t>(at - call.key.now().ms, 0);
   return RedisReply::of((ms + unit_ms / 2) / unit_ms);
 }
 

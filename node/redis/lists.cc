@@ -19,7 +19,7 @@ RedisReply length(std::size_t size) { return RedisReply::of(static_cast<std::int
 
 // A key exists as long as it holds something, and its time goes with it.
 void remove_positions(Key& key, const std::vector<std::string>& positions) {
-  if (key.expires_ms() > 0 && positions.size() == key.positions().size()) return key.clear();
+  if (key.is_cleared_when_empty() && positions.size() == key.positions().size()) return key.clear();
   for (const std::string& position : positions) key.remove_element(position);
 }
 

@@ -22,7 +22,8 @@ RedisReply sadd(Call& call) {
 
 // A key exists as long as it holds something, and its time goes with it.
 void remove_members(Key& key, const std::vector<std::string>& members) {
-  if (key.expires_ms() > 0 && members.size() == key.member_names().size()) return key.clear();
+  if (key.is_cleared_when_empty() && members.size() == key.member_names().size())
+    return key.clear();
   for (const std::string& member : members) key.remove_member(member);
 }
 

@@ -28,7 +28,7 @@ RedisReply listed(const std::vector<Element>& elements, bool with_scores) {
 
 // A key exists as long as it holds something, and its time goes with it.
 void remove(Key& key, const std::vector<Element>& elements) {
-  if (key.expires_ms() > 0 && elements.size() == key.scores().size()) return key.clear();
+  if (key.is_cleared_when_empty() && elements.size() == key.scores().size()) return key.clear();
   for (const Element& element : elements) key.remove(score_place(element.name));
 }
 

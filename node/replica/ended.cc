@@ -27,16 +27,60 @@ constexpr std::size_t kLeafCosts = 4;
 // Whoever has deleted the key deletes its leaves. Others do it so much later, in case that node is gone.
 constexpr std::int64_t kOthersDeleteLeavesAfterMs = 600'000;
 
-// Writes that a delete had not seen, and that are looked at to find those to the same key.
+// Whoever has ended a key provisionally settles that. Others do it so much later, likewise.
+constexpr std::int64_t kOthersSettleAfterMs = 30'000;
+
+// Writes that a delete had not seen, and that are looked at to find those to the same key. Keys that expire are many, and mostly small.
 constexpr std::uint64_t kMostUnseen = 10'000;
+constexpr std::uint64_t kMostUnseenOfExpired = 100;
+
+// Provisional ends wait in memory for every replica, and each keeps versions in the key's leaves. Beyond so many in a partition, or of one
+// key, what has expired is deleted at once.
+constexpr std::size_t kMostEnded = 50'000;
+constexpr std::size_t kMostEndings = 8;
+
+enum class Standing { kHolds, kUnclear, kVoid };
+
+Standing standing_of(const Ending& ending, const std::vector<Ending>& all, const Object& times,
+                     const Clock& clock) {
+  const auto time = std::find_if(times.versions.begin(), times.versions.end(),
+                                 [&](const Version& each) { return each.dot == *ending.time; });
+  if (time == times.versions.end())
+    return clock.contains(*ending.time) || times.context.contains(*ending.time)
+               ? Standing::kVoid
+               : Standing::kUnclear;
+  Standing standing = Standing::kHolds;
+  for (const Version& other : times.versions) {
+    if (ending.hidden.seen.contains(other.dot) || !is_earlier(*time, other)) continue;
+    const bool is_of_next_life = std::any_of(all.begin(), all.end(), [&](const Ending& known) {
+      return known.dot.actor == other.dot.actor && known.dot.counter < other.dot.counter &&
+             known.at >= ending.hidden.expired;
+    });
+    if (is_of_next_life) continue;
+    if (clock.base(other.dot.actor) >= other.dot.counter) return Standing::kVoid;
+    standing = Standing::kUnclear;  // its writer's end may be in the gap
+  }
+  return standing;
+}
 
 }  // namespace
 
-Clock ended_of(const Object& object, const Clock& seen) {
-  Clock ended;
-  for (const Version& version : object.versions)
-    if (is_ended(version, seen)) ended.add(version.dot);
-  return ended;
+// If the key has expired by a later time, it has by all earlier ones.
+void Ended::Delete::judge(const Object& times, const Clock& clock) {
+  holding.reset();
+  is_unclear = false;
+  for (const Ending& ending : endings) {
+    if (!ending.time.has_value()) continue;
+    const Standing standing = standing_of(ending, endings, times, clock);
+    is_unclear |= standing == Standing::kUnclear;
+    const bool is_later = !holding.has_value() || ending.hidden.expired > holding->hidden.expired;
+    if (standing != Standing::kVoid && is_later) holding = ending;
+  }
+  hidden = {};
+  for (const Ending& ending : endings)
+    if (!ending.time.has_value() ||
+        (holding.has_value() && ending.hidden.expired <= holding->hidden.expired))
+      hidden.join(ending.hidden);
 }
 
 absl::Status Ended::ready(const storage::View& view) {
@@ -64,95 +108,175 @@ absl::Status Ended::ready(const storage::View& view) {
   return absl::OkStatus();
 }
 
-void Ended::note(storage::WriteBatch& batch, const std::string& end_key, const Object& object) {
+std::optional<Hidden> Ended::note(storage::WriteBatch& batch, const std::string& end_key,
+                                  const Object& object) {
   const std::string entry = storage::due_key(partition_, kEndsAt, end_key);
-  object.versions.empty() ? batch.erase(Family::kMeta, entry) : batch.put(Family::kMeta, entry, "");
-  if (is_ready_) add(end_key, object);
+  if (!object.versions.empty()) {
+    batch.put(Family::kMeta, entry, "");
+    if (is_ready_) add(end_key, object);
+    return std::nullopt;
+  }
+  batch.erase(Family::kMeta, entry);
+  auto gone = deletes_.extract(std::string(storage::collection_prefix(end_key)));
+  return gone.empty() ? Hidden{} : std::move(gone.mapped().hidden);
 }
 
 void Ended::add(const std::string& end_key, const Object& object) {
-  std::string prefix(storage::collection_prefix(end_key));
-  if (object.versions.empty()) {
-    deletes_.erase(prefix);
-    return;
-  }
-  Delete ended{end_key, {}, {}, {}};
+  if (object.versions.empty()) return;
+  Delete ended{end_key};
   for (const Version& version : object.versions) {
-    ended.seen.join(storage::ended_by(version.value.value_or("")));
+    const Ending& ending = ended.endings.emplace_back(ending_in(version));
     ended.writes.add(version.dot);
-    ended.at = std::max(ended.at, WallMs{version.hlc.wall_ms()});
+    ended.at = std::max(ended.at, ending.at);
+    ended.is_provisional |= ending.time.has_value();
   }
-  deletes_.insert_or_assign(std::move(prefix), std::move(ended));
+  Delete& known = deletes_[std::string(storage::collection_prefix(end_key))];
+  ended.hidden = std::move(known.hidden);  // until it is judged
+  known = std::move(ended);
 }
 
-const Ended::Delete* Ended::find(std::string_view prefix) const {
+Ended::Delete* Ended::find(std::string_view prefix) {
   const auto it = deletes_.find(prefix);
   return it == deletes_.end() ? nullptr : &it->second;
 }
 
-// ---- Of a replica ---------------------------------------------------------------------------------------------------
+// ---- Of a replica: what is shown ------------------------------------------------------------------------------------
 
-absl::StatusOr<Clock> Replica::ended(const storage::View& view, const storage::Bucket& database,
-                                     const std::string& name) const {
+absl::StatusOr<Ended::Delete*> Replica::end_of(const storage::View& view,
+                                               std::string_view leaf) const {
   const absl::Status ready = ended_.ready(view);
   if (!ready.ok()) return noted(ready);
-  if (ended_.empty()) return Clock{};
-  const Ended::Delete* found = ended_.find(storage::leaves_under(database, name, {}).from);
-  return found == nullptr ? Clock{} : found->seen;
+  Ended::Delete* ended = ended_.empty() ? nullptr : ended_.find(storage::collection_prefix(leaf));
+  if (ended == nullptr) return ended;
+  const auto times =
+      ended->is_provisional ? read(view, storage::beside(leaf, storage::kExpiryField)) : Object{};
+  if (!times.ok()) return times.status();
+  const Hidden before = ended->hidden;
+  ended->judge(*times, state_.clock);
+  if (ended->hidden == before) return ended;
+  if (!ended->hidden.empty() && ended->hidden.seen.covers(before.seen))
+    cut_watched(view, *ended);
+  else
+    drop_watched(ended->end_key);
+  return ended;
+}
+
+absl::StatusOr<Replica::KeyEnd> Replica::ended(const storage::View& view,
+                                               const storage::Bucket& database,
+                                               const std::string& name) const {
+  const absl::Status ready = ended_.ready(view);
+  if (!ready.ok()) return noted(ready);
+  if (ended_.empty()) return KeyEnd{};
+  const auto found = end_of(view, storage::end_key(database, name));
+  if (!found.ok()) return found.status();
+  return *found == nullptr ? KeyEnd{} : KeyEnd{(*found)->hidden, (*found)->holding.has_value()};
+}
+
+absl::StatusOr<Object> Replica::read_shown(const storage::View& view,
+                                           const std::string& leaf) const {
+  const auto ended = end_of(view, leaf);
+  if (!ended.ok()) return ended.status();
+  auto object = read(view, leaf);
+  if (object.ok() && *ended != nullptr)
+    (*ended)->hidden.erase_from(storage::policy_of(leaf), *object);
+  return object;
 }
 
 bool Replica::is_hidden(const std::string& key, const Object& object) const {
   if (ended_.empty()) return false;
   const Ended::Delete* ended = ended_.find(storage::collection_prefix(key));
-  return ended != nullptr &&
+  return ended != nullptr && !ended->hidden.empty() &&
          std::none_of(object.versions.begin(), object.versions.end(), [&](const Version& version) {
-           return is_value(version) && !is_ended(version, ended->seen);
+           return is_value(version) && !ended->hidden.has(storage::policy_of(key), version);
          });
 }
 
 absl::Status Replica::hide_ended(const storage::View& view, std::vector<Item>& items) const {
-  const absl::Status ready = ended_.ready(view);
-  if (!ready.ok()) return noted(ready);
   for (Item& item : items) {
-    if (storage::is_timed(item.key)) item.object.versions.clear();
-    if (storage::is_expiry(item.key)) {
-      const auto time = time_of(view, item.key, item.object);
-      if (!time.ok()) return time.status();
-      const Dot counts = *time == nullptr ? Dot{} : (*time)->dot;
-      std::erase_if(item.object.versions, [&](const Version& each) { return each.dot != counts; });
-    }
-    if (ended_.empty()) continue;
-    const Ended::Delete* ended = ended_.find(storage::collection_prefix(item.key));
-    if (ended == nullptr) continue;
-    std::erase_if(item.object.versions, [&](const Version& version) {
-      return item.key == ended->end_key || is_ended(version, ended->seen);
-    });
+    const auto ended = end_of(view, item.key);
+    if (!ended.ok()) return ended.status();
+    if (*ended != nullptr) (*ended)->hidden.erase_from(storage::policy_of(item.key), item.object);
+    if (storage::is_timed(item.key) || storage::is_end(item.key)) item.object.versions.clear();
+    if (!storage::is_expiry(item.key)) continue;
+    const auto time = time_of(view, item.key, item.object);
+    if (!time.ok()) return time.status();
+    const Dot counts = *time == nullptr ? Dot{} : (*time)->dot;
+    std::erase_if(item.object.versions, [&](const Version& each) { return each.dot != counts; });
   }
   return absl::OkStatus();
 }
 
+// ---- Writes ---------------------------------------------------------------------------------------------------------
+
 absl::StatusOr<Delta> Replica::end(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
                                    const std::string& name) {
-  auto seen = ended(tx.view, database, name);
-  if (!seen.ok()) return seen.status();
-  seen->join(state_.clock);
+  auto before = ended(tx.view, database, name);
+  if (!before.ok()) return before.status();
+  before->hidden.seen.join(state_.clock);
   return write(tx, hlc,
-               {.key = storage::end_key(database, name), .value = storage::end_value(*seen)});
+               {.key = storage::end_key(database, name), .value = encode_ending({before->hidden})});
 }
 
-// What was in memory of the key is made up of what the delete had not seen.
-void Replica::cut_watched(const storage::View& view, const std::string& end_key) {
-  if (news_ == nullptr || !ended_.ready(view).ok()) return;
-  const std::string prefix(storage::collection_prefix(end_key));
-  const Ended::Delete* ended = ended_.find(prefix);
-  if (ended == nullptr) {
-    for (const char kind : storage::kOrdered)
-      news_->leaves.end_if_cut(storage::ordered_prefix(prefix, kind));
-    return;
-  }
+// A replica that knows no provisional ends would take the hidden time for the key's.
+bool Replica::may_end_provisionally(const storage::Bucket& database,
+                                    const std::string& name) const {
+  if (KV_PLANTED(kExpiryCertain)) return false;
+  const auto knows = [](const auto& peer) { return peer.second.knows_provisional_ends; };
+  if (peers_.empty() || !std::all_of(peers_.begin(), peers_.end(), knows)) return false;
+  const Ended::Delete* ended = ended_.find(storage::leaves_under(database, name, {}).from);
+  return ended == nullptr ? ended_.all().size() < kMostEnded : ended->endings.size() < kMostEndings;
+}
+
+absl::StatusOr<Delta> Replica::end_provisionally(Transaction& tx, HlcClock& hlc,
+                                                 const storage::Bucket& database,
+                                                 const std::string& name, Dot time,
+                                                 WallMs expired) {
+  return write(tx, hlc,
+               {.key = storage::end_key(database, name),
+                .value = encode_ending({{state_.clock, expired}, time}),
+                .token = Token{}});
+}
+
+absl::Status Replica::second_end(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
+                                 const std::string& name, std::vector<Delta>& deltas) {
+  const Ended::Delete* ended = ended_.find(storage::leaves_under(database, name, {}).from);
+  if (ended == nullptr || !ended->holding.has_value()) return absl::OkStatus();
+  const WallMs expired = ended->holding->hidden.expired;
+  if (std::any_of(ended->endings.begin(), ended->endings.end(), [&](const Ending& each) {
+        return each.dot.actor == state_.actor && each.at >= expired;
+      }))
+    return absl::OkStatus();
+  auto delta = write(tx, hlc,
+                     {.key = ended->end_key,
+                      .value = encode_ending(*ended->holding),
+                      .token = Token{},
+                      .after = hlc_from_wall(expired)});
+  if (!delta.ok()) return delta.status();
+  deltas.push_back(*std::move(delta));
+  return absl::OkStatus();
+}
+
+// Who removes an element means it in any case; who removes a time means the one that is shown.
+Clock Replica::spared_by(const KeyWrite& write, const Object& object) const {
+  if (ended_.empty() || write.token.has_value() || object.versions.empty()) return {};
+  const Ended::Delete* ended = ended_.find(storage::collection_prefix(write.key));
+  if (ended == nullptr || !ended->holding.has_value() || write.key == ended->end_key) return {};
+  const bool is_time = storage::is_expiry(write.key) || storage::is_timed(write.key);
+  if (!write.value.has_value() && !is_time) return {};
+  return ended->hidden.dots_in(storage::policy_of(write.key), object);
+}
+
+// ---- What is in memory of a key -------------------------------------------------------------------------------------
+
+// It is made up of what the end had not seen.
+void Replica::cut_watched(const storage::View& view, const Ended::Delete& ended) const {
+  if (news_ == nullptr) return;
+  const std::string prefix(storage::collection_prefix(ended.end_key));
   std::set<std::string, std::less<>> left;
-  const Clock unseen = state_.clock.minus(ended->seen).minus(ended->writes);
-  bool is_known = unseen.count() <= kMostUnseen && unseen.intersect(state_.pruned).empty();
+  const Clock unseen = state_.clock.minus(ended.hidden.seen).minus(ended.writes);
+  bool is_known =
+      unseen.count() <= (ended.hidden.expired.ms == 0 ? kMostUnseen : kMostUnseenOfExpired) &&
+      unseen.intersect(state_.pruned).empty();
   for (const Clock::Run& run : unseen.runs()) {
     if (!is_known) break;
     is_known = view.scan(Family::kLog, storage::log_key(partition_, {run.actor, run.first}),
@@ -164,12 +288,9 @@ void Replica::cut_watched(const storage::View& view, const std::string& end_key)
                          })
                    .ok();
   }
+  if (!is_known) return drop_watched(ended.end_key);
   for (const char kind : storage::kOrdered) {
     const std::string leaves = storage::ordered_prefix(prefix, kind);
-    if (!is_known) {
-      news_->leaves.end(leaves);
-      continue;
-    }
     LeafWatch::Keys of_kind;
     for (const std::string& key : left)
       if (key.starts_with(leaves)) of_kind.insert(key);
@@ -177,34 +298,82 @@ void Replica::cut_watched(const storage::View& view, const std::string& end_key)
   }
 }
 
+// It is read again, and whoever waits for an element looks again.
+void Replica::drop_watched(const std::string& end_key) const {
+  if (news_ == nullptr) return;
+  for (const char kind : storage::kOrdered) {
+    const std::string leaves = storage::ordered_prefix(storage::collection_prefix(end_key), kind);
+    news_->leaves.end(leaves);
+    news_->leaves.note(leaves);
+  }
+}
+
+// An end by expiry may have been taken back, and then its leaves are still there.
+void Replica::unwatch_ended(const std::string& end_key, const Hidden& was) const {
+  if (was.expired.ms != 0) return drop_watched(end_key);
+  if (news_ == nullptr) return;
+  for (const char kind : storage::kOrdered)
+    news_->leaves.end_if_cut(storage::ordered_prefix(storage::collection_prefix(end_key), kind));
+}
+
+// ---- Upkeep ---------------------------------------------------------------------------------------------------------
+
 absl::StatusOr<std::size_t> Replica::delete_ended(Transaction& tx, HlcClock& hlc,
                                                   std::size_t limit) {
   const absl::Status ready = ended_.ready(tx.view);
   if (!ready.ok()) return noted(ready);
+  if (ended_.empty()) return 0;
+  const Clock stable = state_.pruned.minus(state_.cut);
   std::size_t left = limit;
+  std::vector<std::string> to_settle;
   std::vector<std::string> done;
   for (auto& [prefix, ended] : ended_.all()) {
     if (left == 0) break;
     const bool is_own =
         std::any_of(ended.writes.runs().begin(), ended.writes.runs().end(),
                     [&](const Clock::Run& run) { return run.actor == state_.actor; });
-    if (!is_own && tx.wall.ms < ended.at.ms + kOthersDeleteLeavesAfterMs) continue;
-    // What has yet to arrive would not be deleted with the rest. A write that no replica has any more is not waited for.
-    if (!state_.clock.covers(ended.seen) && !peers_.empty() && !is_level()) continue;
+    const std::int64_t wait_ms =
+        ended.is_provisional ? kOthersSettleAfterMs : kOthersDeleteLeavesAfterMs;
+    if (!is_own && tx.wall.ms < ended.at.ms + wait_ms) continue;
+    if (ended.is_provisional && !stable.covers(ended.writes)) continue;
     if (!ended.after.has_value()) {
+      if (const auto judged = end_of(tx.view, ended.end_key); !judged.ok()) return judged.status();
+      // What has yet to arrive would not be deleted with the rest. A write that no replica has any more is not waited for.
+      const bool lacks_some = ended.is_unclear || !state_.clock.covers(ended.hidden.seen);
+      if (lacks_some && !peers_.empty() && !is_level()) continue;
+      if (ended.is_provisional) {
+        left -= std::min(left, kLeafCosts);
+        to_settle.push_back(ended.end_key);
+        continue;
+      }
       const absl::Status status = delete_some(tx, hlc, ended, left);
       if (!status.ok()) return status;
     }
     // Everybody has deleted the leaves before anybody hears that they are no longer hidden.
-    if (ended.after.has_value() && state_.pruned.minus(state_.cut).covers(*ended.after))
-      done.push_back(ended.end_key);
+    if (ended.after.has_value() && stable.covers(*ended.after)) done.push_back(ended.end_key);
   }
+  for (const std::string& end_key : to_settle)
+    if (const absl::Status status = settle_end(tx, hlc, end_key); !status.ok()) return status;
   for (const std::string& end_key : done) {
     auto deleted = write(tx, hlc, {.key = end_key});
     if (!deleted.ok()) return deleted.status();
     deletes_.push_back(*std::move(deleted));
   }
   return limit - left;
+}
+
+// What is unclear even now stays so, and then nothing is deleted: the key's times alone decide.
+absl::Status Replica::settle_end(Transaction& tx, HlcClock& hlc, const std::string& end_key) {
+  const Ended::Delete& ended = *ended_.find(storage::collection_prefix(end_key));
+  Hidden gone = ended.is_unclear ? Hidden{} : ended.hidden;
+  for (const Ending& ending : ended.endings)
+    if (!ending.time.has_value()) gone.join(ending.hidden);
+  KeyWrite settled{.key = end_key};
+  if (!gone.empty()) settled.value = encode_ending({gone});
+  auto delta = write(tx, hlc, std::move(settled));
+  if (!delta.ok()) return delta.status();
+  deletes_.push_back(*std::move(delta));
+  return absl::OkStatus();
 }
 
 absl::Status Replica::delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended,
@@ -217,7 +386,7 @@ absl::Status Replica::delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete&
                  left / kLeafCosts + 1, kMaxValueBytes, items, more);
   if (!scanned.ok()) return scanned;
   for (const Item& item : items) {
-    const Clock dead = ended_of(item.object, ended.seen);
+    const Clock dead = ended.hidden.dots_in(storage::policy_of(item.key), item.object);
     left -= std::min(left, dead.empty() ? 1 : kLeafCosts);
     if (dead.empty() || item.key == ended.end_key) continue;
     auto deleted = write(tx, hlc, {.key = item.key, .token = Token{dead, {}}});

@@ -95,7 +95,7 @@ void Replica::note_expired(const storage::View& view, const std::string& expiry,
   // Whatever is written to the leaf that has the time notes it anew, such as what gives notice.
   const auto filed = view.get(Family::kMeta, storage::expiry_key(partition_, at, expiry));
   if (!filed.ok() || filed->has_value()) return;
-  const auto times = read(view, expiry);
+  const auto times = read_shown(view, expiry);
   if (!times.ok()) return;
   const auto counts = time_of(view, expiry, *times);
   if (!counts.ok() || *counts == nullptr) return;
@@ -135,7 +135,7 @@ absl::Status Replica::delete_expired_since(Transaction& tx, HlcClock& hlc, WallM
 absl::Status Replica::forget_times(Transaction& tx, HlcClock& hlc, const std::string& expiry) {
   for (const char field : {storage::kExpiryField, storage::kTimedField}) {
     const std::string key = storage::beside(expiry, field);
-    const auto object = read(tx.view, key);
+    const auto object = read_shown(tx.view, key);
     if (!object.ok()) return object.status();
     if (object->versions.empty()) continue;
     const auto written = write(tx, hlc, {.key = key});
@@ -149,7 +149,7 @@ absl::StatusOr<const Version*> Replica::time_of(const storage::View& view,
                                                 const Object& times) const {
   absl::Status status;
   const Version* time = storage::time_of(times, [&](char field) {
-    auto leaf = read(view, storage::beside(expiry, field));
+    auto leaf = read_shown(view, storage::beside(expiry, field));
     if (!leaf.ok()) status = leaf.status();
     return leaf.ok() ? *std::move(leaf) : Object{};
   });
@@ -161,7 +161,7 @@ absl::StatusOr<const Version*> Replica::time_of(const storage::View& view,
 absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs until,
                                  const std::string& expiry, std::size_t& left) {
   const auto begun = half_deleted_.extract(expiry);
-  const auto object = read(tx.view, expiry);
+  const auto object = read_shown(tx.view, expiry);
   if (!object.ok()) return object.status();
   const auto counts = time_of(tx.view, expiry, *object);
   if (!counts.ok()) return counts.status();

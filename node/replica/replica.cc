@@ -162,8 +162,11 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   if (!ready.ok()) return noted(ready);
   const bool has_expired = std::any_of(object->versions.begin(), object->versions.end(),
                                        [&](const Version& each) { return is_expired(each, wall); });
-  const Object unexpired_part = has_expired ? unexpired(*object, wall) : Object{};
-  const Object& seen_by_client = has_expired ? unexpired_part : *object;  // until it is changed
+  const Clock spared = spared_by(write, *object);
+  const bool is_part = has_expired || !spared.empty();
+  Object part = is_part ? unexpired(*object, wall) : Object{};
+  std::erase_if(part.versions, [&](const Version& each) { return spared.contains(each.dot); });
+  const Object& seen_by_client = is_part ? part : *object;  // until it is changed
   const Policy& policy = storage::policy_of(key);
   const bool is_for_policy = write.condition == Condition::kAbsent && policy.first_wins();
   const absl::Status met =
@@ -197,7 +200,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   if (is_delete && storage::is_of_spread(key)) change = Change{{}, std::move(change->context)};
   Delta delta;
   delta.key = key;
-  delta.context = std::move(change->context);
+  delta.context = spared.empty() ? std::move(change->context) : change->context.minus(spared);
   for (const Version& version : object->versions)
     if (is_expired(version, wall)) delta.context.add(version.dot);
   delta.context.add(dot);
@@ -222,7 +225,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   mark_processed(tx.batch, key, Clock{dot}, perishables_of(*object), requests);
   const bool is_shown = !was_hidden || !is_hidden(key, *object);
   save(tx.batch, key, *std::move(object), before, is_shown);
-  if (storage::is_end(key)) cut_watched(tx.view, key);
+  if (storage::is_end(key)) end_of(tx.view, key).IgnoreError();
   for (storage::RequestRecord& record : requests) {
     if (KV_PLANTED(kRequestUnrecorded)) break;
     record.hlc = delta.version.hlc;
@@ -276,7 +279,7 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
     lost_.reset();
     const bool is_shown = !was_hidden || !is_hidden(delta.key, object);
     save(tx.batch, delta.key, std::move(object), before, is_shown);
-    if (storage::is_end(delta.key)) cut_watched(tx.view, delta.key);
+    if (storage::is_end(delta.key)) end_of(tx.view, delta.key).IgnoreError();
     tx.batch.announce(at, Clock{delta.version.dot});
     return absl::OkStatus();
   }
@@ -400,7 +403,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (mine != before || announced) {
     const bool is_shown = !is_hidden(item.key, before) || !is_hidden(item.key, mine);
     save(tx.batch, item.key, std::move(mine), traits_of(before), is_shown);
-    if (storage::is_end(item.key)) cut_watched(tx.view, item.key);
+    if (storage::is_end(item.key)) end_of(tx.view, item.key).IgnoreError();
   }
   if (KV_PLANTED(kWatchForgetsGone) && fresh.empty()) return;
   if (announced) tx.batch.announce(storage::object_key(partition_, item.key), fresh);
@@ -424,10 +427,8 @@ Replica::Traits Replica::traits_of(const Object& object) const {
     bool may_go = is_stable(version.dot);
     if (KV_PLANTED(kExpiredDroppedUnstable)) may_go = true;
     if (may_go && is_needed(version, object.versions)) continue;
-    if (may_go)
-      traits.drop_times.push_back(*at);
-    else if (state_.cut.contains(version.dot))
-      traits.kept.add(version.dot);
+    if (may_go || (version.lineage && version.value.has_value())) traits.drop_times.push_back(*at);
+    if (!may_go && state_.cut.contains(version.dot)) traits.kept.add(version.dot);
   }
   return traits;
 }
@@ -456,7 +457,9 @@ void Replica::save(storage::WriteBatch& batch, const std::string& key, Object ob
   for (const WallMs at : now.drop_times) drop_later(batch, key, at);
   if (storage::is_expiry(key))
     for (const Version& version : object.versions) note_expiry(batch, key, version);
-  if (storage::is_end(key)) ended_.note(batch, key, object);
+  if (storage::is_end(key))
+    if (const auto gone = ended_.note(batch, key, object); gone.has_value())
+      unwatch_ended(key, *gone);
   for_each_dot(before.kept.minus(now.kept),
                [&](Dot dot) { batch.erase(Family::kLog, storage::log_key(partition_, dot)); });
   std::string at = storage::object_key(partition_, key);

@@ -54,7 +54,8 @@ struct PeerClock {
   std::optional<Instant> fit_at;
   // The same, but it may be under reconstruction: it has all that it states.
   std::optional<Instant> sound_at;
-  bool is_fit = true;  // as it last said
+  bool is_fit = true;                  // as it last said
+  bool knows_provisional_ends = true;  // likewise
 
   // All that it held after it had heard of this version of the topology is on this node's disk.
   std::uint64_t covered_since = 0;
@@ -114,6 +115,7 @@ struct ReplicaNews {
   struct ToExpire {
     Partition partition;
     std::string key;
+    WallMs expires;
     bool is_overdue;  // its coordinator should have seen to that by now
     std::size_t bytes;
   };
@@ -192,6 +194,13 @@ class Replica {
   // Stores the version in place of what is `held`, as one that this replica has voted for. Precondition: nothing later is held.
   void vote(Transaction& tx, const std::string& key, Object held, const Version& version);
 
+  // A value that was to expire (ReplicaNews) has so long to live by the clocks of a majority: it comes to mind again then.
+  void expire_after(Transaction& tx, const std::string& key, std::int64_t ms);
+
+  // Of a copy on which commands run: the true time may be so much earlier than the one that they are given.
+  std::int64_t doubt_ms() const { return doubt_ms_; }
+  void set_doubt_ms(std::int64_t ms) { doubt_ms_ = ms; }
+
   // See storage::ReplicaState.
   Hlc reserved() const { return state_.reserved; }
   void reserve(Hlc ballot);
@@ -210,16 +219,31 @@ class Replica {
                           std::size_t max_items, std::size_t max_bytes, std::vector<Item>& items,
                           bool& more) const;
 
-  // ---- Large keys of Redis clients that are deleted as a whole (ended.h) --------------------------------------------------
+  // ---- Keys of Redis clients that are ended as a whole (ended.h) ----------------------------------------------------------
 
-  // What deletes of the whole key had seen, as long as its leaves are still being deleted: that is not to be shown.
-  absl::StatusOr<Clock> ended(const storage::View& view, const storage::Bucket& database,
-                              const std::string& name) const;
+  struct KeyEnd {
+    Hidden hidden;                // as long as its leaves are still there: that is not to be shown
+    bool is_provisional = false;  // some of it may be shown again
+  };
+  absl::StatusOr<KeyEnd> ended(const storage::View& view, const storage::Bucket& database,
+                               const std::string& name) const;
   // Takes that, and times that do not count, out of what is shown to others than Redis clients.
   absl::Status hide_ended(const storage::View& view, std::vector<Item>& items) const;
   // Deletes the key, with all that is known of it here.
   absl::StatusOr<Delta> end(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
                             const std::string& name);
+
+  // Hides all that is known of a key whose `time` is over. The others need ended() to have been called for the key.
+  bool may_end_provisionally(const storage::Bucket& database, const std::string& name) const;
+  absl::StatusOr<Delta> end_provisionally(Transaction& tx, HlcClock& hlc,
+                                          const storage::Bucket& database, const std::string& name,
+                                          Dot time, WallMs expired);
+  // Comes before a new time of the key: says that this replica knows of its provisional end, unless it has said so.
+  absl::Status second_end(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
+                          const std::string& name, std::vector<Delta>& deltas);
+  void note_knows_provisional_ends(NodeIndex peer, bool knows) {
+    peers_.at(peer).knows_provisional_ends = knows;
+  }
 
   // ---- Anti-entropy ----------------------------------------------------------------------------------------------------
 
@@ -276,7 +300,7 @@ class Replica {
   // Whether upkeep has yet to find that this time of a key of a database is over.
   bool is_to_expire(const storage::View& view, const std::string& expiry, WallMs at) const;
 
-  // Leaves of keys that were deleted as a whole.
+  // Leaves of keys that were ended as a whole; before that, provisional ends are made final or taken back.
   absl::StatusOr<std::size_t> delete_ended(Transaction& tx, HlcClock& hlc, std::size_t limit);
 
   // What that has written since the last call, for the other replicas.
@@ -347,7 +371,7 @@ class Replica {
     bool value = false;
     bool marker = false;
     bool context = false;
-    std::vector<WallMs> drop_times;  // of stable versions: they are in the index
+    std::vector<WallMs> drop_times;  // of stable versions and strict values: they are in the index
     Clock kept;                      // dots of versions whose log entries outlived a cut
   };
   Traits traits_of(const Object& object) const;
@@ -428,7 +452,16 @@ class Replica {
   absl::Status delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs until,
                           const std::string& expiry, std::size_t& left);
   absl::Status delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended, std::size_t& left);
-  void cut_watched(const storage::View& view, const std::string& end_key);
+  // Of the key that the leaf belongs to, judged as things are now; or null.
+  absl::StatusOr<Ended::Delete*> end_of(const storage::View& view, std::string_view leaf) const;
+  absl::Status settle_end(Transaction& tx, HlcClock& hlc, const std::string& end_key);
+  // The leaf without what is hidden.
+  absl::StatusOr<Object> read_shown(const storage::View& view, const std::string& leaf) const;
+  // Hidden versions that the write leaves alone.
+  Clock spared_by(const KeyWrite& write, const Object& object) const;
+  void cut_watched(const storage::View& view, const Ended::Delete& ended) const;
+  void drop_watched(const std::string& end_key) const;
+  void unwatch_ended(const std::string& end_key, const Hidden& was) const;
   bool is_level() const;
   // An object with this context is stored.
   bool is_full_of_holes() const;
@@ -462,6 +495,7 @@ class Replica {
   ObjectCache* cache_;
   bool changed_ = false;  // since the record was last written
   bool corrected_ = false;
+  std::int64_t doubt_ms_ = 0;
   std::optional<Ack::Lost> lost_;
   mutable std::string damage_;  // found by reads, which change nothing else
 

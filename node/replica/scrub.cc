@@ -58,7 +58,7 @@ absl::Status Replica::mend(Transaction& tx, const std::string& key,
   Traits traits = traits_of(before);
   traits.value = has_value(*object);  // it was counted when it was written
   save(tx.batch, key, *std::move(object), traits);
-  if (storage::is_end(key)) cut_watched(tx.view, key);
+  if (storage::is_end(key)) end_of(tx.view, key).IgnoreError();
   tx.batch.announce(storage::object_key(partition_, key), {});
   return absl::OkStatus();
 }

@@ -142,16 +142,17 @@ void Replica::drop_perished(Transaction& tx, WallMs wall, const std::string& key
     const auto at = drop_time(version);
     if (!at.has_value()) return false;
     const bool expires = version.value.has_value();
+    // A majority deletes a strict value, so that waits for no replica that is away.
+    if (version.lineage && is_expired(version, wall)) {
+      ask_to_expire(tx.batch, key, version, wall);
+      return false;
+    }
     bool may_go = is_stable(version.dot);
     if (KV_PLANTED(kExpiredDroppedUnstable) && is_expired(version, wall)) may_go = true;
     if (!may_go || is_needed(version, all)) return false;
     if (*at > wall) {
       if (!expires) KV_MARK(kMarkerAhead);
       drop_later(tx.batch, key, *at);
-      return false;
-    }
-    if (expires && version.lineage) {
-      ask_to_expire(tx.batch, key, version, wall);
       return false;
     }
     if (expires) KV_MARK(kExpiredDropped);

@@ -6,6 +6,13 @@
 #include "node/storage/keys.h"
 
 namespace kv {
+namespace {
+
+// Between two attempts to have a value expire.
+constexpr std::int64_t kSoonestAgainMs = 3'000;
+constexpr std::int64_t kLatestAgainMs = 30'000;
+
+}  // namespace
 
 void Replica::vote(Transaction& tx, const std::string& key, Object held, const Version& version) {
   if (version.dot == next_dot()) KV_ISSUED((Delta{key, version, Clock{version.dot}}));
@@ -31,12 +38,15 @@ void Replica::set_forgot(bool forgot) {
 // That may fail for want of a majority, so it comes to mind again, ever more seldom.
 void Replica::ask_to_expire(storage::WriteBatch& batch, const std::string& key,
                             const Version& version, WallMs now) {
-  constexpr std::int64_t kSoonestMs = 3'000;
-  constexpr std::int64_t kLatestMs = 30'000;
   const std::int64_t late_ms = now.ms - version.expires.ms;
-  drop_later(batch, key, WallMs{now.ms + std::clamp(late_ms, kSoonestMs, kLatestMs)});
+  drop_later(batch, key, WallMs{now.ms + std::clamp(late_ms, kSoonestAgainMs, kLatestAgainMs)});
   if (news_ != nullptr)
-    news_->to_expire.push_back({partition_, key, late_ms >= kSoonestMs, version.value->size()});
+    news_->to_expire.push_back(
+        {partition_, key, version.expires, late_ms >= kSoonestAgainMs, version.value->size()});
+}
+
+void Replica::expire_after(Transaction& tx, const std::string& key, std::int64_t ms) {
+  if (ms < kSoonestAgainMs) drop_later(tx.batch, key, WallMs{tx.wall.ms + ms});
 }
 
 }  // namespace kv

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "absl/numeric/int128.h"
 #include "absl/strings/numbers.h"
@@ -23,26 +24,26 @@ class Counter final : public Policy {
       return absl::InvalidArgumentError(
           "the value is no whole number of 64 bits, which is what is added to a counter");
     sum.began = next.counter;
-    Clock own;
-    Clock resets;  // some may be this actor's
+    const Version* latest = nullptr;  // of this actor's sums
+    Clock stay;                       // resets, and sums of a key that had seemed to have expired
     for (const Version& version : current.versions) {
-      if (is_reset(version)) {
-        resets.add(version.dot);
-        continue;
-      }
-      if (KV_PLANTED(kCounterTakesAll)) next.actor = version.dot.actor;
+      if (KV_PLANTED(kCounterTakesAll) && !is_reset(version)) next.actor = version.dot.actor;
       if (version.dot.actor != next.actor) continue;
-      // The sum holds all that its actor added before. A replica may have missed some of those versions and hold an earlier
-      // one, which must not be added to this.
-      const Sum before = sum_in(version);
-      std::uint64_t first = 1;
-      if (KV_PLANTED(kCounterLeavesGaps)) first = version.dot.counter;
-      own.add_run({version.dot.actor, first, version.dot.counter});
-      sum.began = before.began;
-      if (__builtin_add_overflow(sum.number, before.number, &sum.number))
-        return absl::OutOfRangeError("the counter would leave the range of 64 bits");
+      const Version* staying = is_reset(version) ? &version : std::exchange(latest, &version);
+      if (staying != nullptr) stay.add(staying->dot);
     }
-    return Change{to_text(sum), own.minus(resets)};
+    if (latest == nullptr) return Change{to_text(sum), {}};
+    // The sum holds all that its actor added before. A replica may have missed some of those versions and hold an earlier
+    // one, which must not be added to this.
+    const Sum before = sum_in(*latest);
+    std::uint64_t first = 1;
+    if (KV_PLANTED(kCounterLeavesGaps)) first = latest->dot.counter;
+    Clock own;
+    own.add_run({latest->dot.actor, first, latest->dot.counter});
+    sum.began = before.began;
+    if (__builtin_add_overflow(sum.number, before.number, &sum.number))
+      return absl::OutOfRangeError("the counter would leave the range of 64 bits");
+    return Change{to_text(sum), own.minus(stay)};
   }
 
   Change admit_delete(const Object& current, Clock seen) const override {

@@ -29,7 +29,7 @@ RedisReply one_key_only() {
       "transaction may use only one. Nothing was changed");
 }
 
-StrictResult Commands::run(Now now, const StrictOperation& operation, Draft& draft,
+StrictResult Commands::run(Instant mono, const StrictOperation& operation, Draft& draft,
                            Publications& published) {
   const std::string& name = operation.args.at(1);
   storage::Bucket database{PolicyKind::kRedis,
@@ -40,6 +40,10 @@ StrictResult Commands::run(Now now, const StrictOperation& operation, Draft& dra
   ReplicaNews news;
   Replicas replicas;
   replicas.emplace(partition, Replica(partition, {Actor{1}, {}, {}}, {}, &news));
+  Now now;
+  now.mono = mono;
+  now.wall = draft.now().latest;
+  replicas.at(partition).set_doubt_ms(now.wall.ms - draft.now().earliest.ms);
   HlcClock hlc(0);
   Effects effects;
   Step step{now, {storage::View(empty_, effects.batch), effects.batch, now.wall}, effects};

@@ -26,7 +26,7 @@ class Commands {
         wants_key_events_(wants_key_events) {}
 
   // `published`: gets what clients are to hear if the draft is decided.
-  StrictResult run(Now now, const StrictOperation& operation, Draft& draft,
+  StrictResult run(Instant mono, const StrictOperation& operation, Draft& draft,
                    Publications& published);
   void tell_expired(const std::string& storage_key, Publications& published) const;
 

@@ -19,7 +19,7 @@ Draft::Draft(std::optional<Version> newest, const Setting& setting) : setting_(s
   if (newest->lineage) lineage_ = *newest->lineage;
   std::erase_if(lineage_.requests,
                 [&](const Lineage::Request& each) { return is_old(each.fence); });
-  if (!is_expired(*newest, setting.now)) {
+  if (!is_expired(*newest, setting.now.earliest)) {
     value_ = std::move(newest->value);
     expires_ = newest->expires;
     return;
@@ -43,7 +43,7 @@ void Draft::change(std::optional<std::string> value, WallMs expires) {
   expires_.ms = does_expire ? std::clamp(expires.ms, kResetTime.ms + 1, kMaxExpiresMs) : 0;
   lineage_.fence = Hlc{setting_.ballot.bits - kBallotStep + ++changes_};
   if (KV_PLANTED(kStrictFenceByClock))
-    lineage_.fence = Hlc{hlc_from_wall(setting_.now).bits + changes_};
+    lineage_.fence = Hlc{hlc_from_wall(setting_.now.earliest).bits + changes_};
 }
 
 StrictResult Draft::get() const {
@@ -93,8 +93,9 @@ void Draft::remember(Lineage::Request request) {
 }
 
 WallMs Draft::expiry_of(const KeyWrite& write) const {
-  if (write.expires_ms != 0) return WallMs{std::max(write.expires_ms, setting_.now.ms + 1)};
-  return WallMs{write.ttl_ms > 0 ? setting_.now.ms + write.ttl_ms : 0};
+  if (write.expires_ms != 0)
+    return WallMs{std::max(write.expires_ms, setting_.now.earliest.ms + 1)};
+  return WallMs{write.ttl_ms > 0 ? setting_.now.latest.ms + write.ttl_ms : 0};
 }
 
 // The number keeps the time that it got when it began.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "node/strict/majority_time.h"
 #include "node/strict/task.h"
 
 namespace kv::strict {
@@ -26,7 +27,7 @@ class Draft {
   struct Setting {
     Hlc ballot;
     Hlc floor;  // of the replica: up to then the key may have had a marker, which is gone
-    WallMs now;
+    MajorityTime now;
     std::int64_t window_ms = 0;  // for how long request ids are known
   };
   // If the value has expired, that is the first change.
@@ -41,6 +42,7 @@ class Draft {
 
   const std::optional<std::string>& value() const { return value_; }
   WallMs expires() const { return expires_; }
+  const MajorityTime& now() const { return setting_.now; }
   Hlc fence() const { return lineage_.fence; }  // of a delete, too
   void change(std::optional<std::string> value, WallMs expires);
   std::size_t changes() const { return changes_; }
@@ -53,7 +55,9 @@ class Draft {
   StrictResult add(const KeyWrite& write);
   WallMs expiry_of(const KeyWrite& write) const;
   void remember(Lineage::Request request);
-  bool is_old(Hlc time) const { return time.wall_ms() + setting_.window_ms < setting_.now.ms; }
+  bool is_old(Hlc time) const {
+    return time.wall_ms() + setting_.window_ms < setting_.now.earliest.ms;
+  }
 
   const Setting setting_;
   std::optional<std::string> value_;

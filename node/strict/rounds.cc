@@ -21,6 +21,9 @@ constexpr std::int64_t kShortPatienceMs = 50;
 // Replicas that cannot vote are often about to. After so many rounds, about 0.1 s, that is not waited for any more.
 constexpr int kTriesWithoutVoters = 7;
 
+// For the first heartbeat of a new connection.
+constexpr std::int64_t kClockPatienceMs = 10;
+
 // A round is carried out in one step, for which other clients wait, and keeps its answers until it ends.
 constexpr std::size_t kMostRoundBytes = 4 << 20;
 constexpr std::size_t kScriptBytes = kMostRoundBytes / 8;  // what its time counts as
@@ -158,6 +161,7 @@ void Rounds::begin(Step& step, Key& key) {
   Round& round = key.round;
   round.actor = replica.actor();
   round.newest = version_in(*std::move(held));
+  if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
   round.until = next_place_;
   round.ballot = ballot_after(
       std::max({hlc_from_wall(step.now.wall), voter_.latest(replica), time_of(round.newest)}));
@@ -177,13 +181,30 @@ void Rounds::begin(Step& step, Key& key) {
   send_ask(step, key, !looks);
 }
 
+// The round has to do with a time to live, and too few clocks are known.
+bool Rounds::lacks_clocks(const Key& key, Now now) const {
+  if (majority_time(neighbours_, key.partition, now).has_value()) return false;
+  if (key.round.newest.has_value() && key.round.newest->expires.ms != 0) return true;
+  return std::any_of(key.waiting.begin(), key.waiting.end(), [](const auto& each) {
+    const StrictOperation& operation = each.second.task.operation;
+    return operation.kind == StrictOperation::Kind::kCommand || operation.write.ttl_ms > 0 ||
+           operation.write.expires_ms != 0;
+  });
+}
+
+// Precondition: the round lacks no clocks.
+MajorityTime Rounds::time_for(const Key& key, Now now) const {
+  return majority_time(neighbours_, key.partition, now).value_or(MajorityTime{now.wall, now.wall});
+}
+
 // If the key is as the replica here has it.
 bool Rounds::would_change(Step& step, Key& key) {
   const StrictOperation& first = key.waiting.begin()->second.task.operation;
   if (first.kind == StrictOperation::Kind::kWrite && first.write.condition == Condition::kAlways)
     return true;
   if (first.kind == StrictOperation::Kind::kGet && key.waiting.size() == 1)
-    return key.round.newest.has_value() && is_expired(*key.round.newest, step.now.wall);
+    return key.round.newest.has_value() &&
+           is_expired(*key.round.newest, time_for(key, step.now).earliest);
   return draft(step, key).changes() > 0;
 }
 
@@ -270,6 +291,7 @@ void Rounds::judge(Step& step, Key& key) {
 void Rounds::judge_look(Step& step, Key& key) {
   const Round& round = key.round;
   if (const Tally voters = voters_of_newest(round); is_majority(key, voters)) {
+    if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
     if (draft(step, key).changes() > 0) return fail(step, key);
     KV_MARK(kStrictLooked);
     return decide(key, voters);
@@ -288,6 +310,7 @@ void Rounds::propose(Step& step, Key& key) {
   // What this replica has processed and does not hold was replaced, perhaps by a marker that is gone.
   if (greatest_hlc(*held) >= time_of(round.newest) || replica.clock().contains(round.newest->dot))
     round.newest = version_in(*std::move(held));
+  if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
   Draft next = draft(step, key);
   // Only a later version makes sure that an earlier proposal cannot win any more.
   const bool is_first = key.waiting.begin()->second.attempts.empty();
@@ -316,8 +339,8 @@ void Rounds::propose(Step& step, Key& key) {
 // Carries out the round's operations on its newest version, and notes their answers.
 Draft Rounds::draft(Step& step, Key& key) {
   Round& round = key.round;
-  Draft next(round.newest,
-             {round.ballot, replicas_.at(key.partition).floor(), step.now.wall, window_ms_});
+  Draft next(round.newest, {round.ballot, replicas_.at(key.partition).floor(),
+                            time_for(key, step.now), window_ms_});
   const bool has_expired = next.changes() > 0;
   std::size_t count = 0;
   std::size_t weight = 0;
@@ -356,7 +379,7 @@ Rounds::Attempt Rounds::carry_out(Step& step, const Waiting& waiting, Draft& dra
       attempt.result = draft.write(operation.write, operation.is_first_attempt);
       break;
     case StrictOperation::Kind::kCommand:
-      attempt.result = commands_.run(step.now, operation, draft, attempt.published);
+      attempt.result = commands_.run(step.now.mono, operation, draft, attempt.published);
       break;
   }
   attempt.changes = draft.changes() > before;

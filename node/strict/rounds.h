@@ -107,6 +107,8 @@ class Rounds {
   void wake_at(Key& key, Instant when);
   void pause(Key& key, Instant until);
   void begin(Step& step, Key& key);
+  bool lacks_clocks(const Key& key, Now now) const;
+  MajorityTime time_for(const Key& key, Now now) const;
   bool would_change(Step& step, Key& key);
   void enter(Step& step, Key& key, Stage stage, const std::optional<std::string>& value = {});
   Envelope::Recipients ask_more(Key& key, bool all);

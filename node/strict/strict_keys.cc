@@ -85,6 +85,13 @@ void StrictKeys::start(Step& step, ClientCommand command) {
 // Whoever reads a key that has expired deletes it.
 void StrictKeys::expire(Step& step, std::vector<ReplicaNews::ToExpire> keys) {
   for (ReplicaNews::ToExpire& each : keys) {
+    const auto time = strict::majority_time(neighbours_, each.partition, step.now);
+    if (time.has_value() && time->earliest < each.expires) {
+      if (!each.is_overdue)
+        replicas_.at(each.partition)
+            .expire_after(step.tx, each.key, each.expires.ms - time->earliest.ms);
+      continue;
+    }
     Task task{.asker = Asker::kUpkeep,
               .partition = each.partition,
               .operation = {OperationKind::kGet, {.key = std::move(each.key)}},

@@ -1,6 +1,7 @@
 #include "jepsen-style-tests/simulation/judges/strict_clients.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
@@ -26,6 +27,21 @@ std::vector<std::string> as_command(const check::StrictOperation& operation, con
   return args;
 }
 
+// No minority of a key's replicas can cut a time to live short, however wrong its clocks are. The worst of the other clocks can: once at
+// its start, and once at its end.
+std::int64_t most_early_ms(const Plan& plan, const Cluster& cluster) {
+  constexpr std::int64_t kAnyMs = INT32_MAX;
+  std::vector<std::int64_t> wrong_ms(cluster.size());
+  for (const Action& action : plan.actions) {
+    if (action.kind != Kind::kClockJump && action.kind != Kind::kClockDrift) continue;
+    const std::int64_t ms = action.kind == Kind::kClockJump ? std::abs(action.amount) : kAnyMs;
+    wrong_ms.at(action.node) = std::max(wrong_ms.at(action.node), ms);
+  }
+  std::sort(wrong_ms.rbegin(), wrong_ms.rend());
+  const std::size_t replicas = cluster.ring().replicas(cluster.partition_of(strict_name(0))).size();
+  return 2 * wrong_ms.at((replicas - 1) / 2);
+}
+
 }  // namespace
 
 StrictClients::StrictClients(const Plan& plan, Cluster& cluster, Violate violate)
@@ -37,6 +53,7 @@ StrictClients::StrictClients(const Plan& plan, Cluster& cluster, Violate violate
                                        return action.kind == Kind::kClockJump ||
                                               action.kind == Kind::kClockDrift;
                                      })),
+      early_ms_(most_early_ms(plan, cluster)),
       seen_(plan.strict_keys) {}
 
 StrictClients::Asked StrictClients::make(const Action& action) const {
@@ -76,7 +93,7 @@ StrictClients::Asked StrictClients::make(const Action& action) const {
   if (rng.below(3) != 0) return asked;
   options.ttl_ms = rng.between(1, 300);
   operation.may_expire_us =
-      operation.start_us + (are_clocks_right_ ? 1000 * (options.ttl_ms - 1) : 0);
+      operation.start_us + 1000 * std::max<std::int64_t>(options.ttl_ms - 1 - early_ms_, 0);
   return asked;
 }
 

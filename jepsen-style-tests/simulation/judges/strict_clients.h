@@ -64,6 +64,7 @@ class StrictClients {
   Cluster& cluster_;
   const Violate violate_;
   const bool are_clocks_right_;
+  const std::int64_t early_ms_;  // by how much a time to live may be cut short
   std::int64_t clocks_set_us_ = Operation::kNever;
   std::vector<Asked> asked_;
   std::map<std::uint64_t, Sent> under_way_;

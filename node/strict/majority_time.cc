@@ -1,0 +1,48 @@
+#include "node/strict/majority_time.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/container/inlined_vector.h"
+#include "node/base/simulation.h"
+#include "node/coordinator/tally.h"
+
+namespace kv::strict {
+namespace {
+
+using Readings = absl::InlinedVector<std::pair<WallMs, NodeIndex>, 8>;
+
+// The reading with which those before it become a majority.
+std::optional<WallMs> at_majority(const Ring& ring, Partition partition, const Readings& readings) {
+  Tally nodes{0};
+  for (const auto& [wall, node] : readings) {
+    nodes.add(node);
+    if (ring.are_enough(Level::kQuorum, partition, nodes)) return wall;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<MajorityTime> majority_time(const Neighbours& neighbours, Partition partition,
+                                          Now now) {
+  Readings least;
+  Readings most;
+  for (const NodeIndex node : neighbours.ring.holders(partition)) {
+    const std::optional<WallBounds> wall =
+        node == neighbours.self ? own_wall(now) : neighbours.clocks.heard(node);
+    if (!wall.has_value()) continue;
+    least.emplace_back(WallMs{(wall->low_us + now.mono.us) / 1000}, node);
+    most.emplace_back(WallMs{(wall->high_us + now.mono.us) / 1000}, node);
+  }
+  std::sort(least.rbegin(), least.rend());
+  std::sort(most.begin(), most.end());
+  std::optional<WallMs> earliest = at_majority(neighbours.ring, partition, least);
+  std::optional<WallMs> latest = at_majority(neighbours.ring, partition, most);
+  if (!earliest.has_value() || !latest.has_value()) return std::nullopt;
+  if (KV_PLANTED(kStrictOwnClockEnds)) earliest = std::max(*earliest, now.wall);
+  if (KV_PLANTED(kStrictOwnClockStarts)) latest = std::min(*latest, now.wall);
+  return MajorityTime{*earliest, *latest};
+}
+
+}  // namespace kv::strict

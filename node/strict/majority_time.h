@@ -1,0 +1,22 @@
+// What time it is for a strict key: by the clocks of a majority of its replicas, as heartbeats tell them.
+//
+// If only a minority of the clocks is wrong, by whatever amount, the true time is between `earliest` and `latest`. A time to live starts at
+// the latest and is over by the earliest, so it is never cut short. While all replicas are heard, both are the median.
+#pragma once
+
+#include <optional>
+
+#include "node/replica/neighbours.h"
+
+namespace kv::strict {
+
+struct MajorityTime {
+  WallMs earliest;  // the clocks of a majority show this or more
+  WallMs latest;    // those of a majority show this or less
+};
+
+// None: too few clocks are known, as in the moment after a connection was made.
+std::optional<MajorityTime> majority_time(const Neighbours& neighbours, Partition partition,
+                                          Now now);
+
+}  // namespace kv::strict
