@@ -61,7 +61,7 @@ class Strict : public testing::Test {
   static Result type(const std::string& line) { return reader_->type(line); }
   static const std::string& address() { return cluster_->node("n1").client; }
   static std::uint64_t fence_of(Arguments arguments) {
-    arguments.insert(arguments.begin(), {"--bucket", "seats"});
+    arguments.insert(arguments.begin(), {"--bucket", "tickets"});
     return std::stoull(kv().json(arguments).at("fence").get<std::string>());
   }
 
@@ -72,50 +72,52 @@ class Strict : public testing::Test {
 TEST_F(Strict, FencesGrowOverDeletesAndExpiry) {
   const std::uint64_t first = fence_of({"put", "1a", "Ada"});
   EXPECT_EQ(fence_of({"get", "1a"}), first);
-  EXPECT_THAT(type("kv --bucket seats del 1a"), Ends(0, " fence="));
+  EXPECT_THAT(type("kv --bucket tickets del 1a"), Ends(0, " fence="));
   const std::uint64_t second = fence_of({"put", "1a", "Bo", "--if-absent", "--ttl", "50ms"});
   EXPECT_GT(second, first);
-  EXPECT_TRUE(eventually([&] { return type("kv --bucket seats ttl 1a").code == 1; }));
+  EXPECT_TRUE(eventually([&] { return type("kv --bucket tickets ttl 1a").code == 1; }));
   EXPECT_GT(fence_of({"put", "1a", "Cy", "--if-absent", "--ttl", "1h"}), second);
-  EXPECT_GT(std::stod(type("kv --bucket seats ttl 1a").out), 3000);
+  EXPECT_GT(std::stod(type("kv --bucket tickets ttl 1a").out), 3000);
   EXPECT_FALSE(kv().json({"put", "plain", "v"}).contains("fence"));
 }
 
 TEST_F(Strict, NoNumberIsGivenTwiceAlsoNotAfterAnImport) {
-  EXPECT_THAT(type("diff <(seq 12) <(for port in 7101 7102 7103; do for i in 1 2 3 4; do\n"
-                   "kv --endpoints 127.0.0.1:$port --bucket ids incr n & done; done | sort -n)"),
-              Ends(0, ""));
-  ASSERT_THAT(type("kv --bucket ids export > ids.jsonl"), Ends(0, ""));
+  EXPECT_THAT(
+      type("diff <(seq 12) <(for port in 7101 7102 7103; do for i in 1 2 3 4; do\n"
+           "kv --endpoints 127.0.0.1:$port --bucket serials incr n & done; done | sort -n)"),
+      Ends(0, ""));
+  ASSERT_THAT(type("kv --bucket serials export > serials.jsonl"), Ends(0, ""));
   const auto store = client::Client::connect(address(), {.timeout = kTime, .hedges = 1}).value();
   client::Async async(*store);
   std::vector<std::future<client::Result<client::WriteResult>>> additions(50);
-  for (auto& each : additions) each = async.add("n", 1, {.bucket = "ids", .timeout = kTime});
+  for (auto& each : additions) each = async.add("n", 1, {.bucket = "serials", .timeout = kTime});
   std::set<std::int64_t> numbers;
   for (auto& each : additions) {
     const auto added = each.get();
     ASSERT_TRUE(added.ok()) << added.failure().message;
     numbers.insert(added->sum.value());
-    EXPECT_GE(store->get("n", {.bucket = "ids", .timeout = kTime})->fence, added->fence);
+    EXPECT_GE(store->get("n", {.bucket = "serials", .timeout = kTime})->fence, added->fence);
   }
   EXPECT_EQ(numbers.size(), 50U);
-  EXPECT_THAT(type("kv --bucket ids import ids.jsonl"), Ends(8, ""));
-  EXPECT_EQ(type("kv --bucket ids incr n --request-id new --first-attempt").out, "63\n");
+  EXPECT_THAT(type("kv --bucket serials import serials.jsonl"), Ends(8, ""));
+  EXPECT_EQ(type("kv --bucket serials incr n --request-id new --first-attempt").out, "63\n");
 }
 
 TEST_F(Strict, OtherFeaturesWorkOnThem) {
   const auto store = client::Client::connect(address(), {.timeout = kTime}).value();
   const auto cache =
       client::Cache::make(*store,
-                          {.bucket = "seats", .timeout = kTime, .ttl = std::chrono::hours(1)})
+                          {.bucket = "tickets", .timeout = kTime, .ttl = std::chrono::hours(1)})
           .value();
   ASSERT_TRUE(cache->put("2a", "Ada").ok());
-  EXPECT_THAT(type("export KV_BUCKET=seats KV_LEVEL=one; kv put 2a Bo --session s &&\n"
+  EXPECT_THAT(type("export KV_BUCKET=tickets KV_LEVEL=one; kv put 2a Bo --session s &&\n"
                    "kv --endpoints 127.0.0.1:7103 get 2a --session s"),
               Ends(0, "Bo"));
   EXPECT_TRUE(eventually([&] { return cache->get("2a")->value == "Bo"; }));
-  EXPECT_THAT(type("kv --bucket seats explain 2a"),
+  EXPECT_THAT(type("kv --bucket tickets explain 2a"),
               testing::AllOf(Ends(0, "Bo"), Ends(0, "majority")));
-  EXPECT_THAT(type("kv --bucket seats del --prefix 2 && kv --bucket seats get 2a"), Ends(1, ""));
+  EXPECT_THAT(type("kv --bucket tickets del --prefix 2 && kv --bucket tickets get 2a"),
+              Ends(1, ""));
   EXPECT_THAT(
       type("kv bench f --policy strict --records 20 --callers 3 --seconds 0.3 --warmup 0 &&\n"
            "kv bucket show kv_bench_strict -o json"),
@@ -240,17 +242,17 @@ TEST_F(Strict, OneNodeMayFailAndWithoutAMajorityAllIsRefused) {
   cluster_->await_unheard("n3", "n2");
   for (const std::string line :
        {"get 12a", "put 12a Di --level one", "del 12a", "incr n", "lock d -- true"})
-    EXPECT_THAT(type("kv --bucket seats " + line), Ends(5, "majority")) << line;
+    EXPECT_THAT(type("kv --bucket tickets " + line), Ends(5, "majority")) << line;
   for (const std::string line : {"SET free a NX EX 60", "INCR invoice", "GET invoice"})
     EXPECT_THAT(type("redis-cli -p 7303 -n 5 " + line), Ends(0, "NOREPLICAS")) << line;
-  EXPECT_THAT(type("kv --bucket seats get 12a --level one"), Ends(0, "Cy"));
+  EXPECT_THAT(type("kv --bucket tickets get 12a --level one"), Ends(0, "Cy"));
   EXPECT_THAT(type("kv put plain v --level one"), Ends(0, ""));
   EXPECT_THAT(cut_off.kv().wait().value(), Ends(10, "not renewed in time"));
   EXPECT_TRUE(cut_off.is_gone());
 
   for (const char* id : {"n1", "n2"}) cluster_->start(id);
   cluster_->await_connected();
-  EXPECT_THAT(type("kv --bucket seats get 12a"), Ends(0, "Cy"));
+  EXPECT_THAT(type("kv --bucket tickets get 12a"), Ends(0, "Cy"));
 }
 
 }  // namespace
