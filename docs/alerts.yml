@@ -78,12 +78,17 @@ groups:
         expr: dunlin_disk_free_bytes < 1e9
         for: 5m
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left. Below 64 MiB it refuses new values."
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left. Below 64 MiB it rejects new values."
 
       - alert: DunlinCertificateExpires
         expr: dunlin_certificate_expires_seconds < 14 * 86400
         annotations:
-          summary: "The certificate of {{ $labels.instance }}, or its authority, ends in {{ $value | humanizeDuration }}. Replace the files of [tls]."
+          summary: "The certificate of {{ $labels.instance }}, or its CA, expires in {{ $value | humanizeDuration }}. Replace the files of [tls]."
+
+      - alert: DunlinCannotRejoin
+        expr: dunlin_cannot_rejoin == 1
+        annotations:
+          summary: "{{ $labels.instance }} would start a new cluster if it lost its disk. Set expect_data, or name the other members in its file."
 
       - alert: DunlinMergeFunctionBroken
         expr: increase(dunlin_merges_broken_total[1h]) > 0
