@@ -22,6 +22,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
+#include "cmake/version.h"
 #include "node/adapters/asio/stop_limit.h"
 #include "node/adapters/config/config.h"
 #include "node/adapters/config/sample.h"
@@ -94,7 +95,8 @@ void declare(CLI::App& app, Flags& flags) {
   app.add_flag("--check-health", flags.check_health,
                "ask the node that runs with these settings whether it serves clients, and end: 0 "
                "yes, 1 no");
-  app.set_version_flag("--version", "kvnode " KV_VERSION, "print the version and end");
+  app.set_version_flag("--version", kv::version_line("kvnode"),
+                       "print the version and the commit, and end");
   app.footer(
       "Stops in order on SIGTERM and SIGINT: takes no more requests, finishes those under way, "
       "syncs. While it is still starting, it ends at once.\n\n"

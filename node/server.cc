@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cmake/version.h"
 #include "node/adapters/access/guard.h"
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/asio/live_ring.h"
@@ -601,7 +602,7 @@ std::string Server::Impl::redis_address_of(const std::string& id) const {
 absl::Status Server::Impl::start_redis() {
   if (redis_server == nullptr) return absl::OkStatus();
   RedisServer::Options redis{
-      .address = own().redis, .netns = options.client_netns, .version = KV_VERSION};
+      .address = own().redis, .netns = options.client_netns, .version = program_version()};
   redis.level = options.config.server.redis_level;
   redis.durability = options.config.server.redis_durability;
   for (const std::uint32_t number : options.config.server.strict_databases)
@@ -819,7 +820,8 @@ v1::StatusResponse Server::Impl::combine(const std::vector<CoreStatus>& statuses
   v1::StatusResponse out;
   out.set_cluster(cluster);
   out.set_id(options.node);
-  out.set_version(KV_VERSION);
+  out.set_version(program_version());
+  out.set_commit(program_commit());
   out.set_incarnation(peer_identity.incarnation);
   out.set_uptime_ms(static_cast<std::uint64_t>(elapsed_us(started, monotonic_now()) / 1000));
   const Ring now(ring());  // one version

@@ -6,8 +6,7 @@ add_subdirectory(commands)
 kv_library(kv_cli
   SRCS command_line.cc help_format.cc run.cc shell/line_editor.cc shell/shell_command.cc shell/words.cc
   DEPS absl::status kv_cli_commands CLI11::CLI11
-  PRIVATE_DEPS absl::strings absl::str_format kv_client kv_editline)
-set_source_files_properties(command_line.cc PROPERTIES COMPILE_DEFINITIONS "KV_VERSION=\"${PROJECT_VERSION}\"")
+  PRIVATE_DEPS absl::strings absl::str_format kv_client kv_editline kv_version)
 
 kv_binary(kv SRCS main.cc DEPS kv_cli absl::synchronization)
 kv_standalone(kv)

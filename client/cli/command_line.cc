@@ -9,11 +9,8 @@
 #include "client/cli/help_format.h"
 #include "client/cli/shell/shell_command.h"
 #include "client/cli/text/endpoints.h"
+#include "cmake/version.h"
 #include "kv/limits.h"
-
-#ifndef KV_VERSION
-#error "KV_VERSION comes from the build"
-#endif
 
 namespace kv::cli {
 namespace {
@@ -80,7 +77,8 @@ CommandLine::CommandLine()
     : app_("The command line of Dunlin, a leaderless replicated key-value store.", "kv"),
       global_(app_, options_) {
   app_.formatter(std::make_shared<HelpFormat>());
-  app_.set_version_flag("--version", "kv " KV_VERSION, "Print the version and exit");
+  app_.set_version_flag("--version", version_line("kv"),
+                        "Print the version and the commit, and exit");
   app_.require_subcommand(1);
   app_.footer(kFooter);
   declare_global_flags();

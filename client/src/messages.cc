@@ -323,6 +323,7 @@ NodeReport to_report(const v1::StatusResponse& response) {
   report.incarnation = response.incarnation();
   report.uptime_ms = response.uptime_ms();
   report.version = response.version();
+  report.commit = response.commit();
   report.keys = response.keys();
   report.partitions = response.partitions();
   report.partitions_total = response.partitions_total();

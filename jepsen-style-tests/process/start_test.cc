@@ -353,10 +353,13 @@ TEST(Start, BothProgramsAndEachNodeSayTheirVersion) {
   const Result kv = run({.argv = {kv_binary(), "--version"}});
   const Result kvnode = run({.argv = {kvnode_binary(), "--version"}});
   EXPECT_EQ(kvnode.code, 0) << kvnode;
-  EXPECT_THAT(kvnode.out, testing::MatchesRegex("kvnode [0-9]+[.][0-9]+[.][0-9]+\n"));
+  EXPECT_THAT(kvnode.out, testing::MatchesRegex("kvnode [0-9]+[.][0-9]+[.][0-9]+ "
+                                                "[(]commit ([0-9a-f]{7}(-dirty)?|unknown)[)]\n"));
   EXPECT_EQ("kvnode" + kv.out.substr(2), kvnode.out);
   const DirectCluster cluster({.nodes = 1});
-  EXPECT_EQ("kvnode " + cluster.status_of("n1").at("version").get<std::string>() + "\n",
+  const Json status = cluster.status_of("n1");
+  EXPECT_EQ("kvnode " + status.at("version").get<std::string>() + " (commit " +
+                status.at("commit").get<std::string>() + ")\n",
             kvnode.out);
 }
 

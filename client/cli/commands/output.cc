@@ -34,6 +34,7 @@ Json node_json(const client::NodeStatus& node) {
   json["state"] = report.skewed ? "skewed" : "alive";
   json["cluster"] = report.cluster;
   json["version"] = report.version;
+  json["commit"] = report.commit;
   add_numbers(json, report.numbers);
   json["login_required"] = report.login_required;
   json["users_unknown"] = report.users_unknown;

@@ -170,6 +170,7 @@ class StatusCommand : public CliTest {
     response.set_cluster("demo");
     response.set_id("n1");
     response.set_version("1.2.3");
+    response.set_commit("1a2b3c4");
     response.set_keys(60123);
     response.set_clock_skew_ms(-2);
     response.set_disk_bytes(4 * 1024 * 1024);
@@ -228,6 +229,7 @@ TEST_F(StatusCommand, AsJson) {
   EXPECT_EQ(nodes[0].at("address"), node_.address());
   EXPECT_EQ(nodes[0].at("state"), "alive");
   EXPECT_EQ(nodes[0].at("version"), "1.2.3");
+  EXPECT_EQ(nodes[0].at("commit"), "1a2b3c4");
   EXPECT_EQ(nodes[0].at("keys"), 60123);
   EXPECT_EQ(nodes[0].at("clock_skew_ms"), -2);
   EXPECT_EQ(nodes[0].at("disk_bytes"), 4 * 1024 * 1024);
@@ -260,7 +262,7 @@ TEST_F(StatusCommand, AsJson) {
 TEST_F(StatusCommand, AsTable) {
   const CliResult status = run({"--endpoints", dead_.address() + "," + node_.address(), "status"});
   EXPECT_EQ(status.code, 0);
-  for (const char* text : {"NODE", "1.2.3", "60,123", "4.0 MiB", "64/64",
+  for (const char* text : {"NODE", "1.2.3 (1a2b3c4)", "60,123", "4.0 MiB", "64/64",
                            "n2 unreachable, owed 5,003 dots for 12.4 s"}) {
     EXPECT_NE(status.out.find(text), std::string::npos) << status.out;
   }

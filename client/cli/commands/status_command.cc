@@ -66,6 +66,13 @@ std::string cluster_text(const client::NodeReport& report) {
   return text;
 }
 
+// "0.3.0 (1a2b3c4)"
+std::string version_text(const client::NodeReport& report) {
+  if (report.version.empty()) return "-";
+  if (report.commit.empty()) return report.version;
+  return absl::StrCat(report.version, " (", report.commit, ")");
+}
+
 std::string status_table(const std::vector<client::NodeStatus>& nodes, const Console& console) {
   Table table({"NODE", "ADDRESS", "STATE", "KEYS", "OWES", "SKEW", "DISK", "MEMORY", "DOT LOG",
                "MARKERS", "PARTITIONS", "CLUSTER", "VERSION", "PEERS"});
@@ -80,8 +87,8 @@ std::string status_table(const std::vector<client::NodeStatus>& nodes, const Con
                with_commas(owed(report)), absl::StrCat(report.clock_skew_ms, " ms"),
                human_bytes(report.disk_bytes), human_bytes(report.memory_bytes),
                with_commas(report.dot_log_entries), with_commas(report.markers),
-               partitions_text(report), cluster_text(report),
-               report.version.empty() ? "-" : report.version, peers_text(report.peers)});
+               partitions_text(report), cluster_text(report), version_text(report),
+               peers_text(report.peers)});
   }
   if (console.out_is_terminal)
     table.fit(console.width, {"PEERS", "MARKERS", "DOT LOG", "CLUSTER", "PARTITIONS", "VERSION",
@@ -152,11 +159,12 @@ each node that would not find it again after the loss of its disk.
   MARKERS     deletes that some replica may not have on disk yet
   PARTITIONS  parts of the keys that the node holds, of all
   CLUSTER     version of the list of nodes; see kv cluster --help
+  VERSION     of the node's program, and the commit from which it was built
   PEERS       the other nodes as this one sees them, and what it owes each
 
 With -o json one object: nodes[], each with
   id, address, state ("alive", "skewed" or "unreachable"), keys
-  version              of the node's program; "" if it is too old to say
+  version, commit      of the node's program; "" if it is too old to say
   clock_skew_ms        its clock minus the majority's. Beyond the limit the node
                        is skewed: it orders no writes in buckets of policy lww
                        until its clock is set

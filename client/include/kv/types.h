@@ -427,6 +427,7 @@ struct NodeReport {
   std::string tls_required{};  // "nothing", "nodes" or "everything"; empty: it has no certificate
   std::optional<std::int64_t> certificate_expires_ms{};  // from now
   std::vector<Connections> connections{};
+  std::string commit{};  // from which its program was built; empty: too old to say
 };
 
 // Who has one write.
