@@ -69,10 +69,10 @@ bool CommandLanes::is_behind_waiting(const CommandTask& task) const {
 }
 
 void CommandLanes::end(CommandTask& task, End how, Dot wrote) {
-  if (!task.is_away) return;
+  if (!task.is_away && (how != End::kLost || task.command.connection == 0)) return;
   const Key key = key_of(task);
-  Lane& lane = lanes_.at(key);
-  come_back(lane, task);
+  Lane& lane = lanes_[key];
+  if (task.is_away) come_back(lane, task);
   lane.is_used = true;
   if (how != End::kNoEffect) lane.passed = std::max(lane.passed, task.number);
   lane.is_broken |= how == End::kLost;

@@ -25,11 +25,12 @@ using KeyEvents = redis::key_events::Wanted;
 
 // Commands that are not about data, or wait.
 bool is_for_clients_only(const redis::Args& command) {
-  constexpr std::array<std::string_view, 28> kNames{
-      "ACL",       "AUTH",         "CLIENT",      "COMMAND", "CONFIG",   "DISCARD",  "EVAL",
-      "EVAL_RO",   "EVALSHA_RO",   "EVALSHA",     "EXEC",    "FLUSHALL", "HELLO",    "INFO",
-      "MULTI",     "PSUBSCRIBE",   "PUBSUB",      "QUIT",    "RESET",    "SCRIPT",   "SELECT",
-      "SUBSCRIBE", "PUNSUBSCRIBE", "UNSUBSCRIBE", "UNWATCH", "WATCH",    "READONLY", "READWRITE"};
+  constexpr std::array<std::string_view, 29> kNames{
+      "ACL",     "AUTH",    "CLIENT",     "COMMAND",    "CONFIG",       "DISCARD",
+      "EVAL",    "EVAL_RO", "EVALSHA_RO", "EVALSHA",    "EXEC",         "FLUSHALL",
+      "HELLO",   "INFO",    "MULTI",      "PSUBSCRIBE", "PUBSUB",       "QUIT",
+      "RESET",   "SCRIPT",  "SELECT",     "SUBSCRIBE",  "PUNSUBSCRIBE", "UNSUBSCRIBE",
+      "UNWATCH", "WATCH",   "READONLY",   "READWRITE",  "WAITAOF"};
   return redis::waits(command) ||
          std::find(kNames.begin(), kNames.end(), command.front()) != kNames.end();
 }

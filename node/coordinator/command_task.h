@@ -28,9 +28,10 @@ struct CommandTask {
   // Of one that a client has sent here (command_lanes.h).
   std::uint64_t number = 0;  // ascending, as they came
   Instant came_at{};
-  bool is_away = false;       // from its lane, and not executed yet
-  bool is_querying = false;   // its level wants to know first what other replicas have
-  bool must_be_sent = false;  // a read that this replica could not serve
+  bool is_away = false;      // from its lane, and not executed yet
+  bool is_querying = false;  // its level wants to know first what other replicas have
+  bool must_be_sent =
+      false;  // a read that this replica could not serve, or has left to the home once
   Instant not_before{};
   Instant refused_since = kNever;
   RedisReply refusal{};  // the last one

@@ -72,6 +72,8 @@ bool is_abandoned(const ClientCommand& command, Instant now) {
   return command.is_wanted != nullptr && command.wanted_until <= now && !(*command.is_wanted)();
 }
 
+RedisReply abandoned() { return failed(RedisFailure::kLost, "TIMEOUT the client has gone"); }
+
 Clock own_writes(const Replica& replica) {
   Clock own;
   const std::uint64_t last = replica.clock().base(replica.actor());

@@ -49,6 +49,7 @@ bool may_name(const ClientCommand& command, const std::set<std::string>& keys);
 
 // It has waited long, and its client has gone meanwhile: that may have sent it again elsewhere, and more since.
 bool is_abandoned(const ClientCommand& command, Instant now);
+RedisReply abandoned();  // nothing more of its connection is executed
 
 // All that this replica has written itself.
 Clock own_writes(const Replica& replica);

@@ -207,6 +207,27 @@ bool Commands::is_writing_parts(Partition partition) const {
   });
 }
 
+// Its client has gone; or it is a read that need not see everything, but lacks the client's own write, which the home has.
+bool Commands::ends_waiting(Step& step, Late& late, Wait wait) {
+  Task& task = late.task;
+  if (task.from.has_value()) return false;
+  if (late.look_at <= step.now.mono) {
+    late.look_at = after_us(step.now.mono, kAskAgainUs);
+    if (is_abandoned(task.command, step.now.mono)) {
+      answer(step, task, abandoned());
+      return true;
+    }
+  }
+  if (wait != Wait::kForWrites || step.now.mono < late.fetch_at || !task.command.is_patient ||
+      task.needs_home || task.must_be_sent)
+    return false;
+  task.command.may_be_stale = false;
+  task.needs_home = true;
+  task.must_be_sent = true;
+  reject(step, task, "this replica lacks a write of the client");
+  return true;
+}
+
 // True: its time is over, and it has been answered. A write that has not begun by its deadline is not made any more: its client may have
 // gone elsewhere.
 bool Commands::wait_on(Step& step, Late& late, Wait wait) {
@@ -214,6 +235,7 @@ bool Commands::wait_on(Step& step, Late& late, Wait wait) {
   const ClientCommand& command = task.command;
   const Instant now = step.now.mono;
   const bool has_begun = task.progress.has_begun();
+  if (!has_begun && ends_waiting(step, late, wait)) return true;
   const bool takes_long =
       (late.is_long || wait == Wait::kForKey) && (task.is_tried || !task.writes);
   Instant until = has_begun && command.is_patient ? kNever
@@ -289,8 +311,7 @@ RedisReply Commands::refuse(const Step& step, const Task& task) const {
   const ClientCommand& command = task.command;
   if (command.deadline <= step.now.mono && task.writes && !task.is_tried)
     return unavailable("the command's time was over before it could begin");
-  if (task.writes && is_abandoned(command, step.now.mono))
-    return unavailable("the client has gone");
+  if (task.writes && is_abandoned(command, step.now.mono)) return abandoned();
   if (neighbours_.reaches_enough(command.level, command.partition)) return {};
   return failed(RedisFailure::kTooFew,
                 absl::StrCat("NOREPLICAS ", neighbours_.too_few(command.partition, command.level),
@@ -390,7 +411,7 @@ void Commands::finish(Step& step, Task& task, RedisReply reply, bool is_enough) 
                      command.durability);
   task.command.args.clear();
   unconfirmed_.emplace(number, Unconfirmed{std::move(task), std::move(reply)});
-  if (was_long || relies) confirm_known(step, partition);
+  if (was_long || relies) confirm_known(step, partition, number);
   if (relies && unconfirmed_.contains(number)) {
     step.outbox.wants_sync = true;
     fetch(step, partition);
@@ -410,13 +431,14 @@ RedisReply Commands::count_on_disk(Step& step, const ClientCommand& command) {
                                                      RedisReply::of(std::int64_t{others})});
 }
 
-// Replicas may have confirmed some writes before anybody waited for that.
-void Commands::confirm_known(Step& step, Partition partition) {
+// Replicas may have confirmed writes of the latest command before it waited for that.
+void Commands::confirm_known(Step& step, Partition partition, std::uint64_t number) {
   const Replica& here = replicas_.at(partition);
-  answer_confirmed(step, confirmations_.confirm(neighbours_.self, partition, here.durable(), true));
+  answer_confirmed(
+      step, confirmations_.confirm(neighbours_.self, partition, here.durable(), true, number));
   for (const auto& [peer, known] : here.peers()) {
-    answer_confirmed(step, confirmations_.confirm(peer, partition, known.applied, false));
-    answer_confirmed(step, confirmations_.confirm(peer, partition, known.durable, true));
+    answer_confirmed(step, confirmations_.confirm(peer, partition, known.applied, false, number));
+    answer_confirmed(step, confirmations_.confirm(peer, partition, known.durable, true, number));
   }
 }
 
@@ -549,7 +571,12 @@ void Commands::expire(Step& step) {
                                " needs confirmed it in time; it may spread")));
   }
   std::erase_if(leaving_, [&](const ClientCommand& leave) {
-    if (now < leave.deadline && !has_handed_over()) return false;
+    const bool is_done = has_handed_over();
+    if (now < leave.deadline && !is_done) return false;
+    if (!is_done)
+      step.effects.warnings.emplace_back(
+          "stopping although a Redis command is unfinished, or no other replica has the last "
+          "writes");
     step.effects.replies.push_back(ClientCommandReply{leave.id, {}});
     return true;
   });

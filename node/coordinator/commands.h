@@ -124,6 +124,7 @@ class Commands {
     Instant since{};
     Instant lacks_since = kNever;  // what its client has seen
     Instant fetch_at = kNever;
+    Instant look_at{};             // for its client
     bool is_long = false;          // it has what it needs, and goes on in every turn
     std::set<std::string> keys{};  // that it holds meanwhile
   };
@@ -173,6 +174,7 @@ class Commands {
   Wait why_wait(const Late& late);
   bool is_held_up(const Late& late) const;
   bool is_writing_parts(Partition partition) const;
+  bool ends_waiting(Step& step, Late& late, Wait wait);
   bool wait_on(Step& step, Late& late, Wait wait);
   RedisReply too_late(const Late& late, Wait wait) const;
   void note_late(const Late& late);
@@ -184,7 +186,7 @@ class Commands {
   void push(Step& step, Task& task, bool is_enough);
   void finish(Step& step, Task& task, RedisReply reply, bool is_enough);
   RedisReply count_on_disk(Step& step, const ClientCommand& command);
-  void confirm_known(Step& step, Partition partition);
+  void confirm_known(Step& step, Partition partition, std::uint64_t number);
   void answer_confirmed(Step& step, const std::vector<Confirmations::Confirmed>& all);
   bool has_handed_over() const;
   void await(Step& step, const ClientCommand& command);

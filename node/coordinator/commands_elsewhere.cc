@@ -270,8 +270,7 @@ bool Commands::go_to(Step& step, Task& task, NodeIndex node, const Way& way) {
 void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t follows) {
   const ClientCommand& command = task.command;
   if (is_full(task)) return answer(step, task, unavailable(kTooMany));
-  if (is_abandoned(command, step.now.mono))
-    return answer(step, task, unavailable("the client has gone"));
+  if (is_abandoned(command, step.now.mono)) return answer(step, task, abandoned());
   if (bytes_of(command.args) > kMaxSentBytes) {
     const std::string why = absl::StrCat("ERR the command has more than ", kMaxSentBytes >> 20,
                                          " MiB, and another node has to carry it out: send it in "
@@ -302,8 +301,8 @@ void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t fo
     request.after.join(own_writes(here->second));
   step.effects.send(target, command.partition, std::move(request));
   if (!task.from.has_value()) lanes_.leave(task, {Way::Kind::kTo, target, number});
-  // The target answers by the deadline, unless the command has begun.
-  const Instant until = command.is_patient ? kNever : command.deadline;
+  // The target answers by the deadline, or says that it takes longer.
+  const Instant until = after_ms(command.deadline, command.is_patient ? kDefaultDeadlineMs : 0);
   const Instant look_at = std::min(until, after_ms(step.now.mono, kProbeEveryMs));
   deadlines_.emplace(look_at, number);
   forwarded_.emplace(
@@ -354,10 +353,12 @@ void Commands::on_request(Step& step, NodeIndex from, Partition partition, Comma
 
 void Commands::on_probe(Step& step, NodeIndex from, Partition partition,
                         const CommandRequest& probe) {
-  if (peer_commands_.is_open(from, probe.follows))
-    return send(step, from, partition, {probe.request, {}});
-  send(step, from, partition,
-       {probe.follows, failed(RedisFailure::kLost, "TIMEOUT the answer was lost on its way")});
+  if (!peer_commands_.is_open(from, probe.follows))
+    send(step, from, partition,
+         {probe.follows, failed(RedisFailure::kLost, "TIMEOUT the answer was lost on its way")});
+  else if (probe.is_patient)
+    send(step, from, partition,
+         {probe.follows, failed(RedisFailure::kLonger, "TIMEOUT it is under way")});
 }
 
 // ---- What comes back ------------------------------------------------------------------------------------------------------
@@ -379,7 +380,9 @@ void Commands::on_reply(Step& step, NodeIndex from, CommandReply reply) {
         in_own_terms(std::move(reply.reply), waiting.command, neighbours_.ring.node_id(from));
   const RedisFailure failure = is_error ? failure_of(reply.reply) : RedisFailure::kAnswer;
   if (failure == RedisFailure::kLonger) {
-    it->second.until = std::max(it->second.until, end_of_work(waiting.command));
+    Instant& until = it->second.until;
+    until = std::max(until, end_of_work(waiting.command));
+    if (waiting.command.is_patient) until = std::max(until, after_ms(step.now.mono, kMuteMs));
     if (waiting.from.has_value())
       send(step, *waiting.from, waiting.command.partition,
            {waiting.command.id, std::move(reply.reply)});
@@ -387,7 +390,7 @@ void Commands::on_reply(Step& step, NodeIndex from, CommandReply reply) {
   }
   if (failure == RedisFailure::kLost) {
     lose(step, it, absl::StrCat("the answer of ", neighbours_.ring.node_id(from), " was lost"));
-    return go_on(step, false);
+    return advance_lanes(step);
   }
   Forwarded ended = end(it);
   Task& task = ended.task;
@@ -395,8 +398,7 @@ void Commands::on_reply(Step& step, NodeIndex from, CommandReply reply) {
   if (task.from.has_value()) {
     if (failure != RedisFailure::kRefused)
       peer_commands_.executed(*task.from, task.command.id, task.follows, bytes_of(reply.reply));
-    answer(step, task, std::move(reply.reply), reply.acks, std::move(reply.has));
-    return go_on(step, false);
+    return answer(step, task, std::move(reply.reply), reply.acks, std::move(reply.has));
   }
   if (failure == RedisFailure::kRefused) {
     on_refused(step, std::move(ended), std::move(reply.reply));
@@ -405,6 +407,7 @@ void Commands::on_reply(Step& step, NodeIndex from, CommandReply reply) {
     task.command.after.join(reply.has);
     task.command.may_be_stale = true;
     task.needs_home = false;
+    task.must_be_sent = true;
     lanes_.wait(std::move(task));
   } else {
     lanes_.end(task, End::kExecuted, reply.wrote);
@@ -459,7 +462,8 @@ void Commands::look_at_forwarded(Step& step) {
                                      .database = "",
                                      .args = {kProbe, ""},
                                      .timeout_ms = kProbeEveryMs,
-                                     .follows = it->first});
+                                     .follows = it->first,
+                                     .is_patient = sent.task.command.is_patient});
     deadlines_.erase(deadlines_.begin());
     sent.look_at = std::min(sent.until, after_ms(now, kProbeEveryMs));
     deadlines_.emplace(sent.look_at, it->first);

@@ -396,7 +396,8 @@ TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
   EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, set); }), "OK");
   now_.mono = set.wanted_until;
   EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, set); }),
-            "TRYAGAIN the client has gone; nothing was changed");
+            "TIMEOUT the client has gone");
+  EXPECT_EQ(left_.pushes.size(), 1U);
 }
 
 TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughTheHomeHasGone) {

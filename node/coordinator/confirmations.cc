@@ -27,9 +27,10 @@ Confirmations::Iterator Confirmations::settle(Iterator it, std::vector<Confirmed
 }
 
 std::vector<Confirmations::Confirmed> Confirmations::confirm(NodeIndex node, Partition partition,
-                                                             const Clock& dots, bool durable) {
+                                                             const Clock& dots, bool durable,
+                                                             std::uint64_t first) {
   std::vector<Confirmed> enough;
-  auto it = waiting_.lower_bound({partition, 0});
+  auto it = waiting_.lower_bound({partition, first});
   while (it != waiting_.end() && it->first.first == partition) {
     Waiting& waiting = it->second;
     const auto lacking = std::find_if(waiting.lacking.begin(), waiting.lacking.end(),

@@ -32,9 +32,9 @@ class Confirmations {
     std::uint32_t replicas = 0;  // that have its writes
     bool operator==(const Confirmed&) const = default;
   };
-  // The node has these dots; `durable`: on its disk. The commands for which that was enough; they are forgotten here.
+  // The node has these dots; `durable`: on its disk. The commands from `first` on for which that was enough; they are forgotten here.
   std::vector<Confirmed> confirm(NodeIndex node, Partition partition, const Clock& dots,
-                                 bool durable = false);
+                                 bool durable = false, std::uint64_t first = 0);
   // The same, when the ring shows other replicas than before.
   std::vector<Confirmed> look_again();
   // Those whose level cannot be reached wait until then at most.

@@ -131,6 +131,8 @@ TEST_F(OneServer, AReadSeesWhatWasAcknowledgedAtAnotherNodeUnlessItMayBeStale) {
   EXPECT_EQ(ask(others_[0], "SET k v|DEL first"), "OK|1");
   EXPECT_EQ(ask(lagging, "GET k|GET first"), "\"v\"|nil");
   EXPECT_EQ(answers(send(lagging, "GET k", Level::kOne, {.may_be_stale = true})), "nil");
+  EXPECT_EQ(answers(send(lagging, "GET k|SET k own|GET k", Level::kOne, {.may_be_stale = true})),
+            "nil|OK|\"own\"");
 }
 
 TEST_F(OneServer, ANodeThatReturnsShowsNothingOld) {
@@ -263,6 +265,17 @@ TEST_F(OneServer, AnAnswerThatWasLostEndsItsConnectionSoonAndAReadIsAskedAgain) 
   EXPECT_EQ(answers(write), "lost");
   EXPECT_EQ(answers(read), "\"1\"");
   EXPECT_EQ(ask(others_[0], "GET n"), "\"1\"");
+}
+
+TEST_F(OneServer, WhatFollowsACommandOfUnknownOutcomeIsNotExecuted) {
+  cluster_.pause(home_, 500);
+  const Ids ids = send(others_[0], "INCR a|GET a", Level::kOne);
+  cluster_.run_for(100);
+  cluster_.crash(home_, sim::Disk::kKept);
+  EXPECT_EQ(answers(ids), "lost|lost");
+  --connections_;
+  EXPECT_TRUE(ask(others_[0], "INCR b").starts_with("TRYAGAIN"));
+  EXPECT_EQ(ask(others_[0], "EXISTS a b"), "0");
 }
 
 TEST_F(OneServer, AWriteForTheDiskSurvivesALossOfPowerEverywhere) {

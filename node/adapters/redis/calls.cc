@@ -26,6 +26,8 @@ namespace {
 // Of one command: the queues of the shards have room for other clients meanwhile.
 constexpr std::size_t kKeysAtOnce = 1000;
 constexpr std::size_t kKeysOfConnection = 16;
+// Beyond the ids of clients.
+constexpr std::uint64_t kNextConnection = std::uint64_t{1} << 44;
 
 bool is_strict(const storage::Bucket& bucket) { return bucket.policy == PolicyKind::kStrict; }
 
@@ -190,6 +192,10 @@ void RedisCalls::submit(const storage::Bucket& database, ClientCommand command, 
   }
   submit_command(shards_, std::move(command),
                  [this, partition, database, done = std::move(done)](ClientCommandReply reply) {
+                   // What the client sends from now on does not depend on what was lost.
+                   if (reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kLost &&
+                       connection_ != 0)
+                     connection_ += kNextConnection;
                    if (reply.wrote.counter > 0)
                      note(partition, database, reply.wrote, reply.is_elsewhere);
                    done(std::move(reply.reply));
@@ -358,11 +364,13 @@ void RedisCalls::run_all(const storage::Bucket& database, std::vector<Args> comm
   run_next(group);
 }
 
-// What has begun goes on without its client: it may have to put something back.
+// What has begun goes on without its client: it may have to put something back. What it reads may be written elsewhere.
 redis::Runner RedisCalls::runner(const storage::Bucket& database) const {
   return {.run =
               [this, database](Args command, Done done) {
-                submit(database, make(database, std::move(command)), std::move(done));
+                ClientCommand part = make(database, std::move(command));
+                part.may_be_stale = false;
+                submit(database, std::move(part), std::move(done));
               },
           .run_all =
               [this, database](std::vector<Args> commands, AllDone done) {

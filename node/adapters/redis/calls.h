@@ -171,7 +171,7 @@ class RedisCalls {
   std::atomic<Level> level_;
   Durability durability_ = Durability::kOs;
   std::atomic<bool> may_be_stale_{false};
-  std::uint64_t connection_ = 0;
+  mutable std::atomic<std::uint64_t> connection_{0};
   const std::function<bool()>* is_connected_ = nullptr;
   const std::atomic<bool>& is_stopping_;
   const RedisLogin* const login_;

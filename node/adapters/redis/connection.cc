@@ -31,7 +31,7 @@ constexpr std::size_t kCommandsAtOnce =
     128;  // so much is started before the size of the answers is looked at
 constexpr std::size_t kMostPushedBytes = 32 * 1024 * 1024;
 constexpr std::chrono::milliseconds kLookForRoomAfter{10};
-constexpr std::chrono::seconds kStuckAfter{10};
+constexpr std::chrono::seconds kStuckAfter{5};
 constexpr std::size_t kWriteBytes = 1024 * 1024;  // of answers, after which those to come wait
 
 // A client whose machine has gone without a word is noticed after ten minutes, as by Redis.
@@ -146,14 +146,14 @@ void RedisConnection::wait() {
 
 void RedisConnection::listen() {
   if (is_ended_ || is_listening_ || has_sent_all_ || (!wants_input_ && writing_.empty())) return;
-  if (ahead_bytes_ >= (session_->is_known() ? access_.room.most_unread() : kReadBytes))
-    return end_if_stuck();
+  if (is_far_ahead()) return;
   is_listening_ = true;
   if (!access_.room.has_more_for(id_, held_)) {
     const auto timer =
         std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kLookForRoomAfter);
     return timer->async_wait([timer, me = shared_from_this()](const boost::system::error_code&) {
       me->is_listening_ = false;
+      me->has_moved_ = true;  // it is not to blame
       me->listen();
     });
   }
@@ -164,11 +164,18 @@ void RedisConnection::listen() {
                      });
 }
 
-// No more is read ahead. A client that reads no answers until it has sent everything would wait for ever.
+bool RedisConnection::is_far_ahead() const {
+  return ahead_bytes_ >= (session_->is_known() ? access_.room.most_unread() : kReadBytes);
+}
+
+// While a write waits. A client that reads nothing would wait for ever once no more is read ahead, and may take the room of others.
 void RedisConnection::end_if_stuck() {
+  has_moved_ = false;
   stuck_timer_.expires_after(kStuckAfter);
   stuck_timer_.async_wait([me = shared_from_this()](const boost::system::error_code& cancelled) {
     if (cancelled || me->is_ended_ || me->writing_.empty()) return;
+    const bool is_in_the_way = me->ahead_bytes_ > kReadBytes && me->access_.room.is_full();
+    if (me->has_moved_ || (!me->is_far_ahead() && !is_in_the_way)) return me->end_if_stuck();
     log::warn(absl::StrCat("closed the connection of Redis client ", me->id_, ": it has sent ",
                            me->ahead_bytes_ >> 20,
                            " MiB without reading its answers. Send shorter pipelines, or raise "
@@ -191,6 +198,7 @@ void RedisConnection::read() {
   hold(held_ + into.size() - before);
   if (std::exchange(wants_input_, false)) return go_on();
   ahead_bytes_ += into.size();
+  has_moved_ = true;
   listen();
 }
 
@@ -347,7 +355,11 @@ void RedisConnection::flush() {
     return;
   }
   writing_.swap(outgoing_);
-  boost::asio::async_write(socket_, boost::asio::buffer(writing_),
+  const auto note_progress = [this](const boost::system::error_code& error, std::size_t) {
+    has_moved_ = true;
+    return error ? 0 : kWriteBytes;
+  };
+  boost::asio::async_write(socket_, boost::asio::buffer(writing_), note_progress,
                            [me = shared_from_this(), next = std::exchange(after_write_, nullptr)](
                                const boost::system::error_code& error, std::size_t) {
                              std::string().swap(me->writing_);
@@ -356,6 +368,7 @@ void RedisConnection::flush() {
                              if (next) next();
                              me->flush();
                            });
+  end_if_stuck();
   listen();
 }
 

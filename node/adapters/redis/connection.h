@@ -44,6 +44,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   bool is_connected() const;
   void wait();
   void listen();
+  bool is_far_ahead() const;
   void end_if_stuck();
   void hold(std::size_t bytes);
   void read();
@@ -75,6 +76,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   bool wants_input_ = false;   // nothing is under way
   bool is_listening_ = false;  // for the socket, or for room
   bool has_sent_all_ = false;  // as was found by reading ahead
+  bool has_moved_ = false;     // some bytes, in either direction
   boost::asio::steady_timer stuck_timer_{socket_.get_executor()};
   std::size_t held_ = 0;  // bytes of what was sent and has not been answered
   std::string outgoing_;  // to be written next

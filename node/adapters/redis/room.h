@@ -12,6 +12,7 @@ namespace kv {
 class RedisRoom {
  public:
   void set_limit(std::size_t bytes) { limit_ = bytes; }
+  bool is_full() const { return held_ > limit_; }
   // What one client may send before it reads its answers.
   std::size_t most_unread() const { return 4 * limit_; }
 

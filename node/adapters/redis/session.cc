@@ -159,7 +159,8 @@ void RedisSession::execute(Args args, Instant now, Done done) {
   if (const bool is_skipped = std::exchange(skips_next_, false); is_skipped || is_silent_)
     done = [this, is_skipped, done](RedisReply reply) {
       // Of SUBSCRIBE and the like it is no answer, but a message.
-      const bool is_heard = reply.kind == Kind::kSequence || !(is_skipped || is_silent_);
+      const bool ends = reply.is_error() && failure_of(reply) == RedisFailure::kLost;
+      const bool is_heard = ends || reply.kind == Kind::kSequence || !(is_skipped || is_silent_);
       done(is_heard ? std::move(reply) : no_answer());
     };
   ++access_.commands;
