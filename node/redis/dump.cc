@@ -93,7 +93,7 @@ RedisReply restore_payload(Call& call) {
   const std::int64_t at =
       *time == 0 ? 0 : expiry_at({1, words.is_absolute}, *time, now).value_or(kMaxExpiresMs);
   if (is_there) key.clear();
-  if (at != 0 && at <= now) return RedisReply::ok();
+  if (at != 0 && key.is_past(at)) return RedisReply::ok();
   key.set_expiry(at);
   put_value(call, std::move(value));
   return RedisReply::ok();

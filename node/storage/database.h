@@ -2,7 +2,8 @@
 // at which it expires, and is made of leaves like those of a map (collections.h). The first field of a leaf's path says what it is:
 //
 //   D           register            of a large key that was deleted as a whole: the writes that the delete had seen. They count no more,
-//                                   and are deleted one by one meanwhile
+//                                   and are deleted one by one meanwhile. Likewise of a key that was written after it had expired
+//                                   (node/replica/ended.h)
 //   e           register            when the key expires, in milliseconds since 1970: a time (below)
 //   E           register            the string that the time is for, by the dot of its leaf v (to_string)
 //   v           register, counter   a string: what was set, and what was added to it
