@@ -8,7 +8,6 @@
 namespace kv::sim {
 namespace {
 
-constexpr std::size_t kLargestDeltaBytes = 300;  // of this workload: one may exceed the window
 constexpr std::int64_t kLeastRepairBytes = 64;
 constexpr std::int64_t kLogWithinMs = 5'000;
 
@@ -31,7 +30,7 @@ void Run::check_bounds() {
     check_bound(node, "reads under way", held.reads, core.max_pending);
     check_bound(node, "forwarded requests remembered", held.remembered, core.max_remembered);
     check_bound(node, "bytes of deltas under way to a peer", held.window_bytes,
-                std::max(core.replication.max_in_flight_bytes, kLargestDeltaBytes));
+                core.replication.max_in_flight_bytes);
     check_bound(node, "exchanges with a peer", held.exchanges,
                 core.replication.max_sessions_per_peer + 1);  // for the catalog
     const std::uint64_t shards = plan_.cluster.shards[node];

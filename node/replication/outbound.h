@@ -6,6 +6,7 @@
 // Not thread-safe: one shard owns it.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -26,6 +27,10 @@ class Outbound {
   bool is_up() const { return up_; }
   bool is_paused() const { return paused_; }
   std::size_t bytes() const { return bytes_; }  // of the window, as it is used now
+  // Those that count against `max_bytes`: a single delta is sent whatever its size, and then just fills the window.
+  std::size_t counted_bytes() const {
+    return sent_.size() == 1 ? std::min(bytes_, max_bytes_) : bytes_;
+  }
 
   void connect();     // a new connection: nothing is under way
   void disconnect();  // what was under way may be lost

@@ -41,6 +41,17 @@ TEST_F(OutboundTest, OneDeltaMayExceedTheWindow) {
   EXPECT_TRUE(admit(3, 5000));
 }
 
+// A delta has no size that is known beforehand: the delete of a counter names every actor that has added to it.
+TEST_F(OutboundTest, ASingleLargeDeltaCountsAsAFullWindow) {
+  ASSERT_TRUE(admit(1, 5000));
+  EXPECT_EQ(outbound_.counted_bytes(), 1000U);
+  acknowledge(1, 1);
+  ASSERT_TRUE(admit(2, 600));
+  EXPECT_EQ(outbound_.counted_bytes(), 600U);
+  ASSERT_TRUE(admit(3, 300));
+  EXPECT_EQ(outbound_.counted_bytes(), 900U);
+}
+
 TEST_F(OutboundTest, APauseEndsOnceEverythingUnderWayIsAcknowledged) {
   ASSERT_TRUE(admit(1, 600));
   ASSERT_TRUE(admit(2, 300));

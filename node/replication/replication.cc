@@ -334,7 +334,7 @@ void Replication::flush(Step& step) {
 
 std::size_t Replication::max_window_bytes() const {
   std::size_t most = 0;
-  for (const auto& [node, peer] : peers_) most = std::max(most, peer.outbound.bytes());
+  for (const auto& [node, peer] : peers_) most = std::max(most, peer.outbound.counted_bytes());
   return most;
 }
 
