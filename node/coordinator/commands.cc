@@ -81,7 +81,12 @@ void Commands::go_on(Step& step, bool is_new_turn) {
 void Commands::note_late(const Late& late) {
   const ClientCommand& command = late.task.command;
   if (late.is_long) holders_.push_back(&late);
-  if (is_about_any(command)) groups_.emplace(command.partition, command.database);
+  if (!is_about_any(command)) return;
+  // Until it is the next of its connection it must hold nobody back: what it waits for may be among them.
+  const bool has_turn =
+      late.is_long || !late.task.from.has_value() ||
+      peer_commands_.turn_after(*late.task.from, late.task.follows) == PeerCommands::Turn::kNow;
+  if (has_turn) groups_.emplace(command.partition, command.database);
 }
 
 void Commands::note_all_late() {
