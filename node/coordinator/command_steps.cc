@@ -1,6 +1,7 @@
 // A command about several keys that is too large for one step: the commands that it is made of are executed one after another, over several
 // turns. Its keys are held meanwhile (commands.h), so that nothing comes in between.
 #include <deque>
+#include <utility>
 
 #include "node/coordinator/command_runner.h"
 #include "node/redis/parts.h"
@@ -16,6 +17,7 @@ struct CommandRunner::Steps {
   Progress first;  // of left.front()
   std::optional<RedisReply> reply;
   bool writes = false;
+  std::optional<WallMs> wall;  // at which it began: no key is to expire between two steps
 
   // It must not outlive this.
   redis::Runner runner() {
@@ -87,16 +89,24 @@ std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partit
                                                     const storage::Bucket& database,
                                                     Progress& progress) {
   Steps& steps = *progress.steps;
+  if (!steps.wall.has_value()) steps.wall = step.now.wall;
   progress.is_done = progress.must_end;
   const std::size_t most = orders_.leaves_at_once() / 4 + 1;  // commands, and writes
   const std::size_t written = deltas_.size();
   for (std::size_t i = 0; !steps.reply.has_value(); ++i) {
     if (i == most || deltas_.size() - written >= most) return std::nullopt;
     const Args& args = steps.left.front().args;
-    std::optional<RedisReply> reply =
-        args.front() == kListKeys ? list_keys(step, replicas_.at(partition), database, args)
-        : steps.first.has_begun() ? go_on(step, partition, database, args, steps.first)
-                                  : run_one(step, partition, database, args, false, &steps.first);
+    std::optional<RedisReply> reply;
+    if (steps.first.has_begun()) {
+      // By the real time: what is added to a key that has expired might stay for ever.
+      reply = go_on(step, partition, database, args, steps.first);
+    } else {
+      const WallMs wall = std::exchange(step.now.wall, *steps.wall);
+      reply = args.front() == kListKeys
+                  ? list_keys(step, replicas_.at(partition), database, args)
+                  : run_one(step, partition, database, args, false, &steps.first);
+      step.now.wall = wall;
+    }
     // An element that is reserved is as good as changed.
     progress.must_end |= steps.writes && (reply.has_value() || steps.first.has_begun());
     if (!reply.has_value()) return std::nullopt;

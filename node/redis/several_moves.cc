@@ -130,7 +130,9 @@ void rename(const Runner& runner, const Args& args, const Done& done) {
     if (exists.number == 0) return done(RedisReply::error("ERR no such key"));
     if (args[1] == args[2]) return done(only_new ? RedisReply::of(0) : RedisReply::ok());
     copy_key(runner, runner, args, !only_new, [runner, args, done, only_new](RedisReply copied) {
-      if (copied.is_error() || copied.number == 0) return done(std::move(copied));
+      if (copied.is_error() || (copied.number == 0 && only_new)) return done(std::move(copied));
+      if (copied.number == 0)
+        return done(RedisReply::error("ERR no such key"));  // it has gone since
       runner.run({"DEL", args[1]}, [done, only_new](RedisReply deleted) {
         if (deleted.is_error())
           return done(
