@@ -112,7 +112,7 @@ bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
     const auto turn = task.from.has_value() && !late.is_long
                           ? peer_commands_.turn_after(*task.from, task.follows)
                           : PeerCommands::Turn::kNow;
-    if (turn == PeerCommands::Turn::kNever) {
+    if (turn == PeerCommands::Turn::kMissed) {
       reject(step, task, "an earlier command of the connection has to come first");
       return true;
     }

@@ -22,9 +22,9 @@ const PeerCommands::Executed* PeerCommands::find(const Id& id) const {
 PeerCommands::Turn PeerCommands::turn_after(NodeIndex from, std::uint64_t request) const {
   if (request == 0) return Turn::kNow;
   if (const Executed* before = find({from, request}); before != nullptr)
-    return before->bytes <= kMostBytesInRow ? Turn::kNow : Turn::kNever;
+    return before->bytes <= kMostBytesInRow ? Turn::kNow : Turn::kMissed;
   const auto it = open_.find({from, request});
-  return it != open_.end() && !it->second ? Turn::kLater : Turn::kNever;
+  return it != open_.end() && !it->second ? Turn::kLater : Turn::kMissed;
 }
 
 void PeerCommands::executed(NodeIndex from, std::uint64_t request, std::uint64_t follows,

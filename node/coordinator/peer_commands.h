@@ -18,7 +18,7 @@ namespace kv {
 
 class PeerCommands {
  public:
-  enum class Turn : std::uint8_t { kNow, kLater, kNever };
+  enum class Turn : std::uint8_t { kNow, kLater, kMissed };
   // Of a command that follows this request; 0: none.
   Turn turn_after(NodeIndex from, std::uint64_t request) const;
 

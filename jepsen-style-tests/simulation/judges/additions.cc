@@ -19,10 +19,12 @@ void Additions::issued(const Delta& delta, const Clock& known) {
   OfKey& key = keys_[delta.key];
   const bool is_delete = !delta.version.value.has_value() || is_reset(delta.version);
   std::map<Actor, std::uint64_t> superseded;
-  std::map<Actor, std::uint64_t> latest;                 // that were to be seen
+  std::map<Actor, std::uint64_t> latest;  // that were to be seen, and go on with those
   for (const auto& [other, addition] : key.additions) {  // ascending
     if (delta.context.contains(other)) superseded[other.actor] = other.counter;
-    if (known.contains(other)) latest[other.actor] = other.counter;
+    const auto last = superseded.find(other.actor);
+    const bool goes_on = last != superseded.end() && addition.began <= last->second;
+    if (known.contains(other) && goes_on) latest[other.actor] = other.counter;
   }
   if (is_delete) {
     // A token may have seen what has not come here: then nobody can say how much it was.
@@ -34,8 +36,12 @@ void Additions::issued(const Delta& delta, const Clock& known) {
     return;
   }
   const auto before = superseded.find(dot.actor);
-  key.additions[dot] = {sum_in(delta.version).number,
-                        before == superseded.end() ? Dot{} : Dot{dot.actor, before->second}};
+  Addition addition{sum_in(delta.version).number, {}, dot.counter};
+  if (before != superseded.end()) {
+    addition.before = {dot.actor, before->second};
+    addition.began = key.additions.at(addition.before).began;
+  }
+  key.additions[dot] = addition;
 }
 
 std::optional<std::int64_t> Additions::total(const std::string& storage_key,

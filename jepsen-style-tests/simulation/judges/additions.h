@@ -29,7 +29,8 @@ class Additions {
  private:
   struct Addition {
     std::int64_t sum = 0;
-    Dot before{};  // the sum that it goes on with, if any
+    Dot before{};             // the sum that it goes on with, if any
+    std::uint64_t began = 0;  // the counter of the first addition in that line
   };
   struct OfKey {
     bool is_known = true;
