@@ -357,6 +357,11 @@ class ScanProgress {
         stubs.key_value->Scan(&context, scan_request(options_, last_, visited_, last_leaf_));
     v1::ScanResponse page;
     while (!stopped_ && reader->Read(&page)) {
+      if (!options_.snapshot.empty() && !page.of_snapshot()) {
+        context.TryCancel();
+        reader->Finish();
+        return {grpc::StatusCode::UNIMPLEMENTED, ""};  // another endpoint may know snapshots
+      }
       for (v1::ScanResponse::Entry& entry : *page.mutable_entries()) {
         if (!take(to_entry(std::move(entry)))) break;
       }
@@ -417,6 +422,66 @@ Result<std::uint64_t> Client::scan(const ScanOptions& options,
     const bool may_pass = !failure->reached || failure->code == absl::StatusCode::kDeadlineExceeded;
     if (!progress.moved() || !may_pass) return *std::move(failure);
   }
+}
+
+namespace {
+
+// Of a method that may be repeated. kUnimplemented: none of the endpoints that answer has it.
+template <typename Method, typename Request, typename Response>
+std::optional<Failure> ask_if_offered(Cluster& cluster, RequestKind kind,
+                                      std::chrono::milliseconds timeout, Method method,
+                                      const Request& request, Response& response) {
+  if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
+  bool is_not_offered = false;
+  std::optional<Failure> failure =
+      cluster.run({kind, timeout}, [&](Node::Stubs& stubs, grpc::ClientContext& context) {
+        const grpc::Status status = ((*stubs.key_value).*method)(&context, request, &response);
+        is_not_offered |= status.error_code() == grpc::StatusCode::UNIMPLEMENTED &&
+                          status.error_message().empty();
+        return status;
+      });
+  if (failure.has_value() && is_not_offered &&
+      (!failure->reached || failure->code == absl::StatusCode::kUnimplemented))
+    return Failure{.code = absl::StatusCode::kUnimplemented,
+                   .message = "the endpoints run an earlier version"};
+  return failure;
+}
+
+}  // namespace
+
+Result<Snapshot> Client::take_snapshot(const ScanOptions& options) {
+  if (absl::Status status = check_scan(options); !status.ok()) return to_failure(status);
+  v1::TakeSnapshotRequest request;
+  request.set_bucket(options.bucket);
+  request.set_prefix(options.prefix);
+  request.set_level(to_message(options.level));
+  v1::TakeSnapshotResponse response;
+  std::optional<Failure> failure =
+      ask_if_offered(*cluster_, RequestKind::kRead, options.timeout,
+                     &v1::KeyValue::Stub::TakeSnapshot, request, response);
+  if (failure.has_value()) return *std::move(failure);
+  return Snapshot{.name = response.snapshot(), .fence_floor = response.fence_floor()};
+}
+
+std::optional<Failure> Client::release_snapshot(const Snapshot& snapshot,
+                                                std::chrono::milliseconds timeout) {
+  v1::ReleaseSnapshotRequest request;
+  request.set_snapshot(snapshot.name);
+  v1::ReleaseSnapshotResponse response;
+  return ask_if_offered(*cluster_, RequestKind::kRead, timeout,
+                        &v1::KeyValue::Stub::ReleaseSnapshot, request, response);
+}
+
+std::optional<Failure> Client::raise_fence_floor(const std::string& bucket, std::uint64_t floor,
+                                                 std::chrono::milliseconds timeout) {
+  if (absl::Status status = check_text("bucket name", bucket); !status.ok())
+    return to_failure(status);
+  v1::RaiseFenceFloorRequest request;
+  request.set_bucket(bucket);
+  request.set_floor(floor);
+  v1::RaiseFenceFloorResponse response;
+  return ask_if_offered(*cluster_, RequestKind::kRepeatableWrite, timeout,
+                        &v1::KeyValue::Stub::RaiseFenceFloor, request, response);
 }
 
 ClientCounters Client::counters() const { return cluster_->counters(); }

@@ -192,6 +192,7 @@ v1::ScanRequest scan_request(const ScanOptions& options, const std::string& last
   request.set_start(last.empty() ? options.start : last_leaf.has_value() ? last : successor(last));
   if (last_leaf.has_value()) *request.mutable_after() = to_message(*last_leaf);
   request.set_end(options.end);
+  request.set_snapshot(options.snapshot);
   request.set_prefix(options.prefix);
   request.set_limit(options.limit == 0 ? 0 : options.limit - visited);
   request.set_level(to_message(options.level));

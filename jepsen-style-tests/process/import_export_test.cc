@@ -76,10 +76,12 @@ INSTANTIATE_TEST_SUITE_P(Formats, ImportExport,
                                          std::vector<std::string>{"--format", "tsv"},
                                          std::vector<std::string>{"--format", "tsv", "--base64"}));
 
+// Without the floors of fences, which rise with each write.
 std::string in_order(const std::string& text) {
   std::vector<std::string> lines;
   std::istringstream in(text);
-  for (std::string line; std::getline(in, line);) lines.push_back(line);
+  for (std::string line; std::getline(in, line);)
+    if (line.find("\"fence_floor\"") == std::string::npos) lines.push_back(line);
   std::sort(lines.begin(), lines.end());
   std::string out;
   for (const std::string& line : lines) out += line + "\n";
@@ -265,6 +267,80 @@ TEST(Backup, AHyperLogLogKeepsBothSidesOfAPartition) {
   const DirectCluster to({.nodes = 1, .name = "to", .with_redis = true});
   ASSERT_EQ(to.kv()({"import", "-"}, from.kv()({"export", "--all"}).out).code, 0);
   EXPECT_EQ(redis(to, "PFCOUNT seen"), "6\n");
+}
+
+// An export that stands still between the lists `active` and `waiting`, since nobody reads its output, until finish().
+class HeldExport {
+ public:
+  HeldExport(const Cluster& cluster, const std::string& id) : go_(cluster.dir() / "go") {
+    Records pages = make_records("page-", 200, 200'000);
+    EXPECT_EQ(cluster.kv()({"--bucket", "redis0", "import", "-"}, to_tsv(pages)).code, 0);
+    Command command = cluster.at(id).command({"--bucket", "redis0", "export", "--timeout", "3s"});
+    command.argv.insert(command.argv.begin(),
+                        {"/bin/bash", "-o", "pipefail", "-c",
+                         "\"$@\" | { read -r line; echo \"$line\"; "
+                         "until [ -e \"$0\" ]; do sleep 0.05; done; sed /page-/d; }",
+                         go_});
+    process_.emplace(command);
+    EXPECT_TRUE(eventually([&] { return !process_->out().empty(); })) << process_->err();
+  }
+
+  Result finish() {
+    write_file(go_, "");
+    return process_->wait().value();
+  }
+
+ private:
+  const std::string go_;
+  std::optional<Process> process_;
+};
+
+TEST(Backup, AJobThatMovesDuringTheExportIsInOneList) {
+  const DirectCluster cluster({.nodes = 3, .settings = kPatient, .with_redis = true});
+  redis(cluster, "RPUSH active job1");
+  redis(cluster, "RPUSH waiting job2 job3");
+  HeldExport held(cluster, "n2");
+  ASSERT_EQ(redis(cluster, "LMOVE waiting active LEFT RIGHT", "n3"), "job2\n");
+  cluster.await_nothing_owed();
+  const Result backup = held.finish();
+  EXPECT_EQ(backup.code, 0) << backup;
+  EXPECT_THAT(backup.out, AllOf(HasSubstr("job1"), HasSubstr("job2"), HasSubstr("job3")));
+}
+
+TEST(Backup, AnExportFailsWhenItsSnapshotIsLost) {
+  DirectCluster cluster({.nodes = 1, .with_redis = true});
+  redis(cluster, "RPUSH waiting job1");
+  HeldExport held(cluster, "n1");
+  cluster.kill("n1");
+  cluster.start("n1");
+  const Result backup = held.finish();
+  EXPECT_EQ(backup.code, 5) << backup.err;
+  EXPECT_THAT(backup.err, HasSubstr("has lost the snapshot"));
+}
+
+TEST(Backup, FencesGrowAfterARestoreIntoAClusterWhoseClocksAreBehind) {
+  const auto fence = [](const Cluster& cluster, const Arguments& command) {
+    Arguments arguments = {"--bucket", "locks"};
+    arguments.insert(arguments.end(), command.begin(), command.end());
+    const Json said = cluster.kv().json(arguments).at("fence");
+    return said.is_string() ? std::stoull(said.get<std::string>()) : said.get<unsigned long long>();
+  };
+  DirectCluster from({.nodes = 1, .name = "from", .own_clocks = true});
+  from.stop("n1");
+  from.set_clock("n1", 3600);
+  from.start("n1");
+  ASSERT_EQ(from.kv()({"bucket", "create", "locks", "--policy", "strict"}).code, 0);
+  fence(from, {"put", "held", "v"});
+  fence(from, {"put", "deleted", "v"});
+  fence(from, {"del", "deleted"});
+  const auto latest = fence(from, {"put", "expired", "v", "--ttl", "1ms"});
+  const DirectCluster to({.nodes = 3, .name = "to"});
+  const Result imported = to.kv()({"import", "-"}, from.kv()({"export", "--all"}).out);
+  ASSERT_EQ(imported.code, 0) << imported;
+  EXPECT_GT(fence(to, {"get", "held"}), latest);
+  for (const char* key : {"held", "deleted", "expired", "new"})
+    EXPECT_GT(fence(to, {"put", key, "v"}), latest) << key;
+  EXPECT_EQ(to.kv()({"--bucket", "locks", "count"}).out, "4\n");
 }
 
 // Two of three machines are lost. The third has every key.

@@ -85,6 +85,9 @@ class Commands {
   }
   void tell_expired(Step& step, const std::vector<ReplicaNews::Expired>& keys);
 
+  // A command has written a part of what it writes here, and goes on in a later turn.
+  bool is_writing_parts(Partition partition) const;
+
   std::size_t homes() const { return homes_.count_here(); }
   void set_shortage(std::string why) { runner_.set_shortage(std::move(why)); }
 
@@ -173,7 +176,6 @@ class Commands {
   void reject_late(Step& step, std::optional<NodeIndex> sender, const std::string& why);
   Wait why_wait(const Late& late);
   bool is_held_up(const Late& late) const;
-  bool is_writing_parts(Partition partition) const;
   bool ends_waiting(Step& step, Late& late, Wait wait);
   bool wait_on(Step& step, Late& late, Wait wait);
   RedisReply too_late(const Late& late, Wait wait) const;

@@ -25,13 +25,16 @@ bool serves(const Replica& replica) {
 
 Reads::Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
              std::int64_t spare_after_ms, std::uint64_t first_request,
-             std::int64_t repair_bytes_per_s)
+             std::int64_t repair_bytes_per_s, Snapshots::Source snapshots)
     : neighbours_(neighbours),
       replicas_(replicas),
       max_pending_(max_pending),
       spare_after_ms_(spare_after_ms),
       next_request_(first_request),
-      repairs_(neighbours.self, repair_bytes_per_s) {}
+      repairs_(neighbours.self, repair_bytes_per_s),
+      // Its requests are of the same kind, so their numbers stay far from these.
+      snapshots_(neighbours, replicas, std::move(snapshots), max_pending,
+                 first_request ^ (1ULL << 63)) {}
 
 ReadCounters Reads::counters() const {
   ReadCounters counters = counters_;
@@ -60,6 +63,11 @@ void Reads::start(Step& step, ClientGet get) {
 }
 
 void Reads::start(Step& step, ClientScan scan) {
+  std::optional<ClientScan> to_take;
+  if (scan.use == SnapshotUse::kTake)
+    to_take = scan;
+  else if (scan.use != SnapshotUse::kNone)
+    return snapshots_.start(step, std::move(scan));
   begin(step, Pending{scan.id,
                       scan.partition,
                       true,
@@ -75,7 +83,9 @@ void Reads::start(Step& step, ClientScan scan) {
                       {},
                       {},
                       {},
-                      {}});
+                      {},
+                      kNever,
+                      std::move(to_take)});
 }
 
 std::vector<NodeIndex> Reads::askable(Partition partition, Instant now) const {
@@ -123,6 +133,7 @@ void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
     anew.patience_ms = spare_after_ms_;
     anew.tally = tally_of(old.level, old.partition);
     anew.session = std::move(old.session);
+    anew.to_take = std::move(old.to_take);
     begin(step, std::move(anew));
   }
 }
@@ -268,14 +279,15 @@ void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeI
   if (pending.is_scan)
     step.effects.send(
         node, pending.partition,
-        ScanChunkRequest{request, pending.key, pending.end, pending.max_items, pending.max_bytes});
+        ScanChunkRequest{request, pending.key, pending.end, pending.max_items, pending.max_bytes,
+                         pending.to_take.has_value() ? SnapshotUse::kPrepare : SnapshotUse::kNone});
   else
     step.effects.send(node, pending.partition, ReadRequest{request, pending.key});
 }
 
 void Reads::ask_here(Step& step, Pending& pending) {
   const Replica& replica = replicas_.at(pending.partition);
-  Answer answer{neighbours_.self, {}, false, replica.clock(), replica.floor()};
+  Answer answer{neighbours_.self, {}, false, replica.clock(), replica.floor(), replica.reserved()};
   absl::Status status;
   if (pending.is_scan) {
     status = replica.read_range(step.tx.view, pending.key, pending.end, pending.max_items,
@@ -333,11 +345,17 @@ void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
 }
 
 void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
-                            const ScanChunkRequest& request) const {
+                            const ScanChunkRequest& request) {
+  if (request.use != SnapshotUse::kNone && request.use != SnapshotUse::kPrepare)
+    return snapshots_.on_request(step, from, partition, request);
   const auto it = replicas_.find(partition);
   if (it == replicas_.end() || request.max_items == 0) return;
   if (!serves(it->second)) return;
   ScanChunkReply reply{request.request, {}, it->second.clock(), false, it->second.floor()};
+  if (request.use == SnapshotUse::kPrepare) {
+    reply.state = SnapshotState::kReady;
+    reply.reserved = it->second.reserved();
+  }
   absl::Status status =
       it->second.read_range(step.tx.view, request.from, request.end, request.max_items,
                             request.max_bytes, reply.items, reply.more);
@@ -355,9 +373,10 @@ void Reads::on_read_reply(Step& step, NodeIndex from, Partition partition, ReadR
 }
 
 void Reads::on_scan_reply(Step& step, NodeIndex from, Partition partition, ScanChunkReply reply) {
-  take_answer(
-      step, reply.request, partition, true,
-      Answer{from, std::move(reply.items), reply.more, std::move(reply.clock), reply.floor});
+  if (snapshots_.awaits(reply.request)) return snapshots_.on_reply(step, from, reply);
+  Answer answer{from, std::move(reply.items), reply.more, std::move(reply.clock), reply.floor};
+  if (reply.state == SnapshotState::kReady) answer.reserved = reply.reserved;
+  take_answer(step, reply.request, partition, true, std::move(answer));
 }
 
 void Reads::take_answer(Step& step, std::uint64_t request, Partition partition, bool is_scan,
@@ -426,6 +445,7 @@ void Reads::expire(Step& step) {
     wait_on(step, it->first, pending);
     go_on(step, it);
   }
+  snapshots_.expire(step);
 }
 
 // At the deadline.
@@ -450,7 +470,9 @@ void Reads::give_up(Step& step, Iterator it) {
                     "; try again later, or at another node"));
 }
 
-Instant Reads::next_deadline() const { return wakes_.empty() ? kNever : wakes_.begin()->first; }
+Instant Reads::next_deadline() const {
+  return std::min(wakes_.empty() ? kNever : wakes_.begin()->first, snapshots_.next_deadline());
+}
 
 std::vector<NodeIndex> Reads::nodes_of(const Pending& pending) {
   std::vector<NodeIndex> nodes;
@@ -458,8 +480,20 @@ std::vector<NodeIndex> Reads::nodes_of(const Pending& pending) {
   return nodes;
 }
 
+void Reads::take_snapshot(Step& step, Iterator it) {
+  Pending& pending = it->second;
+  std::vector<SnapshotReads::Prepared> replicas;
+  replicas.reserve(pending.answers.size());
+  for (Answer& answer : pending.answers)
+    replicas.push_back({answer.node, std::move(answer.clock), answer.reserved});
+  snapshots_.take(step, *std::move(pending.to_take), replicas);
+  wakes_.erase({pending.wake_at, it->first});
+  pending_.erase(it);
+}
+
 void Reads::finish(Step& step, Iterator it) {
   const Pending& pending = it->second;
+  if (pending.to_take.has_value()) return take_snapshot(step, it);
   ClientReadReply reply;
   reply.id = pending.client;
   reply.replicas = nodes_of(pending);

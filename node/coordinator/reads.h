@@ -9,6 +9,8 @@
 // A get with a session (session.h) needs more: the replicas that answer must, together, have processed what the session has
 // seen. As long as they have not, all others are asked, then all again, until the deadline; the answer is then "stale"
 // (UNAVAILABLE). When all replicas have answered and none can ever, that is told at once (FAILED_PRECONDITION).
+//
+// A scan that takes a snapshot asks in the same way, for no keys, and goes on in snapshot_reads.h.
 // Every request gets exactly one reply. Not thread-safe: one shard owns it.
 #pragma once
 
@@ -23,6 +25,7 @@
 #include "node/coordinator/join_answers.h"
 #include "node/coordinator/latency.h"
 #include "node/coordinator/read_repair.h"
+#include "node/coordinator/snapshot_reads.h"
 #include "node/coordinator/tally.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
@@ -40,7 +43,7 @@ class Reads {
   // `spare_after_ms`: how long to wait for a replica at most before asking one more; at least 1.
   Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
         std::int64_t spare_after_ms, std::uint64_t first_request,
-        std::int64_t repair_bytes_per_s = kRepairBytesPerS);
+        std::int64_t repair_bytes_per_s = kRepairBytesPerS, Snapshots::Source snapshots = {});
 
   void start(Step& step, ClientGet get);
   void start(Step& step, ClientScan scan);
@@ -49,7 +52,7 @@ class Reads {
   void on_read_request(Step& step, NodeIndex from, Partition partition,
                        const ReadRequest& request) const;
   void on_scan_request(Step& step, NodeIndex from, Partition partition,
-                       const ScanChunkRequest& request) const;
+                       const ScanChunkRequest& request);
 
   void on_read_reply(Step& step, NodeIndex from, Partition partition, ReadReply reply);
   void on_scan_reply(Step& step, NodeIndex from, Partition partition, ScanChunkReply reply);
@@ -59,7 +62,7 @@ class Reads {
   void on_new_ring(Step& step, const std::set<Partition>& changed);
   void expire(Step& step);  // asks spares, answers what is past its deadline
   Instant next_deadline() const;
-  std::size_t pending() const { return pending_.size(); }
+  std::size_t pending() const { return pending_.size() + snapshots_.pending(); }
 
   ReadRepair& repairs() { return repairs_; }
   ReadCounters counters() const;
@@ -71,6 +74,7 @@ class Reads {
     bool more = false;
     Clock clock;
     Hlc floor{};
+    std::optional<Hlc> reserved{};  // in preparation of a snapshot
   };
   struct Asked {
     NodeIndex node;
@@ -95,6 +99,7 @@ class Reads {
     std::vector<Answer> answers;        // one for each node
     std::optional<Clock> session;
     Instant spare_at = kNever;  // set while a hedge is planned: when to ask one more without it
+    std::optional<ClientScan> to_take{};  // the snapshot that it prepares
   };
   using Iterator = std::map<std::uint64_t, Pending>::iterator;
 
@@ -124,6 +129,7 @@ class Reads {
   bool may_ask_spare(Step& step, std::uint64_t request, Pending& pending);
   void wait_on(Step& step, std::uint64_t request, Pending& pending);
   void set_wake(std::uint64_t request, Pending& pending, Instant at);
+  void take_snapshot(Step& step, Iterator it);
   void finish(Step& step, Iterator it);
   void fail(Step& step, Iterator it, absl::StatusCode code, std::string why);
 
@@ -135,6 +141,7 @@ class Reads {
   Latencies latencies_;
   HedgeBudget hedges_;
   ReadRepair repairs_;
+  SnapshotReads snapshots_;
   ReadCounters counters_;
   std::map<std::uint64_t, Pending> pending_;
   std::set<std::pair<Instant, std::uint64_t>> wakes_;

@@ -53,8 +53,10 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       cache_(options.object_cache_bytes),
       peer_requests_(rng_.next(), options.max_remembered, options.standstill_ms),
       writes_(neighbours_, replicas_, hlc_, peer_requests_, options.max_pending, options.requests),
-      reads_(neighbours_, replicas_, options.max_pending, options.spare_read_after_ms, rng_.next(),
-             options.repair_bytes_per_s),
+      reads_(
+          neighbours_, replicas_, options.max_pending, options.spare_read_after_ms, rng_.next(),
+          options.repair_bytes_per_s,
+          {&engine, [this](Partition partition) { return commands_.is_writing_parts(partition); }}),
       commands_(neighbours_, replicas_, hlc_, news_.leaves, peer_requests_, options.max_pending,
                 Rng(Rng(rng_).next()), options.run_script, options.orders,
                 options.wants_key_events),

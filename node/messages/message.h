@@ -155,12 +155,32 @@ struct WriteAnswer {
   bool operator==(const WriteAnswer&) const = default;
 };
 
+// What a scan has to do with a snapshot (node/coordinator/snapshot_reads.h).
+enum class SnapshotUse : std::uint8_t {
+  kNone = 0,
+  kPrepare = 1,  // between nodes only: "what must a snapshot have?"
+  kTake = 2,
+  kRead = 3,
+  kRelease = 4,  // not answered between nodes
+};
+
+enum class SnapshotState : std::uint8_t {
+  kNone = 0,  // nothing was asked about one, or the sender knows none
+  kReady = 1,
+  kNotYet = 2,
+  kTooMany = 3,
+  kLost = 4,
+};
+
 struct ScanChunkRequest {
   std::uint64_t request = 0;
   std::string from;  // inclusive
   std::string end;   // exclusive; empty: none
   std::uint32_t max_items = 0;
   std::uint32_t max_bytes = 0;
+  SnapshotUse use = SnapshotUse::kNone;
+  std::uint64_t snapshot = 0;  // to read or release
+  Clock needs{};               // what the one to take must have
   bool operator==(const ScanChunkRequest&) const = default;
 };
 
@@ -170,6 +190,9 @@ struct ScanChunkReply {
   Clock clock;
   bool more = false;  // cut by a limit: keys after the last item were not looked at
   Hlc floor{};        // as in ReadReply
+  SnapshotState state = SnapshotState::kNone;
+  std::uint64_t snapshot = 0;  // that was taken
+  Hlc reserved{};              // of the replica (ReplicaState); to kPrepare and kTake
   bool operator==(const ScanChunkReply&) const = default;
 };
 

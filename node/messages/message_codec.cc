@@ -124,6 +124,9 @@ void encode(const ScanChunkRequest& request, Record& out) {
   record->set_end(request.end);
   record->set_max_items(request.max_items);
   record->set_max_bytes(request.max_bytes);
+  record->set_use(static_cast<std::uint32_t>(request.use));
+  record->set_snapshot(request.snapshot);
+  if (!request.needs.empty()) encode_clock(request.needs, record->mutable_needs());
 }
 
 void encode(const ScanChunkReply& reply, Record& out) {
@@ -133,6 +136,9 @@ void encode(const ScanChunkReply& reply, Record& out) {
   encode_clock(reply.clock, record->mutable_clock());
   record->set_more(reply.more);
   record->set_floor(reply.floor.bits);
+  record->set_state(static_cast<std::uint32_t>(reply.state));
+  record->set_snapshot(reply.snapshot);
+  record->set_reserved(reply.reserved.bits);
 }
 
 void encode(const Repair& repair, Record& out) {
@@ -491,14 +497,22 @@ ForwardReply decode(Reader& in, const Record::ForwardReply& record) {
   return reply;
 }
 
-ScanChunkRequest decode(Reader&, const Record::ScanChunkRequest& record) {
-  return {record.request(), record.from(), record.end(), record.max_items(), record.max_bytes()};
+ScanChunkRequest decode(Reader& in, const Record::ScanChunkRequest& record) {
+  ScanChunkRequest request{record.request(), record.from(), record.end(), record.max_items(),
+                           record.max_bytes()};
+  if (record.use() != 0) request.use = in.choice(record.use(), SnapshotUse::kRelease);
+  request.snapshot = record.snapshot();
+  if (record.has_needs()) request.needs = in.clock(record.needs());
+  return request;
 }
 
 ScanChunkReply decode(Reader& in, const Record::ScanChunkReply& record) {
   ScanChunkReply reply{
       record.request(), {}, in.clock(record.clock()), record.more(), in.hlc(record.floor())};
   for (const auto& item : record.items()) reply.items.push_back(decode(in, item));
+  if (record.state() != 0) reply.state = in.choice(record.state(), SnapshotState::kLost);
+  reply.snapshot = record.snapshot();
+  reply.reserved = in.hlc(record.reserved());
   in.require(!reply.more || !reply.items.empty(), "scan: cut short without an item");
   return reply;
 }

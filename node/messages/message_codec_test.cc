@@ -110,6 +110,9 @@ WriteResult any_result() {
 ScanChunkReply any_scan_reply() {
   ScanChunkReply reply{up_to(9), any_items(), any_clock(), false, any_hlc()};
   reply.more = !reply.items.empty() && coin();
+  reply.state = static_cast<SnapshotState>(up_to(4));
+  reply.snapshot = up_to(9);
+  reply.reserved = any_hlc();
   return reply;
 }
 
@@ -192,7 +195,9 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 5:
       return ForwardReply{up_to(9), coin(), any_result()};
     case 6:
-      return ScanChunkRequest{up_to(9), any_bytes(), any_bytes(), number(), number()};
+      return ScanChunkRequest{up_to(9), any_bytes(), any_bytes(),
+                              number(), number(),    static_cast<SnapshotUse>(up_to(4)),
+                              up_to(9), any_clock()};
     case 7:
       return any_scan_reply();
     case 8:

@@ -43,6 +43,9 @@ struct ClientScan {
   std::uint32_t max_bytes = 0;
   Level level = Level::kQuorum;
   Instant deadline;
+  SnapshotUse use = SnapshotUse::kNone;
+  std::optional<NodeIndex> holder{};  // of the snapshot; of one to take, who should be
+  std::uint64_t snapshot = 0;         // its number there
 };
 
 // A command of a Redis client about one key, or about those of one partition; node/redis/commands.h carries it out.
@@ -101,6 +104,8 @@ struct ClientReadReply {
   std::vector<NodeIndex> replicas;
   bool agreed = true;
   Clock session{};  // of a get with a session: what that needs of the partition from now on
+  std::uint64_t snapshot = 0;  // that was taken, by the only one of `replicas`
+  Hlc fence_floor{};           // with it: no strict key of the partition has had a greater fence
 };
 
 // What became of a change to the topology.

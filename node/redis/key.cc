@@ -6,7 +6,6 @@
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/redis/arguments.h"
-#include "node/redis/hyperloglog.h"
 #include "node/redis/names.h"
 
 namespace kv::redis {
@@ -102,20 +101,14 @@ std::optional<std::string> Key::shown(const storage::Leaf& leaf) {
   return shown(policy(leaf.policy), read(leaf));
 }
 
-// What nodes have set at the same time: the latest, or the union of HyperLogLogs.
 std::optional<std::string> Key::shown_string() {
   const storage::Leaf& leaf = string_leaf();
   Object object = read(leaf);
   if (object.versions.size() < 2) return shown(policy(leaf.policy), std::move(object));
   const std::vector<Version> versions = object.versions;
   std::optional<std::string> latest = shown(policy(leaf.policy), std::move(object));
-  bool is_sound = true;
-  auto all = HyperLogLog::of(latest.value_or(""), is_sound);
-  if (!all.has_value()) return latest;
-  for (const Version& version : versions)
-    if (const auto other = HyperLogLog::of(version.value.value_or(""), is_sound); other.has_value())
-      all->join(*other);
-  return all->to_text();
+  if (latest.has_value()) latest = merged_string(*std::move(latest), versions);
+  return latest;
 }
 
 const Hidden& Key::ended() {

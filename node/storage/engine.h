@@ -17,7 +17,7 @@
 //     absence. What was damaged can be erased by a range, and then be written and read again.
 //   - The latest commits can be read again, in their order (changes.h). How many are kept is bounded;
 //     those that a power loss takes are taken there, too, and their positions come again.
-// Threads: get, scan, position, changes, disk_bytes, room and sync may be called from any thread, beside
+// Threads: get, scan, snapshot, position, changes, disk_bytes, room and sync may be called from any thread, beside
 // one thread that calls commit.
 #pragma once
 
@@ -104,9 +104,9 @@ class WriteBatch {
 // with the call.
 using Visitor = std::function<bool(std::string_view key, std::string_view value)>;
 
-class Engine {
+class Readable {
  public:
-  virtual ~Engine() = default;
+  virtual ~Readable() = default;
 
   virtual absl::StatusOr<std::optional<std::string>> get(Family family,
                                                          std::string_view key) const = 0;
@@ -114,6 +114,13 @@ class Engine {
   // Keys in [from, to); an empty `to` means to the end of the family.
   virtual absl::Status scan(Family family, std::string_view from, std::string_view to,
                             const Visitor& visit) const = 0;
+};
+
+class Engine : public Readable {
+ public:
+  // What has been committed so far, whatever is committed later; except that a range which is erased later may vanish from it.
+  // It keeps the disk space of what is overwritten. The engine outlives it.
+  virtual std::unique_ptr<const Readable> snapshot() const = 0;
 
   virtual absl::Status commit(const WriteBatch& batch) = 0;
 

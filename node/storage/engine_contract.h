@@ -131,6 +131,25 @@ class EngineContract : public testing::TestWithParam<HarnessFactory> {
   const std::unique_ptr<EngineHarness> harness_ = GetParam()();
 };
 
+TEST_P(EngineContract, ASnapshotSeesNoLaterCommit) {
+  put(Family::kObjects, "a", "old");
+  put(Family::kObjects, "b", "old");
+  const auto snapshot = engine().snapshot();
+  WriteBatch batch;
+  batch.put(Family::kObjects, "a", "new");
+  batch.erase(Family::kObjects, "b");
+  batch.put(Family::kObjects, "c", "new");
+  ASSERT_TRUE(engine().commit(batch).ok());
+  Entries seen;
+  const auto collect = [&](std::string_view key, std::string_view value) {
+    seen.emplace_back(key, value);
+    return true;
+  };
+  ASSERT_TRUE(snapshot->scan(Family::kObjects, "", "", collect).ok());
+  EXPECT_EQ(seen, (Entries{{"a", "old"}, {"b", "old"}}));
+  EXPECT_EQ(snapshot->get(Family::kObjects, "a").value(), "old");
+}
+
 TEST_P(EngineContract, AnAbsentKeyIsAnAnswer) {
   EXPECT_EQ(get(Family::kObjects, "k"), std::nullopt);
   EXPECT_EQ(scan(Family::kObjects), Entries{});

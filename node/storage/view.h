@@ -10,7 +10,7 @@ namespace kv::storage {
 
 class View {
  public:
-  View(const Engine& engine, const WriteBatch& pending) : engine_(engine), pending_(pending) {}
+  View(const Readable& engine, const WriteBatch& pending) : engine_(engine), pending_(pending) {}
 
   absl::StatusOr<std::optional<std::string>> get(Family family, std::string_view key) const;
 
@@ -19,7 +19,7 @@ class View {
                     const Visitor& visit) const;
 
  private:
-  const Engine& engine_;
+  const Readable& engine_;
   const WriteBatch& pending_;
 };
 

@@ -9,6 +9,7 @@
 #include "node/coordinator/command_traits.h"
 #include "node/coordinator/join_answers.h"
 #include "node/redis/names.h"
+#include "node/strict/fence_floor.h"
 
 namespace kv {
 namespace {
@@ -164,6 +165,8 @@ void StrictKeys::coordinate(Step& step, Task task) {
     why = absl::StrCat("the key is not at ", neighbours_.ring.node_id(neighbours_.self));
   else if (!shortage_.empty() && takes_room(task.operation))
     why = absl::StrCat("the node could not write: ", shortage_);
+  if (const KeyWrite& write = task.operation.write; why.empty() && strict::raises_floor(write.key))
+    voter_.hear(replicas_.at(task.partition), strict::ballot_after(write.after));
   if (why.empty()) return rounds_.add(std::move(task));
   on_result(step, std::move(task), strict::refused(StatusCode::kUnavailable, std::move(why)));
 }

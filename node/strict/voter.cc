@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/strict/fence_floor.h"
 
 namespace kv::strict {
 namespace {
@@ -107,6 +108,7 @@ bool Voter::on_take(Step& step, NodeIndex from, Replica& replica, const StrictTa
   if (version.hlc < known.promised || version.hlc <= floor_of(replica) || is_replaced)
     return refuse(from, replica, take.round, StrictVerdict::kOutdone);
   hear(replica, version.hlc);
+  if (raises_floor(take.key)) refuse_up_to(replica, Hlc{version.hlc.bits - 1});
   replica.vote(step.tx, take.key, *std::move(object), version);
   known = {{}, {}, next_sync()};  // the version keeps the promise from now on
   if (KV_PLANTED(kStrictUnsynced)) known.sync = 0;

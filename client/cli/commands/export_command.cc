@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/import/screen.h"
@@ -36,6 +37,7 @@ class Exporter {
   bool write(client::ScanEntry&& entry) {
     has_no_room_ = is_table() && entry.leaf.has_value() && !entry.leaf->path.empty();
     if (has_no_room_) return false;
+    ++pieces_;
     for (std::size_t i = 0; i < entry.values.size(); ++i) {
       Record record{.key = entry.key,
                     .value = std::move(entry.values[i]),
@@ -56,7 +58,16 @@ class Exporter {
 
   void remark(const std::string& what) { screen_.message(remark_line(what, options_.output)); }
 
+  void lacks_snapshot(const std::string& why) {
+    if (std::exchange(lacks_snapshot_, true)) return;
+    remark(absl::StrCat(
+        "this export is no snapshot, so it may have any part of what is written meanwhile, and "
+        "no floor of fencing tokens: ",
+        why));
+  }
+
   std::uint64_t records() const { return progress_.records; }
+  std::uint64_t pieces() const { return pieces_; }  // of scans; some make no record of their own
   bool has_no_room() const { return has_no_room_; }
 
   void finish() {
@@ -122,7 +133,9 @@ class Exporter {
   std::string bucket_;
   bool is_redis_ = false;
   RedisKeys redis_keys_;
+  std::uint64_t pieces_ = 0;
   bool has_no_room_ = false;
+  bool lacks_snapshot_ = false;
   std::uint64_t endless_ = 0;  // values whose end the format cannot hold
   std::uint64_t escaped_ = 0;  // records whose bytes a spreadsheet cannot hold
 };
@@ -241,12 +254,38 @@ class Export : public ClientCommand {
     return write_bucket(options.bucket, options, client, exporter);
   }
 
+  // As long as no record is written, another snapshot will do: a node may be frozen, or a partition may just have moved.
   std::optional<client::Failure> write_bucket(const std::string& bucket, const Options& options,
                                               client::Client& client, Exporter& exporter) const {
+    constexpr int kAttempts = 3;
+    const std::uint64_t before = exporter.pieces();
+    for (int attempt = 1;; ++attempt) {
+      std::optional<client::Failure> failure = write_snapshot(bucket, options, client, exporter);
+      const bool may_pass = failure.has_value() && failure->reached &&
+                            (failure->code == absl::StatusCode::kDeadlineExceeded ||
+                             failure->code == absl::StatusCode::kUnavailable);
+      if (!may_pass || attempt == kAttempts || exporter.pieces() != before) return failure;
+    }
+  }
+
+  std::optional<client::Failure> write_snapshot(const std::string& bucket, const Options& options,
+                                                client::Client& client, Exporter& exporter) const {
+    client::ScanOptions scan{
+        .bucket = bucket, .level = options.level, .timeout = options.timeout, .prefix = prefix_};
+    const client::Result<client::Snapshot> snapshot = client.take_snapshot(scan);
+    if (snapshot.ok()) {
+      scan.snapshot = snapshot->name;
+      if (all_ && snapshot->fence_floor != 0)
+        exporter.write_line(FenceFloor{bucket, snapshot->fence_floor});
+    } else if (snapshot.failure().code == absl::StatusCode::kUnimplemented) {
+      exporter.lacks_snapshot(snapshot.failure().message);
+    } else {
+      return snapshot.failure();
+    }
     const client::Result<std::uint64_t> count = client.scan(
-        {.bucket = bucket, .level = options.level, .timeout = options.timeout, .prefix = prefix_},
-        [&](client::ScanEntry&& entry) { return exporter.write(std::move(entry)); });
+        scan, [&](client::ScanEntry&& entry) { return exporter.write(std::move(entry)); });
     exporter.end_bucket();
+    if (snapshot.ok()) client.release_snapshot(*snapshot, options.timeout);  // or it expires
     return count.ok() ? std::nullopt : std::optional(count.failure());
   }
 
@@ -273,9 +312,11 @@ that back, but not bytes that are no text.
 
 --all prints a backup: the definitions of all buckets, their records, and the
 users with the hashes of their passwords (see kv user restore). The
-last line says that it is whole. Clients may go on writing; what they write
-meanwhile may be in the backup or not. docs/backup.md says more. If only one node
-is left, --level one saves what it has.
+last line says that it is whole. If only one node is left, --level one saves
+what it has. docs/backup.md says more.
+
+Clients may go on writing: each partition is exported from a snapshot. If a node
+that holds one fails meanwhile, the export fails; start it again.
 
 Examples
   kv export --all | gzip > backup.jsonl.gz

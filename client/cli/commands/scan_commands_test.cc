@@ -97,7 +97,8 @@ TEST_F(ScanCommands, ExportIsReadBackByImport) {
     exporting.insert(exporting.end(), flags.begin(), flags.end());
     const CliResult exported = run(exporting);
     EXPECT_EQ(exported.code, 0);
-    EXPECT_EQ(exported.err.substr(0, 19), "exported 5 records,");
+    EXPECT_THAT(exported.err, testing::HasSubstr("\nexported 5 records,"));
+    EXPECT_THAT(exported.err, testing::HasSubstr("is no snapshot")) << "the fake node knows none";
     FakeNode other;
     std::vector<std::string> importing = {"--endpoints", other.address(), "import", "-"};
     if (flags.size() == 3) importing.emplace_back("--base64");

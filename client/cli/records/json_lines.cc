@@ -414,6 +414,19 @@ absl::StatusOr<JsonLine> parse_login_rule(const Members& members) {
   return rule;
 }
 
+absl::StatusOr<JsonLine> parse_fence_floor(const Members& members) {
+  FenceFloor floor;
+  std::string number;
+  absl::Status status = first_error({members.check_names({"bucket", "fence_floor"}),
+                                     take_text(members, "bucket", floor.bucket),
+                                     take_text(members, "fence_floor", number)});
+  if (!status.ok()) return status;
+  if (!absl::SimpleAtoi(number, &floor.floor))
+    return absl::InvalidArgumentError(
+        "\"fence_floor\" must be a whole number of 64 bits, in quotes");
+  return floor;
+}
+
 // MongoDB writes some texts and numbers as objects with their type: {"$oid":"5f1b"}.
 absl::string_view without_type(absl::string_view value) {
   absl::string_view name;
@@ -488,6 +501,11 @@ std::string format_json_line(const LoginRule& rule) {
   return absl::StrCat("{\"login_required\":", rule.is_required ? "true" : "false", "}");
 }
 
+std::string format_json_line(const FenceFloor& floor) {
+  return absl::StrCat("{", floor.bucket.empty() ? "" : member("bucket", floor.bucket, false) + ",",
+                      "\"fence_floor\":\"", floor.floor, "\"}");
+}
+
 absl::StatusOr<JsonLine> parse_line(absl::string_view line) {
   const absl::StatusOr<absl::string_view> object = object_in(line);
   if (!object.ok()) return object.status();
@@ -499,6 +517,7 @@ absl::StatusOr<JsonLine> parse_line(absl::string_view line) {
   if (members->find("user") != nullptr && members->find("rights") != nullptr)
     return parse_user(*members);
   if (members->find("login_required") != nullptr) return parse_login_rule(*members);
+  if (members->find("fence_floor") != nullptr) return parse_fence_floor(*members);
   return parse_record(*members);
 }
 

@@ -14,6 +14,7 @@
 //   {"name":"redis0","policy":"redis","ttl_ms":0,"spread":true}
 //   {"user":"ada","admin":false,"rights":[{"bucket":"web","prefix":"","write":true}],"requests_per_s":0,"password_hash":"..."}
 //   {"login_required":true}
+//   {"bucket":"locks","fence_floor":"117845262336000000"}      as text, since tools round such numbers
 //   {"backup":"begin","version":1}   {"backup":"end","records":3}
 //
 //   parse_line(format_json_line(line)) == line, for any bytes
@@ -35,7 +36,8 @@ namespace kv::cli {
 // Deeper nesting is refused.
 inline constexpr std::size_t kMaxJsonDepth = 256;
 
-using JsonLine = std::variant<Record, client::Bucket, BackupEdge, client::User, LoginRule>;
+using JsonLine =
+    std::variant<Record, client::Bucket, BackupEdge, client::User, LoginRule, FenceFloor>;
 
 // Without the line's end. `base64`: keys and values in base64 even where they are text.
 std::string format_json_line(const Record& record, bool base64);
@@ -43,6 +45,7 @@ std::string format_json_line(const client::Bucket& bucket);
 std::string format_json_line(const BackupEdge& edge);
 std::string format_json_line(const client::User& user);  // with the permissions that count
 std::string format_json_line(const LoginRule& rule);
+std::string format_json_line(const FenceFloor& floor);
 
 // kInvalidArgument says what is wrong, and where for what is no JSON. Does not check sizes.
 absl::StatusOr<JsonLine> parse_line(absl::string_view line);

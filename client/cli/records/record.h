@@ -35,6 +35,14 @@ struct BackupEdge {
   friend bool operator==(const BackupEdge&, const BackupEdge&) = default;
 };
 
+// In a backup: no key of a strict bucket has had a greater fence, also none that was deleted or had expired.
+struct FenceFloor {
+  std::string bucket{};  // empty: the one that the command names
+  std::uint64_t floor = 0;
+
+  friend bool operator==(const FenceFloor&, const FenceFloor&) = default;
+};
+
 // In a backup: whether clients had to log in.
 struct LoginRule {
   bool is_required = false;

@@ -134,6 +134,16 @@ class Client {
   Result<std::uint64_t> scan(const ScanOptions& options,
                              const std::function<bool(ScanEntry&&)>& visit);
 
+  // For scans of the bucket and prefix of `options`; it has every write that a read at their level would see. kv.proto says how long
+  // it lasts; a scan of one that is gone fails. kUnimplemented: a node runs a version without snapshots.
+  Result<Snapshot> take_snapshot(const ScanOptions& options);
+  std::optional<Failure> release_snapshot(const Snapshot& snapshot,
+                                          std::chrono::milliseconds timeout = kDefaultTimeout);
+
+  // Every later write to the strict bucket gets a greater fence. For admins, when they restore a backup. kUnimplemented as above.
+  std::optional<Failure> raise_fence_floor(const std::string& bucket, std::uint64_t floor,
+                                           std::chrono::milliseconds timeout = kDefaultTimeout);
+
   // Calls `visit` with each change of what is watched, as it becomes visible at one node, until it returns false: the first of
   // the endpoints that takes the watch, or the one that the token is of. When the connection breaks or the node restarts, the
   // watch goes on at the same node by itself, with nothing missing and nothing twice. Blocks for as long as it lasts; another thread

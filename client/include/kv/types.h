@@ -275,6 +275,13 @@ struct ScanOptions {
   std::string start{};      // first key, inclusive; empty: from the beginning
   std::string end{};        // exclusive; empty: to the end
   std::uint64_t limit = 0;  // 0: no limit
+  std::string snapshot{};   // Snapshot::name: read that, whatever `level` says. Empty: the present
+};
+
+// Each partition of a bucket as of one moment.
+struct Snapshot {
+  std::string name{};
+  std::uint64_t fence_floor = 0;  // of a strict bucket: no key has had a greater fence
 };
 
 // A key with its values. In buckets of policy set and map: one leaf of a key, with its value as in LeafEntry.

@@ -40,6 +40,10 @@ auth::Need need_of(const v1::ScanRequest& request) {
           of_range.size() > given.size() ? of_range : given};
 }
 
+auth::Need need_of(const v1::TakeSnapshotRequest& request) {
+  return {auth::Need::Kind::kPrefix, bucket_named(request.bucket()), request.prefix()};
+}
+
 auth::Need need_of(const v1::WatchRequest& request) {
   if (!request.has_prefix()) return need_of_key(request, false);
   return {auth::Need::Kind::kPrefix, bucket_named(request.bucket()), request.prefix()};

@@ -16,6 +16,7 @@ auth::Need need_of(const v1::DeleteRequest& request);
 auth::Need need_of(const v1::UpdateRequest& request);
 auth::Need need_of(const v1::LeavesRequest& request);
 auth::Need need_of(const v1::ScanRequest& request);
+auth::Need need_of(const v1::TakeSnapshotRequest& request);
 auth::Need need_of(const v1::WatchRequest& request);
 auth::Need need_of(const v1::ExplainRequest& request);
 auth::Need need_of(const v1::BatchRequest& request);  // beside what its operations need

@@ -60,6 +60,9 @@ class ScanCall final : public grpc::ServerWriteReactor<v1::ScanResponse> {
         request_, deadline_,
         [this](const storage::Bucket& bucket, const ScanRange& range, const v1::Failure& failure) {
           if (failure.code() != 0) return fail(failure);
+          auto snapshot = operations_.snapshot_of(request_, bucket);
+          if (!snapshot.ok()) return fail(not_applied(snapshot.status()));
+          snapshot_ = *std::move(snapshot);
           bucket_ = bucket;
           range_ = range;
           read_page();
@@ -78,7 +81,8 @@ class ScanCall final : public grpc::ServerWriteReactor<v1::ScanResponse> {
           left_ -= static_cast<std::uint64_t>(page_.entries_size());
           looked_at_ = std::min(looked_at_, kMaxScanPageItems) * kLookFurther;
           StartWrite(&page_);
-        });
+        },
+        snapshot_);
   }
 
   const Operations& operations_;
@@ -92,6 +96,7 @@ class ScanCall final : public grpc::ServerWriteReactor<v1::ScanResponse> {
   Instant deadline_;
   storage::Bucket bucket_;
   ScanRange range_;
+  std::shared_ptr<const BucketSnapshot> snapshot_;
   v1::ScanResponse page_;
 };
 
@@ -216,6 +221,39 @@ grpc::ServerWriteReactor<v1::ScanResponse>* KeyValueService::Scan(
     grpc::CallbackServerContext* context, const v1::ScanRequest* request) {
   return new ScanCall(operations_, guard_, *context, *request,
                       metered(RequestKind::kScan, request->level()));
+}
+
+grpc::ServerUnaryReactor* KeyValueService::TakeSnapshot(grpc::CallbackServerContext* context,
+                                                        const v1::TakeSnapshotRequest* request,
+                                                        v1::TakeSnapshotResponse* response) {
+  return run(
+      context, response,
+      admitted(guard_, context, need_of(*request),
+               [this, request](const auth::Caller&, Instant deadline, const SnapshotDone& done) {
+                 operations_.take_snapshot(*request, deadline, done);
+               }));
+}
+
+grpc::ServerUnaryReactor* KeyValueService::ReleaseSnapshot(
+    grpc::CallbackServerContext* context, const v1::ReleaseSnapshotRequest* request,
+    v1::ReleaseSnapshotResponse* response) {
+  return run(context, response,
+             admitted(guard_, context, {auth::Need::Kind::kAnyUser},
+                      [this, request](const auth::Caller&, Instant deadline, const auto& done) {
+                        done({}, operations_.release_snapshot(*request, deadline));
+                      }));
+}
+
+// The floor counts for all strict buckets in the same partitions, and keeps their tombstones until its time.
+grpc::ServerUnaryReactor* KeyValueService::RaiseFenceFloor(
+    grpc::CallbackServerContext* context, const v1::RaiseFenceFloorRequest* request,
+    v1::RaiseFenceFloorResponse* response) {
+  return run(
+      context, response,
+      admitted(guard_, context, {auth::Need::Kind::kAdmin, "raise the floor of fences"},
+               [this, request](const auth::Caller&, Instant deadline, const FloorDone& done) {
+                 operations_.raise_fence_floor(*request, deadline, done);
+               }));
 }
 
 grpc::ServerWriteReactor<v1::WatchResponse>* KeyValueService::Watch(

@@ -37,6 +37,15 @@ class KeyValueService final : public v1::KeyValue::CallbackService {
                                    v1::LeavesResponse* response) override;
   grpc::ServerWriteReactor<v1::ScanResponse>* Scan(grpc::CallbackServerContext* context,
                                                    const v1::ScanRequest* request) override;
+  grpc::ServerUnaryReactor* TakeSnapshot(grpc::CallbackServerContext* context,
+                                         const v1::TakeSnapshotRequest* request,
+                                         v1::TakeSnapshotResponse* response) override;
+  grpc::ServerUnaryReactor* ReleaseSnapshot(grpc::CallbackServerContext* context,
+                                            const v1::ReleaseSnapshotRequest* request,
+                                            v1::ReleaseSnapshotResponse* response) override;
+  grpc::ServerUnaryReactor* RaiseFenceFloor(grpc::CallbackServerContext* context,
+                                            const v1::RaiseFenceFloorRequest* request,
+                                            v1::RaiseFenceFloorResponse* response) override;
   grpc::ServerWriteReactor<v1::WatchResponse>* Watch(grpc::CallbackServerContext* context,
                                                      const v1::WatchRequest* request) override;
 

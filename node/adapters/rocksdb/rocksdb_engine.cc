@@ -115,6 +115,12 @@ struct RocksdbEngine::Impl {
   void make_room();
   void close();
 
+  // `moment`: null for now.
+  absl::StatusOr<std::optional<std::string>> get(const rocksdb::Snapshot* moment, Family family,
+                                                 std::string_view key) const;
+  absl::Status scan(const rocksdb::Snapshot* moment, Family family, std::string_view from,
+                    std::string_view to, const Visitor& visit) const;
+
   rocksdb::ColumnFamilyHandle* handle(Family family) const {
     return handles[1 + static_cast<std::size_t>(family)];
   }
@@ -231,26 +237,63 @@ absl::StatusOr<std::unique_ptr<RocksdbEngine>> RocksdbEngine::open(const Rocksdb
   return std::unique_ptr<RocksdbEngine>(new RocksdbEngine(std::move(impl)));
 }
 
+absl::StatusOr<std::optional<std::string>> RocksdbEngine::Impl::get(const rocksdb::Snapshot* moment,
+                                                                    Family family,
+                                                                    std::string_view key) const {
+  rocksdb::ReadOptions options;
+  options.snapshot = moment;
+  std::string value;
+  const auto status = db->Get(options, handle(family), slice(key), &value);
+  if (status.IsNotFound()) return std::nullopt;
+  if (!status.ok()) return from_rocksdb(status, data_dir);
+  return value;
+}
+
+absl::Status RocksdbEngine::Impl::scan(const rocksdb::Snapshot* moment, Family family,
+                                       std::string_view from, std::string_view to,
+                                       const Visitor& visit) const {
+  rocksdb::ReadOptions options;
+  options.snapshot = moment;
+  const rocksdb::Slice bound = slice(to);
+  if (!to.empty()) options.iterate_upper_bound = &bound;
+  const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options, handle(family)));
+  for (it->Seek(slice(from)); it->Valid(); it->Next())
+    if (!visit(view(it->key()), view(it->value()))) return absl::OkStatus();
+  return from_rocksdb(it->status(), data_dir);
+}
+
 absl::StatusOr<std::optional<std::string>> RocksdbEngine::get(Family family,
                                                               std::string_view key) const {
-  std::string value;
-  const auto status =
-      impl_->db->Get(rocksdb::ReadOptions(), impl_->handle(family), slice(key), &value);
-  if (status.IsNotFound()) return std::nullopt;
-  if (!status.ok()) return from_rocksdb(status, impl_->data_dir);
-  return value;
+  return impl_->get(nullptr, family, key);
 }
 
 absl::Status RocksdbEngine::scan(Family family, std::string_view from, std::string_view to,
                                  const Visitor& visit) const {
-  rocksdb::ReadOptions options;
-  const rocksdb::Slice bound = slice(to);
-  if (!to.empty()) options.iterate_upper_bound = &bound;
-  const std::unique_ptr<rocksdb::Iterator> it(
-      impl_->db->NewIterator(options, impl_->handle(family)));
-  for (it->Seek(slice(from)); it->Valid(); it->Next())
-    if (!visit(view(it->key()), view(it->value()))) return absl::OkStatus();
-  return from_rocksdb(it->status(), impl_->data_dir);
+  return impl_->scan(nullptr, family, from, to, visit);
+}
+
+std::unique_ptr<const Readable> RocksdbEngine::snapshot() const {
+  class Snapshot final : public Readable {
+   public:
+    explicit Snapshot(const Impl& engine) : engine_(engine), moment_(engine.db->GetSnapshot()) {}
+    ~Snapshot() override { engine_.db->ReleaseSnapshot(moment_); }
+    Snapshot(const Snapshot&) = delete;
+    Snapshot& operator=(const Snapshot&) = delete;
+
+    absl::StatusOr<std::optional<std::string>> get(Family family,
+                                                   std::string_view key) const override {
+      return engine_.get(moment_, family, key);
+    }
+    absl::Status scan(Family family, std::string_view from, std::string_view to,
+                      const Visitor& visit) const override {
+      return engine_.scan(moment_, family, from, to, visit);
+    }
+
+   private:
+    const Impl& engine_;
+    const rocksdb::Snapshot* const moment_;
+  };
+  return std::make_unique<Snapshot>(*impl_);
 }
 
 double RocksdbEngine::sample(std::string_view from, std::string_view to,

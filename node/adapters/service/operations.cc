@@ -371,9 +371,10 @@ void Operations::scan_range(const v1::ScanRequest& request, Instant deadline,
 }
 
 void Operations::scan_page(const storage::Bucket& bucket, const ScanRange& range, v1::Level level,
-                           ScanPageLimits limits, Instant deadline, PageDone done) const {
+                           ScanPageLimits limits, Instant deadline, PageDone done,
+                           std::shared_ptr<const BucketSnapshot> snapshot) const {
   std::make_shared<PageCall>(shards_, ring_, bucket, range, to_level(level), limits, deadline,
-                             merged(bucket, std::move(done)))
+                             merged(bucket, std::move(done)), std::move(snapshot))
       ->start();
 }
 

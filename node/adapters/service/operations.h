@@ -15,6 +15,7 @@
 #include "node/adapters/asio/shards.h"
 #include "node/adapters/lua/merging.h"
 #include "node/adapters/service/buckets.h"
+#include "node/adapters/service/snapshot.h"
 #include "node/causality/session_codec.h"
 #include "node/coordinator/scan.h"
 #include "node/ring/ring.h"
@@ -28,6 +29,8 @@ using BatchDone = std::function<void(v1::BatchResponse, v1::Failure)>;
 using RangeDone = std::function<void(const storage::Bucket&, const ScanRange&, const v1::Failure&)>;
 using LeavesDone = std::function<void(v1::LeavesResponse, v1::Failure)>;
 using PageDone = std::function<void(v1::ScanResponse, std::string next, v1::Failure)>;
+using SnapshotDone = std::function<void(v1::TakeSnapshotResponse, v1::Failure)>;
+using FloorDone = std::function<void(v1::RaiseFenceFloorResponse, v1::Failure)>;
 
 // Deleted and expired keys are looked at, too.
 struct ScanPageLimits {
@@ -56,7 +59,18 @@ class Operations {
 
   // The first page of a range. `next`: where the page after it starts; empty at the end.
   void scan_page(const storage::Bucket& bucket, const ScanRange& range, v1::Level level,
-                 ScanPageLimits limits, Instant deadline, PageDone done) const;
+                 ScanPageLimits limits, Instant deadline, PageDone done,
+                 std::shared_ptr<const BucketSnapshot> snapshot = nullptr) const;
+
+  // For backups (operations_backup.cc).
+  void take_snapshot(const v1::TakeSnapshotRequest& request, Instant deadline,
+                     SnapshotDone done) const;
+  v1::Failure release_snapshot(const v1::ReleaseSnapshotRequest& request, Instant deadline) const;
+  // Null: the scan names none.
+  absl::StatusOr<std::shared_ptr<const BucketSnapshot>> snapshot_of(
+      const v1::ScanRequest& request, const storage::Bucket& bucket) const;
+  void raise_fence_floor(const v1::RaiseFenceFloorRequest& request, Instant deadline,
+                         FloorDone done) const;
 
   const Buckets& buckets() const { return buckets_; }
   MergeCounters merge_counters() const { return merging_.counters(); }
@@ -100,6 +114,11 @@ class Operations {
                            Instant deadline, const std::optional<Session>& session) const;
   void write(ClientWrite write, std::optional<Session> session, WriteDone done) const;
   void write_strict(ClientWrite write, const std::optional<Session>& session, WriteDone done) const;
+
+  void take_parts(const storage::Bucket& bucket, Level level, Partition of_primary,
+                  std::optional<NodeIndex> primary, Instant deadline,
+                  const SnapshotDone& done) const;
+  void release_parts(const BucketSnapshot& snapshot, Instant deadline) const;
 
   // In buckets of policy custom (operations_merged.cc); of all others the same callback.
   GetDone merged(const storage::Bucket& bucket, GetDone done) const;

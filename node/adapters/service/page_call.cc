@@ -21,7 +21,7 @@ std::size_t value_bytes(const ClientReadReply& chunk) {
 
 PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket,
                    ScanRange range, Level level, ScanPageLimits limits, Instant deadline,
-                   PageDone done)
+                   PageDone done, std::shared_ptr<const BucketSnapshot> snapshot)
     : shards_(shards),
       ring_(ring),
       first_partition_(ring.first_partition(bucket.n).value),
@@ -30,6 +30,7 @@ PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket
       looked_at_(static_cast<std::uint32_t>(std::min(limits.looked_at, kMaxScanPageItems))),
       deadline_(deadline),
       done_(std::move(done)),
+      snapshot_(std::move(snapshot)),
       range_(std::move(range)) {}
 
 void PageCall::ask(std::size_t partitions) {
@@ -44,6 +45,11 @@ void PageCall::ask(std::size_t partitions) {
     ClientScan scan{0,         partition,  range.from,
                     range.end, looked_at_, chunk_bytes(kMaxScanPageBytes, ring_.partitions()),
                     level_,    deadline_};
+    if (snapshot_ != nullptr) {
+      scan.use = SnapshotUse::kRead;
+      scan.holder = snapshot_->parts[i].holder;
+      scan.snapshot = snapshot_->parts[i].number;
+    }
     const auto answer = [me = shared_from_this()](ClientReadReply chunk) {
       me->take(std::move(chunk));
     };
@@ -72,6 +78,7 @@ void PageCall::go_on() {
   ScanPage page = merge_chunks(std::move(chunks_), max_items_, kMaxScanPageBytes);
   if (asked_ == ring_.partitions()) {
     v1::ScanResponse response;
+    response.set_of_snapshot(snapshot_ != nullptr);
     for (const ReadItem& item : page.items) to_proto(item, response.add_entries());
     return done_(std::move(response), page.more ? storage::next_key(page.last) : "", {});
   }

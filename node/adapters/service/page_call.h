@@ -18,9 +18,10 @@ namespace kv {
 
 class PageCall : public std::enable_shared_from_this<PageCall> {
  public:
-  // `shards` and `ring` outlive it.
+  // `shards` and `ring` outlive it. `snapshot`: null for the present.
   PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket, ScanRange range,
-           Level level, ScanPageLimits limits, Instant deadline, PageDone done);
+           Level level, ScanPageLimits limits, Instant deadline, PageDone done,
+           std::shared_ptr<const BucketSnapshot> snapshot = nullptr);
 
   void start() { ask(kFirst); }
 
@@ -39,6 +40,7 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   const std::uint32_t looked_at_;
   const Instant deadline_;
   const PageDone done_;
+  const std::shared_ptr<const BucketSnapshot> snapshot_;
   ScanRange range_;  // its end comes closer as the page fills
   std::size_t asked_ = 0;
 

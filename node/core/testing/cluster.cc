@@ -272,11 +272,13 @@ std::uint64_t Cluster::read(std::size_t node, const Place& place, Level level,
 
 std::uint64_t Cluster::scan(std::size_t node, Partition partition, Level level,
                             std::uint32_t max_items, std::int64_t timeout_ms) {
-  const std::uint64_t id = next_request_++;
-  if (nodes_[node].up)
-    deliver(
-        node, partition.value % nodes_[node].shards.size(),
-        ClientScan{id, partition, "", "", max_items, 1 << 20, level, after_ms(now_, timeout_ms)});
+  return scan(node, {0, partition, "", "", max_items, 1 << 20, level, after_ms(now_, timeout_ms)});
+}
+
+std::uint64_t Cluster::scan(std::size_t node, ClientScan scan) {
+  const std::uint64_t id = scan.id = next_request_++;
+  const Partition partition = scan.partition;
+  if (nodes_[node].up) deliver(node, partition.value % nodes_[node].shards.size(), std::move(scan));
   return id;
 }
 

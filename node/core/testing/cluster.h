@@ -142,6 +142,7 @@ class Cluster {
   }
   std::uint64_t scan(std::size_t node, Partition partition, Level level, std::uint32_t max_items,
                      std::int64_t timeout_ms);
+  std::uint64_t scan(std::size_t node, ClientScan scan);  // its id is set here
 
   // What an operator asks for: as node/core/membership.h says.
   std::uint64_t change(std::size_t node, ClientChange change);

@@ -116,7 +116,8 @@ A backup of kv export --all is restored with its buckets, which need not exist.
 If one of them cannot be created, nothing is stored. Lines that name a bucket are
 stored there, the others in --bucket. In a bucket of counters the values are
 added to what is there, and in a bucket of siblings they are added as siblings.
-A strict key that has a value keeps it, and its line is refused.
+A strict key that has a value keeps it, and its line is refused. New fencing
+tokens are greater than all from before the backup, if an admin restores it.
 Values that have expired are not stored. Users are left to kv user restore.
 
 Blank lines are skipped. A line that is refused is reported on standard error

@@ -118,6 +118,8 @@ bool Importer::take(NumberedRecord next) {
     buckets_.push_back(std::move(*bucket));
     return true;
   }
+  if (const auto* floor = std::get_if<FenceFloor>(&*next.content); floor != nullptr)
+    return make_buckets() && raise_floor(*floor, next.line);
   // A file of records from anywhere must not be able to make an admin.
   if (!std::holds_alternative<Record>(*next.content)) {
     if (!std::exchange(has_users_, true))
@@ -135,6 +137,22 @@ bool Importer::make_buckets() {
   for (const client::Failure& failure : failures) log_.failed(failure);
   if (!failures.empty()) stop_at(first_bucket_line_);  // a later import must see them
   return failures.empty();
+}
+
+// Where that can never succeed, the records are still worth having.
+bool Importer::raise_floor(const FenceFloor& floor, std::uint64_t line) {
+  const std::optional<client::Failure> failure = targets_.raise(floor);
+  if (!failure.has_value()) return true;
+  if (failure->code == absl::StatusCode::kUnimplemented ||
+      failure->code == absl::StatusCode::kPermissionDenied) {
+    log_.warned(line,
+                absl::StrCat("new fencing tokens may be smaller than those before the backup: ",
+                             failure->message));
+    return true;
+  }
+  log_.refused(line, *failure);
+  stop_at(line);
+  return false;
 }
 
 void Importer::take_record(Record record, std::uint64_t line) {

@@ -52,6 +52,7 @@ class Importer {
   void read_all();
   bool take(NumberedRecord next);
   bool make_buckets();
+  bool raise_floor(const FenceFloor& floor, std::uint64_t line);
   void take_record(Record record, std::uint64_t line);
   void send(WriteBatch batch);
   void answered(const std::vector<Sent>& sent, const std::vector<client::OperationResult>& results);

@@ -8,6 +8,8 @@
 namespace kv::cli {
 namespace {
 
+constexpr std::chrono::milliseconds kPause{200};  // before the next attempt
+
 client::Failure named(const std::string& bucket, client::Failure failure) {
   failure.message = absl::StrCat("bucket \"", bucket, "\": ", failure.message);
   return failure;
@@ -17,7 +19,6 @@ client::Failure named(const std::string& bucket, client::Failure failure) {
 
 std::optional<client::Failure> Targets::load() {
   if (loaded_) return std::nullopt;
-  constexpr std::chrono::milliseconds kPause{200};
   const auto deadline = std::chrono::steady_clock::now() + patience_;
   while (true) {
     client::Result<std::vector<client::Bucket>> found = client_.buckets(options_.timeout);
@@ -85,6 +86,25 @@ client::Result<std::string> Targets::policy_of(const std::string& bucket) {
       .code = absl::StatusCode::kNotFound,
       .message = absl::StrCat("there is no bucket \"", name, "\". To make it: kv bucket create ",
                               name, " --policy lww", backup)};
+}
+
+std::optional<client::Failure> Targets::raise(const FenceFloor& floor) {
+  const client::Result<std::string> policy = policy_of(floor.bucket);
+  if (!policy.ok()) return policy.failure();
+  if (*policy != "strict") return std::nullopt;
+  const std::string& name = floor.bucket.empty() ? options_.bucket : floor.bucket;
+  const auto deadline = std::chrono::steady_clock::now() + patience_;
+  while (true) {
+    std::optional<client::Failure> failure =
+        client_.raise_fence_floor(name, floor.floor, options_.timeout);
+    if (!failure.has_value()) return std::nullopt;
+    const bool may_pass = failure->code == absl::StatusCode::kUnavailable ||
+                          failure->code == absl::StatusCode::kDeadlineExceeded ||
+                          failure->code == absl::StatusCode::kResourceExhausted;
+    if (!may_pass || std::chrono::steady_clock::now() + kPause >= deadline)
+      return named(name, *std::move(failure));
+    std::this_thread::sleep_for(kPause);
+  }
 }
 
 }  // namespace kv::cli

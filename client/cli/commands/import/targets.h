@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/cli/commands/options.h"
+#include "client/cli/records/record.h"
 #include "kv/client.h"
 
 namespace kv::cli {
@@ -25,6 +26,9 @@ class Targets {
 
   // "": of the bucket that the command names. kNotFound: there is no such bucket.
   client::Result<std::string> policy_of(const std::string& bucket);
+
+  // Does nothing to a bucket that is not strict.
+  std::optional<client::Failure> raise(const FenceFloor& floor);
 
  private:
   // Asks once which buckets there are, again and again for at most `patience`. Returns why that cannot be known.

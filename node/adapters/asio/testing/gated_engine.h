@@ -79,6 +79,7 @@ class GatedEngine final : public Engine {
                     const Visitor& visit) const override {
     return memory_.scan(family, from, to, visit);
   }
+  std::unique_ptr<const Readable> snapshot() const override { return memory_.snapshot(); }
   absl::Status commit(const WriteBatch& batch) override {
     commits_.pass();
     return memory_.commit(batch);
