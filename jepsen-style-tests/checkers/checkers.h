@@ -20,6 +20,8 @@ struct Rules {
   // Two ends between which a question and its answer may take longer are of no certain use to each other. Three times this (to
   // the node, on to another, from there to the replicas) and a second of work fit into a client's deadline of two.
   std::int64_t round_trip_ms = 333;
+  // A node that is silent for so long may be given up by its peers: a partition. They wait for 2 s from its last heartbeat.
+  std::int64_t given_up_us = 1'500'000;
   // How much later than its deadline an answer may come.
   std::int64_t late_us = 1'500'000;
   // How far a node's wall clock may be from those of the others without being told that it is off, and a little more.
@@ -65,9 +67,8 @@ void check_strict(const history::History& history, const KeyOperations& key, Ver
 // One lock: holders and their lines follow each other as their fences do. Only wrong clocks let two be sure of it at the same time.
 void check_lock(const history::History& history, const KeyOperations& key, Verdict& verdict);
 
-// Any commands of Redis, of stretches of time that have keys of their own: answered as a single server could have done it, where nothing
-// has split the network and nothing took so long that a node may have gone on alone.
-inline constexpr std::int64_t kStretchUs = 80'000;
+// Redis commands on the keys that a few clients share for a stretch of time: answered as a single server could have, however slow a node
+// is. A stretch is judged until a node crashes or the cluster is partitioned.
 void check_one_server(const history::History& history, const std::vector<KeyOperations>& keys,
                       const Rules& rules, Verdict& verdict);
 

@@ -176,6 +176,16 @@ void busy_pause(const Drawing& draw) {
         {.begin_ms = at, .end_ms = at + kPauseMs, .kind = Kind::kPause, .nodes = {draw.any()}});
 }
 
+// Too short for peers to give the node up: it is only slow.
+void brief_pause(const Drawing& draw) {
+  for (std::int64_t at = draw.begin; at + 500 <= draw.end;) {
+    const std::int64_t back = at + draw.rng.between(100, 500);
+    draw.spells.push_back(
+        {.begin_ms = at, .end_ms = back, .kind = Kind::kPause, .nodes = {draw.any()}});
+    at = back + draw.rng.between(100, 400);
+  }
+}
+
 void busy_stop(const Drawing& draw) {
   draw.add(Kind::kSurge, everybody(draw), kBusy);
   for (std::int64_t at = draw.begin + 500; at < draw.end;) {
@@ -241,6 +251,10 @@ const std::vector<Entry> kEntries{
      1000,
      10'000,
      [](const Drawing& draw) { one(draw, Kind::kPause); }},
+    {{"brief-pause", "SIGSTOP to one node for 0.1 to 0.5 s, again and again"},
+     5000,
+     12'000,
+     brief_pause},
     {{.name = "busy-pause",
       .text = "SIGSTOP to one node for 4 s, again and again, under ten times the load",
       .surge = kBusy},

@@ -92,6 +92,19 @@ TEST(Schedule, NodesArePausedAndStoppedUnderLoad) {
   }
 }
 
+TEST(Schedule, BriefPausesAreShortAndFollowEachOther) {
+  const std::vector<Spell> spells = draw({"brief-pause"}, kThree, 1, 60'000);
+  EXPECT_GT(spells.size(), 40u);
+  std::int64_t last_end = 0;
+  for (const Spell& spell : spells) {
+    EXPECT_EQ(spell.kind, Kind::kPause);
+    EXPECT_GE(spell.end_ms - spell.begin_ms, 100);
+    EXPECT_LE(spell.end_ms - spell.begin_ms, 500);
+    EXPECT_GT(spell.begin_ms, last_end);
+    last_end = spell.end_ms;
+  }
+}
+
 TEST(Schedule, EveryNemesisHurtsWithinAMinute) {
   for (const Nemesis& nemesis : all()) {
     EXPECT_EQ(find(nemesis.name)->text, nemesis.text);

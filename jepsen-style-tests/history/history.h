@@ -129,6 +129,8 @@ struct Condition {
   std::map<std::pair<std::string, std::string>, std::int64_t> late_ms{};
   // Connections between them broke at this moment, or are being replaced by others.
   std::set<std::pair<std::string, std::string>> broken{};
+  std::set<std::string> paused{};
+  bool may_crash = false;  // some node may end now without handing over what it has
 };
 
 // A node went on without what its disk held: it was wiped, or went back to an earlier state.

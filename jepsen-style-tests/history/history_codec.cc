@@ -155,6 +155,8 @@ Condition condition_of(const Json& json) {
   get(json, "clocks_off", condition.clocks_off);
   get(json, "late_ms", condition.late_ms);
   get(json, "broken", condition.broken);
+  get(json, "paused", condition.paused);
+  get(json, "may_crash", condition.may_crash);
   return condition;
 }
 
@@ -272,6 +274,8 @@ std::string to_line(const Condition& condition) {
   put(json, "clocks_off", condition.clocks_off);
   put(json, "late_ms", condition.late_ms);
   put(json, "broken", condition.broken);
+  put(json, "paused", condition.paused);
+  put(json, "may_crash", condition.may_crash);
   return dump("condition", std::move(json));
 }
 

@@ -84,7 +84,9 @@ TEST(HistoryCodec, WhatIsWrittenIsReadBack) {
                                         .cuts = {{"n1", "n2"}},
                                         .clocks_off = {"n2"},
                                         .late_ms = {{{"n2", "n3"}, 70}},
-                                        .broken = {{"n3", "n1"}}}},
+                                        .broken = {{"n3", "n1"}},
+                                        .paused = {"n1"},
+                                        .may_crash = true}},
                         .disk_losses = {{2, "n1", true}, {2, "n2", false}},
                         .memory = {{3, "n1", 77}},
                         .stalls = {{3, 4}},
@@ -106,6 +108,8 @@ TEST(HistoryCodec, WhatIsWrittenIsReadBack) {
   EXPECT_TRUE(op.final && op.agreed && !op.reached);
   EXPECT_EQ(back->conditions.at(0).cuts, history.conditions.at(0).cuts);
   EXPECT_EQ(back->conditions.at(0).clocks_off, history.conditions.at(0).clocks_off);
+  EXPECT_EQ(back->conditions.at(0).paused, history.conditions.at(0).paused);
+  EXPECT_TRUE(back->conditions.at(0).may_crash);
   EXPECT_TRUE(back->disk_losses.at(0).unsynced_only);
   EXPECT_FALSE(back->disk_losses.at(1).unsynced_only);
   EXPECT_EQ(back->memory.at(0).bytes, 77u);

@@ -220,54 +220,6 @@ void add_spares(ClusterOptions& options) {
     options.shards.push_back(static_cast<std::uint32_t>(1 + rng.below(2)));
 }
 
-// The nodes of a calm plan, all sound.
-ClusterOptions make_calm_cluster(std::uint64_t seed) {
-  Rng rng = stream(seed, "calm");
-  ClusterOptions options;
-  options.seed = seed;
-  options.shards.assign(3 + rng.below(3), static_cast<std::uint32_t>(1 + rng.below(2)));
-  options.redis_is_whole = true;
-  if (rng.below(2) == 0) options.core.orders.leaves_at_once = 1 + rng.below(3);
-  return options;
-}
-
-// Many commands at the same time. One node after another restarts, and has time to.
-void fill_calm(Plan& plan) {
-  constexpr std::int64_t kRestartMs = 4'000;
-  Rng rng = stream(plan.seed, "calm actions");
-  const auto nodes = static_cast<std::uint32_t>(plan.cluster.shards.size());
-  const auto add = [&](Kind kind, std::int64_t at_ms, std::uint32_t node, std::int64_t amount) {
-    plan.actions.push_back({.at_ms = at_ms, .kind = kind, .node = node, .amount = amount});
-  };
-  for (std::uint32_t node = 0; node < nodes; ++node)
-    add(Kind::kClockJump, 0, node, rng.between(-kCalmClockMs / 2, kCalmClockMs / 2));
-  for (std::int64_t at = kRestartMs; at < plan.chaos_ms; at += kRestartMs) {
-    const auto node = static_cast<std::uint32_t>(rng.below(nodes));
-    add(Kind::kStop, at, node, 0);
-    add(Kind::kStart, at + rng.between(1, 1000), node, 0);
-  }
-  const std::int64_t every_ms = rng.between(1, 30);
-  std::uint64_t value = 0;
-  for (std::int64_t at = 1'000; at < plan.chaos_ms; at += rng.between(0, 2 * every_ms))
-    for (std::uint64_t together = 1 + rng.below(3); together > 0; --together)
-      plan.actions.push_back({.at_ms = at,
-                              .node = static_cast<std::uint32_t>(rng.below(nodes)),
-                              .client = static_cast<std::uint32_t>(rng.below(plan.clients)),
-                              .value = ++value});
-  std::stable_sort(plan.actions.begin(), plan.actions.end(),
-                   [](const Action& a, const Action& b) { return a.at_ms < b.at_ms; });
-}
-
-Plan make_calm_plan(std::uint64_t seed) {
-  Plan plan;
-  plan.seed = seed;
-  plan.cluster = make_calm_cluster(seed);
-  plan.clients = 6;
-  plan.calm = true;
-  fill_calm(plan);
-  return plan;
-}
-
 // Operations and faults come from generators of their own: leaving one kind out leaves the others as they are.
 void fill(Plan& plan, const Weights& weights, std::int64_t operation_ms, std::int64_t fault_ms) {
   Rng operations = stream(plan.seed, "workload");
@@ -382,7 +334,8 @@ std::string to_string(const Action& action) {
 }
 
 Plan make_plan(std::uint64_t seed) {
-  if (seed % 100 == 98) return make_calm_plan(seed);
+  // Some, so that all others keep their meaning.
+  if (seed % 100 == 98 || seed % 1000 / 50 == 13) return make_one_server_plan(seed);
   Rng rng = stream(seed, "shape");
   Plan plan;
   plan.seed = seed;
@@ -445,7 +398,8 @@ std::string describe(const Plan& plan) {
       plan.sessions ? " clients with sessions, " : " clients, ",
       plan.watchers ? absl::StrCat("watchers of ", c.kept_changes, " commits, ") : "",
       plan.history ? "their history judged, " : "", plan.redis ? "of Redis, " : "",
-      c.redis_is_whole ? "all keys in one partition, " : "", plan.calm ? "calm, " : "",
+      c.redis_is_whole ? "all keys in one partition, " : "",
+      plan.one_server ? "judged as one server, " : "",
       plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",
       plan.reforms ? absl::StrCat(c.members, " members at first, ") : "", plan.chaos_ms,
       " ms of chaos; skew limit ", c.core.max_clock_skew_ms, " ms, sync interval ",

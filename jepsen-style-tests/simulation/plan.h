@@ -86,6 +86,7 @@ struct Action {
   TokenUse token = TokenUse::kNone;
   std::int64_t amount = 0;  // a timeout, a duration, an offset in ms; permille; bytes
   bool is_strict = false;   // of a client of strict keys
+  bool at_primary = false;  // a fault that hits the primary of the Redis database, and not `node`
 };
 
 std::string to_string(const Action& action);
@@ -101,15 +102,16 @@ struct Plan {
   bool sessions = false;                  // whether the clients' gets, puts and deletes carry one
   bool history = false;                   // whether the run is judged by what its clients saw, too
   bool redis = false;                     // whether its clients speak the commands of Redis
-  // Whether the network is whole, and nodes only restart, one after another: then Redis clients see one server.
-  bool calm = false;
-  bool reforms = false;           // whether nodes join and leave
-  std::uint32_t strict_keys = 0;  // beside the others
+  bool one_server = false;           // whether Redis clients are judged against a single server
+  std::int64_t clocks_apart_ms = 0;  // at most, in such a plan
+  bool reforms = false;              // whether nodes join and leave
+  std::uint32_t strict_keys = 0;     // beside the others
   std::int64_t chaos_ms = 20'000;
   std::vector<Action> actions;  // ascending in time
 };
 
-constexpr std::int64_t kCalmClockMs = 50;  // by so much clocks may be off in a calm one
+// So long after a partition has healed, a Redis database must be like one server again.
+constexpr std::int64_t kReunitedMs = 500;
 
 // Which kinds a plan may contain, each with a weight; 0 switches it off.
 using Weights = std::array<std::uint32_t, kKinds>;
@@ -117,6 +119,7 @@ using Weights = std::array<std::uint32_t, kKinds>;
 // A swarm (Groce et al., "Swarm Testing", ISSTA 2012): each seed switches kinds of fault and operation off at random and
 // draws every limit and timeout anew, so that rare branches become common in some seeds.
 Plan make_plan(std::uint64_t seed);
+Plan make_one_server_plan(std::uint64_t seed);  // what make_plan gives for some seeds
 
 std::string describe(const Plan& plan);  // its shape, without the actions
 

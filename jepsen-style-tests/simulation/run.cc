@@ -54,9 +54,9 @@ Run::Run(const Plan& plan, bool with_transcript)
   if (plan.strict_keys > 0)
     strict_.emplace(plan, cluster_,
                     [this](Check check, std::string text) { violate(check, std::move(text)); });
-  if (plan.calm)
+  if (plan.one_server)
     one_database_.emplace(
-        cluster_, [this](Check check, std::string text) { violate(check, std::move(text)); });
+        plan, cluster_, [this](Check check, std::string text) { violate(check, std::move(text)); });
   if (plan.redis)
     redis_.emplace(cluster_, truth_,
                    [this](Check check, std::string text) { violate(check, std::move(text)); });
@@ -79,11 +79,13 @@ void Run::violate(Check check, std::string text) {
 // ---- Phases ---------------------------------------------------------------------------------------------------------
 
 void Run::chaos() {
-  for (const Action& action : plan_.actions) {
+  for (Action action : plan_.actions) {
     cluster_.run_for(std::max<std::int64_t>(0, action.at_ms - now_ms()));
+    if (plan_.one_server) stop_who_has_left(0);
+    if (action.at_primary) action.node = static_cast<std::uint32_t>(one_database_->primary());
     if (static_cast<std::size_t>(action.kind) < kFirstFault) {
       start(action);
-    } else if (apply(action)) {
+    } else if (plan_.one_server ? apply_to_one_server(action) : apply(action)) {
       say([&] { return to_string(action); });
       ++outcome_.done[static_cast<std::size_t>(action.kind)];
     }
@@ -91,6 +93,7 @@ void Run::chaos() {
     watchers_.look_now_and_then();
     check_bounds();
   }
+  if (plan_.one_server) one_database_->await_answers();
 }
 
 // More than half of the nodes are mended. The rest stays as it is, cut off; or worse, silent: nobody notices.
@@ -255,7 +258,7 @@ void Run::mend_and_rest() {
     if (request.refused == request.attempts && !request.value.empty())
       truth_.not_applied(request.value);
   if (redis_.has_value()) redis_->check_at_end(truth_.lost_something());
-  if (one_database_.has_value()) one_database_->check_at_end();
+  if (one_database_.has_value()) say([judged = one_database_->check_at_end()] { return judged; });
   if (strict_.has_value()) strict_->check_at_end();
   truth_.check_winners();
   truth_.check_numbers();

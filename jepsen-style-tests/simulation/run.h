@@ -135,7 +135,9 @@ class Run final : private Observer {
   void check_version(std::size_t node, const Ring& shown);
   static std::string described(const Topology& topology);
   std::string stuck() const;
-  void hand_over(std::size_t node);
+  bool apply_to_one_server(const Action& action);
+  void leave_in_sockets(std::size_t node, std::int64_t pause_ms);
+  void stop_who_has_left(std::int64_t wait_ms);
   void crash(std::size_t node, Disk disk);
   void crash_all(Disk disk);
   void start_node(std::size_t node);

@@ -1,7 +1,6 @@
 // The faults of a plan, applied to the cluster as it is at that moment.
 #include "absl/strings/str_cat.h"
 #include "jepsen-style-tests/simulation/run.h"
-#include "node/coordinator/commands.h"
 
 namespace kv::sim {
 
@@ -90,14 +89,6 @@ void Run::swizzle(std::uint32_t members, std::int64_t ms) {
   }
 }
 
-// As a process that is told to end: its clients go first, and then the databases that it is the home of.
-void Run::hand_over(std::size_t node) {
-  one_database_->leave(node);
-  cluster_.run_for(10);
-  cluster_.command(node, {kLeave, "k"});
-  cluster_.run_for(50);
-}
-
 bool Run::apply_to_process(const Action& action) {
   switch (action.kind) {
     case Kind::kCrash:
@@ -110,7 +101,6 @@ bool Run::apply_to_process(const Action& action) {
     case Kind::kStop:
       if (!cluster_.is_up(action.node)) return false;
       cluster_.engine(action.node).set_faults({});
-      if (one_database_.has_value()) hand_over(action.node);
       cluster_.stop(action.node);
       return true;
     case Kind::kPause:

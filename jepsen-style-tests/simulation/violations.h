@@ -92,6 +92,8 @@ namespace kv::sim {
   X(kOneOrder, "one-order",                                                                       \
     "while all nodes can reach each other, Redis clients are told what one server could have "    \
     "told")                                                                                       \
+  X(kOnlySlow, "only-slow",                                                                       \
+    "a slow node slows Redis clients down; a command fails only if a node goes or is cut off")    \
   X(kStrictOrder, "strict-order",                                                                 \
     "all answers about a strict key have one order that fits their times")                        \
   X(kFenceGrows, "fence-grows",                                                                   \

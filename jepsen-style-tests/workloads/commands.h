@@ -1,4 +1,4 @@
-// All kinds of commands of Redis for the same two keys, as checkers/redis/one_server.h knows them. Pure.
+// Redis commands on two keys that several clients share, as checkers/redis/one_server.h knows them. Pure.
 #pragma once
 
 #include <cstdint>
@@ -7,8 +7,19 @@
 
 namespace kv::workload {
 
+using Command = std::vector<std::string>;
+
+// The keys NAME-0 and NAME-1.
+struct SharedKeys {
+  std::string name{};
+  // Any number. It chooses the data type of the commands, so that most of them fit the keys. One choice mixes types.
+  std::uint64_t type = 0;
+};
+
 // `choice`: any number. `value`: unlike that of all other commands.
-std::vector<std::string> make_command(std::uint64_t choice, const std::string& key,
-                                      const std::string& other, const std::string& value);
+Command make_command(const SharedKeys& keys, std::uint64_t choice, std::uint64_t value);
+
+// Reads that together show what both keys hold.
+std::vector<Command> showing(const SharedKeys& keys);
 
 }  // namespace kv::workload

@@ -1,12 +1,9 @@
 #include "jepsen-style-tests/workloads/workload.h"
 
 #include <absl/strings/str_cat.h>
-#include <absl/strings/str_join.h>
 
 #include <algorithm>
 #include <utility>
-
-#include "jepsen-style-tests/workloads/commands.h"
 
 namespace kv::workload {
 namespace {
@@ -146,9 +143,13 @@ const std::vector<Workload> kWorkloads{
                 .bucket = "redis1",
                 .by_redis = true}}},
     {.name = "one-server",
-     .text = "all kinds of commands of Redis for the same keys, answered as a single server could",
-     .mixes =
-         {{.policy = "commands", .weights = {.command = 1}, .bucket = "redis2", .by_redis = true}}},
+     .text = "pipelines of Redis commands on shared keys, answered as a single server could",
+     .mixes = {{.policy = "commands",
+                .weights = {.command = 1},
+                .write_levels = {Level::kOne, Level::kOne, Level::kOne, Level::kQuorum},
+                .bucket = "redis2",
+                .by_redis = true}},
+     .batch = 8},
     {.name = "strict",
      .text = "strict keys: compare-and-set, numbers that never repeat, and values that expire",
      .mixes = {{.policy = "strict", .weights = kCompareAndSet, .keys = 8},
@@ -278,11 +279,9 @@ Request Generator::one(const Mix& mix) {
   if (request.kind == Kind::kInsert || request.kind == Kind::kErase)
     request.value = absl::StrCat("e", rng_.below(kElementsOfASet));
   if (request.kind == Kind::kCommand) {
-    const std::uint64_t which = rng_.below(2);
-    request.value =
-        absl::StrJoin(make_command(rng_.below(1U << 20), absl::StrCat("%", which),
-                                   absl::StrCat("%", 1 - which), make_value(client_, ++values_, 0)),
-                      " ");
+    constexpr std::uint64_t kMostClients = 1000;
+    request.choice = rng_.next();
+    request.amount = static_cast<std::int64_t>(++values_ * kMostClients + client_);
   }
   if (mix.with_requests && history::is_write({.kind = request.kind}))
     request.id = absl::StrCat("c", client_, "-", ++ids_);

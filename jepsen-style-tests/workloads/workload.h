@@ -56,7 +56,7 @@ struct Workload {
   std::string name{};
   std::string text{};  // what it is for, in a line
   std::vector<Mix> mixes{};
-  std::uint32_t batch = 1;  // requests sent in one call; all to the same bucket
+  std::uint32_t batch = 1;  // requests sent in one call, or one pipeline; all to the same bucket
 };
 
 const std::vector<Workload>& all();
@@ -76,7 +76,8 @@ struct Request {
   history::Durability durability = history::Durability::kOs;
   bool with_token = false;  // if the client has one for the key
   bool if_absent = false;
-  std::string id{};  // of a write: its request id, like no other's; empty: none
+  std::uint64_t choice = 0;  // of a Redis command (commands.h), whose value is `amount`
+  std::string id{};          // of a write: its request id, like no other's; empty: none
 };
 
 class Generator {

@@ -310,6 +310,7 @@
   X(kHomeLacksNews, "a home begins before it has what the one before had")                      \
   X(kReadSkipsPrimary, "a replica serves reads without all that the home had")                  \
   X(kReadAheadOfClock, "a replica serves reads with a part of what the home wrote later")       \
+  X(kPrimaryNotAwaited, "a write that the primary does not answer soon is executed locally")    \
   X(kPipelineOvertakes, "the commands of a connection overtake each other")                     \
   X(kPartsHoldNothing, "other commands come between the parts of one")                          \
   X(kTwoDecide, "new replicas decide conditions while old ones still do")                       \

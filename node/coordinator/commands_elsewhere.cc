@@ -303,7 +303,8 @@ void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t fo
   if (!task.from.has_value()) lanes_.leave(task, {Way::Kind::kTo, target, number});
   // The target answers by the deadline, or says that it takes longer.
   const Instant until = after_ms(command.deadline, command.is_patient ? kDefaultDeadlineMs : 0);
-  const Instant look_at = std::min(until, after_ms(step.now.mono, kProbeEveryMs));
+  Instant look_at = std::min(until, after_ms(step.now.mono, kProbeEveryMs));
+  if (KV_PLANTED(kPrimaryNotAwaited)) look_at = after_ms(step.now.mono, 100);
   deadlines_.emplace(look_at, number);
   forwarded_.emplace(
       number, Forwarded{std::move(task), target, follows != 0, step.now.mono, until, look_at});
@@ -450,6 +451,15 @@ void Commands::look_at_forwarded(Step& step) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     const auto it = forwarded_.find(deadlines_.begin()->second);
     Forwarded& sent = it->second;
+    // Only those that seem harmless if they are executed twice.
+    if (KV_PLANTED(kPrimaryNotAwaited) && !sent.task.from.has_value() &&
+        may_run_here(step, sent.task) &&
+        absl::StrContains(" SET HSET SADD ZADD DEL EXPIRE ",
+                          absl::StrCat(" ", sent.task.command.args.front(), " "))) {
+      sent.task.needs_home = false;
+      lanes_.wait(end(it).task);
+      continue;
+    }
     const Instant heard_at = std::max(sent.sent_at, heard_at_[sent.target]);
     const bool is_mute = sent.task.command.is_patient && after_ms(heard_at, kMuteMs) <= now;
     if (sent.until <= now || is_mute) {

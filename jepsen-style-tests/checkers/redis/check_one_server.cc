@@ -12,51 +12,66 @@ namespace {
 using history::Operation;
 using history::Outcome;
 
-// From then on a node may make some writes by itself.
-constexpr std::int64_t kAloneUs = 100'000;
-// Clocks may be so far apart that nothing else is wrong, and timers late on a busy machine.
-constexpr std::int64_t kClockMs = 250;
+// While a clock is wrong: more than the nemesis `clocks-apart` makes it.
+constexpr std::int64_t kClocksApartMs = 250;
 
-std::vector<const Operation*> by_start(const KeyOperations& key) {
-  std::vector<const Operation*> sorted = key.operations;
-  std::sort(sorted.begin(), sorted.end(),
-            [](const Operation* a, const Operation* b) { return a->start_us < b->start_us; });
-  return sorted;
+// A time in which the cluster need not be like one server, nor afterwards for the keys that were in use.
+struct Excuse {
+  std::int64_t from_us = 0;
+  std::int64_t to_us = 0;
+};
+
+bool is_partitioned(const history::Setup& setup, const history::Condition& condition,
+                    const Rules& rules) {
+  const auto is_between_nodes = [&setup](const std::pair<std::string, std::string>& link) {
+    return std::count(setup.places.begin(), setup.places.end(), link.first) +
+               std::count(setup.places.begin(), setup.places.end(), link.second) ==
+           0;
+  };
+  const auto is_given_up = [&](const auto& late) {
+    return is_between_nodes(late.first) && 2 * 1000 * late.second >= rules.given_up_us;
+  };
+  return std::any_of(condition.cuts.begin(), condition.cuts.end(), is_between_nodes) ||
+         std::any_of(condition.broken.begin(), condition.broken.end(), is_between_nodes) ||
+         std::any_of(condition.late_ms.begin(), condition.late_ms.end(), is_given_up);
 }
 
-// Whether all nodes could reach each other from then on, and for a while before.
-bool was_whole(const history::History& history, std::int64_t from_us, std::int64_t to_us,
-               const Rules& rules) {
-  bool is_whole = true;
-  for (const history::Condition& condition : history.conditions) {
-    if (condition.at_us > to_us) break;
-    const bool is_cut = !condition.cuts.empty() || !condition.late_ms.empty();
-    if (condition.at_us < from_us - rules.grace_us)
-      is_whole = !is_cut;
-    else
-      is_whole &= !is_cut;
+std::vector<Excuse> excuses_in(const history::History& history, const Rules& rules) {
+  constexpr std::int64_t kNoEndUs = INT64_MAX / 2;
+  std::vector<Excuse> all;
+  const auto was_silent = [&](std::int64_t from_us, std::int64_t to_us) {
+    if (to_us - from_us >= rules.given_up_us) all.push_back({from_us, to_us + rules.grace_us});
+  };
+  std::map<std::string, std::int64_t> paused_since;
+  for (std::size_t i = 0; i < history.conditions.size(); ++i) {
+    const history::Condition& condition = history.conditions[i];
+    const bool is_last = i + 1 == history.conditions.size();
+    const std::int64_t end_us = is_last ? kNoEndUs : history.conditions[i + 1].at_us;
+    if (condition.may_crash) all.push_back({condition.at_us, end_us});
+    if (is_partitioned(history.setup, condition, rules))
+      all.push_back({condition.at_us, end_us + rules.grace_us});
+    std::erase_if(paused_since,
+                  [&](const auto& since) { return !condition.paused.contains(since.first); });
+    for (const std::string& node : condition.paused)
+      was_silent(paused_since.try_emplace(node, condition.at_us).first->second, end_us);
   }
-  return is_whole;
+  for (const history::Stall& stall : history.stalls) was_silent(stall.start_us, stall.end_us);
+  return all;
 }
 
-std::vector<Asked> asked_in(const std::vector<const Operation*>& operations) {
+// By their starts. Those of a pipeline have the same, and are in its order.
+std::vector<Asked> asked_in(const KeyOperations& key) {
   std::vector<Asked> all;
-  std::map<std::uint64_t, std::size_t> last;  // write by connection
-  for (const Operation* op : operations) {
-    if (op->outcome == Outcome::kNotApplied) continue;
-    Asked asked{.commands = {absl::StrSplit(op->value, ' ')},
-                .answer = op->values.empty() ? "" : op->values[0],
-                .is_known = op->outcome == Outcome::kOk,
-                .start_us = op->start_us,
-                .end_us = op->end_us};
-    asked.may_be_old = OneServer::is_read(asked.commands[0]);
-    const auto before = last.find(op->session);
-    if (asked.may_be_old && before != last.end()) asked.after = before->second;
-    const bool changes = asked.is_known && !asked.may_be_old && asked.answer != "nil" &&
-                         asked.answer != "error" && asked.answer != "0";
-    if (changes) last[op->session] = all.size();
-    all.push_back(std::move(asked));
-  }
+  for (const Operation* op : key.operations)
+    if (op->outcome != Outcome::kNotApplied)
+      all.push_back({.commands = {absl::StrSplit(op->value, ' ')},
+                     .answer = op->values.empty() ? "" : op->values[0],
+                     .is_known = op->outcome == Outcome::kOk,
+                     .start_us = op->start_us,
+                     .end_us = op->end_us,
+                     .connection = op->session});
+  std::stable_sort(all.begin(), all.end(),
+                   [](const Asked& a, const Asked& b) { return a.start_us < b.start_us; });
   return all;
 }
 
@@ -64,26 +79,28 @@ std::vector<Asked> asked_in(const std::vector<const Operation*>& operations) {
 
 void check_one_server(const history::History& history, const std::vector<KeyOperations>& keys,
                       const Rules& rules, Verdict& verdict) {
+  const std::vector<Excuse> excuses = excuses_in(history, rules);
+  const ClocksOff clocks_off(history);
   std::size_t judged = 0;
   std::size_t not_judged = 0;
   for (const KeyOperations& key : keys) {
     if (key.policy != "commands") continue;
-    const std::vector<const Operation*> operations = by_start(key);
-    const bool took_long =
-        std::any_of(operations.begin(), operations.end(),
-                    [](const Operation* op) { return op->end_us - op->start_us >= kAloneUs; });
-    const std::vector<Asked> all = asked_in(operations);
-    if (took_long ||
-        !was_whole(history, operations.front()->start_us, operations.back()->end_us, rules))
-      continue;
-    const Order order = all.size() > kMostAsked ? Order::kNotKnown : look_for_order(all, kClockMs);
-    ++(order == Order::kNotKnown ? not_judged : judged);
-    if (order != Order::kNone) continue;
-    verdict.add(Demand::kOneServer, why_no_order(all, kClockMs));
+    std::vector<Asked> all = asked_in(key);
+    if (all.empty()) continue;
+    const std::int64_t begin_us = all.front().start_us;
+    std::int64_t end_us = key.operations.back()->end_us;
+    for (const Excuse& excuse : excuses)
+      if (excuse.to_us >= begin_us) end_us = std::min(end_us, excuse.from_us);
+    if (end_us <= begin_us) continue;
+    const Search search = look_for_order(until(std::move(all), end_us),
+                                         clocks_off.between(begin_us, end_us) ? kClocksApartMs : 0);
+    ++(search.order == Order::kNotKnown ? not_judged : judged);
+    if (search.order == Order::kNone) verdict.add(Demand::kOneServer, search.why_none);
   }
-  if (not_judged > judged)
+  if (4 * not_judged > judged)
     verdict.add(Demand::kOneServer,
-                absl::StrCat(not_judged, " stretches have too many commands to be judged"));
+                absl::StrCat(not_judged, " of ", judged + not_judged,
+                             " stretches have too many possible orders to be judged"));
 }
 
 }  // namespace kv::check

@@ -46,15 +46,43 @@ TEST(OneServer, EachSideOfASplitNetworkGoesOnByItself) {
   EXPECT_FALSE(is_refused(history)) << "they have yet to meet";
 }
 
-TEST(OneServer, ANodeThatWaitsLongMayGoOnAlone) {
+TEST(OneServer, ASlowNodeIsNoExcuse) {
   history::History history = given_twice();
-  history.operations[1].end_us += 100'000;
+  history.operations[1].end_us += 1'000'000;
+  EXPECT_TRUE(is_refused(history));
+  history.conditions = {{.at_us = 0, .paused = {"n1"}}, {.at_us = 500'000}};
+  EXPECT_TRUE(is_refused(history)) << "nor is a brief pause";
+  history.conditions = {{.at_us = 0, .late_ms = {{{"n1", "n2"}, 300}}}};
+  EXPECT_TRUE(is_refused(history)) << "nor a slow link";
+  history.setup.places = {"c1"};
+  history.conditions = {{.at_us = 0, .cuts = {{"c1", "n2"}}}};
+  EXPECT_TRUE(is_refused(history)) << "nor a client that is cut off";
+}
+
+TEST(OneServer, ALongPauseIsAPartition) {
+  history::History history = given_twice();
+  history.conditions = {
+      {.at_us = 0, .paused = {"n1"}}, {.at_us = 1'000'000, .paused = {"n1"}}, {.at_us = 2'000'000}};
   EXPECT_FALSE(is_refused(history));
 }
 
-TEST(OneServer, WhatCannotBeJudgedIsNotCalledGood) {
+TEST(OneServer, ACrashExcusesOnlyWhatFollowsOnTheKeysInUse) {
   history::History history = given_twice();
-  history.operations.resize(100, history.operations[1]);
+  const auto crash_at = [&](std::int64_t us) {
+    history.conditions = {{.at_us = us, .may_crash = true}, {.at_us = us + 100}};
+    return is_refused(history);
+  };
+  EXPECT_TRUE(crash_at(500));
+  EXPECT_FALSE(crash_at(1600));
+  EXPECT_TRUE(crash_at(2600));
+}
+
+TEST(OneServer, APipelineIsInTheOrderOfTheHistory) {
+  history::History history = given_twice();
+  history.operations[0].values = {"2"};
+  history.operations[1].start_us = history.operations[0].start_us;
+  EXPECT_FALSE(is_refused(history));
+  history.operations[0].session = history.operations[1].session = 1;
   EXPECT_TRUE(is_refused(history));
 }
 

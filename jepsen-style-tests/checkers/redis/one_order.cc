@@ -1,129 +1,274 @@
 #include "jepsen-style-tests/checkers/redis/one_order.h"
 
 #include <algorithm>
+#include <map>
+#include <memory>
+#include <queue>
+#include <tuple>
 #include <unordered_set>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 
 namespace kv::check {
 namespace {
 
-constexpr std::size_t kMostTried = 200'000;
+constexpr std::size_t kMostPoints = 100'000;
+constexpr std::int64_t kRoundingMs = 2;
+constexpr std::int64_t kEndlessUs = INT64_MAX / 4;
+// Unknown commands fit anywhere, so trying them first would never end. Assuming that a series of them was executed counts as much as going back
+// by so many answered commands.
+constexpr std::int64_t kCostOfUnknown = 8;
 
-class Search {
+std::int64_t latest_us(const Asked& asked) { return asked.is_known ? asked.end_us : kEndlessUs; }
+
+bool only_reads(const Asked& asked) {
+  return std::all_of(asked.commands.begin(), asked.commands.end(), OneServer::is_read);
+}
+
+std::string execute(const Asked& asked, OneServer& server) {
+  std::vector<std::string> answers;
+  answers.reserve(asked.commands.size());
+  for (const OneServer::Args& args : asked.commands)
+    answers.push_back(server.run(args, {asked.start_us / 1000, latest_us(asked) / 1000}));
+  return answers.size() == 1 ? answers[0] : absl::StrCat("[", absl::StrJoin(answers, " "), "]");
+}
+
+// Goes on from the beginning of an order that has come farthest.
+class OrderSearch {
  public:
-  Search(const std::vector<Asked>& all, std::int64_t clock_ms) : all_(all), clock_ms_(clock_ms) {
-    for (std::size_t i = 0; i < all.size(); ++i)
-      if (all[i].is_known) wanted_ |= bit(i);
+  OrderSearch(const std::vector<Asked>& all, std::int64_t clocks_apart_ms)
+      : apart_ms_(clocks_apart_ms) {
+    std::map<std::uint64_t, std::size_t> numbers;
+    for (const Asked& asked : all) {
+      if (asked.commands.empty() || (!asked.is_known && only_reads(asked))) continue;
+      if (asked.connection == 0 || !numbers.contains(asked.connection)) {
+        numbers[asked.connection] = lines_.size();
+        lines_.emplace_back();
+      }
+      lines_[numbers[asked.connection]].push_back({&asked, latest_us(asked)});
+      answered_ += asked.is_known ? 1 : 0;
+    }
+    for (Line& line : lines_)
+      for (std::size_t i = line.size() - 1; i > 0; --i)
+        line[i - 1].first_end_us = std::min(line[i - 1].first_end_us, line[i].first_end_us);
   }
 
-  Order run() {
-    if (go_on(0, {})) return Order::kFound;
-    return tried_.size() < kMostTried ? Order::kNone : Order::kNotKnown;
+  Search run() {
+    steps_.emplace_back();
+    longest_ = std::make_shared<Point>(Point{.next = std::vector<std::size_t>(lines_.size())});
+    open_.push({0, 0, longest_, false});
+    while (longest_->answered < answered_) {
+      if (open_.empty()) return {Order::kNone, why_none()};
+      if (steps_.size() > kMostPoints) return {Order::kNotKnown};
+      const Open top = open_.top();
+      open_.pop();
+      top.assumes ? assume_unknown(*top.point) : go_on(top.point);
+    }
+    return {};
   }
 
  private:
-  static std::uint64_t bit(std::size_t i) { return std::uint64_t{1} << i; }
+  struct Entry {
+    const Asked* asked = nullptr;
+    std::int64_t first_end_us = 0;  // of this one and those behind it
+  };
+  using Line = std::vector<Entry>;  // of a connection
+  // Where the beginning of an order has led.
+  struct Point {
+    std::vector<std::size_t> next{};  // by line
+    OneServer server{};
+    std::int64_t answered = 0;
+    std::int64_t cost = 0;
+    std::size_t step = 0;  // the last
+  };
+  struct Step {
+    std::size_t before = 0;
+    const Asked* asked = nullptr;
+  };
+  struct Move {
+    std::size_t line = 0;
+    std::size_t place = 0;  // unknown commands before it were never executed
+    const Asked* asked = nullptr;
+  };
+  struct Open {
+    std::int64_t worth = 0;
+    std::size_t number = 0;  // the latest goes first
+    std::shared_ptr<const Point> point;
+    bool assumes = false;
+    bool operator<(const Open& other) const {
+      return std::tie(worth, number) < std::tie(other.worth, other.number);
+    }
+  };
 
-  // `done`: those that were carried out so far, which led to this state.
-  bool go_on(std::uint64_t done, const OneServer& server) {
-    if ((done & wanted_) == wanted_) return true;
-    if (tried_.size() >= kMostTried ||
-        !tried_.insert(absl::StrCat(done, " ", server.state())).second)
-      return false;
-    for (std::size_t i = 0; i < all_.size(); ++i) {
-      if ((done & bit(i)) != 0 || !may_be_next(i, done)) continue;
-      for (const OneServer& before : with_and_without(all_[i], server)) {
-        OneServer after = before;
-        if (carry_out(all_[i], after) != all_[i].answer && all_[i].is_known) continue;
-        if (go_on(done | bit(i), after)) return true;
-        // What only reads could as well have come now, for it stands in nobody's way.
-        if (only_reads(all_[i]) && after.state() == server.state()) return false;
+  // What may come next: nothing that is left was answered before it began. What was answered first comes last.
+  std::vector<Move> moves(const Point& point) const {
+    std::int64_t first_end_us = kEndlessUs;
+    for (std::size_t i = 0; i < lines_.size(); ++i)
+      if (point.next[i] < lines_[i].size())
+        first_end_us = std::min(first_end_us, lines_[i][point.next[i]].first_end_us);
+    std::vector<Move> all;
+    for (std::size_t i = 0; i < lines_.size(); ++i) {
+      for (std::size_t place = point.next[i]; place < lines_[i].size(); ++place) {
+        const Asked* asked = lines_[i][place].asked;
+        if (asked->start_us > first_end_us) break;
+        all.push_back({i, place, asked});
+        if (asked->is_known) break;
       }
     }
-    return false;
+    std::stable_sort(all.begin(), all.end(), [](const Move& a, const Move& b) {
+      return std::pair(latest_us(*a.asked), a.place) > std::pair(latest_us(*b.asked), b.place);
+    });
+    return all;
   }
 
-  bool may_be_next(std::size_t i, std::uint64_t done) const {
-    if (all_[i].after.has_value() && (done & bit(*all_[i].after)) == 0) return false;
-    if (all_[i].may_be_old) return true;
-    for (std::size_t j = 0; j < all_.size(); ++j)
-      if ((done & bit(j)) == 0 && all_[j].is_known && all_[j].end_us < all_[i].start_us)
-        return false;
-    return true;
+  void go_on(const std::shared_ptr<const Point>& point) {
+    const std::vector<Move> all = moves(*point);
+    // A read that fits now stands in nobody's way, so nothing else needs to be tried.
+    for (const Move& move : all) {
+      if (move.place != point->next[move.line] || !only_reads(*move.asked)) continue;
+      if (must_expire(*move.asked, point->server)) continue;
+      OneServer server = point->server;
+      if (execute(*move.asked, server) == move.asked->answer)
+        return reach(*point, move, std::move(server), 0);
+    }
+    bool has_unknown = false;
+    for (const Move& move : all) {
+      const Asked* before = move.place == 0 ? nullptr : lines_[move.line][move.place - 1].asked;
+      const bool continues =
+          before != nullptr && before == steps_[point->step].asked && !before->is_known;
+      if (move.asked->is_known || continues)
+        make(*point, move, 0);
+      else
+        has_unknown = true;
+    }
+    if (has_unknown)
+      open_.push({point->answered - point->cost - kCostOfUnknown, ++opened_, point, true});
   }
 
-  // Nobody knows to the millisecond when a key has gone.
-  std::vector<OneServer> with_and_without(const Asked& asked, const OneServer& server) const {
-    std::vector<OneServer> states{server};
+  void assume_unknown(const Point& point) {
+    for (const Move& move : moves(point))
+      if (!move.asked->is_known) make(point, move, kCostOfUnknown);
+  }
+
+  // The keys that it names, and that may have expired before it ended.
+  std::vector<std::string> expiring(const Asked& asked, const OneServer& server) const {
+    std::vector<std::string> keys;
     for (const OneServer::Args& args : asked.commands) {
-      for (std::size_t i = 1; i < args.size(); ++i) {
-        const std::int64_t expires_ms = server.expires_ms(args[i]);
-        if (expires_ms == 0 || asked.end_us / 1000 + clock_ms_ < expires_ms) continue;
-        const std::size_t count = states.size();
-        const bool is_gone = !asked.may_be_old && asked.start_us / 1000 - clock_ms_ > expires_ms;
-        for (std::size_t state = 0; state < count; ++state) {
-          if (states[state].expires_ms(args[i]) == 0) continue;
-          if (!is_gone) states.push_back(states[state]);
-          states[state].erase(args[i]);
-        }
+      for (const std::string& key : args) {
+        const auto expires = server.expires(key);
+        if (expires.has_value() &&
+            expires->from_ms <= latest_us(asked) / 1000 + apart_ms_ + kRoundingMs &&
+            std::find(keys.begin(), keys.end(), key) == keys.end())
+          keys.push_back(key);
       }
     }
-    return states;
+    return keys;
   }
 
-  static bool only_reads(const Asked& asked) {
-    return asked.is_known &&
-           std::all_of(asked.commands.begin(), asked.commands.end(), OneServer::is_read);
+  bool has_expired(const std::string& key, const Asked& asked, const OneServer& server) const {
+    return server.expires(key)->to_ms < asked.start_us / 1000 - apart_ms_ - kRoundingMs;
   }
 
-  static std::string carry_out(const Asked& asked, OneServer& server) {
-    std::vector<std::string> answers;
-    for (const OneServer::Args& args : asked.commands)
-      answers.push_back(server.run(args, asked.start_us / 1000));
-    return answers.size() == 1 ? answers[0] : absl::StrCat("[", absl::StrJoin(answers, " "), "]");
+  bool must_expire(const Asked& asked, const OneServer& server) const {
+    const std::vector<std::string> keys = expiring(asked, server);
+    return std::any_of(keys.begin(), keys.end(),
+                       [&](const std::string& key) { return has_expired(key, asked, server); });
   }
 
-  const std::vector<Asked>& all_;
-  const std::int64_t clock_ms_;
-  std::uint64_t wanted_ = 0;
-  std::unordered_set<std::string> tried_;
+  // Nobody knows to the millisecond when a key expires, so each way is tried.
+  void make(const Point& point, const Move& move, std::int64_t cost) {
+    struct Way {
+      OneServer server;
+      std::vector<std::string> hidden{};  // expired by this node's clock only
+    };
+    const Asked& asked = *move.asked;
+    std::vector<Way> ways{{point.server}};
+    for (const std::string& key : expiring(asked, point.server)) {
+      const bool is_gone = has_expired(key, asked, point.server);
+      for (Way& way : std::exchange(ways, {})) {
+        Way without = way;
+        without.server.erase(key);
+        ways.push_back(without);
+        if (is_gone) continue;
+        without.hidden.push_back(key);
+        if (apart_ms_ > 0) ways.push_back(std::move(without));
+        ways.push_back(std::move(way));
+      }
+    }
+    for (Way& way : ways) {
+      if (execute(asked, way.server) != asked.answer && asked.is_known) continue;
+      for (const std::string& key : way.hidden) way.server.put_back(key, point.server);
+      reach(point, move, std::move(way.server), cost);
+    }
+  }
+
+  void reach(const Point& from, const Move& move, OneServer server, std::int64_t cost) {
+    std::vector<std::size_t> next = from.next;
+    next[move.line] = move.place + 1;
+    if (!reached_.insert(absl::StrCat(absl::StrJoin(next, " "), " ", server.state())).second)
+      return;
+    steps_.push_back({from.step, move.asked});
+    const auto point = std::make_shared<const Point>(
+        Point{std::move(next), std::move(server), from.answered + (move.asked->is_known ? 1 : 0),
+              from.cost + cost, steps_.size() - 1});
+    if (point->answered > longest_->answered) longest_ = point;
+    open_.push({point->answered - point->cost, ++opened_, point, false});
+  }
+
+  std::string why_none() const {
+    constexpr std::size_t kShown = 15;
+    std::string last;
+    std::size_t step = longest_->step;
+    for (std::size_t i = 0; i < kShown && step != 0; ++i, step = steps_[step].before)
+      last.insert(0, absl::StrCat("\n    ", in_words(*steps_[step].asked)));
+    std::string text =
+        absl::StrCat("the longest order has ", longest_->answered, " of ", answered_,
+                     " answered commands, and ends with", last, "\n  which leaves ",
+                     absl::CHexEscape(longest_->server.state()), "and none of these can follow:");
+    for (const Move& move : moves(*longest_)) {
+      OneServer server = longest_->server;
+      absl::StrAppend(&text, "\n    ", in_words(*move.asked));
+      if (move.asked->is_known) absl::StrAppend(&text, ", not ", execute(*move.asked, server));
+    }
+    return text;
+  }
+
+  const std::int64_t apart_ms_;
+  std::vector<Line> lines_;
+  std::int64_t answered_ = 0;
+  std::vector<Step> steps_;
+  std::unordered_set<std::string> reached_;
+  std::priority_queue<Open> open_;
+  std::size_t opened_ = 0;
+  std::shared_ptr<const Point> longest_;
 };
 
 }  // namespace
 
-Order look_for_order(const std::vector<Asked>& all, std::int64_t clock_ms) {
-  return Search(all, clock_ms).run();
+Search look_for_order(const std::vector<Asked>& all, std::int64_t clocks_apart_ms) {
+  return OrderSearch(all, clocks_apart_ms).run();
 }
 
-// What began last goes as long as the rest has no order, and then every read that is not needed.
-std::string why_no_order(std::vector<Asked> all, std::int64_t clock_ms) {
-  const auto still = [&](const std::vector<Asked>& fewer) {
-    return look_for_order(fewer, clock_ms) == Order::kNone;
-  };
-  for (std::vector<Asked> fewer = all; !fewer.empty(); all = fewer) {
-    fewer.pop_back();
-    if (!still(fewer)) break;
-  }
-  for (Asked& asked : all) {
-    if (!asked.may_be_old) continue;
-    const Asked before = std::exchange(asked, Asked{.is_known = false, .start_us = asked.start_us});
-    if (!still(all)) asked = before;
-  }
-  std::string text = "there is no order of";
-  for (const Asked& asked : all)
-    if (!asked.commands.empty()) absl::StrAppend(&text, "\n    ", in_words(asked));
-  return text;
+std::vector<Asked> until(std::vector<Asked> all, std::int64_t us) {
+  std::erase_if(all, [us](const Asked& asked) { return asked.start_us > us; });
+  for (Asked& asked : all) asked.is_known &= asked.end_us <= us;
+  return all;
 }
 
 std::string in_words(const Asked& asked) {
   std::vector<std::string> commands;
+  commands.reserve(asked.commands.size());
   for (const OneServer::Args& args : asked.commands) commands.push_back(absl::StrJoin(args, " "));
-  return absl::StrCat(asked.start_us / 1e6,
-                      asked.is_known ? absl::StrCat("-", asked.end_us / 1e6) : "", " s ",
-                      absl::StrJoin(commands, ", "), ": ", asked.answer);
+  const auto seconds = [](std::int64_t us) {
+    return absl::StrFormat("%d.%06d", us / 1'000'000, us % 1'000'000);
+  };
+  return absl::StrCat(seconds(asked.start_us), "-", asked.is_known ? seconds(asked.end_us) : "?",
+                      " s, connection ", asked.connection, ": ", absl::StrJoin(commands, ", "),
+                      ": ", asked.is_known ? asked.answer : "unknown");
 }
 
 }  // namespace kv::check

@@ -3,11 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_split.h"
+#include "jepsen-style-tests/workloads/commands.h"
+#include "node/base/rng.h"
 
 namespace kv::check {
 namespace {
-
-constexpr std::int64_t kClockMs = 50;
 
 // "INCRBY n 1" from 10 to 20: "1".
 Asked asked(std::int64_t start_ms, std::int64_t end_ms, const std::string& commands,
@@ -24,11 +24,17 @@ Asked unknown(std::int64_t start_ms, const std::string& command) {
   return all;
 }
 
-void expect_order(const std::vector<Asked>& all) {
-  EXPECT_EQ(look_for_order(all, kClockMs), Order::kFound) << in_words(all.back());
+Asked on(std::uint64_t connection, Asked command) {
+  command.connection = connection;
+  return command;
 }
-void expect_none(const std::vector<Asked>& all) {
-  EXPECT_EQ(look_for_order(all, kClockMs), Order::kNone) << in_words(all.back());
+
+void expect_order(const std::vector<Asked>& all, std::int64_t clocks_apart_ms = 0) {
+  const Search search = look_for_order(all, clocks_apart_ms);
+  EXPECT_EQ(search.order, Order::kFound) << search.why_none;
+}
+void expect_none(const std::vector<Asked>& all, std::int64_t clocks_apart_ms = 0) {
+  EXPECT_EQ(look_for_order(all, clocks_apart_ms).order, Order::kNone) << in_words(all.back());
 }
 
 TEST(OneOrder, CommandsThatOverlapMayHaveAnyOrder) {
@@ -56,24 +62,108 @@ TEST(OneOrder, WhatIsNotKnownMayHaveHappenedLater) {
   expect_none({lost, asked(5, 6, "GET k", "v"), asked(7, 8, "GET k", "nil")});
 }
 
-TEST(OneOrder, AReadMayBeOldButNotOlderThanWhatItsClientWrote) {
-  std::vector<Asked> all{asked(0, 1, "SET k a", "OK"), asked(2, 3, "SET k b", "OK"),
-                         asked(4, 5, "GET k", "a")};
-  expect_none(all);
-  all[2].may_be_old = true;
-  expect_order(all);
-  all[2].after = 1;
-  expect_none(all);
+TEST(OneOrder, AReadSeesWhatWasAcknowledgedBeforeIt) {
+  const Asked first = asked(0, 1, "SET k a", "OK");
+  expect_none({first, asked(2, 3, "SET k b", "OK"), asked(4, 5, "GET k", "a")});
+  expect_order({first, asked(2, 5, "SET k b", "OK"), asked(4, 5, "GET k", "a")});
+}
+
+TEST(OneOrder, APipelineKeepsItsOrder) {
+  const Asked set = asked(0, 1, "SET k v", "OK");
+  const Asked get = asked(2, 9, "GET k", "nil");
+  const Asked del = asked(2, 9, "DEL k", "1");
+  expect_none({set, on(1, get), on(1, del)});
+  expect_order({set, on(1, del), on(1, get)});
+  expect_order({set, on(1, get), on(2, del)});
+}
+
+TEST(OneOrder, WhatIsLostOfAPipelineKeepsItsOrder) {
+  const Asked first = on(1, unknown(0, "RPUSH l a"));
+  const Asked second = on(1, unknown(0, "RPUSH l b"));
+  for (const char* shown : {"[]", "[a]", "[b]", "[a b]"})
+    expect_order({first, second, asked(5, 6, "LRANGE l 0 -1", shown)});
+  for (const char* shown : {"[b a]", "[a a]"})
+    expect_none({first, second, asked(5, 6, "LRANGE l 0 -1", shown)});
+  expect_none({first, on(1, asked(0, 1, "RPUSH l b", "1")), asked(5, 6, "LLEN l", "2")});
+}
+
+TEST(OneOrder, ASlowWriteTakesEffectOnce) {
+  expect_none({asked(0, 500, "SET k a", "OK"), asked(100, 101, "GET k", "a"),
+               asked(102, 103, "SET k b", "OK"), asked(600, 601, "GET k", "a")});
 }
 
 TEST(OneOrder, AKeyGoesAtItsTimeAndNotWithTheNextValue) {
   const Asked set = asked(0, 1, "SET k v PX 300", "OK");
-  expect_order({set, asked(200, 201, "GET k", "v"), asked(400, 401, "GET k", "nil")});
-  expect_none({set, asked(200, 201, "GET k", "nil")});
-  expect_none({set, asked(400, 401, "GET k", "v")});
-  expect_order({set, asked(290, 291, "GET k", "nil")});
-  expect_order({set, asked(290, 291, "GET k", "v")});
+  expect_order({set, asked(290, 291, "GET k", "v"), asked(310, 311, "GET k", "nil")});
+  expect_none({set, asked(290, 291, "GET k", "nil")});
+  expect_none({set, asked(310, 311, "GET k", "v")});
   expect_none({set, asked(2, 3, "SET k w", "OK"), asked(400, 401, "GET k", "nil")});
+  expect_order({asked(0, 200, "SET k v PX 300", "OK"), asked(490, 491, "GET k", "v")});
+}
+
+TEST(OneOrder, AnExpiredKeyComesBackOnlyAsFarAsClocksDiffer) {
+  const Asked set = asked(0, 1, "SET k v PX 300", "OK");
+  const std::vector<Asked> back{set, on(1, asked(280, 320, "GET k", "nil")),
+                                on(1, asked(280, 320, "DEL k", "1"))};
+  expect_none(back);
+  expect_order(back, 50);
+  expect_none({set, asked(200, 201, "GET k", "nil")}, 50);
+  expect_none({set, asked(400, 401, "GET k", "v")}, 50);
+}
+
+TEST(OneOrder, WhatWasUnderWayAtTheEndMayHaveBeenExecuted) {
+  const std::vector<Asked> all{asked(0, 9, "INCR n", "7"), asked(1, 2, "INCR n", "2"),
+                               asked(6, 7, "GET n", "nil")};
+  expect_order(until(all, 5'000));
+  expect_none(until(all, 8'000));
+}
+
+TEST(OneOrder, ItSaysWhatCannotFollow) {
+  const std::string why =
+      look_for_order({asked(0, 1, "INCR n", "1"), asked(2, 3, "INCR n", "1")}, 0).why_none;
+  EXPECT_NE(why.find("INCR n: 1, not 2"), std::string::npos) << why;
+}
+
+// Four connections wait for eight commands each, again and again. The second half of one pipeline gets no answer.
+std::vector<Asked> pipelined(std::uint64_t type) {
+  constexpr std::size_t kConnections = 4;
+  constexpr std::size_t kDepth = 8;
+  Rng rng(type);
+  OneServer server;
+  std::vector<Asked> all;
+  for (std::size_t round = 0; round < 4; ++round) {
+    const auto start_us = static_cast<std::int64_t>(1000 * round);
+    std::vector<std::size_t> done(kConnections);
+    for (std::size_t left = kConnections * kDepth; left > 0;) {
+      const std::size_t i = rng.below(kConnections);
+      if (done[i] == kDepth) continue;
+      --left;
+      const auto command = workload::make_command({"k", type}, rng.next(), 100 * (1 + all.size()));
+      all.push_back({.commands = {command},
+                     .answer = server.run(command, {}),
+                     .is_known = ++done[i] <= kDepth / 2 || round != 2 || i != 0,
+                     .start_us = start_us,
+                     .end_us = start_us + 999,
+                     .connection = 1 + round * kConnections + i});
+    }
+  }
+  return all;
+}
+
+TEST(OneOrder, ItFindsTheOrderOfDeepPipelinesOfEveryType) {
+  for (std::uint64_t type = 0; type < 9; ++type) expect_order(pipelined(type));
+}
+
+TEST(OneOrder, WhatItCallsAReadChangesNothing) {
+  for (std::uint64_t type = 0; type < 9; ++type) {
+    OneServer server;
+    for (std::uint64_t i = 1; i < 500; ++i) {
+      const auto command = workload::make_command({"k", type}, i, 100 * i);
+      const std::string before = server.state();
+      server.run(command, {});
+      EXPECT_TRUE(!OneServer::is_read(command) || server.state() == before) << command[0];
+    }
+  }
 }
 
 TEST(OneOrder, WhatChangesNothingNowMayChangeSomethingLater) {
@@ -92,7 +182,7 @@ TEST(OneOrder, NothingComesBetweenCommandsOfATransaction) {
 TEST(OneOrder, AServerAnswersAsRedisDoes) {
   OneServer server;
   const auto run = [&](const std::string& command) {
-    return server.run(absl::StrSplit(command, ' '), 0);
+    return server.run(absl::StrSplit(command, ' '), {});
   };
   for (const auto& [command, answer] : std::vector<std::pair<std::string, std::string>>{
            {"SET k v NX", "OK"},
@@ -140,7 +230,43 @@ TEST(OneOrder, AServerAnswersAsRedisDoes) {
            {"XREADGROUP GROUP g c COUNT 1 STREAMS x >", "nil"},
            {"XDEL x 0-1", "1"},
            {"EXISTS x", "1"},
-           {"LPUSH x a", "error"}})
+           {"LPUSH x a", "error"},
+           {"SET t 1 XX", "nil"},
+           {"APPEND t 0", "1"},
+           {"APPEND t 1", "2"},
+           {"INCR t", "error"},
+           {"EXPIRE t 1", "1"},
+           {"SETRANGE t 0 7", "2"},
+           {"COPY t u", "1"},
+           {"PERSIST u", "1"},
+           {"MGET u h nothing", "[71 nil nil]"},
+           {"SADD s a b c", "3"},
+           {"SMOVE s s2 c", "1"},
+           {"SUNIONSTORE u s s2", "3"},
+           {"SDIFF u s", "[c]"},
+           {"SINTERSTORE u s s2", "0"},
+           {"TYPE u", "none"},
+           {"RPUSH l c a b a", "4"},
+           {"LREM l 0 a", "2"},
+           {"LINSERT l BEFORE b d", "3"},
+           {"SORT l ALPHA STORE l2", "3"},
+           {"LMOVE l2 l LEFT RIGHT", "b"},
+           {"LTRIM l 1 2", "OK"},
+           {"LRANGE l 0 -1", "[d b]"},
+           {"ZADD z 10 a 9 b 1 c", "3"},
+           {"ZINCRBY z 9 c", "10"},
+           {"ZRANGESTORE z2 z 0 1", "2"},
+           {"ZRANGE z2 0 -1 WITHSCORES", "[b 9 a 10]"},
+           {"ZPOPMAX z", "[c 10]"},
+           {"ZREMRANGEBYSCORE z 0 9", "1"},
+           {"ZINTERSTORE z 2 z z2 AGGREGATE MAX", "1"},
+           {"SETBIT b 9 1", "0"},
+           {"BITOP XOR b2 b b", "2"},
+           {"BITCOUNT b2", "0"},
+           {"PFADD p a b", "1"},
+           {"PFMERGE q p", "OK"},
+           {"PFADD q a", "0"},
+           {"PFCOUNT p q", "2"}})
     EXPECT_EQ(run(command), answer) << command;
 }
 

@@ -1,4 +1,5 @@
-// What a single Redis server would answer: the commands that histories are made of, as plainly as possible. Not thread-safe.
+// What a single Redis server would answer: the commands of workloads/commands.h, in the forms used there, as plainly as possible. It shares no
+// code with the node. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -13,21 +14,30 @@ namespace kv::check {
 class OneServer {
  public:
   using Args = std::vector<std::string>;
+  // A moment of which only bounds are known.
+  struct Moment {
+    std::int64_t from_ms = 0;
+    std::int64_t to_ms = 0;
+  };
+
   static bool is_read(const Args& args);
 
-  // In words: "OK", "nil", "error", a number, a value, "[a b]". Members of sets and fields of hashes are in order. Precondition: a
-  // command that it knows.
-  std::string run(const Args& args, std::int64_t now_ms);
+  // In words: "OK", "nil", "error", a number, a value, "[a b]". Members of sets and fields of hashes are in order. Throws std::logic_error
+  // for a command that it does not know.
+  std::string run(const Args& args, Moment now);
 
-  // When it goes; 0: it stays, or is not there.
-  std::int64_t expires_ms(const std::string& key) const;
+  // None: the key stays, or is not there. Nothing expires by itself: the caller decides when, and erases it.
+  std::optional<Moment> expires(const std::string& key) const;
   void erase(const std::string& key) { values_.erase(key); }
+  // As `earlier` has it, unless there is such a key by now.
+  void put_back(const std::string& key, const OneServer& earlier);
 
   // All that later answers depend on.
   std::string state() const;
 
  private:
-  enum class Type : std::uint8_t { kString, kList, kSet, kHash, kStream };
+  enum class Type : std::uint8_t { kString, kList, kSet, kHash, kSorted, kStream, kHyperLogLog };
+  using Items = std::map<std::string, std::string>;
   // Its ids are 0-1, 0-2 ..., and it has one group with one consumer.
   struct Stream {
     std::int64_t last = 0;
@@ -37,23 +47,34 @@ class OneServer {
   };
   struct Value {
     Type type = Type::kString;
-    std::vector<std::string> list{};             // of a string: that alone
-    std::map<std::string, std::string> items{};  // members, or fields
+    Args list{};    // of a string: that alone
+    Items items{};  // members, with their scores; or fields
     Stream stream{};
-    std::int64_t expires_ms = 0;
+    std::optional<Moment> expires{};
   };
 
-  // Null: it is not there. Throws where it has another type.
-  Value* find(const std::string& key, Type type);
+  // These throw where the key has another type.
+  Value* find(const std::string& key, Type type);  // null: it is not there
   Value& make(const std::string& key, Type type);
-  void set(const std::string& key, const std::string& text, std::int64_t expires_ms = 0);
-  void drop_if_empty(const std::string& key);
-  std::string carry_out(const Args& args, std::int64_t now_ms);
-  std::string about_strings(const Args& args, std::int64_t now_ms);
-  std::string about_collections(const Args& args);
+  Value copy_of(const std::string& key, Type type);  // empty, if it is not there
+
+  void set(const std::string& key, const std::string& text, std::optional<Moment> expires = {});
+  // Replaces the key; a collection without elements is no key. Answers their number.
+  std::string store(const std::string& key, Value value);
+
+  std::string about_keys(const Args& args, Moment now);
+  std::string about_whole_strings(const Args& args, Moment now);
+  std::string about_strings(const Args& args);
+  std::string about_bits(const Args& args);
+  std::string about_hyperloglogs(const Args& args);
+  std::string about_hashes(const Args& args);
   std::string about_lists(const Args& args);
+  std::string move_element(const Args& args);
+  std::string about_sets(const Args& args);
+  std::string combine_sets(const Args& args);
+  std::string about_sorted_sets(const Args& args);
+  std::string combine_sorted_sets(const Args& args);
   std::string about_streams(const Args& args);
-  static std::string read_group(Stream& stream, const std::string& key);
 
   std::map<std::string, Value> values_;
 };

@@ -18,6 +18,12 @@ bool is_of_network(const Spell& spell) {
   return spell.kind == Kind::kCut || spell.kind == Kind::kLink;
 }
 
+bool kills(Kind kind) {
+  return kind == Kind::kKill || kind == Kind::kWipe || kind == Kind::kRollBack ||
+         kind == Kind::kCopy || kind == Kind::kSwap || kind == Kind::kPowerLoss ||
+         kind == Kind::kBitFlip;
+}
+
 // What the spell means for who reaches whom.
 void add_links(const Spell& spell, history::Condition& condition) {
   condition.cuts.insert(spell.cuts.begin(), spell.cuts.end());
@@ -43,7 +49,7 @@ Injector::Injector(Machine& machine, Nodes& nodes, Recorder& recorder)
 void Injector::begin(std::size_t id, const Spell& spell) {
   Begun& begun = begun_[id] = {spell, recorder_.now_us()};
   const Directions broken = spell.link.resets || spell.link.silences ? spell.links : Directions{};
-  note_condition(spell.nodes, broken);
+  note_condition(spell.nodes, broken, crashes(spell));
   for (const std::string& node : spell.nodes) begin_at(node, spell, begun);
   if (spell.kind == Kind::kCut) machine_.hurt(id, spell.cuts, {.loss_percent = 100});
   if (spell.kind == Kind::kLink) machine_.hurt(id, spell.links, spell.link);
@@ -60,13 +66,23 @@ void Injector::end(std::size_t id) {
   for (const std::string& node : begun.spell.nodes)
     if (!begun.left_out.contains(node)) nodes.insert(node);
   if (nodes.empty() && !is_of_network(begun.spell)) return;
-  note_condition(nodes);
+  note_condition(nodes, {}, kills(begun.spell.kind) && begun.spell.kind != Kind::kKill);
   for (const std::string& node : nodes) end_at(node, begun.spell);
   if (is_of_network(begun.spell)) machine_.heal(id);
   if (begun.spell.kind == Kind::kSurge) tell_surge();
   note_condition({}, begun.spell.link.resets ? begun.spell.links : Directions{});
   recorder_.add(history::Fault{begun.at_us, recorder_.now_us(), begun.spell.nemesis,
                                fault::describe(begun.spell)});
+}
+
+// An orderly stop hands nothing over if no other node is there to take it.
+bool Injector::crashes(const Spell& spell) const {
+  const auto stays = [&spell](const auto& state) {
+    return state.second.down == 0 && !spell.nodes.contains(state.first);
+  };
+  const auto gone = states_.size() -
+                    static_cast<std::size_t>(std::count_if(states_.begin(), states_.end(), stays));
+  return kills(spell.kind) || (spell.kind == Kind::kStop && gone > 1);
 }
 
 // Several nemeses make surges, which may overlap.
@@ -438,13 +454,17 @@ void Injector::note_memory() {
       recorder_.add(history::Memory{now_us, node, bytes});
 }
 
-void Injector::note_condition(const std::set<std::string>& in_our_hands, const Directions& broken) {
-  history::Condition condition{.at_us = recorder_.now_us(), .out = in_our_hands, .broken = broken};
+void Injector::note_condition(const std::set<std::string>& in_our_hands, const Directions& broken,
+                              bool is_crash) {
+  history::Condition condition{
+      .at_us = recorder_.now_us(), .out = in_our_hands, .broken = broken, .may_crash = is_crash};
   for (const auto& [node, state] : states_) {
     if (state.down + state.paused + state.unsound > 0 || state.unwell || state.forgot ||
         !state.is_member)
       condition.out.insert(node);
     if (state.clock_off > 0) condition.clocks_off.insert(node);
+    if (state.paused > 0) condition.paused.insert(node);
+    condition.may_crash |= state.held_back > 0 || state.unwell;
   }
   for (const auto& [id, begun] : begun_) add_links(begun.spell, condition);
   recorder_.add(std::move(condition));

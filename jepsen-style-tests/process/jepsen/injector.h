@@ -95,8 +95,9 @@ class Injector {
   void take_foreign_data(const std::string& node, const fault::Spell& spell, Begun& begun);
   void give_back(const std::string& node, const fault::Spell& spell);
   // Before something is done to nodes, and after it: what they do meanwhile proves nothing. `broken`: connections that broke now.
-  void note_condition(const std::set<std::string>& in_our_hands = {},
-                      const Directions& broken = {});
+  void note_condition(const std::set<std::string>& in_our_hands = {}, const Directions& broken = {},
+                      bool is_crash = false);
+  bool crashes(const fault::Spell& spell) const;
 
   Machine& machine_;
   Nodes& nodes_;

@@ -8,6 +8,7 @@
 
 #include <stdexcept>
 #include <string_view>
+#include <utility>
 
 #include "jepsen-style-tests/process/jepsen/nodes.h"
 
@@ -63,18 +64,10 @@ std::vector<std::string> command_of(const Operation& op) {
   return words;
 }
 
-// Null: no answer.
-void* ask_over(TlsStream& tls, redisReader* reader, const std::vector<std::string>& args) {
+std::string encoded(const std::vector<std::string>& args) {
   std::string bytes = absl::StrCat("*", args.size(), "\r\n");
   for (const std::string& arg : args) absl::StrAppend(&bytes, "$", arg.size(), "\r\n", arg, "\r\n");
-  if (!tls.write(bytes)) return nullptr;
-  void* reply = nullptr;
-  while (redisReaderGetReply(reader, &reply) == REDIS_OK && reply == nullptr) {
-    bytes = tls.read();
-    if (bytes.empty()) break;
-    redisReaderFeed(reader, bytes.data(), bytes.size());
-  }
-  return reply;
+  return bytes;
 }
 
 // What a single server would say, too, and not that this command was not carried out.
@@ -83,7 +76,8 @@ bool is_answer(const redisReply& reply) {
   return reply.type != REDIS_REPLY_ERROR || absl::StartsWith(text, "WRONGTYPE") ||
          absl::StartsWith(text, "NOGROUP") || absl::StartsWith(text, "BUSYGROUP") ||
          absl::EndsWith(text, "is not an integer or out of range") ||
-         absl::EndsWith(text, "is not an integer") || absl::EndsWith(text, "no such key");
+         absl::EndsWith(text, "is not an integer") || absl::EndsWith(text, "no such key") ||
+         absl::EndsWith(text, "would overflow");
 }
 
 // As check::OneServer does it.
@@ -104,20 +98,54 @@ void fail(Operation& op, std::string why, bool is_unknown) {
                                                                  : std::move(why);
 }
 
+void take_answer(Operation& op, const redisReply& answer, std::uint32_t replicas) {
+  if (op.kind == history::Kind::kCommand && is_answer(answer)) {
+    op.values.push_back(in_words(answer));
+    return;
+  }
+  if (answer.type == REDIS_REPLY_ERROR) {
+    const std::string text(answer.str, answer.len);
+    return fail(op, text, absl::StartsWith(text, "TIMEOUT") || absl::StartsWith(text, "PARTIAL"));
+  }
+  op.unmet = op.only_if != history::If::kAlways && answer.type == REDIS_REPLY_NIL;
+  if (op.unmet) return fail(op, "its condition is not met", false);
+  if (op.kind == history::Kind::kAdd) op.sum = answer.integer;
+  op.acks = history::needed_at(op.level, replicas);
+  if (is_write(op)) return;
+  if (answer.type == REDIS_REPLY_STRING) op.values.emplace_back(answer.str, answer.len);
+  for (std::size_t i = 0; i < answer.elements; ++i)
+    op.values.emplace_back(answer.element[i]->str, answer.element[i]->len);
+}
+
 }  // namespace
 
-RedisAnswer RedisLink::call(Connection& connection, const std::vector<std::string>& args) {
-  std::vector<const char*> texts;
-  std::vector<std::size_t> sizes;
-  for (const std::string& arg : args) {
-    texts.push_back(arg.data());
-    sizes.push_back(arg.size());
+// Without TLS the bytes leave with the next read.
+bool RedisLink::write(Connection& connection, const std::string& bytes) {
+  if (connection.tls) return connection.tls->write(bytes);
+  return redisAppendFormattedCommand(connection.context.get(), bytes.data(), bytes.size()) ==
+         REDIS_OK;
+}
+
+RedisAnswer RedisLink::read(Connection& connection) {
+  redisContext* const context = connection.context.get();
+  void* reply = nullptr;
+  if (!connection.tls) redisGetReply(context, &reply);
+  while (connection.tls && redisReaderGetReply(context->reader, &reply) == REDIS_OK &&
+         reply == nullptr) {
+    const std::string bytes = connection.tls->read();
+    if (bytes.empty()) break;
+    redisReaderFeed(context->reader, bytes.data(), bytes.size());
   }
-  void* reply = connection.tls
-                    ? ask_over(*connection.tls, connection.context->reader, args)
-                    : redisCommandArgv(connection.context.get(), static_cast<int>(args.size()),
-                                       texts.data(), sizes.data());
   return {static_cast<redisReply*>(reply), [](redisReply* made) { freeReplyObject(made); }};
+}
+
+RedisAnswer RedisLink::call(Connection& connection, const std::vector<std::string>& args) {
+  return write(connection, encoded(args)) ? read(connection) : RedisAnswer(nullptr, nullptr);
+}
+
+std::string RedisLink::why_lost(const Connection& connection) {
+  return absl::StrCat("UNAVAILABLE: ",
+                      connection.tls ? "no answer over TLS" : connection.context->errstr);
 }
 
 RedisLink::Connection* RedisLink::connected(const std::string& node) {
@@ -144,54 +172,56 @@ RedisLink::Connection* RedisLink::connected(const std::string& node) {
   return &connections_.emplace(node, std::move(connection)).first->second;
 }
 
-void RedisLink::send(Operation& op, std::uint32_t replicas) {
+// A connection that has been told the operation's database and level. Null: there is none, and the operation has failed.
+RedisLink::Connection* RedisLink::prepared(Operation& op) {
   Connection* const connection = connected(op.node);
   if (connection == nullptr) {
     op.reached = false;
-    return fail(op, "UNAVAILABLE: no connection", false);
+    fail(op, "UNAVAILABLE: no connection", false);
+    return nullptr;
   }
   constexpr std::uint64_t kMostConnections = 100'000;
   op.session = op.client * kMostConnections + connection->number;
-  const std::string node = op.node;
-  const auto lost = [&] {
-    fail(op,
-         absl::StrCat("UNAVAILABLE: ",
-                      connection->tls ? "no answer over TLS" : connection->context->errstr),
-         true);
-    connections_.erase(node);
-  };
-  // What has to be said before the command: which database it is about, and its level.
   const std::string database = op.bucket.substr(std::string_view("redis").size());
   for (const std::vector<std::string>& before :
-       {std::vector<std::string>{"SELECT", database}, {"CLIENT", "LEVEL", word_for(op.level)}})
-    if (const RedisAnswer said = call(*connection, before);
-        said == nullptr || said->type == REDIS_REPLY_ERROR) {
-      if (said != nullptr) return fail(op, {said->str, said->len}, false);
-      lost();
-      op.outcome = Outcome::kNotApplied;
-      return;
-    }
-  const RedisAnswer answer = call(*connection, command_of(op));
-  if (answer == nullptr) return lost();
-  if (op.kind == history::Kind::kCommand && is_answer(*answer)) {
-    op.values.push_back(in_words(*answer));
-    return;
+       {std::vector<std::string>{"SELECT", database}, {"CLIENT", "LEVEL", word_for(op.level)}}) {
+    const RedisAnswer said = call(*connection, before);
+    if (said != nullptr && said->type != REDIS_REPLY_ERROR) continue;
+    fail(op, said == nullptr ? why_lost(*connection) : std::string(said->str, said->len), false);
+    if (said == nullptr) connections_.erase(op.node);
+    return nullptr;
   }
-  if (answer->type == REDIS_REPLY_ERROR) {
-    const std::string text(answer->str, answer->len);
-    fail(op, text, absl::StartsWith(text, "TIMEOUT"));
-    // What it has seen may be on nodes only that are away: a client begins anew.
-    if (absl::StartsWith(op.error, "stale")) connections_.erase(node);
-    return;
+  return connection;
+}
+
+void RedisLink::send(std::span<Operation> pipeline, const Recorder& recorder) {
+  Operation& first = pipeline.front();
+  first.start_us = recorder.now_us();
+  Connection* const connection = prepared(first);
+  std::string bytes;
+  for (const Operation& op : pipeline) bytes += encoded(command_of(op));
+  bool is_open = connection != nullptr && write(*connection, bytes);
+  bool is_stale = false;
+  std::int64_t waited_us = 0;
+  for (Operation& op : pipeline) {
+    const RedisAnswer answer = is_open ? read(*connection) : RedisAnswer(nullptr, nullptr);
+    is_open = answer != nullptr;
+    op.start_us = first.start_us;
+    op.end_us = recorder.now_us();
+    op.session = first.session;
+    op.reached = first.reached;
+    // Each answer has the whole timeout.
+    if (op.timeout_us > 0) op.timeout_us += std::exchange(waited_us, op.end_us - op.start_us);
+    if (is_open)
+      take_answer(op, *answer, recorder.history().setup.replicas);
+    else if (connection != nullptr)
+      fail(op, why_lost(*connection), true);
+    else if (&op != &first)
+      fail(op, first.error, false);
+    is_stale |= absl::StartsWith(op.error, "stale");
   }
-  op.unmet = op.only_if != history::If::kAlways && answer->type == REDIS_REPLY_NIL;
-  if (op.unmet) return fail(op, "its condition is not met", false);
-  if (op.kind == history::Kind::kAdd) op.sum = answer->integer;
-  op.acks = history::needed_at(op.level, replicas);
-  if (is_write(op)) return;
-  if (answer->type == REDIS_REPLY_STRING) op.values.emplace_back(answer->str, answer->len);
-  for (std::size_t i = 0; i < answer->elements; ++i)
-    op.values.emplace_back(answer->element[i]->str, answer->element[i]->len);
+  // What a client has seen may be on nodes only that are away: it starts again.
+  if (connection != nullptr && (!is_open || is_stale)) connections_.erase(first.node);
 }
 
 }  // namespace kv::jepsen

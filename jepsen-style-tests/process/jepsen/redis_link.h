@@ -5,10 +5,12 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "jepsen-style-tests/history/history.h"
+#include "jepsen-style-tests/process/jepsen/recorder.h"
 #include "jepsen-style-tests/process/jepsen/secure/tls_stream.h"
 
 struct redisContext;
@@ -31,8 +33,9 @@ class RedisLink {
     credentials_ = credentials;
   }
 
-  // Sends it, and fills in what became of it: outcome, error, values and who has it.
-  void send(history::Operation& op, std::uint32_t replicas);
+  // Sends all before it reads an answer, and fills in what became of each: times, outcome, error, values and who has it.
+  // Precondition: they are for one node, database and level.
+  void send(std::span<history::Operation> pipeline, const Recorder& recorder);
 
  private:
   struct Connection {
@@ -42,7 +45,12 @@ class RedisLink {
   };
 
   Connection* connected(const std::string& node);  // null: the node cannot be reached
-  RedisAnswer call(Connection& connection, const std::vector<std::string>& args);
+  // Null: the connection is lost.
+  static RedisAnswer call(Connection& connection, const std::vector<std::string>& args);
+  static bool write(Connection& connection, const std::string& bytes);
+  static RedisAnswer read(Connection& connection);
+  static std::string why_lost(const Connection& connection);
+  Connection* prepared(history::Operation& op);
 
   const std::map<std::string, std::string> addresses_;
   const std::chrono::milliseconds timeout_;

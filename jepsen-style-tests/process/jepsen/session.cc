@@ -2,15 +2,15 @@
 
 #include <absl/status/status.h>
 #include <absl/strings/str_cat.h>
-#include <absl/strings/str_replace.h>
+#include <absl/strings/str_join.h>
 
 #include <algorithm>
 #include <stdexcept>
 
-#include "jepsen-style-tests/checkers/checkers.h"
 #include "jepsen-style-tests/process/harness/process.h"
 #include "jepsen-style-tests/process/jepsen/secure/security.h"
 #include "jepsen-style-tests/process/jepsen/strict/holder.h"
+#include "jepsen-style-tests/workloads/commands.h"
 #include "node/base/hash.h"
 #include "node/causality/token_codec.h"
 #include "node/storage/keys.h"
@@ -64,6 +64,14 @@ void fill_failure(Operation& op, const client::Failure& failure, const std::stri
   if (!unknown || !failure.dot.has_value()) return;
   op.dot = from_client(*failure.dot);
   op.hlc = time_of(failure.token, op, policy);
+}
+
+// A few clients share keys for longer than a brief pause lasts. With more of them at once the checker could not find their order.
+workload::SharedKeys shared_keys(std::uint32_t client, std::int64_t now_us) {
+  constexpr std::uint32_t kSharers = 5;
+  const auto second = static_cast<std::uint64_t>(now_us / 1'000'000);
+  const std::uint32_t group = client / kSharers;
+  return {absl::StrCat("t", second, "g", group), second + group};
 }
 
 template <typename T>
@@ -145,7 +153,7 @@ Outcome Session::perform(const std::string& node, const std::vector<workload::Re
   for (std::size_t i = 0; i < requests.size(); ++i)
     operations.push_back(prepare(node, requests[i], tokens[i]));
   const std::string& policy = requests.front().mix->policy;
-  if (requests.front().mix->by_redis) return send_by_redis(std::move(operations.front()), policy);
+  if (requests.front().mix->by_redis) return send_by_redis(std::move(operations), requests);
   client::Client& client = *clients_.at(node);
   if (Operation& op = operations.front(); op.kind == history::Kind::kLock) {
     const auto failure =
@@ -157,17 +165,23 @@ Outcome Session::perform(const std::string& node, const std::vector<workload::Re
   return send_one(client, std::move(operations.front()), tokens.front(), *requests.front().mix);
 }
 
-Outcome Session::send_by_redis(Operation op, const std::string& policy) {
-  op.start_us = recorder_.now_us();
-  if (op.kind == history::Kind::kCommand) {
-    op.key = absl::StrCat("t", op.start_us / check::kStretchUs);
-    op.value = absl::StrReplaceAll(op.value, {{"%", op.key + "-"}});
+Outcome Session::send_by_redis(std::vector<Operation> operations,
+                               const std::vector<workload::Request>& requests) {
+  const std::string& policy = requests.front().mix->policy;
+  const workload::SharedKeys keys = shared_keys(number_, recorder_.now_us());
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    Operation& op = operations[i];
+    // A strict database must be so for a client that asks for no level.
+    if (history::is_strict(policy)) op.level = history::Level::kOne;
+    if (op.kind != history::Kind::kCommand) continue;
+    const auto value = static_cast<std::uint64_t>(std::exchange(op.amount, 0));
+    op.key = keys.name;
+    op.value = absl::StrJoin(workload::make_command(keys, requests[i].choice, value), " ");
   }
-  // A strict database must be so for a client that asks for no level.
-  if (history::is_strict(policy)) op.level = history::Level::kOne;
-  redis_.send(op, recorder_.history().setup.replicas);
-  op.end_us = recorder_.now_us();
-  return record(std::move(op), policy);
+  redis_.send(operations, recorder_);
+  Outcome last = Outcome::kOk;
+  for (Operation& op : operations) last = record(std::move(op), policy);
+  return last;
 }
 
 Outcome Session::send_one(client::Client& client, Operation op, const std::string& token,
@@ -353,11 +367,9 @@ void Session::read_by_redis_in_the_end(const std::string& node, const workload::
             .bucket = workload::bucket_of(mix),
             .key = key,
             .level = history::Level::kOne,
-            .start_us = recorder_.now_us(),
             .timeout_us = 0,
             .final = true};
-      redis_.send(op, recorder_.history().setup.replicas);
-      op.end_us = recorder_.now_us();
+      redis_.send({&op, 1}, recorder_);
       return op.outcome == Outcome::kOk;
     });
     recorder_.add(std::move(op));

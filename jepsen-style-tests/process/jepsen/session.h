@@ -57,7 +57,8 @@ class Session {
   history::Operation prepare(const std::string& node, const workload::Request& request,
                              std::string& token);
   void set_condition(const workload::Request& request, history::Operation& op, std::string& token);
-  history::Outcome send_by_redis(history::Operation op, const std::string& policy);
+  history::Outcome send_by_redis(std::vector<history::Operation> operations,
+                                 const std::vector<workload::Request>& requests);
   history::Outcome record(history::Operation op, const std::string& policy);
   history::Outcome send_one(client::Client& client, history::Operation op, const std::string& token,
                             const workload::Mix& mix);

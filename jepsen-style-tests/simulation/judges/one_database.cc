@@ -1,10 +1,10 @@
 #include "jepsen-style-tests/simulation/judges/one_database.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "jepsen-style-tests/workloads/commands.h"
 #include "node/coordinator/commands.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
@@ -14,10 +14,11 @@ namespace {
 
 using check::Asked;
 
-constexpr std::size_t kCommands = 40;  // of a stretch, then it ends
-constexpr std::int64_t kTimeoutMs = 2000;
-// As far as clocks are apart, and what a command may take.
-constexpr std::int64_t kClockMs = 2 * kCalmClockMs + 100;
+constexpr std::size_t kDeepestPipeline = 8;
+constexpr std::int64_t kCommandTimeoutMs = 30'000;  // as a node gives its clients
+// A command that fails later has waited for something else than a node that has gone.
+constexpr std::int64_t kFailsWithinMs = 10'000;
+constexpr std::int64_t kNoticedMs = 500;  // by then all nodes know that one has gone or come
 
 std::string as_one_server(const RedisReply& reply) {
   if (reply.is_null()) return "nil";
@@ -25,88 +26,210 @@ std::string as_one_server(const RedisReply& reply) {
   if (reply.kind == RedisReply::Kind::kNumber) return absl::StrCat(reply.number);
   if (reply.kind < RedisReply::Kind::kArray) return reply.text;
   std::vector<std::string> items;
+  items.reserve(reply.items.size());
   for (const RedisReply& item : reply.items) items.push_back(as_one_server(item));
   return absl::StrCat("[", absl::StrJoin(items, " "), "]");
 }
 
 }  // namespace
 
-OneDatabase::Client& OneDatabase::connected(std::uint32_t number, std::size_t node) {
-  Client& client = clients_[number];
-  const std::size_t stretch = stretches_.size() - 1;
-  if (client.incarnation == 0 || (!client.is_busy && client.stretch != stretch) ||
-      client.node == leaving_ || !cluster_.is_up(client.node) ||
-      client.incarnation != cluster_.incarnation(client.node)) {
-    while (node == leaving_ || !cluster_.is_up(node)) node = (node + 1) % cluster_.size();
-    client = {.node = node, .incarnation = cluster_.incarnation(node), .stretch = stretch};
-  }
-  return client;
+OneDatabase::OneDatabase(const Plan& plan, Cluster& cluster, Violate violate)
+    : plan_(plan),
+      cluster_(cluster),
+      violate_(std::move(violate)),
+      rng_(stream(plan.seed, "stretches")) {
+  next_stretch();
+}
+
+// ---- What they ask for ------------------------------------------------------------------------------------------------
+
+void OneDatabase::next_stretch() {
+  Stretch stretch{.keys = {absl::StrCat("k", stretches_.size()), rng_.next()}};
+  stretch.length = 20 + rng_.below(150);
+  if (cluster_.now() < partitioned_until_) stretch.judged_until = Instant{};
+  stretches_.push_back(std::move(stretch));
+}
+
+bool OneDatabase::is_alive(const Connection& connection) const {
+  return cluster_.is_up(connection.node) &&
+         connection.incarnation == cluster_.incarnation(connection.node);
+}
+
+std::uint64_t OneDatabase::connect(std::size_t node, Level level) {
+  while (node == leaving_ || !cluster_.is_up(node)) node = (node + 1) % cluster_.size();
+  const std::uint64_t number = connections_.size() + 1;
+  connections_[number] = {.node = node, .incarnation = cluster_.incarnation(node), .level = level};
+  return number;
+}
+
+// A client that waits for nothing sometimes goes to another node, as behind a load balancer.
+std::uint64_t OneDatabase::connected(const Action& action, Rng& rng) {
+  std::uint64_t& number = clients_[action.client];
+  const auto last = connections_.find(number);
+  const bool stays = last != connections_.end() && is_alive(last->second) &&
+                     !last->second.is_closed && last->second.node != leaving_ &&
+                     (last->second.under_way > 0 || rng.below(8) != 0);
+  if (!stays) number = connect(action.node, action.level);
+  return number;
+}
+
+std::string OneDatabase::send(std::uint64_t number, std::size_t stretch,
+                              std::vector<workload::Command> commands) {
+  Connection& connection = connections_.at(number);
+  const std::uint64_t id = cluster_.command(
+      connection.node, commands.size() == 1 ? commands[0] : redis::encode({{}, commands}),
+      kCommandTimeoutMs, connection.level, connection.seen,
+      {.connection = number, .is_patient = true});
+  ++connection.under_way;
+  std::vector<Asked>& all = stretches_[stretch].asked;
+  under_way_.emplace(id, Place{stretch, all.size()});
+  std::string words = absl::StrJoin(commands, ", ", [](std::string* out, const auto& command) {
+    absl::StrAppend(out, absl::StrJoin(command, " "));
+  });
+  all.push_back({.commands = std::move(commands),
+                 .is_known = false,
+                 .start_us = cluster_.now().us,
+                 .connection = number});
+  return words;
 }
 
 std::string OneDatabase::start(const Action& action) {
-  if (stretches_.back().size() == kCommands) stretches_.emplace_back();
-  Client& client = connected(action.client, action.node);
-  if (client.is_busy) return "nothing";
-  const std::size_t stretch = stretches_.size() - 1;
-  std::vector<Asked>& all = stretches_.back();
-  const auto key = [&](std::uint64_t choice) {
-    return absl::StrCat("k", stretch, "-", choice % 2);
-  };
+  if (stretches_.back().asked.size() >= stretches_.back().length) next_stretch();
   Rng rng(action.value);
-  Asked asked;
-  const std::uint64_t parts = rng.below(6) == 0 ? 2 : 1;
-  for (std::uint64_t i = 0; i < parts; ++i) {
-    const std::uint64_t which = rng.below(2);
-    asked.commands.push_back(workload::make_command(rng.below(1U << 20), key(which), key(which + 1),
-                                                    absl::StrCat("v", action.value)));
+  const std::uint64_t number = connected(action, rng);
+  const Connection& connection = connections_.at(number);
+  std::vector<std::string> sent;
+  for (auto left = action.amount; left > 0 && connection.under_way < kDeepestPipeline; --left) {
+    std::vector<workload::Command> commands(rng.below(10) == 0 ? 2 : 1);
+    for (workload::Command& command : commands)
+      command = workload::make_command(stretches_.back().keys, rng.next(), 100 * ++values_);
+    sent.push_back(send(number, stretches_.size() - 1, std::move(commands)));
   }
-  asked.is_known = false;
-  asked.start_us = cluster_.now().us;
-  asked.end_us = asked.start_us;
-  asked.may_be_old = parts == 1 && check::OneServer::is_read(asked.commands[0]);
-  if (asked.may_be_old) asked.after = client.last;
-  const std::uint64_t id = cluster_.command(
-      client.node, parts == 1 ? asked.commands[0] : redis::encode({{}, asked.commands}), kTimeoutMs,
-      Level::kOne, client.seen);
-  client.is_busy = true;
-  under_way_.emplace(id, Place{stretch, all.size(), action.client});
-  all.push_back(std::move(asked));
-  return absl::StrCat("client ", action.client, " at n", client.node + 1, ": ",
-                      check::in_words(all.back()));
+  return absl::StrCat("connection ", number, " to n", connection.node + 1, " at ",
+                      to_string(connection.level), ": ",
+                      sent.empty() ? "waits" : absl::StrJoin(sent, "; "));
 }
+
+// ---- What they are told -----------------------------------------------------------------------------------------------
 
 std::string OneDatabase::answered(const ClientCommandReply& reply) {
+  if (reply.id == leave_request_) {
+    leave_request_ = 0;
+    return absl::StrCat("n", *leaving_ + 1, " has handed over");
+  }
   const auto found = under_way_.extract(reply.id);
   if (found.empty()) return "";
-  const Place& place = found.mapped();
-  Asked& asked = stretches_[place.stretch][place.number];
-  Client& client = clients_[place.client];
-  client.is_busy = false;
+  Asked& asked = stretches_[found.mapped().stretch].asked[found.mapped().number];
+  Connection& connection = connections_.at(asked.connection);
+  --connection.under_way;
   asked.end_us = cluster_.now().us;
-  if (reply.is_elsewhere && reply.wrote.counter > 0)
-    client.seen.add_run({reply.wrote.actor, 1, reply.wrote.counter});
   const RedisFailure failure =
       reply.reply.is_error() ? failure_of(reply.reply) : RedisFailure::kAnswer;
-  asked.is_known = failure == RedisFailure::kAnswer || failure == RedisFailure::kWrongType;
-  if (!asked.is_known && failure != RedisFailure::kUnknown)
-    asked.commands.clear();  // nothing was changed
-  if (asked.is_known && reply.wrote.counter > 0 && client.stretch == place.stretch)
-    client.last = place.number;
-  asked.answer = asked.is_known ? as_one_server(reply.reply) : reply.reply.text;
-  return absl::StrCat("answer to ", check::in_words(asked));
+  if (failure == RedisFailure::kAnswer || failure == RedisFailure::kWrongType) {
+    asked.is_known = true;
+    asked.answer = as_one_server(reply.reply);
+    if (reply.wrote.counter > 0) primary_ = reply.at.value;
+    if (reply.wrote.counter > 0 && reply.is_elsewhere)
+      connection.seen.add_run({reply.wrote.actor, 1, reply.wrote.counter});
+    return absl::StrCat("answer of n", reply.at.value + 1, " to ", check::in_words(asked));
+  }
+  const std::string words = absl::StrCat(check::in_words(asked), " (", reply.reply.text, ")");
+  if (asked.start_us > may_fail_until_.us || asked.end_us - asked.start_us > 1000 * kFailsWithinMs)
+    violate_(Check::kOnlySlow, absl::StrCat("at n", connection.node + 1, ", ", words));
+  connection.is_closed = true;
+  if (!is_unknown(reply.reply)) asked.commands.clear();
+  return absl::StrCat("failure of ", words);
 }
 
-void OneDatabase::check_at_end() {
-  std::size_t judged = 0;
-  for (const std::vector<Asked>& all : stretches_) {
-    const check::Order order = check::look_for_order(all, kClockMs);
-    judged += order == check::Order::kNotKnown ? 0 : 1;
-    if (order != check::Order::kNone) continue;
-    violate_(Check::kOneOrder, check::why_no_order(all, kClockMs));
+bool OneDatabase::somebody_waits() const {
+  return std::any_of(under_way_.begin(), under_way_.end(), [this](const auto& request) {
+    const Asked& asked = stretches_[request.second.stretch].asked[request.second.number];
+    return is_alive(connections_.at(asked.connection));
+  });
+}
+
+void OneDatabase::await_answers() {
+  if (!cluster_.run_until([this] { return !somebody_waits(); }, 2 * kCommandTimeoutMs))
+    violate_(Check::kAnswered, "a Redis command is never answered");
+}
+
+// ---- What happens to the cluster --------------------------------------------------------------------------------------
+
+bool OneDatabase::has_only_copy(std::size_t node) const {
+  const Partition partition = cluster_.home_of_redis("");
+  if (!cluster_.is_replica(node, partition)) return false;
+  Clock elsewhere;
+  for (const NodeIndex other : cluster_.ring().replicas(partition))
+    if (other.value != node) elsewhere.join(cluster_.replica(other.value, partition).clock);
+  return !elsewhere.covers(cluster_.replica(node, partition).clock);
+}
+
+// Of the keys that are in use. What connections have seen may be out of reach from now on.
+void OneDatabase::end_judgement() {
+  for (const auto& [id, place] : under_way_) {
+    Stretch& stretch = stretches_[place.stretch];
+    if (is_alive(connections_.at(stretch.asked[place.number].connection)))
+      stretch.judged_until = std::min(stretch.judged_until, cluster_.now());
   }
-  if (judged * 2 < stretches_.size())
-    violate_(Check::kOneOrder, absl::StrCat("of ", stretches_.size(), " stretches only ", judged,
-                                            " could be judged"));
+  for (auto& [number, connection] : connections_) connection.is_closed = true;
+  next_stretch();
+}
+
+void OneDatabase::on_crash(std::size_t node) {
+  on_stop_or_start();
+  const bool has_parts =
+      plan_.cluster.core.orders.leaves_at_once < redis::Orders::Limits{}.leaves_at_once;
+  if (has_only_copy(node) || (node == primary_ && has_parts && somebody_waits())) end_judgement();
+}
+
+void OneDatabase::on_stop_or_start() {
+  may_fail_until_ = std::max(may_fail_until_, after_ms(cluster_.now(), kNoticedMs));
+}
+
+void OneDatabase::on_partition() {
+  partitioned_until_ = may_fail_until_ = kNever;
+  end_judgement();
+}
+
+void OneDatabase::on_heal() {
+  if (partitioned_until_ == kNever)
+    partitioned_until_ = may_fail_until_ = after_ms(cluster_.now(), kReunitedMs);
+}
+
+void OneDatabase::leave(std::size_t node) {
+  leaving_ = node;
+  leave_request_ = cluster_.command(node, {kLeave, "n"}, kCommandTimeoutMs);
+}
+
+std::optional<std::size_t> OneDatabase::take_left() {
+  return leave_request_ == 0 ? std::exchange(leaving_, std::nullopt) : std::nullopt;
+}
+
+// ---- The judgement ----------------------------------------------------------------------------------------------------
+
+std::string OneDatabase::check_at_end() {
+  cluster_.run_for(kReunitedMs);
+  // These show a write that was undone after the last command of its stretch.
+  for (std::size_t i = 0; i < stretches_.size(); ++i) {
+    const std::uint64_t connection = connect(i % cluster_.size(), Level::kOne);
+    for (workload::Command& read : workload::showing(stretches_[i].keys))
+      send(connection, i, {std::move(read)});
+    await_answers();
+  }
+  std::size_t sent = 0;
+  std::size_t judged = 0;
+  std::size_t undecided = 0;
+  for (const Stretch& stretch : stretches_) {
+    const std::vector<Asked> all = check::until(stretch.asked, stretch.judged_until.us);
+    const check::Search search = check::look_for_order(all, plan_.clocks_apart_ms);
+    if (search.order == check::Order::kNone) violate_(Check::kOneOrder, search.why_none);
+    sent += stretch.asked.size();
+    (search.order == check::Order::kNotKnown ? undecided : judged) += all.size();
+  }
+  std::string words = absl::StrCat("of ", sent, " Redis commands ", judged, " were judged, and ",
+                                   undecided, " had too many possible orders");
+  if (4 * undecided > judged) violate_(Check::kOneOrder, words);
+  return words;
 }
 
 }  // namespace kv::sim

@@ -49,11 +49,13 @@ std::string RedisClients::ask(std::size_t node, Args args, const Action& action,
   std::string words =
       absl::StrCat("client ", action.client, ": ", absl::StrJoin(args, " "), " ", to_string(level));
   Clock after;
-  if (const auto own = own_.find(action.client); own != own_.end() && own->second.key == args[1])
-    if (const auto seen = own->second.seen.find(cluster_.home_of_redis(args[1]));
-        seen != own->second.seen.end())
-      after = seen->second;
-  const std::uint64_t id = cluster_.command(node, args, action.amount, level, std::move(after));
+  bool may_be_stale = false;
+  if (const auto own = own_.find(action.client); own != own_.end() && own->second.key == args[1]) {
+    after = own->second.seen[cluster_.home_of_redis(args[1])];
+    may_be_stale = own->second.is_readonly;
+  }
+  const std::uint64_t id = cluster_.command(node, args, action.amount, level, std::move(after),
+                                            {.may_be_stale = may_be_stale});
   under_way_.emplace(id, Asked{std::move(args), level, cluster_.now(), action.client, amount});
   return words;
 }
@@ -113,6 +115,7 @@ std::string RedisClients::use_own(const Action& action) {
     own.incarnation = cluster_.incarnation(action.node);
     own.key = absl::StrCat("own", ++connections_);
     own.has_set = connections_ % 2 == 0;
+    own.is_readonly = connections_ / 2 % 2 == 0;
   }
   if (own.is_busy || !cluster_.is_up(own.node)) return "nothing";
   own.is_busy = true;

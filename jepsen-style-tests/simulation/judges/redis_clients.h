@@ -72,6 +72,7 @@ class RedisClients {
     std::map<Partition, Clock> seen;
     // Every other connection has a set instead of a number.
     bool has_set = false;
+    bool is_readonly = false;  // it reads its node's replica, as after READONLY
     std::set<std::string> members{};
   };
 
