@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "node/core/testing/cluster.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/exec.h"
 #include "node/redis/several.h"
 #include "node/redis/testing/say.h"
 
@@ -231,6 +232,20 @@ TEST_F(OneServer, NoNodeShowsAPartOfACommand) {
       ASSERT_TRUE(seen == before || seen == after) << command << ": " << seen;
     }
   }
+}
+
+TEST_F(OneServer, ATransactionDoesNotHoldBackTheLargeCommandsBeforeIt) {
+  ASSERT_EQ(ask(home_, numbered("SADD a", 100)), "100");
+  const std::string exec = absl::StrJoin(redis::encode({{}, {{"DEL", "c"}}}), " ");
+  const Ids ids = send(others_[0], "SUNIONSTORE b a|SUNIONSTORE c b|" + exec + "|EXISTS b c");
+  EXPECT_EQ(answers({ids[0], ids[1], ids[3]}), "100|100|1");
+}
+
+TEST_F(OneServer, AKeyDoesNotExpireBetweenTheStepsOfACommand) {
+  ASSERT_EQ(ask(home_, numbered("SADD a", 600)), "600");
+  EXPECT_EQ(ask(home_, "PEXPIRE a 2|RENAME a b"), "1|OK");
+  cluster_.run_for(10);
+  EXPECT_EQ(ask(home_, "EXISTS a b"), "0");
 }
 
 TEST_F(OneServer, AHomeThatStopsFinishesWhatItHasBegun) {
