@@ -642,6 +642,12 @@ void Server::Impl::meet(const PeerIdentity& peer) {
   const Kinship kind = kinship(now.topology(), *topology, options.node);
   if (kind == Kinship::kLater) shards->all().front()->post(TopologyHeard{peer.topology});
   if (kind != Kinship::kTrueCluster || is_found.exchange(true)) return;
+  // With that setting it has not begun alone by accident: the other may be left over from a cluster that was given up.
+  if (options.config.storage.expect_data)
+    return log::error(
+        absl::StrCat(peer.node, " is of another cluster with this name, of which ", options.node,
+                     " was a member. Nothing is merged. Stop ", peer.node,
+                     ", or start this node with an empty directory to rejoin that cluster"));
   found_by = peer;
   options.on_found();
 }

@@ -28,8 +28,8 @@ void SnapshotReads::take(Step& step, ClientScan scan, const std::vector<Prepared
     pending.needs.join(replica.clock);
     pending.fence_floor = std::max(pending.fence_floor, *replica.reserved);
   }
-  const std::vector<NodeIndex> reachable = neighbours_.reachable(pending.scan.partition);
-  if (std::find(reachable.begin(), reachable.end(), holder) == reachable.end()) {
+  // No other replica stands in for a primary: it may have half of a command.
+  if (!holder.has_value()) {
     // Of several that lack equally little, the first to answer: this node, if it is one.
     const auto lacks_less = [&](const Prepared& a, const Prepared& b) {
       return pending.needs.minus(a.clock).count() < pending.needs.minus(b.clock).count();

@@ -156,7 +156,7 @@ TEST_F(Strict, LockPassesOnArgumentsInputAndExitCodes) {
   EXPECT_THAT(type("kv lock a --wait 0s -- ./build"), Ends(126, ""));
   EXPECT_THAT(type("kv lock a --wait 0s -- kv lock a --wait 50ms -- true"), Ends(9, "is held by"));
   EXPECT_THAT(type("kv lock a -- kv --bucket locks del a"), Ends(10, "was deleted"));
-  EXPECT_THAT(type("kill -0 $(kv lock a -- sh -c 'sleep 200 >/dev/null & echo $!')"),
+  EXPECT_THAT(type("kill -0 $(kv lock a --linger 0s -- sh -c 'sleep 200 >/dev/null & echo $!')"),
               Ends(1, "No such process"));
   ASSERT_THAT(type("kv bucket create loose --policy fww"), Ends(0, ""));
   for (const std::string bad : {"a", "a true", "-- true true", "a --ttl 0s -- true",

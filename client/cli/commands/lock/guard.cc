@@ -90,7 +90,7 @@ class Guard {
       if (ended != command_) continue;
       report_.code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
       command_ = 0;
-      lingers_until_ = client::since_boot() + task_.linger;
+      if (!is_told_to_end_) lingers_until_ = client::since_boot() + task_.linger;
     }
   }
 
@@ -106,10 +106,10 @@ class Guard {
   }
 
   void pass_on(int number) {
-    if (command_ != 0)
-      ::kill(command_, number);
-    else if (number != SIGUSR1 && number != SIGUSR2)
-      lingers_until_ = {};
+    if (command_ != 0) ::kill(command_, number);
+    if (number == SIGUSR1 || number == SIGUSR2) return;
+    is_told_to_end_ = true;
+    lingers_until_ = {};
   }
 
   void begin_end(Time now, bool is_lock_ending) {
@@ -145,6 +145,7 @@ class Guard {
   int ended_ = -1;     // readable when a child has
   bool has_kv_ = true;
   bool is_ending_ = false;
+  bool is_told_to_end_ = false;  // by a signal: what the command leaves is not waited for
   GuardReport report_;
 };
 
