@@ -60,6 +60,7 @@ const char* kind_of(const Message& message) {
   if (std::holds_alternative<StrictAsk>(body)) return "asks";
   if (std::holds_alternative<StrictTake>(body)) return "takes";
   if (std::holds_alternative<StrictAnswer>(body)) return "answers";
+  if (std::holds_alternative<CommandReply>(body)) return "replies";
   return is_anti_entropy(message) ? "pages" : "others";
 }
 
@@ -128,6 +129,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "log") options.core.max_log_entries = value;
     if (option == "page") options.core.replication.page.bytes = value;
     if (option == "large") options.core.orders.leaves_at_once = value;
+    if (option == "whole") options.redis_is_whole = true;
     if (option == "strict") options.core.recalls = true;
     if (option == "window") options.core.requests.window_ms = value;
     if (option == "upkeep") options.core.maintenance_interval_ms = value;
@@ -260,10 +262,15 @@ std::string Scene::read(const Words& words) {
   return describe(reply);
 }
 
-// redis NODE COMMAND ARGUMENT... [now]: of one client, whichever nodes it uses; redis-other: of one that has seen nothing
+// redis NODE COMMAND ARGUMENT... [now|&]: of one client, whichever nodes it uses; redis-other: of one that has seen nothing
 std::string Scene::run_redis(const Words& words) {
   const std::size_t node = node_of(words.at(1));
   if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
+  if (words.back() == "&") {
+    begun_.emplace_back(absl::StrCat("redis ", words[1], " ", words.at(2)),
+                        cluster_->command(node, {words.begin() + 2, words.end() - 1}));
+    return "";
+  }
   const bool is_other = words[0] == "redis-other";
   const auto end = words.back() == "now" ? std::prev(words.end()) : words.end();
   const ClientCommandReply answer = cluster_->answer_now(
@@ -440,6 +447,13 @@ std::string Scene::until(const Words& words) {
 std::string Scene::answers() {
   std::string out;
   for (const auto& [asked, id] : std::exchange(begun_, {})) {
+    if (asked.starts_with("redis")) {
+      cluster_->run_until([&, id = id] { return cluster_->command_reply(id) != nullptr; }, 2500);
+      const ClientCommandReply* reply = cluster_->command_reply(id);
+      absl::StrAppend(&out, asked, ": ", reply == nullptr ? "no answer" : redis::say(reply->reply),
+                      "\n");
+      continue;
+    }
     if (asked.starts_with("get")) {
       const bool came =
           cluster_->run_until([&, id = id] { return cluster_->read_reply(id) != nullptr; }, 2500);

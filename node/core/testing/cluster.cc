@@ -372,6 +372,11 @@ const WriteResult* Cluster::write_result(std::uint64_t id) const {
   return it == replies_.end() ? nullptr : &std::get<ClientWriteReply>(it->second).result;
 }
 
+const ClientCommandReply* Cluster::command_reply(std::uint64_t id) const {
+  const auto it = replies_.find(id);
+  return it == replies_.end() ? nullptr : std::get_if<ClientCommandReply>(&it->second);
+}
+
 const ClientReadReply* Cluster::read_reply(std::uint64_t id) const {
   const auto it = replies_.find(id);
   return it == replies_.end() ? nullptr : &std::get<ClientReadReply>(it->second);

@@ -166,6 +166,7 @@ class Cluster {
   const WriteResult* write_result(std::uint64_t id) const;  // null until answered
   const ClientChangeReply* change_reply(std::uint64_t id) const;
   const ClientReadReply* read_reply(std::uint64_t id) const;
+  const ClientCommandReply* command_reply(std::uint64_t id) const;
 
   // Starts it and lets time pass until the answer comes.
   WriteResult write_now(std::size_t node, const std::string& key, std::optional<std::string> value,
