@@ -49,7 +49,7 @@ void Commands::take(Step& step, Task task) {
   Late late{std::move(task), step.now.mono};
   if (advance(step, late, true, true)) return;
   KV_MARK(kCommandLate);
-  if (is_full(late.task) && !late.task.progress.has_begun())
+  if (late.task.from.has_value() && is_full(late.task) && !late.task.progress.has_begun())
     return answer(step, late.task, unavailable(kTooMany));
   if (!late.task.from.has_value() && !late.task.is_answered)
     lanes_.leave(late.task, {Way::Kind::kBusy});

@@ -146,14 +146,14 @@ std::optional<ClientGet> Commands::start(Step& step, ClientCommand command) {
   Task task(std::move(command));
   task.number = ++last_number_;
   task.came_at = step.now.mono;
+  if (is_full(task)) {
+    answer(step, task, unavailable(kTooMany));
+    return std::nullopt;
+  }
   std::optional<ClientGet> query;
   task.is_querying = task.command.level != Level::kOne;
   const Way way = lanes_.way_of_new(task);
   if (task.is_querying || way.kind == Way::Kind::kBusy || !dispatch(step, task, way)) {
-    if (is_full(task)) {
-      answer(step, task, unavailable(kTooMany));
-      return std::nullopt;
-    }
     if (task.is_querying) {
       query = query_before(task.command);
       queries_.emplace(task.command.id, std::pair(CommandLanes::key_of(task), task.number));
@@ -237,10 +237,7 @@ bool Commands::go_home(Step& step, Task& task, const Way& way) {
     if (*home == neighbours_.self || !may_join_group(step, task, *home) ||
         way.kind == Way::Kind::kTo)
       return go_to(step, task, *home, way);
-    if (is_full(task))
-      answer(step, task, unavailable(kTooMany));
-    else
-      join_group(std::move(task));
+    join_group(std::move(task));
     return true;
   }
   if (homes_.may_meet_more(partition, step.now) && step.now.mono < task.command.deadline) {
@@ -269,7 +266,7 @@ bool Commands::go_to(Step& step, Task& task, NodeIndex node, const Way& way) {
 
 void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t follows) {
   const ClientCommand& command = task.command;
-  if (is_full(task)) return answer(step, task, unavailable(kTooMany));
+  if (task.from.has_value() && is_full(task)) return answer(step, task, unavailable(kTooMany));
   if (is_abandoned(command, step.now.mono)) return answer(step, task, abandoned());
   if (bytes_of(command.args) > kMaxSentBytes) {
     const std::string why = absl::StrCat("ERR the command has more than ", kMaxSentBytes >> 20,
