@@ -25,6 +25,13 @@ constexpr std::int64_t kAskAgainUs = 100'000;
 constexpr std::int64_t kGoOnUs = 100;
 // So long a script or transaction lets others go on while its keys are read.
 constexpr std::int64_t kPutOffMs = 1000;
+// A home that is to stop hands over at the latest when this is left of its time.
+constexpr std::int64_t kHandOverMs = 15'000;
+
+bool has_any_begun(const auto& holders) {
+  return std::any_of(holders.begin(), holders.end(),
+                     [](const auto* holder) { return holder->task.progress.has_begun(); });
+}
 
 }  // namespace
 
@@ -388,11 +395,13 @@ void Commands::finish(Step& step, Task& task, RedisReply reply, bool is_enough) 
     const std::size_t bytes = bytes_of(reply);
     peer_commands_.executed(*task.from, command.id, task.follows, bytes);
     if (bytes > kMaxSentBytes) {
+      const bool has_written = task.writes && task.wrote.counter > 0;
       RedisReply error = failed(
-          task.writes && task.wrote.counter > 0 ? RedisFailure::kUnknown
-                                                : in_pieces_or(command, RedisFailure::kAnswer),
+          has_written ? RedisFailure::kUnknown : in_pieces_or(command, RedisFailure::kAnswer),
           absl::StrCat("ERR the answer has more than ", kMaxSentBytes >> 20,
-                       " MiB, and another node has it: ask for less at once"));
+                       " MiB, and another node has it: ",
+                       has_written ? "the command was executed, but its answer cannot be sent"
+                                   : "ask for less at once"));
       return answer(step, task, std::move(error), 0, task.writes ? Clock{} : replica.clock());
     }
   }
@@ -472,10 +481,7 @@ void Commands::on_new_ring(Step& step) {
 
 // Nothing is half done, and whoever follows this node can have all that it has written.
 bool Commands::has_handed_over() const {
-  if (!unconfirmed_.empty()) return false;
-  if (std::any_of(holders_.begin(), holders_.end(),
-                  [](const Late* holder) { return holder->task.progress.has_begun(); }))
-    return false;
+  if (!homes_.has_left() || !unconfirmed_.empty() || has_any_begun(holders_)) return false;
   return std::all_of(handed_over_.begin(), handed_over_.end(), [&](Partition partition) {
     const auto here = replicas_.find(partition);
     if (here == replicas_.end()) return true;
@@ -559,6 +565,12 @@ void Commands::expire(Step& step) {
   look_at_forwarded(step);
   serve_reads(step);
   go_on(step, true);
+  // No other home can begin before the last part of a command, so this one serves the other keys until then.
+  if (!leaving_.empty() && !homes_.has_left() &&
+      (!has_any_begun(holders_) || leaving_.front().deadline <= after_ms(now, kHandOverMs))) {
+    handed_over_ = homes_.leave(step);
+    go_on(step, false);
+  }
   while (!gathering_.empty()) {
     ask_for_clocks(step);
     advance_lanes(step);

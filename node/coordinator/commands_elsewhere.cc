@@ -180,7 +180,6 @@ bool Commands::start_own(Step& step, ClientCommand& command) {
     const auto home = homes_.of(step, command.partition, may_write_here(step, command.partition));
     say(RedisReply::of(home.has_value() ? neighbours_.ring.node_id(*home) : ""));
   } else if (name == kLeave) {
-    for (const Partition partition : homes_.leave(step)) handed_over_.push_back(partition);
     leaving_.push_back(std::move(command));
   } else {
     return false;
@@ -268,6 +267,9 @@ void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t fo
   const ClientCommand& command = task.command;
   if (task.from.has_value() && is_full(task)) return answer(step, task, unavailable(kTooMany));
   if (is_abandoned(command, step.now.mono)) return answer(step, task, abandoned());
+  if (command.deadline <= step.now.mono)
+    return answer(step, task,
+                  unavailable("the command's time was over before it could be sent on"));
   if (bytes_of(command.args) > kMaxSentBytes) {
     const std::string why = absl::StrCat("ERR the command has more than ", kMaxSentBytes >> 20,
                                          " MiB, and another node has to carry it out: send it in "
@@ -423,7 +425,8 @@ void Commands::on_refused(Step& step, Forwarded ended, RedisReply refusal) {
   if (!ended.follows && task.needs_home) {
     const bool is_home = homes_.known(task.command.partition) == ended.target;
     task.refused_since = is_home ? kNever : std::min(task.refused_since, step.now.mono);
-    if (after_ms(task.refused_since, kDefaultDeadlineMs) <= step.now.mono)
+    if (after_ms(task.refused_since, task.command.is_patient ? kMuteMs : kDefaultDeadlineMs) <=
+        step.now.mono)
       return answer(step, task, std::move(refusal));
     task.not_before = std::min(after_us(step.now.mono, kLookAgainUs), task.command.deadline);
   }

@@ -262,6 +262,8 @@ TEST_F(OneServer, AHomeThatStopsFinishesWhatItHasBegun) {
   const std::uint64_t left = cluster_.command(home_, {kLeave, "k"}, 30'000);
   cluster_.run_for(1);
   const Ids counted = send(others_[0], "SCARD live|EXISTS new");
+  EXPECT_EQ(ask(others_[0], "INCR unrelated"), "1");
+  EXPECT_FALSE(replies_.contains(renamed[0])) << "other keys do not wait for it";
   answers({left});
   cluster_.run_for(5);
   cluster_.crash(home_, sim::Disk::kKept);
