@@ -418,7 +418,10 @@ void Homes::on_peer_down(Step& step, NodeIndex peer) {
   }
   for (auto& [partition, place] : places_) {
     if (place.home == peer) place.home.reset();
-    place.needs.erase(peer);
+    // The others may have got from it what this node was waiting for, since they have answered.
+    const bool was_awaited =
+        place.needs.erase(peer) > 0 || (place.is_asking && place.unanswered.contains(peer));
+    if (was_awaited && place.home == self()) ask(step, partition, place);
   }
   answer_for(step, peer);
 }
