@@ -18,6 +18,8 @@ constexpr char kYes[] =
 constexpr char kNo[] = "home: no";  // q, h, and the id of the home
 // 1: the sender is about to stop; 2: it is short of disk space; 0: neither. Then perhaps the id of who is to follow.
 constexpr char kNoMore[] = "home: no more";
+// Answered by kHome or kNoMore. What a node has only heard of a home, or of one that asked, may be wrong.
+constexpr char kAreYou[] = "home: are you";
 
 // After a start, all that are there have connected by then.
 constexpr std::int64_t kMeetMs = 1000;
@@ -72,14 +74,25 @@ std::optional<NodeIndex> Homes::of(Step& step, Partition partition, bool can_be_
     if (can_be_here) return self();
     hand_over(step, partition, place);
   }
-  if (place.home.has_value() && neighbours_.is_up(*place.home)) return place.home;
-  if (place.through.has_value() && neighbours_.is_up(*place.through) &&
-      step.now.mono < place.through_until)
-    return place.through;
-  std::optional<NodeIndex> following = next(step, partition, can_be_here, sender, false);
-  if (!following.has_value()) following = next(step, partition, can_be_here, sender, true);
-  if (following == self()) ask(step, partition, place);
-  return following;
+  std::optional<NodeIndex> home;
+  if (place.home.has_value() && neighbours_.is_up(*place.home))
+    home = place.home;
+  else if (place.through.has_value() && neighbours_.is_up(*place.through) &&
+           step.now.mono < place.through_until)
+    home = place.through;
+  if (!home.has_value()) {
+    home = next(step, partition, can_be_here, sender, false);
+    if (!home.has_value()) home = next(step, partition, can_be_here, sender, true);
+    if (home == self()) ask(step, partition, place);
+  }
+  // Or nodes that each take another for the home would do so for ever.
+  if (sender.has_value() && home != self()) {
+    std::vector<std::string> args{kNoMore, why_no_more()};
+    if (const auto other = known(partition); other.has_value())
+      args.push_back(neighbours_.ring.node_id(*other));
+    say(step, {*sender}, partition, std::move(args));
+  }
+  return home;
 }
 
 // The first replica that can take commands.
@@ -283,6 +296,10 @@ void Homes::on_message(Step& step, NodeIndex from, Partition partition,
   if (args.front() == kHome) return on_home(step, from, partition, place, number_in(args, 1));
   if (args.front() == kMayI) return on_question(step, from, partition, place, args, here);
   if (args.front() == kYes) return on_yes(step, from, partition, place, args, has);
+  if (args.front() == kAreYou && place.home != self())
+    return say(step, {from}, partition, {kNoMore, why_no_more()});
+  if (args.front() == kAreYou && !place.is_asking)
+    return say(step, {from}, partition, {kHome, std::to_string(place.rank)});
   if (args.front() == kNoMore) {
     if (place.home == from) place.needs[from] = has;  // it may be no replica any more
     return on_no_more(step, from, partition, place, args, here);
@@ -323,8 +340,9 @@ void Homes::on_no_more(Step& step, NodeIndex from, Partition partition, Place& p
   if (place.home == from) place.home.reset();
   if (is_short_ && number_in(args, 1) == 0) give_room(step);
   const auto named = args.size() > 2 ? neighbours_.ring.find(args[2]) : std::nullopt;
-  if (!named.has_value() || place.home.has_value()) return;
+  if (!named.has_value() || place.home.has_value() || !neighbours_.is_up(*named)) return;
   if (*named != self()) {
+    say(step, {*named}, partition, {kAreYou});
     place.through = named;
     place.through_until = after_ms(step.now.mono, kThroughMs);
   } else if (here.takes_writes && !has_left_) {
@@ -371,6 +389,7 @@ void Homes::on_question(Step& step, NodeIndex from, Partition partition, Place& 
   }
   say(step, {from}, partition,
       {kNo, args.at(1), std::to_string(place.rank), neighbours_.ring.node_id(*place.home)});
+  if (place.home != self()) say(step, {*place.home}, partition, {kAreYou});
 }
 
 bool Homes::on_reply(Step& step, NodeIndex from, std::uint64_t request) {
