@@ -144,9 +144,9 @@ TEST_F(RedisServerTest, WhatHasManyPartsDoesNotKeepTheServerFromStopping) {
   make_spread();
   const int port = server_.port();
   RedisClient client = connect();
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < 60; ++i) {
     std::string some = "MSET";
-    for (int k = 0; k < 1000; ++k) absl::StrAppend(&some, " k", i, ":", k, " v");
+    for (int k = 0; k < 50; ++k) absl::StrAppend(&some, " k", i, ":", k, " v");
     EXPECT_EQ(client.ask(some), "+OK|");
   }
   node_.engine().commits().hold();
