@@ -1,0 +1,206 @@
+#!/usr/bin/python3
+"""Runs the commands of client/examples/go/README.md on three nodes, then its client while nodes fail. Also gofmt and go vet.
+
+Usage: KV_BIN_DIR=build/bin go_test.py
+
+The generators and libraries are Debian's (scripts/setup guides), so the page's commands that download them are left out.
+KV_FIRST_PORT: where the search for free ports begins.
+"""
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+from pages_test import PORTS, PRELUDE, SOURCE, free_ports, with_check
+
+BIN = Path(os.environ["KV_BIN_DIR"]).resolve()
+EXAMPLE = "client/examples/go"
+
+# Takes the place of shop.go. It answers each line of its input with one line.
+DRIVER = r"""package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	kvv1 "dunlin/kv/v1"
+)
+
+func main() {
+	store, _ := Dial(os.Args[1:], grpc.WithInsecure())
+	add := &kvv1.UpdateRequest{}
+	for {
+		var verb, key string
+		var seconds time.Duration
+		if _, err := fmt.Scan(&verb, &key, &seconds); err != nil {
+			return
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), seconds*time.Second)
+		var written *kvv1.WriteResponse
+		var err error
+		switch verb {
+		case "add":
+			add = &kvv1.UpdateRequest{Bucket: "visits", Key: []byte(key), Operation: &kvv1.UpdateRequest_Add{Add: 1}}
+			written, err = store.Update(ctx, add)
+		case "again":
+			written, err = store.Update(ctx, add)
+		case "create":
+			written, err = store.Put(ctx, &kvv1.PutRequest{Key: []byte(key), Condition: kvv1.Condition_IF_ABSENT})
+		case "watch":
+			hasBegun := false
+			err = store.Follow(ctx, &kvv1.WatchRequest{What: &kvv1.WatchRequest_Key{Key: []byte(key)}}, func(update *kvv1.WatchResponse) bool {
+				if !hasBegun {
+					hasBegun = true
+					fmt.Println("begun")
+				}
+				for _, event := range update.Events {
+					fmt.Printf("%s\n", event.Shown[0].Value)
+				}
+				return true
+			})
+		}
+		cancel()
+		if errors.Is(err, ErrOutcomeUnknown) {
+			fmt.Println("unknown")
+		} else {
+			fmt.Println(status.Code(err), written.GetCoordinator())
+		}
+	}
+}
+"""
+
+
+class Go(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.root = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        free, cls.ports = free_ports(), {}
+        config = (SOURCE / "cluster-configs/three-nodes.toml").read_text()
+        cls.ports.update((port, next(free)) for port in sorted(set(PORTS.findall(config))))
+        (cls.root / "nodes.toml").write_text(cls.with_ports(config))
+        cls.nodes = {}
+        for number in (1, 2, 3):
+            cls.start(number)
+        cls.converge()
+        cls.kv(1, "bucket", "create", "visits", "--policy", "counter")
+
+        # Without modules, Go finds the package "dunlin/kv/v1" by its place in GOPATH.
+        cls.example = cls.root / "src/dunlin"
+        cls.example.parent.mkdir()
+        cls.example.symlink_to(cls.root / EXAMPLE)
+        shutil.copytree(SOURCE / EXAMPLE, cls.root / EXAMPLE, ignore=shutil.ignore_patterns("kv"))
+        (cls.root / "proto").symlink_to(SOURCE / "proto")
+        cls.lines = re.findall(r"^    (?!go install|go mod)(.*)", (cls.example / "README.md").read_text(), re.M)
+        cls.shell(cls.root, *cls.lines[:-1])
+        (cls.root / "driver").mkdir()
+        (cls.root / "driver/main.go").write_text(DRIVER)
+        shutil.copy(cls.example / "dunlin.go", cls.root / "driver")
+        cls.shell(cls.root / "driver", "go build -o driver .")
+
+    @classmethod
+    def with_ports(cls, text):
+        return PORTS.sub(lambda port: cls.ports[port[0]], text)
+
+    @classmethod
+    def address(cls, number):
+        return cls.with_ports(f"127.0.0.1:710{number}")
+
+    @classmethod
+    def shell(cls, directory, *lines):
+        script = f"{PRELUDE}place={EXAMPLE}\n" + cls.with_ports("\n".join(map(with_check, lines)))
+        go = {"GO111MODULE": "off", "GOPATH": f"{cls.root}:/usr/share/gocode", "GOFLAGS": "-trimpath", "CGO_ENABLED": "0"}
+        subprocess.run(["bash", "-c", script], cwd=directory, env=os.environ | go, check=True, timeout=900)
+
+    @classmethod
+    def start(cls, number):
+        flags = ["--config", "nodes.toml", "--node", f"n{number}", "--data-dir", f"n{number}", "--log-file", f"n{number}.log"]
+        cls.nodes[number] = cls.enterClassContext(subprocess.Popen([BIN / "kvnode", *flags], cwd=cls.root))
+        cls.addClassCleanup(cls.nodes[number].kill)
+
+    @classmethod
+    def kv(cls, number, *arguments):
+        command = [BIN / "kv", "--endpoints", cls.address(number), "--timeout", "60s", *arguments]
+        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+    @classmethod
+    def converge(cls):
+        for number in cls.nodes:
+            check = [BIN / "kvnode", "--config", "nodes.toml", "--node", f"n{number}", "--check-health"]
+            for _ in range(600):
+                if subprocess.run(check, cwd=cls.root, capture_output=True).returncode == 0:
+                    break
+                time.sleep(0.1)
+        cls.kv(1, "converged", "--wait")
+
+    def driver(self, *endpoints):
+        """Returns a function that sends a line, if given one, and returns the next answer."""
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+        process = self.enterContext(subprocess.Popen([self.root / "driver/driver", *endpoints], **pipes))
+        self.addCleanup(process.kill)
+
+        def ask(line=""):
+            print(line, file=process.stdin, flush=True)
+            return process.stdout.readline().strip()
+
+        return ask
+
+    def freeze(self, number):
+        self.nodes[number].send_signal(signal.SIGSTOP)
+        self.addCleanup(self.thaw, number)
+
+    def thaw(self, number):
+        self.nodes[number].send_signal(signal.SIGCONT)
+        self.converge()
+
+    def test_the_page_prints_what_it_says(self):
+        self.assertIn("# prints: ", self.lines[-1])
+        self.shell(self.example, self.lines[-1])
+
+    def test_format_and_vet(self):
+        self.shell(self.example, "gofmt -d *.go # prints: ", "go vet .")
+
+    def test_a_write_fails_over_and_counts_once(self):
+        ask = self.driver(f"127.0.0.1:{next(free_ports())}", self.address(1), self.address(2))
+        self.assertEqual(ask("add once 60"), "OK n1")
+        self.freeze(1)
+        self.assertEqual(ask("add once 60"), "OK n2")
+        self.assertRegex(ask("again once 60"), "^OK")
+        self.thaw(1)
+        self.assertEqual(self.kv(3, "--bucket", "visits", "get", "once"), "2")
+
+    def test_a_failed_write_says_whether_it_may_be_stored(self):
+        self.assertEqual(self.driver(f"127.0.0.1:{next(free_ports())}")("add lost 1"), "Unavailable")
+        ask = self.driver(self.address(1))
+        self.assertRegex(ask("create taken 60"), "^OK")
+        self.assertEqual(ask("create taken 60"), "AlreadyExists")
+        self.freeze(1)
+        self.assertEqual(ask("add lost 1"), "unknown")
+
+    def test_a_watch_resumes_after_a_restart(self):
+        ask = self.driver(self.address(3))
+        self.assertEqual(ask("watch news 120"), "begun")
+        self.kv(1, "put", "news", "before")
+        self.assertEqual(ask(), "before")
+        self.nodes[3].terminate()
+        self.nodes[3].wait()
+        self.kv(1, "put", "news", "meanwhile")
+        self.start(3)
+        self.converge()
+        self.assertEqual(ask(), "meanwhile")
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, lambda *_: os.kill(os.getpid(), signal.SIGINT))
+    unittest.main(catchbreak=True)  # so that the nodes are stopped
