@@ -11,13 +11,13 @@ groups:
       - alert: DunlinNodeRestarts
         expr: resets(dunlin_uptime_seconds[1h]) > 1
         annotations:
-          summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour. The end of each run is in its log; if it says nothing, the kernel may have ended the node for its memory (`journalctl -k`)."
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour. The end of each run is in its log; if it says nothing, the kernel may have OOM-killed the node (`journalctl -k`)."
 
       - alert: DunlinMemory
         expr: dunlin_memory_bytes > 0.9 * dunlin_memory_limit_bytes
         for: 5m
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B, more than 90 % of the memory that it may use. Beyond that the kernel ends it."
+          summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B, more than 90 % of the memory that it may use. At the limit the kernel OOM-kills it."
 
       - alert: DunlinPeerUnreachable
         expr: dunlin_peer_alive == 0
@@ -43,7 +43,7 @@ groups:
         expr: dunlin_peer_debt_dots > 100000 and dunlin_peer_alive == 1
         for: 15m
         annotations:
-          summary: "{{ $labels.peer }} lacks {{ $value }} writes of {{ $labels.instance }} and does not catch up. Look at its log and disk."
+          summary: "{{ $labels.peer }} lags {{ $value }} writes behind {{ $labels.instance }} and does not catch up. Look at its log and disk."
 
       - alert: DunlinDotLogFills
         expr: dunlin_dot_log_entries / dunlin_max_dot_log_entries > 0.5
@@ -55,7 +55,7 @@ groups:
         expr: dunlin_replicas_unfit > 0
         for: 30m
         annotations:
-          summary: "{{ $value }} replicas of {{ $labels.instance }} are still being rebuilt. Look at its log."
+          summary: "{{ $value }} replicas of {{ $labels.instance }} are still rebuilding. Look at its log."
 
       - alert: DunlinReplicasDoNotVote
         expr: dunlin_strict_waiting > 0
@@ -67,12 +67,12 @@ groups:
         expr: dunlin_partitions_moving > 0 and changes(dunlin_cluster_version[30m]) == 0
         for: 5m
         annotations:
-          summary: "The change of the members has not got any further for half an hour. Either large partitions are being copied, or it waits for a node that `kv cluster status` names."
+          summary: "The membership change has stalled for half an hour. Either large partitions are being copied, or it waits for a node that `kv cluster status` names."
 
       - alert: DunlinDamage
         expr: increase(dunlin_replicas_discarded_total[1h]) > 0 or increase(dunlin_scrub_different_total[1h]) > 0
         annotations:
-          summary: "{{ $labels.instance }} has found damaged data, and repaired it from other replicas. Check its disk."
+          summary: "{{ $labels.instance }} has found corrupt data, and repaired it from other replicas. Check its disk."
 
       - alert: DunlinDiskFull
         expr: dunlin_disk_free_bytes < 1e9

@@ -89,22 +89,20 @@ void declare(CLI::App& app, Flags& flags) {
       "listen for clients in this network namespace (a path such as /proc/1/ns/net; needs root)");
   app.add_flag("--list-nodes", flags.list_nodes,
                "print the configured nodes, one a line (id, client address, peer address, zone or "
-               "-), and end");
+               "-), and exit");
   app.add_flag("--settings", flags.settings,
-               "print a configuration file that shows every setting, and end");
+               "print a configuration file that shows every setting, and exit");
   app.add_flag("--check-health", flags.check_health,
-               "ask the node that runs with these settings whether it serves clients, and end: 0 "
+               "ask the node that runs with these settings whether it serves clients, and exit: 0 "
                "yes, 1 no");
   app.set_version_flag("--version", kv::version_line("kvnode"),
-                       "print the version and the commit, and end");
+                       "print the version and the commit, and exit");
   app.footer(
-      "Stops in order on SIGTERM and SIGINT: takes no more requests, finishes those under way, "
-      "syncs. While it is still starting, it ends at once.\n\n"
-      "SIGHUP opens the file of --log-file again, for log rotation, and reads the section [tls] "
-      "and its files again.\n\n"
-      "Exit codes: 0 stopped in order, 1 could not start or stop (the last line of the log says "
-      "why), 2 "
-      "usage or configuration.");
+      "SIGTERM and SIGINT start a graceful shutdown: the node accepts no more requests, finishes "
+      "those in progress, and syncs. While it is still starting, it exits at once.\n\nSIGHUP opens "
+      "the file of --log-file again, for log rotation, and reads the section [tls] and its files "
+      "again.\n\nExit codes: 0 graceful shutdown, 1 could not start or stop (the last line of the "
+      "log says why), 2 usage or configuration.");
 }
 
 // Each flag can come from the environment, too. Returns the names of these variables.
@@ -285,7 +283,8 @@ class Signals {
       if (error) return;
       const absl::Status reopened = kv::log::reopen();
       if (!reopened.ok())
-        kv::log::error(std::string(reopened.message()) + "; it goes on in the file of before");
+        kv::log::error(std::string(reopened.message()) +
+                       "; logging continues in the previous file");
       reload_.ask();
       await_hangup();
     });

@@ -327,16 +327,17 @@ void Server::Impl::admit_to_page(const tls::Origin& origin, const std::string& a
             : absl::OkStatus());
   // A password may be meant for a proxy on the way.
   if (guard->is_ready() && !guard->is_login_required()) return done(absl::OkStatus());
-  guard->admit(origin, authorization, {auth::Need::Kind::kAnyUser},
-               [done, is_private = guard->check_private(origin).ok()](const auth::Caller&,
-                                                                      const v1::Failure& failure) {
-                 const absl::Status verdict(static_cast<absl::StatusCode>(failure.code()),
-                                            failure.message());
-                 // Or a browser would ask for the password, and send it for all to read.
-                 done(is_private || !absl::IsUnauthenticated(verdict)
-                          ? verdict
-                          : absl::PermissionDeniedError("This page needs a login: use https://"));
-               });
+  guard->admit(
+      origin, authorization, {auth::Need::Kind::kAnyUser},
+      [done, is_private = guard->check_private(origin).ok()](const auth::Caller&,
+                                                             const v1::Failure& failure) {
+        const absl::Status verdict(static_cast<absl::StatusCode>(failure.code()),
+                                   failure.message());
+        // Or a browser would ask for the password, and send it for all to read.
+        done(is_private || !absl::IsUnauthenticated(verdict)
+                 ? verdict
+                 : absl::PermissionDeniedError("This page requires authentication: use https://"));
+      });
 }
 
 absl::Status Server::Impl::open_storage() {
@@ -483,7 +484,7 @@ absl::Status Server::Impl::leave_damaged(const absl::Status& damage) {
     return absl::DataLossError(
         absl::StrCat(what, ". It could not be put aside: ", std::string(kept.status().message())));
   log::error(absl::StrCat("DAMAGE: ", what, ". It has been moved to ", *kept,
-                          " as it is. The node starts empty and takes everything from a whole "
+                          " as it is. The node starts empty and takes everything from an in-sync "
                           "replica. Once `kv converged` succeeds, remove what was moved"));
   return absl::OkStatus();
 }
@@ -664,7 +665,7 @@ void Server::Impl::take_topology(const std::string& document) {
   tell_readiness();
   const std::string version = absl::StrCat("version ", next->version(), " of the cluster");
   if (was_member && !next->is_member(self))
-    log::warn(absl::StrCat(options.node, " is no member any more, by ", version,
+    log::warn(absl::StrCat(options.node, " is no longer a member, by ", version,
                            ": it serves nothing and can be stopped"));
   if (!was_member && next->is_member(self))
     log::info(absl::StrCat(options.node, " is a member, by ", version));
@@ -781,7 +782,7 @@ void Server::Impl::receive(NodeIndex from, std::string_view bytes) {
   if (!message.ok()) {
     refused_messages.met(ring().node_id(from),
                          absl::StrCat("messages of ", ring().node_id(from),
-                                      " are refused: ", std::string(message.status().message())));
+                                      " are rejected: ", std::string(message.status().message())));
     return;
   }
   if (message->partition.value >= ring().all_partitions()) return;

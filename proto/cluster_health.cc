@@ -72,7 +72,7 @@ class Report {
     });
     const Names full = names_of(has_full_disk);
     add_silent(silent);
-    if (!unfit.empty()) warn(listed(unfit) + are(unfit) + " being filled from other nodes");
+    if (!unfit.empty()) warn(listed(unfit) + are(unfit) + " rebuilding from other nodes");
     if (!full.empty()) warn("disk of " + listed(full) + " is full");
     add_effects(silent.size() + unfit.size(), full.size(), !unfit.empty());
     if (const std::string votes = advice_on_votes(cluster_); !votes.empty()) warn(votes);

@@ -67,8 +67,8 @@ TEST(ClusterHealth, DamagedReplicasAreNoCopies) {
   ClusterFacts cluster = cluster_of(3);
   cluster.nodes[0].replicas_damaged = 2;
   const std::string sentence =
-      "n1 is being filled from other nodes; every key still has at least 2 copies; reads and "
-      "writes at ALL fail for some keys";
+      "n1 is rebuilding from other nodes; every key still has at least 2 copies; reads and writes "
+      "at ALL fail for some keys";
   expect(cluster, Severity::kWarning, sentence);
   cluster.nodes[0].replicas_damaged = 0;
   cluster.nodes[0].replicas_filling = 2;

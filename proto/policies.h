@@ -67,7 +67,7 @@ inline constexpr auto kPolicies = std::to_array<PolicyEntry>({
      .any_order = true},
     {.kind = PolicyKind::kFww,
      .name = "fww",
-     .help = "the first write wins; a put is refused (8) if there is a value",
+     .help = "the first write wins; a put is rejected (8) if there is a value",
      .why = "the earliest of the writes that none supersedes",
      .first_wins = true,
      .values_expire = true,
@@ -122,7 +122,7 @@ inline constexpr auto kPolicies = std::to_array<PolicyEntry>({
     {.kind = PolicyKind::kStrict,
      .name = "strict",
      .help = "a majority decides each key: locks, compare-and-set, and numbers\n"
-             "that never repeat. Without a majority it refuses; see kv lock --help",
+             "that never repeat. Without a majority it fails; see kv lock --help",
      .why = "the proposal with the latest ballot; a get has a majority confirm it",
      .is_ordered = true,
      .values_expire = true},

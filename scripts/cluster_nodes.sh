@@ -12,7 +12,7 @@ read_nodes() {
   local id client peer zone
   nodes=()
   while IFS=$'\t' read -r id client peer zone; do
-    [[ $id =~ ^[A-Za-z0-9][A-Za-z0-9._-]*$ ]] || die "node id '$id' in $dir/nodes.tsv cannot be a folder's name"
+    [[ $id =~ ^[A-Za-z0-9][A-Za-z0-9._-]*$ ]] || die "node id '$id' in $dir/nodes.tsv cannot be a directory's name"
     nodes+=("$id")
     client_address[$id]=$client
     peer_address[$id]=$peer
@@ -217,14 +217,14 @@ pause_node() {
   is_running "$1" || die "$1 is not running"
   signal "$1" STOP
   wait_until 5 has_state "$1" paused || die "$1 did not freeze within 5 s"
-  say "$1 is frozen; scripts/cluster resume $1 lets it go on."
+  say "$1 is frozen; scripts/cluster resume $1 lets it continue."
 }
 
 resume_node() {
   is_running "$1" || die "$1 is not running"
   signal "$1" CONT
-  wait_until 5 has_state "$1" running || die "$1 did not go on within 5 s"
-  say "$1 goes on."
+  wait_until 5 has_state "$1" running || die "$1 did not continue within 5 s"
+  say "$1 continues."
 }
 
 wipe_nodes() {

@@ -16,8 +16,8 @@ namespace kv::cli {
 namespace {
 
 constexpr const char* kFooter = R"help(
-Flags may stand before or after the command. Arguments after "--" are taken as
-they are. In scripts, write "--" before keys and values that may be anything:
+Flags may come before or after the command. Arguments after "--" are taken
+literally. In scripts, write "--" before keys and values that may be anything:
   kv put -- "$key" "$value"
 
 Flags that are not given are taken from the environment: KV_ENDPOINTS,
@@ -35,10 +35,10 @@ Exit codes
   1  not found
   2  usage or bad input
   3  no node could be reached; nothing was applied
-  4  not allowed: the login is missing or wrong, or the user lacks the right
-  5  refused: a write that was certainly not applied (too few replicas, a clock
-     that is off, overload); or a read that too few replicas answered, or for
-     which no replica has what its --session has seen
+  4  not allowed: authentication failed, or the user lacks a permission
+  5  rejected: a write that was certainly not applied (too few replicas, clock
+     skew, overload); or a read that too few replicas answered, or for which no
+     replica has what its --session has seen
   6  outcome unknown: the write may have been stored; its dot is printed if it
      is known
   7  several siblings where one value was asked for
@@ -56,8 +56,8 @@ Examples
   kv scan --prefix user: -o json         list keys and values
   kv import users.jsonl --level quorum   load many records
   kv export --all > backup.jsonl         save everything
-  kv bench put                           measure the cluster
-  kv shell                               one command after another
+  kv bench put                           benchmark the cluster
+  kv shell                               an interactive shell
   kv --endpoints 10.0.0.1:7101,10.0.0.2:7101 status
   source <(kv completion bash)           complete with the Tab key
 )help";
@@ -74,7 +74,7 @@ std::string hide(std::string argument, bool is_after_dashes) {
 }  // namespace
 
 CommandLine::CommandLine()
-    : app_("The command line of Dunlin, a leaderless replicated key-value store.", "kv"),
+    : app_("The command line of Dunlin, a replicated key-value store.", "kv"),
       global_(app_, options_) {
   app_.formatter(std::make_shared<HelpFormat>());
   app_.set_version_flag("--version", version_line("kv"),
@@ -99,10 +99,10 @@ void CommandLine::declare_global_flags() {
   endpoints_given_.environment("KV_ENDPOINTS");
   global_.text("--bucket", "BUCKET", options_.bucket, "Bucket of the keys [default]")
       .environment("KV_BUCKET");
-  level_ =
-      global_.choice("--level", options_.level, levels, "How many replicas must answer [quorum]");
+  level_ = global_.choice("--level", options_.level, levels,
+                          "Consistency level: how many replicas must answer [quorum]");
   level_.environment("KV_LEVEL");
-  global_.duration("--timeout", options_.timeout, "Time for each request, at most 60s [2s]")
+  global_.duration("--timeout", options_.timeout, "Timeout of each request, at most 60s [2s]")
       .environment("KV_TIMEOUT");
   global_.choice("-o,--output", options_.output, outputs, "Output format [raw]")
       .environment("KV_OUTPUT");
@@ -111,20 +111,23 @@ void CommandLine::declare_global_flags() {
 void CommandLine::declare_credentials() {
   client::Credentials& given = options_.credentials;
   global_
-      .text("--tls-authority", "FILE", given.authority_file,
-            "Use TLS, and trust the nodes that it has signed")
+      .text("--tls-ca,--tls-authority", "FILE", given.authority_file,
+            "Use TLS, and trust the nodes that this CA has signed")
       .environment("KV_TLS_AUTHORITY");
-  global_.text("--tls-certificate", "FILE", given.certificate_file, "Log in with this certificate")
+  global_
+      .text("--tls-certificate", "FILE", given.certificate_file,
+            "Authenticate with this certificate")
       .environment("KV_TLS_CERTIFICATE");
   global_.text("--tls-key", "FILE", given.key_file, "The key of that certificate")
       .environment("KV_TLS_KEY");
-  global_.text("--user", "NAME", given.user, "Log in with a password").environment("KV_USER");
+  global_.text("--user", "NAME", given.user, "Authenticate with a password").environment("KV_USER");
   global_
       .text("--password-file", "FILE", options_.password_file,
             "Its first line is that password [KV_PASSWORD, or ask]")
       .environment("KV_PASSWORD_FILE");
   global_
-      .on("--plain-password", given.plain_password, "Send passwords to other machines without TLS")
+      .on("--plaintext-password,--plain-password", given.plain_password,
+          "Send passwords to other machines without TLS")
       .environment("KV_PLAIN_PASSWORD");
 }
 

@@ -47,8 +47,8 @@ bool is_address_flag(absl::string_view word) {
 // The arguments that no command or flag has taken.
 std::string unexpected(const CommandLine& line, const std::vector<std::string>& words) {
   if (words.front().substr(0, words.front().find('=')) == "--password")
-    return "a password is no argument, since others can read those: --password-file FILE, or "
-           "KV_PASSWORD";
+    return "a password cannot be an argument, since others can read those: --password-file FILE, "
+           "or KV_PASSWORD";
   std::string text = absl::StrCat("unexpected: ", absl::StrJoin(words, " "));
   for (const std::string& word : words) {
     if (!absl::StartsWith(word, "--") || is_address_flag(word)) continue;
@@ -65,7 +65,7 @@ std::string unexpected(const CommandLine& line, const std::vector<std::string>& 
                         "; your shell takes no comments here. In zsh, setopt "
                         "interactive_comments changes that");
   if (command == "lock")
-    return absl::StrCat(text, "; the command stands after --: kv lock NAME -- COMMAND");
+    return absl::StrCat(text, "; the command comes after --: kv lock NAME -- COMMAND");
   if (is_address_flag(words.front()))
     return absl::StrCat(text, "; --endpoints HOST:PORT says which node to ask");
   if (absl::StartsWith(words.front(), "-"))
@@ -75,7 +75,7 @@ std::string unexpected(const CommandLine& line, const std::vector<std::string>& 
     return absl::StrCat(text, "; do you mean --prefix '",
                         words.front().substr(0, words.front().find('*')), "'?");
   if (!put.empty())
-    return absl::StrCat(text, "; a value with spaces stands in quotes: \"", put, " ",
+    return absl::StrCat(text, "; a value with spaces needs quotes: \"", put, " ",
                         absl::StrJoin(words, " "), "\"");
   return text;
 }

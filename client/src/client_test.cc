@@ -182,7 +182,7 @@ TEST(Client, SendsNoTextThatTheNodeCannotRead) {
             absl::StatusCode::kInvalidArgument);
   const auto made =
       client->create_bucket({.name = "b", .policy = "custom", .merge = "-- " + latin1});
-  EXPECT_NE(made.failure().message.find("merge function is no UTF-8 text"), std::string::npos);
+  EXPECT_NE(made.failure().message.find("merge function is not UTF-8 text"), std::string::npos);
   EXPECT_EQ(node.calls(), 0);
 }
 

@@ -34,7 +34,7 @@ absl::Status check_text(absl::string_view name, absl::string_view text) {
     const std::size_t length = character_at(left);
     if (length == 0)
       return absl::InvalidArgumentError(
-          absl::StrCat(name, " is no UTF-8 text: line ", line, " has the byte 0x",
+          absl::StrCat(name, " is not UTF-8 text: line ", line, " has the byte 0x",
                        absl::Hex(static_cast<unsigned char>(left.front())), "; write it in UTF-8"));
     line += left.front() == '\n' ? 1 : 0;
     left.remove_prefix(length);

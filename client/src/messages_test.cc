@@ -34,7 +34,7 @@ TEST(Limits, OfTimeouts) {
 TEST(Limits, OfText) {
   EXPECT_TRUE(check_text("merge function", "-- caf\xc3\xa9 \xe2\x82\xac \xf0\x9f\x90\xa6\n").ok());
   EXPECT_EQ(check_text("merge function", "x = 1\n-- caf\xe9\n").message(),
-            "merge function is no UTF-8 text: line 2 has the byte 0xe9; write it in UTF-8");
+            "merge function is not UTF-8 text: line 2 has the byte 0xe9; write it in UTF-8");
   for (const char* text : {"\xc0\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe2\x82", "\xff"})
     EXPECT_FALSE(check_text("bucket name", text).ok());
 }

@@ -170,7 +170,7 @@ absl::Status check_address(const std::string& text) {
     return malformed("has an IPv6 address without brackets");
   }
   if (host.find_first_of(" \t\r\n,/") != absl::string_view::npos)
-    return malformed("has a host that is no name or address");
+    return malformed("has a host that is not a name or an address");
   const absl::string_view digits = absl::string_view(text).substr(colon + 1);
   int port = 0;
   const bool is_number = digits.find_first_not_of("0123456789") == absl::string_view::npos;

@@ -4,6 +4,9 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include <cctype>
+#include <sstream>
+
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "kv/codec.h"
 
@@ -409,6 +412,41 @@ TEST_F(Commands, BenchTidiesUpAfterCtrlC) {
   ASSERT_TRUE(result.has_value());
   EXPECT_EQ(result->code, 128 + SIGINT) << *result;
   expect_no_bench_records(cluster());
+}
+
+// In lower case, with one space before and after each word.
+std::string words_of(const std::string& text) {
+  std::string all = " ";
+  std::istringstream words(text);
+  for (std::string word; words >> word;) all += word + " ";
+  for (char& c : all) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return all;
+}
+
+// docs/design/glossary.md has the terms. Names of flags and JSON fields may have the other words.
+TEST(Help, UsesTheStandardTerms) {
+  std::vector<std::vector<std::string>> helps = {
+      {kv_binary(), "--help"}, {kvnode_binary(), "--help"}, {kvnode_binary(), "--settings"}};
+  const std::string list = run({.argv = helps.front()}).out;
+  std::istringstream lines(list.substr(list.find("Subcommands:\n")));
+  for (std::string line; std::getline(lines, line) && !line.empty();)
+    if (line.starts_with("  "))
+      helps.push_back({kv_binary(), "help", line.substr(2, line.find(' ', 2) - 2)});
+  ASSERT_GT(helps.size(), 20U);
+  for (const std::vector<std::string>& help : helps) {
+    const Result result = run({.argv = help});
+    ASSERT_EQ(result.code, 0) << result;
+    const std::string words = words_of(result.out);
+    for (const char* retired :
+         {" refus",     " log in",           " logs in",        " logged in",
+          " a login",   " damage",           " the authority",  " rights ",
+          " folder",    " carried out",      " owe ",           " owes",
+          " owed ",     " upkeep",           " began empty",    " time to live",
+          "s a second", " network is split", " stops in order", " anew",
+          " for good",  " in vain",          " whoever",        " likewise",
+          " but for "})
+      EXPECT_EQ(words.find(retired), std::string::npos) << help.back() << " says:" << retired;
+  }
 }
 
 }  // namespace

@@ -45,8 +45,8 @@ TEST(ExitCodes, OutcomeUnknownNamesTheDotAndTheWriteMaySpread) {
   const Result put = cluster.at("n1")({"put", "text", "v1", "--timeout", "1s"});
   EXPECT_EQ(put.code, 6) << put;
   EXPECT_THAT(put.err,
-              MatchesRegex("kv: outcome unknown: written, but only 1 of the 2 replicas that "
-                           "QUORUM needs confirmed it in time; it may spread\n"
+              MatchesRegex("kv: outcome unknown: written, but only 1 of the 2 replicas that QUORUM "
+                           "needs confirmed it in time; it may still take effect\n"
                            "dot [0-9a-f]{16}:[0-9]+\n"));
   const Result json = cluster.at("n1")({"put", "json", "v2", "--timeout", "1s", "-o", "json"});
   EXPECT_EQ(json.code, 6) << json;
@@ -115,7 +115,7 @@ TEST(ExitCodes, AnOverloadedNodeRefusesAndSaysTheLimit) {
   }
   const Result refused = cluster.at("n1")({"put", "refused", "v", "--timeout", "1s"});
   EXPECT_EQ(refused.code, 5) << refused;
-  EXPECT_THAT(refused.err, AllOf(HasSubstr("5 writes are under way at n1, the limit"),
+  EXPECT_THAT(refused.err, AllOf(HasSubstr("5 writes are in progress at n1, the limit"),
                                  HasSubstr("not applied")));
   EXPECT_EQ(cluster.at("n1").get("refused", "one"), "<absent>");
   cluster.resume("n2");

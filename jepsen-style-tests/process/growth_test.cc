@@ -344,7 +344,7 @@ TEST(Growth, EmptyReplicasAnswerForNothing) {
       const Result read =
           cluster.at("n2")({"get", "key", "--level", level}, "", {{"KV_TIMEOUT", "2s"}});
       EXPECT_EQ(read.code, 5) << level << ": " << read;
-      return read.err.find("began empty") != std::string::npos;
+      return read.err.find("is bootstrapping") != std::string::npos;
     })) << level;
   }
   const Result put =

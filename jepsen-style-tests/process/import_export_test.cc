@@ -178,7 +178,7 @@ TEST(Backup, EveryPolicyComesBackWithItsTimesToLive) {
   const DirectCluster to({.nodes = 1, .name = "to", .with_redis = true});
   const Result imported = to.kv()({"import", "-"}, backup.out);
   EXPECT_EQ(imported.code, 0) << imported;
-  EXPECT_THAT(imported.err, HasSubstr(" 0 refused"));
+  EXPECT_THAT(imported.err, HasSubstr(" 0 rejected"));
   EXPECT_EQ(in_order(to.kv()({"export", "--all"}).out), in_order(backup.out));
   EXPECT_EQ(to.kv()({"--bucket", "strict", "incr", "order"}).out, "42\n");
   EXPECT_EQ(to.kv()({"--bucket", "counter", "get", "home"}).out, "42");
@@ -399,9 +399,9 @@ TEST_F(Import, RefusedLinesOfTsvAreNamedAndTheOthersStored) {
       "a1\tfine\nno tab here\na3\tfine\n\tno key\n" + std::string(4097, 'k') + "\tlong\na6\tfine\n";
   const Result result = kv()({"import", "-", "--format", "tsv", "--no-header"}, lines);
   EXPECT_EQ(result.code, 2) << result;
-  EXPECT_THAT(result.err, AllOf(HasSubstr("line 2: refused"), HasSubstr("line 4: refused"),
-                                HasSubstr("line 5: refused"), HasSubstr("4097"),
-                                HasSubstr("imported 3 records"), HasSubstr("3 refused"),
+  EXPECT_THAT(result.err, AllOf(HasSubstr("line 2: rejected"), HasSubstr("line 4: rejected"),
+                                HasSubstr("line 5: rejected"), HasSubstr("4097"),
+                                HasSubstr("imported 3 records"), HasSubstr("3 rejected"),
                                 Not(HasSubstr("line 1:")), Not(HasSubstr("line 6:"))));
   for (const std::string key : {"a1", "a3", "a6"}) EXPECT_EQ(kv().get(key), "fine");
 }

@@ -117,7 +117,7 @@ TEST(Jepsen, AFailedSyncEndsANodeWhichComesBack) {
   EXPECT_EQ(good.code, 0) << good;
   const std::string logs =
       read_file(folder + "/n1/log") + read_file(folder + "/n2/log") + read_file(folder + "/n3/log");
-  EXPECT_THAT(logs, HasSubstr("cannot go on: INTERNAL"));
+  EXPECT_THAT(logs, HasSubstr("cannot continue: INTERNAL"));
   EXPECT_THAT(logs, HasSubstr("Input/output error"));
 }
 

@@ -34,7 +34,7 @@ const std::vector<Planted> kPlanted = {
     {"NotAppliedAtDeadline", "e2e_exit_codes_test", kUnknown, "exit code 5"},
     {"DeadlineForgotten", "e2e_exit_codes_test", kUnknown, "confirmed it in time"},
     {"PendingUnbounded", "e2e_exit_codes_test", "ExitCodes.AnOverloadedNodeRefusesAndSaysTheLimit",
-     "writes are under way"},
+     "writes are in progress"},
     {"TokenOfAnyKey", "e2e_commands_test", "Commands.AWrongTokenIsRefusedAndChangesNothing",
      "another bucket or key"},
     {"ReadMangled", "e2e_start_test", "Shapes.OneNodeServesEveryLevel", "\"v\""},

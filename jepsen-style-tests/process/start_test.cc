@@ -241,7 +241,7 @@ TEST(OpenFiles, IdleClientsTakeNoneFromTheStorageAndOthersAreServedAfterThem) {
   {
     const IdleClients idle(cluster.node("n1").client, 400);
     EXPECT_TRUE(eventually(
-        [&] { return cluster.log("n1").find("new clients are refused") != std::string::npos; }));
+        [&] { return cluster.log("n1").find("new clients are rejected") != std::string::npos; }));
   }
   EXPECT_TRUE(eventually([&] { return cluster.kv()({"put", "k", "v"}).code == 0; }));
   {

@@ -41,7 +41,7 @@ absl::StatusOr<std::string_view> unseal(std::string_view bytes) {
     stored |= std::uint32_t{static_cast<unsigned char>(bytes[static_cast<std::size_t>(1 + i)])}
               << (8 * i);
   const std::string_view body = bytes.substr(kSealBytes);
-  if (stored != checksum(body)) return absl::DataLossError("checksum does not match: damaged");
+  if (stored != checksum(body)) return absl::DataLossError("checksum does not match: corrupt");
   return body;
 }
 

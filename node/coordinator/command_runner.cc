@@ -134,7 +134,7 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
   if (auto instead = intercepted(args); instead.has_value()) return instead;
   // Or it would be stored as a key of a whole database is, and found as another one.
   if (!database.is_whole && args.at(1).starts_with(storage::kWhole))
-    return RedisReply::error("ERR a key of a spread database cannot begin with {\\x01}");
+    return RedisReply::error("ERR a key of a sharded database cannot begin with {\\x01}");
   if (!shortage_.empty() && !redis::only_reads(redis::use_of(*command, args)) &&
       !makes_room(args.front()))
     return failed(RedisFailure::kNoRoom,
@@ -179,7 +179,7 @@ std::optional<RedisReply> CommandRunner::go_on(Step& step, Partition partition,
   const absl::Status applied = key.go_on(std::move(progress.rest), replica, step.tx, hlc_, deltas_);
   if (!applied.ok())
     return failed(RedisFailure::kUnknown,
-                  absl::StrCat("PARTIAL a part of the command was carried out, and no more: ",
+                  absl::StrCat("PARTIAL a part of the command was executed, and no more: ",
                                not_applied(step, applied).text));
   progress.rest = key.take_rest();
   if (progress.has_begun()) return std::nullopt;

@@ -22,7 +22,7 @@ constexpr char kReadClock[] = "read clock";
 // Whether the home has the command's `after` on its disk, and how many other replicas have.
 constexpr char kCountOnDisk[] = "count on disk";
 
-constexpr char kTooMany[] = "too many commands are under way at this node";
+constexpr char kTooMany[] = "too many commands are in progress at this node";
 
 // What nodes send each other has 32 MiB at most.
 constexpr std::size_t kMaxSentBytes = 24 << 20;

@@ -109,10 +109,9 @@ bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
   if (task.progress.has_begun()) {
     const auto here = replicas_.find(command.partition);
     if (here == replicas_.end() || !here->second.is_fit()) {
-      answer(
-          step, task,
-          failed(RedisFailure::kUnknown,
-                 "PARTIAL a part of the command was carried out, and then the key left this node"));
+      answer(step, task,
+             failed(RedisFailure::kUnknown,
+                    "PARTIAL a part of the command was executed, and then the key left this node"));
       return true;
     }
   } else {
@@ -294,14 +293,13 @@ void Commands::tell_longer(Step& step, Task& task) {
   task.has_told = true;
   send(step, *task.from, task.command.partition,
        {task.command.id,
-        failed(RedisFailure::kLonger, "TIMEOUT the command takes longer, and may be carried out")});
+        failed(RedisFailure::kLonger, "TIMEOUT the command takes longer, and may be executed")});
 }
 
 RedisReply Commands::too_late(const Late& late, Wait wait) const {
   const std::string& self = neighbours_.ring.node_id(neighbours_.self);
   if (late.task.progress.has_begun())
-    return failed(RedisFailure::kUnknown,
-                  "TIMEOUT the command takes longer, and will be carried out");
+    return failed(RedisFailure::kUnknown, "TIMEOUT the command takes longer, and will be executed");
   if (wait == Wait::kNo)
     return unavailable(absl::StrCat("the key is large, and ", self, " has not read it in time"));
   if (wait == Wait::kForHome)
@@ -322,7 +320,7 @@ RedisReply Commands::too_late(const Late& late, Wait wait) const {
 RedisReply Commands::refuse(const Step& step, const Task& task) const {
   const ClientCommand& command = task.command;
   if (command.deadline <= step.now.mono && task.writes && !task.is_tried)
-    return unavailable("the command's time was over before it could begin");
+    return unavailable("the command's deadline passed before it could begin");
   if (task.writes && is_abandoned(command, step.now.mono)) return abandoned();
   if (neighbours_.reaches_enough(command.level, command.partition)) return {};
   return failed(RedisFailure::kTooFew,
@@ -583,9 +581,9 @@ void Commands::expire(Step& step) {
     Unconfirmed ended = std::move(unconfirmed_.extract(number).mapped());
     answer(step, ended.task,
            failed(RedisFailure::kUnknown,
-                  absl::StrCat("TIMEOUT the command was carried out, but fewer replicas than ",
+                  absl::StrCat("TIMEOUT the command was executed, but fewer replicas than ",
                                to_string(ended.task.command.level),
-                               " needs confirmed it in time; it may spread")));
+                               " needs confirmed it in time; it may still take effect")));
   }
   std::erase_if(leaving_, [&](const ClientCommand& leave) {
     const bool is_done = has_handed_over();

@@ -71,7 +71,7 @@ ClientGet query_before(const ClientCommand& command) {
 
 RedisReply too_few_know(const ClientReadReply& reply) {
   return failed(RedisFailure::kTooFew,
-                absl::StrCat("NOREPLICAS ", reply.message, "; the command was not carried out"));
+                absl::StrCat("NOREPLICAS ", reply.message, "; the command was not executed"));
 }
 
 // ---- Who can ----------------------------------------------------------------------------------------------------------
@@ -133,7 +133,7 @@ void Commands::look_whether_awake(Step& step) {
   const Instant woke_at = peer_requests_.woke_at(step.now.mono);
   if (std::exchange(woke_at_, woke_at) == woke_at) return;
   homes_.ask_again(step);
-  reject_late(step, {}, "the node stood still");
+  reject_late(step, {}, "the node stalled");
   heard_at_.clear();
   for (auto& [request, forwarded] : forwarded_) forwarded.sent_at = step.now.mono;
 }
@@ -269,11 +269,11 @@ void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t fo
   if (is_abandoned(command, step.now.mono)) return answer(step, task, abandoned());
   if (command.deadline <= step.now.mono)
     return answer(step, task,
-                  unavailable("the command's time was over before it could be sent on"));
+                  unavailable("the command's deadline passed before it could be sent on"));
   if (bytes_of(command.args) > kMaxSentBytes) {
-    const std::string why = absl::StrCat("ERR the command has more than ", kMaxSentBytes >> 20,
-                                         " MiB, and another node has to carry it out: send it in "
-                                         "parts; nothing was changed");
+    const std::string why = absl::StrCat(
+        "ERR the command has more than ", kMaxSentBytes >> 20,
+        " MiB, and another node has to execute it: send it in parts; nothing was changed");
     return answer(step, task, failed(in_pieces_or(command, RedisFailure::kAnswer), why));
   }
   KV_MARK(kCommandForwarded);
@@ -346,7 +346,7 @@ void Commands::on_request(Step& step, NodeIndex from, Partition partition, Comma
   task.follows = request.follows;
   task.is_passed_on = request.is_passed_on;
   if (task.writes && peer_requests_.is_from_before(step.now, request.timeout_ms, request.until))
-    return answer(step, task, unavailable("the node stood still"));
+    return answer(step, task, unavailable("the node stalled"));
   peer_commands_.open(from, request.request);
   take(step, std::move(task));
 }
@@ -439,11 +439,11 @@ void Commands::lose(Step& step, Iterator it, const std::string& why) {
   Task task = end(it).task;
   if (!task.writes && task.from.has_value()) return answer(step, task, unavailable(why));
   if (!task.writes && step.now.mono < task.command.deadline) return lanes_.wait(std::move(task));
-  answer(step, task,
-         failed(RedisFailure::kLost,
-                absl::StrCat(
-                    "TIMEOUT ", why,
-                    task.writes ? "; the command may have been carried out" : "; try again")));
+  answer(
+      step, task,
+      failed(RedisFailure::kLost,
+             absl::StrCat("TIMEOUT ", why,
+                          task.writes ? "; the command may have been executed" : "; try again")));
 }
 
 void Commands::look_at_forwarded(Step& step) {

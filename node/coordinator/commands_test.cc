@@ -174,11 +174,11 @@ TEST_F(CommandsTest, AWriteWhoseNodeIsLostMayHaveBeenMadeAndAReadIsAskedAnew) {
   const std::string key = key_decided_by(0);
   start({"SET", key, "v", "NX"});
   EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }),
-            "TIMEOUT the connection to n1 broke; the command may have been carried out");
+            "TIMEOUT the connection to n1 broke; the command may have been executed");
   start({"INCR", key});
   now_.mono = after_ms(now_.mono, 100);
   EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }),
-            "TIMEOUT n1 did not answer in time; the command may have been carried out");
+            "TIMEOUT n1 did not answer in time; the command may have been executed");
   EXPECT_EQ(commands_.pending(), 0U);
   start({redis::kDigest, key});  // what WATCH sends
   neighbours_.up[0] = false;
@@ -286,10 +286,9 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
             "OK");
   with_step(start_queried);
   now_.mono = after_ms(now_.mono, 100);
-  EXPECT_EQ(
-      with_step([&](Step& step) { commands_.expire(step); }),
-      "TIMEOUT the command was carried out, but fewer replicas than QUORUM needs confirmed it "
-      "in time; it may spread");
+  EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }),
+            "TIMEOUT the command was executed, but fewer replicas than QUORUM needs confirmed it "
+            "in time; it may still take effect");
 }
 
 TEST_F(CommandsTest, ARepeatedMessageIsCarriedOutOnce) {
@@ -380,7 +379,7 @@ TEST_F(CommandsTest, AWriteWaitsForItsHomeAndIsNotMadeElsewhereOnceItWasSent) {
   EXPECT_EQ(turns(20'000), std::vector<std::string>{});
   neighbours_.up[0] = false;
   EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }),
-            "TIMEOUT the connection to n1 broke; the command may have been carried out");
+            "TIMEOUT the connection to n1 broke; the command may have been executed");
   EXPECT_EQ(commands_.pending(), 0U);
   EXPECT_TRUE(left_.pushes.empty());
 }
@@ -431,9 +430,8 @@ TEST_F(CommandsTest, NothingIsLostWhileALargeKeyGetsAnotherName) {
 TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
   EXPECT_EQ(start(many_members("large")), "");
   now_.mono = after_ms(now_.mono, 20'000);
-  EXPECT_EQ(
-      turns(30),
-      (std::vector<std::string>{"TIMEOUT the command takes longer, and will be carried out"}));
+  EXPECT_EQ(turns(30),
+            (std::vector<std::string>{"TIMEOUT the command takes longer, and will be executed"}));
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(turns(10), std::vector<std::string>{"40"});
 

@@ -161,7 +161,7 @@ void Reads::begin(Step& step, Pending pending) {
   if (is_full)
     return fail(
         step, it, absl::StatusCode::kResourceExhausted,
-        absl::StrCat(max_pending_, " reads are under way at ",
+        absl::StrCat(max_pending_, " reads are in progress at ",
                      neighbours_.ring.node_id(neighbours_.self), ", the limit; try again later"));
   if (it->second.candidates.size() < wanted &&
       (neighbours_.count_reachable(it->second.partition) < wanted ||
@@ -171,8 +171,7 @@ void Reads::begin(Step& step, Pending pending) {
         neighbours_.count_reachable(it->second.partition) < wanted
             ? neighbours_.too_few(it->second.partition, it->second.level)
             : absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
-                           " was found damaged and is not served from, and too few others are "
-                           "left for ",
+                           " is corrupt and serves no requests, and too few others are left for ",
                            to_string(it->second.level)));
   if (KV_PLANTED(kSessionAtReplicasOnly) && it->second.session.has_value() &&
       !replicas_.contains(it->second.partition))

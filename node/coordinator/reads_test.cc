@@ -212,7 +212,7 @@ TEST_F(ReadsAtAReplica, TooManyUnderWayIsRefused) {
   const auto refused = answer(get(Level::kOne));
   EXPECT_EQ(refused->code, absl::StatusCode::kResourceExhausted);
   EXPECT_EQ(refused->message,
-            "3 reads are under way at " + node.id(0) + ", the limit; try again later");
+            "3 reads are in progress at " + node.id(0) + ", the limit; try again later");
   EXPECT_EQ(reads.pending(), kMaxPending);
 }
 

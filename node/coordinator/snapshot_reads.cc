@@ -46,7 +46,7 @@ void SnapshotReads::begin(Step& step, Pending pending) {
   const auto it = pending_.emplace(next_request_++, std::move(pending)).first;
   if (pending_.size() > max_pending_)
     return fail(step, it, absl::StatusCode::kResourceExhausted,
-                "was not asked: too many reads are under way; try again later");
+                "was not asked: too many reads are in progress; try again later");
   ask(step, it);
 }
 

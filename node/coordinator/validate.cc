@@ -124,10 +124,10 @@ absl::Status check_value(std::string_view value) {
 absl::Status check_ttl(std::uint64_t ttl_ms, PolicyKind kind) {
   if (ttl_ms > static_cast<std::uint64_t>(kMaxTtlMs))
     return absl::InvalidArgumentError(
-        absl::StrCat("time to live of ", ttl_ms, " ms; the limit is ", kMaxTtlMs));
+        absl::StrCat("TTL of ", ttl_ms, " ms; the limit is ", kMaxTtlMs));
   if (ttl_ms > 0 && !policy(kind).values_expire())
     return absl::InvalidArgumentError(
-        absl::StrCat("a time to live in a bucket of policy ", std::string(policy(kind).name()),
+        absl::StrCat("a TTL in a bucket of policy ", std::string(policy(kind).name()),
                      ", where a write sums up others; ",
                      enumerated(policies_that(&PolicyEntry::values_expire)), " take one"));
   return absl::OkStatus();

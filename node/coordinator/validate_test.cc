@@ -90,7 +90,7 @@ TEST(Validate, TimesToLiveAreBoundedAndForThePoliciesThatTakeThem) {
   for (const PolicyKind kind : {PolicyKind::kLww, PolicyKind::kSiblings, PolicyKind::kFww})
     EXPECT_TRUE(check_ttl(kMaxTtlMs, kind).ok());
   EXPECT_EQ(refusal(check_ttl(kMaxTtlMs + 1, PolicyKind::kLww)),
-            "time to live of 3153600000001 ms; the limit is 3153600000000");
+            "TTL of 3153600000001 ms; the limit is 3153600000000");
   EXPECT_NE(refusal(check_ttl(1, PolicyKind::kMax)), "");
 }
 

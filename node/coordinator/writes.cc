@@ -104,8 +104,7 @@ bool Writes::is_damaged_here(Partition partition) const {
 void Writes::refuse_damaged(Step& step, const Asker& asker, Partition partition) {
   refuse(step, asker, partition, absl::StatusCode::kUnavailable,
          absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
-                      " was found damaged and is not served from, and too few others are "
-                      "reachable"));
+                      " is corrupt and serves no requests, and too few others are reachable"));
 }
 
 void Writes::refuse_skewed(Step& step, const Asker& asker, Partition partition,
@@ -132,7 +131,7 @@ bool Writes::has_room(Step& step, const Asker& asker, const ClientWrite& write) 
   if (pending() < max_pending_) return true;
   KV_MARK(kOverloaded);
   refuse(step, asker, write.partition, absl::StatusCode::kResourceExhausted,
-         absl::StrCat(max_pending_, " writes are under way at ",
+         absl::StrCat(max_pending_, " writes are in progress at ",
                       neighbours_.ring.node_id(neighbours_.self), ", the limit; try again later"));
   return false;
 }
@@ -158,7 +157,7 @@ bool Writes::is_over(Step& step, const Asker& asker, const ClientWrite& write) {
   const bool forwarded = std::holds_alternative<Forwarded>(asker);
   refuse(step, asker, write.partition,
          forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kDeadlineExceeded,
-         absl::StrCat("the request's time was over before ",
+         absl::StrCat("the request's deadline passed before ",
                       neighbours_.ring.node_id(neighbours_.self), " could write"));
   return true;
 }
@@ -275,7 +274,7 @@ void Writes::on_forward_request(Step& step, NodeIndex from, Partition partition,
   }
   if (peer_requests_.is_from_before(step.now, request.timeout_ms, request.until))
     return refuse(step, asker, partition, absl::StatusCode::kUnavailable,
-                  absl::StrCat(neighbours_.ring.node_id(neighbours_.self), " stood still"));
+                  absl::StrCat(neighbours_.ring.node_id(neighbours_.self), " stalled"));
   ClientWrite write{request.write, 0, partition,
                     end_of(step.now, request.timeout_ms, request.until), request.asked};
   if (!has_room(step, asker, write) || answer_known(step, asker, write)) return;
@@ -358,9 +357,10 @@ void Writes::on_peer_down(Step& step, NodeIndex peer) {
     const auto next = std::next(it);
     if (it->second.target == peer) KV_MARK(kForwardBroken);
     if (it->second.target == peer)
-      finish_forward(step, it,
-                     absl::StrCat("the connection to ", neighbours_.ring.node_id(peer),
-                                  ", to which the write was forwarded, broke; it may spread"));
+      finish_forward(
+          step, it,
+          absl::StrCat("the connection to ", neighbours_.ring.node_id(peer),
+                       ", to which the write was forwarded, broke; it may still take effect"));
     it = next;
   }
   for (auto it = inquiries_.begin(); it != inquiries_.end();) {
@@ -392,7 +392,7 @@ void Writes::expire(Step& step) {
         {outcome, absl::StatusCode::kDeadlineExceeded,
          absl::StrCat("written, but only ", pending.tally.count(), " of the ",
                       pending.tally.needed(), " replicas that ", to_string(pending.level),
-                      " needs confirmed it in time; it may spread"),
+                      " needs confirmed it in time; it may still take effect"),
          it->first.first, pending.hlc, neighbours_.ring.count_of(pending.partition, pending.tally)},
         is_final);
     deadlines_.erase(deadlines_.begin());
@@ -401,10 +401,10 @@ void Writes::expire(Step& step) {
   while (!forward_deadlines_.empty() && forward_deadlines_.begin()->first <= step.now.mono) {
     const auto it = forwards_.find(forward_deadlines_.begin()->second);
     KV_CHECK(it != forwards_.end(), "every deadline has its request");
-    finish_forward(
-        step, it,
-        absl::StrCat(neighbours_.ring.node_id(it->second.target),
-                     ", to which the write was forwarded, did not answer in time; it may spread"));
+    finish_forward(step, it,
+                   absl::StrCat(neighbours_.ring.node_id(it->second.target),
+                                ", to which the write was forwarded, did not answer in time; it "
+                                "may still take effect"));
   }
 }
 

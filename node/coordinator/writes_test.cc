@@ -169,7 +169,7 @@ TEST_F(WritesAtAReplica, WhatIsNotConfirmedByTheDeadlineIsUnknown) {
   EXPECT_EQ(result.acks, 2U);
   EXPECT_EQ(result.message,
             "written, but only 2 of the 3 replicas that ALL needs confirmed it in time; it may "
-            "spread");
+            "still take effect");
   EXPECT_EQ(writes.pending(), 0U);
   EXPECT_FALSE(answer(confirm(1, last_dot())).has_value());
 }
@@ -196,7 +196,7 @@ TEST_F(WritesAtAReplica, TooManyUnderWayIsRefused) {
   const WriteResult result = answer(start(any_write(node, Level::kOne))).value();
   EXPECT_EQ(result.outcome, Outcome::kNotApplied);
   EXPECT_EQ(result.code, absl::StatusCode::kResourceExhausted);
-  EXPECT_EQ(result.message, "3 writes are under way at " + node.id(0) +
+  EXPECT_EQ(result.message, "3 writes are in progress at " + node.id(0) +
                                 ", the limit; try again later; not applied");
   EXPECT_EQ(node.replica().clock(), before);
 }
@@ -515,7 +515,8 @@ TEST_F(WritesAtNoReplica, NoAnswerInTimeIsUnknownWithTheDotIfItWasTold) {
   EXPECT_EQ(result.acks, 0U);
   EXPECT_EQ(
       result.message,
-      node.id(0) + ", to which the write was forwarded, did not answer in time; it may spread");
+      node.id(0) +
+          ", to which the write was forwarded, did not answer in time; it may still take effect");
   EXPECT_TRUE(forward_reply(0, done(silent)).replies.empty()) << "too late";
 
   forward_reply(0, accepted(forwarded(500)));
@@ -533,8 +534,9 @@ TEST_F(WritesAtNoReplica, ABrokenConnectionIsUnknownAtOnceWithTheDotIfItWasTold)
   const WriteResult result = answer(peer_down(0)).value();
   EXPECT_EQ(result.outcome, Outcome::kUnknown);
   EXPECT_EQ(result.dot, kDot);
-  EXPECT_EQ(result.message, "the connection to " + node.id(0) +
-                                ", to which the write was forwarded, broke; it may spread");
+  EXPECT_EQ(result.message,
+            "the connection to " + node.id(0) +
+                ", to which the write was forwarded, broke; it may still take effect");
   EXPECT_EQ(writes.pending(), 0U);
 }
 

@@ -80,10 +80,9 @@ TEST_F(RedisCluster, AtQuorumTheSmallerSideOfAPartitionRefuses) {
   cluster_.isolate(2);
   cluster_.run_for(5000);
   EXPECT_EQ(say(cluster_.command_now(0, {"SET", "k", "v", "NX"}, Level::kQuorum)), "OK");
-  EXPECT_EQ(
-      say(cluster_.command_now(2, {"SET", "k", "w", "NX"}, Level::kQuorum)),
-      "NOREPLICAS QUORUM needs 2 of the key's 3 replicas and 1 is reachable from n3 (not: n1, "
-      "n2); the command was not carried out");
+  EXPECT_EQ(say(cluster_.command_now(2, {"SET", "k", "w", "NX"}, Level::kQuorum)),
+            "NOREPLICAS QUORUM needs 2 of the key's 3 replicas and 1 is reachable from n3 (not: "
+            "n1, n2); the command was not executed");
   EXPECT_EQ(say(cluster_.command_now(2, {"GET", "k"})), "nil");
 }
 

@@ -475,7 +475,8 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
       options_.of_databases.contains(replica.partition()) ? ring_.partitions() : 1;
   const auto note = [&](const absl::Status& status, std::size_t entries = 0) {
     most = std::max(most, entries);
-    if (!status.ok()) step.effects.warnings.push_back(absl::StrCat("upkeep: ", status.ToString()));
+    if (!status.ok())
+      step.effects.warnings.push_back(absl::StrCat("garbage collection: ", status.ToString()));
   };
   for (const absl::StatusOr<std::size_t>& done :
        {replica.prune_log(step.tx, step.now.wall, limit),
@@ -592,7 +593,7 @@ void Core::discard_damaged(Step& step) {
     replication_->start_over(partition);
     step.effects.warnings.push_back(
         absl::StrCat("partition ", partition.value,
-                     ": damaged; discarded, and rebuilt from other replicas under a new actor"));
+                     ": corrupt; discarded, and rebuilt from other replicas under a new actor"));
   }
 }
 

@@ -147,7 +147,7 @@ void Membership::start(Step& step, ClientChange change) {
   Asked asked{std::move(change)};
   if (asked_.size() >= kMaxAsked)
     return answer(step, asked,
-                  absl::ResourceExhaustedError("too many changes of the cluster are under way"));
+                  absl::ResourceExhaustedError("too many changes of the cluster are in progress"));
   asked_.push_back(std::move(asked));
   go_on(step);
 }
@@ -192,7 +192,7 @@ absl::StatusOr<Topology> Membership::made_by(const ClientChange& change, WallMs 
   if (change.version != now.version)
     return absl::AbortedError(absl::StrCat(
         "the cluster is at version ", now.version, ", not ", change.version,
-        ". Look at it with `kv cluster status`: commit the plan that it shows, or plan anew"));
+        ". Look at it with `kv cluster status`: commit the plan that it shows, or plan again"));
   for (const std::string& id : change.lost)
     if (const auto node = ring().find(id); node.has_value() && neighbours_.is_up(*node))
       return absl::FailedPreconditionError(absl::StrCat(

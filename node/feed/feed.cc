@@ -173,9 +173,8 @@ absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall) {
     const bool ends = discards(**commit);
     if (ends && page.events.empty())
       return absl::OutOfRangeError(
-          absl::StrCat("this node has deleted a part of its data, because it was damaged, or "
-                       "because the keys have moved to other "
-                       "nodes",
+          absl::StrCat("this node has deleted a part of its data, because it was corrupt, or "
+                       "because the keys have moved to other nodes",
                        kAdvice));
     page.more = ends || looked_at >= limits_.commits;
     if (page.more) break;

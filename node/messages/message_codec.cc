@@ -458,7 +458,7 @@ ForwardRequest decode(Reader& in, const Record::ForwardRequest& record) {
   request.request = record.request();
   write.key = in.key(record.key());
   in.require(record.has_value() != record.marker(),
-             "forward: neither a value nor a marker, or both");
+             "forward: neither a value nor a tombstone, or both");
   if (record.has_value()) write.value = in.value(record.value());
   if (record.has_token())
     write.token = Token{in.clock(record.token_context()), in.hlc(record.token_hlc())};

@@ -391,7 +391,7 @@ TEST(MessageCodec, RefusesForwardsOutOfBounds) {
   const auto spoil = [&](auto change) {
     return refusal_of(request, [&](Record& r) { change(*r.mutable_forward_request()); });
   };
-  const std::string content = "forward: neither a value nor a marker, or both";
+  const std::string content = "forward: neither a value nor a tombstone, or both";
   EXPECT_EQ(spoil([](auto& f) { f.clear_value(); }), content);
   EXPECT_EQ(spoil([](auto& f) { f.set_marker(true); }), content);
   EXPECT_EQ(spoil([](auto& f) { f.set_level(0); }), "enumerator out of range");

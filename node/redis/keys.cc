@@ -103,12 +103,12 @@ RedisReply restore(Call& call) {
   Key& key = call.key;
   const std::string& type = args[2];
   if (type == to_string(Type::kList) && !is_position(args[3]))
-    return RedisReply::error("ERR this is no position in a list, as a backup names them");
+    return RedisReply::error("ERR this is not a position in a list, as a backup names them");
   if (type == to_string(Type::kSortedSet) && !to_score(args[4]).has_value())
     return RedisReply::error("ERR value is not a valid float");
   const bool is_stream = type == to_string(Type::kStream);
   if (is_stream && !is_stream_part(args[3], args[4]))
-    return RedisReply::error("ERR this is no part of a stream, as a backup names them");
+    return RedisReply::error("ERR this is not a part of a stream, as a backup names them");
   const bool is_replaced = key.type() != Type::kNone && type != to_string(key.type());
   if (is_replaced) key.clear();
   is_stream ? restore_part(key, args[3], args[4]) : put(key, type, args[3], args[4]);

@@ -24,7 +24,7 @@ RedisReply error_of_parts(const std::vector<RedisReply>& parts) {
   const auto unknowns = std::count_if(parts.begin(), parts.end(), may_be_done);
   return failed(
       RedisFailure::kUnknown,
-      absl::StrCat("PARTIAL the command was carried out for ", done, " of ", parts.size(), " keys",
+      absl::StrCat("PARTIAL the command was executed for ", done, " of ", parts.size(), " keys",
                    unknowns > 0 ? absl::StrCat(", and may have been for ", unknowns, " more") : "",
                    "; the answer for another one was: ", error->text));
 }

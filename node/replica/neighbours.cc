@@ -48,10 +48,11 @@ std::optional<NodeIndex> Neighbours::still_deciding(const Replica& here) const {
 
 std::string Neighbours::being_rebuilt() const {
   if (put_aside.empty())
-    return absl::StrCat(ring.node_id(self), " began empty and has yet to catch up with the others");
+    return absl::StrCat(ring.node_id(self),
+                        " is bootstrapping and has yet to catch up with the others");
   return absl::StrCat(ring.node_id(self),
-                      " lost its data to damage and has yet to catch up with a whole replica. If "
-                      "there is none, what it had is in ",
+                      " lost its data to corruption and has yet to catch up with an in-sync "
+                      "replica. If there is none, what it had is in ",
                       put_aside, " on its machine");
 }
 

@@ -161,7 +161,7 @@ absl::Status Replica::name_all(const storage::View& view, const Clock& missing, 
 absl::Status Replica::answer_full(const storage::View& view, const SyncRequest& request,
                                   const PageLimits& limits, SyncPage& page) const {
   if (is_damaged())  // who walks the keys takes what it does not see for gone
-    return absl::UnavailableError("a damaged replica does not know which keys it holds");
+    return absl::UnavailableError("a corrupt replica does not know which keys it holds");
   page.after = request.after;
   if (request.after.starts_with(kBehindAllKeys))
     return answer_requests(view, std::string_view(request.after).substr(1), limits, page);

@@ -187,7 +187,7 @@ absl::Status Scrub::settle(Step& step, Replica& replica, const std::string& key,
                    absl::CHexEscape(std::string(storage::user_key_of(key))), "\" of bucket \"",
                    std::string(storage::bucket_of(key)),
                    "\": replicas that have processed the same writes hold ",
-                   "different versions, by damage that no checksum saw or by a defect: ");
+                   "different versions, by corruption that no checksum detected or by a defect: ");
   const std::size_t replicas = replica.peers().size() + 1;
   auto agreed = majority_of(held, replicas);
   if (KV_PLANTED(kScrubBelievesOther)) agreed = held.size() - 1;

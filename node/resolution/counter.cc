@@ -22,7 +22,7 @@ class Counter final : public Policy {
     Sum sum;
     if (!absl::SimpleAtoi(value, &sum.number))
       return absl::InvalidArgumentError(
-          "the value is no whole number of 64 bits, which is what is added to a counter");
+          "the value is not a 64-bit integer, so it cannot be added to a counter");
     sum.began = next.counter;
     const Version* latest = nullptr;  // of this actor's sums
     Clock stay;                       // resets, and sums of a key that had seemed to have expired

@@ -23,7 +23,7 @@ class Extreme final : public Policy {
                                    const Clock* /*token*/) const override {
     if (!is_decimal(value))
       return absl::InvalidArgumentError(absl::StrCat(
-          "the value is no decimal number; a bucket of policy ", std::string(name()),
+          "the value is not a decimal number; a bucket of policy ", std::string(name()),
           " takes digits with a sign and a point, up to ", kMaxDecimalBytes, " bytes"));
     Change change{std::move(value), dots_of(current)};
     if (KV_PLANTED(kExtremeForgets)) return change;

@@ -179,8 +179,8 @@ TEST(Extreme, WhatIsNoNumberIsRefused) {
   const auto refused = kMax.admit({}, kNext, "1e9", nullptr);
   EXPECT_EQ(refused.status().code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(refused.status().message(),
-            "the value is no decimal number; a bucket of policy max takes digits with a sign and a "
-            "point, up to 100 bytes");
+            "the value is not a decimal number; a bucket of policy max takes digits with a sign "
+            "and a point, up to 100 bytes");
 }
 
 TEST(Extreme, ADeleteStartsAnew) {

@@ -103,7 +103,7 @@ absl::Status check_members(const Topology& now, const MemberChange& change) {
     if (!seen.insert(id).second)
       return absl::InvalidArgumentError(absl::StrCat(id, " is named twice"));
     if (find_member(now, id) == now.members.end())
-      return absl::NotFoundError(absl::StrCat(id, " is no member; the members are ",
+      return absl::NotFoundError(absl::StrCat(id, " is not a member; the members are ",
                                               absl::StrJoin(ids_of(now.members), ", ")));
   }
   const std::size_t left = now.members.size() + change.adds.size() - change.removes.size();
@@ -224,7 +224,7 @@ void choose_voters(std::vector<Member>& members) {
 absl::StatusOr<Topology> planned(const Topology& now, const MemberChange& change) {
   if (now.plan.state == Plan::State::kRunning)
     return absl::FailedPreconditionError(
-        absl::StrCat("a plan is under way, which ", in_words(now.plan),
+        absl::StrCat("a plan is in progress, which ", in_words(now.plan),
                      "; wait for its end, or abort it: `kv cluster status`"));
   if (change == MemberChange{}) return absl::InvalidArgumentError("there is nothing to change");
   if (change.replicas > kMaxReplicas)
@@ -304,14 +304,14 @@ absl::StatusOr<Topology> given_up(const Topology& now, const std::vector<std::st
                                   std::int64_t wall_ms) {
   if (lost.empty())
     return absl::FailedPreconditionError(
-        "the plan is under way already; if it waits for a node that will not return, name it with "
-        "--lost");
+        "the plan is in progress already; if it waits for a node that will not return, name it "
+        "with --lost");
   Topology next = now;
   ++next.version;
   for (const std::string& id : lost) {
     const auto found = find_member(now, id);
     if (found == now.members.end())
-      return absl::NotFoundError(absl::StrCat(id, " is no member; the members are ",
+      return absl::NotFoundError(absl::StrCat(id, " is not a member; the members are ",
                                               absl::StrJoin(ids_of(now.members), ", ")));
     Member& member = next.members[static_cast<std::size_t>(found - now.members.begin())];
     const std::vector<std::string> added = ids_of(now.plan.adds);
@@ -340,11 +340,10 @@ absl::StatusOr<Topology> aborted(const Topology& now, std::int64_t wall_ms) {
   next.plan.state = Plan::State::kAborted;
   if (now.plan.state == Plan::State::kPlanned) return next;
   if (now.plan.state != Plan::State::kRunning)
-    return absl::FailedPreconditionError("no plan is under way");
+    return absl::FailedPreconditionError("no plan is in progress");
   if (now.plan.is_read)
     return absl::FailedPreconditionError(
-        "some partitions are read from their new replicas already, so this plan goes on to its "
-        "end; "
+        "some partitions are read from their new replicas already, so this plan runs to its end; "
         "then plan the way back");
   // They are the last, so the places of the others stay as they are.
   const std::size_t before = next.members.size() - next.plan.adds.size();
@@ -352,8 +351,7 @@ absl::StatusOr<Topology> aborted(const Topology& now, std::int64_t wall_ms) {
     if (std::any_of(places.begin(), places.end(), [&](auto place) { return place >= before; }))
       return absl::FailedPreconditionError(
           "the plan has offered buckets other numbers of replicas, and new nodes hold them "
-          "already; "
-          "it goes on to its end, then plan the way back");
+          "already; it runs to its end, then plan the way back");
   next.moves.clear();
   next.replicas_wished = next.plan.replicas_before;
   std::erase_if(next.members, [&](const Member& member) {

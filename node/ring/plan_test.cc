@@ -108,7 +108,7 @@ TEST(Plan, ACommitNamesWhatItIsAbout) {
   EXPECT_THAT(std::string(committed(before, {}, 0).status().message()), HasSubstr("no plan"));
   const Topology running = begun(before, add({"n4"}));
   EXPECT_THAT(std::string(planned(running, add({"n5"})).status().message()),
-              HasSubstr("a plan is under way, which adds n4"));
+              HasSubstr("a plan is in progress, which adds n4"));
   const auto plan = planned(before, add({"n4"}));
   EXPECT_THAT(std::string(committed(*plan, {"n1"}, 0).status().message()),
               HasSubstr("n1 is not removed by the plan"));
@@ -199,9 +199,9 @@ TEST(Plan, ALostNodeIsRefusedIfBucketsNeedIt) {
   EXPECT_THAT(std::string(committed(running, {"n4", "n1"}, 0).status().message()),
               HasSubstr("buckets may have 3 replicas, and 2 nodes would be left"));
   EXPECT_THAT(std::string(committed(running, {"n9"}, 0).status().message()),
-              HasSubstr("n9 is no member"));
+              HasSubstr("n9 is not a member"));
   EXPECT_THAT(std::string(committed(running, {}, 0).status().message()),
-              HasSubstr("under way already"));
+              HasSubstr("in progress already"));
 }
 
 TEST(Plan, CanBeGivenUpUntilANewReplicaIsRead) {
@@ -227,7 +227,7 @@ TEST(Plan, RefusesWhatCannotBe) {
   EXPECT_THAT(refusal(add({"n1"})), HasSubstr("n1 is a member already"));
   EXPECT_THAT(refusal(add({"n4", "n4"})), HasSubstr("n4 is named twice"));
   EXPECT_THAT(refusal({.removes = {"n9"}}),
-              HasSubstr("n9 is no member; the members are n1, n2, n3"));
+              HasSubstr("n9 is not a member; the members are n1, n2, n3"));
   EXPECT_THAT(refusal({.removes = {"n1", "n2", "n3"}}), HasSubstr("no node would be left"));
   EXPECT_THAT(refusal({.removes = {"n1", "n2"}}),
               HasSubstr("buckets may have 2 replicas, and 1 node would be left"));

@@ -132,7 +132,7 @@ absl::StatusOr<std::optional<std::string>> MemoryEngine::get(Family family,
   const std::lock_guard lock(mutex_);
   if (!faults_.get.ok()) return faults_.get;
   if (damaged_[index_of(family)].contains(key))
-    return absl::DataLossError("damaged: checksum mismatch");
+    return absl::DataLossError("corrupt: checksum mismatch");
   const Live& live = *live_[index_of(family)];
   const auto found = live.at.find(key);
   if (found == live.at.end()) return std::nullopt;
@@ -155,7 +155,7 @@ absl::Status MemoryEngine::scan(Family family, std::string_view from, std::strin
             stopped = !visit(key, value);
             return !stopped;
           });
-  if (damaged.has_value() && !stopped) return absl::DataLossError("damaged: checksum mismatch");
+  if (damaged.has_value() && !stopped) return absl::DataLossError("corrupt: checksum mismatch");
   return absl::OkStatus();
 }
 

@@ -75,14 +75,14 @@ absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
   Version version{Dot{Actor{record.actor()}, record.counter()}, Hlc{record.hlc()}, std::nullopt};
   if (version.hlc >= kMaxHlc) return absl::InvalidArgumentError("version: time out of range");
   if (record.has_value() && record.marker())
-    return absl::InvalidArgumentError("version: both a value and a marker");
+    return absl::InvalidArgumentError("version: both a value and a tombstone");
   if (record.has_value()) {
     if (record.value().size() > kMaxValueBytes)
       return absl::InvalidArgumentError(absl::StrCat("version: value of ", record.value().size(),
                                                      " bytes; the limit is ", kMaxValueBytes));
     version.value = record.value();
   } else if (!record.marker()) {
-    return absl::InvalidArgumentError("version: neither a value nor a marker");
+    return absl::InvalidArgumentError("version: neither a value nor a tombstone");
   }
   if (record.expires_ms() < 0 || record.expires_ms() > kMaxExpiresMs ||
       (record.expires_ms() > 0 && !record.has_value()))

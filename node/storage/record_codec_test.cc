@@ -262,12 +262,12 @@ TEST_F(ForgedObject, TimesThatLeaveNoRoomAreRefused) {
 TEST_F(ForgedObject, AVersionIsAValueOrAMarker) {
   first()->set_value("v");
   first()->set_marker(true);
-  EXPECT_EQ(refusal(), "version: both a value and a marker");
+  EXPECT_EQ(refusal(), "version: both a value and a tombstone");
   first()->clear_value();
   first()->clear_marker();
-  EXPECT_EQ(refusal(), "version: neither a value nor a marker");
+  EXPECT_EQ(refusal(), "version: neither a value nor a tombstone");
   first()->set_marker(false);
-  EXPECT_EQ(refusal(), "version: neither a value nor a marker");
+  EXPECT_EQ(refusal(), "version: neither a value nor a tombstone");
   first()->set_marker(true);
   EXPECT_EQ(refusal(), "accepted");
 }

@@ -104,7 +104,7 @@ StrictResult Draft::add(const KeyWrite& write) {
   const auto amount = redis::to_number(write.value.value_or(""));
   if (!before.has_value() || !amount.has_value())
     return refused(absl::StatusCode::kFailedPrecondition,
-                   "the key's value is no whole number of 64 bits; put one, or delete the key");
+                   "the key's value is not a 64-bit integer; put one, or delete the key");
   std::int64_t sum = 0;
   if (__builtin_add_overflow(*before, *amount, &sum))
     return refused(absl::StatusCode::kOutOfRange,

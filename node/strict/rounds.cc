@@ -64,7 +64,7 @@ std::string Rounds::obstacle(Partition partition, Now now) const {
   if (here == replicas_.end()) return absl::StrCat("the key has left ", self);
   if (!here->second.may_vote())
     return absl::StrCat("a strict key needs a majority, and the replica at ", self,
-                        " is new or was damaged: it votes once it has caught up with all others");
+                        " is new or was corrupt: it votes once it has caught up with all others");
   if (neighbours_.clocks.is_off(now))
     return absl::StrCat(neighbours_.clock_off(now),
                         ", so it cannot tell what has expired; set its clock");
@@ -416,10 +416,9 @@ void Rounds::fail(Step& step, Key& key) {
   KV_MARK(kStrictRetried);
   ++counters_.retries;
   if (++key.failures >= kTriesWithoutVoters && !key.round.is_outdone && !may_succeed(key))
-    return give_up(
-        key,
-        "a strict key needs a majority, and too few of its replicas can vote: they are new, "
-        "damaged or short of disk space (`kv status`)");
+    return give_up(key,
+                   "a strict key needs a majority, and too few of its replicas can vote: they are "
+                   "new, corrupt or short of disk space (`kv status`)");
   // By chance, so that of two coordinators one gets through.
   pause(key, after_us(step.now.mono,
                       rng_.between(1, 1000 << std::min(key.failures, kTriesWithoutVoters))));

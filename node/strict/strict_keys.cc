@@ -114,7 +114,7 @@ void StrictKeys::admit(Step& step, Task task) {
     return answer(step, std::move(task),
                   strict::refused(StatusCode::kResourceExhausted,
                                   absl::StrCat(options_.max_pending,
-                                               " operations on strict keys are under way at ",
+                                               " operations on strict keys are in progress at ",
                                                neighbours_.ring.node_id(neighbours_.self),
                                                ", the limit; try again later")));
   if (task.asker == Asker::kPeer) return coordinate(step, std::move(task));
@@ -150,9 +150,10 @@ void StrictKeys::route(Step& step, Task task) {
     std::string why = rounds_.too_few(task.partition);
     if (why.empty()) why = task.refusal;
     return answer(step, std::move(task),
-                  why.empty() ? strict::refused(StatusCode::kDeadlineExceeded,
-                                                "the request's time was over before its turn came")
-                              : strict::refused(StatusCode::kUnavailable, why));
+                  why.empty()
+                      ? strict::refused(StatusCode::kDeadlineExceeded,
+                                        "the request's deadline passed before its turn came")
+                      : strict::refused(StatusCode::kUnavailable, why));
   }
   task.tried.push_back(*to);
   if (*to == neighbours_.self) return coordinate(step, std::move(task));

@@ -64,7 +64,7 @@ void advise_denied(const Options& options, Console& console) {
 std::string pattern_advice(const std::string& key, const std::string& command) {
   const std::size_t star = key.find('*');
   if (star == std::string::npos) return "";
-  return absl::StrCat("; this is one key with a *, and no pattern. Keys that begin alike: kv ",
+  return absl::StrCat("; this is one key with a *, not a pattern. Keys that begin alike: kv ",
                       command, " --prefix '", key.substr(0, star), "'");
 }
 

@@ -62,19 +62,20 @@ class BucketCommand : public ClientCommand {
   void declare(Flags& flags) override {
     flags.choice("ACTION", action_, names({"create", "ls", "show", "drop"}), "What to do")
         .required();
-    flags.text("NAME", "", bucket_.name, "Of create, show and drop");
+    flags.text("NAME", "", bucket_.name, "For create, show and drop");
     flags.choice("--policy", bucket_.policy, names(policies_that()),
                  "How concurrent writes are resolved; create needs it");
     flags.duration("--ttl", bucket_.ttl,
-                   "Of create: how long values exist that are put without --ttl [for ever]");
-    flags.number("--n", replicas_, 1, 7,
-                 "Of create: replicas of each key, a number that the configuration lists [as the "
-                 "cluster has]");
-    flags.on("--spread", bucket_.spread,
-             "Of create --policy redis: over all partitions, for data larger than a machine");
-    flags.on("--yes", is_sure_, "Of drop: do not ask, also on a terminal");
+                   "For create: the TTL of values that are put without --ttl [none]");
+    flags.number(
+        "--n", replicas_, 1, 7,
+        "For create: replicas of each key, a number that the configuration lists [the cluster's]");
+    flags.on(
+        "--sharded,--spread", bucket_.spread,
+        "For create --policy redis: shard it over all partitions, for data larger than a machine");
+    flags.on("--yes", is_sure_, "For drop: do not ask, also on a terminal");
     flags.text("--merge", "FILE", merge_file_,
-               "Of policy custom: Lua that defines function merge(a, b)");
+               "For policy custom: Lua that defines function merge(a, b)");
     flags.text("--samples", "FILE", samples_file_,
                "Values to try --merge on, a line each, beside generated ones");
     flags.text("--samples-from", "BUCKET", samples_from_, "A bucket whose values are samples, too");
@@ -97,7 +98,7 @@ class BucketCommand : public ClientCommand {
     if (!create && replicas_ > 0)
       return absl::InvalidArgumentError("--n goes with bucket create only");
     if (bucket_.spread && bucket_.policy != "redis")
-      return absl::InvalidArgumentError("--spread goes with bucket create --policy redis only");
+      return absl::InvalidArgumentError("--sharded goes with bucket create --policy redis only");
     if (action_ == "drop" && bucket_.name == "default")
       return absl::InvalidArgumentError(
           "the bucket default is always there and cannot be dropped. To delete its keys: kv scan "
@@ -210,37 +211,37 @@ changes:
   constexpr const char* kMore = R"help(
 Creating a bucket needs a majority of all nodes. Creating the same bucket again
 succeeds; if one with that name and another policy exists, the command is
-refused (8). Creation is also refused (8) while another node is creating a
+rejected (8). Creation is also rejected (8) while another node is creating a
 different bucket with that name. If that node died halfway, create the same
 bucket that it was creating; this completes it.
 
 drop deletes all keys of the bucket, and then its definition. On a terminal it
-says how many keys there are, and asks first. Stop writing to the
-bucket before: a key that is written meanwhile may be left, and comes back with
-a bucket of the same name and policy. The name is free again once every node has
-confirmed. If a node is disconnected, drop says so; creating a bucket of that
-name is then refused (5) until the node is back. All nodes must run a version
-that has this command.
+says how many keys there are, and asks first. Stop writing to the bucket before:
+a key that is written meanwhile may be left, and comes back with a bucket of the
+same name and policy. The name is free again once every node has confirmed. If a
+node is disconnected, drop says so; creating a bucket of that name is then
+rejected (5) until the node is back. All nodes must run a version that has this
+command.
 
 --n N: how many nodes hold each key of the bucket. The cluster's configuration
 lists the possible numbers under replicas and bucket_replicas.
 
---spread: the keys of a database of Redis clients are in all partitions, for data
-larger than a machine. Without it they are in one, and commands about several
-keys are carried out as a whole. Where the database exists, either is accepted
-without --spread.
+--sharded (or --spread) puts the keys of a Redis database in all partitions, for
+data larger than a machine. Without it they are in one, and commands on several
+keys are executed in isolation. If the database exists, create without --sharded
+accepts either kind.
 
---merge FILE defines function merge(a, b), up to 16 KiB. It returns the result of
-two values that were put at the same time. A get shows all values merged. A put
-without a token is merged with the current value; a put with a token replaces
-what was read. The function can call: assert error ipairs pairs select tonumber
-tostring type; json.decode(text [, "object"]) json.encode json.array json.null;
-most of string (find looks for plain text), table and math. It may use 10 million
-instructions and 32 MiB. Values have up to 256 KiB. If the function raises an
-error for a value, putting that value is refused (2).
+--merge FILE defines function merge(a, b), up to 16 KiB. It returns the result
+of two values that were put at the same time. A get shows all values merged. A
+put without a token is merged with the current value; a put with a token
+replaces what was read. The function can call: assert error ipairs pairs select
+tonumber tostring type; json.decode(text [, "object"]) json.encode json.array
+json.null; most of string (find looks for plain text), table and math. It may
+use 10 million instructions and 32 MiB. Values have up to 256 KiB. If the
+function raises an error for a value, putting that value is rejected (2).
 
 The function must be commutative, associative and idempotent. Creation tries it
-on sample values, and refuses it (2) with the values that show a violation. The
+on sample values, and rejects it (2) with the values that show a violation. The
 samples are those of --samples FILE (a line each; - for standard input) and of
 --samples-from BUCKET, variations of them, and texts, numbers and JSON documents
 of all kinds. JSON documents that mean the same count as the same value. Let the
@@ -254,7 +255,7 @@ Examples
   kv --bucket carts put cart:1 apples
   kv bucket create baskets --policy custom --merge client/examples/cart.lua
 )help";
-  return {"bucket", "Make, list and drop buckets", absl::StrCat(kHelp, help_of_policies(), kMore),
+  return {"bucket", "Create, list and drop buckets", absl::StrCat(kHelp, help_of_policies(), kMore),
           make_command<BucketCommand>};
 }
 

@@ -91,10 +91,19 @@ TEST_F(BucketCommand, ABucketWhoseKeysCannotBeDeletedStays) {
   const CliResult dropped = run({"bucket", "drop", "carts"});
   EXPECT_EQ(dropped.code, 5);
   EXPECT_EQ(dropped.err,
-            "kv: a: refused: 1 of 3 replicas alive\n"
-            "kv: b: refused: 1 of 3 replicas alive\n"
+            "kv: a: rejected: 1 of 3 replicas alive\n"
+            "kv: b: rejected: 1 of 3 replicas alive\n"
             "kv: the bucket stays, because not all of its keys could be deleted\n");
   EXPECT_EQ(node_.calls("DropBucket"), 0);
+}
+
+TEST_F(BucketCommand, ShardedIsAlsoCalledSpread) {
+  EXPECT_EQ(run({"bucket", "create", "redis0", "--policy", "redis"}).code, 0);
+  EXPECT_FALSE(node_.last_bucket().spread());
+  for (const auto& [name, flag] : {std::pair{"redis1", "--sharded"}, {"redis2", "--spread"}}) {
+    EXPECT_EQ(run({"bucket", "create", name, "--policy", "redis", flag}).code, 0) << flag;
+    EXPECT_TRUE(node_.last_bucket().spread()) << flag;
+  }
 }
 
 TEST_F(BucketCommand, ANumberOfReplicasGoesAlong) {
@@ -172,7 +181,7 @@ TEST_F(BucketCommand, IncrAddsOneOrWhatIsAsked) {
   EXPECT_EQ(node_.last_update().level(), kv::v1::LEVEL_ALL);
   const CliResult bad = run({"incr", "home", "much"});
   EXPECT_EQ(bad.code, 2);
-  EXPECT_NE(bad.err.find("\"much\" is no whole number of 64 bits"), std::string::npos) << bad.err;
+  EXPECT_NE(bad.err.find("\"much\" is not a 64-bit integer"), std::string::npos) << bad.err;
 }
 
 }  // namespace

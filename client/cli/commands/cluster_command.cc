@@ -152,15 +152,15 @@ class ClusterCommand : public ClientCommand {
         .choice("ACTION", action_, names({"status", "plan", "commit", "abort", "safe-to-stop"}),
                 "What to do")
         .required();
-    flags.text("NODE", "", node_, "Of safe-to-stop");
+    flags.text("NODE", "", node_, "For safe-to-stop");
     flags.repeated("--add", "ID=HOST:PORT", adds_,
-                   "Of plan: a node that runs, and its address for clients; may be repeated");
-    flags.repeated("--remove", "ID", plan_.remove, "Of plan: a member; may be repeated");
-    flags.number("--replicas", replicas_, 1, 7, "Of plan: replicas of each key from then on");
-    flags.number("--version", version_, 1, UINT64_MAX, "Of commit: the one that has the plan");
+                   "For plan: a node that runs, and its address for clients; may be repeated");
+    flags.repeated("--remove", "ID", plan_.remove, "For plan: a member; may be repeated");
+    flags.number("--replicas", replicas_, 1, 7, "For plan: replicas of each key from then on");
+    flags.number("--version", version_, 1, UINT64_MAX, "For commit: the one that has the plan");
     flags.repeated("--lost", "ID", lost_,
-                   "Of commit: a node that the plan removes, or that a running plan waits for, and "
-                   "that will not return; may be repeated");
+                   "For commit: a node that the plan removes, or that a running plan waits for, "
+                   "and that will not return; may be repeated");
     flags.on("--yes", is_sure_, "With --lost: do not ask, also on a terminal");
   }
 
@@ -271,15 +271,15 @@ CommandEntry cluster_command() {
   plan          stores a change and shows what it would do; moves nothing
   commit        begins the planned change. Exit code 8 if somebody else has
                 changed the cluster since: look at it, and plan again. With
-                --lost while a change runs: it goes on without that node. Warns
+                --lost while a change runs: it continues without that node. Warns
                 if the lost nodes may have held a majority of a key's replicas,
                 and then asks on a terminal
   abort         back to how it was, as long as no new replica is read from
   safe-to-stop  exit code 0 if enough other nodes have all that NODE has, and
                 clients at --level would not miss it; 9 if not within --timeout
 
-All nodes go on serving meanwhile. docs/operating.md shows how to grow a
-cluster, shrink it and replace a node.
+All nodes keep serving meanwhile. docs/operating.md shows how to grow a cluster,
+shrink it and replace a node.
 
 Examples
   kv cluster plan --add n4=127.0.0.1:7104 --remove n2

@@ -142,8 +142,7 @@ ExitCode restore(const Options& options, client::Client& client, const Conflict&
                              " bytes; nothing is restored"),
                 options, console);
   if (time_left(conflict).count() < 0)
-    return gone("the time to live of what was lost has ended; nothing is restored", options,
-                console);
+    return gone("the TTL of the lost value has ended; nothing is restored", options, console);
   std::vector<client::Dot> replaced;
   const auto result = put_back(options, client, conflict, replaced);
   if (!result.ok()) return report(result.failure(), true, options.output, console);
@@ -169,7 +168,8 @@ class Conflicts : public ClientCommand {
     const Choices<std::string> actions = {
         {"list", "list"}, {"ls", "list"}, {"show", "show"}, {"restore", "restore"}};
     flags.choice("ACTION", action_, actions, "What to do").required();
-    flags.text("WHAT", "", subject_, "Of list: a KEY; of show and restore: the DOT that was lost");
+    flags.text("WHAT", "", subject_,
+               "For list: a KEY; for show and restore: the DOT that was lost");
     flags.number("--limit", limit_, 0, 1'000'000, "At most this many; 0: all [0]");
     flags.on("--all-buckets", all_buckets_, "List those of every bucket");
     flags.base64("The key is given, and keys and values are printed, as base64");
@@ -237,8 +237,8 @@ show DOT prints the value exactly as it was put.
 
 restore DOT replaces the key's current value with the lost one (or deletes the
 key, if the lost write was a delete) and prints what it replaced. It fails with
-exit code 8 if the key changes in the meantime. Exit code 1: no node has recorded
-this loss, the value was not kept, or its time to live has ended. The entry
+exit code 8 if the key changes in the meantime. Exit code 1: no node has
+recorded this loss, the value was not kept, or its TTL has ended. The entry
 stays in the list.
 
 With -o json: dot, bucket, key, path[] (in a map), hlc, marker or value_bytes and
@@ -251,8 +251,7 @@ Examples
   kv conflicts show 00c0ffee00c0ffee:17
   kv conflicts restore 00c0ffee00c0ffee:17
 )help";
-  return {"conflicts", "Show what was lost unseen, and put it back", kHelp,
-          make_command<Conflicts>};
+  return {"conflicts", "List and restore writes lost to conflicts", kHelp, make_command<Conflicts>};
 }
 
 }  // namespace kv::cli

@@ -62,10 +62,11 @@ class Del : public ClientCommand {
           "key: kv scan --keys | kv del -");
     const bool is_one = keys_.size() == 1;
     if (!is_one && !write_.token.empty())
-      return absl::InvalidArgumentError("--token is of one key; del takes it with one KEY only");
+      return absl::InvalidArgumentError(
+          "--token belongs to one key; del takes it with one KEY only");
     if (!is_one && !write_.session_file.empty())
       return absl::InvalidArgumentError(
-          "--session is of requests one after another; del takes it with one KEY only");
+          "--session is for sequential requests; del takes it with one KEY only");
     if (if_current_ && write_.token.empty())
       return absl::InvalidArgumentError("--if-current needs --token");
     if (if_current_) write_.condition = client::Condition::kIfCurrent;
@@ -163,7 +164,7 @@ Deleting a key that has no value is a write like any other, and succeeds. With
 -o json: key, dot, token, acks, coordinator. Of a set or map, del removes
 everything that it holds.
 
---if-current refuses the delete (exit code 8) if the node that coordinates it
+--if-current rejects the delete (exit code 8) if the node that coordinates it
 holds a version that the token has not seen.
 
 Several keys are deleted in batches, many at once. Results are printed one by

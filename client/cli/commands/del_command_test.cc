@@ -62,10 +62,9 @@ TEST_F(DelCommand, APersonIsAskedBeforeAPrefixIsDeleted) {
 }
 
 TEST_F(DelCommand, AStarIsNoPattern) {
-  EXPECT_EQ(
-      run({"get", "user:*"}).err,
-      "kv: not found; this is one key with a *, and no pattern. Keys that begin alike: kv scan "
-      "--prefix 'user:'\n");
+  EXPECT_EQ(run({"get", "user:*"}).err,
+            "kv: not found; this is one key with a *, not a pattern. Keys that begin alike: kv "
+            "scan --prefix 'user:'\n");
   in_is_terminal_ = err_is_terminal_ = true;
   EXPECT_EQ(run({"del", "user:*"}).err.substr(0, 28), "kv: there is no user:*; this");
   node_.store().write("user:*", "v", "");
@@ -125,7 +124,7 @@ TEST_F(DelCommand, NamesEachKeyThatFailedAndDeletesTheOthers) {
   const CliResult result = run({"del", "a", "b", "c"});
   EXPECT_EQ(result.code, 6);
   EXPECT_EQ(result.err,
-            "kv: a: refused: 1 of 3 replicas alive\n"
+            "kv: a: rejected: 1 of 3 replicas alive\n"
             "b: ok dot=0000000000abcdef:4 acks=2\n"
             "kv: c: outcome unknown (dot 0000000000000001:2): 1 of 2 acknowledged\n");
   // Unlike an import, nothing is sent twice.
@@ -151,7 +150,7 @@ TEST_F(DelCommand, TheWorstDecidesTheExitCode) {
   });
   const CliResult bucket = run({"del", "a", "b"});
   EXPECT_EQ(bucket.code, 2);
-  EXPECT_EQ(bucket.err, "kv: a: refused: no bucket \"b\"\nkv: b: refused: no bucket \"b\"\n");
+  EXPECT_EQ(bucket.err, "kv: a: rejected: no bucket \"b\"\nkv: b: rejected: no bucket \"b\"\n");
   const RefusingPort dead;
   EXPECT_EQ(run({"--endpoints", dead.address(), "del", "a", "b"}).code, 3);
 }
@@ -159,7 +158,7 @@ TEST_F(DelCommand, TheWorstDecidesTheExitCode) {
 TEST_F(DelCommand, ATokenGoesWithOneKeyOnly) {
   const CliResult result = run({"del", "a", "b", "--token", "dG9rZW4"});
   EXPECT_EQ(result.code, 2);
-  EXPECT_EQ(result.err, "kv: --token is of one key; del takes it with one KEY only\n");
+  EXPECT_EQ(result.err, "kv: --token belongs to one key; del takes it with one KEY only\n");
   EXPECT_EQ(node_.calls(), 0);
 }
 
@@ -214,7 +213,7 @@ TEST_F(DelCommand, DeletesAllKeysOfAPrefix) {
   refuse({{"b", failure(grpc::StatusCode::UNAVAILABLE, "1 of 3 replicas alive")}});
   const CliResult some = run({"del", "--prefix", "b"});
   EXPECT_EQ(some.code, 5);
-  EXPECT_EQ(some.err, "kv: b: refused: 1 of 3 replicas alive\ndeleted 1 keys\n");
+  EXPECT_EQ(some.err, "kv: b: rejected: 1 of 3 replicas alive\ndeleted 1 keys\n");
 }
 
 TEST_F(DelCommand, APrefixThatIsEmptyOrBesideAKeyIsRefused) {

@@ -60,10 +60,10 @@ class Exporter {
 
   void lacks_snapshot(const std::string& why) {
     if (std::exchange(lacks_snapshot_, true)) return;
-    remark(absl::StrCat(
-        "this export is no snapshot, so it may have any part of what is written meanwhile, and "
-        "no floor of fencing tokens: ",
-        why));
+    remark(
+        absl::StrCat("this export is not a snapshot, so it may have any part of what is written "
+                     "meanwhile, and no floor of fencing tokens: ",
+                     why));
   }
 
   std::uint64_t records() const { return progress_.records; }
@@ -182,10 +182,11 @@ class Export : public ClientCommand {
   static std::optional<client::Failure> old_node(const std::vector<client::NodeStatus>& nodes) {
     for (const client::NodeStatus& node : nodes)
       if (node.report.has_value() && node.report->version.empty())
-        return client::Failure{.code = absl::StatusCode::kFailedPrecondition,
-                               .message = absl::StrCat("node ", node.id,
-                                                       " runs version 0.1.0, which cannot make a "
-                                                       "whole backup; upgrade it first")};
+        return client::Failure{
+            .code = absl::StatusCode::kFailedPrecondition,
+            .message = absl::StrCat(
+                "node ", node.id,
+                " runs version 0.1.0, which cannot make a complete backup; upgrade it first")};
     return std::nullopt;
   }
 
@@ -306,16 +307,16 @@ map, and what the keys of Redis clients hold. A value that expires has the time
 of its end with it, in JSON lines only. docs/import.md shows how to edit an
 export.
 
---format csv is for spreadsheets. Text that they would turn into a number, a date
-or a formula is written as ="00742", which they show as 00742. kv import reads
-that back, but not bytes that are no text.
+--format csv is for spreadsheets. Text that they would turn into a number, a
+date or a formula is written as ="00742", which they show as 00742. kv import
+reads that back, but not bytes that are not text.
 
 --all prints a backup: the definitions of all buckets, their records, and the
-users with the hashes of their passwords (see kv user restore). The
-last line says that it is whole. If only one node is left, --level one saves
-what it has. docs/backup.md says more.
+users with the hashes of their passwords (see kv user restore). The last line
+marks it as complete. If only one node is left, --level one saves what it has.
+docs/backup.md says more.
 
-Clients may go on writing: each partition is exported from a snapshot. If a node
+Clients may keep writing: each partition is exported from a snapshot. If a node
 that holds one fails meanwhile, the export fails; start it again.
 
 Examples

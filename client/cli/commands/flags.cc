@@ -213,7 +213,7 @@ Flag Flags::session(std::string& file) {
 Flag Flags::request_id(std::string& target) {
   const Flag flag =
       text("--request-id", "ID", target,
-           "1 to 64 bytes: sent again within 10 minutes, at any node, it is one write");
+           "1 to 64 bytes: retries with this id count as one write, at any node, for 10 minutes");
   // An id that is empty, as a variable of a script may be, must not quietly be none.
   later_.push_back([&target, flag] {
     if (flag.given() && target.empty())

@@ -97,19 +97,20 @@ With -o json: key, values, token, replicas, agreed. "agreed" is false when the
 replicas asked did not hold the same versions; the value is then the newest. If
 a value is not UTF-8, "values_base64" replaces "values".
 
-Of a strict key it is the latest value, and "fence" is that of its write, as a
-text. --level one also works without a majority, and may show any other value.
+For a strict key it is the latest value, and "fence" is the fencing token of its
+write, as a string. --level one also works without a majority, and may show any
+other value.
 
---session FILE makes this request part of a session, whatever the levels and
-nodes of its requests:
+--session FILE makes this request part of a session, whatever the consistency
+levels and nodes of its requests:
   a get sees what earlier puts, dels and incrs of the session have written
   a get never returns an older state of a key than earlier gets
   a write is ordered after everything that the session has seen
 FILE need not exist, is replaced after each request, and serves one command at a
 time. If the nodes that can be asked do not have what the session has seen yet,
-the get waits for them until --timeout and is then refused (exit code 5,
+the get waits for them until --timeout and is then rejected (exit code 5,
 "stale"). If no node has it any more, because a disk was lost, the get is
-refused at once: remove FILE to begin a new session.
+rejected at once: remove FILE to begin a new session.
 
 Examples
   kv get photo > photo.jpg

@@ -34,10 +34,9 @@ class Incr : public ClientCommand {
   void declare(Flags& flags) override {
     flags.key(key_);
     const auto set_amount = [this](const std::string& text) {
-      return absl::SimpleAtoi(text, &amount_)
-                 ? absl::OkStatus()
-                 : absl::InvalidArgumentError(
-                       absl::StrCat("\"", text, "\" is no whole number of 64 bits"));
+      return absl::SimpleAtoi(text, &amount_) ? absl::OkStatus()
+                                              : absl::InvalidArgumentError(absl::StrCat(
+                                                    "\"", text, "\" is not a 64-bit integer"));
     };
     flags.parsed("BY", "", set_amount, "How much; may be negative [1]");
     flags.session(write_.session_file);
@@ -111,9 +110,9 @@ Prints the new number on standard output; with -o json: key, dot, token, acks,
 coordinator, value. It includes what others have added.
 
 The key is in a bucket of policy counter. Additions at several nodes all count,
-once each. If the outcome of an addition is unknown (exit code 6), repeat it
-with the same --request-id: within 10 minutes and at any node it then counts
-once (kv put --help). Without a request id it may count twice.
+once each. If the outcome of an addition is unknown (exit code 6), retry it with
+the same --request-id: within 10 minutes and at any node it then counts once (kv
+put --help). Without a request id it may count twice.
 
 A delete sets the counter to 0. If another node adds to the counter at the same
 time, what that node had added before is kept.

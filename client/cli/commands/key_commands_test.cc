@@ -121,7 +121,7 @@ TEST_F(KeyCommands, EndpointsMayComeAsTheyWerePasted) {
   };
   EXPECT_EQ(refused("https://" + address),
             "kv: endpoint \"https://" + address +
-                "\" asks for TLS, which the nodes do not speak; write host:port\n");
+                "\" has a scheme for TLS; write host:port, and name the CA with --tls-ca\n");
   EXPECT_EQ(
       refused(address + "/kv"),
       "kv: endpoint \"" + address + "/kv\" has a path, and nodes have none; write host:port\n");
@@ -175,7 +175,7 @@ TEST_F(KeyCommands, WhoeverTypesAnotherNameIsToldWhatIsMeant) {
   EXPECT_EQ(told({"put", "key", "v", "--if-absnt"}),
             "kv: unexpected: --if-absnt; do you mean --if-absent?");
   EXPECT_EQ(told({"put", "key", "Ada", "Lovelace"}),
-            "kv: unexpected: Lovelace; a value with spaces stands in quotes: \"Ada Lovelace\"");
+            "kv: unexpected: Lovelace; a value with spaces needs quotes: \"Ada Lovelace\"");
   EXPECT_EQ(told({"get", "key", "#", "my", "note"}),
             "kv: unexpected: # my note; your shell takes no comments here. In zsh, setopt "
             "interactive_comments changes that");
@@ -189,6 +189,26 @@ TEST_F(KeyCommands, HelpFitsATerminal) {
   for (const CommandEntry& command : all_commands()) all += run({command.name, "--help"}).out;
   std::istringstream lines(all);
   for (std::string line; std::getline(lines, line);) EXPECT_LE(line.size(), 80U) << line;
+}
+
+// packaging/make_manual takes each line of the list for a command.
+TEST_F(KeyCommands, HelpListsEachCommandOnOneLine) {
+  const std::string help = run({"--help"}).out;
+  for (const CommandEntry& command : all_commands())
+    EXPECT_NE(help.find(std::string(command.summary) + "\n"), std::string::npos) << command.name;
+}
+
+TEST_F(KeyCommands, FlagsWithTwoNamesTakeBoth) {
+  for (const char* flag : {"--tls-ca", "--tls-authority"})
+    EXPECT_NE(run({"get", "k", flag, "none.crt"}).err.find("none.crt cannot be read"),
+              std::string::npos)
+        << flag;
+  for (const char* flag : {"--plaintext-password", "--plain-password"})
+    EXPECT_EQ(run({"put", "k", "v", flag}).code, 0) << flag;
+  for (const char* flag : {"--no-permissions", "--no-rights"})
+    EXPECT_NE(run({"user", "set", "ada", flag, "--read", "carts"}).err.find("not both"),
+              std::string::npos)
+        << flag;
 }
 
 TEST_F(KeyCommands, HelpExplainsACommand) {

@@ -23,7 +23,7 @@ absl::StatusOr<std::string> key_in_json(absl::string_view line) {
     if (json.contains("key_base64") && json["key_base64"].is_string())
       return client::decode_base64(json["key_base64"].get<std::string>());
   }
-  return absl::InvalidArgumentError("it begins like JSON and is no object with a \"key\"");
+  return absl::InvalidArgumentError("it begins like JSON and is not an object with a \"key\"");
 }
 
 absl::StatusOr<std::string> key_in(absl::string_view line, bool base64) {

@@ -16,13 +16,13 @@ class Map : public ClientCommand {
     flags.choice("ACTION", action_, names({"put", "get", "rm"}), "What to do").required();
     flags.key(key_);
     flags.bytes("FIELD", "", field_, "1 byte to 1 KiB");
-    flags.bytes("VALUE", "", value_, "Of put; with rm an element of a set");
+    flags.bytes("VALUE", "", value_, "For put; with rm an element of a set");
     flags.repeated("--in", "FIELD", inside_,
                    "A map that holds the field; repeat it for maps in maps, outermost first");
     flags.choice("--type", type_, names(policies_that(&PolicyEntry::in_maps)),
                  "What the field holds [register]");
     request_id_given_ = flags.request_id(write_.request_id);
-    flags.duration("--ttl", write_.ttl, "How long it exists [as the bucket says]");
+    flags.duration("--ttl", write_.ttl, "Its TTL [the bucket's]");
     flags.durability(write_.durability, "What the write survives: the process, or power loss [os]");
     flags.base64("Key, fields and values are given and printed as base64");
   }
@@ -30,7 +30,7 @@ class Map : public ClientCommand {
   absl::Status check(const Options&) override {
     const bool put = action_ == "put";
     if (request_id_given_.given() && action_ == "get")
-      return absl::InvalidArgumentError("--request-id is of a write; what only reads needs none");
+      return absl::InvalidArgumentError("--request-id is for writes; a read needs none");
     if (field_.empty() && (put || !value_.empty() || !inside_.empty()))
       return absl::InvalidArgumentError(
           "map put takes a FIELD and a VALUE, and --in goes with a FIELD");
@@ -43,7 +43,7 @@ class Map : public ClientCommand {
       return absl::InvalidArgumentError("a flag is put to true or false");
     if (put && type_ == "counter" && !absl::SimpleAtoi(value_, &amount_))
       return absl::InvalidArgumentError(
-          absl::StrCat("VALUE: \"", value_, "\" is no whole number of 64 bits to add"));
+          absl::StrCat("VALUE: \"", value_, "\" is not a 64-bit integer to add"));
     return absl::OkStatus();
   }
 

@@ -200,7 +200,7 @@ std::string failure_text(const client::Failure& failure) {
   const bool unknown = failure.outcome == client::Outcome::kUnknown;
   const std::string dot =
       failure.dot.has_value() ? absl::StrCat(" (dot ", client::format_dot(*failure.dot), ")") : "";
-  return absl::StrCat(unknown ? "outcome unknown" : "refused", dot, ": ", failure.message);
+  return absl::StrCat(unknown ? "outcome unknown" : "rejected", dot, ": ", failure.message);
 }
 
 ExitCode print_write(const Options& options, const std::string& key,

@@ -21,8 +21,7 @@ class Put : public ClientCommand {
     flags.request_id(write_.request_id);
     flags.first_attempt(write_);
     flags.durability(write_.durability, "What the write survives: the process, or power loss [os]");
-    ttl_given_ =
-        flags.duration("--ttl", write_.ttl, "How long the value exists [as the bucket says]");
+    ttl_given_ = flags.duration("--ttl", write_.ttl, "The value's TTL [the bucket's]");
     flags.on("--if-absent", if_absent_, "Only if the key has no value");
     flags.on("--if-current", if_current_, "Only if the key has not changed since --token was read");
     flags.base64("Key and value are given as base64");
@@ -82,12 +81,12 @@ Without --token the bucket's policy decides what the write replaces (kv bucket
 holds. With the token of a get of the same key, the write replaces exactly what
 that get returned.
 
---if-absent refuses the write (exit code 8) if the key has a value; --if-current,
-if it has changed since the token was read. One node decides this for all writes
-of the key, so of several at the same time one wins. While the network is split,
-or a node fails or returns, there may be two winners; the bucket's policy then
-resolves the conflict. Only in a bucket of policy strict is there never more than
-one; see kv lock.
+--if-absent rejects the write (exit code 8) if the key has a value;
+--if-current, if it has changed since the token was read. One node decides this
+for all writes of the key, so of several at the same time one wins. During a
+network partition, or while a node fails or returns, there may be two winners;
+the bucket's policy then resolves the conflict. Only in a bucket of policy
+strict is there never more than one; see kv lock.
 
 --ttl 30s (ms, s, m, h or d): after that time the key is as if deleted. Expiry
 uses the nodes' clocks. An expired value never reveals an older one, and is
@@ -98,18 +97,18 @@ removed from disk once every replica has it. Only in buckets of policy
 --session FILE: see kv get --help.
 
 --request-id ID, also of del, incr, set and map, names this write of this key,
-so that you can send it again, to any node. For 10 minutes all attempts count as
-one write, and each gets the answer of the first, also with --if-absent. A
-script can thus retry after exit code 6, 5 or 3 with the same ID. Use a new ID
-for each new write: the same ID for a different write is refused (2). "Certainly
-not applied" (5) refers to the latest attempt only. If two nodes that cannot
-reach each other both apply the request, the result is as if you had sent it
-twice: a put may replace what others wrote in between. A counter counts it once.
-Details: docs/design/request-ids.md.
+so that you can retry it at any node. For 10 minutes all attempts count as one
+write, and each gets the answer of the first, also with --if-absent. A script
+can thus retry after exit code 6, 5 or 3 with the same ID. Use a new ID for each
+new write: the same ID for a different write is rejected (2). "Certainly not
+applied" (5) refers to the latest attempt only. If two nodes that cannot reach
+each other both apply the request, the result is as if you had sent it twice: a
+put may replace what others wrote in between. A counter counts it once. Details:
+docs/design/request-ids.md.
 
 Prints "ok dot=... acks=..." on standard error; with -o json: key, dot, token,
-acks, coordinator. Of a strict key also its fence, a number that grows with each
-write; in JSON it is a text.
+acks, coordinator. For a strict key it also prints "fence", the fencing token: a
+number that grows with each write, and a string in JSON.
 
 Examples
   kv put user:1 Ada --level all --durability disk

@@ -98,7 +98,8 @@ TEST_F(ScanCommands, ExportIsReadBackByImport) {
     const CliResult exported = run(exporting);
     EXPECT_EQ(exported.code, 0);
     EXPECT_THAT(exported.err, testing::HasSubstr("\nexported 5 records,"));
-    EXPECT_THAT(exported.err, testing::HasSubstr("is no snapshot")) << "the fake node knows none";
+    EXPECT_THAT(exported.err, testing::HasSubstr("is not a snapshot"))
+        << "the fake node knows none";
     FakeNode other;
     std::vector<std::string> importing = {"--endpoints", other.address(), "import", "-"};
     if (flags.size() == 3) importing.emplace_back("--base64");
@@ -245,8 +246,9 @@ TEST_F(StatusCommand, AsJson) {
   EXPECT_EQ(nodes[0].at("anti_entropy").at("objects_sent"), 7);
   EXPECT_EQ(nodes[0].at("reads").at("repairs"), 8);
   EXPECT_EQ(nodes[0].at("scrub").at("mended"), 6);
-  EXPECT_THAT(status.err, testing::HasSubstr("scrub has found 9 keys in which replicas differed, "
-                                             "and mended 6 here"));
+  EXPECT_THAT(
+      status.err,
+      testing::HasSubstr("scrub has found 9 keys in which replicas differed, and repaired 6 here"));
   EXPECT_EQ(nodes[0].at("peers"), (nlohmann::json::array({{{"id", "n2"},
                                                            {"alive", false},
                                                            {"tls", false},
@@ -264,7 +266,7 @@ TEST_F(StatusCommand, AsTable) {
   const CliResult status = run({"--endpoints", dead_.address() + "," + node_.address(), "status"});
   EXPECT_EQ(status.code, 0);
   for (const char* text : {"NODE", "1.2.3 (1a2b3c4)", "60,123", "4.0 MiB", "64/64",
-                           "n2 unreachable, owed 5,003 dots for 12.4 s"}) {
+                           "n2 unreachable, lags by 5,003 dots for 12.4 s"}) {
     EXPECT_NE(status.out.find(text), std::string::npos) << status.out;
   }
   EXPECT_EQ(status.out, run({"--endpoints", node_.address(), "status", "-o", "table"}).out);
@@ -281,7 +283,7 @@ TEST_F(StatusCommand, CountsTheCatalogAsNoPartition) {
   response.mutable_members(0)->set_client_address(node_.address());
   node_.set_status(response);
   EXPECT_THAT(run({"--endpoints", node_.address(), "status"}).out,
-              testing::HasSubstr("64/64 (64 filling)"));
+              testing::HasSubstr("64/64 (64 bootstrapping)"));
 }
 
 TEST_F(StatusCommand, BeginsWithASentence) {

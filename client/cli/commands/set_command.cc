@@ -17,14 +17,14 @@ class Set : public ClientCommand {
     flags.key(key_);
     flags.list("ELEM", elements_, "1 byte to 4 KiB each; rm without any removes all");
     request_id_given_ = flags.request_id(write_.request_id);
-    flags.duration("--ttl", write_.ttl, "How long it exists [as the bucket says]");
+    flags.duration("--ttl", write_.ttl, "Its TTL [the bucket's]");
     flags.durability(write_.durability, "What the write survives: the process, or power loss [os]");
     flags.base64("Key and elements are given and printed as base64");
   }
 
   absl::Status check(const Options&) override {
     if (request_id_given_.given() && action_ == "ls")
-      return absl::InvalidArgumentError("--request-id is of a write; what only reads needs none");
+      return absl::InvalidArgumentError("--request-id is for writes; a read needs none");
     if (action_ == "add" && elements_.empty())
       return absl::InvalidArgumentError("set add takes at least one ELEM");
     if (std::find(elements_.begin(), elements_.end(), "") != elements_.end())

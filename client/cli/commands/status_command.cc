@@ -28,11 +28,11 @@ std::string peers_text(const std::vector<client::NodeReport::Peer>& peers) {
     }
     std::string text = absl::StrCat(peer.id, peer.alive ? " ok" : " unreachable");
     if (peer.debt_dots > 0) {
-      absl::StrAppend(&text, ", owed ", with_commas(peer.debt_dots), " dots for ",
+      absl::StrAppend(&text, ", lags by ", with_commas(peer.debt_dots), " dots for ",
                       human_duration(std::chrono::milliseconds(peer.debt_age_ms)));
     }
     if (peer.transfers_owed > 0)
-      absl::StrAppend(&text, " and full transfers of ", with_commas(peer.transfers_owed),
+      absl::StrAppend(&text, " and needs full transfers of ", with_commas(peer.transfers_owed),
                       " partitions");
     texts.push_back(std::move(text));
   }
@@ -51,8 +51,8 @@ std::string partitions_text(const client::NodeReport& report) {
     const std::uint64_t most = std::max<std::uint64_t>(report.partitions, 1);
     if (replicas > 0) unfit.push_back(absl::StrCat(std::min(replicas, most), state));
   };
-  name(report.replicas_unfit - report.replicas_filling, " damaged");
-  name(report.replicas_filling, " filling");
+  name(report.replicas_unfit - report.replicas_filling, " corrupt");
+  name(report.replicas_filling, " bootstrapping");
   const std::string all = absl::StrCat(report.partitions, "/", report.partitions_total);
   return unfit.empty() ? all : absl::StrCat(all, " (", absl::StrJoin(unfit, ", "), ")");
 }
@@ -74,8 +74,8 @@ std::string version_text(const client::NodeReport& report) {
 }
 
 std::string status_table(const std::vector<client::NodeStatus>& nodes, const Console& console) {
-  Table table({"NODE", "ADDRESS", "STATE", "KEYS", "OWES", "SKEW", "DISK", "MEMORY", "DOT LOG",
-               "MARKERS", "PARTITIONS", "CLUSTER", "VERSION", "PEERS"});
+  Table table({"NODE", "ADDRESS", "STATE", "KEYS", "LAG", "SKEW", "DISK", "MEMORY", "DOT LOG",
+               "TOMBSTONES", "PARTITIONS", "CLUSTER", "VERSION", "PEERS"});
   for (const client::NodeStatus& node : nodes) {
     const std::string id = node.id.empty() ? "?" : node.id;
     if (!node.report.has_value()) {
@@ -91,8 +91,8 @@ std::string status_table(const std::vector<client::NodeStatus>& nodes, const Con
                peers_text(report.peers)});
   }
   if (console.out_is_terminal)
-    table.fit(console.width, {"PEERS", "MARKERS", "DOT LOG", "CLUSTER", "PARTITIONS", "VERSION",
-                              "SKEW", "MEMORY", "DISK", "OWES"});
+    table.fit(console.width, {"PEERS", "TOMBSTONES", "DOT LOG", "CLUSTER", "PARTITIONS", "VERSION",
+                              "SKEW", "MEMORY", "DISK", "LAG"});
   return table.take();
 }
 
@@ -126,7 +126,7 @@ class Status : public ClientCommand {
       if (node.report.has_value() && node.report->scrub.different > 0)
         console.err << absl::StrCat("kv: ", node.id, ": scrub has found ",
                                     node.report->scrub.different,
-                                    " keys in which replicas differed, and mended ",
+                                    " keys in which replicas differed, and repaired ",
                                     node.report->scrub.mended, " here; see the node's log\n");
     if (options.output == OutputFormat::kJson)
       console.out << to_line(status_json(nodes));
@@ -145,22 +145,22 @@ class Status : public ClientCommand {
 CommandEntry status_command() {
   constexpr const char* kHelp = R"help(
 Asks the endpoints, and every member of the cluster that they name. Exit code 0
-if at least one answers, 3 if none does, 4 if they refuse the login.
+if at least one answers, 3 if none does, 4 if authentication fails.
 
 The first line says how the cluster is. On a narrow terminal the table has fewer
 columns. Standard error says whether the cluster is open to everybody, and names
 each node that would not find it again after the loss of its disk.
 
   KEYS        of all buckets, also those of Redis clients
-  OWES        writes that other nodes are not known to have; while clients
-              write, there are always some
+  LAG         replication lag: writes that other nodes are not known to have.
+              While clients write, there are always some
   SKEW        the node's clock minus the majority's
   DOT LOG     writes that are logged for other nodes
-  MARKERS     deletes that some replica may not have on disk yet
+  TOMBSTONES  deletes that some replica may not have on disk yet
   PARTITIONS  parts of the keys that the node holds, of all
   CLUSTER     version of the list of nodes; see kv cluster --help
   VERSION     of the node's program, and the commit from which it was built
-  PEERS       the other nodes as this one sees them, and what it owes each
+  PEERS       the other nodes as this one sees them, and the lag of each
 
 With -o json one object: nodes[], each with
   id, address, state ("alive", "skewed" or "unreachable"), keys
@@ -172,41 +172,42 @@ With -o json one object: nodes[], each with
   pending_requests     requests of clients in progress
   queued_requests, queued_bytes
                        requests that wait; beyond the limits new ones are
-                       refused
+                       rejected
   dot_log_entries, max_dot_log_entries
                        beyond the limit the node stops logging for a replica
                        that is disconnected, and sends it full transfers later
-  markers              deletes that some replica may not have on disk yet
+  markers              tombstones that some replica may not have on disk yet
   replicas_unfit, replicas_filling, replicas_discarded
-                       replicas found damaged, which serve nothing until they
-                       are rebuilt; and those discarded so far
+                       replicas that are not in sync, and serve no reads; those
+                       of them that are bootstrapping; and those discarded as
+                       corrupt so far
   partitions, anti_entropy
   cluster_version, partitions_moving
                        of the cluster's nodes (see kv cluster), and partitions
                        that are on their way to other replicas
   cannot_rejoin        1 if its configuration names no other member, and it has
                        neither --join nor expect_data
-  redis_homes          partitions of Redis clients' data whose writes it orders
+  redis_homes          partitions of Redis data for which it is the primary
   reads                gets for which other nodes were asked: hedges and spares
                        sent to one more replica, versions sent to repair those
                        behind
-  merges               for buckets of policy custom: keys merged, puts refused
+  merges               for buckets of policy custom: keys merged, puts rejected
                        by the function, and how often a function broke a law
   scrub                bytes compared with other replicas, ranges skipped
                        because they were being written, keys in which replicas
                        with the same writes differed, those repaired here, and
                        complete passes
   login_required, users, users_unknown
-                       a node that cannot know the users refuses all clients
+                       a node that cannot know the users rejects all clients
   tls, tls_required, certificate_expires_ms (from now), connections (by port)
-  access               logins and requests that were refused, and those without
-                       a login
+  access               failed authentications, rejected requests, and anonymous
+                       requests
   strict               operations on strict keys that it coordinated
   peers[]              id, alive, tls, unreachable_ms, debt_dots, debt_age_ms,
                        transfers_owed (partitions that the peer will get as a
                        whole)
 )help";
-  return {"status", "Show the nodes and what they owe each other", kHelp, make_command<Status>};
+  return {"status", "Show the nodes and their replication lag", kHelp, make_command<Status>};
 }
 
 }  // namespace kv::cli

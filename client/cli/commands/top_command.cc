@@ -65,8 +65,8 @@ struct Activity {
 class Top : public ClientCommand {
  public:
   void declare(Flags& flags) override {
-    flags.duration("--interval", interval_, "How often it looks [1s]");
-    flags.number("--count", count_, 0, UINT64_MAX, "End after so many looks [never]");
+    flags.duration("--interval", interval_, "Time between refreshes [1s]");
+    flags.number("--count", count_, 0, UINT64_MAX, "Exit after this many refreshes [never]");
   }
 
   absl::Status check(const Options&) override {
@@ -140,7 +140,7 @@ class Top : public ClientCommand {
   }
 
   std::string as_table(const std::vector<client::NodeStatus>& nodes, const Console& console) const {
-    Table table({"NODE", "STATE", "READS/S", "WRITES/S", "REDIS/S", "P50", "P99", "OWES", "FOR",
+    Table table({"NODE", "STATE", "READS/S", "WRITES/S", "REDIS/S", "P50", "P99", "LAG", "FOR",
                  "CLOCK", "KEYS", "MEMORY"});
     for (const client::NodeStatus& node : nodes) {
       const std::string id = node.id.empty() ? node.address : node.id;
@@ -161,7 +161,7 @@ class Top : public ClientCommand {
     // It may have been made wider or narrower meanwhile.
     if (console.out_is_terminal)
       table.fit(terminal_width(console.width),
-                {"MEMORY", "KEYS", "FOR", "CLOCK", "REDIS/S", "P50", "OWES"});
+                {"MEMORY", "KEYS", "FOR", "CLOCK", "REDIS/S", "P50", "LAG"});
     return table.take();
   }
 
@@ -205,18 +205,18 @@ Shows what each node does now, and again every second, in place. q or Ctrl-C end
   READS/S, WRITES/S  reads and writes of clients that ended in the last
                      interval, also those in batches
   REDIS/S            commands of Redis clients
-  P50, P99           half of the requests, and 99 % of them, took less
-  OWES, FOR          writes that other nodes are not known to have, and for how
-                     long the oldest has been owed
+  P50, P99           the median and the 99th percentile of their latency
+  LAG, FOR           replication lag: writes that other nodes are not known to
+                     have, and the age of the oldest
   CLOCK              the node's clock minus the majority's
 
 On a narrow terminal some columns are left out.
 
-Without a terminal each look is printed below the last. With -o json each is one
-object: nodes[], with id, address, state, reads_per_s, writes_per_s, redis_per_s,
-p50_us, p99_us, owed_dots, owed_for_ms and clock_skew_ms.
+Without a terminal each refresh is printed below the last. With -o json each is
+one object: nodes[], with id, address, state, reads_per_s, writes_per_s,
+redis_per_s, p50_us, p99_us, owed_dots, owed_for_ms and clock_skew_ms.
 )help";
-  return {"top", "Show what the nodes do, again and again", kHelp, make_command<Top>};
+  return {"top", "Show live throughput and latency of each node", kHelp, make_command<Top>};
 }
 
 }  // namespace kv::cli

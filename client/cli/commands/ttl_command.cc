@@ -72,7 +72,7 @@ has no value. The time that is left is measured with the clock of this machine.
 With -o json: key, ttl_ms, expires_ms (since 1970-01-01 UTC); both are null if
 the value does not expire.
 
-A value gets its time when it is put. To change it, put the value again.
+A value gets its TTL when it is put. To change it, put the value again.
 
 Examples
   kv put session:9f2 Ada --ttl 30m

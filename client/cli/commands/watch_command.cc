@@ -77,7 +77,7 @@ class Watch : public ClientCommand {
     const ExitCode code = report(seen.failure(), false, options.output, console);
     if (seen.failure().code == absl::StatusCode::kOutOfRange) return kCondition;
     if (options.output != OutputFormat::kJson && !printer.token().empty())
-      console.err << "to go on: --from " << client::encode_token(printer.token()) << "\n";
+      console.err << "to continue: --from " << client::encode_token(printer.token()) << "\n";
     return code;
   }
 

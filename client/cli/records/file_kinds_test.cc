@@ -55,7 +55,7 @@ TEST(FileKinds, GzipThatIsDamagedOrCutIsSaidToBe) {
               HasSubstr("gzip data break off"));
   std::string damaged = packed;
   damaged[damaged.size() - 6] ^= 1;
-  EXPECT_THAT(import(damaged).refusal, HasSubstr("gzip data are damaged"));
+  EXPECT_THAT(import(damaged).refusal, HasSubstr("gzip data are corrupt"));
 }
 
 TEST(FileKinds, Utf16IsReadAsTheTextThatItIs) {

@@ -26,7 +26,7 @@ class Gunzip : public PieceBuffer {
       if (zip_.avail_in == 0 && !has_more_output_ && !refill()) break;
       const int result = inflate(&zip_, Z_NO_FLUSH);
       if (result != Z_OK && result != Z_STREAM_END && result != Z_BUF_ERROR)
-        throw BadInput("the gzip data are damaged");
+        throw BadInput("the gzip data are corrupt");
       between_members_ = result == Z_STREAM_END;
       has_more_output_ = zip_.avail_out == 0 && !between_members_;
       if (between_members_) inflateReset(&zip_);

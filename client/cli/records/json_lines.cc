@@ -422,8 +422,7 @@ absl::StatusOr<JsonLine> parse_fence_floor(const Members& members) {
                                      take_text(members, "fence_floor", number)});
   if (!status.ok()) return status;
   if (!absl::SimpleAtoi(number, &floor.floor))
-    return absl::InvalidArgumentError(
-        "\"fence_floor\" must be a whole number of 64 bits, in quotes");
+    return absl::InvalidArgumentError("\"fence_floor\" must be a 64-bit integer, in quotes");
   return floor;
 }
 

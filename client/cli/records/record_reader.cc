@@ -69,8 +69,8 @@ std::string why_no_tab(absl::string_view line, absl::string_view more, std::uint
                         " has. To begin there: --skip ", skip);
   }
   if (shape_of(lines, 0, 0).columns > 0)
-    return "it has no tab, and is no JSON object. It looks like CSV: --format csv";
-  return "it has no tab between a key and a value, and is no JSON object";
+    return "it has no tab, and is not a JSON object. It looks like CSV: --format csv";
+  return "it has no tab between a key and a value, and is not a JSON object";
 }
 
 std::string above_the_table(const TableShape& shape, const ReaderOptions& options) {

@@ -111,8 +111,8 @@ std::string Suspicions::of(absl::string_view line, RecordFormat format, bool is_
         "read backslashes as they are: --format plain-tsv");
   if (any(is_json_as_typed))
     return once(
-        "its JSON has escapes, which are read as those of the table, so that it is no JSON any "
-        "more. To read backslashes as they are: --format plain-tsv");
+        "its JSON has escapes, which are read as those of the table, so that it is no longer JSON. "
+        "To read backslashes as they are: --format plain-tsv");
   if (any(has_doubled_quotes) || std::all_of(cells.begin(), cells.end(), is_in_quotes))
     return once(kQuotesStay);
   return "";

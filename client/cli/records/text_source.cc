@@ -21,9 +21,9 @@ struct Kind {
 absl::Status check_kind(absl::string_view head, bool trusted) {
   static constexpr Kind kKinds[] = {
       {"PK\x03\x04", "a ZIP archive, or a spreadsheet", "save the sheet as CSV, or unpack it"},
-      {"\x28\xb5\x2f\xfd", "packed by zstd", "zstdcat FILE | kv import -"},
-      {"\xfd\x37\x7aXZ", "packed by xz", "xzcat FILE | kv import -"},
-      {"BZh", "packed by bzip2", "bzcat FILE | kv import -"},
+      {"\x28\xb5\x2f\xfd", "compressed with zstd", "zstdcat FILE | kv import -"},
+      {"\xfd\x37\x7aXZ", "compressed with xz", "xzcat FILE | kv import -"},
+      {"BZh", "compressed with bzip2", "bzcat FILE | kv import -"},
       {"%PDF-", "a PDF document", "export its table as CSV"},
       {"SQLite format 3", "an SQLite database",
        "sqlite3 FILE .tables lists its tables, and docs/import.md shows how to import one"},
@@ -35,7 +35,7 @@ absl::Status check_kind(absl::string_view head, bool trusted) {
           absl::StrCat("nothing is imported: the file is ", kind.what, "; ", kind.advice));
   if (trusted || !absl::StrContains(head, '\0')) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "nothing is imported: the file has zero bytes, so it is no UTF-8 text. If it is UTF-16 "
+      "nothing is imported: the file has zero bytes, so it is not UTF-8 text. If it is UTF-16 "
       "without a byte order mark: iconv -f utf-16le -t utf-8 FILE | kv import -");
 }
 

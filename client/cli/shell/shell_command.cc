@@ -61,6 +61,14 @@ bool is_plain(const std::string& key) {
   });
 }
 
+// The flag that a word names, without its value. Of a flag with two names, the first.
+std::string flag_in(const std::string& word) {
+  std::string name = word.substr(0, word.find('='));
+  if (name == "--tls-authority") return "--tls-ca";
+  if (name == "--plain-password") return "--plaintext-password";
+  return name;
+}
+
 // Remembers how the output ends: a value that goes into a pipe has no line end of its own.
 class LastByte : public std::streambuf {
  public:
@@ -183,7 +191,7 @@ class Shell {
   // Also the empty ones, or the environment would count again. The password is kept, so its file is not read again.
   std::vector<std::pair<std::string, std::string>> login_flags() const {
     const client::Credentials& own = kept_.credentials;
-    return {{"--tls-authority", own.authority_file},
+    return {{"--tls-ca", own.authority_file},
             {"--tls-certificate", own.certificate_file},
             {"--tls-key", own.key_file},
             {"--user", own.user},
@@ -194,11 +202,10 @@ class Shell {
   int run_words(const Words& words, Console console) {
     Words all = {"kv", "--endpoints", endpoints_};
     const auto is_given = [&](absl::string_view flag) {
-      return std::any_of(words.begin(), std::find(words.begin(), words.end(), "--"),
-                         [&](const std::string& word) {
-                           return word == flag || absl::StartsWith(word, absl::StrCat(flag, "=")) ||
-                                  (flag == "--output" && absl::StartsWith(word, "-o"));
-                         });
+      return std::any_of(
+          words.begin(), std::find(words.begin(), words.end(), "--"), [&](const std::string& word) {
+            return flag_in(word) == flag || (flag == "--output" && absl::StartsWith(word, "-o"));
+          });
     };
     if (endpoints_.empty() || is_given("--endpoints")) all.resize(1);
     for (const Setting& setting : settings_)
@@ -206,8 +213,8 @@ class Shell {
         all.insert(all.end(), {setting.flag, setting.value});
     for (const auto& [flag, value] : login_flags())
       if (!is_given(flag)) all.insert(all.end(), {flag, value});
-    if (kept_.credentials.plain_password && !is_given("--plain-password"))
-      all.emplace_back("--plain-password");
+    if (kept_.credentials.plain_password && !is_given("--plaintext-password"))
+      all.emplace_back("--plaintext-password");
     all.insert(all.end(), words.begin(), words.end());
     std::vector<const char*> argv;
     argv.reserve(all.size());
@@ -243,7 +250,7 @@ class Shell {
     console_.out << "BUCKET x, LEVEL one|quorum|all, TIMEOUT 5s, OUTPUT raw|json|table\n"
                     "                 hold for all that follows; alone they tell what is set\n"
                     "EXIT             or Ctrl-D\n"
-                    "Values with spaces stand in quotes. Tab completes commands and keys.\n\n"
+                    "Values with spaces need quotes. Tab completes commands and keys.\n\n"
                     "Commands; `help COMMAND` explains one:\n";
     for (const CommandEntry& command : all_commands())
       console_.out << absl::StrFormat("  %-12s %s\n", command.name, command.summary);
@@ -325,7 +332,7 @@ earlier lines, also those of the last time ($XDG_STATE_HOME/kv/history).
 Without a terminal it reads commands from standard input. The exit code is that
 of the last one that failed.
 )help";
-  return {"shell", "Take commands one after another", kHelp, make_command<ShellCommand>};
+  return {"shell", "Run commands interactively", kHelp, make_command<ShellCommand>};
 }
 
 }  // namespace kv::cli

@@ -52,6 +52,11 @@ TEST_F(ShellTest, IsNoPlaceForAnother) {
   EXPECT_EQ(node_.store().value("k"), "v");
 }
 
+TEST_F(ShellTest, ALineNamesItsOwnCaByEitherFlag) {
+  for (const char* line : {"get k --tls-ca none.crt\n", "get k --tls-authority=none.crt\n"})
+    EXPECT_THAT(shell(line).err, HasSubstr("none.crt cannot be read")) << line;
+}
+
 TEST_F(ShellTest, KnowsItsOwnWords) {
   const CliResult help = shell("HELP\n");
   EXPECT_THAT(help.out, HasSubstr("  incr         Add to a counter\n"));

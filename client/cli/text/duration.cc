@@ -40,8 +40,8 @@ std::int64_t number(absl::string_view digits) {
 
 absl::StatusOr<std::chrono::milliseconds> parse_duration(absl::string_view text) {
   const auto malformed = [text](absl::string_view why) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("\"", text, "\" is no duration", why, "; write for example 500ms, 2s or 1m"));
+    return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" is not a duration", why,
+                                                   "; write for example 500ms, 2s or 1m"));
   };
   absl::string_view rest = text;
   const absl::string_view whole = take_digits(&rest);
@@ -60,7 +60,7 @@ absl::StatusOr<std::chrono::milliseconds> parse_duration(absl::string_view text)
   std::int64_t scale = 1;
   for (std::size_t i = 0; i < fraction.size(); ++i) scale *= 10;
   const std::int64_t scaled_fraction = number(fraction) * *unit;
-  if (scaled_fraction % scale != 0) return malformed(": it is no whole number of milliseconds");
+  if (scaled_fraction % scale != 0) return malformed(": it is not a whole number of milliseconds");
   const std::int64_t milliseconds = number(whole) * *unit + scaled_fraction / scale;
   if (milliseconds > kMaxMs) return malformed(": it is longer than 36500d");
   return std::chrono::milliseconds(milliseconds);

@@ -16,8 +16,9 @@ absl::StatusOr<std::string> parse_one(absl::string_view given) {
   if (colon != absl::string_view::npos) {
     const std::string scheme = absl::AsciiStrToLower(given.substr(0, colon));
     if (scheme == "https" || scheme == "grpcs")
-      return absl::InvalidArgumentError(absl::StrCat(
-          "endpoint \"", given, "\" asks for TLS, which the nodes do not speak; write host:port"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("endpoint \"", given,
+                       "\" has a scheme for TLS; write host:port, and name the CA with --tls-ca"));
     if (scheme != "http" && scheme != "grpc" && scheme != "tcp" && scheme != "dns")
       return absl::InvalidArgumentError(
           absl::StrCat("endpoint \"", given, "\" is of a kind that is not known; write host:port"));

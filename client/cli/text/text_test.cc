@@ -44,7 +44,7 @@ TEST(Duration, RefusesEverythingElse) {
     EXPECT_EQ(parse_duration(text).status().code(), absl::StatusCode::kInvalidArgument) << text;
   }
   EXPECT_EQ(parse_duration("2").status().message(),
-            "\"2\" is no duration: it has no unit; write for example 500ms, 2s or 1m");
+            "\"2\" is not a duration: it has no unit; write for example 500ms, 2s or 1m");
 }
 
 TEST(Utf8, IsStrict) {

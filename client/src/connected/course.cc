@@ -15,7 +15,7 @@ void Course::could_not_connect(std::size_t node, std::string why) {
 bool Course::may_send(RetryBudget& budget) {
   if (!latest_.has_value() || is_paid_) return true;
   is_paid_ = budget.take();
-  if (!is_paid_) latest_->message += "; not sent again, because too many requests are";
+  if (!is_paid_) latest_->message += "; not retried, because too many requests are being retried";
   return is_paid_;
 }
 

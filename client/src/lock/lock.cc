@@ -153,9 +153,8 @@ Result<std::unique_ptr<Lock>> Lock::take(Client& client, const std::string& name
                                          const LockOptions& options) {
   LockKey key(client, options.bucket, name, ttl);
   if (ttl < kMinLockTtl || ttl > kMaxLockTtl)
-    return key.failure(
-        absl::StatusCode::kInvalidArgument,
-        absl::StrCat("needs a time to live of 1 s to 24 h, not ", ttl.count(), " ms"));
+    return key.failure(absl::StatusCode::kInvalidArgument,
+                       absl::StrCat("needs a TTL of 1 s to 24 h, not ", ttl.count(), " ms"));
   Result<TakenLock> taken = take_lock(client, key, options);
   if (!taken.ok()) return std::move(taken.failure());
   return std::unique_ptr<Lock>(

@@ -96,7 +96,7 @@ class Taking {
     if (lease.left(since_boot()) > key_.ttl() / 3)
       return TakenLock{std::move(value), std::move(put->token), put->fence, lease};
     Failure late = key_.failure(absl::StatusCode::kDeadlineExceeded,
-                                "took most of its time to live to be taken; choose a longer one");
+                                "took most of its TTL to acquire; choose a longer one");
     late.outcome = Outcome::kUnknown;
     return refused(std::move(late));
   }

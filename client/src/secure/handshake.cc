@@ -28,15 +28,14 @@ Shaken shake_hands(SSL* ssl, Probe& probe, Probe::Time until) {
 
 std::string why_distrusted(long result, const std::string& host, const Credentials& names) {
   if (names.authority_file.empty())
-    return "it speaks TLS, and may require it. Name the cluster's authority "
-           "(kv --tls-authority FILE)";
+    return "it speaks TLS, and may require it. Name the cluster's CA (kv --tls-ca FILE)";
   if (result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH)
     return absl::StrCat("its certificate is not for ", host,
                         ". Use an address that it names, or give the node one that names this");
   if (result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID)
     return absl::StrCat("by the clock of this machine, its ",
                         X509_verify_cert_error_string(result));
-  return absl::StrCat("its certificate is not from the authority in ", names.authority_file, " (",
+  return absl::StrCat("its certificate is not from the CA in ", names.authority_file, " (",
                       X509_verify_cert_error_string(result), ")");
 }
 
@@ -60,8 +59,8 @@ std::string tls_obstacle(Probe& probe, const std::string& host, const TlsContext
   if (SSL_get_peer_cert_chain(ssl.get()) == nullptr)
     return "it does not answer in TLS. Does its configuration have a section [tls]?";
   if (names.certificate_file.empty()) return "";
-  return absl::StrCat("it does not take the certificate ", names.certificate_file,
-                      ", which must be from the cluster's authority");
+  return absl::StrCat("it rejects the certificate ", names.certificate_file,
+                      ", which must be from the cluster's CA");
 }
 
 }  // namespace kv::client

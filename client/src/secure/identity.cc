@@ -18,7 +18,7 @@ absl::Status check_complete(const Credentials& given) {
   if (given.certificate_file.empty() != given.key_file.empty())
     return absl::InvalidArgumentError("a certificate and its key go together; one is missing");
   if (!given.certificate_file.empty() && given.authority_file.empty())
-    return absl::InvalidArgumentError("a certificate needs TLS: name the cluster's authority, too");
+    return absl::InvalidArgumentError("a certificate needs TLS: name the cluster's CA, too");
   if (given.user.empty() != given.password.empty())
     return absl::InvalidArgumentError("a user's name and password go together; one is missing");
   if (given.user.find(':') != std::string::npos)
@@ -52,10 +52,10 @@ Identity::Identity(const Credentials& credentials) : credentials_(credentials) {
 absl::Status Identity::check_password_to(const std::string& address) const {
   if (has_tls() || credentials_.plain_password || is_this_machine(host_of(address)))
     return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "the password is not sent to ", address,
-      " without TLS. Name the cluster's authority (kv --tls-authority FILE), or allow it on a "
-      "network that you trust (kv --plain-password)"));
+  return absl::InvalidArgumentError(
+      absl::StrCat("the password is not sent to ", address,
+                   " without TLS. Name the cluster's CA (kv --tls-ca FILE), or allow it on a "
+                   "network that you trust (kv --plaintext-password)"));
 }
 
 absl::Status Identity::load() {

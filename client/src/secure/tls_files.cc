@@ -74,7 +74,7 @@ absl::StatusOr<std::string> read_small_file(absl::string_view what, const std::s
 absl::StatusOr<TlsFiles> read_tls_files(const Credentials& names) {
   TlsFiles files;
   for (const auto& [what, path, text] :
-       {std::tuple{"authority", &names.authority_file, &files.authority},
+       {std::tuple{"CA", &names.authority_file, &files.authority},
         {"certificate", &names.certificate_file, &files.certificate},
         {"key", &names.key_file, &files.key}}) {
     if (path->empty()) continue;
@@ -90,7 +90,7 @@ absl::StatusOr<TlsContext> make_tls_context(const TlsFiles& files, const Credent
   if (context == nullptr) return absl::InternalError("OpenSSL cannot be started");
   const std::vector<Certificate> authorities = certificates_in(files.authority);
   if (authorities.empty() && !names.authority_file.empty())
-    return bad_file("authority", names.authority_file, "holds no certificate in PEM");
+    return bad_file("CA", names.authority_file, "holds no certificate in PEM");
   for (const Certificate& authority : authorities)
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context.get()), authority.get());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);

@@ -347,7 +347,7 @@ void Injector::check_flipped(const std::string& node) {
   constexpr int kAborted = 128 + SIGABRT;
   const int code = nodes_.exit_code(node);
   if (code != kAborted ||
-      !(nodes_.has_logged(node, "damaged") || nodes_.has_logged(node, "DATA_LOSS")))
+      !(nodes_.has_logged(node, "corrupt") || nodes_.has_logged(node, "DATA_LOSS")))
     recorder_.death(absl::StrCat(node, " ended with code ", code,
                                  " and without a clear word, bits of ", states_.at(node).flipped,
                                  " being wrong"));

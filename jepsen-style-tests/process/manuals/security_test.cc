@@ -139,11 +139,11 @@ TEST_F(Security, KvSaysWhatIsWrongWithTls) {
       Ends(0, ""));
   EXPECT_THAT(as_nobody("kv whoami --tls-authority ''"), Ends(3, "may require it"));
   const Result strange = as_shop("kv whoami --tls-authority other/ca.crt -o json");
-  EXPECT_THAT(strange, Ends(3, "not from the authority in other/ca.crt"));
+  EXPECT_THAT(strange, Ends(3, "not from the CA in other/ca.crt"));
   EXPECT_TRUE(Json::accept(strange.err)) << "gRPC has printed something: " << strange;
   EXPECT_THAT(as_shop("kv whoami --endpoints 127.1:7101"), Ends(3, "is not for 127.1"));
   EXPECT_THAT(as_root("kv whoami --tls-certificate other/root.crt --tls-key other/root.key"),
-              Ends(3, "does not take the certificate"));
+              Ends(3, "rejects the certificate"));
   EXPECT_THAT(as_root("kv whoami --tls-key n1.key"), Ends(2, "does not belong to root.crt"));
   EXPECT_THAT(as_root("kv whoami --tls-authority none.crt"), Ends(2, "No such file"));
   EXPECT_THAT(as_root("kv whoami --tls-authority ca.key"), Ends(2, "holds no certificate"));
@@ -166,7 +166,7 @@ TEST_F(Security, UsersAreAddedChangedAndRemoved) {
   EXPECT_THAT(as_bo("--bucket carts put ada x"), Ends(4, ""));
   EXPECT_THAT(user("set bo --read '*' --rate 0"), Ends(0, "bo: read *\n"));
   EXPECT_THAT(as_bo("export --all"), Ends(0, "lacks the users"));
-  EXPECT_THAT(user("set bo --no-rights"), Ends(0, "no rights"));
+  EXPECT_THAT(user("set bo --no-rights"), Ends(0, "no permissions"));
   EXPECT_THAT(user("rm bo"), Ends(0, ""));
   EXPECT_THAT(as_bo("whoami"), Ends(4, ""));
   EXPECT_THAT(user("rm bo"), Ends(1, ""));
@@ -220,9 +220,9 @@ TEST_F(Security, UsersComeBackFromABackupButNotByImport) {
   EXPECT_THAT(as("shop", {"--bucket", "carts", "get", "ada"}), Ends(0, "apples"));
   EXPECT_THAT(as("boss", {"user", "set", "shop", "--no-rights"}), Ends(0, ""));
   EXPECT_THAT(as("boss", {"user", "restore", file("backup.gz")}), Ends(0, ""));
-  EXPECT_THAT(as("shop", {"whoami"}), Ends(0, "no rights"));
+  EXPECT_THAT(as("shop", {"whoami"}), Ends(0, "no permissions"));
   EXPECT_THAT(as("", {"get", "hello"}), Ends(4, ""));
-  EXPECT_THAT(as("boss", {"status"}), Ends(0, "whoever reaches a peer port"));
+  EXPECT_THAT(as("boss", {"status"}), Ends(0, "anyone who reaches a peer port"));
   EXPECT_THAT(as("boss", {"login", "optional"}), Ends(0, ""));
   EXPECT_THAT(as("", {"get", "hello"}), Ends(0, "world"));
 }

@@ -45,7 +45,7 @@ class Ports(unittest.TestCase):
     def test_the_log_names_who_trusts_a_strange_authority(self):
         self.assertEqual(served(shows="n1", trusts="strange/ca"), [])
         for port in PORTS:
-            await_log(f"from 127.0.0.1 at the {port} port: .* not trust the authority")
+            await_log(f"from 127.0.0.1 at the {port} port: .* not trust the CA")
 
     def test_a_plain_greeting_of_a_node_may_begin_as_tls_does(self):
         with connect("peer") as connection:

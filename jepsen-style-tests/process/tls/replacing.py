@@ -79,11 +79,11 @@ class Replacing(unittest.TestCase):
             for turn in range(100):
                 files = files_of(then)
                 mistakes = [
-                    ({"n1.crt": files["n1.crt"][:300]}, "not whole"),
-                    ({"n1.key": files["n1.key"][:100]}, "no whole private key"),
+                    ({"n1.crt": files["n1.crt"][:300]}, "corrupt or incomplete"),
+                    ({"n1.key": files["n1.key"][:100]}, "no complete private key"),
                     ({"n1.key": text(now + ".key")}, "is not the key of"),
                     ({"ca.crt": ""}, "has no certificate"),
-                    ({"ca.crt": files["ca.crt"] + text("strange/ca.crt")[:300]}, "not whole"),
+                    ({"ca.crt": files["ca.crt"] + text("strange/ca.crt")[:300]}, "corrupt or incomplete"),
                     (files_of("strange/n1"), "is not valid by"),
                     (files_of("ada"), 'common name "ada"'),
                     (files_of("expired"), "has expired"),

@@ -107,17 +107,18 @@ TEST_F(Users, RedisClientsLogInABackupKeepsPasswordsAndTheLogTellsOfIt) {
   must(kv("root", "n1", "user restore -", backup));
   must(kv("ada", "n1", "put a 1"));
   must(kv("root", "n1", "login optional"));
-  EXPECT_THAT(kv("", "n1", "user restore -", backup).err,
-              AllOf(HasSubstr("the cluster is open"), HasSubstr("log in as one of the admins")));
+  EXPECT_THAT(
+      kv("", "n1", "user restore -", backup).err,
+      AllOf(HasSubstr("the cluster is open"), HasSubstr("authenticate as one of the admins")));
   const std::string log = cluster_->log("n1");
   for (const char* line :
        {"open to everybody who reaches",
-        "audit: (no login) at 127.0.0.1: add user \"root\" (admin) with a new password: done",
+        "audit: (anonymous) at 127.0.0.1: add user \"root\" (admin) with a new password: done",
         "audit: root at 127.0.0.1: login required: done",
-        "audit: ada at 127.0.0.1: logged in by password",
-        "audit: ada at 127.0.0.1: logged in by certificate",
-        "audit: ada at 127.0.0.1: refused: wrong name or password",
-        "audit: ada at 127.0.0.1: refused: ada may not read the key \"bo:1\"",
+        "audit: ada at 127.0.0.1: authenticated by password",
+        "audit: ada at 127.0.0.1: authenticated by certificate",
+        "audit: ada at 127.0.0.1: rejected: wrong name or password",
+        "audit: ada at 127.0.0.1: rejected: ada may not read the key \"bo:1\"",
         "audit: ada at 127.0.0.1: create bucket \"redis0\"",
         "audit: root at 127.0.0.1: create bucket \"carts\"",
         "audit: root at 127.0.0.1: drop bucket \"carts\": done",

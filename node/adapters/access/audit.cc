@@ -15,12 +15,12 @@ void Audit::logged_in(const std::string& name, const std::string& host, bool by_
     if (logins_.size() >= kMostKept) logins_.clear();
     logins_.emplace(name, host, by_certificate);
   }
-  log::info(absl::StrCat("audit: ", name, " at ", host, ": logged in by ",
+  log::info(absl::StrCat("audit: ", name, " at ", host, ": authenticated by ",
                          by_certificate ? "certificate" : "password"));
 }
 
 void Audit::refused(const std::string& who, const std::string& why) {
-  const std::string line = absl::StrCat("audit: ", who, ": refused: ", why);
+  const std::string line = absl::StrCat("audit: ", who, ": rejected: ", why);
   {
     const std::lock_guard lock(mutex_);
     if (refusals_.size() >= kRefusalsAMinute || !refusals_.insert(line).second) {
@@ -51,7 +51,7 @@ void Audit::tick(Instant now) {
   const std::uint64_t left_out = std::exchange(left_out_, 0);
   lock.unlock();
   if (left_out > 0)
-    log::warn(absl::StrCat("audit: ", left_out, " more refusals in the last minute"));
+    log::warn(absl::StrCat("audit: ", left_out, " more rejections in the last minute"));
 }
 
 }  // namespace kv::auth

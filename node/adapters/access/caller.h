@@ -18,7 +18,7 @@ struct Caller {
   // Who is let in without a login may do everything.
   bool may_do_all() const { return account == nullptr || account->user.permissions().admin(); }
   std::string who() const {
-    return (account == nullptr ? "(no login)" : account->user.name()) + " at " + host;
+    return (account == nullptr ? "(anonymous)" : account->user.name()) + " at " + host;
   }
 };
 

@@ -35,7 +35,7 @@ void Catalog::write(const std::vector<Records::Write>& writes, Level level, Inst
     if (failure.code() == 0) return done(failure);
     failure.set_code(static_cast<int>(absl::StatusCode::kDeadlineExceeded));
     failure.set_outcome(v1::Failure::UNKNOWN);
-    failure.set_message("a part of the change was made: repeat it. The rest: " + failure.message());
+    failure.set_message("a part of the change was made: retry it. The rest: " + failure.message());
     done(failure);
   };
   const auto after_first = [=, this](const ClientWriteReply& written) {

@@ -50,7 +50,7 @@ std::string what_is_denied(const Need& need) {
                            : need.key.empty()            ? "all keys"
                                               : "all keys that begin with " + in_quotes(need.key);
   return absl::StrCat(need.writes ? "write " : "read ", keys, " in bucket ",
-                      in_quotes(need.subject), ": an admin gives rights with `kv user set`");
+                      in_quotes(need.subject), ": an admin grants permissions with `kv user set`");
 }
 
 }  // namespace
@@ -185,14 +185,14 @@ absl::StatusOr<Caller> Guard::renewed(Caller caller) const {
   if (caller.account == nullptr) {
     if (!roster->is_login_required) return caller;
     return absl::UnauthenticatedError(
-        "a login is required: give a user's name and password, or its certificate");
+        "authentication is required: give a user's name and password, or its certificate");
   }
   const v1::User& was = caller.account->user;
   auto now = roster->find(was.name());
   if (now == nullptr ||
       (!caller.by_certificate && now->user.password_hash() != was.password_hash()))
     return absl::UnauthenticatedError(
-        absl::StrCat(was.name(), " has been removed, or has another password: log in again"));
+        absl::StrCat(was.name(), " has been removed, or has another password: authenticate again"));
   caller.account = std::move(now);
   return caller;
 }
@@ -215,8 +215,8 @@ v1::Failure Guard::check_rate(const Caller& caller, std::uint32_t requests) {
   if (wait_ms == 0) return {};
   ++limited_;
   const v1::User& user = caller.account->user;
-  const std::string why = absl::StrCat(user.name(), " is over its limit of ",
-                                       user.permissions().requests_per_s(), " requests a second");
+  const std::string why = absl::StrCat(user.name(), " is over its rate limit of ",
+                                       user.permissions().requests_per_s(), " requests per second");
   audit_.refused(caller.who(), why);
   return wait_for(wait_ms, why);
 }
@@ -249,8 +249,9 @@ void Guard::look(const Roster& roster) {
   if (!roster.is_known) return;
   if (std::exchange(told_required_, roster.is_login_required) != roster.is_login_required)
     log::info(roster.is_login_required
-                  ? "clients have to log in"
-                  : "no login is required: open to everybody who reaches " + options_.address);
+                  ? "clients must authenticate"
+                  : "no authentication is required: open to everybody who reaches " +
+                        options_.address);
   if (!roster.is_login_required) return;
   if (const std::string older = options_.older_member(); !older.empty())
     gaps_.met("older", older +
@@ -258,13 +259,13 @@ void Guard::look(const Roster& roster) {
                            "upgrade it");
   if (options_.takes_plain_peers())
     gaps_.met("peers",
-              "a login is required, but whoever reaches the peer port counts as a node, and can "
-              "read and write everything: set required = \"nodes\" in [tls]");
+              "authentication is required, but anyone who reaches the peer port counts as a node, "
+              "and can read and write everything: set required = \"nodes\" in [tls]");
   if (!expects_users())
     gaps_.met("settings",
-              "a login is required, and this node has neither a certificate nor plain_passwords: "
-              "set one, or after the loss of its disk it lets everybody in until it has read the "
-              "users again");
+              "authentication is required, and this node has neither a certificate nor "
+              "plain_passwords: set one, or after the loss of its disk it lets everybody in until "
+              "it has read the users again");
 }
 
 }  // namespace kv::auth

@@ -127,7 +127,7 @@ TEST(Audit, CountsTheRefusalsThatItLeavesOut) {
   audit.tick({});
   const std::string lines = testing::internal::GetCapturedStderr();
   EXPECT_EQ(std::count(lines.begin(), lines.end(), '\n'), 101);
-  EXPECT_THAT(lines, testing::HasSubstr("audit: 900 more refusals"));
+  EXPECT_THAT(lines, testing::HasSubstr("audit: 900 more rejections"));
 }
 
 struct GuardedNode {

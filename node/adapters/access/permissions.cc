@@ -73,7 +73,7 @@ absl::Status check_user_name(std::string_view name) {
   if (name.empty() || name.size() > kMaxNameBytes ||
       !std::all_of(name.begin(), name.end(), is_allowed))
     return absl::InvalidArgumentError(
-        absl::StrCat(in_quotes(name), " is no name for a user: take 1 to ", kMaxNameBytes,
+        absl::StrCat(in_quotes(name), " is not a valid user name: take 1 to ", kMaxNameBytes,
                      R"( letters, digits, "-", "_", "." and "@")"));
   if (name == tls::kNodeName)
     return absl::InvalidArgumentError(
@@ -84,13 +84,13 @@ absl::Status check_user_name(std::string_view name) {
 absl::Status check_rights(const v1::SetUserRequest::Rights& rights) {
   if (rights.rights_size() > kMaxRights)
     return absl::InvalidArgumentError(
-        absl::StrCat(rights.rights_size(), " rights; the limit is ", kMaxRights));
+        absl::StrCat(rights.rights_size(), " permissions; the limit is ", kMaxRights));
   for (const v1::Right& right : rights.rights()) {
     const absl::Status named =
         right.bucket() == kEveryBucket ? absl::OkStatus() : check_bucket_name(right.bucket());
     if (!named.ok())
       return absl::InvalidArgumentError(
-          absl::StrCat("a right to ", in_quotes(right.bucket()), ": ", named.message()));
+          absl::StrCat("a permission for ", in_quotes(right.bucket()), ": ", named.message()));
     if (right.prefix().size() > kMaxKeyBytes)
       return absl::InvalidArgumentError(
           absl::StrCat("prefix of ", right.prefix().size(), " bytes; the limit is ", kMaxKeyBytes));
@@ -105,9 +105,9 @@ std::string in_words(const v1::Permissions& permissions) {
     parts.push_back(absl::StrCat(right.write() ? "write " : "read ", right.bucket(),
                                  right.prefix().empty() ? "" : "/",
                                  absl::CHexEscape(right.prefix())));
-  if (parts.empty()) parts.emplace_back("no rights");
+  if (parts.empty()) parts.emplace_back("no permissions");
   if (permissions.requests_per_s() > 0)
-    parts.push_back(absl::StrCat(permissions.requests_per_s(), " requests a second"));
+    parts.push_back(absl::StrCat(permissions.requests_per_s(), " requests per second"));
   return absl::StrJoin(parts, ", ");
 }
 

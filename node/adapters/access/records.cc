@@ -95,9 +95,10 @@ absl::Status Records::check_admin_stays(const v1::User& changed, bool has_tls) c
   for (const auto& [name, user] : users_)
     if (is_way_in(user)) admins.push_back(name);
   if (admins != std::vector{changed.name()}) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      changed.name(),
-      " is the last admin who can log in, and a login is required: add another admin first"));
+  return absl::FailedPreconditionError(
+      absl::StrCat(changed.name(),
+                   " is the last admin who can authenticate, and authentication is required: add "
+                   "another admin first"));
 }
 
 absl::StatusOr<Records::Change> Records::set(const v1::SetUserRequest& request,

@@ -67,7 +67,7 @@ TEST(Splits, ARightTakenOnOneSideIsGoneAndSoIsAnOldPassword) {
   more.clear_secret();
   cluster.set(1, more);
   cluster.settle();
-  EXPECT_EQ(in_words(cluster.ada_at(2).permissions()), "write carts, 5 requests a second");
+  EXPECT_EQ(in_words(cluster.ada_at(2).permissions()), "write carts, 5 requests per second");
   EXPECT_EQ(cluster.ada_at(2).password_hash(), "new");
   EXPECT_EQ(cluster.ada_at(2).conflicting_size(), 2);
 

@@ -12,7 +12,7 @@ using Planner = std::function<absl::StatusOr<Records::Change>(const Records&)>;
 // The records may be ahead of those by which this node has let the caller in.
 absl::Status check_logged_in(const Caller& caller, const Records& records) {
   if (caller.account != nullptr || !records.is_login_required()) return absl::OkStatus();
-  return absl::UnauthenticatedError("a login is required: log in as an admin");
+  return absl::UnauthenticatedError("authentication is required: authenticate as an admin");
 }
 
 // The user is what was to be written, also if that has failed.
@@ -40,7 +40,7 @@ absl::Status check_request(const v1::SetUserRequest& request) {
         absl::StrCat("password of ", bytes, " bytes; it has 1 to ", kMaxPasswordBytes));
   if (request.has_password_hash() && !is_password_hash(request.password_hash()))
     return absl::InvalidArgumentError(
-        "the hash of the password is none that a node has made: take it from a backup of users");
+        "the hash of the password was not made by a node: take it from a backup of users");
   if (request.has_no_password() && !request.no_password())
     return absl::InvalidArgumentError("no_password is true, or not set");
   const absl::Status named = check_user_name(request.name());
@@ -59,13 +59,13 @@ absl::Status check_versions(const Guard& guard) {
 absl::Status check_may_require(const Guard& guard, const Caller& caller) {
   if (caller.account == nullptr)
     return absl::UnauthenticatedError(
-        "only who is logged in as an admin can require logins, so that somebody still gets in: add "
-        "one with `kv user add NAME --admin`, and log in as that");
+        "only an authenticated admin can require authentication, so that somebody still gets in: "
+        "add one with `kv user add NAME --admin`, and authenticate as that user");
   if (!guard.expects_users())
     return absl::FailedPreconditionError(
-        "logins cannot be required while the nodes have neither a certificate nor plain_passwords "
-        "= true: no other machine could log in, and a node that lost its disk would not know that "
-        "it has to ask. Set one of them under [tls] at every node");
+        "authentication cannot be required while the nodes have neither a certificate nor "
+        "plain_passwords = true: no other machine could authenticate, and a node that lost its "
+        "disk would not know that it has to ask. Set one of them under [tls] at every node");
   return check_versions(guard);
 }
 

@@ -104,7 +104,7 @@ bool is_bulk(const Message& message) {
 }
 
 [[noreturn]] void die(const absl::Status& status) {
-  log::error(absl::StrCat("cannot go on: ", status.ToString()));
+  log::error(absl::StrCat("cannot continue: ", status.ToString()));
   std::abort();
 }
 

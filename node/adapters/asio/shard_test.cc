@@ -618,14 +618,14 @@ class ShardDeathTest : public ShardTest {
 TEST_F(ShardDeathTest, ACommitThatFailsEndsTheProcess) {
   storage::MemoryEngine::Faults faults;
   faults.commit = absl::InternalError("the log is broken");
-  EXPECT_DEATH(write_with(faults, Durability::kOs), "cannot go on: INTERNAL: the log is broken");
+  EXPECT_DEATH(write_with(faults, Durability::kOs), "cannot continue: INTERNAL: the log is broken");
 }
 
 TEST_F(ShardDeathTest, ASyncThatFailsEndsTheProcess) {
   storage::MemoryEngine::Faults faults;
   faults.sync = absl::InternalError("the kernel has dropped pages");
   EXPECT_DEATH(write_with(faults, Durability::kDisk),
-               "cannot go on: INTERNAL: the kernel has dropped pages");
+               "cannot continue: INTERNAL: the kernel has dropped pages");
 }
 
 }  // namespace

@@ -20,8 +20,8 @@ StopLimit::StopLimit(std::chrono::milliseconds limit)
         // On a thread of its own, for it may be the log that hangs.
         std::thread([] {
           log::error(
-              "stopping takes too long: the node ends at once, as if it had been killed. The next "
-              "start finds everything that was acknowledged");
+              "the graceful shutdown takes too long: the node exits at once, as if it had been "
+              "killed. The next start finds everything that was acknowledged");
         }).detach();
         std::this_thread::sleep_for(std::chrono::seconds(1));
         std::_Exit(EXIT_FAILURE);

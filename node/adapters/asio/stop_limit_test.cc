@@ -12,7 +12,7 @@ TEST(StopLimit, AProcessThatDoesNotStopIsEnded) {
         const StopLimit limit(std::chrono::milliseconds(1));
         while (true) pause();
       },
-      testing::ExitedWithCode(1), "stopping takes too long");
+      testing::ExitedWithCode(1), "the graceful shutdown takes too long");
 }
 
 TEST(StopLimit, WhoStopsInTimeDoesNotWaitForIt) { const StopLimit limit(std::chrono::hours(1)); }

@@ -137,7 +137,7 @@ void check_together(ConfigReader& reader, const Config& config) {
                  reader.line_of("replication", "heartbeat_interval_ms")),
         absl::StrCat("replication.failure_timeout_ms = ", config.replication.failure_timeout_ms,
                      " with heartbeat_interval_ms = ", config.replication.heartbeat_interval_ms),
-        "a timeout of at least twice the interval, so that one late answer is no failure");
+        "a timeout of at least twice the interval, so that one late answer is not a failure");
   if (config.server.shards > config.partitions)
     reader.add_error(reader.line_of("server", "shards"),
                      absl::StrCat("server.shards = ", config.server.shards, " with ",

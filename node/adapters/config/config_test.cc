@@ -234,12 +234,12 @@ TEST(Config, BadValuesAreRefusedWithTheirLineAndWhatWasExpected) {
                "7: found server.shards = 65; expected an integer from 1 to 64"},
            Bad{"[replication]\nfailure_timeout_ms = 499\n",
                "7: found replication.failure_timeout_ms = 499 with heartbeat_interval_ms = 250; "
-               "expected a "
-               "timeout of at least twice the interval, so that one late answer is no failure"},
+               "expected a timeout of at least twice the interval, so that one late answer is not "
+               "a failure"},
            Bad{"[replication]\nheartbeat_interval_ms = 1001\n",
                "7: found replication.failure_timeout_ms = 2000 with heartbeat_interval_ms = 1001; "
-               "expected a "
-               "timeout of at least twice the interval, so that one late answer is no failure"},
+               "expected a timeout of at least twice the interval, so that one late answer is not "
+               "a failure"},
        }) {
     EXPECT_EQ(refusal(minimal_and(bad.more)), absl::StrCat("test.toml:", bad.error));
   }
@@ -458,9 +458,9 @@ TEST(Config, WhatIsNoTomlIsRefusedWithItsLine) {
 
 TEST(Config, TextWithoutQuotesIsShownWithThem) {
   EXPECT_THAT(refusal("cluster = my-cluster  # mine\n"),
-              EndsWith("; text stands in quotes: cluster = \"my-cluster\""));
+              EndsWith("; text needs quotes: cluster = \"my-cluster\""));
   EXPECT_THAT(refusal("[[node]]\nid = \"n1\"\nclient = 127.0.0.1:7101\n"),
-              EndsWith("; text stands in quotes: client = \"127.0.0.1:7101\""));
+              EndsWith("; text needs quotes: client = \"127.0.0.1:7101\""));
   EXPECT_THAT(refusal("cluster = \"c\n"), Not(HasSubstr("quotes:")));
 }
 

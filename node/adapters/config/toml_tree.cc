@@ -109,7 +109,7 @@ std::string quotes_advice(const std::string& text, int line) {
   absl::StripAsciiWhitespace(&key);
   absl::StripAsciiWhitespace(&value);
   if (value.empty() || value.find_first_of("\"'[]{}=") != std::string::npos) return "";
-  return absl::StrCat("; text stands in quotes: ", key, " = \"", value, "\"");
+  return absl::StrCat("; text needs quotes: ", key, " = \"", value, "\"");
 }
 
 }  // namespace

@@ -212,7 +212,7 @@ grpc::ServerUnaryReactor* AdminService::RemoveUser(grpc::CallbackServerContext* 
 grpc::ServerUnaryReactor* AdminService::SetLogin(grpc::CallbackServerContext* context,
                                                  const v1::SetLoginRequest* request,
                                                  v1::SetLoginResponse* response) {
-  return serve_users(context, response, admin_to("say whether a login is required"),
+  return serve_users(context, response, admin_to("set whether authentication is required"),
                      [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
                        auth::set_login(*guard_, caller, *request, deadline, done);
                      });

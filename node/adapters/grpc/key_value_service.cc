@@ -250,7 +250,7 @@ grpc::ServerUnaryReactor* KeyValueService::RaiseFenceFloor(
     v1::RaiseFenceFloorResponse* response) {
   return run(
       context, response,
-      admitted(guard_, context, {auth::Need::Kind::kAdmin, "raise the floor of fences"},
+      admitted(guard_, context, {auth::Need::Kind::kAdmin, "raise the floor of fencing tokens"},
                [this, request](const auth::Caller&, Instant deadline, const FloorDone& done) {
                  operations_.raise_fence_floor(*request, deadline, done);
                }));

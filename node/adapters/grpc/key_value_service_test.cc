@@ -181,7 +181,7 @@ TEST(KeyValueService, AWriteThatIsNotConfirmedIsAnsweredBeforeTheClientGivesUp) 
   const auto [status, response] = service.put(put_of("k", "v"), 1000);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::DEADLINE_EXCEEDED);
   EXPECT_THAT(status.error_message(),
-              AllOf(HasSubstr("only 1 of the 2 replicas"), HasSubstr("it may spread")));
+              AllOf(HasSubstr("only 1 of the 2 replicas"), HasSubstr("it may still take effect")));
   const v1::Failure failure = failure_of(status);
   EXPECT_EQ(failure.outcome(), v1::Failure::UNKNOWN);
   EXPECT_EQ(failure.dot().counter(), 1U);
@@ -297,9 +297,9 @@ TEST(KeyValueService, TooManyRequestsUnderWayAreAnAnswer) {
   options.core.max_pending = 0;
   ServiceInProcess service(1, options);
   expect_refused(service.put(put_of("k", "v")).first, grpc::StatusCode::RESOURCE_EXHAUSTED,
-                 "0 writes are under way at n1, the limit");
+                 "0 writes are in progress at n1, the limit");
   expect_refused(service.get(get_of("k")).first, grpc::StatusCode::RESOURCE_EXHAUSTED,
-                 "0 reads are under way at n1, the limit");
+                 "0 reads are in progress at n1, the limit");
 }
 
 TEST(KeyValueService, AFullDiskIsAnAnswerThatMayBeTriedAgain) {

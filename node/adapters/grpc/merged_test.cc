@@ -138,7 +138,7 @@ TEST_F(MergedTest, WhatTheFunctionTakesForNoValueIsRefused) {
   expires.set_bucket("words");
   expires.set_key("k");
   expires.set_ttl_ms(1000);
-  EXPECT_THAT(service_.put(expires).first.error_message(), HasSubstr("a time to live"));
+  EXPECT_THAT(service_.put(expires).first.error_message(), HasSubstr("a TTL"));
 }
 
 TEST_F(MergedTest, ALawlessFunctionMakesNoBucket) {

@@ -88,10 +88,10 @@ std::terminate_handler usual_end = nullptr;
     if (std::current_exception()) std::rethrow_exception(std::current_exception());
     write_record("std::terminate was called");
   } catch (const std::exception& error) {
-    std::snprintf(text, sizeof text, "an exception that nobody has caught: %s", error.what());
+    std::snprintf(text, sizeof text, "an uncaught exception: %s", error.what());
     write_record(text);
   } catch (...) {
-    write_record("an exception that nobody has caught, and that says nothing");
+    write_record("an uncaught exception without a message");
   }
   usual_end();  // says so on standard error, too
   std::abort();

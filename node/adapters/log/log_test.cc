@@ -351,7 +351,7 @@ TEST_F(Crash, AFailedCheckSaysWhichAndWhy) {
 TEST_F(Crash, AnExceptionThatNobodyCatchesSaysWhat) {
   crash(Format::kHuman, SIGABRT,
         [] { std::thread([] { throw std::runtime_error("no such thing"); }).join(); });
-  EXPECT_THAT(lines(), Contains(HasSubstr("that nobody has caught: no such thing")));
+  EXPECT_THAT(lines(), Contains(HasSubstr("an uncaught exception: no such thing")));
 }
 
 TEST_F(Crash, AfterARotationItIsInTheNewFile) {

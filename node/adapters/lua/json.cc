@@ -97,7 +97,7 @@ class Encoder {
       case LUA_TTABLE:
         return encode_table(depth);
       default:
-        luaL_error(lua_, "json: a %s is no JSON", luaL_typename(lua_, -1));
+        luaL_error(lua_, "json: a %s is not JSON", luaL_typename(lua_, -1));
         return nullptr;
     }
   }
@@ -120,7 +120,7 @@ class Encoder {
   Json encode_number() {
     if (lua_isinteger(lua_, -1) != 0) return static_cast<std::int64_t>(lua_tointeger(lua_, -1));
     const double value = lua_tonumber(lua_, -1);
-    if (!std::isfinite(value)) luaL_error(lua_, "json: %f is no JSON", value);
+    if (!std::isfinite(value)) luaL_error(lua_, "json: %f is not JSON", value);
     return number(value);
   }
 
@@ -169,7 +169,7 @@ int encode(lua_State* lua) {
   luaL_checkany(lua, 1);
   lua_settop(lua, 1);
   const auto out = text_of(Encoder(lua).encode(1));
-  if (!out.has_value()) return luaL_error(lua, "json: a text is no UTF-8");
+  if (!out.has_value()) return luaL_error(lua, "json: a string is not UTF-8");
   State::of(lua).charge_bytes(16 * out->size());
   lua_pushlstring(lua, out->data(), out->size());
   return 1;

@@ -42,12 +42,12 @@ TEST(Json, WhatIsNoneIsRefused) {
   const auto refused = [](const std::string& code) {
     return std::string(evaluate(code).status().message());
   };
-  EXPECT_THAT(refused("return json.encode(merge)"), HasSubstr("a function is no JSON"));
+  EXPECT_THAT(refused("return json.encode(merge)"), HasSubstr("a function is not JSON"));
   EXPECT_THAT(refused("return json.encode({1, 2, x = 3})"), HasSubstr("fields beside its items"));
   EXPECT_THAT(refused("return json.encode({1, 2, [5] = 3})"), HasSubstr("holes"));
   EXPECT_THAT(refused("return json.encode({[5] = 3})"), HasSubstr("a field's name is a number"));
-  EXPECT_THAT(refused("return json.encode(1 / 0)"), HasSubstr("is no JSON"));
-  EXPECT_THAT(refused("return json.encode('\\xff')"), HasSubstr("no UTF-8"));
+  EXPECT_THAT(refused("return json.encode(1 / 0)"), HasSubstr("is not JSON"));
+  EXPECT_THAT(refused("return json.encode('\\xff')"), HasSubstr("not UTF-8"));
   EXPECT_THAT(refused("return json.decode('[]', 'object')"),
               HasSubstr("an object was expected, this is of type array"));
 }

@@ -37,10 +37,10 @@ class Trial {
     if (status.ok()) status = pairs();
     if (status.ok()) status = triples();
     if (status.ok() || status.code() == absl::StatusCode::kInvalidArgument) return status;
-    return absl::InvalidArgumentError(absl::StrCat(
-        status.message(),
-        "\nIf one of these is no value of the bucket, let the function raise an error for "
-        "it (assert, error)"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(status.message(),
+                     "\nIf one of these is not a value of the bucket, let the function raise an "
+                     "error for it (assert, error)"));
   }
 
  private:

@@ -111,7 +111,7 @@ struct HttpServer::Impl::Connection : std::enable_shared_from_this<Connection> {
 
   void take(const error_code& error) {
     if (error == http::error::header_limit) return refuse(431, "the request is too long");
-    if (error) return refuse(400, absl::StrCat("this is no HTTP request: ", error.message()));
+    if (error) return refuse(400, absl::StrCat("this is not an HTTP request: ", error.message()));
     const auto& header = request->get();
     // What follows a header that announces more is not read.
     keep_alive = header.keep_alive() && request->is_done();

@@ -42,7 +42,7 @@ HttpServer::Answer readiness(Monitoring::Obstacle obstacle) {
   using Obstacle = Monitoring::Obstacle;
   switch (obstacle) {
     case Obstacle::kNoMember:
-      return {503, "The node is no member of the cluster: it takes no requests of clients.\n"};
+      return {503, "The node is not a member of the cluster: it takes no requests of clients.\n"};
     case Obstacle::kCertificateExpired:
       return {503, "The node's certificate has expired: replace the files named under [tls].\n"};
     case Obstacle::kUsersUnknown:

@@ -54,7 +54,7 @@ TEST(Monitoring, SaysHowFarTheNodeIs) {
   obstacle = Obstacle::kNoMember;
   const auto removed = client.get("/ready");
   EXPECT_EQ(removed.status, 503U);
-  EXPECT_THAT(removed.body, HasSubstr("no member of the cluster"));
+  EXPECT_THAT(removed.body, HasSubstr("not a member of the cluster"));
   obstacle = Obstacle::kNone;
   EXPECT_EQ(client.get("/ready").status, 200U);
 

@@ -97,7 +97,8 @@ void add_health(std::uint64_t lost_writes, v1::ClusterOverview* out) {
   const v1::ClusterResponse& cluster = out->cluster();
   if (!cluster.is_member()) {
     out->set_severity(name_of(Severity::kWarning));
-    out->set_health(out->self() + " is no member of the cluster: look at the page of one that is");
+    out->set_health(out->self() +
+                    " is not a member of the cluster: look at the page of one that is");
     return;
   }
   ClusterFacts facts{.replicas = cluster.replicas(), .lost_writes = lost_writes};

@@ -106,7 +106,7 @@ TEST(Sums, ANodeThatHasLeftSaysSo) {
   cluster.set_self("n1");
   add_node(cluster, "n1");
   add_sums(&cluster);
-  EXPECT_EQ(cluster.health(), "n1 is no member of the cluster: look at the page of one that is");
+  EXPECT_EQ(cluster.health(), "n1 is not a member of the cluster: look at the page of one that is");
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ std::string PeerGate::why_no_member(const std::string& node) const {
     return absl::StrCat("node \"", node, "\" is not among the peers that ", self_.node,
                         "'s configuration names; to add it: `kv cluster plan --add ", node,
                         "=ADDRESS`");
-  return absl::StrCat("node \"", node, "\" is no member of the cluster; `kv cluster plan --add ",
+  return absl::StrCat("node \"", node, "\" is not a member of the cluster; `kv cluster plan --add ",
                       node, "=ADDRESS` makes it one");
 }
 
@@ -63,7 +63,7 @@ absl::StatusOr<NodeIndex> PeerGate::check(const PeerIdentity& hello) const {
 }
 
 void PeerGate::log_refusal(const std::string& node, std::string_view reason) {
-  refusals_.met(node, absl::StrCat("refused a peer: ", std::string(reason)));
+  refusals_.met(node, absl::StrCat("rejected a peer: ", std::string(reason)));
 }
 
 void PeerGate::Stream::end() {
@@ -72,7 +72,7 @@ void PeerGate::Stream::end() {
 
 void PeerGate::enter(NodeIndex peer, const void* stream, std::function<void()> cut) {
   const std::string& id = ring_.node_id(peer);
-  refusals_.ended(id, absl::StrCat("peer ", id, " is not refused any more"));
+  refusals_.ended(id, absl::StrCat("peer ", id, " is no longer rejected"));
   const std::lock_guard lock(mutex_);
   if (const auto it = streams_.find(peer); it != streams_.end()) it->second.end();
   Stream& entered = streams_.insert_or_assign(peer, Stream{stream, std::move(cut)}).first->second;

@@ -127,7 +127,7 @@ std::string listen_failure(const std::string& host, const boost::system::error_c
 
 std::string refused_without_files(int lowest) {
   return absl::StrCat(
-      "new clients are refused, because the process may open no more files, but for ", lowest,
+      "new clients are rejected, because the process may open no more files, except ", lowest,
       " that it keeps for its storage and other nodes: raise the limit of open files "
       "(`ulimit -n`, LimitNOFILE), or close connections");
 }

@@ -42,7 +42,7 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
   void start(const std::string& address) {
     if (address.empty()) return finish_later("nobody has told its address yet");
     const auto parts = split_address(address);
-    if (!parts.has_value()) return finish_later(absl::StrCat(address, " is no host:port"));
+    if (!parts.has_value()) return finish_later(absl::StrCat(address, " is not host:port"));
     Names::of_machine().find(io_, *parts, [me = shared_from_this()](const auto& found) {
       if (me->is_closing_) return me->finish("closed");
       if (!found.ok()) return me->finish(std::string(found.status().message()));
@@ -127,7 +127,7 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
     if (!why_.empty()) return;
     const std::optional<PeerControl> control =
         frame.is_control ? decode_control(frame.bytes) : std::nullopt;
-    if (!control.has_value()) return give_up("what answers there is no node");
+    if (!control.has_value()) return give_up("what answers there is not a node");
     if (control->hello.has_value()) handlers_.on_hello(*control->hello);
     if (!control->refused.empty()) return give_up(control->refused);
     if (control->hello.has_value()) {

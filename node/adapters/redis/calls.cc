@@ -40,10 +40,9 @@ bool is_database(const storage::Bucket& bucket) {
 // An error, or null.
 RedisReply check_database(const storage::Bucket& bucket, bool wants_strict) {
   if (is_strict(bucket) && !is_database(bucket))
-    return RedisReply::error(absl::StrCat(
-        "ERR the bucket \"", bucket.name,
-        "\" is no database, because it has a time to live or a number of replicas of its own; make "
-        "it without --ttl and --n"));
+    return RedisReply::error(absl::StrCat("ERR the bucket \"", bucket.name,
+                                          "\" is not a database, because it has a TTL or a number "
+                                          "of replicas of its own; make it without --ttl and --n"));
   if (is_strict(bucket) || (bucket.policy == PolicyKind::kRedis && !wants_strict)) return {};
   return RedisReply::error(absl::StrCat(
       "ERR the bucket \"", bucket.name, "\" is of policy ",

@@ -81,7 +81,7 @@ absl::StatusOr<auth::Caller> RedisLogin::caller_by(const Proof& proof) const {
   if (guard_ != nullptr) found = guard_->without_password(origin_);
   if (!found.ok() || found->account != nullptr) return found;
   if (password_.empty() && (guard_ == nullptr || origin_.is_loopback)) return found;
-  return absl::UnauthenticatedError("this port for Redis clients needs a login");
+  return absl::UnauthenticatedError("this port for Redis clients requires authentication");
 }
 
 RedisLogin::Known RedisLogin::caller() const {

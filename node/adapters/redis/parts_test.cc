@@ -313,7 +313,7 @@ TEST_F(WithScripts, AScriptUsesOnePartitionOfASpreadDatabase) {
   EXPECT_THAT(ask(client, script), StartsWith("-CROSSSLOT"));
   EXPECT_THAT(ask(client, "EVAL redis.call('MSET','{k}a',1,'{k}b',2) 1 {k}"),
               StartsWith("-ERR Unknown Redis command called from script"));
-  EXPECT_THAT(ask(client, "SET {\1}k v"), StartsWith("-ERR a key of a spread database"));
+  EXPECT_THAT(ask(client, "SET {\1}k v"), StartsWith("-ERR a key of a sharded database"));
 }
 
 TEST_F(RedisServerTest, BadInputAmongManyKeysChangesNothing) {
@@ -331,7 +331,7 @@ TEST_F(SmallQueue, WhatWasDoneForSomeOfTheKeysIsSaid) {
   const std::string answer = ask(client, "MSET" + keys(100, "v"));
   ASSERT_THAT(answer, MatchesRegex("-PARTIAL .*"));
   const std::string exist = client.ask("DBSIZE");
-  EXPECT_THAT(answer, StartsWith(absl::StrCat("-PARTIAL the command was carried out for ",
+  EXPECT_THAT(answer, StartsWith(absl::StrCat("-PARTIAL the command was executed for ",
                                               exist.substr(1, exist.size() - 2), " of 100 keys")));
 }
 

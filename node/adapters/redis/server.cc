@@ -102,7 +102,7 @@ void RedisServer::Impl::accept() {
 void RedisServer::Impl::take(tcp::socket socket) {
   const bool is_full = access.clients >= options.max_clients;
   if (is_full || !move_up(socket, options.lowest_socket)) {
-    refused.met("", is_full ? absl::StrCat("new clients are refused: ", options.max_clients,
+    refused.met("", is_full ? absl::StrCat("new clients are rejected: ", options.max_clients,
                                            " Redis clients are connected, and a node takes no more")
                             : refused_without_files(options.lowest_socket));
     boost::system::error_code ignored;

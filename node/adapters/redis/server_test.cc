@@ -461,7 +461,8 @@ TEST_F(RedisServerTest, ANodeThatHasLeftTheClusterIsNotReady) {
   EXPECT_EQ(client.ask("PING"), "+PONG|");
   is_member = false;
   client.send("PING\r\nQUIT\r\n");
-  EXPECT_THAT(client.read_to_end(), StartsWith("-LOADING this node is no member of the cluster"));
+  EXPECT_THAT(client.read_to_end(),
+              StartsWith("-LOADING this node is not a member of the cluster"));
 }
 
 TEST_F(RedisServerTest, ClientsBeyondTheLimitAreToldSo) {

@@ -308,7 +308,7 @@ void RedisSession::ping(const Args& args, const Done& done) {
   // Load balancers ask so whether clients should come here.
   if (access_.is_member && !access_.is_member())
     return done(RedisReply::error(
-        "LOADING this node is no member of the cluster, and serves no keys: ask another one"));
+        "LOADING this node is not a member of the cluster, and serves no keys: ask another one"));
   if (is_subscribed() && protocol_ == 2)
     return done(RedisReply::list(
         Kind::kArray, {RedisReply::of("pong"), RedisReply::of(args.size() == 1 ? "" : args[1])}));

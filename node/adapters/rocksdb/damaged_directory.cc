@@ -65,7 +65,7 @@ bool is_there(const std::string& path) {
 absl::StatusOr<std::string> first_free(const std::vector<std::string>& names) {
   const auto free = std::find_if_not(names.begin(), names.end(), is_there);
   if (free != names.end()) return *free;
-  return absl::InternalError(absl::StrCat(names.size(), " damaged directories are kept already, ",
+  return absl::InternalError(absl::StrCat(names.size(), " corrupt directories are kept already, ",
                                           names.front(), " and others"));
 }
 

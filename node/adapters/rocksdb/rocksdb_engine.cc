@@ -97,7 +97,7 @@ absl::Status prepare(const std::string& data_dir) {
   const auto lock = DirectoryLock::take(data_dir);
   if (!lock.ok()) return lock.status();
   if (const std::string damage = known_damage(data_dir); !damage.empty())
-    return absl::DataLossError(absl::StrCat(data_dir, ": damaged: ", damage));
+    return absl::DataLossError(absl::StrCat(data_dir, ": corrupt: ", damage));
   const bool is_meant = fs::exists(data_dir + kBeginEmpty);
   return has_data(data_dir) || is_meant ? absl::OkStatus() : remember_put_aside(data_dir);
 }

@@ -45,7 +45,7 @@ absl::Status from_rocksdb(const rocksdb::Status& status, const std::string& data
   if (status.ok()) return absl::OkStatus();
   const std::string text = status.ToString();
   if (status.IsCorruption())
-    return absl::DataLossError(absl::StrCat(data_dir, ": damaged: ", text));
+    return absl::DataLossError(absl::StrCat(data_dir, ": corrupt: ", text));
   if (status.IsNoSpace() || absl::StrContains(text, "No space left") ||
       absl::StrContains(text, "quota exceeded"))
     return absl::ResourceExhaustedError(absl::StrCat(data_dir, ": disk full: ", text));
@@ -76,7 +76,7 @@ absl::Status with_advice(const absl::Status& status) {
   else if (absl::StrContains(status.message(), "Input/output error") ||
            absl::StrContains(status.message(), "Structure needs cleaning"))
     advice =
-        ". The disk or its file system is damaged: `dmesg` says more. Unmount it and run fsck, or "
+        ". The disk or its file system is corrupt: `dmesg` says more. Unmount it and run fsck, or "
         "give the node an empty directory on another disk";
   else if (absl::IsResourceExhausted(status))
     advice = ". Free some space there and start again";

@@ -98,11 +98,11 @@ std::optional<storage::Bucket> definition_in(const ReadItem& item) {
 std::string in_words(const storage::Bucket& bucket) {
   return absl::StrCat(
       "a bucket \"", bucket.name, "\" of policy ", std::string(policy(bucket.policy).name()),
-      bucket.ttl_ms > 0 ? absl::StrCat(" and a time to live of ", bucket.ttl_ms, " ms") : "",
+      bucket.ttl_ms > 0 ? absl::StrCat(" and a TTL of ", bucket.ttl_ms, " ms") : "",
       bucket.n > 0 ? absl::StrCat(" and ", bucket.n, " replicas") : "",
       bucket.policy != PolicyKind::kRedis ? ""
       : bucket.is_whole                   ? " with all keys in one partition"
-                                          : " that is spread over all partitions",
+                                          : " that is sharded over all partitions",
       bucket.merge.empty()
           ? ""
           : absl::StrCat(" with a merge function of ", bucket.merge.size(), " bytes"));
@@ -154,7 +154,7 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
     return absl::InvalidArgumentError("a merge function and samples go with policy custom only");
   if (*policy != PolicyKind::kRedis && bucket.spread())
     return absl::InvalidArgumentError(
-        "only a bucket of policy redis is spread or not; all others are");
+        "only a bucket of policy redis can be sharded or not; all others are always sharded");
   if (const absl::Status replicas = check_replicas(ring, bucket.n()); !replicas.ok())
     return absl::InvalidArgumentError(replicas.message());
   return storage::Bucket{*policy,

@@ -70,8 +70,7 @@ absl::StatusOr<Member> checked(const v1::ClusterMember& member) {
     if (!is_address(address))
       return absl::InvalidArgumentError(
           absl::StrCat(member.id(), ": \"", address,
-                       "\" is no address; expected HOST:PORT, for clients and for "
-                       "peers"));
+                       "\" is not an address; expected HOST:PORT, for clients and for peers"));
   return Member{.id = member.id(),
                 .zone = member.zone(),
                 .client_address = member.client_address(),
@@ -103,11 +102,11 @@ absl::StatusOr<ClientChange> checked(const v1::ClusterChange& request, Instant d
 absl::StatusOr<std::vector<HeldClock>> decode_held(const std::string& bytes) {
   v1::HeldClocks record;
   std::vector<HeldClock> held;
-  if (!record.ParseFromString(bytes)) return absl::InvalidArgumentError("`held` is damaged");
+  if (!record.ParseFromString(bytes)) return absl::InvalidArgumentError("`held` is corrupt");
   for (const v1::HeldClocks::Entry& entry : record.entries()) {
     auto clock = decode_clock(entry.clock());
     if (!clock.ok() || entry.partition() > UINT16_MAX)
-      return absl::InvalidArgumentError("`held` is damaged");
+      return absl::InvalidArgumentError("`held` is corrupt");
     held.push_back({Partition{static_cast<std::uint16_t>(entry.partition())}, *std::move(clock)});
   }
   return held;
@@ -214,7 +213,7 @@ void ClusterControl::change(const v1::ClusterChange& request, Instant deadline,
   if (!change.ok()) return done({}, not_applied(change.status()));
   if (!look().is_member())
     return done({}, not_applied(absl::FailedPreconditionError(absl::StrCat(
-                        node_.self.id(), " is no member of the cluster: ask one that is"))));
+                        node_.self.id(), " is not a member of the cluster: ask one that is"))));
   if (const std::string older = node_.older_member(); !older.empty())
     return done({}, not_applied(absl::FailedPreconditionError(
                         absl::StrCat(older,

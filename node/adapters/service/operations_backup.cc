@@ -40,7 +40,7 @@ v1::Failure floor_failure(const WriteResult& result, Hlc floor) {
   if (result.outcome != Outcome::kApplied) return to_failure(result, "");
   if (result.hlc > floor) return {};
   return not_applied(
-      absl::UnimplementedError("a node runs a version that knows no floor of fences"));
+      absl::UnimplementedError("a node runs a version that knows no floor of fencing tokens"));
 }
 
 }  // namespace
@@ -142,8 +142,9 @@ void Operations::raise_fence_floor(const v1::RaiseFenceFloorRequest& request, In
       [=, this](const storage::Bucket& bucket, const v1::Failure& unknown) {
         if (unknown.code() != 0) return done({}, unknown);
         if (bucket.policy != PolicyKind::kStrict)
-          return done({}, not_applied(absl::InvalidArgumentError(absl::StrCat(
-                              "bucket \"", bucket.name, "\" is not strict, and has no fences"))));
+          return done(
+              {}, not_applied(absl::InvalidArgumentError(absl::StrCat(
+                      "bucket \"", bucket.name, "\" is not strict, and has no fencing tokens"))));
         const auto all =
             std::make_shared<Gather<v1::RaiseFenceFloorResponse>>(ring_.partitions(), done);
         const auto note = [all](const v1::Failure& failure) {

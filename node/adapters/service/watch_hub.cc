@@ -45,7 +45,7 @@ v1::WatchResponse to_response(const Watch& watch, const FeedPage& page) {
 }
 
 absl::Status stopping() {
-  return absl::UnavailableError("the node is stopping; go on from the last token at this node");
+  return absl::UnavailableError("the node is stopping; continue from the last token at this node");
 }
 
 }  // namespace

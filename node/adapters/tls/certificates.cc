@@ -41,7 +41,7 @@ absl::StatusOr<std::vector<std::shared_ptr<X509>>> certificates_in(const File& f
   while (X509* next = PEM_read_bio_X509(reader.get(), nullptr, no_passphrase, nullptr))
     all.emplace_back(next, X509_free);
   if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-    return unfit(file, "has a certificate that is damaged or not whole");
+    return unfit(file, "has a certificate that is corrupt or incomplete");
   if (all.empty()) return unfit(file, "has no certificate in the format PEM");
   ERR_clear_error();
   return all;
@@ -60,7 +60,7 @@ absl::Status use_identity(const Files& files, SSL_CTX* context) {
       PEM_read_bio_PrivateKey(reader_of(files.key).get(), nullptr, no_passphrase, nullptr),
       EVP_PKEY_free);
   if (key == nullptr)
-    return unfit(files.key, "has no whole private key in the format PEM, without a passphrase");
+    return unfit(files.key, "has no complete private key in the format PEM, without a passphrase");
   if (X509_check_private_key(own, key.get()) != 1)
     return unfit(files.key, "is not the key of " + files.certificate.path);
   bool is_taken =

@@ -121,7 +121,7 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
       return finish(std::move(begun_));
     ::send(socket_.native_handle(), to_plain_.data(), to_plain_.size(),
            MSG_NOSIGNAL | MSG_DONTWAIT);
-    refuse("it is plain, and TLS is required");
+    refuse("it is plaintext, and TLS is required");
   }
 
   void refuse(const std::string& why) {

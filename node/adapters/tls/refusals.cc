@@ -69,15 +69,14 @@ std::string why_failed(const SSL* ssl) {
   if (verdict == X509_V_ERR_APPLICATION_VERIFICATION)
     return "its certificate is not that of a node, whose common name is \"node\"";
   if (verdict != X509_V_OK)
-    return absl::StrCat("its certificate is not valid by this node's authority: ",
+    return absl::StrCat("its certificate is not valid by this node's CA: ",
                         X509_verify_cert_error_string(verdict));
   if (code == SSL_R_TLSV1_ALERT_UNKNOWN_CA)
-    return "it does not trust the authority of this node's certificate";
+    return "it does not trust the CA of this node's certificate";
   if (code == SSL_R_SSLV3_ALERT_BAD_CERTIFICATE)
-    return "it refuses this node's certificate, which may lack the address that it has called";
+    return "it rejects this node's certificate, which may lack the address that it has called";
   if (!reason.empty()) return "TLS has failed: " + reason;
-  return "it has not completed the handshake: it may not trust the authority of this node's "
-         "certificate";
+  return "it has not completed the handshake: it may not trust the CA of this node's certificate";
 }
 
 void log_refusal(Port port, const std::string& address, const std::string& why) {

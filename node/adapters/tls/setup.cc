@@ -90,10 +90,10 @@ void Setup::watch() {
   std::unique_lock lock(reading_);
   while (!ending_.wait_for(lock, kReadEvery, [this] { return is_ending_; })) {
     if (const absl::Status found = read(settings_); found.ok())
-      troubles_.ended("files", "the files of [tls] are in order again");
+      troubles_.ended("files", "the files of [tls] are valid again");
     else
       troubles_.met("files",
-                    absl::StrCat("the certificate of before stays in use: ", found.message()));
+                    absl::StrCat("the previous certificate stays in use: ", found.message()));
     if (absl::FromUnixMillis(certificates()->ends_ms()) < absl::Now() + kWarnBefore)
       troubles_.met("end", absl::StrCat("replace the certificate ", described(*certificates()),
                                         ": after that no node or client connects with TLS"));

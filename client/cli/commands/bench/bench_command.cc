@@ -78,15 +78,16 @@ class Bench : public ClientCommand {
                                               {"latest", client::load::Keys::kLatest}};
     keys_given_ =
         flags.choice("--keys", keys_, keys, "Which records are asked for most [as WORKLOAD says]");
-    flags.number("--callers", callers_, 1, 10'000, "Requests under way at once [32]");
+    flags.number("--callers", callers_, 1, 10'000, "Concurrent requests [32]");
     flags.number("--pipeline", pipeline_, 1, client::kMaxBatchOperations,
                  "Operations in each request [1]");
     flags.number("--rate", rate_, 1, 10'000'000,
-                 "Operations a second, all callers together [as many as are answered]");
+                 "Operations per second, of all callers together [unlimited]");
     flags.seconds("--seconds", duration_, "How long to measure [10]");
-    flags.seconds("--warmup", warmup_, "How long to run before that [2]");
+    flags.seconds("--warmup", warmup_, "Warm-up time [2]");
     flags.durability(durability_, "What writes survive: the process, or power loss [os]");
-    flags.choice("--policy", policy_, names({"lww", "strict"}), "Of the records' bucket [lww]");
+    flags.choice("--policy", policy_, names({"lww", "strict"}),
+                 "Policy of the records' bucket [lww]");
     flags.on("--keep", keep_, "Leave the records there for the next run");
   }
 
@@ -287,9 +288,9 @@ class Bench : public ClientCommand {
 
 CommandEntry bench_command() {
   constexpr const char* kHelp = R"help(
-Measures a cluster: keeps --callers requests under way for --seconds, and prints
-operations a second and how long they took. Each caller sends its next request
-when the last one is answered, and keeps to one of the endpoints.
+Benchmarks a cluster: keeps --callers requests in flight for --seconds, and
+prints the throughput and the latency. Each caller sends its next request when
+the last one is answered, and keeps to one of the endpoints.
 
   put, get, mixed   writes, reads, or half of each; keys are uniform
   a  50 % reads, 50 % updates        b  95 % reads, 5 % updates      c  reads
@@ -305,12 +306,12 @@ Run one kv bench at a time on a cluster. With --policy strict the bucket is
 kv_bench_strict, and each write is on the disks of a majority.
 
 With --pipeline N, N operations travel in one request. Each then takes as long
-as its request does. Errors are counted apart from the times, and the exit code
-is then that of the worst.
+as its request does. Errors are counted separately from the latencies, and the
+exit code is that of the worst error.
 
-With --rate N, no more than N operations a second are sent. Their times count
-from when they were due, so they show what users of a cluster wait that is not
-fully loaded, and a stall counts for all that it has held up.
+With --rate N, at most N operations per second are sent. Latency is measured
+from when each was due. So it shows what users wait for at that load, and a
+stall counts for every operation that it delays.
 
 With -o json, times are in microseconds.
 
@@ -320,7 +321,7 @@ Examples
   kv bench get --pipeline 16 -o json
   kv bench mixed --rate 2000
 )help";
-  return {"bench", "Measure how fast a cluster answers", kHelp, make_command<Bench>};
+  return {"bench", "Benchmark a cluster's throughput and latency", kHelp, make_command<Bench>};
 }
 
 }  // namespace kv::cli

@@ -55,11 +55,11 @@ TEST_F(BashCompletion, OffersCommands) {
 TEST_F(BashCompletion, OffersFlagsOfTheCommandAndOfAll) {
   EXPECT_EQ(offers("kv --l"), "--level");
   EXPECT_EQ(offers("kv put --t"),
-            "--timeout --tls-authority --tls-certificate --tls-key --token --ttl");
+            "--timeout --tls-authority --tls-ca --tls-certificate --tls-key --token --ttl");
   EXPECT_EQ(offers("kv get --t"),
-            "--timeout --tls-authority --tls-certificate --tls-key --token-only");
+            "--timeout --tls-authority --tls-ca --tls-certificate --tls-key --token-only");
   EXPECT_EQ(offers("kv del a b --t"),
-            "--timeout --tls-authority --tls-certificate --tls-key --token");
+            "--timeout --tls-authority --tls-ca --tls-certificate --tls-key --token");
   EXPECT_EQ(offers("kv del a b"), "");
   EXPECT_EQ(offers("kv import x --in"), "--in-flight");
   EXPECT_EQ(offers("kv status --token"), "");
@@ -96,7 +96,7 @@ TEST(Completion, OfZshAndFishNamesEverything) {
     EXPECT_NE(fish.find("-n __fish_use_subcommand -a " + name + " -d '"), std::string::npos)
         << name;
   }
-  EXPECT_NE(zsh.find("'(--level)--level=[How many replicas must answer "
+  EXPECT_NE(zsh.find("'(--level)--level=[Consistency level\\: how many replicas must answer "
                      "\\[quorum\\]]:one|quorum|all:(one quorum all)'"),
             std::string::npos)
       << zsh;

@@ -29,14 +29,14 @@ class Import : public ClientCommand {
     const Choices<char> separators = {
         {"comma", ','}, {"semicolon", ';'}, {"tab", '\t'}, {"pipe", '|'}};
     flags.choice("--separator", reading.separator, separators,
-                 "What stands between the cells of CSV [as the first lines show]");
-    skip_ = flags.number("--skip", reading.skip, 0, UINT64_MAX, "Lines to pass over [0]");
+                 "The separator of CSV cells [as the first lines show]");
+    skip_ = flags.number("--skip", reading.skip, 0, UINT64_MAX, "Lines to skip [0]");
     flags.durability(settings_.durability,
                      "What the write survives: the process, or power loss [os]");
     flags.number("--batch", settings_.batch, 1, client::kMaxBatchOperations,
                  "Records sent in one request [200]");
-    flags.number("--in-flight", settings_.in_flight, 1, 256, "Requests at the same time [8]");
-    flags.duration("--retry-for", settings_.retry_for, "How long to repeat what fails [30s]");
+    flags.number("--in-flight", settings_.in_flight, 1, 256, "Concurrent requests [8]");
+    flags.duration("--retry-for", settings_.retry_for, "How long to retry what fails [30s]");
     flags.base64("The columns of TSV are base64");
   }
 
@@ -88,7 +88,7 @@ FILE, or standard input (-), holds one record a line:
 
   json       {"key":"user:1","value":"Ada"}
              "key_base64" and "value_base64" hold bytes that are not UTF-8. A
-             value that is no string is stored as its JSON text. Other objects
+             value that is not a string is stored as its JSON text. Other objects
              need --key: {"id":7,"name":"Ada"} with --key id. A JSON document
              with a list of objects will do, too
   tsv        user:1, TAB, Ada
@@ -98,11 +98,11 @@ FILE, or standard input (-), holds one record a line:
              quotes
   csv        user:1,Ada   with commas, semicolons, tabs or |
 
-The format is --format if given; otherwise the file extension (.tsv, .csv, .json,
-.jsonl, .ndjson); otherwise JSON if the first line begins with "{", else TSV.
-Files may be packed with gzip, and may be UTF-8 or UTF-16. Lines may end as on
-Unix, Windows or old Macs. If kv cannot make sense of the file, it stores nothing
-and says what the file is.
+The format is --format if given; otherwise the file extension (.tsv, .csv,
+.json, .jsonl, .ndjson); otherwise JSON if the first line begins with "{", else
+TSV. Files may be compressed with gzip, and may be UTF-8 or UTF-16. Lines may
+end as on Unix, Windows or old Macs. If kv cannot make sense of the file, it
+stores nothing and says what the file is.
 
 A table with more than two columns needs --header, because the value is a JSON
 object of the other columns. --key names the column of the keys. A first line with
@@ -113,31 +113,32 @@ keys may be from kv export, so each of its lines is a record.
 docs/import.md shows files from spreadsheets and databases.
 
 A backup of kv export --all is restored with its buckets, which need not exist.
-If one of them cannot be created, nothing is stored. Lines that name a bucket are
-stored there, the others in --bucket. In a bucket of counters the values are
+If one of them cannot be created, nothing is stored. Lines that name a bucket
+are stored there, the others in --bucket. In a bucket of counters the values are
 added to what is there, and in a bucket of siblings they are added as siblings.
-A strict key that has a value keeps it, and its line is refused. New fencing
+A strict key that has a value keeps it, and its line is rejected. New fencing
 tokens are greater than all from before the backup, if an admin restores it.
 Values that have expired are not stored. Users are left to kv user restore.
 
-Blank lines are skipped. A line that is refused is reported on standard error
-with its number and the reason, and the others are imported. After ten such lines
-the reasons are counted. Lines with the same key are stored in their order.
+Blank lines are skipped. A line that is rejected is reported on standard error
+with its number and the reason, and the others are imported. After ten such
+lines the reasons are counted. Lines with the same key are stored in their
+order.
 
-The import survives the death of a node: a request without an answer is sent
-again through the next endpoint, with pauses, for at most --retry-for. Siblings,
+The import survives the death of a node: a request without an answer is retried
+through the next endpoint, with pauses, for at most --retry-for. Siblings,
 counters, maps and buckets where the first write wins are written with request
 ids, so that a record counts once. In other buckets a record that is sent twice
 may replace what another client has written to the same key in between.
 
-After Ctrl-C, or if --retry-for is not enough, the import prints how far it came.
---skip N goes on from there. After a failure it may repeat some lines. If the
-terminal was closed, FILE.unfinished.BUCKET says it instead; kv import FILE then
-stores nothing in that bucket until you add --skip.
+After Ctrl-C, or if --retry-for is not enough, the import prints how far it
+came. --skip N continues from there. After a failure it may repeat some lines.
+If the terminal was closed, FILE.unfinished.BUCKET says it instead; kv import
+FILE then stores nothing in that bucket until you add --skip.
 
 At the end the number of records, their bytes, the time and the rate are printed
 on standard error. Exit code 0: everything is stored; 2 or 8: all lines that are
-not stored were malformed or refused; 5 or 6: some were not applied, or their
+not stored were malformed or rejected; 5 or 6: some were not applied, or their
 outcome is unknown.
 
 Examples
@@ -147,8 +148,7 @@ Examples
   kv import backup.jsonl.gz
   kv import countries.tab --skip 30 --level one --in-flight 16
 )help";
-  return {"import", "Store records from JSON lines, CSV or TSV; restore a backup", kHelp,
-          make_command<Import>};
+  return {"import", "Store records from JSON, CSV, TSV or a backup", kHelp, make_command<Import>};
 }
 
 }  // namespace kv::cli

@@ -47,7 +47,7 @@ TEST_F(ImportCommand, StoresEveryLine) {
   EXPECT_EQ(result.code, 0) << result.err;
   EXPECT_EQ(result.out, "");
   EXPECT_EQ(result.err.substr(0, 30), "imported 100 records, 580 B in");
-  EXPECT_NE(result.err.find("/s), 0 refused\n"), std::string::npos);
+  EXPECT_NE(result.err.find("/s), 0 rejected\n"), std::string::npos);
   EXPECT_EQ(store_->all().size(), 100U);
   EXPECT_EQ(store_->value("k99"), "v99");
   EXPECT_EQ(node_.calls("Batch"), 15);
@@ -106,10 +106,10 @@ TEST_F(ImportCommand, ReportsRefusedLinesAndImportsTheOthers) {
   const CliResult result = run({"import", "-"}, input);
   EXPECT_EQ(result.code, 2);
   EXPECT_EQ(result.err.substr(0, result.err.find("imported")),
-            "line 3: refused: not JSON: wrong at byte 1\n"
-            "line 4: refused: key is empty; it must have 1 to 4096 bytes\n");
+            "line 3: rejected: not JSON: wrong at byte 1\n"
+            "line 4: rejected: key is empty; it must have 1 to 4096 bytes\n");
   EXPECT_NE(result.err.find("imported 3 records"), std::string::npos);
-  EXPECT_NE(result.err.find("2 refused"), std::string::npos);
+  EXPECT_NE(result.err.find("2 rejected"), std::string::npos);
   EXPECT_EQ(store_->all().size(), 3U);
 }
 
@@ -133,7 +133,7 @@ TEST_F(ImportCommand, GoesOnAfterALineThatANodeRefuses) {
   refuse({{"k1", failure(grpc::StatusCode::INVALID_ARGUMENT, "no such keys here")}});
   const CliResult result = run({"import", "-", "--batch", "2"}, json_lines(6));
   EXPECT_EQ(result.code, 2);
-  EXPECT_EQ(result.err.substr(0, result.err.find('\n')), "line 2: refused: no such keys here");
+  EXPECT_EQ(result.err.substr(0, result.err.find('\n')), "line 2: rejected: no such keys here");
   EXPECT_EQ(store_->all().size(), 5U);
 }
 
@@ -142,7 +142,7 @@ TEST_F(ImportCommand, StopsWhenRepeatingDoesNotHelp) {
   const CliResult result = run(
       {"import", "-", "--batch", "2", "--in-flight", "1", "--retry-for", "0s"}, json_lines(1000));
   EXPECT_EQ(result.code, 5);
-  EXPECT_EQ(result.err.substr(0, result.err.find('\n')), "line 2: refused: 1 of 3 replicas alive");
+  EXPECT_EQ(result.err.substr(0, result.err.find('\n')), "line 2: rejected: 1 of 3 replicas alive");
   EXPECT_NE(result.err.find("kv: stopped: nothing after line "), std::string::npos) << result.err;
   EXPECT_LT(store_->all().size(), 999U);
 }
@@ -183,7 +183,7 @@ TEST_F(ImportCommand, SurvivesTheDeathOfANodeMidway) {
   EXPECT_EQ(store_->all().size(), 2000U);
   EXPECT_GT(node_.calls("Batch"), 0);
   EXPECT_NE(result.err.find("imported 2,000 records"), std::string::npos);
-  EXPECT_NE(result.err.find("0 refused"), std::string::npos);
+  EXPECT_NE(result.err.find("0 rejected"), std::string::npos);
 }
 
 TEST_F(ImportCommand, SaysWhenNobodyIsThere) {

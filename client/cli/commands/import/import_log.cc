@@ -90,7 +90,7 @@ void ImportLog::stopped(std::uint64_t last_sent, std::uint64_t done) {
     screen_.message(last_sent == 0
                         ? "kv: stopped: nothing was sent\n"
                         : absl::StrCat("kv: stopped: nothing after line ", last_sent,
-                                       " was sent. To go on later: --skip ", done, "\n"));
+                                       " was sent. To continue later: --skip ", done, "\n"));
   }
 }
 
@@ -99,7 +99,7 @@ void ImportLog::interrupted(std::uint64_t done) {
     screen_.message(to_line({{"error", "interrupted"}, {"skip", done}}));
   } else {
     screen_.message(absl::StrCat("kv: interrupted: all lines up to ", done,
-                                 " are done. To go on later: --skip ", done, "\n"));
+                                 " are done. To continue later: --skip ", done, "\n"));
   }
 }
 
@@ -140,7 +140,7 @@ ExitCode ImportLog::finish() {
   screen_.message(absl::StrCat(text, "imported ", with_commas(records_), " records, ",
                                human_bytes(bytes_), " in ", human_duration(time), " (",
                                with_commas(rate(records_, time)), "/s), ", with_commas(refused_),
-                               " refused\n"));
+                               " rejected\n"));
   return of_several(code_, records_ > 0);
 }
 

@@ -40,8 +40,7 @@ absl::StatusOr<LeafChange> change_of(const std::string& policy, std::string valu
   if (policy != "counter") return LeafChange{.kind = Kind::kPut, .value = std::move(value)};
   LeafChange change{.kind = Kind::kAdd};
   if (absl::SimpleAtoi(value, &change.amount)) return change;
-  return absl::InvalidArgumentError(
-      "the value is no whole number of 64 bits, which a counter could add");
+  return absl::InvalidArgumentError("the value is not a 64-bit integer, which a counter could add");
 }
 
 // The lines of one place must be written in their order, where that makes a difference.

@@ -49,7 +49,7 @@ std::optional<client::Failure> Targets::obstacle(const client::Bucket& wanted) {
   if (same == wanted) return std::nullopt;
   return named(wanted.name, {.code = absl::StatusCode::kAlreadyExists,
                              .message = absl::StrCat(
-                                 "it exists with policy ", same.policy, " and a time to live of ",
+                                 "it exists with policy ", same.policy, " and a TTL of ",
                                  same.ttl.count(), " ms, and in the backup it has policy ",
                                  wanted.policy, ", ", wanted.ttl.count(), " ms",
                                  same.merge == wanted.merge ? "" : " and another merge function")});

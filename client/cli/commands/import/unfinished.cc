@@ -60,7 +60,7 @@ void Unfinished::note(std::uint64_t done) const {
     std::ofstream out(place, std::ios::trunc);
     out << "the import of " << (file_ == "-" ? "standard input" : file_) << " into bucket \""
         << bucket_ << "\" of " << absl::StrJoin(endpoints_, ",") << " ended early, on " << when
-        << ": all lines up to " << done << " are done. To go on: --skip " << done
+        << ": all lines up to " << done << " are done. To continue: --skip " << done
         << "; to begin again: --skip 0\n";
     out.close();
     if (!out.fail()) return;

@@ -45,8 +45,8 @@ TEST_F(UnfinishedImport, IsOfOneBucket) {
 TEST_F(UnfinishedImport, ThatAnOlderVersionLeftStopsEveryBucket) {
   std::ofstream(file_.path() + ".unfinished")
       << "the import of " << file_.path() << " ended early, on 2026-12-01 10:00: all lines up to "
-      << "1 are done. To go on: --skip 1; to begin again: --skip 0\n";
-  EXPECT_THAT(said(users_), AllOf(HasSubstr("To go on: --skip 1;"),
+      << "1 are done. To continue: --skip 1; to begin again: --skip 0\n";
+  EXPECT_THAT(said(users_), AllOf(HasSubstr("To continue: --skip 1;"),
                                   HasSubstr("it does not say into which bucket: if that was not "
                                             "\"users\", begin with --skip 0")));
   client::testing::FakeNode node;

@@ -19,8 +19,9 @@ class LockCommand : public ClientCommand {
   void declare(Flags& flags) override {
     flags.text("NAME", "", name_, "The lock's key").required();
     flags.list("COMMAND", command_, "After --: a program and its arguments");
-    flags.duration("--ttl", ttl_, "For how long a holder that died keeps it, 1s to 24h [30s]");
-    flags.duration("--wait", wait_, "For how long to wait if another has it; 0s: not [for ever]");
+    flags.duration("--ttl", ttl_, "How long a holder that died keeps it, 1s to 24h [30s]");
+    flags.duration("--wait", wait_,
+                   "How long to wait if the lock is held; 0s: do not wait [no limit]");
     flags.duration("--linger", linger_, "How long to wait for what COMMAND leaves running [10s]");
   }
 
@@ -30,8 +31,7 @@ class LockCommand : public ClientCommand {
     if (command_.empty() || options.arguments.end() - dashes <= std::ssize(command_))
       return absl::InvalidArgumentError("lock takes a command after --: kv lock NAME -- COMMAND");
     if (options.arguments.end() - dashes > std::ssize(command_) + 1)
-      return absl::InvalidArgumentError(
-          "the lock's name stands before --: kv lock NAME -- COMMAND");
+      return absl::InvalidArgumentError("the lock's name comes before --: kv lock NAME -- COMMAND");
     return absl::OkStatus();
   }
 
@@ -101,7 +101,7 @@ class LockCommand : public ClientCommand {
           "incomplete. To wait longer for them: --linger",
           options.output);
     if (unreleased.has_value())
-      console.err << remark_line("the lock stays until its time is over: " + why, options.output);
+      console.err << remark_line("the lock stays until it expires: " + why, options.output);
     return foreign_code(told.code);
   }
 
@@ -126,12 +126,13 @@ kv renews the lock whenever a third of --ttl has passed. The lock is a key in a
 bucket of policy strict: "locks", unless --bucket or KV_BUCKET names another
 than "default". Locks of one name in two buckets are two locks.
 
-COMMAND finds a number in KV_FENCE that is greater than that of each earlier
-holder. What it writes to should refuse smaller ones: docs/strict.md.
+COMMAND finds a fencing token in KV_FENCE: a number greater than that of every
+earlier holder. The resource that it writes to should reject smaller tokens:
+docs/strict.md.
 
 If the lock cannot be renewed, somebody changes its key, or kv is killed or
 stopped, COMMAND and all that it has started get SIGTERM. A fifth of --ttl later
-(at most 10s), and before the lock's time is over, they get SIGKILL.
+(at most 10s), and before the lock expires, they get SIGKILL.
 
 When COMMAND exits, kv keeps the lock until the processes that it leaves running
 have exited too, such as a gzip that still writes its output. After --linger kv
@@ -149,7 +150,7 @@ The exit code is that of COMMAND, or 128 plus the signal that ended it. Or:
 Examples
   kv bucket create locks --policy strict
   kv lock nightly --ttl 30s -- ./nightly.sh
-  kv lock deploy --wait 0s -- sh -c 'echo "my fence is $KV_FENCE"'
+  kv lock deploy --wait 0s -- sh -c 'echo "my token is $KV_FENCE"'
   kv --bucket locks get nightly          who has it
 )help";
   return {"lock", "Run a program while holding a lock", kHelp, make_command<LockCommand>};

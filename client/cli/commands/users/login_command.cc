@@ -9,8 +9,8 @@ class LoginCommand : public ClientCommand {
  public:
   void declare(Flags& flags) override {
     const Choices<bool> rules = {{"required", true}, {"optional", false}};
-    given_ = flags.choice("RULE", is_required_, rules, "From now on [print what holds]",
-                          "to log in, give any command --user NAME, or set KV_USER");
+    given_ = flags.choice("RULE", is_required_, rules, "The new setting [print the current one]",
+                          "to authenticate, give any command --user NAME, or set KV_USER");
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
@@ -38,17 +38,18 @@ class LoginCommand : public ClientCommand {
 
 CommandEntry login_command() {
   constexpr const char* kHelp = R"help(
-While a login is optional, a client without one may do everything, and a client
-with one what its rights say. So you can give programs their logins one by one.
+While authentication is optional, an anonymous client may do everything, and an
+authenticated client what its permissions allow. So you can give programs their
+credentials one by one.
 
-Only who is logged in as an admin can require a login, so nobody locks everybody
-out. With -o json: login_required.
+Only an authenticated admin can require authentication, so nobody locks
+everybody out. With -o json: login_required.
 
 Examples
   kv user add root --admin
   kv --user root login required
 )help";
-  return {"login", "Say whether clients must log in", kHelp, make_command<LoginCommand>};
+  return {"login", "Set whether clients must authenticate", kHelp, make_command<LoginCommand>};
 }
 
 }  // namespace kv::cli

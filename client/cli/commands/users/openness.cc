@@ -10,7 +10,7 @@ namespace {
 void add_warnings(const client::NodeReport& report, std::vector<std::string>& lines) {
   constexpr std::int64_t kDayMs = 86'400'000;
   if (report.users_unknown)
-    lines.push_back(report.id + " refuses all clients until it has got the users from the others");
+    lines.push_back(report.id + " rejects all clients until it has the users from the others");
   const std::int64_t left_ms = report.certificate_expires_ms.value_or(INT64_MAX);
   if (left_ms >= 14 * kDayMs) return;
   lines.push_back(absl::StrCat(
@@ -38,12 +38,12 @@ std::vector<std::string> openness(const std::vector<client::NodeStatus>& nodes) 
     plain_peers |= report.tls_required != "everything" && report.tls_required != "nodes";
   }
   if (!is_known) return lines;
-  lines.push_back(
-      !open_at.empty() ? "open to everybody who reaches " + open_at + "; see kv login --help"
-      : plain_peers    ? "clients must log in, but whoever reaches a peer port counts as a node; "
-                         "set required = \"nodes\" under [tls]"
-      : plain_clients  ? "clients must log in, and may come without TLS"
-                       : "clients must log in, and all connections use TLS");
+  lines.push_back(!open_at.empty()
+                      ? "open to everybody who reaches " + open_at + "; see kv login --help"
+                  : plain_peers   ? "clients must authenticate, but anyone who reaches a peer port "
+                                    "counts as a node; set required = \"nodes\" under [tls]"
+                  : plain_clients ? "clients must authenticate, and may connect without TLS"
+                                  : "clients must authenticate, and all connections use TLS");
   return lines;
 }
 

@@ -28,7 +28,7 @@ absl::StatusOr<std::string> ask_password(const std::string& question, Console& c
 // Or nobody could type it.
 absl::StatusOr<std::string> if_utf8(absl::StatusOr<std::string> password) {
   if (!password.ok() || is_utf8(*password)) return password;
-  return absl::InvalidArgumentError("the new password is no text in UTF-8; save it as UTF-8");
+  return absl::InvalidArgumentError("the new password is not UTF-8 text; save it as UTF-8");
 }
 
 }  // namespace

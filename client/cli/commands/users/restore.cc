@@ -76,7 +76,7 @@ ExitCode restore_users(const std::string& file, const Options& options, client::
   if (!saved->login_required) return kOk;
   if (auto failure = client.require_login(true, user_options(options)); failure.has_value()) {
     if (failure->code == absl::StatusCode::kUnauthenticated)
-      failure->message = "log in as one of the admins for that";
+      failure->message = "authenticate as one of the admins for that";
     return fail(
         "the users are there, but the cluster is open until an admin runs kv login required",
         *failure);

@@ -19,7 +19,8 @@ absl::StatusOr<client::Right> parse_right(const std::string& text, bool write) {
   if (slash + 1 == text.size())
     return refuse("the prefix is empty. For the whole bucket, leave out the slash");
   if (text.ends_with('*'))
-    return refuse("a prefix is no pattern: leave out the *, or write \\x2a if the keys have one");
+    return refuse(
+        "a prefix is not a pattern: leave out the *, or write \\x2a if the keys have one");
   const absl::StatusOr<std::string> prefix = unescape(text.substr(slash + 1));
   if (!prefix.ok()) return refuse(prefix.status().message());
   right.prefix = *prefix;
@@ -32,7 +33,7 @@ std::string permissions_text(const client::Permissions& permissions) {
   for (const client::Right& right : permissions.rights)
     parts.push_back(absl::StrCat(right.write ? "write " : "read ", right.bucket,
                                  right.prefix.empty() ? "" : "/", escape(right.prefix)));
-  if (parts.empty()) parts.emplace_back("no rights");
+  if (parts.empty()) parts.emplace_back("no permissions");
   if (permissions.requests_per_s > 0)
     parts.push_back(absl::StrCat(permissions.requests_per_s, " requests/s"));
   return joined(parts);
@@ -51,8 +52,8 @@ Json permissions_json(const client::Permissions& permissions) {
 }
 
 std::string login_text(bool is_required) {
-  return is_required ? "a login is required"
-                     : "a login is optional: clients without one may do everything";
+  return is_required ? "authentication is required"
+                     : "authentication is optional: anonymous clients may do everything";
 }
 
 }  // namespace kv::cli

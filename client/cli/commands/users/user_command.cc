@@ -35,7 +35,7 @@ ExitCode list_users(const Options& options, client::Client& client, Console& con
     for (const client::User& user : list->users) console.out << to_line(user_json(user));
     return kOk;
   }
-  Table table({"USER", "PASSWORD", "RIGHTS"});
+  Table table({"USER", "PASSWORD", "PERMISSIONS"});
   for (const client::User& user : list->users) {
     table.add({user.name, user.has_password ? "yes" : "no", permissions_text(user.permissions)});
     if (!user.conflicting.empty()) console.err << conflict_remark(user);
@@ -60,15 +60,16 @@ class UserCommand : public ClientCommand {
     flags.repeated("--read", "BUCKET[/PREFIX]", reads_, "May read these keys; can be repeated");
     flags.repeated("--write", "BUCKET[/PREFIX]", writes_,
                    "May read and write these keys; can be repeated");
-    flags.on("--no-rights", no_rights_, "Take away all that --read and --write gave");
+    flags.on("--no-permissions,--no-rights", no_rights_,
+             "Revoke all that --read and --write granted");
     flags.on("--admin", admin_, "May do everything");
-    flags.on("--no-admin", no_admin_, "Take that away");
+    flags.on("--no-admin", no_admin_, "Revoke that");
     rate_given_ = flags.number("--rate", rate_, 0, 1'000'000'000,
-                               "Requests a second at each node; 0: no limit [0]");
+                               "Requests per second at each node; 0: no limit [0]");
     flags.on("--new-password", asks_, "Ask for the user's password, as add does by itself");
     file_given_ = flags.text("--new-password-file", "FILE", file_,
                              "Take it from the first line of a file, or of standard input (-)");
-    flags.on("--no-password", change_.no_password, "The user logs in by certificate only");
+    flags.on("--no-password", change_.no_password, "The user authenticates by certificate only");
   }
 
   absl::Status check(const Options&) override {
@@ -81,13 +82,14 @@ class UserCommand : public ClientCommand {
     const bool changes =
         passwords > 0 || has_rights || no_rights_ || admin_ || no_admin_ || rate_given_.given();
     if (changes && action_ != "add" && action_ != "set")
-      return misused("takes no rights, rate or password; kv user set changes them");
+      return misused("takes no permissions, rate or password; kv user set changes them");
     if (!changes && action_ == "set")
       return misused("needs something to change; see kv user --help");
     if (passwords > 1)
       return misused("takes one of --new-password, --new-password-file and --no-password");
     if (admin_ && no_admin_) return misused("takes --admin or --no-admin, not both");
-    if (has_rights && no_rights_) return misused("takes --no-rights or rights, not both");
+    if (has_rights && no_rights_)
+      return misused("takes --no-permissions or --read and --write, not both");
     if (admin_ || no_admin_) change_.admin = admin_;
     if (rate_given_.given()) change_.requests_per_s = static_cast<std::uint32_t>(rate_);
     if (has_rights || no_rights_) change_.rights.emplace();
@@ -167,15 +169,15 @@ CommandEntry user_command() {
   constexpr const char* kHelp = R"help(
   add NAME      a new user; exit code 8 if there is one
   set NAME      changes what the flags name; exit code 1 if there is none.
-                --read and --write together replace all rights to keys
+                --read and --write together replace all key permissions
   ls            all users; with -o json a line each: name, has_password, admin,
                 rights[] (bucket, prefix, write), requests_per_s
-  rm NAME       its password and its certificates no longer log it in
+  rm NAME       its password and its certificates no longer authenticate it
   restore FILE  adds the users of a backup (kv export --all) that are not there,
-                and requires a login if the backup's cluster did
+                and requires authentication if the backup's cluster did
 
-All of them are for admins. Until kv login required, clients without a login may
-do everything, so the first user needs none. docs/security.md shows the steps.
+All of them are for admins. Until kv login required, anonymous clients may do
+everything, including adding the first user. docs/security.md shows the steps.
 
 The bucket '*' means every bucket. The databases of Redis clients are the buckets
 redis0, redis1 and so on. In a prefix, \xNN stands for any byte.

@@ -19,7 +19,7 @@ class WhoAmI : public ClientCommand {
       json.update(permissions_json(login->permissions));
       console.out << to_line(json);
     } else if (login->name.empty()) {
-      console.out << "not logged in; " << login_text(login->is_required) << "\n";
+      console.out << "not authenticated; " << login_text(login->is_required) << "\n";
     } else {
       console.out << login->name << ", by " << (login->by_certificate ? "certificate" : "password")
                   << ": " << permissions_text(login->permissions) << "\n";
@@ -32,15 +32,15 @@ class WhoAmI : public ClientCommand {
 
 CommandEntry whoami_command() {
   constexpr const char* kHelp = R"help(
-Asks a node whom it takes you for. Exit code 4: it refuses the login, or requires
-one. With -o json: name (empty without a login), by_certificate, login_required,
-admin, rights[], requests_per_s.
+Asks a node which user you are authenticated as. Exit code 4: authentication
+failed, or is required. With -o json: name (empty if anonymous), by_certificate,
+login_required, admin, rights[], requests_per_s.
 
 Examples
   kv --user ada whoami
-  kv --tls-authority ca.crt --tls-certificate ada.crt --tls-key ada.key whoami
+  kv --tls-ca ca.crt --tls-certificate ada.crt --tls-key ada.key whoami
 )help";
-  return {"whoami", "Print your user and its rights", kHelp, make_command<WhoAmI>};
+  return {"whoami", "Print your user and its permissions", kHelp, make_command<WhoAmI>};
 }
 
 }  // namespace kv::cli

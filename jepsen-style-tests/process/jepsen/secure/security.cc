@@ -84,7 +84,7 @@ void Security::require_login(bool is_required) const {
   const auto admin =
       client::Client::create({.endpoints = addresses_, .credentials = admin_of(folder_)}).value();
   if (const auto failure = admin->require_login(is_required, kPatiently))
-    throw std::runtime_error("cannot say whether a login is required: " + failure->message);
+    throw std::runtime_error("cannot set whether authentication is required: " + failure->message);
   await_answer(stranger(), "default",
                is_required ? absl::StatusCode::kUnauthenticated : absl::StatusCode::kOk);
 }

@@ -27,8 +27,8 @@ absl::Status probe_health(const std::string& address, const std::string& authori
         absl::StrCat("no node answers at ", address, ": ", status.error_message()));
   if (response.status() != grpc::health::v1::HealthCheckResponse::SERVING)
     return absl::UnavailableError(absl::StrCat("the node at ", address,
-                                               " serves no clients: it stops, is no member of the "
-                                               "cluster, or does not know the users yet"));
+                                               " serves no clients: it stops, is not a member of "
+                                               "the cluster, or does not know the users yet"));
   return absl::OkStatus();
 }
 

@@ -265,8 +265,8 @@ TEST_P(PeerSessionTest, ARefusalIsLoggedOnceAndSoIsItsEnd) {
   for (std::string line; std::getline(in, line);) lines.push_back(line);
   std::filesystem::remove(file);
   EXPECT_THAT(lines,
-              ElementsAre(HasSubstr("refused a peer: the configurations of n1 and n2 differ"),
-                          HasSubstr("peer n2 is not refused any more")));
+              ElementsAre(HasSubstr("rejected a peer: the configurations of n1 and n2 differ"),
+                          HasSubstr("peer n2 is no longer rejected")));
 }
 
 TEST_P(PeerSessionTest, WhoeverAnswersInsteadOfThePeerIsRefused) {
