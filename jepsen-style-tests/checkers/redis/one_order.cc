@@ -16,7 +16,7 @@
 namespace kv::check {
 namespace {
 
-constexpr std::size_t kMostPoints = 100'000;
+constexpr std::size_t kMostPoints = 300'000;
 constexpr std::int64_t kRoundingMs = 2;
 constexpr std::int64_t kEndlessUs = INT64_MAX / 4;
 // Unknown commands fit anywhere, so trying them first would never end. Assuming that a series of them was executed counts as much as going back
@@ -27,6 +27,13 @@ std::int64_t latest_us(const Asked& asked) { return asked.is_known ? asked.end_u
 
 bool only_reads(const Asked& asked) {
   return std::all_of(asked.commands.begin(), asked.commands.end(), OneServer::is_read);
+}
+
+bool has_changed_nothing(const Asked& asked) {
+  if (!asked.is_known) return false;
+  return asked.commands.size() == 1
+             ? OneServer::has_changed_nothing(asked.commands[0], asked.answer)
+             : only_reads(asked);
 }
 
 std::string execute(const Asked& asked, OneServer& server) {
@@ -127,9 +134,9 @@ class OrderSearch {
 
   void go_on(const std::shared_ptr<const Point>& point) {
     const std::vector<Move> all = moves(*point);
-    // A read that fits now stands in nobody's way, so nothing else needs to be tried.
+    // What changes nothing and fits now stands in nobody's way, so nothing else needs to be tried.
     for (const Move& move : all) {
-      if (move.place != point->next[move.line] || !only_reads(*move.asked)) continue;
+      if (move.place != point->next[move.line] || !has_changed_nothing(*move.asked)) continue;
       if (must_expire(*move.asked, point->server)) continue;
       OneServer server = point->server;
       if (execute(*move.asked, server) == move.asked->answer)

@@ -154,14 +154,15 @@ TEST(OneOrder, ItFindsTheOrderOfDeepPipelinesOfEveryType) {
   for (std::uint64_t type = 0; type < 9; ++type) expect_order(pipelined(type));
 }
 
-TEST(OneOrder, WhatItCallsAReadChangesNothing) {
+TEST(OneOrder, WhatItSaysHasChangedNothingHasNot) {
   for (std::uint64_t type = 0; type < 9; ++type) {
     OneServer server;
-    for (std::uint64_t i = 1; i < 500; ++i) {
+    for (std::uint64_t i = 1; i < 5000; ++i) {
       const auto command = workload::make_command({"k", type}, i, 100 * i);
       const std::string before = server.state();
-      server.run(command, {});
-      EXPECT_TRUE(!OneServer::is_read(command) || server.state() == before) << command[0];
+      const std::string answer = server.run(command, {});
+      EXPECT_TRUE(!OneServer::has_changed_nothing(command, answer) || server.state() == before)
+          << command[0] << ": " << answer;
     }
   }
 }

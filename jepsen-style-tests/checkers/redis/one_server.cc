@@ -93,6 +93,21 @@ bool OneServer::is_read(const Args& args) {
                    "ZRANGE", "ZSCORE", "ZCARD",    "ZRANK",    "XLEN",  "ZCOUNT",    "XRANGE"});
 }
 
+bool OneServer::has_changed_nothing(const Args& args, const std::string& answer) {
+  const std::string& name = args[0];
+  if (answer == "error" || is_read(args)) return true;
+  if (name == "SETBIT") return answer == "1" && args[3] == "1";
+  if (answer == kNil) return name != "GETSET" && args.back() != "GET";
+  if (answer == "[]") return name.starts_with("ZPOP");
+  if (answer == "-1") return name == "LINSERT";
+  return answer == "0" &&
+         (name.starts_with("ZREM") ||
+          is_among(name, {"DEL",    "UNLINK", "EXPIRE", "PEXPIRE", "PERSIST", "RENAMENX",
+                          "COPY",   "SETNX",  "MSETNX", "HSETNX",  "HDEL",    "LPUSHX",
+                          "RPUSHX", "LREM",   "SADD",   "SREM",    "SMOVE",   "LINSERT",
+                          "XDEL",   "XTRIM",  "XACK",   "PFADD"}));
+}
+
 std::string OneServer::run(const Args& args, Moment now) {
   const std::string& name = args[0];
   try {

@@ -21,6 +21,8 @@ class OneServer {
   };
 
   static bool is_read(const Args& args);
+  // Whatever the keys held: a read, or a write whose answer says so.
+  static bool has_changed_nothing(const Args& args, const std::string& answer);
 
   // In words: "OK", "nil", "error", a number, a value, "[a b]". Members of sets and fields of hashes are in order. Throws std::logic_error
   // for a command that it does not know.

@@ -66,9 +66,9 @@ void fill_failure(Operation& op, const client::Failure& failure, const std::stri
   op.hlc = time_of(failure.token, op, policy);
 }
 
-// A few clients share keys for longer than a brief pause lasts. With more of them at once the checker could not find their order.
+// A few clients share keys for longer than a brief pause lasts. With more of them at once the checker could not try all orders.
 workload::SharedKeys shared_keys(std::uint32_t client, std::int64_t now_us) {
-  constexpr std::uint32_t kSharers = 5;
+  constexpr std::uint32_t kSharers = 3;
   const auto second = static_cast<std::uint64_t>(now_us / 1'000'000);
   const std::uint32_t group = client / kSharers;
   return {absl::StrCat("t", second, "g", group), second + group};
