@@ -46,7 +46,6 @@ Commands::Commands(const Neighbours& neighbours, Replicas& replicas, HlcClock& h
       homes_(neighbours, replicas, peer_requests),
       runner_(neighbours, replicas, hlc, leaves, rng, std::move(run_script), orders,
               std::move(wants_key_events)),
-      confirmations_(neighbours.ring),
       leaves_(leaves) {}
 
 // ---- Waiting here -----------------------------------------------------------------------------------------------------
@@ -344,10 +343,7 @@ bool Commands::carry_out(Step& step, Task& task, bool at_once) {
     tell_clock(step, task);
     return true;
   }
-  Tally here(0);
-  here.add(neighbours_.self);
-  const bool is_enough = command.durability == Durability::kOs &&
-                         neighbours_.ring.are_enough(command.level, partition, here);
+  const bool is_enough = own_quorum(command).suffices();
   runner_.set_grant(command.grant);
   std::optional<RedisReply> reply = command.args.front() == kCountOnDisk
                                         ? count_on_disk(step, command)
@@ -411,23 +407,7 @@ void Commands::finish(Step& step, Task& task, RedisReply reply, bool is_enough) 
   bool is_confirmed = is_enough || task.dots.empty() || task.is_answered;
   if (KV_PLANTED(kCommandUnconfirmed)) is_confirmed = true;
   if (is_confirmed) return answer(step, task, std::move(reply), 1);
-  KV_MARK(kCommandConfirmed);
-  std::vector<NodeIndex> others;
-  for (const auto& [peer, clock] : replica.peers()) others.push_back(peer);
-  const std::uint64_t number = next_unconfirmed_++;
-  const bool was_long = task.progress.is_done;
-  const std::int64_t at_least_ms = command.is_patient ? kRedisPatienceMs : kDefaultDeadlineMs;
-  const Instant until = was_long ? std::max(command.deadline, after_ms(step.now.mono, at_least_ms))
-                                 : command.deadline;
-  confirmations_.add(number, partition, task.dots, neighbours_.self, others, command.level, until,
-                     command.durability);
-  task.command.args.clear();
-  unconfirmed_.emplace(number, Unconfirmed{std::move(task), std::move(reply)});
-  if (was_long || relies) confirm_known(step, partition, number);
-  if (relies && unconfirmed_.contains(number)) {
-    step.outbox.wants_sync = true;
-    fetch(step, partition);
-  }
+  await_quorum(step, std::move(task), std::move(reply), relies);
 }
 
 // Whether this replica has the client's writes on its disk, and how many others are known to.
@@ -443,34 +423,10 @@ RedisReply Commands::count_on_disk(Step& step, const ClientCommand& command) {
                                                      RedisReply::of(std::int64_t{others})});
 }
 
-// Replicas may have confirmed writes of the latest command before it waited for that.
-void Commands::confirm_known(Step& step, Partition partition, std::uint64_t number) {
-  const Replica& here = replicas_.at(partition);
-  answer_confirmed(
-      step, confirmations_.confirm(neighbours_.self, partition, here.durable(), true, number));
-  for (const auto& [peer, known] : here.peers()) {
-    answer_confirmed(step, confirmations_.confirm(peer, partition, known.applied, false, number));
-    answer_confirmed(step, confirmations_.confirm(peer, partition, known.durable, true, number));
-  }
-}
-
-void Commands::on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
-                            bool durable) {
-  if (!unconfirmed_.empty())
-    answer_confirmed(step, confirmations_.confirm(node, partition, dots, durable));
-}
-
-void Commands::answer_confirmed(Step& step, const std::vector<Confirmations::Confirmed>& all) {
-  for (const auto& [number, replicas] : all) {
-    Unconfirmed done = std::move(unconfirmed_.extract(number).mapped());
-    answer(step, done.task, std::move(done.reply), replicas);
-  }
-}
-
 void Commands::on_new_ring(Step& step) {
   look_whether_awake(step);
   homes_.on_new_ring(step);
-  answer_confirmed(step, confirmations_.look_again());
+  for (auto it = unconfirmed_.begin(); it != unconfirmed_.end();) answer_if_confirmed(step, it++);
   lanes_.look_at_all();
   go_on(step, false);
 }
@@ -577,14 +533,7 @@ void Commands::expire(Step& step) {
   const auto end_await = [this](const std::string& key) { leaves_.end_await(key); };
   for (const std::uint64_t client : waits_.take_expired(now, end_await))
     step.effects.replies.push_back(ClientCommandReply{client, RedisReply::of(0)});
-  for (const std::uint64_t number : confirmations_.take_expired(now)) {
-    Unconfirmed ended = std::move(unconfirmed_.extract(number).mapped());
-    answer(step, ended.task,
-           failed(RedisFailure::kUnknown,
-                  absl::StrCat("TIMEOUT the command was executed, but fewer replicas than ",
-                               to_string(ended.task.command.level),
-                               " needs confirmed it in time; it may still take effect")));
-  }
+  expire_unconfirmed(step);
   std::erase_if(leaving_, [&](const ClientCommand& leave) {
     const bool is_done = has_handed_over();
     if (now < leave.deadline && !is_done) return false;
@@ -598,9 +547,10 @@ void Commands::expire(Step& step) {
 }
 
 Instant Commands::next_deadline() const {
-  Instant next = std::min({waits_.next_deadline(), confirmations_.next_deadline(),
-                           homes_.next_deadline(), lanes_.next_deadline(), late_wake_});
+  Instant next = std::min(
+      {waits_.next_deadline(), homes_.next_deadline(), lanes_.next_deadline(), late_wake_});
   if (!deadlines_.empty()) next = std::min(next, deadlines_.begin()->first);
+  if (!unconfirmed_deadlines_.empty()) next = std::min(next, unconfirmed_deadlines_.begin()->first);
   for (const auto& [request, group] : asked_) next = std::min(next, group.until);
   for (const ClientCommand& leave : leaving_) next = std::min(next, leave.deadline);
   return next;

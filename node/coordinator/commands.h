@@ -23,11 +23,11 @@
 
 #include "node/coordinator/command_lanes.h"
 #include "node/coordinator/command_runner.h"
-#include "node/coordinator/confirmations.h"
 #include "node/coordinator/homes.h"
 #include "node/coordinator/peer_commands.h"
 #include "node/coordinator/peer_requests.h"
 #include "node/coordinator/waits.h"
+#include "node/ring/quorum.h"
 
 namespace kv {
 
@@ -77,7 +77,7 @@ class Commands {
   void expire(Step& step);  // executes what had to wait, and answers what is past its deadline
   Instant next_deadline() const;
   std::size_t pending() const {
-    return lanes_.waiting() + forwarded_.size() + grouped_ + late_.size() + confirmations_.size();
+    return lanes_.waiting() + forwarded_.size() + grouped_ + late_.size() + unconfirmed_.size();
   }
   void wake(Step& step);        // those who wait for what has changed
   bool has_listeners() const {  // to keyspace events
@@ -136,7 +136,13 @@ class Commands {
   struct Unconfirmed {
     Task task;  // without its arguments
     RedisReply reply;
+    Quorum quorum;
+    std::vector<std::pair<NodeIndex, Clock>>
+        lacking;  // the dots that each replica may not have yet
+    Instant deadline;
   };
+  using UnconfirmedKey = std::pair<Partition, std::uint64_t>;
+  using UnconfirmedIterator = std::map<UnconfirmedKey, Unconfirmed>::iterator;
 
   // Where a command goes (commands_elsewhere.cc).
   bool start_own(Step& step, ClientCommand& command);
@@ -167,6 +173,16 @@ class Commands {
   bool serve(Step& step, ReadGroup& group);
   void give_up(Step& step, ReadGroup& group);
 
+  // Waiting for other replicas (commands_quorum.cc).
+  Quorum own_quorum(const ClientCommand& command) const;
+  void await_quorum(Step& step, Task task, RedisReply reply, bool relies);
+  void acknowledge(Step& step, UnconfirmedKey first, NodeIndex node, const Clock& dots,
+                   Durability reached);
+  Unconfirmed pop_unconfirmed(UnconfirmedIterator it);
+  void answer_if_confirmed(Step& step, UnconfirmedIterator it);
+  void shorten_unreachable(Instant now);
+  void expire_unconfirmed(Step& step);
+
   // Execution at this node (commands.cc).
   void take(Step& step, Task task);
   void go_on(Step& step, bool is_new_turn);
@@ -188,8 +204,6 @@ class Commands {
   void push(Step& step, Task& task, bool is_enough);
   void finish(Step& step, Task& task, RedisReply reply, bool is_enough);
   RedisReply count_on_disk(Step& step, const ClientCommand& command);
-  void confirm_known(Step& step, Partition partition, std::uint64_t number);
-  void answer_confirmed(Step& step, const std::vector<Confirmations::Confirmed>& all);
   bool has_handed_over() const;
   void await(Step& step, const ClientCommand& command);
   std::size_t tell_others(Step& step, Partition partition, const redis::Args& args);
@@ -225,8 +239,8 @@ class Commands {
   std::set<std::pair<Partition, std::string>> groups_;
   Instant late_wake_ = kNever;
 
-  std::map<std::uint64_t, Unconfirmed> unconfirmed_;
-  Confirmations confirmations_;  // of those
+  std::map<UnconfirmedKey, Unconfirmed> unconfirmed_;
+  std::set<std::pair<Instant, UnconfirmedKey>> unconfirmed_deadlines_;
   std::uint64_t next_unconfirmed_ = 0;
 
   std::vector<ClientCommand> leaving_;  // kLeave, not answered yet

@@ -498,11 +498,7 @@ void Commands::on_peer_down(Step& step, NodeIndex peer) {
   }
   for (auto& [request, group] : asked_) group.is_spoiled |= group.home == peer;
   reject_late(step, peer, why);
-  // A connection that has broken is often back in a moment.
-  confirmations_.shorten(after_ms(step.now.mono, kDefaultDeadlineMs),
-                         [this](Level level, Partition partition) {
-                           return !neighbours_.reaches_enough(level, partition);
-                         });
+  shorten_unreachable(step.now.mono);
   lanes_.look_at_all();
   go_on(step, false);
 }

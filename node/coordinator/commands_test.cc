@@ -291,6 +291,37 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
             "in time; it may still take effect");
 }
 
+TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAskedFor) {
+  const std::string key = key_decided_by(1);
+  const Partition partition = partition_of(key);
+  ClientCommand set{
+      1, partition, "redis0", {"HSET", key, "a", "1", "b", "2"}, after_ms(now_.mono, 100)};
+  set.level = Level::kQuorum;
+  set.durability = Durability::kDisk;
+  EXPECT_EQ(with_step([&](Step& step) {
+              ClientReadReply known;
+              known.id = commands_.start(step, set).value().id;
+              commands_.on_query_reply(step, std::move(known));
+            }),
+            "");
+  ASSERT_GE(left_.pushes.size(), 2U);
+  Clock all;
+  for (const auto& push : left_.pushes) all.add(push.second.version.dot);
+  const Clock first{left_.pushes.front().second.version.dot};
+  const auto confirm = [&](std::uint16_t node, Partition of, const Clock& dots, bool durable) {
+    return with_step(
+        [&](Step& step) { commands_.on_confirmed(step, NodeIndex{node}, of, dots, durable); });
+  };
+  const Partition other{static_cast<std::uint16_t>(partition.value == 0 ? 1 : 0)};
+  EXPECT_EQ(confirm(0, partition, all, false), "");
+  EXPECT_EQ(confirm(2, partition, all, true), "") << "this node's disk lacks it";
+  EXPECT_EQ(confirm(2, partition, all, true), "") << "the same replica again";
+  EXPECT_EQ(confirm(1, partition, first, true), "");
+  EXPECT_EQ(confirm(1, other, all, true), "");
+  EXPECT_EQ(confirm(1, partition, all.minus(first), true), "2");
+  EXPECT_EQ(commands_.pending(), 0U);
+}
+
 TEST_F(CommandsTest, ARepeatedMessageIsCarriedOutOnce) {
   const std::string key = key_decided_by(1);
   const CommandRequest request{5, "redis0", {"INCR", key}, 100};

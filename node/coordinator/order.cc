@@ -31,13 +31,14 @@ bool Writes::may_be_outdone(const ClientWrite& write) {
 
 void Writes::confirm(Step& step, NodeIndex node, Partition partition, const Clock& dots,
                      bool durable, Counts counts) {
+  const Durability reached = durable ? Durability::kDisk : Durability::kOs;
   for (const Clock::Run& run : dots.runs()) {
     auto it = pending_.lower_bound({Dot{run.actor, run.first}, 0});
     while (it != pending_.end() && it->first.first <= Dot{run.actor, run.last}) {
       Pending& pending = it->second;
-      const bool is_enough = durable || pending.durability == Durability::kOs;
-      if (pending.partition == partition && is_enough && counts(it->first.first, pending))
-        pending.tally.add(node);
+      if (pending.quorum.partition() == partition && pending.quorum.counts(reached) &&
+          counts(it->first.first, pending))
+        pending.quorum.acknowledge(node, reached);
       it = settle(step, it);
     }
   }
@@ -137,7 +138,7 @@ bool Writes::is_in_order(Step& step, Doubt doubt) {
   Pending pending = std::move(outdone);
   pending_.erase(it);
   pending.hlc = made->hlc;
-  pending.tally = tally_of_own(*pending.again);
+  pending.quorum = own_quorum(*pending.again);
   pending.outdone_at.push_back(doubt.node);
   wait_for(step, std::move(pending), made->dot);
   return true;

@@ -55,7 +55,7 @@ void Reads::start(Step& step, ClientGet get) {
                       get.deadline,
                       get.deadline,
                       spare_after_ms_,
-                      tally_of(get.level, get.partition),
+                      Quorum::for_read(neighbours_.ring, get.partition, get.level),
                       {},
                       {},
                       {},
@@ -79,7 +79,7 @@ void Reads::start(Step& step, ClientScan scan) {
                       scan.deadline,
                       scan.deadline,
                       spare_after_ms_,
-                      tally_of(scan.level, scan.partition),
+                      Quorum::for_read(neighbours_.ring, scan.partition, scan.level),
                       {},
                       {},
                       {},
@@ -120,19 +120,22 @@ void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
     KV_MARK(kReadBeganAnew);
     Pending old = std::move(pending_.extract(request).mapped());
     wakes_.erase({old.wake_at, request});
-    Pending anew;
-    anew.client = old.client;
-    anew.partition = old.partition;
-    anew.is_scan = old.is_scan;
-    anew.key = std::move(old.key);
-    anew.end = std::move(old.end);
-    anew.max_items = old.max_items;
-    anew.max_bytes = old.max_bytes;
-    anew.level = old.level;
-    anew.deadline = anew.wake_at = old.deadline;
-    anew.patience_ms = spare_after_ms_;
-    anew.tally = tally_of(old.level, old.partition);
-    anew.session = std::move(old.session);
+    Pending anew{old.client,
+                 old.partition,
+                 old.is_scan,
+                 std::move(old.key),
+                 std::move(old.end),
+                 old.max_items,
+                 old.max_bytes,
+                 old.level,
+                 old.deadline,
+                 old.deadline,
+                 spare_after_ms_,
+                 Quorum::for_read(neighbours_.ring, old.partition, old.level),
+                 {},
+                 {},
+                 {},
+                 std::move(old.session)};
     anew.to_take = std::move(old.to_take);
     begin(step, std::move(anew));
   }
@@ -140,19 +143,13 @@ void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
 
 bool Reads::lacks_replicas(const Pending& pending) const {
   const std::size_t later =
-      !pending.tally.has(neighbours_.self) && may_serve_later(pending.partition) ? 1 : 0;
-  return pending.answers.size() + pending.waiting.size() + later < pending.tally.needed();
-}
-
-Tally Reads::tally_of(Level level, Partition partition) const {
-  std::size_t needed = neighbours_.needed_at(level, partition);
-  if (KV_PLANTED(kReadQuorumOffByOne) && level == Level::kQuorum && needed > 1) --needed;
-  return Tally(needed);
+      !pending.quorum.has(neighbours_.self) && may_serve_later(pending.partition) ? 1 : 0;
+  return pending.answers.size() + pending.waiting.size() + later < pending.quorum.needed();
 }
 
 void Reads::begin(Step& step, Pending pending) {
   pending.candidates = askable(pending.partition, step.now.mono);
-  const std::size_t wanted = pending.tally.needed();
+  const std::size_t wanted = pending.quorum.needed();
   const std::uint64_t request = next_request_++;
   const auto it = pending_.emplace(request, std::move(pending)).first;
   wakes_.emplace(it->second.wake_at, request);
@@ -179,7 +176,7 @@ void Reads::begin(Step& step, Pending pending) {
   while (it->second.answers.size() + it->second.waiting.size() < wanted &&
          !it->second.candidates.empty())
     ask_next(step, request, it->second);
-  if (it->second.tally.complete() && is_served(it->second)) return finish(step, it);
+  if (it->second.quorum.suffices() && is_served(it->second)) return finish(step, it);
   if (lacks_replicas(it->second))
     return fail(
         step, it, absl::StatusCode::kInternal,
@@ -207,7 +204,7 @@ bool Reads::is_served(const Pending& pending) {
 // Enough replicas have answered, perhaps: that is all, unless they lack what the client's session has seen.
 void Reads::go_on(Step& step, Iterator it) {
   Pending& pending = it->second;
-  if (!pending.tally.complete()) return;
+  if (!pending.quorum.suffices()) return;
   if (is_served(pending)) return finish(step, it);
   if (!pending.candidates.empty()) KV_MARK(kSessionAskedAnother);
   while (!pending.candidates.empty()) ask_next(step, it->first, pending);
@@ -301,17 +298,17 @@ void Reads::ask_here(Step& step, Pending& pending) {
     step.effects.warnings.push_back(absl::StrCat("read: ", status.ToString()));
     return;
   }
-  pending.tally.add(answer.node);
+  pending.quorum.acknowledge(answer.node);
   std::erase_if(pending.answers, [&](const Answer& old) { return old.node == answer.node; });
   pending.answers.push_back(std::move(answer));
 }
 
 // Whoever has not answered; or everybody, if those who have lack something that they may have got meanwhile.
 void Reads::ask_again(Step& step, std::uint64_t request, Pending& pending) {
-  if (!pending.tally.complete()) {
+  if (!pending.quorum.suffices()) {
     KV_MARK(kReadAskedAgain);
     const Replica* const here = replica_here(pending.partition);
-    if (here != nullptr && here->is_fit() && !pending.tally.has(neighbours_.self))
+    if (here != nullptr && here->is_fit() && !pending.quorum.has(neighbours_.self))
       ask_here(step, pending);  // it has caught up meanwhile
     for (const Asked& asked : pending.waiting) ask(step, request, pending, asked.node);
     return;
@@ -389,7 +386,7 @@ void Reads::take_answer(Step& step, std::uint64_t request, Partition partition, 
   if (asked == pending.waiting.end()) return;  // not asked, or has answered
   if (!is_scan) latencies_.note(answer.node, elapsed_us(asked->at, step.now.mono), step.now.mono);
   pending.waiting.erase(asked);
-  pending.tally.add(answer.node);
+  pending.quorum.acknowledge(answer.node);
   std::erase_if(pending.answers, [&](const Answer& old) { return old.node == answer.node; });
   pending.answers.push_back(std::move(answer));
   go_on(step, it);
@@ -405,7 +402,7 @@ void Reads::on_peer_down(Step& step, NodeIndex peer) {
         KV_MARK(kReadFailedOver);
         ask_next(step, it->first, pending);
       }
-      if (pending.tally.complete())
+      if (pending.quorum.suffices())
         go_on(step, it);
       else if (lacks_replicas(pending))
         fail(step, it, absl::StatusCode::kUnavailable,
@@ -450,9 +447,9 @@ void Reads::expire(Step& step) {
 // At the deadline.
 void Reads::give_up(Step& step, Iterator it) {
   const Pending& pending = it->second;
-  if (!pending.tally.complete())
+  if (!pending.quorum.suffices())
     return fail(step, it, absl::StatusCode::kDeadlineExceeded,
-                absl::StrCat("only ", pending.answers.size(), " of the ", pending.tally.needed(),
+                absl::StrCat("only ", pending.answers.size(), " of the ", pending.quorum.needed(),
                              " replicas that ", to_string(pending.level), " needs answered in time",
                              may_serve_later(pending.partition)
                                  ? absl::StrCat("; the one at ", neighbours_.being_rebuilt())
@@ -460,7 +457,7 @@ void Reads::give_up(Step& step, Iterator it) {
   KV_MARK(kSessionStale);
   std::string silent;
   for (const NodeIndex node : neighbours_.ring.replicas(pending.partition))
-    if (!pending.tally.has(node))
+    if (!pending.quorum.has(node))
       absl::StrAppend(&silent, silent.empty() ? "" : ", ", neighbours_.ring.node_id(node));
   fail(step, it, absl::StatusCode::kUnavailable,
        absl::StrCat("stale: the session has seen writes that no replica asked from ",

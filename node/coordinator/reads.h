@@ -26,9 +26,9 @@
 #include "node/coordinator/latency.h"
 #include "node/coordinator/read_repair.h"
 #include "node/coordinator/snapshot_reads.h"
-#include "node/coordinator/tally.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
+#include "node/ring/quorum.h"
 
 namespace kv {
 
@@ -93,7 +93,7 @@ class Reads {
     // When to ask a spare, or those again that have not answered; the deadline at the latest.
     Instant wake_at;
     std::int64_t patience_ms = 0;  // from one of these to the next
-    Tally tally{0};
+    Quorum quorum;
     std::vector<NodeIndex> candidates;  // replicas not yet asked, best first
     std::vector<Asked> waiting;         // asked, not yet answered
     std::vector<Answer> answers;        // one for each node
@@ -112,7 +112,6 @@ class Reads {
   bool may_serve_later(Partition partition) const;
   // Whether too few replicas have answered, will, or may.
   bool lacks_replicas(const Pending& pending) const;
-  Tally tally_of(Level level, Partition partition) const;
   void begin(Step& step, Pending pending);
   void ask_next(Step& step, std::uint64_t request, Pending& pending);
   static void ask(Step& step, std::uint64_t request, const Pending& pending, NodeIndex node);

@@ -55,19 +55,19 @@ void Writes::resume(Step& step, const Asker& asker, const ClientWrite& write,
                     const storage::RequestRecord& made) {
   const Replica& here = replicas_.at(write.partition);
   const bool disk = write.durability == Durability::kDisk;
-  Tally tally(neighbours_.needed_at(write.level, write.partition));
+  Quorum quorum(neighbours_.ring, write.partition, write.level, write.durability);
   // The request may have come before what it has written.
-  if ((disk ? here.durable() : here.clock()).contains(made.dot)) tally.add(neighbours_.self);
+  if ((disk ? here.durable() : here.clock()).contains(made.dot))
+    quorum.acknowledge(neighbours_.self, write.durability);
   for (const auto& [peer, clock] : here.peers())
-    if ((disk ? clock.durable : clock.applied).contains(made.dot)) tally.add(peer);
-  if (!tally.complete()) {
-    step.outbox.wants_sync |= !tally.has(neighbours_.self);
+    if ((disk ? clock.durable : clock.applied).contains(made.dot))
+      quorum.acknowledge(peer, write.durability);
+  if (!quorum.suffices()) {
+    step.outbox.wants_sync |= !quorum.has(neighbours_.self);
     for (const auto& [peer, clock] : here.peers())
-      if (!tally.has(peer)) step.outbox.exchanges.emplace_back(write.partition, peer);
+      if (!quorum.has(peer)) step.outbox.exchanges.emplace_back(write.partition, peer);
   }
-  Pending pending = pending_of(asker, write, made.hlc);
-  pending.tally = tally;
-  wait_for(step, std::move(pending), made.dot);
+  wait_for(step, {asker, made.hlc, std::move(quorum), write.deadline}, made.dot);
 }
 
 // Precondition: this node holds a replica, and may write.
@@ -102,7 +102,7 @@ void Writes::inquire(Step& step, Asker asker, ClientWrite write) {
       after_us(step.now.mono, std::clamp<std::int64_t>(left_us / kInquiryShare, 0, kMaxInquiryUs));
   for (const NodeIndex node : others) step.effects.send(node, write.partition, query);
   // A majority has seen what a majority has acknowledged. That is all that a condition needs.
-  const std::size_t majority = neighbours_.needed_at(Level::kQuorum, write.partition);
+  const std::size_t majority = Quorum(neighbours_.ring, write.partition, Level::kQuorum).needed();
   const bool needs_all = query.id.has_value() || needs_floor || others.size() + 1 < majority;
   const std::size_t spared = needs_all ? 0 : others.size() + 1 - majority;
   inquiry_deadlines_.emplace(until, number);

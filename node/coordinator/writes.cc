@@ -194,7 +194,8 @@ void Writes::write_here(Step& step, Asker asker, ClientWrite write) {
                   absl::StrCat("the replica could not read the key: ", made.status().message()));
   }
   if (again.has_value()) again->expires_ms = made->expires.ms;
-  wait_for(step, pending_of(asker, write, made->hlc, std::move(again)), made->dot);
+  wait_for(step, {asker, made->hlc, own_quorum(write), write.deadline, std::move(again)},
+           made->dot);
 }
 
 absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
@@ -210,7 +211,7 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
     ++delta->version.expires.ms;
   if (KV_PLANTED(kExpiryForgotten)) delta->version.expires = {};
   step.outbox.wants_sync |= delta->wants_durable;
-  delta->answered = neighbours_.ring.are_enough(write.level, write.partition, tally_of_own(write));
+  delta->answered = own_quorum(write).suffices();
   delta->is_bulk = write.is_bulk;
   step.outbox.pushes.emplace_back(write.partition, *std::move(delta));
   if (KV_PLANTED(kReplyTellsOldTime) && of_token > Hlc{}) made.hlc = of_token;
@@ -218,30 +219,20 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
 }
 
 // Effects are carried out in order: by the time anybody hears of what was written here, the commit has been made.
-Tally Writes::tally_of_own(const ClientWrite& write) const {
-  Tally tally(neighbours_.needed_at(write.level, write.partition));
-  if (KV_PLANTED(kDurableAtOnce)) tally.add(neighbours_.self);
-  if (write.durability == Durability::kOs) tally.add(neighbours_.self);
-  return tally;
+Quorum Writes::own_quorum(const ClientWrite& write) const {
+  Quorum quorum(neighbours_.ring, write.partition, write.level, write.durability);
+  if (KV_PLANTED(kDurableAtOnce)) quorum.acknowledge(neighbours_.self, Durability::kDisk);
+  quorum.acknowledge(neighbours_.self);
+  return quorum;
 }
 
-Writes::Pending Writes::pending_of(Asker asker, const ClientWrite& write, Hlc hlc,
-                                   std::optional<ClientWrite> again) const {
-  return {asker, write.partition,     write.level,    write.durability,
-          hlc,   tally_of_own(write), write.deadline, std::move(again)};
-}
-
-// Answers once the tally is complete, or at the deadline.
+// Answers once the quorum suffices, or at the deadline.
 void Writes::wait_for(Step& step, Pending pending, Dot dot) {
-  const WriteResult result{Outcome::kApplied,
-                           absl::StatusCode::kOk,
-                           "",
-                           dot,
-                           pending.hlc,
-                           neighbours_.ring.count_of(pending.partition, pending.tally)};
-  if (neighbours_.ring.are_enough(pending.level, pending.partition, pending.tally))
-    return answer(step, pending.asker, pending.partition, result, true);
-  answer(step, pending.asker, pending.partition, result, false);
+  const WriteResult result{Outcome::kApplied, absl::StatusCode::kOk, "", dot,
+                           pending.hlc,       pending.quorum.acks()};
+  if (pending.quorum.suffices())
+    return answer(step, pending.asker, pending.quorum.partition(), result, true);
+  answer(step, pending.asker, pending.quorum.partition(), result, false);
   const PendingKey key{dot, next_pending_++};
   deadlines_.emplace(pending.deadline, key);
   pending_.emplace(key, std::move(pending));
@@ -328,11 +319,10 @@ void Writes::finish_forward(Step& step, std::map<std::uint64_t, Forward>::iterat
 std::map<Writes::PendingKey, Writes::Pending>::iterator Writes::settle(
     Step& step, std::map<PendingKey, Pending>::iterator it) {
   const Pending& pending = it->second;
-  if (!neighbours_.ring.are_enough(pending.level, pending.partition, pending.tally))
-    return std::next(it);
-  answer(step, pending.asker, pending.partition,
+  if (!pending.quorum.suffices()) return std::next(it);
+  answer(step, pending.asker, pending.quorum.partition(),
          {Outcome::kApplied, absl::StatusCode::kOk, "", it->first.first, pending.hlc,
-          neighbours_.ring.count_of(pending.partition, pending.tally)},
+          pending.quorum.acks()},
          true);
   deadlines_.erase({pending.deadline, it->first});
   return pending_.erase(it);
@@ -388,12 +378,12 @@ void Writes::expire(Step& step) {
     if (KV_PLANTED(kNotAppliedAtDeadline)) outcome = Outcome::kNotApplied;
     if (KV_PLANTED(kDeadlineForgotten)) is_final = false;
     answer(
-        step, pending.asker, pending.partition,
+        step, pending.asker, pending.quorum.partition(),
         {outcome, absl::StatusCode::kDeadlineExceeded,
-         absl::StrCat("written, but only ", pending.tally.count(), " of the ",
-                      pending.tally.needed(), " replicas that ", to_string(pending.level),
+         absl::StrCat("written, but only ", pending.quorum.count(), " of the ",
+                      pending.quorum.needed(), " replicas that ", to_string(pending.quorum.level()),
                       " needs confirmed it in time; it may still take effect"),
-         it->first.first, pending.hlc, neighbours_.ring.count_of(pending.partition, pending.tally)},
+         it->first.first, pending.hlc, pending.quorum.acks()},
         is_final);
     deadlines_.erase(deadlines_.begin());
     pending_.erase(it);

@@ -33,9 +33,9 @@
 #include "node/base/hlc.h"
 #include "node/base/rng.h"
 #include "node/coordinator/peer_requests.h"
-#include "node/coordinator/tally.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
+#include "node/ring/quorum.h"
 
 namespace kv {
 
@@ -80,11 +80,8 @@ class Writes {
 
   struct Pending {
     Asker asker;
-    Partition partition;
-    Level level;
-    Durability durability;
     Hlc hlc;
-    Tally tally;
+    Quorum quorum;
     Instant deadline;
     // The write itself, where it may have to be ordered again; and the replicas that have made it so.
     std::optional<ClientWrite> again{};
@@ -137,9 +134,7 @@ class Writes {
   void write_here(Step& step, Asker asker, ClientWrite write);
   // Issues the next dot for the write, whose value it takes, and has it pushed. Not ok: nothing has changed.
   absl::StatusOr<Version> issue(Step& step, ClientWrite& write);
-  Tally tally_of_own(const ClientWrite& write) const;
-  Pending pending_of(Asker asker, const ClientWrite& write, Hlc hlc,
-                     std::optional<ClientWrite> again = {}) const;
+  Quorum own_quorum(const ClientWrite& write) const;
   void wait_for(Step& step, Pending pending, Dot dot);
   void start_at(Step& step, Asker asker, std::vector<NodeIndex> coordinators, ClientWrite write);
   void forward(Step& step, Asker asker, NodeIndex target, std::vector<NodeIndex> others,

@@ -611,13 +611,7 @@ bool Core::is_backed(const HeldClock& held, Level level) const {
     return peer != here->second.peers().end() && neighbours_.is_up(node) && peer->second.is_fit &&
            peer->second.applied.covers(held.clock);
   };
-  struct Backed {
-    decltype(has_it)& has;
-    std::size_t count_of(const std::vector<NodeIndex>& nodes) const {
-      return static_cast<std::size_t>(std::count_if(nodes.begin(), nodes.end(), has));
-    }
-  };
-  return ring_.are_enough(level, held.partition, Backed{has_it});
+  return Quorum(ring_, held.partition, level).would_suffice(has_it);
 }
 
 std::vector<ReplicaClocks> Core::clocks() const {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/ring/quorum.h"
 
 namespace kv {
 
@@ -24,16 +25,9 @@ std::size_t Neighbours::count_reachable(Partition partition) const {
 }
 
 bool Neighbours::reaches_enough(Level level, Partition partition, bool with_self) const {
-  struct Reached {
-    const Neighbours& here;
-    bool with_self;
-    std::size_t count_of(const std::vector<NodeIndex>& nodes) const {
-      return static_cast<std::size_t>(std::count_if(
-          nodes.begin(), nodes.end(),
-          [this](NodeIndex node) { return here.is_up(node) && (with_self || node != here.self); }));
-    }
-  };
-  return ring.are_enough(level, partition, Reached{*this, with_self});
+  return Quorum(ring, partition, level).would_suffice([&](NodeIndex node) {
+    return is_up(node) && (with_self || node != self);
+  });
 }
 
 std::optional<NodeIndex> Neighbours::still_deciding(const Replica& here) const {

@@ -34,10 +34,6 @@ struct Neighbours {
   std::vector<NodeIndex> reachable(Partition partition) const;
   std::size_t count_reachable(Partition partition) const;  // how many those are
 
-  std::size_t needed_at(Level level, Partition partition) const {
-    return needed(level, ring.replicas(partition).size());
-  }
-
   // Whether so many replicas can be reached as a write of that level needs. `with_self`: this node's counts.
   bool reaches_enough(Level level, Partition partition, bool with_self = true) const;
 

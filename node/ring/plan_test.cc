@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "node/ring/quorum.h"
 #include "node/ring/ring.h"
 #include "node/ring/topology_codec.h"
 
@@ -271,15 +272,6 @@ TEST(Topology, EveryVersionIsReadAsItWasWritten) {
 
 // ---- What a ring shows of it ----------------------------------------------------------------------------------------
 
-struct Some {
-  std::vector<NodeIndex> nodes;
-  std::size_t count_of(const std::vector<NodeIndex>& list) const {
-    return static_cast<std::size_t>(std::count_if(list.begin(), list.end(), [&](NodeIndex node) {
-      return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-    }));
-  }
-};
-
 TEST(Ring, WhileAPartitionMovesAWriteNeedsItsOldAndItsNewReplicas) {
   const Topology before = first(3, 1, 1);
   const std::string old_id = before.members[before.replicas[0][0]].id;
@@ -290,7 +282,9 @@ TEST(Ring, WhileAPartitionMovesAWriteNeedsItsOldAndItsNewReplicas) {
   ASSERT_NE(ring.move_of(partition), nullptr);
   const NodeIndex new_node = ring.targets(partition)[0];
   const auto suffices = [&](const std::vector<NodeIndex>& nodes) {
-    return ring.are_enough(Level::kOne, partition, Some{nodes});
+    Quorum quorum(ring, partition, Level::kOne);
+    for (const NodeIndex node : nodes) quorum.acknowledge(node);
+    return quorum.suffices();
   };
   EXPECT_EQ(ring.replicas(partition), std::vector{old_node}) << "copying";
   EXPECT_EQ(ring.holders(partition).size(), 2U);

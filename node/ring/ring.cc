@@ -244,18 +244,6 @@ std::set<NodeIndex> Ring::neighbours(NodeIndex node) const {
   return found;
 }
 
-// From joining on, what is written must be found by whoever asks the old ones, and by whoever asks the new ones.
-bool Ring::are_enough(Level level, const Move& move, std::size_t of_sources,
-                      std::size_t of_targets) const {
-  const std::size_t sources = topology().replicas[move.partition].size();
-  const bool is_old_enough = of_sources >= needed(level, sources);
-  const bool is_new_enough = of_targets >= needed(level, move.to.size());
-  if (move.phase == Phase::kCopying) return is_old_enough;
-  if (KV_PLANTED(kWriteToOldOnly)) return is_old_enough;
-  if (KV_PLANTED(kWriteToNewOnly)) return is_new_enough;
-  return is_old_enough && is_new_enough;
-}
-
 const Move* Ring::move_of(Partition partition) const {
   const Moving* const found = moving(partition);
   return found == nullptr ? nullptr : &topology().moves[found->move];

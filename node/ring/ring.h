@@ -106,26 +106,6 @@ class Ring {
   std::set<NodeIndex> neighbours(NodeIndex node) const;
   const Move* move_of(Partition partition) const;  // null: it stays where it is
 
-  // Whether these nodes are enough for a write of that level. `nodes`: tells by count_of(list) how many of a list are among them.
-  template <typename Nodes>
-  bool are_enough(Level level, Partition partition, const Nodes& nodes) const {
-    const Move* const move = move_of(partition);
-    if (move != nullptr)
-      return are_enough(level, *move, nodes.count_of(sources(partition)),
-                        nodes.count_of(targets(partition)));
-    return nodes.count_of(replicas(partition)) >= needed(level, replicas(partition).size());
-  }
-
-  // How many of its replicas these are, for the client: as many as there are only if every one of them has a part in it, old or new.
-  template <typename Nodes>
-  std::uint32_t count_of(Partition partition, const Nodes& nodes) const {
-    const Move* const move = move_of(partition);
-    const std::size_t old = nodes.count_of(sources(partition));
-    const bool counts_new = move != nullptr && move->phase != Phase::kCopying;
-    return static_cast<std::uint32_t>(counts_new ? std::min(old, nodes.count_of(targets(partition)))
-                                                 : old);
-  }
-
   // Of everything that nodes must agree on.
   std::uint64_t digest() const { return now().digest; }
 
@@ -153,8 +133,6 @@ class Ring {
   static std::shared_ptr<const State> make_state(Topology topology, std::vector<RingNode> nodes);
   std::shared_ptr<const State> latest() const;
   void show(std::shared_ptr<const State> state);
-  bool are_enough(Level level, const Move& move, std::size_t of_sources,
-                  std::size_t of_targets) const;
   const State& now() const { return *now_.load(std::memory_order_acquire); }
   const Moving* moving(Partition partition) const;
 

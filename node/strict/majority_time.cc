@@ -5,7 +5,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/tally.h"
+#include "node/ring/quorum.h"
 
 namespace kv::strict {
 namespace {
@@ -14,10 +14,10 @@ using Readings = absl::InlinedVector<std::pair<WallMs, NodeIndex>, 8>;
 
 // The reading with which those before it become a majority.
 std::optional<WallMs> at_majority(const Ring& ring, Partition partition, const Readings& readings) {
-  Tally nodes{0};
+  Quorum majority(ring, partition, Level::kQuorum);
   for (const auto& [wall, node] : readings) {
-    nodes.add(node);
-    if (ring.are_enough(Level::kQuorum, partition, nodes)) return wall;
+    majority.acknowledge(node);
+    if (majority.suffices()) return wall;
   }
   return std::nullopt;
 }

@@ -71,25 +71,25 @@ std::string Rounds::obstacle(Partition partition, Now now) const {
   return too_few(partition);
 }
 
-bool Rounds::is_majority(const Key& key, const Tally& replicas) const {
+bool Rounds::is_majority(const Key& key, const NodeSet& replicas) const {
   const Ring& ring = neighbours_.ring;
   if (KV_PLANTED(kStrictMajority) && key.round.stage == Stage::kTaking) return replicas.count() > 0;
   if (KV_PLANTED(kStrictBoth))
     return 2 * replicas.count_of(ring.replicas(key.partition)) >
            ring.replicas(key.partition).size();
-  return ring.are_enough(Level::kQuorum, key.partition, replicas);
+  return Quorum(ring, key.partition, Level::kQuorum).would_suffice(replicas);
 }
 
 bool Rounds::may_succeed(const Key& key) const {
-  Tally left{0};
+  NodeSet left;
   for (const NodeIndex node : neighbours_.ring.holders(key.partition))
     if (key.round.asked.has(node) && !key.round.refusing.has(node)) left.add(node);
   return is_majority(key, left);
 }
 
-Tally Rounds::voters_of_newest(const Round& round) {
+NodeSet Rounds::voters_of_newest(const Round& round) {
   if (KV_PLANTED(kStrictDecided)) return round.granted;
-  Tally voters{0};
+  NodeSet voters;
   for (const auto& [node, time] : round.votes)
     if (time == time_of(round.newest)) voters.add(node);
   return voters;
@@ -290,7 +290,7 @@ void Rounds::judge(Step& step, Key& key) {
 
 void Rounds::judge_look(Step& step, Key& key) {
   const Round& round = key.round;
-  if (const Tally voters = voters_of_newest(round); is_majority(key, voters)) {
+  if (const NodeSet voters = voters_of_newest(round); is_majority(key, voters)) {
     if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
     if (draft(step, key).changes() > 0) return fail(step, key);
     KV_MARK(kStrictLooked);
@@ -314,7 +314,7 @@ void Rounds::propose(Step& step, Key& key) {
   Draft next = draft(step, key);
   // Only a later version makes sure that an earlier proposal cannot win any more.
   const bool is_first = key.waiting.begin()->second.attempts.empty();
-  if (const Tally voters = voters_of_newest(round);
+  if (const NodeSet voters = voters_of_newest(round);
       next.changes() == 0 && is_first && is_majority(key, voters))
     return decide(key, voters);
   if (next.changes() == 0) KV_MARK(kStrictProposedAgain);
@@ -388,7 +388,7 @@ Rounds::Attempt Rounds::carry_out(Step& step, const Waiting& waiting, Draft& dra
 
 // ---- Ends -----------------------------------------------------------------------------------------------------------
 
-void Rounds::decide(Key& key, const Tally& voters) {
+void Rounds::decide(Key& key, const NodeSet& voters) {
   const Ring& ring = neighbours_.ring;
   const Dot dot = key.round.newest.has_value() ? key.round.newest->dot : Dot{};
   while (!key.waiting.empty() && key.waiting.begin()->first < key.round.until) {
@@ -396,7 +396,7 @@ void Rounds::decide(Key& key, const Tally& voters) {
     StrictResult& result = waiting.answer->result;
     if (result.write.outcome == Outcome::kApplied) {
       result.write.dot = dot;
-      result.write.acks = ring.count_of(key.partition, voters);
+      result.write.acks = Quorum(ring, key.partition, Level::kQuorum).acks_of(voters);
     }
     if (result.shown.has_value()) result.shown->dot = dot;
     if (waiting.task.operation.kind == StrictOperation::Kind::kGet)

@@ -15,8 +15,8 @@
 
 #include "node/base/counter.h"
 #include "node/coordinator/peer_requests.h"
-#include "node/coordinator/tally.h"
 #include "node/replica/neighbours.h"
+#include "node/ring/quorum.h"
 #include "node/strict/commands.h"
 #include "node/strict/draft.h"
 #include "node/strict/voter.h"
@@ -87,9 +87,9 @@ class Rounds {
     Hlc ballot{};
     std::uint64_t until = 0;  // it is for the operations before this one
     std::optional<Version> newest{};
-    Tally asked{0};
-    Tally granted{0};
-    Tally refusing{0};
+    NodeSet asked{};
+    NodeSet granted{};
+    NodeSet refusing{};
     std::vector<std::pair<NodeIndex, Hlc>> votes{};
     bool is_outdone = false;
   };
@@ -118,16 +118,16 @@ class Rounds {
   void propose(Step& step, Key& key);
   Draft draft(Step& step, Key& key);
   Attempt carry_out(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot);
-  void decide(Key& key, const Tally& voters);
+  void decide(Key& key, const NodeSet& voters);
   void fail(Step& step, Key& key);
   void give_up(Key& key, const std::string& why);
   void end(Key& key, std::uint64_t place, std::optional<StrictResult> result,
            Publications published = {});
   void end_undecided(Key& key, std::uint64_t place, absl::StatusCode code, const std::string& why);
 
-  bool is_majority(const Key& key, const Tally& replicas) const;
+  bool is_majority(const Key& key, const NodeSet& replicas) const;
   bool may_succeed(const Key& key) const;
-  static Tally voters_of_newest(const Round& round);
+  static NodeSet voters_of_newest(const Round& round);
 
   const Neighbours& neighbours_;
   Replicas& replicas_;

@@ -11,6 +11,7 @@
 #include "node/messages/redis_failure.h"
 #include "node/redis/commands.h"
 #include "node/redis/names.h"
+#include "node/ring/quorum.h"
 #include "node/storage/collections.h"
 
 namespace kv {
@@ -170,7 +171,7 @@ void Operations::change_by_command(const storage::Bucket& bucket, const Request&
   command.durability = to_durability(request.durability());
   // An older node does not count them, and answers once the level is met.
   const auto at_least =
-      static_cast<std::uint32_t>(needed(command.level, ring_.replicas(partition).size()));
+      static_cast<std::uint32_t>(Quorum(ring_, partition, command.level).needed());
   submit_command(shards_, std::move(command),
                  [done, this, at_least, partition,
                   session = *std::move(session)](const ClientCommandReply& reply) {

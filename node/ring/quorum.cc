@@ -1,0 +1,70 @@
+#include "node/ring/quorum.h"
+
+#include "node/base/simulation.h"
+
+namespace kv {
+
+void NodeSet::add(NodeIndex node) {
+  if (KV_PLANTED(kReplicaCountedTwice) && has(node)) nodes_.push_back(node);
+  if (!has(node)) nodes_.push_back(node);
+}
+
+std::size_t NodeSet::count_of(const std::vector<NodeIndex>& list) const {
+  return static_cast<std::size_t>(std::count_if(nodes_.begin(), nodes_.end(), [&](NodeIndex node) {
+    return std::find(list.begin(), list.end(), node) != list.end();
+  }));
+}
+
+Quorum::Quorum(const Ring& ring, Partition partition, Level level, Durability durability)
+    : ring_(&ring),
+      partition_(partition),
+      level_(level),
+      durability_(durability),
+      needed_(kv::needed(level, ring.replicas(partition).size())) {}
+
+Quorum Quorum::for_read(const Ring& ring, Partition partition, Level level) {
+  Quorum quorum(ring, partition, level);
+  quorum.is_read_ = true;
+  if (KV_PLANTED(kReadQuorumOffByOne) && level == Level::kQuorum && quorum.needed_ > 1)
+    --quorum.needed_;
+  return quorum;
+}
+
+void Quorum::acknowledge(NodeIndex node, Durability reached) {
+  if (counts(reached)) nodes_.add(node);
+}
+
+bool Quorum::would_suffice(const NodeSet& nodes) const {
+  if (is_read_) return nodes.count() >= needed_;
+  const auto enough_of = [&](const std::vector<NodeIndex>& list, std::size_t n) {
+    return nodes.count_of(list) >= kv::needed(level_, n);
+  };
+  const Move* const move = ring_->move_of(partition_);
+  if (move == nullptr)
+    return enough_of(ring_->replicas(partition_), ring_->replicas(partition_).size());
+  const bool is_old_enough =
+      enough_of(ring_->sources(partition_), ring_->topology().replicas[move->partition].size());
+  const bool is_new_enough = enough_of(ring_->targets(partition_), move->to.size());
+  if (move->phase == Phase::kCopying) return is_old_enough;
+  if (KV_PLANTED(kWriteToOldOnly)) return is_old_enough;
+  if (KV_PLANTED(kWriteToNewOnly)) return is_new_enough;
+  // From joining on, a write must be found by a read of the old replicas, and by one of the new.
+  return is_old_enough && is_new_enough;
+}
+
+bool Quorum::would_suffice(absl::FunctionRef<bool(NodeIndex)> would) const {
+  NodeSet nodes;
+  for (const NodeIndex node : ring_->holders(partition_))
+    if (would(node)) nodes.add(node);
+  return would_suffice(nodes);
+}
+
+std::uint32_t Quorum::acks_of(const NodeSet& nodes) const {
+  const Move* const move = ring_->move_of(partition_);
+  std::size_t acks = nodes.count_of(ring_->sources(partition_));
+  if (move != nullptr && move->phase != Phase::kCopying)
+    acks = std::min(acks, nodes.count_of(ring_->targets(partition_)));
+  return static_cast<std::uint32_t>(acks);
+}
+
+}  // namespace kv

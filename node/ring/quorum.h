@@ -1,0 +1,69 @@
+// Who is enough: the one place that turns a consistency level into replicas, for writes, commands, reads and strict rounds.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
+#include "node/base/types.h"
+#include "node/ring/ring.h"
+
+namespace kv {
+
+class NodeSet {
+ public:
+  void add(NodeIndex node);
+  bool has(NodeIndex node) const {
+    return std::find(nodes_.begin(), nodes_.end(), node) != nodes_.end();
+  }
+  std::size_t count() const { return nodes_.size(); }
+  std::size_t count_of(const std::vector<NodeIndex>& list) const;  // that are in this set
+
+ private:
+  absl::InlinedVector<NodeIndex, 8> nodes_;
+};
+
+// The acknowledgements of one request. A replica counts once, however often it answers. Not thread-safe.
+class Quorum {
+ public:
+  // `ring` outlives it. The acknowledgements are judged by the version that the ring shows when somebody asks.
+  Quorum(const Ring& ring, Partition partition, Level level,
+         Durability durability = Durability::kOs);
+  // A read asks one set of replicas, and begins again when the ring shows another.
+  static Quorum for_read(const Ring& ring, Partition partition, Level level);
+
+  // `reached`: where the node has the write. The page cache does not count if the disk was asked for.
+  void acknowledge(NodeIndex node, Durability reached = Durability::kOs);
+  bool counts(Durability reached) const {
+    return reached == Durability::kDisk || durability_ == Durability::kOs;
+  }
+
+  bool suffices() const { return would_suffice(nodes_); }
+  bool would_suffice(const NodeSet& nodes) const;
+  // If those holders of the partition acknowledged for which `would` is true.
+  bool would_suffice(absl::FunctionRef<bool(NodeIndex)> would) const;
+
+  // For the client. While the partition moves, it is N only if every old and every new replica has acknowledged.
+  std::uint32_t acks() const { return acks_of(nodes_); }
+  std::uint32_t acks_of(const NodeSet& nodes) const;
+
+  bool has(NodeIndex node) const { return nodes_.has(node); }
+  std::size_t count() const { return nodes_.count(); }
+  std::size_t needed() const { return needed_; }  // of the replicas when the request began
+  Partition partition() const { return partition_; }
+  Level level() const { return level_; }
+
+ private:
+  const Ring* ring_;
+  Partition partition_;
+  Level level_;
+  Durability durability_;
+  bool is_read_ = false;
+  std::size_t needed_;
+  NodeSet nodes_;
+};
+
+}  // namespace kv
