@@ -208,7 +208,16 @@ class Manifest(unittest.TestCase):
         return self.cluster.kubectl(self.kv_function + " --timeout 30s" * ("--timeout" not in line) + line.removeprefix("kv"))
 
     def await_plan(self, line="kv cluster status"):
-        until("the plan", lambda: " is done" in self.kv(line).stdout)
+        until("the plan", lambda: json.loads(output_of(self.kv(line.replace("status", "status -o json"))))["plan"]["state"] == "done")
+
+    def actor_of(self, name):
+        """It changes if the node has lost its data, or takes it for a copy."""
+
+        def own_write():
+            written = json.loads(output_of(self.cluster.pods[name].execute("kv", "put", "actor", "x", "-o", "json", "--timeout", "30s")))
+            return written["coordinator"] == name and written
+
+        return until(f"{name} to coordinate a write", own_write)["dot"].split(":")[0]
 
     def expect_serving(self, count):
         """Each pod behind the client Service has all that was written so far, and takes a write, by both protocols."""
@@ -234,9 +243,10 @@ class Manifest(unittest.TestCase):
 
         # A rolling update: each pod returns with another address, and knows its data for its own.
         for name in sorted(cluster.pods, reverse=True):
+            actor = self.actor_of(name)
             cluster.kubectl(f"kubectl -n dunlin delete pod {name}")
             self.expect_serving(3)
-            self.assertNotIn("taking new actors", cluster.pods[name].log.read_text())
+            self.assertEqual(self.actor_of(name), actor)
 
         def check_new_pod(line):
             if line.startswith("kubectl apply"):
@@ -254,9 +264,10 @@ class Manifest(unittest.TestCase):
         self.type_next_block()
         self.expect_serving(3)
 
+        actor = self.actor_of("dunlin-1")
         self.type_next_block()
-        self.assertIn("begins empty", cluster.pods["dunlin-1"].log.read_text())
         self.expect_serving(3)
+        self.assertNotEqual(self.actor_of("dunlin-1"), actor)
         self.assertEqual(self.blocks, [], "the page has further steps")
 
         # All pods at once, as after an outage.
