@@ -39,6 +39,12 @@ kv_test(e2e_versions_test E2E EXTENDED TIMEOUT 360 SRCS versions_test.cc DEPS kv
 kv_test(e2e_watch_test E2E TIMEOUT 180 SRCS watch_test.cc DEPS kv_e2e_harness kv_client)
 kv_test(e2e_traps_test E2E TIMEOUT 180 SRCS traps_test.cc DEPS kv_e2e_harness)
 
+set(arg_TIMEOUT 120)
+add_test(NAME e2e_levels_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/levels_test.py")
+kv_register_test(e2e_levels_test)
+set_property(TEST e2e_levels_test APPEND PROPERTY LABELS e2e)
+unset(arg_TIMEOUT)
+
 # The node with a bug of one's choice: kvnode's own objects, down to the adapters, linked with the core that simulations run.
 # The adapters are not compiled anew, because headers are the same in both builds of the core (scripts/check_layers).
 set(around_the_core kvnode kv_server kv_access kv_grpc kv_metrics kv_overview kv_redis_server kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_shards kv_rocksdb_engine kv_config)

@@ -16,6 +16,8 @@
 namespace kv::bad_disk {
 namespace {
 
+constexpr int kHeldPollMs = 10;
+
 Control* map_control() {
   const char* path = std::getenv(kControlVariable);
   if (path == nullptr) return nullptr;
@@ -60,8 +62,10 @@ bool read_fails(int file) {
 
 bool sync_fails(int file) {
   Control* const disk = control();
-  return disk != nullptr && fails(*disk, file, disk->delay_ms + disk->sync_ms, &Control::syncs_fail,
-                                  &Control::failed_syncs);
+  if (disk == nullptr) return false;
+  while (disk->syncs_held != 0 && is_on_the_disk(file)) ::poll(nullptr, 0, kHeldPollMs);
+  return fails(*disk, file, disk->delay_ms + disk->sync_ms, &Control::syncs_fail,
+               &Control::failed_syncs);
 }
 
 }  // namespace
