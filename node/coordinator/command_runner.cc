@@ -1,7 +1,6 @@
 #include "node/coordinator/command_runner.h"
 
 #include <algorithm>
-#include <array>
 #include <string_view>
 
 #include "absl/strings/ascii.h"
@@ -23,17 +22,7 @@ namespace {
 
 using KeyEvents = redis::key_events::Wanted;
 
-// Commands that are not about data, or wait.
-bool is_for_clients_only(const redis::Args& command) {
-  constexpr std::array<std::string_view, 29> kNames{
-      "ACL",     "AUTH",    "CLIENT",     "COMMAND",    "CONFIG",       "DISCARD",
-      "EVAL",    "EVAL_RO", "EVALSHA_RO", "EVALSHA",    "EXEC",         "FLUSHALL",
-      "HELLO",   "INFO",    "MULTI",      "PSUBSCRIBE", "PUBSUB",       "QUIT",
-      "RESET",   "SCRIPT",  "SELECT",     "SUBSCRIBE",  "PUNSUBSCRIBE", "UNSUBSCRIBE",
-      "UNWATCH", "WATCH",   "READONLY",   "READWRITE",  "WAITAOF"};
-  return redis::waits(command) ||
-         std::find(kNames.begin(), kNames.end(), command.front()) != kNames.end();
-}
+constexpr char kUnknownInScript[] = "ERR Unknown Redis command called from script";
 
 }  // namespace
 
@@ -77,7 +66,7 @@ class CommandRunner::Together {
     const std::size_t most = runner_.orders_.leaves_at_once();
     redis::Key key(runner_.replicas_.at(at.partition), at.step.tx.view, at.step.now.wall,
                    at.database, args.at(1), &runner_.orders_, false);
-    if (args.front() != redis::kDump && args.front() != "SMEMBERS")
+    if (!redis::has_flag(args, redis::kReadsWholeKey))
       return redis::may_take_many(key, args, most) || key.is_being_read();
     read_ += key.size();
     return read_ > most || key.is_being_read();
@@ -124,19 +113,19 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
                                                  const storage::Bucket& database, const Args& args,
                                                  bool at_once, Progress* progress) {
   const redis::Command* command = redis::find_command(args.front());
-  if (command == nullptr)
+  if (command == nullptr || command->run == nullptr)
     return RedisReply::error(absl::StrCat("ERR unknown command '", args.front(), "'"));
-  if (RedisReply error = redis::check_arity(*command, args); error.is_error()) return error;
+  if (!redis::fits(command->single_key_arity(), args.size()))
+    return redis::wrong_number_of_arguments(command->name);
   if (!grant_.empty()) {
-    RedisReply error = redis::check_grant(grant_, args.at(1), !redis::only_reads(command->use));
+    RedisReply error = redis::check_grant(grant_, args.at(1), command->has(redis::kWrite));
     if (error.is_error()) return error;
   }
   if (auto instead = intercepted(args); instead.has_value()) return instead;
   // Or it would be stored as a key of a whole database is, and found as another one.
   if (!database.is_whole && args.at(1).starts_with(storage::kWhole))
     return RedisReply::error("ERR a key of a sharded database cannot begin with {\\x01}");
-  if (!shortage_.empty() && !redis::only_reads(redis::use_of(*command, args)) &&
-      !makes_room(args.front()))
+  if (!shortage_.empty() && command->has(redis::kWrite) && !command->has(redis::kFreesSpace))
     return failed(RedisFailure::kNoRoom,
                   absl::StrCat("MISCONF the node could not write: ", shortage_));
 
@@ -220,14 +209,14 @@ bool CommandRunner::exists(Step& step, Partition partition, const storage::Bucke
 
 RedisReply CommandRunner::call(Together& together, Args command) {
   if (command.front() == redis::kEval) return evaluate(together, command);
-  const redis::SeveralKeys* several = redis::find_several(command);
+  const redis::Command* several = redis::find_several(command);
   if (several != nullptr && together.at.database.is_whole)
     return run_several(together, *several, command);
   return together.run(command);
 }
 
 // Later commands see what earlier ones have written.
-RedisReply CommandRunner::run_several(Together& together, const redis::SeveralKeys& command,
+RedisReply CommandRunner::run_several(Together& together, const redis::Command& command,
                                       const Args& args, std::size_t most_bytes) {
   if (!redis::fits(command.arity, args.size()))
     return redis::wrong_number_of_arguments(args.front());
@@ -251,7 +240,7 @@ RedisReply CommandRunner::run_several(Together& together, const redis::SeveralKe
           }};
   const Args* const around = std::exchange(client_command_, &args);
   RedisReply reply;
-  command.run(runner, args, [&reply](RedisReply answer) { reply = std::move(answer); });
+  command.run_multi_key(runner, args, [&reply](RedisReply answer) { reply = std::move(answer); });
   client_command_ = around;
   return reply;
 }
@@ -272,13 +261,13 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
   const Step& step = together.at.step;
   const std::string given = command.front();
   command.front() = absl::AsciiStrToUpper(given);
-  const redis::SeveralKeys* several = redis::find_several(command);
   const redis::Command* known = redis::find_command(command.front());
+  if (known == nullptr) return RedisReply::error(kUnknownInScript);
   const std::string& name = command.front();
   if (name.starts_with("XREAD") && redis::waits(command))
     return RedisReply::error(
         absl::StrCat("ERR ", given, " command is not allowed with BLOCK option from scripts"));
-  if (is_for_clients_only(command))
+  if (!known->has(redis::kAllowedInScripts) || redis::waits(command))
     return RedisReply::error("ERR This Redis command is not allowed from script");
   if (name == "TIME" && command.size() == 1) return redis::time_reply(step.now.wall);
   if (name == "PING" && command.size() == 1) return {RedisReply::Kind::kStatus, "PONG"};
@@ -291,7 +280,8 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
     return RedisReply::of(0);  // it is sent once the script's writes are stored
   }
   if (database.is_whole && redis::is_about_all(command)) {
-    if (RedisReply error = redis::check_grant(grant_, "", name == "FLUSHDB"); error.is_error())
+    if (RedisReply error = redis::check_grant(grant_, "", known->has(redis::kWrite));
+        error.is_error())
       return error;
     if (auto instead = intercepted(command); instead.has_value()) return *instead;
     const Replica& replica = replicas_.at(together.at.partition);
@@ -304,15 +294,14 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
                                           .run = [&](const Args& one) { return together.run(one); },
                                           .rng = rng_});
   }
-  const bool is_several = database.is_whole && several != nullptr;
-  constexpr std::array<std::string_view, 4> kHere{"TIME", "PING", "ECHO", "PUBLISH"};
-  const bool is_here = std::find(kHere.begin(), kHere.end(), name) != kHere.end();
-  if (!is_several && known == nullptr && !is_here)
-    return RedisReply::error("ERR Unknown Redis command called from script");
-  if (is_here || !redis::fits(is_several ? several->arity : known->arity, command.size()))
+  const bool is_several = database.is_whole && known->is_multi_key(command.size());
+  const bool is_here = !known->has(redis::kUsesDatabase);  // answered above if its arguments fit
+  if (!is_several && known->run == nullptr && !is_here) return RedisReply::error(kUnknownInScript);
+  if (is_here ||
+      !redis::fits(is_several ? known->arity : known->single_key_arity(), command.size()))
     return RedisReply::error("ERR Wrong number of args calling Redis command from script");
   constexpr std::size_t kMostBytes = 64 * 1024 * 1024;  // a script has no more memory
-  if (is_several) return run_several(together, *several, command, kMostBytes);
+  if (is_several) return run_several(together, *known, command, kMostBytes);
   const std::string key = redis::stored_key(command.at(1));
   const std::string all = storage::leaves_under(database, key, {}).from;
   if (neighbours_.ring.partition_of(storage::placement_of(all), 0) != together.at.partition)

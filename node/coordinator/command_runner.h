@@ -107,7 +107,7 @@ class CommandRunner {
   std::optional<RedisReply> take_steps(Step& step, Partition partition,
                                        const storage::Bucket& database, Progress& progress);
   // An error, if what it reads of its keys is more than that.
-  RedisReply run_several(Together& together, const redis::SeveralKeys& command, const Args& args,
+  RedisReply run_several(Together& together, const redis::Command& command, const Args& args,
                          std::size_t most_bytes = SIZE_MAX);
   RedisReply execute(Together& together, const Args& args);
   RedisReply evaluate(Together& together, const Args& args);

@@ -76,13 +76,13 @@ void CommandRunner::begin_steps(const Args& args, Progress& progress) {
   Steps* const steps = progress.steps.get();
   steps->writes = is_write(args);
   if (args.front() == redis::kFlush) return steps->flush("", false);
-  const redis::SeveralKeys& command = *redis::find_several(args);
+  const redis::Command& command = *redis::find_several(args);
   if (!redis::fits(command.arity, args.size())) {
     steps->reply = redis::wrong_number_of_arguments(args.front());
     return;
   }
-  command.run(steps->runner(), args,
-              [steps](RedisReply reply) { steps->reply = std::move(reply); });
+  command.run_multi_key(steps->runner(), args,
+                        [steps](RedisReply reply) { steps->reply = std::move(reply); });
 }
 
 std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partition,

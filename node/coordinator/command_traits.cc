@@ -3,9 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "node/redis/commands.h"
 #include "node/redis/exec.h"
-#include "node/redis/key_positions.h"
 #include "node/redis/scripts.h"
 #include "node/redis/several.h"
 
@@ -29,13 +27,16 @@ storage::Bucket database_of(const ClientCommand& command) {
   return database;
 }
 
-bool is_write(const std::vector<std::string>& args) {
-  return !redis::only_reads(redis::use_of(args));
+bool is_write(const std::vector<std::string>& args) { return redis::has_flag(args, redis::kWrite); }
+
+bool makes_room(const std::string& command) {
+  const redis::Command* row = redis::find_command(command);
+  return row != nullptr && row->has(redis::kFreesSpace);
 }
 
 bool goes_home(const ClientCommand& command) {
-  return (command.is_whole && !command.may_be_stale) || command.args.front() == kCountOnDisk ||
-         redis::goes_home(redis::use_of(command.args), command.is_whole);
+  if (!command.is_whole) return redis::has_flag(command.args, redis::kOnPrimary);
+  return !command.may_be_stale || redis::has_flag(command.args, redis::kOnPrimary | redis::kWrite);
 }
 
 bool is_script_or_exec(const ClientCommand& command) {
@@ -43,13 +44,7 @@ bool is_script_or_exec(const ClientCommand& command) {
 }
 
 bool is_about_any(const ClientCommand& command) {
-  const std::string& name = command.args.front();
-  const auto is_pattern = [](const std::string& word) {
-    return redis::is_word(word, "BY") || redis::is_word(word, "GET");
-  };
-  return is_script_or_exec(command) || name == redis::kFlush || name == kListKeys ||
-         (name.starts_with("SORT") &&
-          std::any_of(command.args.begin(), command.args.end(), is_pattern));
+  return redis::has_flag(command.args, redis::kUndeclaredKeys);
 }
 
 bool is_about_several(const ClientCommand& command) {

@@ -9,18 +9,15 @@
 #include "node/base/time.h"
 #include "node/messages/redis_failure.h"
 #include "node/messages/request.h"
+#include "node/redis/commands.h"
 #include "node/replica/replica.h"
 #include "node/storage/keys.h"
 
 namespace kv {
 
-// Commands that only nodes send. The keys of one partition, args[2] of them after args[1]. The answer is the last one looked at, empty at the
-// end, and then names and types.
-constexpr char kListKeys[] = "list keys";
-// The clock of the home, and its wall time, for a replica that serves reads.
-constexpr char kReadClock[] = "read clock";
-// Whether the home has the command's `after` on its disk, and how many other replicas have.
-constexpr char kCountOnDisk[] = "count on disk";
+using redis::kCountOnDisk;
+using redis::kListKeys;
+using redis::kReadClock;
 
 constexpr char kTooMany[] = "too many commands are in progress at this node";
 
@@ -32,11 +29,9 @@ std::size_t bytes_of(const RedisReply& reply);
 storage::Bucket database_of(const ClientCommand& command);
 
 bool is_write(const std::vector<std::string>& args);
-inline bool makes_room(const std::string& command) {
-  return command == "DEL" || command == "UNLINK";
-}
+bool makes_room(const std::string& command);
 
-// Whether one node carries it out for all, as long as that can be reached.
+// Whether the primary executes it for all, as long as that can be reached.
 bool goes_home(const ClientCommand& command);
 
 bool is_script_or_exec(const ClientCommand& command);

@@ -434,16 +434,17 @@ void Commands::on_refused(Step& step, Forwarded ended, RedisReply refusal) {
   lanes_.wait(std::move(task));
 }
 
-// What only reads is asked again. A write may have been executed, and must not be once more.
+// An idempotent command is sent again. Any other may have been executed, and must not be once more.
 void Commands::lose(Step& step, Iterator it, const std::string& why) {
   Task task = end(it).task;
-  if (!task.writes && task.from.has_value()) return answer(step, task, unavailable(why));
-  if (!task.writes && step.now.mono < task.command.deadline) return lanes_.wait(std::move(task));
+  const bool is_idempotent = redis::has_flag(task.command.args, redis::kIdempotent);
+  if (is_idempotent && task.from.has_value()) return answer(step, task, unavailable(why));
+  if (is_idempotent && step.now.mono < task.command.deadline) return lanes_.wait(std::move(task));
   answer(
       step, task,
       failed(RedisFailure::kLost,
              absl::StrCat("TIMEOUT ", why,
-                          task.writes ? "; the command may have been executed" : "; try again")));
+                          is_idempotent ? "; try again" : "; the command may have been executed")));
 }
 
 void Commands::look_at_forwarded(Step& step) {

@@ -28,8 +28,7 @@ bool has_later(const Clock& here, const Clock& home, Actor actor) {
 bool Commands::may_join_group(const Step& step, const Task& task, NodeIndex home) const {
   const Partition partition = task.command.partition;
   if (task.writes || task.must_be_sent || !task.command.is_whole ||
-      redis::use_of(task.command.args) != redis::Use::kReads ||
-      task.command.args.front() == kCountOnDisk)
+      redis::has_flag(task.command.args, redis::kOnPrimary))
     return false;
   const auto lags = lags_until_.find(partition);
   return (lags == lags_until_.end() || lags->second <= step.now.mono) &&

@@ -188,6 +188,15 @@ TEST_F(CommandsTest, AWriteWhoseNodeIsLostMayHaveBeenMadeAndAReadIsAskedAnew) {
   EXPECT_EQ(commands_.pending(), digest.empty() ? 1U : 0U);
 }
 
+// A node of a later version may know it as a write.
+TEST_F(CommandsTest, AnUnknownCommandIsNotSentAgain) {
+  use_whole_database_at(0);
+  start({"NONE", "k"});
+  ASSERT_EQ(sent().args.front(), "NONE");
+  EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }),
+            "TIMEOUT the connection to n1 broke; the command may have been executed");
+}
+
 TEST_F(CommandsTest, WhatAHomeRefusesGoesToTheNextOneOnceThereIsOne) {
   const std::string key = key_decided_by(0);
   const Partition partition = partition_of(key);

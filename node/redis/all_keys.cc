@@ -1,7 +1,6 @@
 #include "node/redis/all_keys.h"
 
 #include <algorithm>
-#include <array>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -89,11 +88,8 @@ RedisReply flush(const AllKeys& keys) {
 }  // namespace
 
 bool is_about_all(const Args& args) {
-  constexpr std::array<std::pair<std::string_view, int>, 5> kArities{
-      {{"KEYS", 2}, {"SCAN", -2}, {"DBSIZE", 1}, {"RANDOMKEY", 1}, {"FLUSHDB", -1}}};
-  return std::any_of(kArities.begin(), kArities.end(), [&](const auto& each) {
-    return args.front() == each.first && fits(each.second, args.size());
-  });
+  const Command* command = find_command(args.front());
+  return command != nullptr && command->has(kAllKeys) && fits(command->arity, args.size());
 }
 
 RedisReply run_about_all(const Args& args, const AllKeys& keys) {

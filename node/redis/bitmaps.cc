@@ -349,15 +349,16 @@ void bitop(const Runner& runner, const Args& args, const Runner::Done& done) {
 
 }  // namespace
 
-const std::vector<Command>& bitmaps() {
-  static const std::vector<Command> commands = {
-      {"GETBIT", 3, Use::kReads, getbit},        {"SETBIT", 4, Use::kDecides, setbit},
-      {"BITCOUNT", -2, Use::kReads, bitcount},   {"BITPOS", -3, Use::kReads, bitpos},
-      {"BITFIELD", -2, Use::kDecides, bitfield}, {"BITFIELD_RO", -2, Use::kReads, bitfield},
+std::vector<Command> bitmap_commands() {
+  return {
+      {"GETBIT", 3, kRead | kFast, getbit},
+      {"SETBIT", 4, kReadModifyWrite | kFast, setbit},
+      {"BITCOUNT", -2, kRead | kFast, bitcount},
+      {"BITPOS", -3, kRead | kFast, bitpos},
+      {"BITFIELD", -2, kReadModifyWrite | kFast, bitfield, "setbit"},
+      {"BITFIELD_RO", -2, kRead | kFast, bitfield},
+      {"BITOP", -4, kReadModifyWrite | kWritesFirstKey, bitop, {2, -1, 1}},
   };
-  return commands;
 }
-
-std::vector<SeveralKeys> several_bitmaps() { return {{"BITOP", -4, Use::kDecides, bitop}}; }
 
 }  // namespace kv::redis

@@ -4,11 +4,11 @@
 // writes there. Writes made at other replicas meanwhile merge with it (node/storage/database.h).
 #pragma once
 
-#include <string_view>
-#include <vector>
+#include <cstddef>
 
 #include "node/base/rng.h"
 #include "node/redis/arguments.h"
+#include "node/redis/command_table.h"
 #include "node/redis/key.h"
 #include "node/redis/scan.h"
 
@@ -20,39 +20,6 @@ struct Call {
   Rng& rng;
   ScanCursors& cursors;
 };
-
-enum class Use {
-  kReads,
-  kWrites,
-  // Its answer decides something: whose lock it is, which number is next. While no node fails, one replica carries out all such
-  // commands of a key.
-  kDecides,
-  // It only reads, but who reads goes on after the last thing shown, and would never see what was missing before it. So the same replica
-  // carries it out.
-  kFollows,
-};
-
-struct Command {
-  std::string_view name;  // in capital letters
-  int arity;              // of args; at least so many if it is negative
-  Use use;
-  RedisReply (*run)(Call& call);
-};
-
-inline bool only_reads(Use use) { return use == Use::kReads || use == Use::kFollows; }
-
-const std::vector<Command>& strings();
-const std::vector<Command>& bitmaps();
-const std::vector<Command>& hyperloglogs();
-const std::vector<Command>& keys();
-const std::vector<Command>& hashes();
-const std::vector<Command>& lists();
-const std::vector<Command>& sets();
-const std::vector<Command>& sorted_sets();
-const std::vector<Command>& places();
-const std::vector<Command>& streams();
-const std::vector<Command>& stream_groups();
-const std::vector<Command>& dumps();
 
 // Commands that only nodes send: clients' names are in capital letters.
 constexpr char kReserve[] =
@@ -84,18 +51,11 @@ constexpr char kConfirmed[] = "confirmed";
 // replaced; other fields, members and elements stay.
 constexpr char kRestore[] = "restore";
 
-const Command* find_command(std::string_view name);  // in capital letters; null: there is none
-std::vector<std::string_view> command_names();
-
-bool fits(int arity, std::size_t args);
-
-// The error of a call with a wrong number of arguments, or null.
-RedisReply check_arity(const Command& command, const Args& args);
-
-// Whether it may be about a large key: not if it is about a string.
-bool may_take_long(const Args& args);
-
-// SET takes words that let its answer decide.
-Use use_of(const Command& command, const Args& args);
+// The keys of one partition, args[2] of them after args[1]. The answer is the last one looked at, empty at the end, and then names and types.
+constexpr char kListKeys[] = "list keys";
+// The clock of the primary, and its wall time, for a replica that serves reads.
+constexpr char kReadClock[] = "read clock";
+// Whether the primary has the command's `after` on its disk, and how many other replicas have.
+constexpr char kCountOnDisk[] = "count on disk";
 
 }  // namespace kv::redis

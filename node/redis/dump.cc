@@ -101,12 +101,11 @@ RedisReply restore_payload(Call& call) {
 
 }  // namespace
 
-const std::vector<Command>& dumps() {
-  static const std::vector<Command> commands = {
-      {"DUMP", 2, Use::kReads, dump_payload},
-      {"RESTORE", -4, Use::kDecides, restore_payload},
+std::vector<Command> dump_commands() {
+  return {
+      {"DUMP", 2, kRead, dump_payload},
+      {"RESTORE", -4, kReadModifyWrite, restore_payload},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

@@ -332,24 +332,22 @@ void search_and_store(const Runner& runner, const Args& args, const Runner::Done
 
 }  // namespace
 
-const std::vector<Command>& places() {
-  static const std::vector<Command> commands = {
-      {"GEOADD", -5, Use::kWrites, geoadd},
-      {"GEODIST", -4, Use::kReads, geodist},
-      {"GEOHASH", -2, Use::kReads, geohashes},
-      {"GEOPOS", -2, Use::kReads, geopos},
-      {"GEOSEARCH", -7, Use::kReads, geosearch},
-      {"GEORADIUS_RO", -6, Use::kReads, geosearch},
-      {"GEORADIUSBYMEMBER_RO", -5, Use::kReads, geosearch},
-      {kFindPlaces, -7, Use::kReads, geosearch_for_several},
+std::vector<Command> geo_commands() {
+  return {
+      {"GEOADD", -5, kWrite, geoadd, "zadd"},
+      {"GEODIST", -4, kRead, geodist},
+      {"GEOHASH", -2, kRead, geohashes},
+      {"GEOPOS", -2, kRead, geopos},
+      {"GEOSEARCH", -7, kRead, geosearch},
+      {"GEORADIUS_RO", -6, kRead, geosearch},
+      {"GEORADIUSBYMEMBER_RO", -5, kRead, geosearch},
+      {kFindPlaces, -7, kRead, geosearch_for_several},
+      {"GEORADIUS", -6, kReadModifyWrite | kReadsFirstKey, search_and_store, kKeyAndStore,
+       "georadiusstore"},
+      {"GEORADIUSBYMEMBER", -5, kReadModifyWrite | kReadsFirstKey, search_and_store, kKeyAndStore,
+       "georadiusstore"},
+      {"GEOSEARCHSTORE", -8, kReadModifyWrite | kWritesFirstKey, search_and_store, kTwoKeys},
   };
-  return commands;
-}
-
-std::vector<SeveralKeys> several_places() {
-  return {{"GEORADIUS", -6, Use::kDecides, search_and_store},
-          {"GEORADIUSBYMEMBER", -5, Use::kDecides, search_and_store},
-          {"GEOSEARCHSTORE", -8, Use::kDecides, search_and_store}};
 }
 
 }  // namespace kv::redis

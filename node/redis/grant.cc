@@ -2,7 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "node/redis/key_positions.h"
+#include "node/redis/command_table.h"
 
 namespace kv::redis {
 

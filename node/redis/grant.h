@@ -15,7 +15,7 @@ void add_to_grant(std::string& grant, std::string_view prefix, bool writes);
 
 // Each is an error, or null. The key "" stands for all.
 RedisReply check_grant(std::string_view grant, std::string_view key, bool writes);
-RedisReply check_grant_of_named(std::string_view grant, const Args& args);  // key_positions.h
+RedisReply check_grant_of_named(std::string_view grant, const Args& args);  // keys_in()
 RedisReply check_grant_to_publish(std::string_view grant, std::string_view channel);
 
 // Such channels tell of keys in any database, so only who may do everything sends there.

@@ -151,18 +151,25 @@ RedisReply hincrbyfloat(Call& call) {
 
 }  // namespace
 
-const std::vector<Command>& hashes() {
-  static const std::vector<Command> commands = {
-      {"HGET", 3, Use::kReads, hget},         {"HMGET", -3, Use::kReads, hmget},
-      {"HSET", -4, Use::kWrites, hset},       {"HMSET", -4, Use::kWrites, hmset},
-      {"HSETNX", 4, Use::kDecides, hsetnx},   {"HEXISTS", 3, Use::kReads, hexists},
-      {"HSTRLEN", 3, Use::kReads, hstrlen},   {"HDEL", -3, Use::kWrites, hdel},
-      {"HGETALL", 2, Use::kReads, hgetall},   {"HKEYS", 2, Use::kReads, hkeys},
-      {"HVALS", 2, Use::kReads, hvals},       {"HLEN", 2, Use::kReads, hlen},
-      {"HSCAN", -3, Use::kReads, hscan},      {"HRANDFIELD", -2, Use::kReads, hrandfield},
-      {"HINCRBY", 4, Use::kDecides, hincrby}, {"HINCRBYFLOAT", 4, Use::kDecides, hincrbyfloat},
+std::vector<Command> hash_commands() {
+  return {
+      {"HGET", 3, kRead, hget},
+      {"HMGET", -3, kRead, hmget},
+      {"HSET", -4, kWrite, hset},
+      {"HMSET", -4, kWrite, hmset, "hset"},
+      {"HSETNX", 4, kReadModifyWrite, hsetnx, "hset"},
+      {"HEXISTS", 3, kRead, hexists},
+      {"HSTRLEN", 3, kRead, hstrlen},
+      {"HDEL", -3, kWrite, hdel},
+      {"HGETALL", 2, kRead, hgetall},
+      {"HKEYS", 2, kRead, hkeys},
+      {"HVALS", 2, kRead, hvals},
+      {"HLEN", 2, kRead, hlen},
+      {"HSCAN", -3, kRead, hscan},
+      {"HRANDFIELD", -2, kRead, hrandfield},
+      {"HINCRBY", 4, kReadModifyWrite, hincrby},
+      {"HINCRBYFLOAT", 4, kReadModifyWrite, hincrbyfloat},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

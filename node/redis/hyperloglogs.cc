@@ -102,19 +102,14 @@ void merge_hyperloglogs(const Runner& runner, const Args& args, const Runner::Do
 
 }  // namespace
 
-const std::vector<Command>& hyperloglogs() {
-  static const std::vector<Command> commands = {
-      {"PFADD", -2, Use::kWrites, pfadd},
-      {"PFCOUNT", 2, Use::kReads, pfcount},
-      {kReadHyperLogLog, 2, Use::kReads, read_hyperloglog},
-      {kJoinHyperLogLog, 3, Use::kWrites, join_hyperloglog},
+std::vector<Command> hyperloglog_commands() {
+  return {
+      {"PFADD", -2, kWrite | kFast, pfadd},
+      {"PFCOUNT", -2, kRead | kFast, count_hyperloglogs, kOnlyKeys, {}, pfcount},
+      {kReadHyperLogLog, 2, kRead | kFast, read_hyperloglog},
+      {kJoinHyperLogLog, 3, kWrite | kFast, join_hyperloglog, "pfadd"},
+      {"PFMERGE", -2, kWrite | kWritesFirstKey, merge_hyperloglogs, kOnlyKeys},
   };
-  return commands;
-}
-
-std::vector<SeveralKeys> several_hyperloglogs() {
-  return {{"PFCOUNT", -2, Use::kReads, count_hyperloglogs},
-          {"PFMERGE", -2, Use::kWrites, merge_hyperloglogs}};
 }
 
 }  // namespace kv::redis

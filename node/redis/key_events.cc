@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "node/redis/commands.h"
+#include "node/redis/several.h"
 
 namespace kv::redis::key_events {
 namespace {
@@ -14,51 +13,28 @@ namespace {
 constexpr std::string_view kOrder = "g$lshzxetdKEmn";  // Redis shows them so
 constexpr std::string_view kInA = "g$lshzxetd";
 
-// Those that are not called like their command. Empty: nobody is told.
-const std::map<std::string_view, std::string_view>& other_names() {
-  static const std::map<std::string_view, std::string_view> names = {
-      {"SETNX", "set"},        {"SETEX", "set"},
-      {"PSETEX", "set"},       {"GETSET", "set"},
-      {"INCR", "incrby"},      {"DECR", "incrby"},
-      {"DECRBY", "incrby"},    {"BITFIELD", "setbit"},
-      {"HMSET", "hset"},       {"HSETNX", "hset"},
-      {"LPUSHX", "lpush"},     {"RPUSHX", "rpush"},
-      {"PEXPIRE", "expire"},   {"EXPIREAT", "expire"},
-      {"PEXPIREAT", "expire"}, {"UNLINK", "del"},
-      {"GETDEL", "del"},       {"ZINCRBY", "zincr"},
-      {"GEOADD", "zadd"},      {kJoinHyperLogLog, "pfadd"},
-      {kRestore, "restore"},   {kReplaceList, "sortstore"},
-      {kReserve, ""},          {kFreeReserved, ""},
-      {kReadGroup, ""},        {"XACK", ""},
-      {"XCLAIM", ""},          {"XAUTOCLAIM", ""},
-  };
-  return names;
-}
-
 bool begins_with(std::string_view text, std::initializer_list<std::string_view> beginnings) {
   return std::any_of(beginnings.begin(), beginnings.end(),
                      [&](std::string_view each) { return text.starts_with(each); });
 }
 
-// A key that is written as a whole: what for, only the client's command says.
-std::string name_of_filling(const std::string& command) {
-  if (command.starts_with("RENAME")) return "rename_to";
-  if (command == "COPY") return "copy_to";
-  if (command.starts_with("GEORADIUS")) return "georadiusstore";
-  if (command.ends_with("STORE")) return absl::AsciiStrToLower(command);
-  return "restore";
+// Empty: nobody is told.
+std::string event_of(const Command* command) {
+  if (command == nullptr || command->has(kNoEvent)) return "";
+  return absl::AsciiStrToLower(
+      std::string(command->event.empty() ? command->name : command->event));
 }
 
 std::string name_of(const Args& args, const Args& whole) {
   const std::string& command = args.front();
-  if (command == kFill) return name_of_filling(whole.front());
+  // A key that is written as a whole: only the client's command says what for.
+  if (command == kFill && find_several(whole) != nullptr) return event_of(find_several(whole));
   if (command == kChangeGroup) return "xgroup-" + absl::AsciiStrToLower(args.at(2));
   if (command == kRemoveReserved)
     return whole.size() > 3 && is_word(whole[3], "LEFT") ? "lpop" : "rpop";
   if (command == "GETEX") return is_word(args.back(), "PERSIST") ? "persist" : "expire";
   if (command == "DEL" && whole.front().starts_with("RENAME")) return "rename_from";
-  const auto other = other_names().find(command);
-  return other == other_names().end() ? absl::AsciiStrToLower(command) : std::string(other->second);
+  return event_of(find_command(command));
 }
 
 }  // namespace

@@ -50,7 +50,7 @@ TEST(KeyEventsTest, APartIsToldByWhatItIsFor) {
 // A new command gets a name that says nothing wrong, or none.
 TEST(KeyEventsTest, EveryCommandThatWritesHasANameOfAWord) {
   for (const std::string_view name : command_names()) {
-    if (use_of({std::string(name)}) == Use::kReads) continue;
+    if (!find_command(name)->has(kWrite)) continue;
     for (const std::string& event : alone({std::string(name), "k", "x", "y"}))
       EXPECT_THAT(event, testing::MatchesRegex("[a-z_-]+")) << name;
   }

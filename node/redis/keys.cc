@@ -2,6 +2,7 @@
 
 #include "node/redis/commands.h"
 #include "node/redis/position.h"
+#include "node/redis/several.h"
 #include "node/redis/stream_group.h"
 
 namespace kv::redis {
@@ -197,29 +198,28 @@ RedisReply pexpiretime(Call& call) { return time_left(call, 1, true); }
 
 }  // namespace
 
-const std::vector<Command>& keys() {
-  static const std::vector<Command> commands = {
-      {"DEL", 2, Use::kWrites, del},
-      {"UNLINK", 2, Use::kWrites, del},
-      {"EXISTS", 2, Use::kReads, exists},
-      {"TOUCH", 2, Use::kReads, exists},
-      {"TYPE", 2, Use::kReads, type},
-      {kDump, 2, Use::kReads, dump},
-      {kDigest, 2, Use::kFollows, digest},
-      {kConfirmed, -2, Use::kFollows, confirmed},
-      {kFill, -5, Use::kWrites, fill},
-      {kRestore, 6, Use::kWrites, restore},
-      {"EXPIRE", -3, Use::kWrites, expire},
-      {"PEXPIRE", -3, Use::kWrites, pexpire},
-      {"EXPIREAT", -3, Use::kWrites, expireat},
-      {"PEXPIREAT", -3, Use::kWrites, pexpireat},
-      {"PERSIST", 2, Use::kWrites, persist},
-      {"TTL", 2, Use::kReads, ttl},
-      {"PTTL", 2, Use::kReads, pttl},
-      {"EXPIRETIME", 2, Use::kReads, expiretime},
-      {"PEXPIRETIME", 2, Use::kReads, pexpiretime},
+std::vector<Command> key_commands() {
+  return {
+      {"DEL", -2, kWrite | kFreesSpace | kPerKey, count_each, kOnlyKeys, {}, del},
+      {"UNLINK", -2, kWrite | kFreesSpace | kPerKey, count_each, kOnlyKeys, "del", del},
+      {"EXISTS", -2, kRead | kPerKey, count_each, kOnlyKeys, {}, exists},
+      {"TOUCH", -2, kRead | kPerKey, count_each, kOnlyKeys, {}, exists},
+      {"TYPE", 2, kRead, type},
+      {kDump, 2, kRead | kReadsWholeKey, dump},
+      {kDigest, 2, kPrimaryRead, digest},
+      {kConfirmed, -2, kPrimaryRead | kPreauthorized, confirmed},
+      {kFill, -5, kWrite, fill, "restore"},
+      {kRestore, 6, kWrite, restore},
+      {"EXPIRE", -3, kWrite, expire},
+      {"PEXPIRE", -3, kWrite, pexpire, "expire"},
+      {"EXPIREAT", -3, kWrite, expireat, "expire"},
+      {"PEXPIREAT", -3, kWrite, pexpireat, "expire"},
+      {"PERSIST", 2, kWrite, persist},
+      {"TTL", 2, kRead, ttl},
+      {"PTTL", 2, kRead, pttl},
+      {"EXPIRETIME", 2, kRead, expiretime},
+      {"PEXPIRETIME", 2, kRead, pexpiretime},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

@@ -126,6 +126,10 @@ void lcs(const Runner& runner, const Args& args, const Runner::Done& done) {
 
 }  // namespace
 
-std::vector<SeveralKeys> several_lcs() { return {{"LCS", -3, Use::kReads, lcs}}; }
+std::vector<Command> lcs_commands() {
+  return {
+      {"LCS", -3, kRead, lcs, kTwoKeys},
+  };
+}
 
 }  // namespace kv::redis

@@ -271,28 +271,27 @@ RedisReply ltrim(Call& call) {
 
 }  // namespace
 
-const std::vector<Command>& lists() {
-  static const std::vector<Command> commands = {
-      {"LPUSH", -3, Use::kWrites, lpush},
-      {"RPUSH", -3, Use::kWrites, rpush},
-      {"LPUSHX", -3, Use::kWrites, lpushx},
-      {"RPUSHX", -3, Use::kWrites, rpushx},
-      {"LPOP", -2, Use::kDecides, lpop},
-      {"RPOP", -2, Use::kDecides, rpop},
-      {"LLEN", 2, Use::kReads, llen},
-      {"LRANGE", 4, Use::kReads, lrange},
-      {"LINDEX", 3, Use::kReads, lindex},
-      {"LPOS", -3, Use::kReads, lpos},
-      {"LSET", 4, Use::kWrites, lset},
-      {"LINSERT", 5, Use::kWrites, linsert},
-      {"LREM", 4, Use::kDecides, lrem},
-      {"LTRIM", 4, Use::kWrites, ltrim},
-      {kReplaceList, -3, Use::kWrites, replace_list},
-      {kReserve, 3, Use::kDecides, reserve},
-      {kRemoveReserved, 3, Use::kDecides, remove_reserved},
-      {kFreeReserved, 3, Use::kDecides, free_reserved},
+std::vector<Command> list_commands() {
+  return {
+      {"LPUSH", -3, kWrite, lpush},
+      {"RPUSH", -3, kWrite, rpush},
+      {"LPUSHX", -3, kWrite, lpushx, "lpush"},
+      {"RPUSHX", -3, kWrite, rpushx, "rpush"},
+      {"LPOP", -2, kReadModifyWrite, lpop},
+      {"RPOP", -2, kReadModifyWrite, rpop},
+      {"LLEN", 2, kRead, llen},
+      {"LRANGE", 4, kRead, lrange},
+      {"LINDEX", 3, kRead, lindex},
+      {"LPOS", -3, kRead, lpos},
+      {"LSET", 4, kWrite, lset},
+      {"LINSERT", 5, kWrite, linsert},
+      {"LREM", 4, kReadModifyWrite, lrem},
+      {"LTRIM", 4, kWrite, ltrim},
+      {kReplaceList, -3, kWrite, replace_list, "sortstore"},
+      {kReserve, 3, kReadModifyWrite | kNoEvent, reserve},
+      {kRemoveReserved, 3, kReadModifyWrite | kPreauthorized, remove_reserved},
+      {kFreeReserved, 3, kReadModifyWrite | kNoEvent | kPreauthorized, free_reserved},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

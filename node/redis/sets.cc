@@ -86,19 +86,18 @@ RedisReply srandmember(Call& call) { return picked(call, false); }
 
 }  // namespace
 
-const std::vector<Command>& sets() {
-  static const std::vector<Command> commands = {
-      {"SADD", -3, Use::kWrites, sadd},
-      {"SREM", -3, Use::kWrites, srem},
-      {"SISMEMBER", 3, Use::kReads, sismember},
-      {"SMISMEMBER", -3, Use::kReads, smismember},
-      {"SMEMBERS", 2, Use::kReads, smembers},
-      {"SCARD", 2, Use::kReads, scard},
-      {"SSCAN", -3, Use::kReads, sscan},
-      {"SPOP", -2, Use::kDecides, spop},
-      {"SRANDMEMBER", -2, Use::kReads, srandmember},
+std::vector<Command> set_commands() {
+  return {
+      {"SADD", -3, kWrite, sadd},
+      {"SREM", -3, kWrite, srem},
+      {"SISMEMBER", 3, kRead, sismember},
+      {"SMISMEMBER", -3, kRead, smismember},
+      {"SMEMBERS", 2, kRead | kReadsWholeKey, smembers},
+      {"SCARD", 2, kRead, scard},
+      {"SSCAN", -3, kRead, sscan},
+      {"SPOP", -2, kReadModifyWrite, spop},
+      {"SRANDMEMBER", -2, kRead, srandmember},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

@@ -16,6 +16,7 @@
 namespace kv::redis {
 
 // Carries out commands about one key. Answers come once each, at once or later on any thread.
+// What a command calls later keeps a copy of the runner and of the arguments.
 struct Runner {
   using Done = std::function<void(RedisReply)>;
   using AllDone = std::function<void(std::vector<RedisReply>)>;
@@ -24,41 +25,20 @@ struct Runner {
   std::function<void(std::vector<Args> commands, AllDone done)> run_all;
 };
 
-// What is called later keeps a copy of the runner and of the arguments.
-struct SeveralKeys {
-  std::string_view name;  // in capital letters
-  int arity;              // as in Command
-  Use use;
-  void (*run)(const Runner& runner, const Args& args, const Runner::Done& done);
-  bool waits = false;  // BLPOP ...: for something to take. Carried out here it does not
-};
-
-const std::vector<SeveralKeys>& several_keys();
-
 // A command that only nodes send: deletes all keys of a whole database. Its argument says nothing.
 constexpr char kFlush[] = "flush";
 
 // Null: it is about one key or none, as DEL is with one argument.
-const SeveralKeys* find_several(const Args& args);
+const Command* find_several(const Args& args);
+
+// DEL, EXISTS and the like: the sum of what the command answers for each key.
+void count_each(const Runner& runner, const Args& args, const Runner::Done& done);
 
 // Whether it does wait: XREAD and XREADGROUP do so only with BLOCK.
 bool waits(const Args& args);
 
-// Whether a word among the arguments of the command may name another key, into which its answer goes; and whether one does.
-bool may_store(std::string_view command);
-bool stores(const Args& args);
-
 // Of a replica: whether it carries out several commands in one step.
 bool is_about_several(const Args& args, bool is_whole_database);
-
-// Of both kinds, and of what only nodes send.
-Use use_of(const Args& args);
-
-// Whether one node, its home, carries it out for all: where the answer decides something or nothing may be missing, and in a whole database
-// whatever writes.
-inline bool goes_home(Use use, bool is_whole_database) {
-  return use == Use::kDecides || use == Use::kFollows || (is_whole_database && use == Use::kWrites);
-}
 
 // Of COPY, after the names of the keys.
 struct CopyWords {
@@ -97,16 +77,6 @@ void name_last_ids(const Runner& runner, const Waiting& waiting,
 void take_any(const Runner& runner, const Waiting& waiting, const std::function<bool()>& is_wanted,
               const Runner::Done& done);
 
-// The tables that several_keys() is made of.
-std::vector<SeveralKeys> several_strings_and_sets();
-std::vector<SeveralKeys> several_bitmaps();
-std::vector<SeveralKeys> several_hyperloglogs();
-std::vector<SeveralKeys> several_lcs();
-std::vector<SeveralKeys> several_moves();
-std::vector<SeveralKeys> several_places();
-std::vector<SeveralKeys> several_sorted();
-std::vector<SeveralKeys> several_sorts();
-std::vector<SeveralKeys> several_streams();
 RedisReply read_waiting_read(const Args& args,
                              Waiting& waiting);  // the part of read_waiting() for XREAD
 

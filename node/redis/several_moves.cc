@@ -279,23 +279,23 @@ void take_any(const Runner& runner, const Waiting& waiting, const std::function<
       is_last);
 }
 
-std::vector<SeveralKeys> several_moves() {
+std::vector<Command> move_commands() {
   return {
-      {"RENAME", 3, Use::kDecides, rename},
-      {"RENAMENX", 3, Use::kDecides, rename},
-      {"COPY", -3, Use::kDecides, copy},
-      {"LMOVE", 5, Use::kDecides, move_element},
-      {"RPOPLPUSH", 3, Use::kDecides, move_element},
-      {"LMPOP", -4, Use::kDecides, pop_any},
-      {"ZMPOP", -4, Use::kDecides, pop_any},
-      {"BLPOP", -3, Use::kDecides, take_at_once, true},
-      {"BRPOP", -3, Use::kDecides, take_at_once, true},
-      {"BLMOVE", 6, Use::kDecides, take_at_once, true},
-      {"BRPOPLPUSH", 4, Use::kDecides, take_at_once, true},
-      {"BLMPOP", -5, Use::kDecides, take_at_once, true},
-      {"BZPOPMIN", -3, Use::kDecides, take_at_once, true},
-      {"BZPOPMAX", -3, Use::kDecides, take_at_once, true},
-      {"BZMPOP", -5, Use::kDecides, take_at_once, true},
+      {"RENAME", 3, kReadModifyWrite, rename, kTwoKeys, "rename_to"},
+      {"RENAMENX", 3, kReadModifyWrite, rename, kTwoKeys, "rename_to"},
+      {"COPY", -3, kReadModifyWrite | kReadsFirstKey, copy, kTwoKeys, "copy_to"},
+      {"LMOVE", 5, kReadModifyWrite, move_element, kTwoKeys},
+      {"RPOPLPUSH", 3, kReadModifyWrite, move_element, kTwoKeys},
+      {"LMPOP", -4, kReadModifyWrite, pop_any, kCountedKeys},
+      {"ZMPOP", -4, kReadModifyWrite, pop_any, kCountedKeys},
+      {"BLPOP", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
+      {"BRPOP", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
+      {"BLMOVE", 6, kReadModifyWrite | kBlocking, take_at_once, kTwoKeys},
+      {"BRPOPLPUSH", 4, kReadModifyWrite | kBlocking, take_at_once, kTwoKeys},
+      {"BLMPOP", -5, kReadModifyWrite | kBlocking, take_at_once, kWordAndCountedKeys},
+      {"BZPOPMIN", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
+      {"BZPOPMAX", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
+      {"BZMPOP", -5, kReadModifyWrite | kBlocking, take_at_once, kWordAndCountedKeys},
   };
 }
 

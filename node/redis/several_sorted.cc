@@ -198,16 +198,16 @@ void store_range(const Runner& runner, const Args& args, const Done& done) {
 
 }  // namespace
 
-std::vector<SeveralKeys> several_sorted() {
+std::vector<Command> multi_sorted_set_commands() {
   return {
-      {"ZUNION", -3, Use::kReads, combine_sorted},
-      {"ZINTER", -3, Use::kReads, combine_sorted},
-      {"ZDIFF", -3, Use::kReads, combine_sorted},
-      {"ZINTERCARD", -3, Use::kReads, combine_sorted},
-      {"ZUNIONSTORE", -4, Use::kDecides, store_sorted},
-      {"ZINTERSTORE", -4, Use::kDecides, store_sorted},
-      {"ZDIFFSTORE", -4, Use::kDecides, store_sorted},
-      {"ZRANGESTORE", -5, Use::kDecides, store_range},
+      {"ZUNION", -3, kRead, combine_sorted, kCountedKeys},
+      {"ZINTER", -3, kRead, combine_sorted, kCountedKeys},
+      {"ZDIFF", -3, kRead, combine_sorted, kCountedKeys},
+      {"ZINTERCARD", -3, kRead, combine_sorted, kCountedKeys},
+      {"ZUNIONSTORE", -4, kReadModifyWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
+      {"ZINTERSTORE", -4, kReadModifyWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
+      {"ZDIFFSTORE", -4, kReadModifyWrite | kWritesFirstKey, store_sorted, kKeyAndCountedKeys},
+      {"ZRANGESTORE", -5, kReadModifyWrite | kWritesFirstKey, store_range, kTwoKeys},
   };
 }
 

@@ -236,12 +236,12 @@ void name_last_ids(const Runner& runner, const Waiting& waiting,
   });
 }
 
-std::vector<SeveralKeys> several_streams() {
+std::vector<Command> multi_stream_commands() {
   return {
-      {"XREAD", -4, Use::kFollows, read_streams, true},
-      {"XREADGROUP", -7, Use::kDecides, read_streams, true},
-      {"XGROUP", -2, Use::kDecides, run_subcommand},
-      {"XINFO", -2, Use::kReads, run_subcommand},
+      {"XREAD", -4, kPrimaryRead | kBlocking, read_streams, kStreamKeys},
+      {"XREADGROUP", -7, kReadModifyWrite | kBlocking, read_streams, kStreamKeys},
+      {"XGROUP", -2, kReadModifyWrite, run_subcommand, kKeyOfSubcommand},
+      {"XINFO", -2, kRead, run_subcommand, kKeyOfSubcommand},
   };
 }
 

@@ -89,18 +89,6 @@ void msetnx(const Runner& runner, const Args& args, const Done& done) {
   });
 }
 
-void count_each(const Runner& runner, const Args& args, const Done& done) {
-  const bool reads = find_command(args[0])->use == Use::kReads;
-  runner.run_all(for_each_key(args, 1, args[0]),
-                 [done, reads](const std::vector<RedisReply>& replies) {
-                   RedisReply error = reads ? first_error(replies) : error_of_parts(replies);
-                   if (error.is_error()) return done(std::move(error));
-                   std::int64_t sum = 0;
-                   for (const RedisReply& reply : replies) sum += reply.number;
-                   done(RedisReply::of(sum));
-                 });
-}
-
 void combine_sets(const Runner& runner, const Args& args, const Done& done) {
   runner.run_all(for_each_key(args, 1, "SMEMBERS"),
                  [done, name = args[0]](const std::vector<RedisReply>& sets) {
@@ -178,23 +166,31 @@ void smove(const Runner& runner, const Args& args, const Done& done) {
 
 }  // namespace
 
-std::vector<SeveralKeys> several_strings_and_sets() {
+void count_each(const Runner& runner, const Args& args, const Done& done) {
+  const bool reads = !has_flag(args, kWrite);
+  runner.run_all(for_each_key(args, 1, args[0]),
+                 [done, reads](const std::vector<RedisReply>& replies) {
+                   RedisReply error = reads ? first_error(replies) : error_of_parts(replies);
+                   if (error.is_error()) return done(std::move(error));
+                   std::int64_t sum = 0;
+                   for (const RedisReply& reply : replies) sum += reply.number;
+                   done(RedisReply::of(sum));
+                 });
+}
+
+std::vector<Command> multi_string_and_set_commands() {
   return {
-      {"MGET", -2, Use::kReads, mget},
-      {"MSET", -3, Use::kWrites, mset},
-      {"MSETNX", -3, Use::kDecides, msetnx},
-      {"DEL", -2, Use::kWrites, count_each},
-      {"UNLINK", -2, Use::kWrites, count_each},
-      {"EXISTS", -2, Use::kReads, count_each},
-      {"TOUCH", -2, Use::kReads, count_each},
-      {"SINTER", -2, Use::kReads, combine_sets},
-      {"SUNION", -2, Use::kReads, combine_sets},
-      {"SDIFF", -2, Use::kReads, combine_sets},
-      {"SINTERSTORE", -3, Use::kDecides, store_sets},
-      {"SUNIONSTORE", -3, Use::kDecides, store_sets},
-      {"SDIFFSTORE", -3, Use::kDecides, store_sets},
-      {"SINTERCARD", -3, Use::kReads, sintercard},
-      {"SMOVE", 4, Use::kDecides, smove},
+      {"MGET", -2, kRead | kPerKey, mget, kOnlyKeys},
+      {"MSET", -3, kWrite, mset, {1, -1, 2}},
+      {"MSETNX", -3, kReadModifyWrite, msetnx, {1, -1, 2}},
+      {"SINTER", -2, kRead, combine_sets, kOnlyKeys},
+      {"SUNION", -2, kRead, combine_sets, kOnlyKeys},
+      {"SDIFF", -2, kRead, combine_sets, kOnlyKeys},
+      {"SINTERSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
+      {"SUNIONSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
+      {"SDIFFSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
+      {"SINTERCARD", -3, kRead, sintercard, kCountedKeys},
+      {"SMOVE", 4, kReadModifyWrite, smove, kTwoKeys},
   };
 }
 

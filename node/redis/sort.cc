@@ -197,8 +197,11 @@ void run(const Runner& runner, const Args& args, const Done& done) {
 
 }  // namespace
 
-std::vector<SeveralKeys> several_sorts() {
-  return {{"SORT", -2, Use::kDecides, run}, {"SORT_RO", -2, Use::kReads, run}};
+std::vector<Command> sort_commands() {
+  return {
+      {"SORT", -2, kReadModifyWrite | kReadsFirstKey | kKeyPatterns, run, kKeyAndStore},
+      {"SORT_RO", -2, kRead | kKeyPatterns, run, kOneKey},
+  };
 }
 
 }  // namespace kv::redis

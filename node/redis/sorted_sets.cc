@@ -368,33 +368,32 @@ RedisReply zscan(Call& call) {
 
 }  // namespace
 
-const std::vector<Command>& sorted_sets() {
-  static const std::vector<Command> commands = {
-      {"ZADD", -4, Use::kWrites, zadd},
-      {"ZINCRBY", 4, Use::kDecides, zincrby},
-      {"ZREM", -3, Use::kWrites, zrem},
-      {"ZCARD", 2, Use::kReads, zcard},
-      {"ZSCORE", 3, Use::kReads, zscore},
-      {"ZMSCORE", -3, Use::kReads, zmscore},
-      {"ZRANK", -3, Use::kReads, zrank},
-      {"ZREVRANK", -3, Use::kReads, zrevrank},
-      {"ZCOUNT", 4, Use::kReads, zcount},
-      {"ZLEXCOUNT", 4, Use::kReads, zlexcount},
-      {"ZRANGE", -4, Use::kReads, zrange},
-      {"ZREVRANGE", -4, Use::kReads, zrevrange},
-      {"ZRANGEBYSCORE", -4, Use::kReads, zrangebyscore},
-      {"ZREVRANGEBYSCORE", -4, Use::kReads, zrevrangebyscore},
-      {"ZRANGEBYLEX", -4, Use::kReads, zrangebylex},
-      {"ZREVRANGEBYLEX", -4, Use::kReads, zrevrangebylex},
-      {"ZREMRANGEBYRANK", 4, Use::kWrites, zremrangebyrank},
-      {"ZREMRANGEBYSCORE", 4, Use::kWrites, zremrangebyscore},
-      {"ZREMRANGEBYLEX", 4, Use::kWrites, zremrangebylex},
-      {"ZPOPMIN", -2, Use::kDecides, zpopmin},
-      {"ZPOPMAX", -2, Use::kDecides, zpopmax},
-      {"ZRANDMEMBER", -2, Use::kReads, zrandmember},
-      {"ZSCAN", -3, Use::kReads, zscan},
+std::vector<Command> sorted_set_commands() {
+  return {
+      {"ZADD", -4, kWrite, zadd},
+      {"ZINCRBY", 4, kReadModifyWrite, zincrby, "zincr"},
+      {"ZREM", -3, kWrite, zrem},
+      {"ZCARD", 2, kRead, zcard},
+      {"ZSCORE", 3, kRead, zscore},
+      {"ZMSCORE", -3, kRead, zmscore},
+      {"ZRANK", -3, kRead, zrank},
+      {"ZREVRANK", -3, kRead, zrevrank},
+      {"ZCOUNT", 4, kRead, zcount},
+      {"ZLEXCOUNT", 4, kRead, zlexcount},
+      {"ZRANGE", -4, kRead, zrange},
+      {"ZREVRANGE", -4, kRead, zrevrange},
+      {"ZRANGEBYSCORE", -4, kRead, zrangebyscore},
+      {"ZREVRANGEBYSCORE", -4, kRead, zrevrangebyscore},
+      {"ZRANGEBYLEX", -4, kRead, zrangebylex},
+      {"ZREVRANGEBYLEX", -4, kRead, zrevrangebylex},
+      {"ZREMRANGEBYRANK", 4, kWrite, zremrangebyrank},
+      {"ZREMRANGEBYSCORE", 4, kWrite, zremrangebyscore},
+      {"ZREMRANGEBYLEX", 4, kWrite, zremrangebylex},
+      {"ZPOPMIN", -2, kReadModifyWrite, zpopmin},
+      {"ZPOPMAX", -2, kReadModifyWrite, zpopmax},
+      {"ZRANDMEMBER", -2, kRead, zrandmember},
+      {"ZSCAN", -3, kRead, zscan},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

@@ -202,18 +202,17 @@ bool may_take_many(Key& key, const Args& args, std::size_t most) {
                        : key.order(storage::kStreamGroups).size() > most;
 }
 
-const std::vector<Command>& stream_groups() {
-  static const std::vector<Command> commands = {
-      {"XACK", -4, Use::kDecides, xack},
-      {"XPENDING", -3, Use::kReads, xpending},
-      {"XCLAIM", -6, Use::kDecides, xclaim},
-      {"XAUTOCLAIM", -6, Use::kDecides, xautoclaim},
-      {kReadGroup, 7, Use::kDecides, read_group},
-      {kFindGroup, 4, Use::kDecides, find_group},
-      {kChangeGroup, -4, Use::kDecides, change_group},
-      {kDescribeStream, -3, Use::kReads, describe_stream},
+std::vector<Command> stream_group_commands() {
+  return {
+      {"XACK", -4, kReadModifyWrite | kNoEvent, xack},
+      {"XPENDING", -3, kRead, xpending},
+      {"XCLAIM", -6, kReadModifyWrite | kNoEvent, xclaim},
+      {"XAUTOCLAIM", -6, kReadModifyWrite | kNoEvent, xautoclaim},
+      {kReadGroup, 7, kReadModifyWrite | kNoEvent, read_group},
+      {kFindGroup, 4, kReadModifyWrite, find_group},
+      {kChangeGroup, -4, kReadModifyWrite, change_group},
+      {kDescribeStream, -3, kRead, describe_stream},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

@@ -290,19 +290,18 @@ RedisReply last_id(Call& call) {
 
 }  // namespace
 
-const std::vector<Command>& streams() {
-  static const std::vector<Command> commands = {
-      {"XADD", -5, Use::kDecides, xadd},
-      {"XTRIM", -4, Use::kDecides, xtrim},
-      {"XDEL", -3, Use::kDecides, xdel},
-      {"XSETID", -3, Use::kDecides, xsetid},
-      {"XLEN", 2, Use::kReads, xlen},
-      {"XRANGE", -4, Use::kReads, xrange},
-      {"XREVRANGE", -4, Use::kReads, xrevrange},
-      {kReadStream, 4, Use::kFollows, read_stream},
-      {kLastStreamId, 2, Use::kFollows, last_id},
+std::vector<Command> stream_commands() {
+  return {
+      {"XADD", -5, kReadModifyWrite, xadd},
+      {"XTRIM", -4, kReadModifyWrite, xtrim},
+      {"XDEL", -3, kReadModifyWrite, xdel},
+      {"XSETID", -3, kReadModifyWrite, xsetid},
+      {"XLEN", 2, kRead, xlen},
+      {"XRANGE", -4, kRead, xrange},
+      {"XREVRANGE", -4, kRead, xrevrange},
+      {kReadStream, 4, kPrimaryRead, read_stream},
+      {kLastStreamId, 2, kPrimaryRead, last_id},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

@@ -82,14 +82,14 @@ TEST(Streams, AreFoundAtOnceAfterALargeDelete) {
 
 // Not where entries may be missing that came before those that are there.
 TEST(Streams, AreReadWhereAllOfThemIs) {
-  EXPECT_TRUE(goes_home(use_of(Args{"XREAD", "STREAMS", "s", "0"}), true));
-  EXPECT_TRUE(goes_home(use_of(Args{kReadStream, "s", "0", "0"}), false));
-  EXPECT_FALSE(goes_home(use_of(Args{"XRANGE", "s", "-", "+"}), true));
+  EXPECT_TRUE(has_flag(Args{"XREAD", "STREAMS", "s", "0"}, kOnPrimary));
+  EXPECT_TRUE(has_flag(Args{kReadStream, "s", "0", "0"}, kOnPrimary));
+  EXPECT_FALSE(has_flag(Args{"XRANGE", "s", "-", "+"}, kOnPrimary));
 }
 
 // Or whoever goes on to read there could be given what is acknowledged.
 TEST(StreamGroups, AreToldAtOnePlaceWhatIsDone) {
-  EXPECT_TRUE(goes_home(use_of(Args{"XACK", "s", "g", "1"}), false));
+  EXPECT_TRUE(has_flag(Args{"XACK", "s", "g", "1"}, kOnPrimary));
 }
 
 // Each step is one of those that XREADGROUP and XGROUP are made of (commands.h).

@@ -215,19 +215,27 @@ RedisReply setrange(Call& call) {
 
 }  // namespace
 
-const std::vector<Command>& strings() {
-  static const std::vector<Command> commands = {
-      {"GET", 2, Use::kReads, get},         {"SET", -3, Use::kWrites, set},
-      {"SETNX", 3, Use::kDecides, setnx},   {"SETEX", 4, Use::kWrites, setex},
-      {"PSETEX", 4, Use::kWrites, psetex},  {"GETSET", 3, Use::kDecides, getset},
-      {"GETDEL", 2, Use::kDecides, getdel}, {"GETEX", -2, Use::kWrites, getex},
-      {"STRLEN", 2, Use::kReads, strlen},   {"INCR", 2, Use::kDecides, incr},
-      {"DECR", 2, Use::kDecides, decr},     {"INCRBY", 3, Use::kDecides, incrby},
-      {"DECRBY", 3, Use::kDecides, decrby}, {"INCRBYFLOAT", 3, Use::kDecides, incrbyfloat},
-      {"APPEND", 3, Use::kDecides, append}, {"GETRANGE", 4, Use::kReads, getrange},
-      {"SUBSTR", 4, Use::kReads, getrange}, {"SETRANGE", 4, Use::kDecides, setrange},
+std::vector<Command> string_commands() {
+  return {
+      {"GET", 2, kRead | kFast, get},
+      {"SET", -3, kWrite | kFast | kConditional, set},
+      {"SETNX", 3, kReadModifyWrite | kFast, setnx, "set"},
+      {"SETEX", 4, kWrite | kFast, setex, "set"},
+      {"PSETEX", 4, kWrite | kFast, psetex, "set"},
+      {"GETSET", 3, kReadModifyWrite | kFast, getset, "set"},
+      {"GETDEL", 2, kReadModifyWrite | kFast, getdel, "del"},
+      {"GETEX", -2, kWrite | kFast, getex},
+      {"STRLEN", 2, kRead | kFast, strlen},
+      {"INCR", 2, kReadModifyWrite | kFast, incr, "incrby"},
+      {"DECR", 2, kReadModifyWrite | kFast, decr, "incrby"},
+      {"INCRBY", 3, kReadModifyWrite | kFast, incrby},
+      {"DECRBY", 3, kReadModifyWrite | kFast, decrby, "incrby"},
+      {"INCRBYFLOAT", 3, kReadModifyWrite | kFast, incrbyfloat},
+      {"APPEND", 3, kReadModifyWrite | kFast, append},
+      {"GETRANGE", 4, kRead | kFast, getrange},
+      {"SUBSTR", 4, kRead | kFast, getrange},
+      {"SETRANGE", 4, kReadModifyWrite | kFast, setrange},
   };
-  return commands;
 }
 
 }  // namespace kv::redis

@@ -130,15 +130,12 @@ void RedisCalls::note(Partition partition, const storage::Bucket& database, Dot 
 RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   if (login_ == nullptr || login_->is_free()) return {};
   const Args& args = command.args;
-  if (args[0] == kPublish || args[0] == kHomeOf || args[0] == redis::kConfirmed ||
-      args[0] == kCountOnDisk || command.database == kept_scripts().name)
+  if (args[0] == kPublish || args[0] == kHomeOf || command.database == kept_scripts().name)
     return {};  // about no key of a database
-  // These end a move that was permitted when it began.
-  if (args[0] == redis::kRemoveReserved || args[0] == redis::kFreeReserved) return {};
+  if (redis::has_flag(args, redis::kPreauthorized)) return {};
   if (args[0] == kListKeys) return login_->check({auth::Need::Kind::kPrefix, command.database});
   if (!redis::is_about_several(args, command.is_whole))
-    return login_->check({auth::Need::Kind::kKey, command.database, args.at(1),
-                          !redis::only_reads(redis::use_of(args))});
+    return login_->check({auth::Need::Kind::kKey, command.database, args.at(1), is_write(args)});
   command.grant = login_->grant(command.database);
   return command.grant == redis::kGrantOfNothing ? login_->check_uses(command.database)
                                                  : RedisReply{};

@@ -4,19 +4,17 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "node/adapters/redis/calls.h"
+#include "node/redis/command_table.h"
 #include "node/redis/grant.h"
-#include "node/redis/key_positions.h"
 
 namespace kv {
 namespace {
 
 using NeedKind = auth::Need::Kind;
+using redis::Permission;
 using Needs = std::vector<RedisNeed>;
-
-bool is_among(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::find(words.begin(), words.end(), word) != words.end();
-}
 
 RedisNeed all_keys_of(int database, bool writes) {
   return {NeedKind::kPrefix, redis_database(database), "", writes};
@@ -48,52 +46,52 @@ Needs needs_to_subscribe(const redis::Args& args, int database) {
   return needs;
 }
 
-// What concerns no other client. CLIENT LIST shows those of the same user.
-bool is_for_any_user(const std::string& name, const std::string& what) {
-  if (name == "CLIENT") return !is_among(what, {"KILL", "PAUSE", "UNPAUSE"});
-  if (name == "CONFIG") return is_among(what, {"GET", "HELP"});
-  if (name == "SCRIPT") return is_among(what, {"LOAD", "EXISTS", "HELP"});
-  if (name == "FUNCTION") return is_among(what, {"LIST", "HELP"});
-  if (name == "ACL") return is_among(what, {"WHOAMI", "HELP"});
-  return is_among(name, {"AUTH",      "COMMAND", "DISCARD", "ECHO",         "EXEC", "HELLO",
-                         "INFO",      "MULTI",   "PING",    "PUNSUBSCRIBE", "QUIT", "READONLY",
-                         "READWRITE", "RESET",   "SELECT",  "SENTINEL",     "TIME", "UNSUBSCRIBE",
-                         "UNWATCH",   "WAIT",    "WAITAOF"});
+Needs needs_of_subcommand(const redis::Args& args, const Permission& permission) {
+  std::string what = args.size() > 1 ? absl::AsciiStrToUpper(args[1].substr(0, 32)) : "";
+  const std::vector<std::string> except =
+      absl::StrSplit(std::string(permission.except), ' ', absl::SkipEmpty());
+  const bool is_exception = std::find(except.begin(), except.end(), what) != except.end();
+  if ((permission.kind == Permission::kAnyUser) != is_exception) return {};
+  std::erase_if(what, [](char c) { return c < '!' || c > '~'; });
+  return {{NeedKind::kAdmin, absl::StrCat("use ", args[0], " ", what)}};
 }
 
 }  // namespace
 
 std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database) {
-  const std::string& name = args[0];
-  if (const auto keys = redis::key_positions(name); keys.first > 0 || keys.has_others)
-    return needs_of_keys(args, database);
-  if (is_among(name, {"DBSIZE", "KEYS", "PUBSUB", "RANDOMKEY", "SCAN"}))
-    return {all_keys_of(database, false)};
-  if (name == "PUBLISH" && redis::is_channel_of_events(args[1]))
-    return {{NeedKind::kAdmin, "publish keyspace events"}};
-  if (is_among(name, {"FLUSHDB", "PUBLISH"})) return {all_keys_of(database, true)};
-  if (is_among(name, {"SUBSCRIBE", "PSUBSCRIBE"})) return needs_to_subscribe(args, database);
-  if (name == "FLUSHALL") {
-    Needs needs;
-    needs.reserve(kRedisDatabases);
-    for (int i = 0; i < kRedisDatabases; ++i) needs.push_back(all_keys_of(i, true));
-    return needs;
+  const redis::Command* command = redis::find_command(args[0]);
+  if (command == nullptr) return needs_of_subcommand(args, {Permission::kAdmin});
+  const bool writes = command->has(redis::kWrite);
+  switch (command->permission.kind) {
+    case Permission::kKeys:
+      return needs_of_keys(args, database);
+    case Permission::kPublish:
+      if (redis::is_channel_of_events(args[1]))
+        return {{NeedKind::kAdmin, "publish keyspace events"}};
+      [[fallthrough]];
+    case Permission::kDatabase:
+      return {all_keys_of(database, writes)};
+    case Permission::kSubscribe:
+      return needs_to_subscribe(args, database);
+    case Permission::kAllDatabases: {
+      Needs needs;
+      needs.reserve(kRedisDatabases);
+      for (int i = 0; i < kRedisDatabases; ++i) needs.push_back(all_keys_of(i, writes));
+      return needs;
+    }
+    case Permission::kAdmin:
+    case Permission::kAnyUser:
+      break;
   }
-  std::string what = args.size() > 1 ? absl::AsciiStrToUpper(args[1].substr(0, 32)) : "";
-  if (is_for_any_user(name, what)) return {};
-  std::erase_if(what, [](char c) { return c < '!' || c > '~'; });
-  return {{NeedKind::kAdmin, absl::StrCat("use ", name, " ", what)}};
+  return needs_of_subcommand(args, command->permission);
 }
 
 std::size_t requests_in(const redis::Args& args) {
-  if (redis::find_several(args) != nullptr || args[0] == "WATCH" || args[0].starts_with("EVAL"))
-    return std::max<std::size_t>(1, redis::keys_in(args).size());
-  // Among them all that libraries send to connect.
-  const bool is_free = is_among(args[0], {"AUTH", "CLIENT", "DISCARD", "HELLO", "MULTI", "PING",
-                                          "PUNSUBSCRIBE", "QUIT", "READONLY", "READWRITE", "RESET",
-                                          "SELECT", "SENTINEL", "UNSUBSCRIBE", "UNWATCH"}) ||
-                       (args[0] == "INFO" && args.size() == 1);
-  return is_free ? 0 : 1;
+  const redis::Command* command = redis::find_command(args[0]);
+  if (command == nullptr || command->is_single_key(args.size())) return 1;
+  // Libraries send INFO without a section to connect.
+  if (command->has(redis::kUnmetered) || (args[0] == "INFO" && args.size() == 1)) return 0;
+  return std::max<std::size_t>(1, redis::keys_in(args).size());
 }
 
 std::string database_of_events(std::string_view channel) {

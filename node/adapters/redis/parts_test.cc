@@ -170,9 +170,11 @@ TEST_F(WithScripts, AScriptSendsWhatClientsMaySend) {
             "*5|:3|*2|$1|a|$2|ab|*2|$1|0|*1|$1|c|+PONG|:0|");
   EXPECT_EQ(ask(client, "EVAL return{redis.call('FLUSHDB'),redis.call('RANDOMKEY')} 0"),
             "*2|+OK|$-1|");
+  EXPECT_EQ(ask(client, "EVAL_RO return(redis.call('XREAD','STREAMS','s',0)) 0"), "$-1|");
   for (const auto& [call, why] :
        {std::pair("'BLPOP','q',0", "This Redis command is not allowed from script"),
         std::pair("'MULTI'", "This Redis command is not allowed from script"),
+        std::pair("'WAIT',0,0", "This Redis command is not allowed from script"),
         std::pair("'NONE'", "Unknown Redis command called from script"),
         std::pair("'GET'", "Wrong number of args calling Redis command from script"),
         std::pair("'DEL'", "Wrong number of args calling Redis command from script")})

@@ -170,7 +170,7 @@ TEST_F(RedisRights, EveryCommandHasAnEntryAndNeedsALogin) {
     if (name == "QUIT" || name == "RESET") continue;
     EXPECT_THAT(once(with_keys(entry)), StartsWith(name == "AUTH" ? "-WRONGPASS" : "-NOAUTH"));
   }
-  for (const std::string_view name : command_names_of_clients())
+  for (const std::string_view name : redis::command_names())
     EXPECT_TRUE(names.contains(std::string(name))) << name << " has no entry in this file";
 }
 

@@ -92,6 +92,8 @@ TEST_F(RedisServerTest, SaysWhereTheKeysOfACommandAre) {
       client.ask("COMMAND INFO XADD XREAD XINFO"),
       "*3|*6|$4|xadd|:-5|*1|+write|:1|:1|:1|*6|$5|xread|:-4|*2|+readonly|+movablekeys|:0|:0|:0|"
       "*6|$5|xinfo|:-2|*1|+readonly|:2|:2|:1|");
+  for (const std::string name : {"FLUSHDB", "FLUSHALL", "EVAL", "MOVE"})
+    EXPECT_THAT(client.ask("COMMAND INFO " + name), testing::HasSubstr("|+write|")) << name;
 }
 
 TEST_F(RedisServerTest, SeveralKeysAtOnce) {
@@ -296,6 +298,17 @@ TEST_F(RedisServerTest, ClientsWaitWhileTheyArePaused) {
   EXPECT_EQ(other.ask("CLIENT PAUSE -1|CLIENT PAUSE x|CLIENT PAUSE 1 x"),
             "-ERR timeout is negative|-ERR timeout is not an integer or out of range|"
             "-ERR CLIENT PAUSE mode must be WRITE or ALL|");
+}
+
+TEST_F(RedisServerTest, APauseOfWritesHoldsMoveButNotXread) {
+  start();
+  RedisClient client = connect();
+  RedisClient other = connect();
+  EXPECT_EQ(other.ask("SET k 1|CLIENT PAUSE 3600000 WRITE|XREAD STREAMS s 0"), "+OK|+OK|*-1|");
+  client.send("MOVE k 1\r\n");
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(other.ask("EXISTS k"), ":1|");
+  EXPECT_EQ(other.ask("CLIENT UNPAUSE"), "+OK|");
+  EXPECT_EQ(client.ask("EXISTS k"), ":1|:0|");
 }
 
 TEST_F(RedisServerTest, HowKeysAreKept) {

@@ -1,16 +1,16 @@
 #include "node/adapters/redis/session.h"
 
 #include <algorithm>
-#include <array>
 #include <memory>
-#include <unordered_map>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/base/check.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/commands.h"
+#include "node/redis/connection_commands.h"
 #include "node/redis/exec.h"
 #include "node/redis/scripts.h"
 #include "node/redis/sequence.h"
@@ -42,114 +42,49 @@ bool is_replaced(const storage::Bucket& watched, const storage::Bucket& now) {
          (watched.policy != now.policy || watched.is_whole != now.is_whole);
 }
 
+// Of a command that execute() has accepted.
+const redis::Command& row_of(std::string_view name) {
+  const redis::Command* command = redis::find_command(name);
+  KV_CHECK(command != nullptr, "the command is in the table");
+  return *command;
+}
+
 bool may_name_database(const RedisSession::Args& args) {
   return args[0] == "COPY" && args.size() > 4;
 }
 
 }  // namespace
 
-const std::vector<RedisSession::Own>& RedisSession::own_commands() {
-  using S = RedisSession;
-  static const std::vector<Own> commands = [] {
-    std::vector<Own> all = {
-        {"PING", -1, &S::ping},
-        {"ECHO", 2, &S::echo},
-        {"HELLO", -1, &S::hello},
-        {"AUTH", -2, &S::auth},
-        {"ACL", -2, &S::acl},
-        {"SELECT", 2, &S::select},
-        {"CLIENT", -2, &S::client},
-        {"READONLY", 1, &S::read_only},
-        {"READWRITE", 1, &S::read_only},
-        {"RESET", 1, &S::reset},
-        {"QUIT", -1, &S::quit},
-        {"MULTI", 1, &S::multi},
-        {"EXEC", 1, &S::exec},
-        {"DISCARD", 1, &S::discard},
-        {"EVAL", -3, &S::eval, true},
-        {"EVALSHA", -3, &S::eval, true},
-        {"EVAL_RO", -3, &S::eval, true},
-        {"EVALSHA_RO", -3, &S::eval, true},
-        {"SCRIPT", -2, &S::script},
-        {"SENTINEL", -2, &S::sentinel},
-        {"SUBSCRIBE", -2, &S::subscribe},
-        {"PSUBSCRIBE", -2, &S::subscribe},
-        {"UNSUBSCRIBE", -1, &S::unsubscribe},
-        {"PUNSUBSCRIBE", -1, &S::unsubscribe},
-        {"PUBLISH", 3, &S::publish},
-        {"PUBSUB", -2, &S::pubsub},
-        {"WATCH", -2, &S::watch, true},
-        {"UNWATCH", 1, &S::unwatch},
-        {"COMMAND", -1, &S::command},
-        {"FUNCTION", -2, &S::function},
-        {"INFO", -1, &S::info},
-        {"CONFIG", -2, &S::config},
-        {"TIME", 1, &S::time},
-        {"OBJECT", -2, &S::object, true},
-        {"MEMORY", -2, &S::memory, true},
-        {"SCAN", -2, &S::scan, true},
-        {"KEYS", 2, &S::keys, true},
-        {"RANDOMKEY", 1, &S::randomkey, true},
-        {"DBSIZE", 1, &S::dbsize, true},
-        {"FLUSHDB", -1, &S::flushdb, true},
-        {"FLUSHALL", -1, &S::flushall, true},
-        {"MOVE", 3, &S::move, true},
-        {"WAIT", 3, &S::wait, true},
-        {"WAITAOF", 4, &S::wait, true},
-    };
-    for (const redis::SeveralKeys& each : redis::several_keys())
-      all.push_back({each.name, each.arity, each.waits ? &S::block : &S::several, true});
-    return all;
+RedisSession::Handler RedisSession::handler_of(const redis::Command& command) {
+  if (command.run_multi_key != nullptr)
+    return command.has(redis::kBlocking) ? &RedisSession::block : &RedisSession::several;
+  static const std::vector<Handler> handlers = [] {
+    std::vector<Handler> by_number(redis::command_names().size());
+#define KV_BIND(handler, name, ...) by_number.at(row_of(name).number) = &RedisSession::handler;
+    KV_REDIS_CONNECTION_COMMANDS(KV_BIND)
+#undef KV_BIND
+    return by_number;
   }();
-  return commands;
-}
-
-const std::vector<std::string_view>& command_names_of_clients() {
-  static const std::vector<std::string_view> all = [] {
-    std::vector<std::string_view> names = redis::command_names();
-    for (const RedisSession::Own& own : RedisSession::own_commands()) names.push_back(own.name);
-    std::sort(names.begin(), names.end());
-    names.erase(std::unique(names.begin(), names.end()), names.end());
-    return names;
-  }();
-  return all;
-}
-
-RedisSession::Meaning RedisSession::meaning_of(std::string_view name) {
-  static const std::unordered_map<std::string_view, Meaning> meanings = [] {
-    std::unordered_map<std::string_view, Meaning> all;
-    for (const std::string_view each : command_names_of_clients())
-      all.emplace(each, Meaning{nullptr, nullptr, all.size()});
-    for (const std::string_view about_key : redis::command_names())
-      all[about_key].about_key = redis::find_command(about_key);
-    for (const Own& own : own_commands()) all[own.name].own = &own;
-    return all;
-  }();
-  const auto it = meanings.find(name);
-  return it == meanings.end() ? Meaning{} : it->second;
-}
-
-bool RedisSession::may_wait(const Own& own) {
-  return own.run == &RedisSession::block || own.run == &RedisSession::wait;
+  return handlers[command.number];
 }
 
 bool RedisSession::may_block(const Args& args) {
-  const Meaning meaning = meaning_of(absl::AsciiStrToUpper(args[0]));
-  return meaning.own != nullptr && may_wait(*meaning.own);
+  const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  return command != nullptr && command->has(redis::kBlocking);
 }
 
 std::optional<RedisSession::Counted> RedisSession::counted(const Args& args) {
-  const Meaning meaning = meaning_of(absl::AsciiStrToUpper(args[0]));
-  if (meaning.is_unknown()) return std::nullopt;
-  return Counted{meaning.number, meaning.own != nullptr && may_wait(*meaning.own)};
+  const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  if (command == nullptr) return std::nullopt;
+  return Counted{command->number, command->has(redis::kBlocking)};
 }
 
 bool RedisSession::must_wait(const Args& args) {
   if (is_put_off_ || access_.client_list.is_paused()) return true;
   are_users_stale_ = access_.guard != nullptr && !access_.guard->is_ready();
   if (are_users_stale_) return true;
-  const Meaning meaning = meaning_of(absl::AsciiStrToUpper(args[0]));
-  if (!meaning.is_about_one_key(args.size()) || queued_.has_value()) return true;
+  const redis::Command* row = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  if (row == nullptr || !row->is_single_key(args.size()) || queued_.has_value()) return true;
   // Strict keys are decided at different nodes: who frees a lock must not overtake its own writes.
   return is_strict_ || !is_open();
 }
@@ -165,28 +100,25 @@ void RedisSession::execute(Args args, Instant now, Done done) {
     };
   ++access_.commands;
   const std::string name = absl::AsciiStrToUpper(args[0]);
-  const Meaning meaning = meaning_of(name);
+  const redis::Command* row = redis::find_command(name);
   const auto refuse = [&](RedisReply error) {
     is_queue_broken_ |= queued_.has_value();
     done(std::move(error));
   };
   if (RedisReply error = check_known(name); !error.is_null()) return refuse(std::move(error));
-  if (meaning.is_unknown()) return refuse(unknown_command(args));
+  if (row == nullptr) return refuse(unknown_command(args));
   args[0] = name;
   show_command(name, now);
-  if (!redis::fits(meaning.arity(), args.size()))
+  if (!redis::fits(row->arity, args.size()))
     return refuse(redis::wrong_number_of_arguments(args[0]));
-  if (is_subscribed() && protocol_ == 2 && !args[0].ends_with("SUBSCRIBE") && args[0] != "PING" &&
-      args[0] != "QUIT" && args[0] != "RESET")
+  if (is_subscribed() && protocol_ == 2 && !row->has(redis::kAllowedSubscribed))
     return refuse(RedisReply::error(absl::StrCat(
         "ERR Can't execute '", absl::AsciiStrToLower(args[0]),
         "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
         "context")));
-  const bool ends_queue =
-      args[0] == "EXEC" || args[0] == "DISCARD" || args[0] == "RESET" || args[0] == "QUIT";
   if (queued_.has_value() && args[0] == "WATCH")
     return done(RedisReply::error("ERR WATCH inside MULTI is not allowed"));
-  if (queued_.has_value() && !ends_queue && args[0] != "MULTI") {
+  if (queued_.has_value() && !row->has(redis::kNotQueued)) {
     if (RedisReply error = check_to_queue(args); error.is_error()) return refuse(std::move(error));
     queued_->push_back(args);
     return with_script(args, [done] { done({Kind::kStatus, "QUEUED"}); });
@@ -196,33 +128,30 @@ void RedisSession::execute(Args args, Instant now, Done done) {
 }
 
 void RedisSession::run(Args args, const Done& done) {
-  const Meaning meaning = meaning_of(args[0]);
-  const Own* own = meaning.own;
-  const bool is_about_key = meaning.is_about_one_key(args.size());
+  const redis::Command* row = &row_of(args[0]);
+  const bool is_about_key = row->is_single_key(args.size());
   if (!is_about_key)  // else it has no parts, and the check where its key is used is all
     if (RedisReply error = login_->check_command(args, database_); error.is_error())
       return done(std::move(error));
-  if (!is_about_key && !own->needs_database) return (this->*own->run)(args, done);
+  if (!row->has(redis::kUsesDatabase)) return (this->*handler_of(*row))(args, done);
   if (is_about_key && is_open() && !is_executing_)
     return calls_.run(database(), std::move(args), done);
   const bool creates = creates_database(args);
-  with_database(done, creates, [this, args = std::move(args), done, own, is_about_key] {
+  with_database(done, creates, [this, args = std::move(args), done, row, is_about_key] {
     // A transaction gets here piece by piece, if it has selected the database itself.
-    if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*own))))
+    if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*row))))
       done(strict::one_key_only());
     else if (is_about_key)
       calls_.run(database(), args, done);
     else
-      (this->*own->run)(args, done);
+      (this->*handler_of(*row))(args, done);
   });
 }
 
 // At the same moment: others lose nothing if they go through their keys one by one.
-bool RedisSession::needs_several_keys(const Own& own) const {
-  constexpr std::array<std::string_view, 5> kOneByOne{"DEL", "EXISTS", "MGET", "TOUCH", "UNLINK"};
-  return (own.run == &RedisSession::several || own.run == &RedisSession::block ||
-          own.run == &RedisSession::move) &&
-         std::find(kOneByOne.begin(), kOneByOne.end(), own.name) == kOneByOne.end();
+bool RedisSession::needs_several_keys(const redis::Command& command) {
+  return command.run_multi_key != nullptr ? !command.has(redis::kPerKey)
+                                          : handler_of(command) == &RedisSession::move;
 }
 
 std::uint64_t RedisSession::opening() const {
@@ -255,7 +184,7 @@ void RedisSession::several(const Args& args, const Done& done) {
   if (may_name_database(args)) return copy(args, done);
   const storage::Bucket database = this->database();
   const auto in_pieces = [this, database, args, done] {
-    redis::find_several(args)->run(calls_.runner(database), args, done);
+    redis::find_several(args)->run_multi_key(calls_.runner(database), args, done);
   };
   if (!database.is_whole) return in_pieces();
   calls_.run(database, args, [in_pieces, done](RedisReply reply) {
@@ -485,9 +414,9 @@ void RedisSession::unwatch(const Args&, const Done& done) {
 
 // What its replica gets of a queued command; none: it is not about keys that are named.
 std::optional<RedisSession::Args> RedisSession::as_part(const Args& queued) const {
-  const Meaning meaning = meaning_of(queued[0]);
-  if (meaning.is_about_one_key(queued.size())) return queued;
-  if (meaning.own->run == &RedisSession::eval) {
+  const redis::Command& row = row_of(queued[0]);
+  if (row.is_single_key(queued.size())) return queued;
+  if (handler_of(row) == &RedisSession::eval) {
     Args command;
     return read_script(queued, command).is_error() ? std::nullopt : std::optional(command);
   }
@@ -503,11 +432,11 @@ std::optional<RedisSession::Transaction> RedisSession::as_one(
   redis::Exec exec;
   std::vector<std::size_t> rest;
   for (std::size_t i = 0; i < queued.size(); ++i) {
-    const Own* own = meaning_of(queued[i][0]).own;
+    const redis::Command& row = row_of(queued[i][0]);
     if (std::optional<Args> part = as_part(queued[i]); part.has_value())
       exec.commands.push_back(*std::move(part));
-    else if (own->run == &RedisSession::select ||
-             (own->needs_database && own->run != &RedisSession::eval))
+    else if (handler_of(row) == &RedisSession::select ||
+             (row.has(redis::kUsesDatabase) && handler_of(row) != &RedisSession::eval))
       return std::nullopt;
     else
       rest.push_back(i);
@@ -532,10 +461,7 @@ bool RedisSession::is_about_strict(const std::vector<Args>& queued,
   const auto is_strict = [](const Watched& each) {
     return each.database.policy == PolicyKind::kStrict;
   };
-  const auto uses_keys = [](const Args& args) {
-    const Own* own = meaning_of(args[0]).own;
-    return own == nullptr || own->needs_database;
-  };
+  const auto uses_keys = [](const Args& args) { return row_of(args[0]).has(redis::kUsesDatabase); };
   return (is_strict_ || std::any_of(watched.begin(), watched.end(), is_strict)) &&
          std::any_of(queued.begin(), queued.end(), uses_keys);
 }

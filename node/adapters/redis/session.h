@@ -29,8 +29,6 @@
 
 namespace kv {
 
-const std::vector<std::string_view>& command_names_of_clients();  // by their numbers
-
 // What the sessions of a node share. Thread-safe.
 struct RedisAccess {
   RedisCalls::Nodes nodes;
@@ -59,7 +57,7 @@ struct RedisAccess {
   std::atomic<std::uint64_t> under_way{0};  // commands, those of blocked clients too
   std::atomic<std::uint64_t> commands{0};   // since the start
   ErrorCounts errors{};
-  CommandCounts counts{command_names_of_clients()};
+  CommandCounts counts{redis::command_names()};
   std::atomic<bool> is_stopping{false};  // what has many parts ends before it is done
   std::atomic<Instant> warned_of_http{Instant{}};
 };
@@ -113,34 +111,12 @@ class RedisSession {
 
  private:
   using Handler = void (RedisSession::*)(const Args& args, const Done& done);
-  struct Own {
-    std::string_view name;
-    int arity;  // as in node/redis/commands.h
-    Handler run;
-    bool needs_database = false;
-  };
   struct Watched {
     storage::Bucket database;
     std::string key;
     std::string digest;
   };
-  static const std::vector<Own>& own_commands();
-  static bool may_wait(const Own& own);
-  // What a name in capital letters stands for. DEL is both: of one key, it is like any other command about it.
-  struct Meaning {
-    const redis::Command* about_key = nullptr;
-    const Own* own = nullptr;
-    std::size_t number = 0;  // among all names
-    bool is_unknown() const { return about_key == nullptr && own == nullptr; }
-    int arity() const {
-      return own != nullptr ? own->arity : about_key != nullptr ? about_key->arity : 0;
-    }
-    bool is_about_one_key(std::size_t args) const {
-      return about_key != nullptr && args > 1 && (own == nullptr || args == 2);
-    }
-  };
-  static Meaning meaning_of(std::string_view name);
-  friend const std::vector<std::string_view>& command_names_of_clients();
+  static Handler handler_of(const redis::Command& command);  // unless it is about one key
 
   void run(Args args, const Done& done);
   // `creates`: as in RedisCalls::open. A database that does not exist is never open.
@@ -180,7 +156,7 @@ class RedisSession {
   void run_whole(const std::vector<Args>& queued, const Transaction& transaction, const Done& done);
   void run_queued(const std::vector<Args>& queued, const RedisCalls::AllDone& done);
   bool is_about_strict(const std::vector<Args>& queued, const std::vector<Watched>& watched) const;
-  bool needs_several_keys(const Own& own) const;
+  static bool needs_several_keys(const redis::Command& command);
   void check_watched(const std::vector<Watched>& watched, const Done& done) const;
 
   static RedisReply no_answer() { return RedisReply::list(RedisReply::Kind::kSequence, {}); }
@@ -226,7 +202,6 @@ class RedisSession {
 
   // About the server (server_commands.cc).
   void command(const Args& args, const Done& done);  // session_commands.cc
-  static RedisReply describe_command(std::string_view name);
   void function(const Args& args, const Done& done);
   void info(const Args& args, const Done& done);
   std::string server_section() const;

@@ -7,7 +7,7 @@
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/redis/resp.h"
 #include "node/adapters/redis/session.h"
-#include "node/redis/several.h"
+#include "node/redis/command_table.h"
 
 namespace kv {
 namespace {
@@ -156,14 +156,10 @@ RedisReply RedisSession::pause_clients(const Args& args) {
 bool RedisSession::put_off(const Args& args, const Done& done) {
   is_put_off_ = false;
   if (!access_.client_list.is_paused()) return false;
-  const std::string name = absl::AsciiStrToUpper(args[0]);
-  const bool may_write = name == "EXEC" || name == "EVAL" || name == "EVALSHA" ||
-                         name == "PUBLISH" || name == "FLUSHDB" || name == "FLUSHALL";
   Args command = args;
-  command[0] = name;
-  if (name == "CLIENT" || is_ended_ || access_.is_stopping ||
-      (access_.client_list.pauses_only_writes() && !may_write &&
-       redis::use_of(command) == redis::Use::kReads))
+  command[0] = absl::AsciiStrToUpper(args[0]);
+  if (command[0] == "CLIENT" || is_ended_ || access_.is_stopping ||
+      (access_.client_list.pauses_only_writes() && !redis::has_flag(command, redis::kWrite)))
     return false;
   is_put_off_ = true;
   constexpr std::chrono::milliseconds kLookAgain{5};

@@ -4,45 +4,44 @@
 
 #include "absl/strings/ascii.h"
 #include "node/adapters/redis/session.h"
-#include "node/redis/key_positions.h"
+#include "node/redis/command_table.h"
 
 namespace kv {
 namespace {
 
 using Kind = RedisReply::Kind;
 
-RedisReply keys_of_command(RedisSession::Args args, bool is_known, int arity) {
-  if (!is_known) return RedisReply::error("ERR Invalid command specified");
-  if (!redis::fits(arity, args.size()))
+RedisReply keys_of_command(RedisSession::Args args) {
+  args[0] = absl::AsciiStrToUpper(args[0]);
+  const redis::Command* command = redis::find_command(args[0]);
+  if (command == nullptr) return RedisReply::error("ERR Invalid command specified");
+  if (!redis::fits(command->arity, args.size()))
     return RedisReply::error("ERR Invalid number of arguments specified for command");
   std::vector<std::string> keys = redis::keys_in(args);
   if (keys.empty()) return RedisReply::error("ERR The command has no key arguments");
   return RedisReply::texts(Kind::kArray, std::move(keys));
 }
 
-}  // namespace
-
 // Name, arity, flags, first key, last key, step; or null.
-RedisReply RedisSession::describe_command(std::string_view name) {
-  const Meaning meaning = meaning_of(name);
-  if (meaning.is_unknown()) return {};
-  const redis::KeyPositions keys = redis::key_positions(name);
-  const redis::SeveralKeys* several = redis::find_several(Args{std::string(name), "", ""});
-  const redis::Use use = several != nullptr ? several->use : redis::use_of(Args{std::string(name)});
-  const bool reads = redis::only_reads(use) && name != "MOVE";
+RedisReply describe_command(std::string_view name) {
+  const redis::Command* command = redis::find_command(name);
+  if (command == nullptr) return {};
+  const redis::KeyPositions& keys = command->keys;
   const auto number = [](int n) { return RedisReply::of(std::int64_t{n}); };
-  std::vector<RedisReply> flags{{Kind::kStatus, reads ? "readonly" : "write"}};
-  if (keys.has_others) flags.push_back({Kind::kStatus, "movablekeys"});
-  return RedisReply::list(
-      Kind::kArray, {RedisReply::of(absl::AsciiStrToLower(std::string(name))),
-                     number(meaning.arity()), RedisReply::list(Kind::kArray, std::move(flags)),
-                     number(keys.first), number(keys.last), number(keys.step)});
+  std::vector<RedisReply> flags{
+      {Kind::kStatus, command->has(redis::kWrite) ? "write" : "readonly"}};
+  if (keys.movable != redis::KeyPositions::Movable::kNone)
+    flags.push_back({Kind::kStatus, "movablekeys"});
+  return RedisReply::list(Kind::kArray,
+                          {RedisReply::of(absl::AsciiStrToLower(std::string(name))),
+                           number(command->arity), RedisReply::list(Kind::kArray, std::move(flags)),
+                           number(keys.first), number(keys.last), number(keys.step)});
 }
 
+}  // namespace
+
 void RedisSession::command(const Args& args, const Done& done) {
-  std::vector<std::string_view> names = redis::command_names();
-  for (const Own& own : own_commands())
-    if (meaning_of(own.name).about_key == nullptr) names.push_back(own.name);
+  const std::vector<std::string_view>& names = redis::command_names();
   const std::string what = args.size() > 1 ? absl::AsciiStrToUpper(args[1]) : "";
   if (what == "COUNT") return done(RedisReply::of(static_cast<std::int64_t>(names.size())));
   if (what == "LIST") {
@@ -52,12 +51,8 @@ void RedisSession::command(const Args& args, const Done& done) {
       texts.push_back(absl::AsciiStrToLower(std::string(name)));
     return done(RedisReply::texts(Kind::kArray, std::move(texts)));
   }
-  if (what == "GETKEYS" && args.size() > 2) {
-    Args asked(args.begin() + 2, args.end());
-    asked[0] = absl::AsciiStrToUpper(asked[0]);
-    const Meaning meaning = meaning_of(asked[0]);
-    return done(keys_of_command(std::move(asked), !meaning.is_unknown(), meaning.arity()));
-  }
+  if (what == "GETKEYS" && args.size() > 2)
+    return done(keys_of_command(Args(args.begin() + 2, args.end())));
   // DOCS neither: redis-cli then shows the help that it has itself.
   if (!what.empty() && what != "INFO")
     return done(no_such_subcommand(args, {"COUNT", "GETKEYS", "INFO", "LIST"}));

@@ -43,8 +43,7 @@ RedisReply RedisSession::check_known(const std::string& command) {
   const bool logs_in = command == "AUTH" || command == "HELLO";
   const bool is_loading = access_.guard != nullptr && access_.guard->refuses_everybody();
   // In a transaction AUTH would be queued.
-  if (!is_loading && !queued_.has_value() && (logs_in || command == "QUIT" || command == "RESET"))
-    return {};
+  if (!is_loading && !queued_.has_value() && redis::has_flag({command}, redis::kNoAuth)) return {};
   // The connection ends: later commands would count on a SELECT or MULTI that was refused, and libraries log in only when they connect.
   is_over_ |= is_loading || queued_.has_value() || login_->has_logged_in();
   // An error while it connects makes ioredis give up all commands that wait. It keeps them if the node seems down.
@@ -79,10 +78,9 @@ RedisReply RedisSession::check_to_queue(const Args& args) {
 // Who has lost the right to subscribe is disconnected, so that it does not take silence for the absence of messages.
 // Only a write that the user may make does. A blocking pop has nothing to take from an empty database.
 bool RedisSession::creates_database(const Args& args) const {
-  const Own* own = meaning_of(args[0]).own;
-  const bool is_script = args[0] == "EVAL" || args[0] == "EVALSHA";
-  if (!is_script && redis::only_reads(redis::use_of(args))) return false;
-  if (own != nullptr && may_wait(*own)) return false;
+  const redis::Command& command = *redis::find_command(args[0]);
+  if (!redis::has_flag(args, redis::kWrite) || command.has(redis::kBlocking)) return false;
+  if (command.permission.kind != redis::Permission::kKeys || args[0] == "MOVE") return false;
   if (login_->is_free()) return true;
   const std::string name = redis_database(database_);
   return login_->may_write_somewhere(name) &&

@@ -15,7 +15,7 @@
 #include "node/adapters/scripts/state.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/all_keys.h"
-#include "node/redis/several.h"
+#include "node/redis/command_table.h"
 
 namespace kv::scripts {
 namespace {
@@ -188,11 +188,6 @@ std::string number_at(lua_State* lua, int index) {
   return {digits.data(), static_cast<std::size_t>(length)};
 }
 
-bool only_reads(const redis::Args& args) {
-  return redis::use_of(args) == redis::Use::kReads && args.front() != "FLUSHDB" &&
-         args.front() != "PUBLISH";
-}
-
 RedisReply run_command(lua_State* lua) {
   const int count = lua_gettop(lua);
   if (count == 0)
@@ -211,8 +206,9 @@ RedisReply run_command(lua_State* lua) {
     args.push_back(lua_type(lua, i) == LUA_TNUMBER ? number_at(lua, i) : text_at(lua, i));
   const Script& script = script_of(lua);
   args.front() = absl::AsciiStrToUpper(args.front());
-  const bool is_read = only_reads(args);
-  if (!script.may_write && !is_read) {
+  const bool is_read = !redis::has_flag(args, redis::kWrite);
+  // What no script may call gets another error.
+  if (!script.may_write && !is_read && redis::has_flag(args, redis::kAllowedInScripts)) {
     state.give_back(bytes);
     return RedisReply::error("ERR Write commands are not allowed from read-only scripts.");
   }

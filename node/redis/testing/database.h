@@ -46,8 +46,9 @@ class Database {
 
   RedisReply run(const Args& args) {
     const Command* command = find_command(args.at(0));
-    KV_CHECK(command != nullptr, "a command that there is");
-    if (RedisReply error = check_arity(*command, args); error.is_error()) return error;
+    KV_CHECK(command != nullptr && command->run != nullptr, "a command about one key");
+    if (!fits(command->single_key_arity(), args.size()))
+      return wrong_number_of_arguments(command->name);
     Key::Gathered gathered;
     while (true) {
       const auto reply = try_to_run(*command, args, gathered);

@@ -12,7 +12,7 @@
 namespace kv::redis {
 
 inline RedisReply run_any(Database& db, const Args& args) {
-  const SeveralKeys* several = find_several(args);
+  const Command* several = find_several(args);
   if (several == nullptr) return db.run(args);
   if (!fits(several->arity, args.size())) return wrong_number_of_arguments(args.front());
   const Runner runner{.run = [&](const Args& one, const Runner::Done& done) { done(db.run(one)); },
@@ -24,7 +24,7 @@ inline RedisReply run_any(Database& db, const Args& args) {
                             done(std::move(replies));
                           }};
   RedisReply reply;
-  several->run(runner, args, [&](RedisReply answer) { reply = std::move(answer); });
+  several->run_multi_key(runner, args, [&](RedisReply answer) { reply = std::move(answer); });
   return reply;
 }
 
