@@ -6,9 +6,26 @@
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/resolution/sums.h"
 #include "node/storage/keys.h"
 
 namespace kv {
+namespace {
+
+// A client's delete of a counter is to remove what its token has seen, and nothing else. A sum can only be removed as a whole.
+absl::Status check_counter_delete(const Replica& replica, const storage::View& view,
+                                  const KeyWrite& write) {
+  if (write.value.has_value() || !write.token.has_value() || !storage::policy_of(write.key).adds())
+    return absl::OkStatus();
+  const auto object = replica.read(view, write.key);
+  if (!object.ok()) return object.status();
+  if (!is_seen_in_part(object->versions, write.token->context)) return absl::OkStatus();
+  return absl::AbortedError(
+      "the counter has changed since the token was read, and the later increments cannot be kept "
+      "apart; read it again, or delete it without a token");
+}
+
+}  // namespace
 
 Writes::Writes(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc,
                PeerRequests& peer_requests, std::size_t max_pending, RequestLimits requests)
@@ -200,8 +217,11 @@ void Writes::write_here(Step& step, Asker asker, ClientWrite write) {
 
 absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
   const Hlc of_token = write.token.has_value() ? write.token->hlc : Hlc{};
+  Replica& replica = replicas_.at(write.partition);
+  const absl::Status exact = check_counter_delete(replica, step.tx.view, write);
+  if (!exact.ok()) return exact;
   KeyWrite& taken = write;
-  auto delta = replicas_.at(write.partition).write(step.tx, hlc_, std::move(taken));
+  auto delta = replica.write(step.tx, hlc_, std::move(taken));
   if (!delta.ok()) return delta.status();
   Version made{delta->version.dot, delta->version.hlc, {}, delta->version.expires};
   delta->wants_durable = write.durability == Durability::kDisk;

@@ -87,6 +87,20 @@ bool counts(const std::vector<Version>& versions, Dot addition) {
   });
 }
 
+bool is_seen_in_part(const std::vector<Version>& versions, const Clock& seen) {
+  const Resets resets = resets_in(versions);
+  return std::any_of(versions.begin(), versions.end(), [&](const Version& version) {
+    if (!is_value(version) || seen.contains(version.dot)) return false;
+    const Actor actor = version.dot.actor;
+    const std::uint64_t first =
+        takes_from(resets, version) ? resets.at(actor).last + 1 : sum_in(version).began;
+    return std::any_of(seen.runs().begin(), seen.runs().end(), [&](const Clock::Run& run) {
+      return run.actor == actor &&
+             std::max(run.first, first) <= std::min(run.last, version.dot.counter);
+    });
+  });
+}
+
 bool is_needed(const Version& version, const std::vector<Version>& beside) {
   if (!is_reset(version)) return false;
   const Resets resets = resets_in({version});

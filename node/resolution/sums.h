@@ -47,6 +47,9 @@ bool takes_from(const Resets& resets, const Version& version);
 // Whether what was added with this dot still counts, in whatever sum.
 bool counts(const std::vector<Version>& versions, Dot addition);
 
+// Whether some sum holds both additions that still count and that `seen` names, and later ones. Nothing says how much the former were.
+bool is_seen_in_part(const std::vector<Version>& versions, const Clock& seen);
+
 // Whether the version is a reset that is to stay although every replica has it.
 bool is_needed(const Version& version, const std::vector<Version>& beside);
 

@@ -19,28 +19,18 @@ void Additions::issued(const Delta& delta, const Clock& known) {
   OfKey& key = keys_[delta.key];
   const bool is_delete = !delta.version.value.has_value() || is_reset(delta.version);
   std::map<Actor, std::uint64_t> superseded;
-  std::map<Actor, std::uint64_t> latest;  // that were to be seen, and go on with those
-  for (const auto& [other, addition] : key.additions) {  // ascending
+  for (const auto& [other, addition] : key.additions)  // ascending
     if (delta.context.contains(other)) superseded[other.actor] = other.counter;
-    const auto last = superseded.find(other.actor);
-    const bool goes_on = last != superseded.end() && addition.began <= last->second;
-    if (known.contains(other) && goes_on) latest[other.actor] = other.counter;
-  }
   if (is_delete) {
     // A token may have seen what has not come here: then nobody can say how much it was.
     for (const auto& [actor, counter] : superseded)
       key.is_known &= known.contains({actor, counter}) || actor == dot.actor;
-    // One that supersedes earlier sums alone, because its token knows no more, takes nothing from the later one.
-    std::erase_if(superseded, [&](const auto& each) { return each.second < latest[each.first]; });
     key.deletes[dot] = std::move(superseded);
     return;
   }
   const auto before = superseded.find(dot.actor);
-  Addition addition{sum_in(delta.version).number, {}, dot.counter};
-  if (before != superseded.end()) {
-    addition.before = {dot.actor, before->second};
-    addition.began = key.additions.at(addition.before).began;
-  }
+  Addition addition{sum_in(delta.version).number, {}};
+  if (before != superseded.end()) addition.before = {dot.actor, before->second};
   key.additions[dot] = addition;
 }
 

@@ -29,8 +29,7 @@ class Additions {
  private:
   struct Addition {
     std::int64_t sum = 0;
-    Dot before{};             // the sum that it goes on with, if any
-    std::uint64_t began = 0;  // the counter of the first addition in that line
+    Dot before{};  // the sum that it goes on with, if any
   };
   struct OfKey {
     bool is_known = true;
