@@ -18,6 +18,7 @@ constexpr std::int64_t kRestWithinMs = 60'000;
 constexpr std::int64_t kLookEveryMs = 250;
 constexpr std::int64_t kAnswerSlackMs = 100;
 constexpr std::size_t kCheckedKeys = 12;
+constexpr std::uint64_t kMaxEvents = 20'000'000;  // long runs have a million
 
 std::string in_words(const WriteResult& result) {
   switch (result.outcome) {
@@ -49,6 +50,7 @@ Run::Run(const Plan& plan, bool with_transcript)
     Place place = cluster_.place(name);
     keys_.push_back({std::move(name), std::move(place)});
   }
+  cluster_.limit_events(kMaxEvents);
   truth_.attach(cluster_);
   if (plan.history) history_.emplace(plan);
   if (plan.strict_keys > 0)

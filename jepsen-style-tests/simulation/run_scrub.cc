@@ -12,12 +12,14 @@ namespace {
 
 constexpr std::size_t kSpoiltKeys = 3;
 constexpr std::int64_t kMendedWithinMs = 600'000;
+constexpr std::int64_t kRangeMs =
+    100;  // to read a small range at the lowest rate, and to compare it
 
 // Scrub compares the key: no version is to be dropped one day, and nothing is ahead of a clock.
 bool is_compared(const Cluster& cluster, Partition partition, const std::string& key) {
   const auto& replicas = cluster.ring().replicas(partition);
   return std::all_of(replicas.begin(), replicas.end(), [&](NodeIndex node) {
-    const Object object = cluster.whole_objects(node.value, partition)[key];
+    const Object object = cluster.object(node.value, {key, partition});
     return object.context.empty() && perishables_of(object).empty();
   });
 }
@@ -61,11 +63,14 @@ void Run::check_scrub() {
   const std::vector<std::string> keys = spoil(node, partition);
   if (keys.empty()) return;
   const auto is_mended = [&] {
-    auto now = cluster_.objects(node, partition);
-    return std::all_of(keys.begin(), keys.end(),
-                       [&](const std::string& key) { return now[key] == before[key]; });
+    return std::all_of(keys.begin(), keys.end(), [&](const std::string& key) {
+      return cluster_.object(node, {key, partition}).versions == before[key];
+    });
   };
-  if (!cluster_.run_until(is_mended, kMendedWithinMs) || !cluster_.difference().empty())
+  // It may take a whole pass, in which each object may be a range of its own.
+  const auto objects = static_cast<std::int64_t>(cluster_.status(node).keys);
+  const std::int64_t pass_ms = objects * (plan_.cluster.core.scrub.pause_ms + kRangeMs);
+  if (!cluster_.run_until(is_mended, kMendedWithinMs + pass_ms) || !cluster_.difference().empty())
     violate(Check::kScrubMends,
             absl::StrCat(keys.size(), " objects of partition ", partition.value,
                          " were spoilt at n", node + 1, "; ", cluster_.difference()));

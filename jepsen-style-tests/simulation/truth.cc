@@ -423,12 +423,10 @@ void Truth::check_winners() {
     const std::string& name = *key->name;
     const std::size_t first = cluster_->ring().replicas(key->partition).front().value;
     const Clock& clock = mirror(first, key->partition).clock;
-    const auto objects = cluster_->objects(first, key->partition);
-    const auto found = objects.find(name);
     if (storage::policy_of(name).is_ordered()) {
-      check_greatest(first, *key, clock,
-                     found == objects.end() ? Object{} : Object{found->second, {}});
-      if (found != objects.end()) check_later(*key, found->second.front().dot);
+      const Object left{cluster_->object(first, {name, key->partition}).versions, {}};
+      check_greatest(first, *key, clock, left);
+      if (!left.versions.empty()) check_later(*key, left.versions.front().dot);
     }
     // What a node with an empty disk took before it heard that others hold the key by now may be there alone.
     const std::uint32_t holders = lost_a_disk_ ? holders_of(key->partition) : UINT32_MAX;

@@ -79,10 +79,9 @@ std::size_t Truth::first_replica(Partition partition) const {
 
 // By that node; 0 if there is nothing.
 std::int64_t Truth::number_shown(const std::string& storage_key, std::size_t node) const {
-  const auto objects = cluster_->objects(node, partition_of(storage_key));
-  const auto found = objects.find(storage_key);
-  if (found == objects.end()) return 0;
-  const auto shown = storage::policy_of(storage_key).shown(found->second);
+  const Object object = cluster_->object(node, {storage_key, partition_of(storage_key)});
+  if (object.versions.empty()) return 0;
+  const auto shown = storage::policy_of(storage_key).shown(object.versions);
   std::int64_t number = 0;
   KV_CHECK(shown.empty() || absl::SimpleAtoi(shown.front().value.value_or(""), &number),
            "numbers were written");
@@ -127,11 +126,9 @@ void Truth::check_repeated_puts() {
   for (const OfKey* key : stored_keys()) {
     if (!storage::policy_of(*key->name).keeps_each()) continue;
     const std::size_t first = cluster_->ring().replicas(key->partition).front().value;
-    const auto objects = cluster_->objects(first, key->partition);
-    const auto found = objects.find(*key->name);
-    if (found == objects.end()) continue;
+    const Object object = cluster_->object(first, {*key->name, key->partition});
     std::set<std::string> values;
-    for (const Version& version : found->second)
+    for (const Version& version : object.versions)
       if (!values.insert(version.value.value_or("")).second)
         violate(Check::kWrittenOnce, absl::StrCat(*key->name, " holds ", *version.value, " twice"));
   }

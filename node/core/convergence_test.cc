@@ -322,5 +322,12 @@ TEST_F(Filling, GoesOnInSmallStepsWhileClientsAreServed) {
   expect_everywhere("k", 400, std::string(1000, 'v'));
 }
 
+TEST(SimulatedClusterDeathTest, FailsOnceItHasUsedUpItsEvents) {
+  Cluster cluster({});
+  cluster.limit_events(10'000);
+  cluster.run_for(100);
+  EXPECT_DEATH(cluster.run_for(3'600'000), "limit of events");
+}
+
 }  // namespace
 }  // namespace kv

@@ -174,6 +174,7 @@ class Core {
   bool idle() const { return pending() == 0; }
   const Ring& ring() const { return ring_; }
   bool remembers_votes() const { return membership_.has_value() && membership_->remembers_votes(); }
+  bool is_changing_ring() const { return membership_.has_value() && membership_->is_changing(); }
   Held held() const;
   ReadCounters reads() const { return reads_.counters(); }
   bool is_skewed(Now now) const { return neighbours_.clocks.is_off(now); }

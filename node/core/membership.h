@@ -55,6 +55,10 @@ class Membership {
   void flush(Step& step);  // at the end of a group
   Instant next_wake() const;
   bool remembers_votes() const { return !voting_.is_new(); }
+  // A later version may come of what is under way here. A proposal outlives the request that asked for it.
+  bool is_changing() const {
+    return !asked_.empty() || voting_.is_proposing() || latest_ > ring().version();
+  }
 
   // Something waits for this node's disk.
   bool awaits_sync() const { return !replies_.empty() || !written_.empty(); }

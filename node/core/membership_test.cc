@@ -99,5 +99,28 @@ TEST(Membership, AReadDoesNotWaitUntilAVersionIsOnEveryDisk) {
   EXPECT_EQ(cluster.version(2), 2U);
 }
 
+// The operator has been told that the change may still be made.
+TEST(Membership, AClusterIsNotQuietWhileAProposalIsUnderWay) {
+  Cluster cluster(three_of_four());
+  ASSERT_TRUE(
+      cluster.run_until([&] { return cluster.remembers_votes(0) && cluster.is_quiet(); }, 5000));
+  for (const std::size_t to : {1U, 2U})
+    cluster.hold(0, to, [](const Message& message) {
+      return std::holds_alternative<VoteRequest>(message.body);
+    });
+  ClientChange plan;
+  plan.deadline = after_ms(cluster.now(), 500);
+  plan.change.adds = {{"n4", ""}};
+  const std::uint64_t asked = cluster.change(0, plan);
+  cluster.run_for(1000);
+  ASSERT_NE(cluster.change_reply(asked), nullptr);
+  EXPECT_EQ(cluster.change_reply(asked)->code, absl::StatusCode::kDeadlineExceeded);
+  EXPECT_FALSE(cluster.run_until([&] { return cluster.is_quiet(); }, 3000));
+
+  for (const std::size_t to : {1U, 2U}) cluster.unclog(0, to);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.is_quiet(); }, 20'000));
+  EXPECT_EQ(cluster.ring().version(), 2U);
+}
+
 }  // namespace
 }  // namespace kv::sim

@@ -83,6 +83,8 @@ Cluster::What& Cluster::schedule(Instant when) {
 }
 
 void Cluster::step() {
+  ++happened_;
+  KV_CHECK(happened_ <= events_limit_, "a run ends within its limit of events");
   std::pop_heap(events_.begin(), events_.end(), kLater);
   const Happening next = events_.back();
   events_.pop_back();

@@ -180,6 +180,8 @@ class Cluster {
   void run_for(std::int64_t ms);
   bool run_until(const std::function<bool()>& condition,
                  std::int64_t within_ms);  // false: it did not come true
+  // An assertion fails once more events than these have happened since the cluster began.
+  void limit_events(std::uint64_t most) { events_limit_ = most; }
 
   // ---- Faults --------------------------------------------------------------------------------------------------------
 
@@ -253,6 +255,7 @@ class Cluster {
   std::map<std::string, std::vector<Version>> objects(std::size_t node,
                                                       Partition partition) const;  // by storage key
   std::map<std::string, Object> whole_objects(std::size_t node, Partition partition) const;
+  Object object(std::size_t node, const Place& place) const;  // empty: there is none
   // Objects with a context that should have been stripped. What no replica's clock names is no such: a token may name a
   // write that was lost with its disk, and that context stays.
   std::size_t contexts(std::size_t node) const;
@@ -266,7 +269,7 @@ class Cluster {
   // In what the replicas of a partition differ; empty: in nothing.
   std::string difference() const;
   bool clocks_are_equal() const;  // of the replicas of every partition
-  // All is done and known to be done: no difference, no request under way, every log empty, no debt, no marker and no
+  // All is done and known to be done: no difference, no request or vote under way, every log empty, no debt, no marker and no
   // context left, and the notes of conflicts within their bounds.
   bool is_quiet() const;
 
@@ -411,6 +414,8 @@ class Cluster {
   Rng heartbeats_;
   Instant now_;
   std::uint64_t sequence_ = 0;
+  std::uint64_t happened_ = 0;  // events
+  std::uint64_t events_limit_ = UINT64_MAX;
   std::vector<Happening> events_;  // a heap: the next to happen in front
   std::deque<What> whats_;         // which stay where they are while others come
   std::vector<What*> free_;        // places in whats_

@@ -147,6 +147,19 @@ std::map<std::string, Object> Cluster::whole_objects(std::size_t node, Partition
   return found;
 }
 
+Object Cluster::object(std::size_t node, const Place& place) const {
+  Object found;
+  const std::string key = storage::object_key(place.partition, place.key);
+  nodes_[node].engine->inspect(storage::Family::kObjects, key, storage::next_key(key),
+                               [&](std::string_view, std::string_view bytes) {
+                                 auto decoded = storage::decode_object(bytes);
+                                 KV_CHECK(decoded.ok(), "what a core writes can be read");
+                                 found = *std::move(decoded);
+                                 return true;
+                               });
+  return found;
+}
+
 std::size_t Cluster::contexts(std::size_t node) const {
   std::size_t found = 0;
   for (std::uint32_t p = 0; p < ring_.all_partitions(); ++p) {
@@ -170,10 +183,8 @@ std::map<std::string, std::vector<Version>> Cluster::objects(std::size_t node,
 }
 
 std::optional<std::string> Cluster::value(std::size_t node, const std::string& key) const {
-  const Place there = place(key);
-  const auto all = objects(node, there.partition);
-  const auto it = all.find(there.key);
-  return it == all.end() ? std::nullopt : it->second.front().value;
+  const Object found = object(node, place(key));
+  return found.versions.empty() ? std::nullopt : found.versions.front().value;
 }
 
 std::string Cluster::difference() const {
@@ -288,6 +299,10 @@ bool Cluster::is_settled() const {
 
 bool Cluster::is_quiet() const {
   if (!is_settled()) return false;
+  for (std::size_t node = 0; node < nodes_.size(); ++node)  // one that is no member proposes, too
+    if (nodes_[node].up && version(node) == ring_.version() &&
+        nodes_[node].shards.front().core->is_changing_ring())
+      return false;
   for (std::size_t node = 0; node < nodes_.size(); ++node) {
     if (!is_member(node)) continue;
     if (!nodes_[node].up) return false;
