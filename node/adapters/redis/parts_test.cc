@@ -295,6 +295,20 @@ TEST_F(RedisServerTest, WithDurabilityDiskAWriteIsAnsweredAfterTheSync) {
   EXPECT_EQ(client.answer(), "+OK|");
 }
 
+TEST_F(RedisServerTest, TheSettingsSayThatWritesAreLogged) {
+  start();
+  RedisClient client = connect();
+  EXPECT_EQ(client.ask("CONFIG SET appendonly yes|CONFIG SET appendonly no|CONFIG GET append*"),
+            "+OK|+OK|*4|$11|appendfsync|$8|everysec|$10|appendonly|$3|yes|");
+  EXPECT_THAT(client.ask("CONFIG SET appendfsync always"), testing::StartsWith("-ERR"));
+  EXPECT_THAT(client.ask("INFO persistence"), testing::HasSubstr("|aof_enabled:1|"));
+}
+
+TEST_F(RedisServerTest, TheSettingsSayThatEachWriteIsSynced) {
+  start({.durability = Durability::kDisk});
+  EXPECT_EQ(connect().ask("CONFIG GET appendfsync"), "*2|$11|appendfsync|$6|always|");
+}
+
 TEST_F(SmallSteps, LargeStreamsAreReadPieceByPiece) {
   start();
   RedisClient client = connect();

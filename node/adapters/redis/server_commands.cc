@@ -23,16 +23,18 @@ namespace {
 
 using Kind = RedisReply::Kind;
 
-// Settings that clients look up on connecting.
-constexpr std::array<std::pair<const char*, const char*>, 8> kSettings = {
-    {{"appendonly", "no"},
-     {"cluster-enabled", "no"},
-     {"databases", "16"},
-     {"maxmemory", "0"},
-     {"maxmemory-policy", "noeviction"},
-     {"save", ""},
-     {"tcp-keepalive", "300"},
-     {"timeout", "0"}}};
+// Settings that clients look up on connecting. The write-ahead log is what Redis calls its append-only file.
+std::vector<std::pair<std::string, std::string>> fixed_settings(Durability durability) {
+  return {{"appendfsync", durability == Durability::kDisk ? "always" : "everysec"},
+          {"appendonly", "yes"},
+          {"cluster-enabled", "no"},
+          {"databases", "16"},
+          {"maxmemory", "0"},
+          {"maxmemory-policy", "noeviction"},
+          {"save", ""},
+          {"tcp-keepalive", "300"},
+          {"timeout", "0"}};
+}
 
 constexpr char kKeyEvents[] = "notify-keyspace-events";
 
@@ -94,7 +96,8 @@ void RedisSession::info(const Args& args, const Done& done) {
                                "\r\nmaxclients:", access_.max_clients,
                                "\r\nblocked_clients:", access_.blocked.load(), "\r\n")},
       {"Memory", memory_section()},
-      {"Persistence", "loading:0\r\naof_enabled:0\r\n"},
+      {"Persistence",
+       "loading:0\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"},
       {"Stats",
        absl::StrCat("total_connections_received:", access_.client_list.connections(),
                     "\r\ntotal_commands_processed:", access_.commands.load(),
@@ -133,6 +136,7 @@ RedisReply RedisSession::set_config(const Args& args) const {
     return RedisReply::error(absl::StrCat("ERR CONFIG SET failed (possibly related to argument '",
                                           args[at], "') - ", why));
   };
+  const auto settings = fixed_settings(access_.durability);
   std::optional<std::string> classes;
   for (std::size_t i = 2; i < args.size(); i += 2) {
     const std::string name = absl::AsciiStrToLower(args[i]);
@@ -141,9 +145,11 @@ RedisReply RedisSession::set_config(const Args& args) const {
       if (redis::key_events::Classes().set(*classes)) continue;
       return refused(i, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
     }
-    const auto known = std::find_if(kSettings.begin(), kSettings.end(),
+    // Setup scripts send it, and lose nothing if their data is logged anyway.
+    if (name == "appendonly" && redis::is_word(args[i + 1], "NO")) continue;
+    const auto known = std::find_if(settings.begin(), settings.end(),
                                     [&](const auto& each) { return each.first == name; });
-    if (known == kSettings.end())
+    if (known == settings.end())
       return RedisReply::error(absl::StrCat(
           "ERR Unknown option or number of arguments for CONFIG SET - '", args[i], "'"));
     if (!absl::EqualsIgnoreCase(args[i + 1], known->second))
@@ -175,7 +181,7 @@ void RedisSession::config(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "GET" && args.size() > 2) {
     std::vector<RedisReply> found;
-    std::vector<std::pair<std::string, std::string>> settings(kSettings.begin(), kSettings.end());
+    auto settings = fixed_settings(access_.durability);
     settings.emplace_back(kKeyEvents, access_.pubsub.event_classes());
     for (const auto& [name, value] : settings) {
       bool is_asked = false;
