@@ -16,6 +16,7 @@
 #include "node/redis/keyspace.h"
 #include "node/redis/names.h"
 #include "node/redis/parts.h"
+#include "node/storage/memory_engine.h"
 
 namespace kv {
 namespace {
@@ -107,6 +108,31 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
       return error;
   begin_steps(args, progress);
   return take_steps(step, partition, database, progress);
+}
+
+std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, const std::string& name,
+                                                       const Args& args) {
+  storage::Bucket database{PolicyKind::kRedis, name};
+  database.is_whole = true;
+  const Partition partition = neighbours_.ring.partition_of(
+      storage::placement_of(storage::leaves_under(database, "any", {}).from), 0);
+  ReplicaNews news;
+  Replicas replicas;
+  replicas.emplace(partition, Replica(partition, {Actor{1}, {}, {}}, {}, &news));
+  HlcClock hlc(0);
+  const storage::MemoryEngine empty;
+  Effects effects;
+  Step step{now, {storage::View(empty, effects.batch), effects.batch, now.wall}, effects};
+  CommandRunner there(neighbours_, replicas, hlc, news.leaves, Rng(rng_.next()), run_script_, {},
+                      nullptr);
+  there.set_grant(grant_);
+  for (Progress progress;; there.begin_turn()) {
+    std::optional<RedisReply> reply = there.run(step, partition, database, args, progress);
+    if (!there.deltas_.empty()) return {{}, there.deltas_.front().version.dot};
+    if (!reply.has_value()) continue;
+    published_ = there.take_published();
+    return {*std::move(reply), {}};
+  }
 }
 
 std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition,

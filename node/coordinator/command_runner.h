@@ -58,6 +58,8 @@ class CommandRunner {
   // Precondition: a replica of the partition is here.
   std::optional<RedisReply> run(Step& step, Partition partition, const storage::Bucket& database,
                                 const Args& args, Progress& progress, bool at_once = false);
+  // In an empty database that is never stored: its answer, or else its first write.
+  std::pair<RedisReply, Dot> try_in_empty(Now now, const std::string& name, const Args& args);
   // Which keys the commands of run() may use from now on (node/redis/grant.h).
   void set_grant(const std::string& grant) { grant_ = grant; }
   void begin_turn() { orders_.begin_turn(); }

@@ -46,6 +46,10 @@ constexpr char kHomeOf[] = "home of";
 // another replica has it; at its deadline at the latest.
 constexpr char kLeave[] = "leave";
 
+// Another: the rest is a command for a database that does not exist. It is executed in an empty one that is never stored, and the reply names
+// a write if it made one there.
+constexpr char kTry[] = "try";
+
 // What the client is told if the query before its command had no answer in time.
 RedisReply too_few_know(const ClientReadReply& reply);
 

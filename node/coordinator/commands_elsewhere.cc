@@ -181,6 +181,13 @@ bool Commands::start_own(Step& step, ClientCommand& command) {
     say(RedisReply::of(home.has_value() ? neighbours_.ring.node_id(*home) : ""));
   } else if (name == kLeave) {
     leaving_.push_back(std::move(command));
+  } else if (name == kTry) {
+    command.args.erase(command.args.begin());
+    runner_.set_grant(command.grant);
+    auto [reply, wrote] = runner_.try_in_empty(step.now, command.database, command.args);
+    tell_all(step, command.partition);
+    step.effects.replies.push_back(
+        ClientCommandReply{command.id, std::move(reply), wrote, neighbours_.self});
   } else {
     return false;
   }

@@ -70,6 +70,11 @@ void keep_least(RedisReply& least, RedisReply other) {
     keep_least(least.items[i], std::move(other.items[i]));
 }
 
+std::optional<std::size_t> place_of(std::string_view database) {
+  const std::optional<int> number = number_of_database(database);
+  return number.has_value() ? std::optional(static_cast<std::size_t>(*number)) : std::nullopt;
+}
+
 Instant deadline() { return after_ms(monotonic_now(), kDefaultDeadlineMs); }
 
 RedisReply unavailable(const v1::Failure& failure) {
@@ -79,37 +84,77 @@ RedisReply unavailable(const v1::Failure& failure) {
 }  // namespace
 
 std::optional<int> number_of_database(std::string_view bucket) {
-  for (int i = 0; i < kRedisDatabases; ++i)
-    if (bucket == redis_database(i)) return i;
-  return std::nullopt;
+  static const std::vector<std::string> names = [] {
+    std::vector<std::string> all;
+    all.reserve(kRedisDatabases);
+    for (int i = 0; i < kRedisDatabases; ++i) all.push_back(redis_database(i));
+    return all;
+  }();
+  const auto found = std::find(names.begin(), names.end(), bucket);
+  return found == names.end() ? std::nullopt
+                              : std::optional(static_cast<int>(found - names.begin()));
 }
 
 RedisReply RedisCalls::stopping() {
   return failed(RedisFailure::kRefused, "TRYAGAIN the node is stopping; nothing was changed");
 }
 
-void RedisCalls::open(const std::string& name, bool creates, OpenDone done) const {
-  const bool wants_strict =
-      strict_databases_.test(static_cast<std::size_t>(number_of_database(name).value()));
-  const auto made = [this, done](const storage::Bucket& bucket, const v1::Failure& failure) {
-    if (failure.code() != 0) return done({}, false, unavailable(failure));
-    if (login_ != nullptr) login_->note_made(bucket.name);
-    done(bucket, true, {});
+v1::Bucket RedisCalls::definition(const std::string& name) const {
+  v1::Bucket wanted;
+  wanted.set_name(name);
+  wanted.set_policy(strict_databases_.test(place_of(name).value()) ? "strict" : "redis");
+  return wanted;
+}
+
+void RedisCalls::find(const std::string& name, OpenDone done) const {
+  buckets_.find(
+      name, deadline(), [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
+        if (failure.code() == 0)
+          return done(bucket, true,
+                      check_database(bucket, strict_databases_.test(place_of(name).value())));
+        if (failure.code() != static_cast<int>(absl::StatusCode::kNotFound))
+          return done({}, false, unavailable(failure));
+        const auto empty = buckets_.preview(definition(name));
+        if (!empty.ok()) return done({}, false, unavailable(not_applied(empty.status())));
+        done(*empty, false, {});
+      });
+}
+
+void RedisCalls::open(const std::string& name, OpenDone done) const {
+  find(name, [=, this](const storage::Bucket& database, bool exists, RedisReply error) {
+    if (!error.is_error()) was_missing_.at(place_of(name).value()) = !exists;
+    done(database, exists, std::move(error));
+  });
+}
+
+// A write to a database that may not exist. Unless it stores something in an empty one, the answer there is its answer.
+void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand command,
+                                  Done done) const {
+  const auto asked = std::make_shared<ClientCommand>(std::move(command));
+  const auto send_to = [=, this](const storage::Bucket& found) {
+    if (found != database && redis::is_about_several(asked->args, true))
+      return done(kv::unavailable("the database has just been created as another kind"));
+    ClientCommand again = make(found, std::move(asked->args));  // with all of its time
+    again.grant = asked->grant;
+    again.is_wanted = asked->is_wanted;
+    if (asked->connection == 0) again.connection = 0;
+    send(found, std::move(again), done);
   };
-  buckets_.find(name, deadline(),
-                [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
-                  if (failure.code() == 0)
-                    return done(bucket, true, check_database(bucket, wants_strict));
-                  if (failure.code() != static_cast<int>(absl::StatusCode::kNotFound))
-                    return done({}, false, unavailable(failure));
-                  v1::Bucket wanted;
-                  wanted.set_name(name);
-                  wanted.set_policy(wants_strict ? "strict" : "redis");
-                  if (creates) return buckets_.create(wanted, deadline(), made);
-                  const auto empty = buckets_.preview(wanted);
-                  if (!empty.ok()) return done({}, false, unavailable(not_applied(empty.status())));
-                  done(*empty, false, {});
-                });
+  const auto made = [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
+    if (failure.code() != 0) return done(unavailable(failure));
+    if (login_ != nullptr) login_->note_made(bucket.name);
+    send_to(bucket);
+  };
+  find(database.name, [=, this](const storage::Bucket& found, bool exists, RedisReply error) {
+    if (error.is_error()) return done(std::move(error));
+    if (exists) return send_to(found);
+    ClientCommand trial = *asked;
+    trial.args.insert(trial.args.begin(), kTry);
+    submit_command(shards_, std::move(trial), [=, this](ClientCommandReply tried) {
+      if (tried.wrote.counter == 0) return done(std::move(tried.reply));
+      buckets_.create(definition(database.name), deadline(), made);
+    });
+  });
 }
 
 Clock RedisCalls::seen(Partition partition) const {
@@ -167,7 +212,6 @@ ClientCommand RedisCalls::make(const storage::Bucket& database, Args args) const
 }
 
 void RedisCalls::submit(const storage::Bucket& database, ClientCommand command, Done done) const {
-  const Partition partition = command.partition;
   if (RedisReply error = check_rights(command); error.is_error()) return done(std::move(error));
   if (!command.grant.empty())
     done = [this, answer = std::move(done)](RedisReply reply) {
@@ -175,6 +219,14 @@ void RedisCalls::submit(const storage::Bucket& database, ClientCommand command, 
       if (reply.is_error() && reply.text.starts_with("NOPERM")) login_->note_denied(reply);
       answer(std::move(reply));
     };
+  const auto place = place_of(database.name);
+  if (place.has_value() && was_missing_.at(*place) && is_write(command.args))
+    return create_if_stored(database, std::move(command), std::move(done));
+  send(database, std::move(command), std::move(done));
+}
+
+void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Done done) const {
+  const Partition partition = command.partition;
   if (is_strict(database)) {
     if (command.args[0] == kListKeys) return list_strict(database, command, done);
     // A majority has whatever was answered.

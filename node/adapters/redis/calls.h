@@ -4,6 +4,7 @@
 // thread, once each.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <bitset>
 #include <functional>
@@ -73,11 +74,11 @@ class RedisCalls {
     is_connected_ = &is_connected;
   }
 
-  // Finds the database: a bucket of policy redis, or a strict one. If there is none and `creates` is false, `database` is the one that a write
-  // would create. It has no keys, so commands that add none can run there. The error is null, or says why there is no database.
+  // Finds the database: a bucket of policy redis, or a strict one. If there is none, `database` is the one that the first command to store
+  // something will create. The error is null, or says why there is no database.
   using OpenDone =
       std::function<void(const storage::Bucket& database, bool exists, RedisReply error)>;
-  void open(const std::string& name, bool creates, OpenDone done) const;
+  void open(const std::string& name, OpenDone done) const;
 
   // A command about the key args[1].
   void run(const storage::Bucket& database, Args args, Done done) const;
@@ -145,6 +146,10 @@ class RedisCalls {
                      Level level) const;
   ClientCommand make(const storage::Bucket& database, Args args) const;  // about the key args[1]
   void submit(const storage::Bucket& database, ClientCommand command, Done done) const;
+  void send(const storage::Bucket& database, ClientCommand command, Done done) const;
+  v1::Bucket definition(const std::string& name) const;  // of a database that is to be created
+  void find(const std::string& name, OpenDone done) const;
+  void create_if_stored(const storage::Bucket& database, ClientCommand command, Done done) const;
   // The least of the answers to a command about each partition in which the client has written.
   void count_written(const storage::Bucket& database, Instant until,
                      const std::function<void(ClientCommand&, const Clock& dots)>& ask,
@@ -172,6 +177,8 @@ class RedisCalls {
   Durability durability_ = Durability::kOs;
   std::atomic<bool> may_be_stale_{false};
   mutable std::atomic<std::uint64_t> connection_{0};
+  // Databases that open() did not find when it looked last, by their numbers.
+  mutable std::array<std::atomic<bool>, kRedisDatabases> was_missing_{};
   const std::function<bool()>* is_connected_ = nullptr;
   const std::atomic<bool>& is_stopping_;
   const RedisLogin* const login_;

@@ -104,13 +104,11 @@ bool RedisLogin::may_do_all() const {
   return known->ok() && (*known)->may_do_all();
 }
 
-bool RedisLogin::may_write_somewhere(const std::string& database) const {
+bool RedisLogin::may_write_somewhere() const {
   const Known known = caller();
   if (!known->ok() || (*known)->may_do_all()) return known->ok();
   const auto& rights = (*known)->account->user.permissions().rights();
-  return std::any_of(rights.begin(), rights.end(), [&](const auto& right) {
-    return right.write() && (database.empty() || auth::is_about(right, database));
-  });
+  return std::any_of(rights.begin(), rights.end(), [](const auto& right) { return right.write(); });
 }
 
 std::string RedisLogin::name() const {

@@ -32,7 +32,7 @@ class RedisLogin {
   bool is_free() const { return free_at_ == version(); }
   bool is_known() const { return is_free() || caller()->ok(); }
   bool may_do_all() const;
-  bool may_write_somewhere(const std::string& database = "") const;  // "": in any bucket
+  bool may_write_somewhere() const;  // in any bucket
   std::string name() const;
 
   RedisReply check(const auth::Need& need) const;

@@ -68,9 +68,26 @@ TEST_F(NewDatabase, DoesNotChangeTheKindOfTheOneThatIsSelectedAfterIt) {
             "+OK|+OK|+OK|$-1|+OK|$1|v|");
 }
 
+TEST_F(NewDatabase, CanStillBeMadeStrictAfterCommandsThatStoredNothing) {
+  start();
+  RedisClient client = connect();
+  EXPECT_EQ(client.ask("DEL lock|EXPIRE lock 5|LPOP jobs"), ":0|:0|$-1|");
+  create(0, "strict");
+  EXPECT_EQ(client.ask("SET lock mine NX"), "+OK|");
+  EXPECT_THAT(client.ask("RPUSH list x"), HasSubstr("a strict database holds only strings"));
+}
+
+TEST_F(NewDatabase, IsFlushedByAClientThatHadFoundItMissing) {
+  start();
+  RedisClient client = connect();
+  EXPECT_EQ(client.ask("SELECT 1|DEL k|SELECT 0"), "+OK|:0|+OK|");
+  EXPECT_EQ(connect().ask("SELECT 1|SET k v"), "+OK|+OK|");
+  EXPECT_EQ(client.ask("FLUSHALL|SELECT 1|GET k"), "+OK|+OK|$-1|");
+}
+
 TEST_F(NewDatabase, IsStrictIfTheConfigurationSaysSo) {
   RedisServer::Options options;
-  options.strict_databases.set(1).set(2);
+  options.strict_databases.set(1).set(2).set(4);
   start(options);
   RedisClient client = connect();
   EXPECT_EQ(client.ask("SELECT 1|GET lock|SET lock mine NX"), "+OK|$-1|+OK|");
@@ -78,6 +95,7 @@ TEST_F(NewDatabase, IsStrictIfTheConfigurationSaysSo) {
   create(2, "whole");
   EXPECT_THAT(client.ask("SELECT 2|SET lock mine NX"), HasSubstr("strict_databases"));
   EXPECT_EQ(client.ask("SELECT 3|RPUSH list x"), "+OK|:1|");
+  EXPECT_EQ(client.ask("SELECT 4|WATCH k|MULTI|SET k v|EXEC"), "+OK|+OK|+OK|+QUEUED|*1|+OK|");
 }
 
 }  // namespace

@@ -283,6 +283,38 @@ TEST_F(RedisRights, NoReadCreatesADatabaseAndEachAnswersAsInAnEmptyOne) {
   EXPECT_GT(guard_.catalog().changes(), changes);
 }
 
+TEST_F(RedisRights, OnlyACommandThatStoresSomethingCreatesADatabase) {
+  start_guarded();
+  once("SELECT 1|SET k v|DEL k");
+  std::vector<std::string> commands = entries_in(
+      "EVAL return(1) 0; EVAL return(redis.call(ARGV[1],KEYS[1])) 1 k GET; "
+      "EVAL return(redis.call(ARGV[1],KEYS[1])) 1 k DEL; "
+      "EVAL return(redis.pcall(ARGV[1],KEYS[1])) 1 k INCR; "
+      "MULTI|GET k|DEL k|EVAL return(1) 0|EXEC; MULTI|DBSIZE|DEL k|EXEC; MULTI|DBSIZE|INCR k|EXEC; "
+      "WATCH k|MULTI|INCR k|EXEC; SET k v XX; SET k v EX 0; COPY k n DB 2");
+  for (const std::string& entry : entries_in(kAboutKeys))
+    if (!entry.starts_with("BL") && !entry.starts_with("BR") && !entry.starts_with("BZ") &&
+        !entry.starts_with("MOVE") && entry.find('*') == std::string::npos)
+      commands.push_back(with_keys(entry));
+  commands.emplace_back("MOVE k 2");
+  const auto drop = [&](int number) {  // whether it was there
+    std::promise<bool> was_there;
+    node_.operations().buckets().drop(redis_database(number), after_ms(monotonic_now(), 30'000),
+                                      [&](const v1::DropBucketResponse&, const v1::Failure& why) {
+                                        was_there.set_value(why.code() == 0);
+                                      });
+    return was_there.get_future().get();
+  };
+  for (const std::string& command : commands) {
+    EXPECT_EQ("+OK|" + once(command), once("SELECT 1|" + command)) << command;
+    const std::string keys = once("SELECT 1|DBSIZE");
+    EXPECT_EQ("+OK|" + once("DBSIZE"), keys) << command;
+    once("FLUSHALL");
+    EXPECT_EQ(drop(0), keys != "+OK|:0|") << command;
+  }
+  EXPECT_FALSE(drop(2));
+}
+
 TEST_F(RedisRights, NoCommandOfAReaderCreatesADatabase) {
   start_guarded();
   set("ada", "r=redis0 w=redis1");

@@ -136,8 +136,7 @@ void RedisSession::run(Args args, const Done& done) {
   if (!row->has(redis::kUsesDatabase)) return (this->*handler_of(*row))(args, done);
   if (is_about_key && is_open() && !is_executing_)
     return calls_.run(database(), std::move(args), done);
-  const bool creates = creates_database(args);
-  with_database(done, creates, [this, args = std::move(args), done, row, is_about_key] {
+  with_database(done, [this, args = std::move(args), done, row, is_about_key] {
     // A transaction gets here piece by piece, if it has selected the database itself.
     if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*row))))
       done(strict::one_key_only());
@@ -166,9 +165,9 @@ storage::Bucket RedisSession::database() const {
   return database;
 }
 
-void RedisSession::with_database(const Done& done, bool creates, std::function<void()> then) {
+void RedisSession::with_database(const Done& done, std::function<void()> then) {
   if (is_open()) return then();
-  calls_.open(redis_database(database_), creates,
+  calls_.open(redis_database(database_),
               [this, done, opening = opening(), then = std::move(then)](
                   const storage::Bucket& database, bool exists, RedisReply error) {
                 if (error.is_error() || is_ended_) return done(std::move(error));
@@ -204,7 +203,7 @@ void RedisSession::copy(const Args& args, const Done& done) {
     if (words.replaces) plain.emplace_back("REPLACE");
     return several(plain, done);
   }
-  calls_.open(redis_database(static_cast<int>(number)), true,
+  calls_.open(redis_database(static_cast<int>(number)),
               [this, args, done, replaces = words.replaces, from = calls_.runner(database())](
                   const storage::Bucket& database, bool, RedisReply error) {
                 if (error.is_error()) return done(std::move(error));
@@ -222,7 +221,7 @@ void RedisSession::move(const Args& args, const Done& done) {
     return done(RedisReply::error("ERR source and destination objects are the same"));
   const redis::Runner from = calls_.runner(database());
   calls_.open(
-      redis_database(static_cast<int>(*number)), true,
+      redis_database(static_cast<int>(*number)),
       [this, from, key = args[1], done](const storage::Bucket& database, bool, RedisReply error) {
         if (error.is_error()) return done(std::move(error));
         if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
@@ -474,12 +473,8 @@ void RedisSession::exec(const Args&, const Done& done) {
     return done(RedisReply::error("EXECABORT Transaction discarded because of previous errors."));
   }
   const std::vector<Watched> watched = std::exchange(watched_, {});
-  const auto selects =
-      std::ranges::find(queued, "SELECT", [](const Args& args) { return args[0]; });
-  const bool creates = std::any_of(queued.begin(), selects,
-                                   [this](const Args& args) { return creates_database(args); });
   // Which database it is tells whether the keys are in one partition.
-  with_database(done, creates, [this, queued, watched, done] {
+  with_database(done, [this, queued, watched, done] {
     for (const Watched& each : watched)
       if (is_replaced(each.database, database())) return done(redis::no_array());
     const auto in_pieces = [this, queued, watched, done] {
@@ -540,7 +535,7 @@ void RedisSession::check_watched(const std::vector<Watched>& watched, const Done
       std::move(places),
       [this, watched](const Args& place, const Done& answered) {
         const Watched& each = watched[std::stoul(place[0])];
-        calls_.open(each.database.name, false,
+        calls_.open(each.database.name,
                     [this, each, answered](const storage::Bucket& now, bool, RedisReply error) {
                       if (error.is_error() || is_replaced(each.database, now))
                         return answered(std::move(error));

@@ -119,9 +119,8 @@ class RedisSession {
   static Handler handler_of(const redis::Command& command);  // unless it is about one key
 
   void run(Args args, const Done& done);
-  // `creates`: as in RedisCalls::open. A database that does not exist is never open.
-  void with_database(const Done& done, bool creates, std::function<void()> then);
-  bool creates_database(const Args& args) const;  // session_users.cc
+  // A database that does not exist is never open.
+  void with_database(const Done& done, std::function<void()> then);
   // The database is there, as it was when this was last asked; it may have been dropped.
   bool is_open() const { return opened_ == opening(); }
   std::uint64_t opening() const;

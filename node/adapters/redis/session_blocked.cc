@@ -244,7 +244,7 @@ void RedisSession::block(const Args& args, const Done& done) {
   // While the client waits, the database may be created as another kind than the empty one in which it began.
   const auto in_database = [this](const Blocked::Try& attempt) -> Blocked::Try {
     return [this, attempt](const Done& tried) {
-      with_database(tried, false, [this, attempt, tried] {
+      with_database(tried, [this, attempt, tried] {
         is_strict_ ? tried(strict::one_key_only()) : attempt(tried);
       });
     };

@@ -48,7 +48,7 @@ void RedisSession::sentinel(const Args& args, const Done& done) {
   };
   // Clients select no database before they ask, and their user may have rights only in another one.
   if (login_->grant(redis_database(database_)) == redis::kGrantOfNothing) return answer({});
-  with_database(done, false, [this, answer] {
+  with_database(done, [this, answer] {
     // The home of a spread database is another one for each key.
     if (!is_whole_) return answer({});
     calls_.run(database(), {kHomeOf, "any"}, answer);

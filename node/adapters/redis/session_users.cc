@@ -9,7 +9,6 @@
 #include "node/adapters/asio/clock.h"
 #include "node/adapters/redis/needs.h"
 #include "node/adapters/redis/session.h"
-#include "node/redis/grant.h"
 
 namespace kv {
 namespace {
@@ -76,17 +75,6 @@ RedisReply RedisSession::check_to_queue(const Args& args) {
 }
 
 // Who has lost the right to subscribe is disconnected, so that it does not take silence for the absence of messages.
-// Only a write that the user may make does. A blocking pop has nothing to take from an empty database.
-bool RedisSession::creates_database(const Args& args) const {
-  const redis::Command& command = *redis::find_command(args[0]);
-  if (!redis::has_flag(args, redis::kWrite) || command.has(redis::kBlocking)) return false;
-  if (command.permission.kind != redis::Permission::kKeys || args[0] == "MOVE") return false;
-  if (login_->is_free()) return true;
-  const std::string name = redis_database(database_);
-  return login_->may_write_somewhere(name) &&
-         !redis::check_grant_of_named(login_->grant(name), args).is_error();
-}
-
 PubSub::Push RedisSession::push_if_permitted() const {
   return [login = login_, link = link_, own = redis_database(database_)](RedisReply message) {
     if (login->is_free()) return link.push(std::move(message));
