@@ -49,7 +49,9 @@ class CommandRunner {
     std::int64_t expires_ms = 0;           // the key, when it began
     bool is_done = false;                  // it took several turns to write
     std::shared_ptr<Steps> steps{};        // of a command about several keys
+    std::optional<WallMs> wall{};          // at which those began: no key is to expire between two
     bool must_end = false;                 // those have changed something
+    Clock to_be_copied{};                  // another replica is to have these before the next step
     bool has_begun() const { return !rest.empty() || must_end; }
     bool has_part() const { return has_begun() || !gathered.fields.empty() || steps != nullptr; }
   };
@@ -106,6 +108,8 @@ class CommandRunner {
   RedisReply not_applied(Step& step, const absl::Status& status);
   // Commands about several keys that are too large for one step (command_steps.cc).
   static void begin_steps(const Args& args, Progress& progress);
+  bool may_have_lost_keys(Step& step, Partition partition, const storage::Bucket& database,
+                          Progress& progress);
   std::optional<RedisReply> take_steps(Step& step, Partition partition,
                                        const storage::Bucket& database, Progress& progress);
   // An error, if what it reads of its keys is more than that.

@@ -1,5 +1,6 @@
 // A command about several keys that is too large for one step: the commands that it is made of are executed one after another, over several
 // turns. Its keys are held meanwhile (commands.h), so that nothing comes in between.
+#include <algorithm>
 #include <deque>
 #include <utility>
 
@@ -7,6 +8,14 @@
 #include "node/redis/parts.h"
 
 namespace kv {
+
+namespace {
+
+std::uint64_t writes_of_others(const Replica& replica) {
+  return replica.clock().count() - replica.clock().base(replica.actor());
+}
+
+}  // namespace
 
 struct CommandRunner::Steps {
   struct One {
@@ -17,7 +26,9 @@ struct CommandRunner::Steps {
   Progress first;  // of left.front()
   std::optional<RedisReply> reply;
   bool writes = false;
-  std::optional<WallMs> wall;  // at which it began: no key is to expire between two steps
+  bool has_written = false;
+  std::uint64_t of_others = 0;     // writes that the replica had when it began
+  WallMs first_expiry{INT64_MAX};  // of the collections that it has come to
 
   // It must not outlive this.
   redis::Runner runner() {
@@ -72,6 +83,7 @@ struct CommandRunner::Steps {
 };
 
 void CommandRunner::begin_steps(const Args& args, Progress& progress) {
+  progress = {};
   progress.steps = std::make_shared<Steps>();
   Steps* const steps = progress.steps.get();
   steps->writes = is_write(args);
@@ -85,35 +97,63 @@ void CommandRunner::begin_steps(const Args& args, Progress& progress) {
                         [steps](RedisReply reply) { steps->reply = std::move(reply); });
 }
 
+// Upkeep here spares what was alive when the command began (Commands::oldest_time). That of another node does not.
+bool CommandRunner::may_have_lost_keys(Step& step, Partition partition,
+                                       const storage::Bucket& database, Progress& progress) {
+  Steps& steps = *progress.steps;
+  const Args& args = steps.left.front().args;
+  if (steps.has_written || args.front() == kListKeys || !redis::may_take_long(args)) return false;
+  const Replica& replica = replicas_.at(partition);
+  redis::Key key(replica, step.tx.view, *progress.wall, database, args.at(1), &orders_, false);
+  if (key.expires_ms() > 0)
+    steps.first_expiry = std::min(steps.first_expiry, WallMs{key.expires_ms()});
+  return steps.first_expiry <= step.now.wall && writes_of_others(replica) != steps.of_others;
+}
+
 std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partition,
                                                     const storage::Bucket& database,
                                                     Progress& progress) {
   Steps& steps = *progress.steps;
-  if (!steps.wall.has_value()) steps.wall = step.now.wall;
+  if (!progress.wall.has_value()) {
+    progress.wall = step.now.wall;
+    steps.of_others = writes_of_others(replicas_.at(partition));
+  }
   progress.is_done = progress.must_end;
   const std::size_t most = orders_.leaves_at_once() / 4 + 1;  // commands, and writes
   const std::size_t written = deltas_.size();
   for (std::size_t i = 0; !steps.reply.has_value(); ++i) {
     if (i == most || deltas_.size() - written >= most) return std::nullopt;
+    if (may_have_lost_keys(step, partition, database, progress)) {
+      begin_steps(*client_command_, progress);
+      return std::nullopt;
+    }
     const Args& args = steps.left.front().args;
     std::optional<RedisReply> reply;
     if (steps.first.has_begun()) {
       // By the real time: what is added to a key that has expired might stay for ever.
       reply = go_on(step, partition, database, args, steps.first);
     } else {
-      const WallMs wall = std::exchange(step.now.wall, *steps.wall);
+      const WallMs wall = std::exchange(step.now.wall, *progress.wall);
       reply = args.front() == kListKeys
                   ? list_keys(step, replicas_.at(partition), database, args)
                   : run_one(step, partition, database, args, false, &steps.first);
       step.now.wall = wall;
     }
     // An element that is reserved is as good as changed.
-    progress.must_end |= steps.writes && (reply.has_value() || steps.first.has_begun());
+    const bool has_run = reply.has_value() || steps.first.has_begun();
+    progress.must_end |= steps.writes && has_run;
+    steps.has_written |= has_run && is_write(args);
     if (!reply.has_value()) return std::nullopt;
+    const bool has_filled = args.front() == redis::kFill;
     const redis::Runner::Done done = std::move(steps.left.front().done);
     steps.left.pop_front();
     steps.first = {};
     done(*std::move(reply));
+    // RENAME deletes its source next. That one write could reach the next home without the many before it.
+    if (has_filled && !steps.reply.has_value()) {
+      progress.to_be_copied = own_writes(replicas_.at(partition));
+      return std::nullopt;
+    }
   }
   progress.must_end = false;
   return std::move(steps.reply);

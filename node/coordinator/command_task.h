@@ -37,6 +37,9 @@ struct CommandTask {
   RedisReply refusal{};  // the last one
   std::vector<NodeIndex> refused_by{};
   std::uint64_t refused_at_version = 0;  // of the topology
+  // If it is too large for one message: how much has been sent, and the request of the last piece that was taken.
+  std::size_t sent_args = 0;
+  std::uint64_t last_piece = 0;
 
   // Of one that another node has sent on (peer_commands.h).
   std::uint64_t follows = 0;

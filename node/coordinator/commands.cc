@@ -113,6 +113,8 @@ bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
                     "PARTIAL a part of the command was executed, and then the key left this node"));
       return true;
     }
+    if (!is_copied(here->second, task.progress.to_be_copied, false))
+      return wait_on(step, late, Wait::kForCopy);
   } else {
     const auto turn = task.from.has_value() && !late.is_long
                           ? peer_commands_.turn_after(*task.from, task.follows)
@@ -217,6 +219,13 @@ bool Commands::is_writing_parts(Partition partition) const {
   });
 }
 
+WallMs Commands::oldest_time(Partition partition, WallMs now) const {
+  for (const Late* holder : holders_)
+    if (holder->task.command.partition == partition)
+      now = std::min(now, holder->task.progress.wall.value_or(now));
+  return now;
+}
+
 // Its client has gone; or it is a read that need not see everything, but lacks the client's own write, which the home has.
 bool Commands::ends_waiting(Step& step, Late& late, Wait wait) {
   Task& task = late.task;
@@ -259,7 +268,9 @@ bool Commands::wait_on(Step& step, Late& late, Wait wait) {
     answer(step, task, too_late(late, wait));
     if (!has_begun) return true;
   }
-  Instant next = wait == Wait::kNo ? after_us(now, kGoOnUs) : after_us(now, kAskAgainUs);
+  Instant next = after_us(now, wait == Wait::kNo        ? kGoOnUs
+                               : wait == Wait::kForCopy ? kOnItsWayUs
+                                                        : kAskAgainUs);
   if (wait == Wait::kForWrites || wait == Wait::kForHome) {
     if (late.fetch_at == kNever) late.fetch_at = after_us(now, kOnItsWayUs);
     if (late.fetch_at <= now) {
@@ -433,20 +444,23 @@ void Commands::on_new_ring(Step& step) {
 
 // ---- What is about no data ------------------------------------------------------------------------------------------------
 
+// Some connected replica that could be the next home has them, or there is none.
+bool Commands::is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const {
+  bool is_alone = true;
+  for (const auto& [peer, known] : here.peers()) {
+    if (!neighbours_.is_up(peer) || !homes_.may_follow(peer)) continue;
+    if (known.applied.covers(dots)) return true;
+    is_alone &= !known.is_fit && !awaits_unfit;
+  }
+  return is_alone;
+}
+
 // Nothing is half done, and whoever follows this node can have all that it has written.
 bool Commands::has_handed_over() const {
   if (!homes_.has_left() || !unconfirmed_.empty() || has_any_begun(holders_)) return false;
   return std::all_of(handed_over_.begin(), handed_over_.end(), [&](Partition partition) {
     const auto here = replicas_.find(partition);
-    if (here == replicas_.end()) return true;
-    const Clock own = own_writes(here->second);
-    bool is_alone = true;
-    for (const auto& [peer, known] : here->second.peers()) {
-      if (!neighbours_.is_up(peer) || !homes_.may_follow(peer)) continue;
-      if (known.applied.covers(own)) return true;
-      is_alone = false;
-    }
-    return is_alone;
+    return here == replicas_.end() || is_copied(here->second, own_writes(here->second), true);
   });
 }
 
@@ -530,6 +544,7 @@ void Commands::expire(Step& step) {
     advance_lanes(step);
   }
   lanes_.sweep(now);
+  std::erase_if(incomplete_, [now](const auto& each) { return each.second.until <= now; });
   const auto end_await = [this](const std::string& key) { leaves_.end_await(key); };
   for (const std::uint64_t client : waits_.take_expired(now, end_await))
     step.effects.replies.push_back(ClientCommandReply{client, RedisReply::of(0)});

@@ -92,6 +92,9 @@ class Commands {
   // A command has written a part of what it writes here, and goes on in a later turn.
   bool is_writing_parts(Partition partition) const;
 
+  // Keys that had not expired by then may still be read by a command in parts.
+  WallMs oldest_time(Partition partition, WallMs now) const;
+
   std::size_t homes() const { return homes_.count_here(); }
   void set_shortage(std::string why) { runner_.set_shortage(std::move(why)); }
 
@@ -135,7 +138,7 @@ class Commands {
     bool is_long = false;          // it has what it needs, and goes on in every turn
     std::set<std::string> keys{};  // that it holds meanwhile
   };
-  enum class Wait : std::uint8_t { kNo, kForTurn, kForKey, kForHome, kForWrites };
+  enum class Wait : std::uint8_t { kNo, kForTurn, kForKey, kForHome, kForWrites, kForCopy };
 
   struct Unconfirmed {
     Task task;  // without its arguments
@@ -164,6 +167,7 @@ class Commands {
   void on_refused(Step& step, Forwarded ended, RedisReply refusal);
   void lose(Step& step, Iterator it, const std::string& why);
   void look_at_forwarded(Step& step);
+  bool put_together(Step& step, NodeIndex from, Partition partition, CommandRequest& request);
   void on_probe(Step& step, NodeIndex from, Partition partition, const CommandRequest& probe);
   void advance_lanes(Step& step);
   void look_whether_awake(Step& step);
@@ -208,6 +212,7 @@ class Commands {
   void push(Step& step, Task& task, bool is_enough);
   void finish(Step& step, Task& task, RedisReply reply, bool is_enough);
   RedisReply count_on_disk(Step& step, const ClientCommand& command);
+  bool is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const;
   bool has_handed_over() const;
   void await(Step& step, const ClientCommand& command);
   std::size_t tell_others(Step& step, Partition partition, const redis::Args& args);
@@ -236,6 +241,12 @@ class Commands {
   std::size_t with_clock_ = 0;                // groups in asked_
   std::map<Partition, Instant> lags_until_;   // till then reads go to the home at once
 
+  // Commands that come in pieces, by the request of the latest.
+  struct Incomplete {
+    redis::Args args;
+    Instant until;
+  };
+  std::map<std::pair<NodeIndex, std::string>, Incomplete> incomplete_;
   PeerCommands peer_commands_;
   std::list<Late> late_;              // in the order in which they came
   std::vector<const Late*> holders_;  // those that are long

@@ -1,5 +1,6 @@
 // Which node executes a command, and what comes back from there.
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -16,6 +17,12 @@ namespace {
 // A command that only nodes send: is the one that it follows still under way? Its answer may have been lost with a connection of which
 // only the other node knows that it broke.
 constexpr char kProbe[] = "is it under way";
+
+// Another: a piece of a command that is too large for one message. args[1] is the request of the piece before, or 0; args[2] says whether
+// more follow. Each but the last is answered at once, and only then is the next one sent: a link holds little.
+constexpr char kPiece[] = "piece";
+constexpr std::size_t kPieceBytes = 8 << 20;
+constexpr std::size_t kMostIncomplete = 4;
 
 constexpr std::int64_t kLookAgainUs = 10'000;  // for a home
 constexpr std::int64_t kProbeEveryMs = 1000;
@@ -35,6 +42,26 @@ RedisFailure failure_by_word(const RedisReply& error, const std::vector<std::str
                                  : RedisFailure::kAnswer;
 }
 
+RedisReply too_large(const ClientCommand& command) {
+  return failed(in_pieces_or(command, RedisFailure::kAnswer),
+                absl::StrCat("ERR the command has more than ", kMaxSentBytes >> 20,
+                             " MiB, and another node has to execute it: send it in parts; "
+                             "nothing was changed"));
+}
+
+// The first has only the name: it may be rejected many times.
+redis::Args next_piece(CommandTask& task) {
+  const redis::Args& all = task.command.args;
+  redis::Args piece{kPiece, absl::StrCat(task.last_piece), ""};
+  for (std::size_t bytes = 0; task.sent_args < all.size();) {
+    bytes += all[task.sent_args].size() + 8;
+    if (piece.size() > 3 && (task.last_piece == 0 || bytes > kPieceBytes)) break;
+    piece.push_back(all[task.sent_args++]);
+  }
+  piece[2] = task.sent_args < all.size() ? "more" : "last";
+  return piece;
+}
+
 // An error of a node that may run an earlier version, as this version would have said it.
 RedisReply in_own_terms(RedisReply error, const ClientCommand& command, const std::string& node) {
   if (error.number != 0 || (command.args.front() == redis::kEval &&
@@ -51,6 +78,7 @@ RedisReply in_own_terms(RedisReply error, const ClientCommand& command, const st
     return failed(RedisFailure::kRefused, upgrade("does not know such databases"));
   if (knows_not(kToDisk) || knows_not(kCountOnDisk))
     return failed(RedisFailure::kTooFew, upgrade("does not wait for the disk"));
+  if (knows_not(kPiece)) return too_large(command);
   if (knows_not(redis::kFlush)) return failed(RedisFailure::kInPieces, std::move(error.text));
   const RedisFailure failure = failure_by_word(error, command.args);
   return failed(failure, std::move(error.text));
@@ -277,18 +305,19 @@ void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t fo
   if (command.deadline <= step.now.mono)
     return answer(step, task,
                   unavailable("the command's deadline passed before it could be sent on"));
-  if (bytes_of(command.args) > kMaxSentBytes) {
-    const std::string why = absl::StrCat(
-        "ERR the command has more than ", kMaxSentBytes >> 20,
-        " MiB, and another node has to execute it: send it in parts; nothing was changed");
-    return answer(step, task, failed(in_pieces_or(command, RedisFailure::kAnswer), why));
-  }
+  const bool is_large = bytes_of(command.args) > kMaxSentBytes;
+  if (is_large && task.from.has_value())
+    return answer(step, task, unavailable("another node is about to take such commands"));
+  const auto fits = [](const std::string& arg) { return arg.size() <= kMaxSentBytes; };
+  if (is_large && !(command.is_whole && std::ranges::all_of(command.args, fits)))
+    return answer(step, task, too_large(command));
+  if (task.last_piece == 0) task.sent_args = 0;
   KV_MARK(kCommandForwarded);
   const std::uint64_t number = peer_requests_.next();
   const std::int64_t left_ms = elapsed_us(step.now.mono, command.deadline) / 1000;
   CommandRequest request{.request = number,
                          .database = command.database,
-                         .args = command.args,
+                         .args = is_large ? next_piece(task) : command.args,
                          .timeout_ms = static_cast<std::uint32_t>(
                              std::clamp<std::int64_t>(left_ms, 1, kMaxDeadlineMs)),
                          .level = command.level,
@@ -306,6 +335,7 @@ void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t fo
       here != replicas_.end() && !command.is_whole)
     request.after.join(own_writes(here->second));
   step.effects.send(target, command.partition, std::move(request));
+  task.last_piece = 0;  // unless this one is taken
   if (!task.from.has_value()) lanes_.leave(task, {Way::Kind::kTo, target, number});
   // The target answers by the deadline, or says that it takes longer.
   const Instant until = after_ms(command.deadline, command.is_patient ? kDefaultDeadlineMs : 0);
@@ -337,6 +367,7 @@ void Commands::on_request(Step& step, NodeIndex from, Partition partition, Comma
     lanes_.look_at_all();
     return go_on(step, false);
   }
+  if (request.args.front() == kPiece && !put_together(step, from, partition, request)) return;
   Task task({.id = request.request,
              .partition = partition,
              .database = std::move(request.database),
@@ -356,6 +387,29 @@ void Commands::on_request(Step& step, NodeIndex from, Partition partition, Comma
     return answer(step, task, unavailable("the node stalled"));
   peer_commands_.open(from, request.request);
   take(step, std::move(task));
+}
+
+// True: that was the last piece, and the request has the whole command. Else it has been answered.
+bool Commands::put_together(Step& step, NodeIndex from, Partition partition,
+                            CommandRequest& request) {
+  redis::Args& piece = request.args;
+  const auto say = [&](RedisReply reply) {
+    send(step, from, partition, {request.request, std::move(reply)});
+    return false;
+  };
+  if (piece.size() < 4) return say(redis::syntax_error());
+  auto before = incomplete_.extract({from, piece[1]});
+  if (before.empty() && (piece[1] != "0" || incomplete_.size() >= kMostIncomplete))
+    return say(unavailable("other large commands are being sent to the primary"));
+  redis::Args all = before.empty() ? redis::Args{} : std::move(before.mapped().args);
+  std::move(piece.begin() + 3, piece.end(), std::back_inserter(all));
+  if (piece[2] == "last") {
+    piece = std::move(all);
+    return true;
+  }
+  incomplete_[{from, absl::StrCat(request.request)}] = {std::move(all),
+                                                        after_ms(step.now.mono, kMuteMs)};
+  return say(RedisReply::ok());
 }
 
 void Commands::on_probe(Step& step, NodeIndex from, Partition partition,
@@ -409,6 +463,9 @@ void Commands::on_reply(Step& step, NodeIndex from, CommandReply reply) {
   }
   if (failure == RedisFailure::kRefused) {
     on_refused(step, std::move(ended), std::move(reply.reply));
+  } else if (!is_error && task.sent_args > 0 && task.sent_args < task.command.args.size()) {
+    task.last_piece = reply.request;
+    lanes_.wait(std::move(task));
   } else if (!reply.has.empty() && task.needs_home && may_read_here(task.command.partition)) {
     // The answer is too large to be sent. It is made here, from at least what the home had.
     task.command.after.join(reply.has);

@@ -478,13 +478,14 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
     if (!status.ok())
       step.effects.warnings.push_back(absl::StrCat("garbage collection: ", status.ToString()));
   };
+  const WallMs in_use_since = commands_.oldest_time(replica.partition(), step.now.wall);
   for (const absl::StatusOr<std::size_t>& done :
        {replica.prune_log(step.tx, step.now.wall, limit),
         replica.cut_log(step.tx, neighbours_.up, shares * options_.max_log_entries, limit),
         strict_.can_expire_more() ? replica.drop_due(step.tx, step.now.wall, limit)
                                   : absl::StatusOr<std::size_t>(0),
         is_skewed(step.now) ? absl::StatusOr<std::size_t>(0)
-                            : replica.delete_expired(step.tx, hlc_, step.now.wall, limit),
+                            : replica.delete_expired(step.tx, hlc_, in_use_since, limit),
         replica.delete_ended(step.tx, hlc_, limit),
         replica.drop_requests(step.tx, step.now.wall, options_.requests, limit)})
     note(done.status(), done.ok() ? *done : 0);

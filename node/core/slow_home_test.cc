@@ -43,6 +43,8 @@ class OneServer : public testing::Test, public sim::Observer {
     return command != nullptr;
   }
 
+  void on_commit(std::size_t node, const storage::WriteBatch&) override { ++commits_.at(node); }
+
   // Commands of one connection, separated by "|", without waiting for answers.
   Ids send(std::size_t node, const std::string& pipeline, Level level = Level::kOne,
            sim::CommandOptions how = {}) {
@@ -88,6 +90,7 @@ class OneServer : public testing::Test, public sim::Observer {
   }
 
   std::map<std::uint64_t, ClientCommandReply> replies_;
+  std::vector<std::size_t> commits_ = {0, 0, 0};  // of each node
   std::uint64_t connections_ = 0;
   std::size_t home_ = 0;
   std::vector<std::size_t> others_;  // in the order in which they would follow it
@@ -246,6 +249,127 @@ TEST_F(OneServer, AKeyDoesNotExpireBetweenTheStepsOfACommand) {
   EXPECT_EQ(ask(home_, "PEXPIRE a 2|RENAME a b"), "1|OK");
   cluster_.run_for(10);
   EXPECT_EQ(ask(home_, "EXISTS a b"), "0");
+}
+
+TEST_F(OneServer, UpkeepTakesNothingFromACommandInParts) {
+  for (const bool is_deleted_elsewhere : {false, true}) {
+    const std::string at = absl::StrCat(cluster_.wall(home_).ms + 500);
+    ask(home_, absl::StrCat(numbered("SADD a", 50), "|", numbered("SADD b", 50), "|PEXPIREAT a ",
+                            at, "|PEXPIREAT b ", at));
+    // Whoever has set a time deletes the key.
+    if (is_deleted_elsewhere) answers({cluster_.command(home_, {kLeave, "k"}, 30'000)});
+    ASSERT_EQ(ask(others_[0], "EXISTS a b"), "2");
+    const std::size_t home = home_by(others_[0]);
+    ASSERT_EQ(home != home_, is_deleted_elsewhere);
+    const Ids ids = send(home, numbered("SDIFFSTORE difference a", 1500) + " b");
+    while (!replies_.contains(ids[0])) {
+      cluster_.pause(home, 20);
+      cluster_.run_for(20);
+    }
+    EXPECT_EQ(answers(ids), "0") << is_deleted_elsewhere;
+  }
+}
+
+TEST_F(OneServer, ACrashAtAnyStepOfACommandTakesNothingFromItsSources) {
+  struct Case {
+    std::string fill;
+    std::string command;
+    std::string count;  // of the 30 elements that must not be lost
+    // It needs several writes together, and the others may lack one of them until its node is back.
+    bool needs_its_node = false;
+  };
+  const std::string set = numbered("SADD d", 30) + "|" + numbered("SADD old", 30);
+  std::string sorted = "ZADD s 2 new";
+  std::string counted = sorted;
+  for (int i = 0; i < 30; ++i) {
+    absl::StrAppend(&sorted, "|ZADD d 1 m", i);
+    absl::StrAppend(&counted, "|ZINCRBY d 1 m", i);
+  }
+  const std::vector<Case> cases = {
+      {set + "|SADD s new", "SUNIONSTORE d d s", "SINTERCARD 2 d old"},
+      {set + "|" + numbered("SADD d", 20, "x"), "SINTERSTORE d old d", "SINTERCARD 2 d old"},
+      {sorted, "ZUNIONSTORE d 2 s d", "ZCOUNT d 1 1"},
+      {counted, "ZUNIONSTORE d 2 s d", "ZCOUNT d 1 1", true},
+      {sorted + "|ZADD d 2 last", "ZRANGESTORE d d 0 29", "ZCOUNT d 1 1"},
+      {set, "RENAME d s", "SUNIONSTORE old d s"},
+      {numbered("RPUSH d", 30), "SORT d ALPHA STORE d", "LLEN d", true},
+      {set, "ZUNIONSTORE d 1 d", "ZINTERCARD 2 d old", true}};
+  for (const Case& each : cases)
+    for (std::size_t steps = 1, is_done = 0; is_done == 0; ++steps) {
+      SCOPED_TRACE(absl::StrCat(each.command, ", step ", steps));
+      ask(0, "DEL d s old|" + each.fill, Level::kAll);
+      cluster_.run_for(1000);
+      const std::size_t home = home_by(0);
+      const std::size_t last = commits_[home] + steps;
+      const Ids ids = send(home, each.command);
+      ASSERT_TRUE(cluster_.run_until(
+          [&] { return commits_[home] >= last || replies_.contains(ids[0]); }, 5000));
+      is_done = replies_.count(ids[0]);
+      if (steps % 2 == 0) cluster_.pause(home, 10);  // what it has sent arrives
+      if (steps % 2 == 0) cluster_.run_for(5);
+      cluster_.crash(home, sim::Disk::kKept);
+      cluster_.run_for(100);
+      const std::string meanwhile = ask((home + 1) % 3, each.count);
+      ASSERT_TRUE(each.needs_its_node || meanwhile == "30") << meanwhile;
+      cluster_.restart(home, true);
+      cluster_.run_for(2000);
+      ASSERT_EQ(ask(home, each.count), "30");
+    }
+}
+
+TEST_F(OneServer, ADestinationAmongTheSourcesIsReplaced) {
+  for (const int size : {3, 100}) {
+    ask(home_, "DEL d|SADD s m1 new|" + numbered("SADD d", size) + "|EXPIRE d 100");
+    EXPECT_EQ(ask(home_, "SUNIONSTORE d s d|TTL d|SINTERSTORE d d s|SMEMBERS d"),
+              absl::StrCat(size + 1, "|-1|2|[\"m1\" \"new\"]"));
+    ask(home_, numbered("SADD d", size) + "|ZUNIONSTORE d 1 d|ZINCRBY d 4 new");
+    EXPECT_EQ(ask(home_, "ZINTERSTORE d 2 d s|ZRANGE d 0 -1 WITHSCORES"),
+              "2|[\"m1\" \"2\" \"new\" \"6\"]");
+    EXPECT_EQ(ask(home_, "SORT d ALPHA DESC STORE d|RPUSH d z|SORT d ALPHA STORE d|LRANGE d 0 -1"),
+              "2|3|3|[\"m1\" \"new\" \"z\"]");
+  }
+}
+
+// Writes that found the window full come later than those after them, by anti-entropy.
+TEST_F(OneServer, RenameKeepsItsSourceUntilAnotherReplicaHasTheDestination) {
+  ask(home_, numbered("SADD new", 100), Level::kAll);
+  const std::string live = cluster_.stored_by_redis("live");
+  for (const std::size_t other : others_)
+    cluster_.hold(home_, other, [live](const Message& message) {
+      const auto* delta = std::get_if<Delta>(&message.body);
+      return delta != nullptr ? delta->key.starts_with(live)
+                              : std::holds_alternative<SyncPage>(message.body);
+    });
+  send(home_, "RENAME new live");
+  cluster_.run_for(500);
+  EXPECT_EQ(ask(home_, "INCR unrelated"), "1");
+  cluster_.crash(home_, sim::Disk::kWiped);
+  cluster_.run_for(100);
+  EXPECT_EQ(ask(others_[0], "SCARD new"), "100");
+  cluster_.crash(others_[1], sim::Disk::kKept);
+  EXPECT_EQ(ask(others_[0], "RENAME new live|SCARD live"), "OK|100") << "alone it waits for nobody";
+}
+
+TEST_F(OneServer, ACommandTooLargeForOneMessageIsExecutedByTheHomeInItsOrder) {
+  const std::string value(kMaxSentBytes / 7, 'v');
+  const std::string mset = numbered("MSET", 8, " " + value);
+  const Ids ids = send(others_[0], "SET m0 before|" + mset + "|STRLEN m0|DEL m7");
+  Ids looks;
+  for (int i = 0; i < 20; ++i) {
+    looks.push_back(send(others_[1], "EXISTS m1 m6")[0]);
+    cluster_.run_for(1);
+  }
+  EXPECT_EQ(answers(ids), absl::StrCat("OK|OK|", value.size(), "|1"));
+  for (const std::uint64_t id : looks) EXPECT_NE(answers({id}), "1");
+}
+
+TEST_F(OneServer, ACommandTooLargeForOneMessageFollowsAHomeThatStops) {
+  const std::string key(kMaxSentBytes / 7, 'k');
+  cluster_.pause(home_, 100);
+  const Ids ids = send(others_[1], numbered("SADD set", 8, key));
+  cluster_.run_for(10);
+  answers({cluster_.command(home_, {kLeave, "k"}, 30'000)});
+  EXPECT_EQ(answers(ids), "8");
 }
 
 TEST_F(OneServer, AHomeThatStopsFinishesWhatItHasBegun) {

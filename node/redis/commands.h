@@ -40,6 +40,11 @@ constexpr char kDump[] =
     "dump";  // the type, when it expires, and all that the key holds; null: there is none
 constexpr char kDigest[] = "digest";  // of all that: a text that changes with it
 constexpr char kFill[] = "fill";      // the same as arguments, in place of what there is
+// In place of its time, where older nodes read 0: they were computed from the key itself, so a crash must not leave it with less.
+constexpr char kFromItself[] = "from itself";
+inline Args filling(const std::string& key, Type type, bool is_from_itself) {
+  return {kFill, key, to_string(type), is_from_itself ? kFromItself : "0"};
+}
 // What PFCOUNT and PFMERGE do with each of their keys.
 constexpr char kReadHyperLogLog[] = "read hyperloglog";  // null: there is none
 constexpr char kJoinHyperLogLog[] = "join hyperloglog";  // with this one

@@ -318,16 +318,18 @@ void search_and_store(const Runner& runner, const Args& args, const Runner::Done
   const bool is_bad = read_search(args, search).is_error();
   Args find{kFindPlaces, args[args[0] == "GEOSEARCHSTORE" ? 2 : 1]};
   find.insert(find.end(), args.begin(), args.end());
-  runner.run(std::move(find), [runner, target = search.target, is_bad, done](RedisReply found) {
-    if (found.is_error() || is_bad || !target.has_value()) return done(std::move(found));
-    const auto size = static_cast<std::int64_t>(found.items.size() / 2);
-    Args store{"DEL", *target};
-    if (size > 0) store = {kFill, *target, to_string(Type::kSortedSet), "0"};
-    for (RedisReply& item : found.items) store.push_back(std::move(item.text));
-    runner.run(std::move(store), [done, size](RedisReply stored) {
-      done(stored.is_error() ? std::move(stored) : RedisReply::of(size));
-    });
-  });
+  const bool is_source = search.target == find[1];
+  runner.run(std::move(find),
+             [runner, target = search.target, is_bad, is_source, done](RedisReply found) {
+               if (found.is_error() || is_bad || !target.has_value()) return done(std::move(found));
+               const auto size = static_cast<std::int64_t>(found.items.size() / 2);
+               Args store{"DEL", *target};
+               if (size > 0) store = filling(*target, Type::kSortedSet, is_source);
+               for (RedisReply& item : found.items) store.push_back(std::move(item.text));
+               runner.run(std::move(store), [done, size](RedisReply stored) {
+                 done(stored.is_error() ? std::move(stored) : RedisReply::of(size));
+               });
+             });
 }
 
 }  // namespace

@@ -338,9 +338,12 @@ void Key::change_expiry() {
   if (*new_expiry_ == 0) {
     load_expiry();
     if (!has_times_ || is_cleared_ || type() == Type::kNone) return;
+    const auto others = static_cast<std::ptrdiff_t>(changes_.size());
     for (const char field : {storage::kExpiryField, storage::kTimedField})
       if (const auto leaf = register_leaf(field); shown(leaf).has_value())
         change(leaf, std::nullopt);
+    // First, or the key might expire between two parts.
+    if (!is_string_set) std::rotate(changes_.begin(), changes_.begin() + others, changes_.end());
     return;
   }
   std::string text = absl::StrCat(*new_expiry_);
@@ -443,7 +446,7 @@ absl::Status Key::apply(Replica& replica, Transaction& tx, HlcClock& hlc,
   if (status.ok() && new_expiry_.value_or(0) != 0 && may_return())
     status = replica.second_end(tx, hlc, database_, name_, deltas);
   if (!status.ok()) return status;
-  return write_some(replica, tx, hlc, deltas, parts ? writes_at_once() : kAll);
+  return write_some(replica, tx, hlc, deltas, parts && may_take_parts_ ? writes_at_once() : kAll);
 }
 
 absl::Status Key::go_on(std::vector<Change> rest, Replica& replica, Transaction& tx, HlcClock& hlc,
@@ -461,6 +464,8 @@ std::size_t Key::writes_at_once() const {
 absl::Status Key::write_some(Replica& replica, Transaction& tx, HlcClock& hlc,
                              std::vector<Delta>& deltas, std::size_t most) {
   std::size_t count = std::min(changes_.size(), most);
+  // What was added to a number goes together with what replaces it.
+  if (count < changes_.size() && storage::policy_of(changes_[count - 1].leaf).adds()) ++count;
   // A time follows what it is for.
   while (count < changes_.size() && storage::is_expiry(changes_[count].leaf)) ++count;
   for (std::size_t i = 0; i < count; ++i) {

@@ -139,6 +139,7 @@ class Key {
   void put_part(const std::string& name, std::string value);
   void remove_part(const std::string& name);
   void set_expiry(std::int64_t ms);  // 0: never
+  void write_at_once() { may_take_parts_ = false; }
 
   struct Change {
     std::string leaf;  // its storage key
@@ -220,6 +221,7 @@ class Key {
   std::optional<std::string> string_;  // if that is its type
   bool has_no_additions_ = false;      // the string: nothing was added to what was set
   bool is_cleared_ = false;
+  bool may_take_parts_ = true;
   std::vector<Change> changes_;
 };
 

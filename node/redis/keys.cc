@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <set>
+#include <string_view>
 
 #include "node/redis/commands.h"
 #include "node/redis/position.h"
@@ -86,14 +88,34 @@ void put(Key& key, const std::string& type, const std::string& name, const std::
   if (type == to_string(Type::kStream)) key.put_part(name, value);
 }
 
+// Of a set or sorted set: those that are not among every `width`th of the arguments of kFill.
+void remove_others(Key& key, const Args& args, std::size_t width) {
+  const Order& order = width == 1 ? key.member_names() : key.scores();
+  if (key.is_being_read()) return;
+  std::set<std::string_view> kept;
+  for (std::size_t i = 4; i < args.size(); i += width) kept.insert(args[i]);
+  for (const Order::Element& old : key.named(order.in({0, order.size()}))) {
+    if (kept.contains(old.name)) continue;
+    width == 1 ? key.remove_member(old.name) : key.remove(score_place(old.name));
+  }
+}
+
 RedisReply fill(Call& call) {
   const Args& args = call.args;
   Key& key = call.key;
-  key.clear();
-  key.set_expiry(to_number(args[3]).value_or(0));  // first, or a part of it might stay for ever
   const std::string& type = args[2];
   const std::size_t width =
       type == to_string(Type::kString) || type == to_string(Type::kSet) ? 1 : 2;
+  const bool is_source = args[3] == kFromItself;
+  // Whichever of these writes a crash leaves, each member is as it was or as it is to be.
+  if (is_source && type == to_string(key.type()) && key.type() != Type::kList) {
+    remove_others(key, args, width);
+  } else {
+    key.clear();
+    if (is_source && key.type() != Type::kNone) key.write_at_once();
+  }
+  if (key.is_being_read()) return {};
+  key.set_expiry(to_number(args[3]).value_or(0));  // first, or a part of it might stay for ever
   for (std::size_t i = 4; i + width <= args.size(); i += width)
     put(key, type, args[i], args[i + width - 1]);
   return RedisReply::ok();

@@ -119,11 +119,12 @@ std::string how_of(const std::string& command) {  // ZUNIONSTORE
 }
 
 // In place of what there is; the answer is how many there are.
-void store(const Runner& runner, const std::string& key, Args items, const Done& done) {
+void store(const Runner& runner, const std::string& key, bool is_source, Args items,
+           const Done& done) {
   const auto size = static_cast<std::int64_t>(items.size() / 2);
   Args command{"DEL", key};
   if (size > 0) {
-    command = {kFill, key, "zset", "0"};
+    command = filling(key, Type::kSortedSet, is_source);
     std::move(items.begin(), items.end(), std::back_inserter(command));
   }
   runner.run(std::move(command), [done, size](RedisReply stored) {
@@ -156,15 +157,17 @@ void combine_sorted(const Runner& runner, const Args& args, const Done& done) {
 void store_sorted(const Runner& runner, const Args& args, const Done& done) {
   SetsPlan plan{.how = how_of(args[0])};
   if (RedisReply error = read_plan(args, 2, plan); error.is_error()) return done(std::move(error));
-  combine(runner, plan, [runner, target = args[1], done](const Scores& scores, RedisReply error) {
-    if (error.is_error()) return done(std::move(error));
-    Args items;
-    for (const auto& [member, score] : scores) {
-      items.push_back(member);
-      items.push_back(from_score(score));
-    }
-    store(runner, target, std::move(items), done);
-  });
+  const bool is_source = std::find(plan.keys.begin(), plan.keys.end(), args[1]) != plan.keys.end();
+  combine(runner, plan,
+          [runner, target = args[1], is_source, done](const Scores& scores, RedisReply error) {
+            if (error.is_error()) return done(std::move(error));
+            Args items;
+            for (const auto& [member, score] : scores) {
+              items.push_back(member);
+              items.push_back(from_score(score));
+            }
+            store(runner, target, is_source, std::move(items), done);
+          });
 }
 
 // ZRANGESTORE target source min max ...
@@ -184,14 +187,15 @@ void store_range(const Runner& runner, const Args& args, const Done& done) {
       items.push_back(std::move(item.text));
       if (is_by_name) items.emplace_back();
     }
-    if (!is_by_name || items.empty()) return store(runner, args[1], std::move(items), done);
+    if (!is_by_name || items.empty())
+      return store(runner, args[1], args[1] == args[2], std::move(items), done);
     Args scores{"ZMSCORE", args[2]};
     for (std::size_t i = 0; i < items.size(); i += 2) scores.push_back(items[i]);
     runner.run(std::move(scores), [runner, args, done, items](RedisReply known) mutable {
       if (known.is_error()) return done(std::move(known));
       for (std::size_t i = 0; i < known.items.size(); ++i)
         items[2 * i + 1] = known.items[i].is_null() ? "0" : known.items[i].text;
-      store(runner, args[1], std::move(items), done);
+      store(runner, args[1], args[1] == args[2], std::move(items), done);
     });
   });
 }

@@ -102,20 +102,22 @@ void combine_sets(const Runner& runner, const Args& args, const Done& done) {
 }
 
 void store_sets(const Runner& runner, const Args& args, const Done& done) {
-  runner.run_all(
-      for_each_key(args, 2, "SMEMBERS"),
-      [runner, done, name = args[0], target = args[1]](const std::vector<RedisReply>& sets) {
-        if (RedisReply error = first_error(sets); error.is_error()) return done(std::move(error));
-        std::vector<std::string> members = combined(name, sets);
-        const auto size = static_cast<std::int64_t>(members.size());
-        // In place of what is there, in one step.
-        Args command{"DEL", target};
-        if (size > 0) command = {kFill, target, "set", "0"};
-        std::move(members.begin(), members.end(), std::back_inserter(command));
-        runner.run(std::move(command), [done, size](RedisReply stored) {
-          done(stored.is_error() ? std::move(stored) : RedisReply::of(size));
-        });
-      });
+  const bool is_source = std::find(args.begin() + 2, args.end(), args[1]) != args.end();
+  runner.run_all(for_each_key(args, 2, "SMEMBERS"),
+                 [runner, done, is_source, name = args[0],
+                  target = args[1]](const std::vector<RedisReply>& sets) {
+                   if (RedisReply error = first_error(sets); error.is_error())
+                     return done(std::move(error));
+                   std::vector<std::string> members = combined(name, sets);
+                   const auto size = static_cast<std::int64_t>(members.size());
+                   // In place of what is there, in one step.
+                   Args command{"DEL", target};
+                   if (size > 0) command = filling(target, Type::kSet, is_source);
+                   std::move(members.begin(), members.end(), std::back_inserter(command));
+                   runner.run(std::move(command), [done, size](RedisReply stored) {
+                     done(stored.is_error() ? std::move(stored) : RedisReply::of(size));
+                   });
+                 });
 }
 
 void sintercard(const Runner& runner, const Args& args, const Done& done) {

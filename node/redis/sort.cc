@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/messages/redis_failure.h"
+#include "node/redis/position.h"
 #include "node/redis/several.h"
 
 namespace kv::redis {
@@ -23,6 +24,7 @@ struct Sorting {
   std::int64_t first = 0;
   std::int64_t count = -1;
   std::optional<std::string> target{};
+  bool is_source = false;  // the target
 
   bool sorts() const { return !by.has_value() || by->find('*') != std::string::npos; }
 };
@@ -141,11 +143,16 @@ std::vector<std::string> chosen(std::vector<SortElement> elements, const Sorting
 }
 
 // In place of what is there.
-void store_in_order(const Runner& runner, const std::string& target, Values values,
-                    const Done& done) {
+void store_in_order(const Runner& runner, const Sorting& order, Values values, const Done& done) {
   const auto size = static_cast<std::int64_t>(values.size());
-  Args store{kReplaceList, target};
-  for (RedisReply& value : values) store.push_back(std::move(value.text));
+  const std::string& target = *order.target;
+  Args store = order.is_source ? filling(target, Type::kList, true) : Args{kReplaceList, target};
+  Rng rng(0);
+  std::string position;
+  for (RedisReply& value : values) {
+    if (order.is_source) store.push_back(position = position_between(position, "", rng));
+    store.push_back(std::move(value.text));
+  }
   if (size == 0) store = {"DEL", target};
   runner.run(std::move(store), [size, done](RedisReply stored) {
     done(stored.is_error() ? std::move(stored) : RedisReply::of(size));
@@ -157,8 +164,7 @@ void answer(const Runner& runner, std::vector<SortElement> elements, const Sorti
   const std::vector<std::string> gets =
       order.gets.empty() ? std::vector<std::string>{"#"} : order.gets;
   look_up(runner, gets, chosen(std::move(elements), order), done, [=](Values values) {
-    if (order.target.has_value())
-      return store_in_order(runner, *order.target, std::move(values), done);
+    if (order.target.has_value()) return store_in_order(runner, order, std::move(values), done);
     done(RedisReply::list(Kind::kArray, std::move(values)));
   });
 }
@@ -166,6 +172,7 @@ void answer(const Runner& runner, std::vector<SortElement> elements, const Sorti
 void run(const Runner& runner, const Args& args, const Done& done) {
   Sorting order;
   if (RedisReply error = read_order(args, order); error.is_error()) return done(std::move(error));
+  order.is_source = order.target == args[1];
   runner.run({kDump, args[1]}, [runner, order, done](RedisReply whole) mutable {
     if (whole.is_error()) return done(std::move(whole));
     // Type and time come first; lists have positions before their elements, and sorted sets scores behind their members.
@@ -199,7 +206,8 @@ void run(const Runner& runner, const Args& args, const Done& done) {
 
 std::vector<Command> sort_commands() {
   return {
-      {"SORT", -2, kReadModifyWrite | kReadsFirstKey | kKeyPatterns, run, kKeyAndStore},
+      {"SORT", -2, kReadModifyWrite | kReadsFirstKey | kKeyPatterns, run, kKeyAndStore,
+       "sortstore"},
       {"SORT_RO", -2, kRead | kKeyPatterns, run, kOneKey},
   };
 }
