@@ -153,7 +153,7 @@ std::string Commands::why_not_here(const Step& step, Partition partition) const 
 
 // A connection hands over no more while this node is busy, so its commands need not be rejected.
 bool Commands::is_full(const Task& task) const {
-  return pending() >= max_pending_ && task.command.connection == 0;
+  return pending() >= max_pending_ && task.command.connection == 0 && !task.command.is_paced;
 }
 
 // The others may have another home by now, and may have given up what they had sent here.

@@ -69,6 +69,8 @@ struct ClientCommand {
   // Whether its client is still there; asked if it begins after `wanted_until`. Valid until it is answered; null: it is.
   const std::function<bool()>* is_wanted = nullptr;
   Instant wanted_until{};
+  // Without a `connection`: its client waits for it before it hands over more, so a busy node need not reject it.
+  bool is_paced = false;
 };
 
 struct ClientCommandReply {

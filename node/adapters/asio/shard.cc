@@ -220,7 +220,8 @@ bool Shard::Impl::ask(Asked asked) {
       held_bytes + asked.bytes > kHeldTimes * options.max_queued_bytes;
   // A connection of a Redis client bounds by itself what it hands over.
   const auto* command = std::get_if<ClientCommand>(&asked.request);
-  if (!accepting || (is_full && (command == nullptr || command->connection == 0))) return false;
+  const bool is_bounded = command != nullptr && (command->connection != 0 || command->is_paced);
+  if (!accepting || (is_full && !is_bounded)) return false;
   held_bytes += asked.bytes;
   Load& load = submits_bulk ? bulk_load : queue_load;
   ++load.requests;

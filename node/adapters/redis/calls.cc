@@ -201,13 +201,15 @@ ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& datab
           .may_be_stale = may_be_stale_,
           .durability = durability_,
           .is_patient = is_patient,
-          .wanted_until = after_ms(now, kDefaultDeadlineMs)};
+          .wanted_until = after_ms(now, kDefaultDeadlineMs),
+          .is_paced = connection_ != 0};
 }
 
 ClientCommand RedisCalls::make(const storage::Bucket& database, Args args) const {
   const Partition partition = partition_of(database, args.at(1));
   ClientCommand command = make(partition, database, std::move(args), level_);
   if (!is_strict(database)) command.connection = connection_;
+  command.is_paced = false;  // it may be one of very many
   return command;
 }
 
@@ -307,8 +309,10 @@ void RedisCalls::await(const storage::Bucket& database, Args command, Instant un
 }
 
 void RedisCalls::publish(const std::string& channel, const std::string& payload, Done done) const {
-  submit({}, make(ring_.first_partition(0), {}, {kPublish, channel, payload}, Level::kOne),
-         std::move(done));
+  ClientCommand command =
+      make(ring_.first_partition(0), {}, {kPublish, channel, payload}, Level::kOne);
+  command.is_paced = false;  // no client waits for it
+  submit({}, std::move(command), std::move(done));
 }
 
 void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until, Done done) const {
