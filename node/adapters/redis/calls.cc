@@ -244,7 +244,7 @@ void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Do
                  [this, partition, database, done = std::move(done)](ClientCommandReply reply) {
                    // What the client sends from now on does not depend on what was lost.
                    if (reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kLost &&
-                       connection_ != 0)
+                       connection_ != 0 && has_parts_)
                      connection_ += kNextConnection;
                    if (reply.wrote.counter > 0)
                      note(partition, database, reply.wrote, reply.is_elsewhere);

@@ -73,6 +73,9 @@ class RedisCalls {
     connection_ = id;
     is_connected_ = &is_connected;
   }
+  // Of the client's next command. One with parts runs alone, and goes on after a part of unknown outcome. Any other ends its connection
+  // then, and what was pipelined behind it must not be executed.
+  void set_has_parts(bool has) { has_parts_ = has; }
 
   // Finds the database: a bucket of policy redis, or a strict one. If there is none, `database` is the one that the first command to store
   // something will create. The error is null, or says why there is no database.
@@ -175,6 +178,7 @@ class RedisCalls {
   const DatabaseSet strict_databases_;
   std::atomic<Level> level_;
   Durability durability_ = Durability::kOs;
+  std::atomic<bool> has_parts_{false};
   std::atomic<bool> may_be_stale_{false};
   mutable std::atomic<std::uint64_t> connection_{0};
   // Databases that open() did not find when it looked last, by their numbers.

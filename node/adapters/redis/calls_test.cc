@@ -71,5 +71,27 @@ TEST(RedisCalls, AFullNodeRejectsNothingThatAConnectionWaitsFor) {
   }
 }
 
+TEST(RedisCalls, OnlyACommandWithPartsGoesOnAfterAnUnknownOutcome) {
+  for (const bool has_parts : {false, true}) {
+    CallsAtNode at(3);
+    at.node.set_all_peers_up();
+    at.calls.set_connection(1, at.is_connected);
+    at.calls.set_has_parts(has_parts);
+    storage::Bucket database = CallsAtNode::database(0);
+    for (int i = 1; at.node.ring().replicas(at.calls.partition_of(database, "k"))[0].value == 0;
+         ++i)
+      database = CallsAtNode::database(i);  // another node is its primary
+    const RedisReply next = CallsAtNode::answer_to([&](const RedisCalls::Done& done) {
+      at.calls.run(database, {"SET", "k", "first"}, [&, done](const RedisReply& first) {
+        EXPECT_EQ(failure_of(first), RedisFailure::kLost) << first.text;
+        at.calls.run(database, {"SET", "k", "next"}, done);
+      });
+      for (const auto& shard : at.node.shards().all())
+        for (const NodeIndex peer : {NodeIndex{1}, NodeIndex{2}}) shard->post(PeerDown{peer});
+    });
+    EXPECT_THAT(next.text, testing::HasSubstr(has_parts ? "OK" : "order of its connection"));
+  }
+}
+
 }  // namespace
 }  // namespace kv

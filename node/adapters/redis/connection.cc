@@ -269,8 +269,9 @@ void RedisConnection::start_some() {
     // A node that is busy slows its clients down, so that it need not reject what they send.
     const bool is_busy = access_.under_way >= access_.max_commands + access_.blocked;
     const std::size_t end = std::min(next_ + (is_busy ? 1 : kCommandsAtOnce), commands_.size());
-    while (next_ < end && !is_last()) {
-      if (under_way_ > 1 && session_->must_wait(commands_[next_])) break;
+    while (next_ < end) {
+      // In this order: an answer is noted as lost before it stops being under way.
+      if ((under_way_ > 1 && session_->must_wait(commands_[next_])) || is_last()) break;
       const std::size_t command = next_++;
       ++under_way_;
       ++access_.under_way;

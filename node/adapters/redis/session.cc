@@ -124,6 +124,7 @@ void RedisSession::execute(Args args, Instant now, Done done) {
     return with_script(args, [done] { done({Kind::kStatus, "QUEUED"}); });
   }
   if (RedisReply error = check_rate(args); error.is_error()) return done(std::move(error));
+  calls_.set_has_parts(!row->is_single_key(args.size()));
   run(std::move(args), done);
 }
 
