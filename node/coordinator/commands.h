@@ -91,6 +91,10 @@ class Commands {
 
   // A command has written a part of what it writes here, and goes on in a later turn.
   bool is_writing_parts(Partition partition) const;
+  std::optional<NodeIndex> find_home(Step& step, Partition partition,
+                                     std::optional<NodeIndex> sender = {});  // as Homes::of
+  // This node is the home, and has all that the last one wrote. If it is not, `asker` is told.
+  bool is_settled_home(Step& step, Partition partition, NodeIndex asker);
 
   // Keys that had not expired by then may still be read by a command in parts.
   WallMs oldest_time(Partition partition, WallMs now) const;

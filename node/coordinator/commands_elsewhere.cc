@@ -120,6 +120,17 @@ bool Commands::may_run_here(const Step& step, const Task& task) const {
   return task.writes ? may_write_here(step, partition) : may_read_here(partition);
 }
 
+std::optional<NodeIndex> Commands::find_home(Step& step, Partition partition,
+                                             std::optional<NodeIndex> sender) {
+  look_whether_awake(step);
+  return homes_.of(step, partition, may_write_here(step, partition), sender);
+}
+
+bool Commands::is_settled_home(Step& step, Partition partition, NodeIndex asker) {
+  const auto sender = asker == neighbours_.self ? std::nullopt : std::optional(asker);
+  return find_home(step, partition, sender) == neighbours_.self && !homes_.must_wait(partition);
+}
+
 // The other replicas that can be asked, the best first: one that is being filled does not know what there is, and one whose clock is off
 // orders no writes.
 std::vector<NodeIndex> Commands::candidates(const Step& step, Task& task) const {

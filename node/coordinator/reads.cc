@@ -64,7 +64,7 @@ void Reads::start(Step& step, ClientGet get) {
 
 void Reads::start(Step& step, ClientScan scan) {
   std::optional<ClientScan> to_take;
-  if (scan.use == SnapshotUse::kTake)
+  if (scan.use == SnapshotUse::kTake || scan.use == SnapshotUse::kTakeAtPrimary)
     to_take = scan;
   else if (scan.use != SnapshotUse::kNone)
     return snapshots_.start(step, std::move(scan));

@@ -28,7 +28,6 @@ void SnapshotReads::take(Step& step, ClientScan scan, const std::vector<Prepared
     pending.needs.join(replica.clock);
     pending.fence_floor = std::max(pending.fence_floor, *replica.reserved);
   }
-  // No other replica stands in for a primary: it may have half of a command.
   if (!holder.has_value()) {
     // Of several that lack equally little, the first to answer: this node, if it is one.
     const auto lacks_less = [&](const Prepared& a, const Prepared& b) {
@@ -53,6 +52,14 @@ void SnapshotReads::begin(Step& step, Pending pending) {
 void SnapshotReads::ask(Step& step, Iterator it) {
   Pending& pending = it->second;
   const ClientScan& scan = pending.scan;
+  // No other replica stands in for a primary: it may have half of a command.
+  if (scan.use == SnapshotUse::kTakeAtPrimary) {
+    const std::optional<NodeIndex> primary = held_.source().find_home(step, scan.partition);
+    pending.scan.holder = primary.value_or(neighbours_.self);
+    if (!primary.has_value())
+      return fail(step, it, absl::StatusCode::kUnavailable,
+                  "finds no primary to take the snapshot; try again later");
+  }
   const NodeIndex holder = *scan.holder;
   if (holder.value >= neighbours_.up.size() || !neighbours_.is_up(holder))
     return fail(step, it, absl::StatusCode::kUnavailable,
@@ -75,7 +82,8 @@ void SnapshotReads::ask(Step& step, Iterator it) {
 
 std::optional<ScanChunkReply> SnapshotReads::serve(Step& step, NodeIndex from, Partition partition,
                                                    const ScanChunkRequest& request) {
-  if (request.use == SnapshotUse::kTake) return held_.take(step, from, partition, request);
+  if (request.use == SnapshotUse::kTake || request.use == SnapshotUse::kTakeAtPrimary)
+    return held_.take(step, from, partition, request);
   if (request.use == SnapshotUse::kRead) return held_.read(step, partition, request);
   held_.release(partition, request.snapshot);
   return std::nullopt;
@@ -137,10 +145,10 @@ void SnapshotReads::expire(Step& step) {
       ask(step, it);
     else
       fail(step, it, absl::StatusCode::kDeadlineExceeded,
-           pending.is_put_off
-               ? "could not take a snapshot in time: it lacks writes of other replicas, or "
-                 "is executing a large command; try again, with a longer timeout"
-               : "did not answer for its snapshot in time");
+           pending.is_put_off ? "could not take a snapshot in time: it lacks writes of other "
+                                "replicas, is executing a large command, or is not yet the "
+                                "primary; try again, with a longer timeout"
+                              : "did not answer for its snapshot in time");
   }
 }
 

@@ -42,8 +42,12 @@ Replica frozen(const Replica& replica) {
 
 ScanChunkReply Snapshots::take(Step& step, NodeIndex from, Partition partition,
                                const ScanChunkRequest& request) {
+  // The last primary may still be writing the parts of a command.
+  if (source_.engine == nullptr || (request.use == SnapshotUse::kTakeAtPrimary &&
+                                    !source_.is_settled_home(step, partition, from)))
+    return in_state(request, SnapshotState::kNotYet);
   const auto here = replicas_.find(partition);
-  if (source_.engine == nullptr || here == replicas_.end() || !here->second.is_fit())
+  if (here == replicas_.end() || !here->second.is_fit())
     return in_state(request, SnapshotState::kNotYet);
   const Replica& replica = here->second;
   ScanChunkReply reply = in_state(request, SnapshotState::kReady);

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "node/base/rng.h"
@@ -23,6 +24,9 @@ class Snapshots {
     const storage::Engine* engine = nullptr;  // without one, no snapshot is ever ready
     // Whether a command has written a part of what it writes, and goes on in a later turn.
     std::function<bool(Partition)> is_writing_parts{};
+    // As in Commands.
+    std::function<std::optional<NodeIndex>(Step&, Partition)> find_home{};
+    std::function<bool(Step&, Partition, NodeIndex asker)> is_settled_home{};
   };
 
   Snapshots(const Replicas& replicas, Source source, std::uint64_t seed)
@@ -32,6 +36,7 @@ class Snapshots {
                       const ScanChunkRequest& request);
   ScanChunkReply read(Step& step, Partition partition, const ScanChunkRequest& request);
   void release(Partition partition, std::uint64_t number) { held_.erase({partition, number}); }
+  const Source& source() const { return source_; }
 
   void expire(Instant now);
   Instant next_deadline() const { return held_.empty() ? kNever : next_expiry_; }

@@ -18,6 +18,7 @@ class Backups : public ::testing::Test {
     options.partitions = 1;
     options.core.recalls = true;
     options.redis_is_whole = true;
+    options.core.orders.leaves_at_once = 16;
     return options;
   }
   Backups() {
@@ -106,6 +107,37 @@ TEST_F(Backups, ASnapshotHasAllOfALargeCommandOrNothing) {
   ClientScan scan = request(SnapshotUse::kTake);
   scan.level = Level::kOne;
   EXPECT_EQ(use(a_, ask(a_, scan), SnapshotUse::kRead).items.size(), kMembers);
+}
+
+TEST_F(Backups, ASnapshotDuringAHandOverHasAllOfALargeCommand) {
+  constexpr std::size_t kMembers = 3'000;
+  std::vector<std::string> add = {"SADD", "set"};
+  for (std::size_t i = 0; i < kMembers; ++i) add.push_back(absl::StrCat(i));
+  cluster_.command(a_, add, 5000);
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.status(b_).keys > 0; }, 5000));
+  cluster_.command(a_, {kLeave, "k"}, 5000);  // too soon to finish the command first
+  const ClientReadReply half = take(b_, b_);
+  const ClientReadReply whole = ask(outsider_, request(SnapshotUse::kTakeAtPrimary));
+  ASSERT_EQ(whole.code, absl::StatusCode::kOk) << whole.message;
+  EXPECT_EQ(whole.replicas.at(0), index_of(b_));
+  EXPECT_EQ(use(c_, whole, SnapshotUse::kRead).items.size(), kMembers);
+  EXPECT_LT(use(c_, half, SnapshotUse::kRead).items.size(), kMembers);
+}
+
+TEST_F(Backups, NoReplicaStandsInForThePrimary) {
+  const auto holder = [&](std::size_t node) {
+    const ClientReadReply taken = ask(node, request(SnapshotUse::kTakeAtPrimary));
+    return taken.code == absl::StatusCode::kOk ? absl::StrCat(taken.replicas.at(0).value)
+                                               : taken.message;
+  };
+  for (const std::size_t primary : {a_, b_, c_}) {
+    // No command has made it the primary yet.
+    EXPECT_EQ(holder(outsider_), absl::StrCat(primary));
+    EXPECT_EQ(holder(c_), absl::StrCat(primary));
+    cluster_.command(primary, {kLeave, "k"}, 5000);
+    cluster_.run_for(100);
+  }
+  EXPECT_THAT(holder(c_), ::testing::HasSubstr("finds no primary"));
 }
 
 TEST_F(Backups, ASnapshotThatIsGoneIsNeverReplaced) {

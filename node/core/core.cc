@@ -56,7 +56,11 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       reads_(
           neighbours_, replicas_, options.max_pending, options.spare_read_after_ms, rng_.next(),
           options.repair_bytes_per_s,
-          {&engine, [this](Partition partition) { return commands_.is_writing_parts(partition); }}),
+          {&engine, [this](Partition partition) { return commands_.is_writing_parts(partition); },
+           [this](Step& step, Partition partition) { return commands_.find_home(step, partition); },
+           [this](Step& step, Partition partition, NodeIndex asker) {
+             return commands_.is_settled_home(step, partition, asker);
+           }}),
       commands_(neighbours_, replicas_, hlc_, news_.leaves, peer_requests_, options.max_pending,
                 Rng(Rng(rng_).next()), options.run_script, options.orders,
                 options.wants_key_events),

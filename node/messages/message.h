@@ -162,6 +162,7 @@ enum class SnapshotUse : std::uint8_t {
   kTake = 2,
   kRead = 3,
   kRelease = 4,  // not answered between nodes
+  kTakeAtPrimary = 5,
 };
 
 enum class SnapshotState : std::uint8_t {

@@ -500,7 +500,7 @@ ForwardReply decode(Reader& in, const Record::ForwardReply& record) {
 ScanChunkRequest decode(Reader& in, const Record::ScanChunkRequest& record) {
   ScanChunkRequest request{record.request(), record.from(), record.end(), record.max_items(),
                            record.max_bytes()};
-  if (record.use() != 0) request.use = in.choice(record.use(), SnapshotUse::kRelease);
+  if (record.use() != 0) request.use = in.choice(record.use(), SnapshotUse::kTakeAtPrimary);
   request.snapshot = record.snapshot();
   if (record.has_needs()) request.needs = in.clock(record.needs());
   return request;

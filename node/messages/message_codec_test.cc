@@ -196,7 +196,7 @@ decltype(Message::body) any_body(std::size_t kind) {
       return ForwardReply{up_to(9), coin(), any_result()};
     case 6:
       return ScanChunkRequest{up_to(9), any_bytes(), any_bytes(),
-                              number(), number(),    static_cast<SnapshotUse>(up_to(4)),
+                              number(), number(),    static_cast<SnapshotUse>(up_to(5)),
                               up_to(9), any_clock()};
     case 7:
       return any_scan_reply();

@@ -7,7 +7,6 @@
 #include "node/adapters/service/convert.h"
 #include "node/adapters/service/gather.h"
 #include "node/adapters/service/operations.h"
-#include "node/adapters/service/submit_command.h"
 #include "node/base/limits.h"
 #include "node/strict/fence_floor.h"
 
@@ -52,21 +51,17 @@ void Operations::take_snapshot(const v1::TakeSnapshotRequest& request, Instant d
   buckets_.find(request.bucket(), deadline,
                 [=, this](const storage::Bucket& bucket, const v1::Failure& unknown) {
                   if (unknown.code() != 0) return done({}, unknown);
-                  if (!bucket.is_whole || level == Level::kOne)
-                    return take_parts(bucket, level, {}, std::nullopt, deadline, done);
-                  const ClientCommand where = to_command(bucket, {kHomeOf, "any key"},
-                                                         v1::LEVEL_ONE, deadline, std::nullopt);
-                  submit_command(shards_, where, [=, this](const ClientCommandReply& primary) {
-                    if (primary.reply.is_error())
-                      return done({}, not_applied(absl::UnavailableError(primary.reply.text)));
-                    take_parts(bucket, level, where.partition, ring_.find(primary.reply.text),
-                               deadline, done);
-                  });
+                  std::optional<Partition> at_primary;
+                  if (bucket.is_whole && level != Level::kOne)
+                    at_primary = to_command(bucket, {kHomeOf, "any key"}, v1::LEVEL_ONE, deadline,
+                                            std::nullopt)
+                                     .partition;
+                  take_parts(bucket, level, at_primary, deadline, done);
                 });
 }
 
-void Operations::take_parts(const storage::Bucket& bucket, Level level, Partition of_primary,
-                            std::optional<NodeIndex> primary, Instant deadline,
+void Operations::take_parts(const storage::Bucket& bucket, Level level,
+                            std::optional<Partition> at_primary, Instant deadline,
                             const SnapshotDone& done) const {
   const auto finish = [this, done, deadline, is_strict = bucket.policy == PolicyKind::kStrict](
                           const TakenSnapshot& taken, const v1::Failure& failure) {
@@ -86,7 +81,7 @@ void Operations::take_parts(const storage::Bucket& bucket, Level level, Partitio
   for (std::size_t i = 0; i < partitions; ++i) {
     ClientScan scan = about_snapshot(SnapshotUse::kTake, first, i, deadline);
     scan.level = level;
-    if (scan.partition == of_primary) scan.holder = primary;
+    if (scan.partition == at_primary) scan.use = SnapshotUse::kTakeAtPrimary;
     const auto answer = [all, i](const ClientReadReply& reply) {
       all->add([&](TakenSnapshot& taken) {
         if (reply.code != absl::StatusCode::kOk) {
