@@ -117,6 +117,20 @@ TEST(Ends, KvLockWaitsForWhatItsCommandLeavesRunning) {
   EXPECT_THAT(cut.err, AllOf(HasSubstr("kv terminated them"), HasSubstr("--linger")));
 }
 
+TEST(Ends, KvLockWaitsForTheChildrenOfACommandThatSurvivesSighup) {
+  const DirectCluster cluster({.nodes = 1});
+  ASSERT_EQ(cluster.kv()({"bucket", "create", "locks", "--policy", "strict"}).code, 0);
+  Process job(cluster.kv().command(
+      {"lock", "job", "--linger", "1h", "--", "sh", "-c",
+       "trap got=1 HUP; echo ready; until [ \"$got\" ]; do sleep 0.05; done; "
+       "(while kill -0 $$; do sleep 0.05; done; sleep 0.3; echo done) 2>/dev/null & exit 0"}));
+  ASSERT_TRUE(eventually([&] { return job.out() == "ready\n"; })) << job.err();
+  job.signal(SIGHUP);
+  const Result whole = job.wait().value();
+  EXPECT_EQ(whole.code, 0);
+  EXPECT_EQ(whole.out, "ready\ndone\n");
+}
+
 // Some clients wait, some listen, and half of them leave in that moment.
 TEST(Ends, ANodeThatIsStoppedAmongBusyClientsEndsInOrder) {
   DirectCluster cluster({.with_redis = true});

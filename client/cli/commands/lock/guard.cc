@@ -107,7 +107,8 @@ class Guard {
 
   void pass_on(int number) {
     if (command_ != 0) ::kill(command_, number);
-    if (number == SIGUSR1 || number == SIGUSR2) return;
+    // Programs take these for an order to reload or to report.
+    if (number == SIGHUP || number == SIGUSR1 || number == SIGUSR2) return;
     is_told_to_end_ = true;
     lingers_until_ = {};
   }

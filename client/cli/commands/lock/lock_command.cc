@@ -139,7 +139,8 @@ have exited too, such as a gzip that still writes its output. After --linger kv
 terminates them in the same way, and says so.
 
 COMMAND has the terminal and the standard input and output of kv. Signals to kv
-(HUP, INT, QUIT, TERM, USR1, USR2) are passed on to it.
+(HUP, INT, QUIT, TERM, USR1, USR2) are passed on to it. After INT, QUIT or TERM,
+kv terminates what COMMAND leaves running without waiting for --linger.
 
 The exit code is that of COMMAND, or 128 plus the signal that ended it. Or:
   2 to 6    the lock could not be taken (kv --help); 5: there is no majority
