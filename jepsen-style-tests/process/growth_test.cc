@@ -244,6 +244,26 @@ TEST(Growth, WhatTheFirstNodeTookAloneAfterTheLossOfItsDiskIsNotMerged) {
   EXPECT_EQ(cluster.process("n1").wait()->code, 0);
 }
 
+TEST(Growth, ANodeThatExpectsItsDataKeepsItWhenItMeetsItsFormerCluster) {
+  DirectCluster cluster({.nodes = 1});
+  grow_to_three(cluster);
+  ASSERT_EQ(cluster.at("n2")({"put", "key", "of the cluster", "--level", "all"}).code, 0);
+  cluster.wipe("n1");
+  for (const char* id : {"n2", "n3"}) cluster.stop(id);
+  cluster.start("n1");
+  ASSERT_EQ(cluster.at("n1")({"put", "key", "begun again"}).code, 0);
+  cluster.stop("n1");
+  write_file(cluster.config(), read_file(cluster.config()) + "[storage]\nexpect_data = true\n");
+  for (const char* id : {"n1", "n2"}) cluster.start(id);
+
+  ASSERT_TRUE(eventually(
+      [&] { return cluster.log("n1").find("Nothing is merged. Stop n2") != std::string::npos; }));
+  EXPECT_EQ(cluster.at("n1").get("key", "one"), "begun again");
+  EXPECT_EQ(cluster.at("n2").get("key", "one"), "of the cluster");
+  EXPECT_EQ(cluster_seen_by(cluster, "n1")["members"].size(), 1);
+  EXPECT_FALSE(std::filesystem::exists(cluster.folder("n1") + "/data.alone"));
+}
+
 TEST(Growth, WithANodeDeadAndAnotherCopiedTheAdviceOfKvStatusBringsStrictKeysBack) {
   DirectCluster cluster;
   const Kv n1 = cluster.at("n1");

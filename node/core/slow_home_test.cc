@@ -200,6 +200,36 @@ TEST_F(OneServer, TheNextHomeDoesNotWaitForAReplicaThatHasGone) {
   EXPECT_EQ(answers(ids), "1");
 }
 
+TEST_F(OneServer, TheNextHomeGetsFromAThirdReplicaWhatItAwaitedOfOneThatHasGone) {
+  const std::size_t next = others_[0];
+  const std::size_t third = others_[1];
+  hold_writes(home_, next);
+  hold_writes(home_, third);
+  hold_writes(third, next);
+  EXPECT_EQ(ask(home_, "INCRBY n 100"), "100");
+  cluster_.command(home_, {kLeave, "k"}, 30'000);
+  cluster_.run_for(100);
+  const Ids ids = send(next, "INCR n");
+  cluster_.run_for(100);  // the third has said that it has nothing
+  ASSERT_EQ(home_by(third), next);
+  cluster_.unclog(home_, third);
+  cluster_.run_for(500);
+  cluster_.crash(home_, sim::Disk::kKept);
+  cluster_.run_for(1000);
+  cluster_.unclog(third, next);
+  EXPECT_EQ(answers(ids), "101");
+}
+
+TEST_F(OneServer, ANodeThatIsStillTakenForTheHomeSaysThatItIsNot) {
+  for (const std::size_t other : others_) cluster_.block(home_, other, true);
+  cluster_.command(home_, {kLeave, "k"}, 30'000);
+  cluster_.run_for(20);
+  for (const std::size_t other : others_) cluster_.block(home_, other, false);
+  for (const std::size_t other : others_) ASSERT_EQ(home_by(other), home_);
+  EXPECT_EQ(ask(others_[0], "INCR n"), "1");
+  EXPECT_NE(home_by(others_[1]), home_);
+}
+
 TEST_F(OneServer, AReplicaThatIsFarBehindLeavesTheLeadToTheOneThatHasMost) {
   const std::size_t behind = others_[0];
   hold_writes(home_, behind);
