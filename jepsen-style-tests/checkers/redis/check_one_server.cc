@@ -59,17 +59,29 @@ std::vector<Excuse> excuses_in(const history::History& history, const Rules& rul
   return all;
 }
 
-// By their starts. Those of a pipeline have the same, and are in its order.
-std::vector<Asked> asked_in(const KeyOperations& key) {
+// "GET k", or a transaction or script: "MULTI: GET k, DEL k".
+Asked asked_by(const Operation& op) {
+  Asked asked{.answer = op.values.empty() ? "" : op.values[0],
+              .is_known = op.outcome == Outcome::kOk,
+              .start_us = op.start_us,
+              .end_us = op.end_us,
+              .connection = op.session};
+  const std::vector<std::string> parts = absl::StrSplit(op.value, ": ");
+  for (const absl::string_view command : absl::StrSplit(parts.back(), ", "))
+    asked.commands.push_back(absl::StrSplit(command, ' '));
+  return asked;
+}
+
+// By their starts. Those of a pipeline have the same, and are in its order. A FLUSHDB is about these keys too, whoever sent it.
+std::vector<Asked> asked_in(const KeyOperations& key, const std::vector<const Operation*>& flushes,
+                            std::int64_t begin_us) {
   std::vector<Asked> all;
   for (const Operation* op : key.operations)
-    if (op->outcome != Outcome::kNotApplied)
-      all.push_back({.commands = {absl::StrSplit(op->value, ' ')},
-                     .answer = op->values.empty() ? "" : op->values[0],
-                     .is_known = op->outcome == Outcome::kOk,
-                     .start_us = op->start_us,
-                     .end_us = op->end_us,
-                     .connection = op->session});
+    if (op->outcome != Outcome::kNotApplied) all.push_back(asked_by(*op));
+  for (const Operation* op : flushes)
+    if (op->key != key.operations.front()->key &&
+        (op->outcome != Outcome::kOk || op->end_us >= begin_us))
+      all.push_back(asked_by(*op));
   std::stable_sort(all.begin(), all.end(),
                    [](const Asked& a, const Asked& b) { return a.start_us < b.start_us; });
   return all;
@@ -81,18 +93,21 @@ void check_one_server(const history::History& history, const std::vector<KeyOper
                       const Rules& rules, Verdict& verdict) {
   const std::vector<Excuse> excuses = excuses_in(history, rules);
   const ClocksOff clocks_off(history);
+  std::vector<const Operation*> flushes;
+  for (const Operation& op : history.operations)
+    if (op.value == "FLUSHDB" && op.outcome != Outcome::kNotApplied) flushes.push_back(&op);
   std::size_t judged = 0;
   std::size_t not_judged = 0;
   for (const KeyOperations& key : keys) {
     if (key.policy != "commands") continue;
-    std::vector<Asked> all = asked_in(key);
-    if (all.empty()) continue;
-    const std::int64_t begin_us = all.front().start_us;
+    std::int64_t begin_us = INT64_MAX;
+    for (const Operation* op : key.operations)
+      if (op->outcome != Outcome::kNotApplied) begin_us = std::min(begin_us, op->start_us);
     std::int64_t end_us = key.operations.back()->end_us;
     for (const Excuse& excuse : excuses)
       if (excuse.to_us >= begin_us) end_us = std::min(end_us, excuse.from_us);
     if (end_us <= begin_us) continue;
-    const Search search = look_for_order(until(std::move(all), end_us),
+    const Search search = look_for_order(until(asked_in(key, flushes, begin_us), end_us),
                                          clocks_off.between(begin_us, end_us) ? kClocksApartMs : 0);
     ++(search.order == Order::kNotKnown ? not_judged : judged);
     if (search.order == Order::kNone) verdict.add(Demand::kOneServer, search.why_none);

@@ -38,6 +38,29 @@ TEST(OneServer, NoNumberIsGivenTwiceWhileTheNetworkIsWhole) {
   EXPECT_FALSE(is_refused(history));
 }
 
+TEST(OneServer, AFlushDeletesTheKeysOfOtherClients) {
+  history::History history = given_twice();
+  history.operations.insert(history.operations.begin() + 1, history.operations[0]);
+  history::Operation& flush = history.operations[1];
+  flush.key = "t2";
+  flush.value = "FLUSHDB";
+  flush.values = {"OK"};
+  flush.start_us = 1600;
+  flush.end_us = 1700;
+  EXPECT_FALSE(is_refused(history));
+  history.operations[2].values = {"2"};
+  EXPECT_TRUE(is_refused(history));
+}
+
+TEST(OneServer, AScriptHasTheAnswersOfItsCommands) {
+  history::History history = given_twice();
+  history.operations[1].value = "EVAL: GET t1-0, INCR t1-0";
+  history.operations[1].values = {"[1 2]"};
+  EXPECT_FALSE(is_refused(history));
+  history.operations[1].values = {"[1 3]"};
+  EXPECT_TRUE(is_refused(history));
+}
+
 TEST(OneServer, EachSideOfASplitNetworkGoesOnByItself) {
   history::History history = given_twice();
   history.conditions = {{.at_us = 0, .cuts = {{"n1", "n2"}}}};

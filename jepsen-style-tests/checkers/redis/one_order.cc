@@ -36,12 +36,34 @@ bool has_changed_nothing(const Asked& asked) {
              : only_reads(asked);
 }
 
-std::string execute(const Asked& asked, OneServer& server) {
-  std::vector<std::string> answers;
-  answers.reserve(asked.commands.size());
+OneServer::Moment moment_of(const Asked& asked) {
+  return {asked.start_us / 1000, latest_us(asked) / 1000};
+}
+
+// Precondition: its answer is known.
+std::string execute(const Asked& asked, OneServer& server, std::int64_t clocks_apart_ms) {
+  const auto run = [&](const OneServer::Args& args, const std::string& told) {
+    return server.run(args, moment_of(asked), told, clocks_apart_ms + kRoundingMs);
+  };
+  if (asked.commands.size() == 1) return run(asked.commands[0], asked.answer);
+  std::vector<std::string> answers = model::items_in(asked.answer);
+  answers.resize(asked.commands.size());
+  for (std::size_t i = 0; i < answers.size(); ++i) answers[i] = run(asked.commands[i], answers[i]);
+  return model::listed(answers);
+}
+
+// What it may leave behind. None: it cannot have been given its answer.
+std::vector<OneServer> outcomes_of(const Asked& asked, OneServer server,
+                                   std::int64_t clocks_apart_ms) {
+  std::vector<OneServer> all;
+  if (!asked.is_known || execute(asked, server, clocks_apart_ms) == asked.answer)
+    all.push_back(std::move(server));
+  if (asked.is_known) return all;
   for (const OneServer::Args& args : asked.commands)
-    answers.push_back(server.run(args, {asked.start_us / 1000, latest_us(asked) / 1000}));
-  return answers.size() == 1 ? answers[0] : absl::StrCat("[", absl::StrJoin(answers, " "), "]");
+    for (const OneServer& before : std::exchange(all, {}))
+      for (const std::string& choice : before.choices(args))
+        all.emplace_back(before).run(args, moment_of(asked), choice);
+  return all;
 }
 
 // Goes on from the beginning of an order that has come farthest.
@@ -139,7 +161,7 @@ class OrderSearch {
       if (move.place != point->next[move.line] || !has_changed_nothing(*move.asked)) continue;
       if (must_expire(*move.asked, point->server)) continue;
       OneServer server = point->server;
-      if (execute(*move.asked, server) == move.asked->answer)
+      if (execute(*move.asked, server, apart_ms_) == move.asked->answer)
         return reach(*point, move, std::move(server), 0);
     }
     bool has_unknown = false;
@@ -207,9 +229,10 @@ class OrderSearch {
       }
     }
     for (Way& way : ways) {
-      if (execute(asked, way.server) != asked.answer && asked.is_known) continue;
-      for (const std::string& key : way.hidden) way.server.put_back(key, point.server);
-      reach(point, move, std::move(way.server), cost);
+      for (OneServer& server : outcomes_of(asked, std::move(way.server), apart_ms_)) {
+        for (const std::string& key : way.hidden) server.put_back(key, point.server);
+        reach(point, move, std::move(server), cost);
+      }
     }
   }
 
@@ -239,7 +262,8 @@ class OrderSearch {
     for (const Move& move : moves(*longest_)) {
       OneServer server = longest_->server;
       absl::StrAppend(&text, "\n    ", in_words(*move.asked));
-      if (move.asked->is_known) absl::StrAppend(&text, ", not ", execute(*move.asked, server));
+      if (move.asked->is_known)
+        absl::StrAppend(&text, ", not ", execute(*move.asked, server, apart_ms_));
     }
     return text;
   }

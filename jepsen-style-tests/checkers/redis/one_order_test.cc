@@ -9,6 +9,8 @@
 namespace kv::check {
 namespace {
 
+constexpr std::uint64_t kDataTypes = 11;  // of the workload
+
 // "INCRBY n 1" from 10 to 20: "1".
 Asked asked(std::int64_t start_ms, std::int64_t end_ms, const std::string& commands,
             std::string answer) {
@@ -118,6 +120,40 @@ TEST(OneOrder, WhatWasUnderWayAtTheEndMayHaveBeenExecuted) {
   expect_none(until(all, 8'000));
 }
 
+TEST(OneOrder, ARandomMemberIsOneThatWasThere) {
+  const Asked add = asked(0, 1, "SADD s a b c", "3");
+  expect_order({add, asked(2, 3, "SPOP s", "b"), asked(4, 5, "SMEMBERS s", "[a c]")});
+  expect_order({add, asked(2, 3, "SPOP s 2, SPOP s", "[[c a] b]")});
+  expect_none({add, asked(2, 3, "SPOP s", "b"), asked(2, 3, "SPOP s", "b")});
+  expect_order({add, asked(2, 3, "SRANDMEMBER s -2", "[c c]")});
+  for (const char* answer : {"[c c]", "[c]", "[a d]", "[a b c]", "nil"})
+    expect_none({add, asked(2, 3, "SRANDMEMBER s 2", answer)});
+}
+
+TEST(OneOrder, AnUnansweredPopMayHaveTakenAnyMember) {
+  const Asked add = asked(0, 1, "SADD s a b c", "3");
+  for (const char* left : {"[a b]", "[a c]", "[b c]", "[a b c]"})
+    expect_order({add, unknown(2, "SPOP s"), asked(4, 5, "SMEMBERS s", left)});
+  expect_none({add, unknown(2, "SPOP s"), asked(4, 5, "SMEMBERS s", "[a]")});
+  expect_order({add, unknown(2, "SPOP s 2"), asked(4, 5, "SMEMBERS s", "[a]")});
+}
+
+TEST(OneOrder, ATimeToLiveFitsTheTimesOfBothCommands) {
+  const Asked set = asked(0, 10, "SET k v PX 300", "OK");
+  for (const char* left : {"190", "210"}) expect_order({set, asked(100, 110, "PTTL k", left)});
+  for (const char* left : {"180", "220", "-1", "-2"})
+    expect_none({set, asked(100, 110, "PTTL k", left)});
+  expect_order({set, asked(100, 110, "PTTL k", "220")}, 50);
+  expect_none({set, asked(100, 110, "TTL k", "1")});
+}
+
+TEST(OneOrder, ADumpHoldsTheLatestValue) {
+  const Asked set = asked(0, 1, "SET k 700", "OK");
+  expect_order({set, asked(2, 3, "DUMP k", "%00%03700%09%00")});
+  for (const char* payload : {"%00%03600%09%00", "nil"})
+    expect_none({set, asked(2, 3, "DUMP k", payload)});
+}
+
 TEST(OneOrder, ItSaysWhatCannotFollow) {
   const std::string why =
       look_for_order({asked(0, 1, "INCR n", "1"), asked(2, 3, "INCR n", "1")}, 0).why_none;
@@ -125,10 +161,10 @@ TEST(OneOrder, ItSaysWhatCannotFollow) {
 }
 
 // Four connections wait for eight commands each, again and again. The second half of one pipeline gets no answer.
-std::vector<Asked> pipelined(std::uint64_t type) {
+std::vector<Asked> pipelined(const workload::SharedKeys& keys) {
   constexpr std::size_t kConnections = 4;
   constexpr std::size_t kDepth = 8;
-  Rng rng(type);
+  Rng rng(keys.type);
   OneServer server;
   std::vector<Asked> all;
   for (std::size_t round = 0; round < 4; ++round) {
@@ -138,9 +174,9 @@ std::vector<Asked> pipelined(std::uint64_t type) {
       const std::size_t i = rng.below(kConnections);
       if (done[i] == kDepth) continue;
       --left;
-      const auto command = workload::make_command({"k", type}, rng.next(), 100 * (1 + all.size()));
+      const auto command = workload::make_command(keys, rng.next(), 100 * (1 + all.size()));
       all.push_back({.commands = {command},
-                     .answer = server.run(command, {}),
+                     .answer = server.run(command, {start_us / 1000, start_us / 1000}),
                      .is_known = ++done[i] <= kDepth / 2 || round != 2 || i != 0,
                      .start_us = start_us,
                      .end_us = start_us + 999,
@@ -151,14 +187,16 @@ std::vector<Asked> pipelined(std::uint64_t type) {
 }
 
 TEST(OneOrder, ItFindsTheOrderOfDeepPipelinesOfEveryType) {
-  for (std::uint64_t type = 0; type < 9; ++type) expect_order(pipelined(type));
+  for (std::uint64_t type = 0; type < kDataTypes; ++type)
+    expect_order(pipelined({"k", type, workload::Repertoire::kOfCore}));
 }
 
 TEST(OneOrder, WhatItSaysHasChangedNothingHasNot) {
-  for (std::uint64_t type = 0; type < 9; ++type) {
+  for (std::uint64_t type = 0; type < kDataTypes; ++type) {
     OneServer server;
     for (std::uint64_t i = 1; i < 5000; ++i) {
-      const auto command = workload::make_command({"k", type}, i, 100 * i);
+      const auto command =
+          workload::make_command({"k", type, workload::Repertoire::kOfCore}, i, 100 * i);
       const std::string before = server.state();
       const std::string answer = server.run(command, {});
       EXPECT_TRUE(!OneServer::has_changed_nothing(command, answer) || server.state() == before)
@@ -267,7 +305,33 @@ TEST(OneOrder, AServerAnswersAsRedisDoes) {
            {"PFADD p a b", "1"},
            {"PFMERGE q p", "OK"},
            {"PFADD q a", "0"},
-           {"PFCOUNT p q", "2"}})
+           {"PFCOUNT p q", "2"},
+           {"INCRBYFLOAT f 0.5", "0.5"},
+           {"PEXPIREAT f 4102444800000 GT", "0"},
+           {"PEXPIREAT f 4102444800000 LT", "1"},
+           {"EXPIRETIME f", "4102444800"},
+           {"EXPIREAT f 1", "1"},
+           {"TTL f", "-2"},
+           {"BITFIELD f INCRBY u5 2 33", "[1]"},
+           {"BITPOS f 1", "6"},
+           {"RESTORE f 0 OF list a b c", "error"},
+           {"RESTORE f 0 REPLACE OF list a b c", "OK"},
+           {"LMPOP 2 nothing f RIGHT COUNT 2", "[f [c b]]"},
+           {"BLPOP f 0.002", "[f a]"},
+           {"ZADD n 0 a 0 b 0 c", "3"},
+           {"ZREVRANGEBYLEX n [b - LIMIT 0 5", "[b a]"},
+           {"ZMPOP 2 nothing n MAX", "[n [[c 0]]]"},
+           {"GEOADD g 13.361389 38.115556 Palermo 15.087269 37.502669 Catania", "2"},
+           {"ZSCORE g Palermo", "3479099956230698"},
+           {"GEOHASH g Palermo", "[sqc8b49rny0]"},
+           {"GEODIST g Palermo Catania km", "166.274"},
+           {"GEORADIUS_RO g 15 37 100 km", "[Catania]"},
+           {"XADD x 0-* f c", "0-3"},
+           {"XREADGROUP GROUP g c COUNT 1 STREAMS x >", "[[x [[0-3 [f c]]]]]"},
+           {"XCLAIM x g d 0 0-3 JUSTID", "[0-3]"},
+           {"XPENDING x g", "[1 0-3 0-3 [[d 1]]]"},
+           {"FLUSHDB", "OK"},
+           {"EXISTS x g", "0"}})
     EXPECT_EQ(run(command), answer) << command;
 }
 

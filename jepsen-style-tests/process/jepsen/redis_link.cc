@@ -3,14 +3,17 @@
 #include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
-#include <absl/strings/str_split.h>
 #include <hiredis/hiredis.h>
 
+#include <algorithm>
+#include <array>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
 
+#include "jepsen-style-tests/checkers/redis/model/words.h"
 #include "jepsen-style-tests/process/jepsen/nodes.h"
+#include "jepsen-style-tests/workloads/commands.h"
 
 namespace kv::jepsen {
 namespace {
@@ -46,14 +49,15 @@ std::vector<std::string> bare_command_of(const Operation& op) {
     case Kind::kElements:
       return {"SMEMBERS", op.key};
     case Kind::kCommand:
-      return absl::StrSplit(op.value, ' ');
     case Kind::kLock:
       break;
   }
   throw std::logic_error("a kind of operation that no client has");
 }
 
-std::vector<std::string> command_of(const Operation& op) {
+// The last one gets the answer.
+std::vector<workload::Command> commands_of(const Operation& op) {
+  if (op.kind == Kind::kCommand) return workload::commands_to_send(op.value);
   std::vector<std::string> words = bare_command_of(op);
   if (op.ttl_us > 0) words.insert(words.end(), {"PX", std::to_string(op.ttl_us / 1000)});
   if (op.only_if == history::If::kAbsent) words.emplace_back("NX");
@@ -61,7 +65,7 @@ std::vector<std::string> command_of(const Operation& op) {
     words.erase(words.begin() + 1);
     words.insert(words.begin(), {"EVAL", kIfCurrentScript, "1", op.key, op.current});
   }
-  return words;
+  return {words};
 }
 
 std::string encoded(const std::vector<std::string>& args) {
@@ -72,12 +76,22 @@ std::string encoded(const std::vector<std::string>& args) {
 
 // What a single server would say, too, and not that this command was not carried out.
 bool is_answer(const redisReply& reply) {
-  const std::string text(reply.str, reply.type == REDIS_REPLY_ERROR ? reply.len : 0);
-  return reply.type != REDIS_REPLY_ERROR || absl::StartsWith(text, "WRONGTYPE") ||
-         absl::StartsWith(text, "NOGROUP") || absl::StartsWith(text, "BUSYGROUP") ||
-         absl::EndsWith(text, "is not an integer or out of range") ||
-         absl::EndsWith(text, "is not an integer") || absl::EndsWith(text, "no such key") ||
-         absl::EndsWith(text, "would overflow");
+  if (reply.type != REDIS_REPLY_ERROR) return true;
+  constexpr std::array kPhrases{"WRONGTYPE",
+                                "NOGROUP",
+                                "BUSYGROUP",
+                                "BUSYKEY",
+                                "is not an integer",
+                                "is not a valid float",
+                                "is not a float",
+                                "no such key",
+                                "would overflow",
+                                "could not decode requested zset member",
+                                "requires the key to exist",
+                                "smaller than the target stream top item"};
+  const std::string text(reply.str, reply.len);
+  return std::any_of(kPhrases.begin(), kPhrases.end(),
+                     [&](const char* phrase) { return absl::StrContains(text, phrase); });
 }
 
 // As check::OneServer does it.
@@ -85,7 +99,7 @@ std::string in_words(const redisReply& reply) {
   if (reply.type == REDIS_REPLY_NIL) return "nil";
   if (reply.type == REDIS_REPLY_ERROR) return "error";
   if (reply.type == REDIS_REPLY_INTEGER) return std::to_string(reply.integer);
-  if (reply.type != REDIS_REPLY_ARRAY) return {reply.str, reply.len};
+  if (reply.type != REDIS_REPLY_ARRAY) return check::model::as_word({reply.str, reply.len});
   std::vector<std::string> items;
   for (std::size_t i = 0; i < reply.elements; ++i) items.push_back(in_words(*reply.element[i]));
   return absl::StrCat("[", absl::StrJoin(items, " "), "]");
@@ -199,13 +213,22 @@ void RedisLink::send(std::span<Operation> pipeline, const Recorder& recorder) {
   first.start_us = recorder.now_us();
   Connection* const connection = prepared(first);
   std::string bytes;
-  for (const Operation& op : pipeline) bytes += encoded(command_of(op));
+  std::map<const Operation*, std::size_t> replies;
+  for (const Operation& op : pipeline) {
+    for (const workload::Command& command : commands_of(op)) {
+      bytes += encoded(command);
+      ++replies[&op];
+    }
+  }
   bool is_open = connection != nullptr && write(*connection, bytes);
   bool is_stale = false;
   std::int64_t waited_us = 0;
   for (Operation& op : pipeline) {
-    const RedisAnswer answer = is_open ? read(*connection) : RedisAnswer(nullptr, nullptr);
-    is_open = answer != nullptr;
+    RedisAnswer answer(nullptr, nullptr);
+    for (std::size_t left = replies[&op]; is_open && left > 0; --left) {
+      answer = read(*connection);
+      is_open = answer != nullptr;
+    }
     op.start_us = first.start_us;
     op.end_us = recorder.now_us();
     op.session = first.session;

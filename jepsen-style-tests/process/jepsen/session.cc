@@ -71,7 +71,7 @@ workload::SharedKeys shared_keys(std::uint32_t client, std::int64_t now_us) {
   constexpr std::uint32_t kSharers = 3;
   const auto second = static_cast<std::uint64_t>(now_us / 1'000'000);
   const std::uint32_t group = client / kSharers;
-  return {absl::StrCat("t", second, "g", group), second + group};
+  return {absl::StrCat("t", second, "g", group), second + group, workload::Repertoire::kOfServer};
 }
 
 template <typename T>
@@ -176,7 +176,7 @@ Outcome Session::send_by_redis(std::vector<Operation> operations,
     if (op.kind != history::Kind::kCommand) continue;
     const auto value = static_cast<std::uint64_t>(std::exchange(op.amount, 0));
     op.key = keys.name;
-    op.value = absl::StrJoin(workload::make_command(keys, requests[i].choice, value), " ");
+    op.value = workload::make_request(keys, requests[i].choice, value);
   }
   redis_.send(operations, recorder_);
   Outcome last = Outcome::kOk;

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Compares the commands that docs/redis.md lists, as present and as missing, with those of a node and of Redis 7.0.
+Each data command of the node must also be in the workload that is judged against one server.
 
 Usage: KV_BIN_DIR=build/bin redis_commands_test.py
 """
@@ -16,6 +17,18 @@ from pages_test import SOURCE, free_ports
 
 # Redis lists these, but they are no commands for clients.
 INTERNAL = {"HOST:", "POST", "PFDEBUG", "PFSELFTEST", "PSYNC", "REPLCONF", "RESTORE-ASKING", "SYNC"}
+
+WORKLOAD = "jepsen-style-tests/workloads/commands.cc"
+# Data commands that the workload leaves out, and why.
+NOT_JUDGED = {
+    "DBSIZE KEYS RANDOMKEY SCAN": "they read the keys of all clients page by page, at no single moment",
+    "MOVE": "it copies and then deletes, at no single moment",
+    "WATCH UNWATCH": "it misses a change that is undone before EXEC, which one server would notice",
+    "FLUSHALL": "it is FLUSHDB of each database",
+    "EVALSHA EVALSHA_RO SCRIPT": "they find a script, which then runs as with EVAL",
+    "DISCARD": "it reaches no key",
+    "MEMORY OBJECT": "they answer with estimates",
+}
 
 
 def commands_of(port, arguments, program=None):
@@ -37,6 +50,15 @@ def commands_of(port, arguments, program=None):
 def named_in(text):
     """Without the subcommands in parentheses."""
     return set(re.findall(r"`([A-Z_-]+)[^`]*`", re.sub(r"\([^)]*\)", "", text)))
+
+
+def gaps_of_workload(data_commands):
+    sent = set(re.findall(r'"([A-Z_]+)[ :"]', (SOURCE / WORKLOAD).read_text()))
+    excepted = set(" ".join(NOT_JUDGED).split())
+    return {
+        f"{WORKLOAD} and NOT_JUDGED both lack": data_commands - sent - excepted,
+        "NOT_JUDGED names commands that are in the workload, or are no data commands": excepted - (data_commands - sent),
+    }
 
 
 def main():
@@ -61,7 +83,10 @@ def main():
         "the paragraph that begins with 'Missing' lacks": redis - ours - INTERNAL - missing,
         "the paragraph that begins with 'Missing' names commands that a node has": missing & ours,
     }
-    lines = [f"docs/redis.md: {what}: " + " ".join(f"`{name}`" for name in sorted(names)) for what, names in problems.items() if names]
+    problems = {f"docs/redis.md: {what}": names for what, names in problems.items()}
+    without_data = named_in("\n".join(re.findall(r"^\| (?:pub/sub|connection, server) \|.*", section, re.M)))
+    problems |= gaps_of_workload(ours - without_data)
+    lines = [f"{what}: " + " ".join(f"`{name}`" for name in sorted(names)) for what, names in problems.items() if names]
     sys.exit("\n".join(lines) or None)
 
 
