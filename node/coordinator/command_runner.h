@@ -52,6 +52,7 @@ class CommandRunner {
     std::optional<WallMs> wall{};          // at which those began: no key is to expire between two
     bool must_end = false;                 // those have changed something
     Clock to_be_copied{};                  // another replica is to have these before the next step
+    Instant copy_until{};                  // from then on the next step does not wait for that
     bool has_begun() const { return !rest.empty() || must_end; }
     bool has_part() const { return has_begun() || !gathered.fields.empty() || steps != nullptr; }
   };

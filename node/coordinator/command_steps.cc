@@ -11,6 +11,9 @@ namespace kv {
 
 namespace {
 
+// Replicas that take no writes, with full disks for instance, must not block the database. Nothing is acknowledged any earlier for it.
+constexpr std::int64_t kCopyWaitMs = 10'000;
+
 std::uint64_t writes_of_others(const Replica& replica) {
   return replica.clock().count() - replica.clock().base(replica.actor());
 }
@@ -152,6 +155,7 @@ std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partit
     // RENAME deletes its source next. That one write could reach the next home without the many before it.
     if (has_filled && !steps.reply.has_value()) {
       progress.to_be_copied = own_writes(replicas_.at(partition));
+      progress.copy_until = after_ms(step.now.mono, kCopyWaitMs);
       return std::nullopt;
     }
   }

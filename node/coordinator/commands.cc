@@ -113,7 +113,8 @@ bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
                     "PARTIAL a part of the command was executed, and then the key left this node"));
       return true;
     }
-    if (!is_copied(here->second, task.progress.to_be_copied, false))
+    if (step.now.mono < task.progress.copy_until &&
+        !is_copied(here->second, task.progress.to_be_copied, false))
       return wait_on(step, late, Wait::kForCopy);
   } else {
     const auto turn = task.from.has_value() && !late.is_long

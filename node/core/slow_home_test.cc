@@ -380,6 +380,19 @@ TEST_F(OneServer, RenameKeepsItsSourceUntilAnotherReplicaHasTheDestination) {
   EXPECT_EQ(ask(others_[0], "RENAME new live|SCARD live"), "OK|100") << "alone it waits for nobody";
 }
 
+TEST_F(OneServer, RenameEndsAlthoughNoOtherReplicaTakesWrites) {
+  ask(home_, numbered("SADD new", 100), Level::kAll);
+  for (const std::size_t other : others_)
+    cluster_.hold(home_, other, [](const Message& message) {
+      return std::holds_alternative<Delta>(message.body) ||
+             std::holds_alternative<SyncPage>(message.body);
+    });
+  const Ids renamed = send(home_, "RENAME new live");
+  cluster_.run_for(11'000);
+  EXPECT_EQ(answers(renamed), "OK");
+  EXPECT_EQ(ask(home_, "EXISTS new|SCARD live"), "0|100");
+}
+
 TEST_F(OneServer, ACommandTooLargeForOneMessageIsExecutedByTheHomeInItsOrder) {
   const std::string value(kMaxSentBytes / 7, 'v');
   const std::string mset = numbered("MSET", 8, " " + value);

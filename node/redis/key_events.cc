@@ -29,6 +29,7 @@ std::string name_of(const Args& args, const Args& whole) {
   const std::string& command = args.front();
   // A key that is written as a whole: only the client's command says what for.
   if (command == kFill && find_several(whole) != nullptr) return event_of(find_several(whole));
+  if (command == kFill && args.at(2) == "list" && args.at(3) == kFromItself) return "sortstore";
   if (command == kChangeGroup) return "xgroup-" + absl::AsciiStrToLower(args.at(2));
   if (command == kRemoveReserved)
     return whole.size() > 3 && is_word(whole[3], "LEFT") ? "lpop" : "rpop";
