@@ -341,9 +341,9 @@ void Commands::forward(Step& step, Task task, NodeIndex target, std::uint64_t fo
                          .needs_home = !command.may_be_stale,
                          .is_patient = command.is_patient,
                          .durability = task.writes ? command.durability : Durability::kOs};
-  // The target must have what has been written here: the client may have seen it. In a whole database only a home writes.
+  // The target must have what has been written here: the client may have seen it. The home of a whole database has waited for it.
   if (const auto here = replicas_.find(command.partition);
-      here != replicas_.end() && !command.is_whole)
+      here != replicas_.end() && (!command.is_whole || command.may_be_stale))
     request.after.join(own_writes(here->second));
   step.effects.send(target, command.partition, std::move(request));
   task.last_piece = 0;  // unless this one is taken

@@ -47,8 +47,8 @@ void Homes::say(Step& step, const std::vector<NodeIndex>& to, Partition partitio
   if (sent_.size() >= kMostSent) sent_.erase(sent_.begin());
   CommandRequest request{peer_requests_.next(), "", std::move(args), 1};
   sent_.insert(request.request);
-  if (const auto here = replicas_.find(partition);
-      here != replicas_.end() && !here->second.is_damaged())
+  // A damaged replica hands over what it can read. The wait for the rest ends when it is discarded, and answers with less.
+  if (const auto here = replicas_.find(partition); here != replicas_.end())
     request.after = here->second.clock();
   step.outbox.messages.push_back({{to.begin(), to.end()}, {partition, std::move(request)}});
 }
