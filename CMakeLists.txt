@@ -41,20 +41,20 @@ set(KV_FOLDERS
     node/strict
     node/replication
     node/core
-    node/adapters/config
-    node/adapters/log
-    node/adapters/tls
-    node/adapters/lua
-    node/adapters/scripts
-    node/adapters/rocksdb
-    node/adapters/asio
-    node/adapters/access
-    node/adapters/service
-    node/adapters/peers
-    node/adapters/metrics
-    node/adapters/overview
-    node/adapters/redis
-    node/adapters/grpc
+    node/runtime/config
+    node/runtime/log
+    node/runtime/tls
+    node/runtime/lua51
+    node/runtime/rocksdb
+    node/runtime/shard
+    node/service/merge
+    node/service
+    node/service/auth
+    node/service/overview
+    node/api/peer
+    node/api/http
+    node/api/resp
+    node/api/grpc
     node
     client
     client/cli

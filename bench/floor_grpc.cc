@@ -13,7 +13,7 @@
 #include "absl/strings/numbers.h"
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/kv.grpc.pb.h"
-#include "node/adapters/grpc/listener/listener.h"
+#include "node/api/grpc/listener/listener.h"
 #include "node/causality/token_codec.h"
 
 namespace kv {

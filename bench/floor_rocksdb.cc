@@ -16,8 +16,8 @@
 #include <string>
 #include <thread>
 
-#include "node/adapters/rocksdb/rocksdb_engine.h"
 #include "node/base/rng.h"
+#include "node/runtime/rocksdb/rocksdb_engine.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 

@@ -4,7 +4,7 @@ set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG -w")
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(PORTABLE 1 CACHE STRING "") # runs on any CPU of this architecture
-set(USE_RTTI ON CACHE STRING "") # node/adapters/rocksdb derives from its classes
+set(USE_RTTI ON CACHE STRING "") # node/runtime/rocksdb derives from its classes
 
 # Dunlin compresses with LZ4 only. Without io_uring every read is a system call that fault tests can intercept.
 set(WITH_LZ4 ON CACHE BOOL "")

@@ -150,14 +150,14 @@ function(kv_standalone name)
                         RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/standalone")
 endfunction()
 
-# Each label of ctest has a target kv_tests_LABEL, which builds its tests. A unit test also has one of core, harness and adapters.
+# Each label of ctest has a target kv_tests_LABEL, which builds its tests. A unit test also has one of core, harness and io.
 #   core       no I/O and no clock: the core, the checkers, the workloads
 #   harness    the other tools of jepsen-style-tests
-#   adapters   the adapters and the client
+#   io         runtime, service, API and client
 #   threaded   what the thread sanitizer judges
 #   e2e        starts real nodes
 #   nodes      starts real nodes, under the sanitizers too
-foreach(label unit core harness adapters threaded e2e nodes)
+foreach(label unit core harness io threaded e2e nodes)
   add_custom_target(kv_tests_${label})
 endforeach()
 add_custom_target(kv_fuzz_targets)
@@ -223,10 +223,10 @@ function(kv_test name)
   elseif(folder MATCHES "^jepsen-style-tests/")
     list(APPEND labels unit harness)
   else()
-    list(APPEND labels unit adapters)
+    list(APPEND labels unit io)
   endif()
-  # Threads live in the adapters and the client, and read the storage port; the rest is single-threaded by construction.
-  if(NOT arg_NOT_TSAN AND folder MATCHES "^(node/adapters|node/storage|client)(/|$)")
+  # Threads live around the core and in the client, and read the storage port; the rest is single-threaded by construction.
+  if(NOT arg_NOT_TSAN AND folder MATCHES "^(node/(api|service|runtime|storage)|client)(/|$)")
     list(APPEND labels threaded)
   endif()
   kv_register_test(${name})

@@ -61,7 +61,7 @@ target_link_libraries(kv_lua INTERFACE "${KV_LUA_ARCHIVE}" ${CMAKE_DL_LIBS})
 target_include_directories(kv_lua SYSTEM INTERFACE "${KV_LUA_INCLUDE_DIR}")
 
 # Lua 5.1, likewise, for the scripts of Redis clients. Its functions have the names of those above, so here they get a prefix: in a
-# copy of the archive, and by a header that renames them in what includes it (node/adapters/scripts/lua51.h).
+# copy of the archive, and by a header that renames them in what includes it (node/runtime/lua51/lua51.h).
 find_library(KV_LUA51_ARCHIVE liblua5.1-c++.a REQUIRED)
 find_path(KV_LUA51_INCLUDE_DIR lua5.1/lua.hpp REQUIRED)
 set(lua51 "${CMAKE_BINARY_DIR}/lua51")
@@ -72,7 +72,7 @@ string(REPLACE "\n" "" symbols "${symbols}")
 list(TRANSFORM symbols REPLACE "(.+)" "\\1 kv51_\\1\n" OUTPUT_VARIABLE renamed)
 list(FILTER symbols INCLUDE REGEX "^lua(_|L_|open_)")
 list(JOIN renamed "" renamed)
-# And two that Lua calls, which may take long: node/adapters/scripts/state.cc.
+# And two that Lua calls, which may take long: node/runtime/lua51/state.cc.
 file(CONFIGURE OUTPUT "${lua51}/renamed" CONTENT "${renamed}strcoll kv51_strcoll\nstrtod kv51_strtod\n" @ONLY)
 list(TRANSFORM symbols REPLACE "(.+)" "#define \\1 kv51_\\1\n")
 list(JOIN symbols "" names)

@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/adapters/asio/clock.h"
-#include "node/adapters/log/log.h"
-#include "node/adapters/peers/introduction.h"
-#include "node/adapters/rocksdb/damaged_directory.h"
+#include "node/api/peer/introduction.h"
 #include "node/core/identity.h"
 #include "node/core/membership.h"
 #include "node/ring/topology_codec.h"
+#include "node/runtime/log/log.h"
+#include "node/runtime/rocksdb/damaged_directory.h"
+#include "node/runtime/shard/clock.h"
 #include "node/storage/keys.h"
 
 namespace kv {

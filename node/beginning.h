@@ -5,9 +5,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "node/adapters/config/config.h"
-#include "node/adapters/peers/session.h"
+#include "node/api/peer/session.h"
 #include "node/ring/ring.h"
+#include "node/runtime/config/config.h"
 #include "node/storage/engine.h"
 
 namespace kv {

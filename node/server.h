@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "node/adapters/config/config.h"
+#include "node/runtime/config/config.h"
 
 namespace kv {
 

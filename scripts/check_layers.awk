@@ -5,7 +5,7 @@ BEGIN {
   # The layer of each folder under node/. What is in no layer is checked by path alone.
   rank["base"] = 1; rank["causality"] = 2; rank["resolution"] = 3; rank["storage"] = 4; rank["ring"] = 5; rank["membership"] = 5
   rank["messages"] = 5; rank["feed"] = 7; rank["replica"] = 6; rank["redis"] = 6.5; rank["coordinator"] = 7; rank["replication"] = 7; rank["strict"] = 7.5; rank["core"] = 8
-  rank["adapters"] = 9; rank["main"] = 10
+  rank["runtime"] = 9; rank["service"] = 10; rank["api"] = 11; rank["main"] = 12
   only_base["ring"] = 1; only_base["membership"] = 1
 
   # "|" on either side of a name: what the spaces around every code line are for.
@@ -87,13 +87,13 @@ function check_include(target,    to) {
     else if (to != "" && layer in rank && to != layer && rank[to] >= rank[layer])
       report("layers", layer " may not include " to ": " target)
   }
-  if ((target ~ /^(grpc|grpcpp|grpc\+\+)\// || target ~ /\.grpc\.pb\.h$/) && FILENAME !~ /^(node\/adapters\/grpc|client\/src|client\/testing|bench|jepsen-style-tests\/process\/harness)\//)
-    report("grpc", target " belongs into node/adapters/grpc and client/src")
+  if ((target ~ /^(grpc|grpcpp|grpc\+\+)\// || target ~ /\.grpc\.pb\.h$/) && FILENAME !~ /^(node\/api\/grpc|client\/src|client\/testing|bench|jepsen-style-tests\/process\/harness)\//)
+    report("grpc", target " belongs into node/api/grpc and client/src")
   else if ((target ~ /^google\// || target ~ /\.pb\.h$/) &&
-      FILENAME !~ /^(node\/adapters|client\/src|client\/testing|bench)\// && FILENAME !~ /_codec(_test|_fuzz)?\.cc$/)
-    report("protobuf", target " belongs into adapters, client/src and *_codec.cc")
-  if (layer != "" && target ~ /^openssl\// && FILENAME !~ /^node\/adapters\/(tls|access)\//)
-    report("openssl", target " belongs into the adapters tls and access")
+      FILENAME !~ /^(node\/(runtime|service|api)|client\/src|client\/testing|bench)\// && FILENAME !~ /_codec(_test|_fuzz)?\.cc$/)
+    report("protobuf", target " belongs into runtime, service, api, client/src and *_codec.cc")
+  if (layer != "" && target ~ /^openssl\// && FILENAME !~ /^node\/(runtime\/tls|service\/auth)\//)
+    report("openssl", target " belongs into runtime/tls and service/auth")
   if (core && target ~ io_headers && target != "boost/container/flat_map.hpp" && !(test && target == "thread"))
     report("io", "the core does no I/O: <" target ">")
 }
@@ -115,7 +115,7 @@ FNR == 1 {
   # Contract suites are tests that several implementations share.
   test = FILENAME ~ /(_test\.(cc|h)|_contract\.h)$/
   layer = layer_of(FILENAME)
-  core = layer != "" && layer != "main" && layer != "adapters" && layer != "docs"
+  core = layer != "" && layer !~ /^(runtime|service|api|main|docs)$/
   if (cpp && layer != "" && !(layer in rank)) report("layers", "node/" layer " is in no known layer: add it to scripts/check_layers.awk")
 }
 

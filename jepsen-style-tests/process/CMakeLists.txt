@@ -45,8 +45,8 @@ kv_register_test(e2e_levels_test)
 set_property(TEST e2e_levels_test APPEND PROPERTY LABELS e2e)
 unset(arg_TIMEOUT)
 
-# The node with a bug of one's choice: kvnode's own objects, down to the adapters, linked with the core that simulations run.
-# The adapters are not compiled anew, because headers are the same in both builds of the core (scripts/check_layers).
+# The node with a bug of one's choice: kvnode's own objects around the core, linked with the core that simulations run.
+# They are not compiled again, because headers are the same in both builds of the core (scripts/check_layers).
 set(around_the_core kvnode kv_server kv_access kv_grpc kv_metrics kv_overview kv_redis_server kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_shards kv_rocksdb_engine kv_config)
 list(TRANSFORM around_the_core REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>")
 kv_binary(kvnode_planted SRCS planted_bug.cc ${around_the_core}

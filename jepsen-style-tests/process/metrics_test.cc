@@ -6,7 +6,7 @@
 #include <set>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
-#include "node/adapters/metrics/testing/http_client.h"
+#include "node/api/http/testing/http_client.h"
 
 namespace kv::e2e {
 namespace {

@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::int64_t kRestMs = 5'000;
 constexpr std::int64_t kPatienceMs = 600'000;
-// A heartbeat, or its answer, as connections carry it (node/adapters/peers/control.h).
+// A heartbeat, or its answer, as connections carry it (node/api/peer/control.h).
 constexpr std::uint64_t kHeartbeatBytes = 26;
 
 std::uint64_t memory_in_use() {

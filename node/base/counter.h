@@ -3,7 +3,7 @@
 //   #define KV_SCRUB_COUNTERS(X) X(bytes) X(skipped) X(passes)
 //   KV_COUNTERS(ScrubCounters, KV_SCRUB_COUNTERS);
 //
-// The list also fills the fields of the same names in StatusResponse (node/adapters/service/status.cc); a name without a field
+// The list also fills the fields of the same names in StatusResponse (node/service/status.cc); a name without a field
 // does not compile. The comments in proto/kv/v1/admin.proto say what each counter counts. `kv status -o json` and the metrics
 // page show whatever fields there are.
 #pragma once

@@ -15,10 +15,10 @@
 #include "node/coordinator/command_traits.h"
 #include "node/redis/key.h"
 #include "node/redis/key_events.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/order.h"
 #include "node/redis/scan.h"
 #include "node/redis/scripts.h"
-#include "node/redis/several.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
 

@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/redis/exec.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/scripts.h"
-#include "node/redis/several.h"
 
 namespace kv {
 

@@ -10,9 +10,9 @@
 #include "node/messages/message.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/commands.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/names.h"
-#include "node/redis/several.h"
-#include "node/redis/stream.h"
+#include "node/redis/streams/stream.h"
 
 namespace kv {
 namespace {

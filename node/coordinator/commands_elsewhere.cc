@@ -8,8 +8,8 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/command_traits.h"
 #include "node/coordinator/commands.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/scripts.h"
-#include "node/redis/several.h"
 
 namespace kv {
 namespace {

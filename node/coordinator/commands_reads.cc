@@ -7,7 +7,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/command_traits.h"
 #include "node/coordinator/commands.h"
-#include "node/redis/several.h"
+#include "node/redis/multi_key/several.h"
 
 namespace kv {
 namespace {

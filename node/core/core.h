@@ -84,7 +84,7 @@ struct RoomChanged {
 struct NewTopology {
   std::shared_ptr<const Ring> ring;  // as it is from now on; is on the disk
 };
-// A peer's, as connections bring it (node/adapters/peers).
+// A peer's, as connections bring it (node/api/peer).
 struct TopologyHeard {
   std::string document;
 };

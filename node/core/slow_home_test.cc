@@ -9,7 +9,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
-#include "node/redis/several.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/testing/say.h"
 
 namespace kv {

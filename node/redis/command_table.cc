@@ -7,8 +7,8 @@
 #include "node/base/check.h"
 #include "node/redis/connection_commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/scripts.h"
-#include "node/redis/several.h"
 
 namespace kv::redis {
 namespace {

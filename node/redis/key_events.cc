@@ -5,7 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "node/redis/several.h"
+#include "node/redis/multi_key/several.h"
 
 namespace kv::redis::key_events {
 namespace {

@@ -3,9 +3,9 @@
 #include <string_view>
 
 #include "node/redis/commands.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/position.h"
-#include "node/redis/several.h"
-#include "node/redis/stream_group.h"
+#include "node/redis/streams/stream_group.h"
 
 namespace kv::redis {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/redis/arguments.h"
-#include "node/redis/hyperloglog.h"
 #include "node/redis/names.h"
+#include "node/redis/strings/hyperloglog.h"
 
 namespace kv::redis {
 namespace {

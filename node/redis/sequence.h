@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/several.h"
+#include "node/redis/multi_key/several.h"
 
 namespace kv::redis {
 

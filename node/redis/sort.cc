@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "node/messages/redis_failure.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/position.h"
-#include "node/redis/several.h"
 
 namespace kv::redis {
 namespace {

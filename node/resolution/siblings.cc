@@ -10,7 +10,7 @@ namespace {
 // supersedes nothing; a delete without one, what its replica sees. A put that would make more than kMaxSiblings or
 // kMaxSiblingBytes of them is refused.
 //
-// Policy custom is the same, in buckets whose nodes merge siblings by a function of the user's (node/adapters/lua/merging.h):
+// Policy custom is the same, in buckets whose nodes merge siblings by a function of the user's (node/service/merge/merging.h):
 // a put there comes with the token of the read that it was merged with, and a reader is shown all of them merged. To replicas,
 // whose join must not depend on a definition that they may not have, they are siblings. No value expires, for it may hold others.
 class Siblings final : public Policy {

@@ -10,7 +10,7 @@
 //   h, field    register, counter   a field of a hash, likewise
 //   l, position register            an element of a list (node/redis/position.h)
 //   s           set                 the members of a set
-//   x, name     register            a part of a stream: an entry, a group ... (node/redis/stream.h)
+//   x, name     register            a part of a stream: an entry, a group ... (node/redis/streams/stream.h)
 //   z, member   register, counter   the score of a member of a sorted set, like a string
 //   N, name     register            the whole of a field or member that is stored by a shorter name (node/redis/names.h)
 //

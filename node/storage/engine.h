@@ -2,7 +2,7 @@
 //
 // An ordered map of bytes to bytes in three families, written by whole batches. Two engines exist,
 // the in-memory one (tests and simulation; it can lose what was not synced) and RocksDB
-// (node/adapters/rocksdb); both pass the contract suite in engine_contract.h.
+// (node/runtime/rocksdb); both pass the contract suite in engine_contract.h.
 //
 // Contract
 //   - commit() is atomic: after a crash either all of a batch is there or nothing, and if a batch

@@ -5,7 +5,7 @@
 #include <stdexcept>
 
 #include "absl/strings/escaping.h"
-#include "node/adapters/metrics/testing/http_client.h"
+#include "node/api/http/testing/http_client.h"
 
 namespace kv::e2e {
 

@@ -8,7 +8,7 @@
 
 #include "node/messages/redis_reply.h"
 #include "node/redis/key.h"
-#include "node/redis/stream_whole.h"
+#include "node/redis/streams/stream_whole.h"
 
 namespace kv::redis::rdb {
 

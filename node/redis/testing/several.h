@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/several.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/testing/database.h"
 
 namespace kv::redis {

@@ -1,0 +1,106 @@
+#include "node/api/grpc/calls.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "absl/strings/numbers.h"
+#include "kv/v1/status.pb.h"
+#include "node/base/utf8.h"
+#include "node/coordinator/validate.h"
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+// The client stops waiting at its deadline, so the answer that a write's outcome is unknown must leave before it.
+constexpr std::int64_t kMaxMarginUs = 100'000;
+
+// A failure's text is sent three times: in the Failure, and shortened where gRPC's own tools look. With these limits a failure
+// without token and session fits into kMetadataBytes, whatever characters it is made of.
+constexpr std::size_t kMaxTextBytes = 2000;
+constexpr std::size_t kMaxSummaryBytes = 1000;
+// Of token and session together: a failure that hands back so much fits anyway.
+constexpr std::size_t kSmallBytes = 1024;
+// By which a client says how much metadata it takes (kv.proto).
+constexpr char kMetadataLimitName[] = "kv-max-metadata-bytes";
+
+std::string cut(const std::string& text, std::size_t max_bytes) {
+  return text.size() <= max_bytes ? text : to_utf8(text, max_bytes - 3) + "...";
+}
+
+grpc::Status pack(const v1::Failure& failure) {
+  const std::string summary = cut(failure.message(), kMaxSummaryBytes);
+  v1::RpcStatus status;
+  status.set_code(failure.code());
+  status.set_message(summary);
+  auto* any = status.add_details();
+  any->set_type_url("type.googleapis.com/kv.v1.Failure");
+  any->set_value(failure.SerializeAsString());
+  if (const std::uint64_t ms = failure.retry_after_ms(); ms > 0) {
+    v1::RpcRetryInfo retry;
+    retry.mutable_retry_delay()->set_seconds(static_cast<std::int64_t>(ms / 1000));
+    retry.mutable_retry_delay()->set_nanos(static_cast<std::int32_t>(ms % 1000 * 1'000'000));
+    any = status.add_details();
+    any->set_type_url("type.googleapis.com/google.rpc.RetryInfo");
+    any->set_value(retry.SerializeAsString());
+  }
+  return grpc::Status(static_cast<grpc::StatusCode>(failure.code()), summary,
+                      status.SerializeAsString());
+}
+
+// As gRPC sends it: the text with "%0A" for a line's end, the details in base64.
+std::size_t metadata_bytes(const grpc::Status& status) {
+  constexpr std::size_t kOthers = 512;  // names, and what every answer has
+  const std::string text = status.error_message();
+  const auto escaped = std::count_if(text.begin(), text.end(),
+                                     [](char c) { return c < 0x20 || c > 0x7e || c == '%'; });
+  return kOthers + text.size() + 2 * static_cast<std::size_t>(escaped) +
+         (status.error_details().size() + 2) / 3 * 4;
+}
+
+// gRPC sends three digits of a timeout and rounds them up, so that one of a minute arrives a little longer.
+std::int64_t as_sent_ms(std::int64_t left_ms) {
+  return left_ms <= kMaxDeadlineMs + kMaxDeadlineMs / 100 ? std::min(left_ms, kMaxDeadlineMs)
+                                                          : left_ms;
+}
+
+}  // namespace
+
+grpc::Status to_grpc(v1::Failure failure, std::size_t room) {
+  failure.set_message(cut(failure.message(), kMaxTextBytes));
+  grpc::Status status = pack(failure);
+  if (metadata_bytes(status) > room) {
+    failure.clear_session();
+    status = pack(failure);
+  }
+  if (metadata_bytes(status) > room) {
+    failure.clear_token();
+    status = pack(failure);
+  }
+  return status;
+}
+
+std::size_t metadata_room(const grpc::CallbackServerContext& context, std::size_t sent_bytes) {
+  if (sent_bytes <= kSmallBytes) return kMetadataBytes;
+  const auto said = context.client_metadata().find(kMetadataLimitName);
+  std::size_t limit = 0;
+  if (said == context.client_metadata().end() ||
+      !absl::SimpleAtoi(absl::string_view(said->second.data(), said->second.size()), &limit))
+    return kMetadataBytes;
+  return std::clamp(limit, kMetadataBytes, kMaxMetadataBytes);
+}
+
+absl::StatusOr<Instant> deadline_of(const grpc::CallbackServerContext& context) {
+  std::int64_t left_us = -1;
+  if (context.deadline() != std::chrono::system_clock::time_point::max()) {
+    const auto left = context.deadline() - std::chrono::system_clock::now();
+    left_us = std::max<std::int64_t>(
+        0, std::chrono::duration_cast<std::chrono::microseconds>(left).count());
+  }
+  const auto checked_ms = checked_timeout_ms(left_us < 0 ? -1 : as_sent_ms(left_us / 1000));
+  if (!checked_ms.ok()) return checked_ms.status();
+  if (left_us < 0) left_us = *checked_ms * 1000;
+  return after_us(monotonic_now(), left_us - std::min(left_us / 10, kMaxMarginUs));
+}
+
+}  // namespace kv

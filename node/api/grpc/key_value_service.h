@@ -1,0 +1,64 @@
+// The KeyValue service: gRPC's calls around Operations. Thread-safe.
+#pragma once
+
+#include "kv/v1/kv.grpc.pb.h"
+#include "node/api/grpc/calls.h"
+#include "node/api/grpc/watch/watch_call.h"
+#include "node/service/operations.h"
+
+namespace kv {
+
+class KeyValueService final : public v1::KeyValue::CallbackService {
+ public:
+  // All outlive it, and so does what `watching` names. `meter` counts the requests. `standstill` and `guard` may be null.
+  KeyValueService(const Operations& operations, const Watching& watching, RequestMeter& meter,
+                  const Standstill* standstill = nullptr, auth::Guard* guard = nullptr)
+      : operations_(operations),
+        watching_(watching),
+        meter_(meter),
+        standstill_(standstill),
+        guard_(guard) {}
+
+  grpc::ServerUnaryReactor* Get(grpc::CallbackServerContext* context, const v1::GetRequest* request,
+                                v1::GetResponse* response) override;
+  grpc::ServerUnaryReactor* Put(grpc::CallbackServerContext* context, const v1::PutRequest* request,
+                                v1::WriteResponse* response) override;
+  grpc::ServerUnaryReactor* Delete(grpc::CallbackServerContext* context,
+                                   const v1::DeleteRequest* request,
+                                   v1::WriteResponse* response) override;
+  grpc::ServerUnaryReactor* Update(grpc::CallbackServerContext* context,
+                                   const v1::UpdateRequest* request,
+                                   v1::WriteResponse* response) override;
+  grpc::ServerUnaryReactor* Batch(grpc::CallbackServerContext* context,
+                                  const v1::BatchRequest* request,
+                                  v1::BatchResponse* response) override;
+  grpc::ServerUnaryReactor* Leaves(grpc::CallbackServerContext* context,
+                                   const v1::LeavesRequest* request,
+                                   v1::LeavesResponse* response) override;
+  grpc::ServerWriteReactor<v1::ScanResponse>* Scan(grpc::CallbackServerContext* context,
+                                                   const v1::ScanRequest* request) override;
+  grpc::ServerUnaryReactor* TakeSnapshot(grpc::CallbackServerContext* context,
+                                         const v1::TakeSnapshotRequest* request,
+                                         v1::TakeSnapshotResponse* response) override;
+  grpc::ServerUnaryReactor* ReleaseSnapshot(grpc::CallbackServerContext* context,
+                                            const v1::ReleaseSnapshotRequest* request,
+                                            v1::ReleaseSnapshotResponse* response) override;
+  grpc::ServerUnaryReactor* RaiseFenceFloor(grpc::CallbackServerContext* context,
+                                            const v1::RaiseFenceFloorRequest* request,
+                                            v1::RaiseFenceFloorResponse* response) override;
+  grpc::ServerWriteReactor<v1::WatchResponse>* Watch(grpc::CallbackServerContext* context,
+                                                     const v1::WatchRequest* request) override;
+
+ private:
+  Metered metered(RequestKind kind, v1::Level level) const;
+  void batch(const auth::Caller& caller, v1::BatchRequest& request, Instant deadline,
+             const BatchDone& done) const;
+
+  const Operations& operations_;
+  const Watching& watching_;
+  RequestMeter& meter_;
+  const Standstill* standstill_;
+  auth::Guard* const guard_;
+};
+
+}  // namespace kv

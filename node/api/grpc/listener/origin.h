@@ -1,0 +1,29 @@
+// Where a call comes from.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include <string>
+
+#include "absl/strings/str_replace.h"
+#include "node/runtime/tls/origin.h"
+
+namespace kv {
+
+inline tls::Origin origin_of(const grpc::ServerContextBase& context) {
+  tls::Origin origin;
+  origin.address = context.peer();  // "ipv4:127.0.0.1:50000", "ipv6:%5B::1%5D:50000"
+  origin.address.erase(0, origin.address.find(':') + 1);
+  if (origin.address.starts_with('%'))
+    absl::StrReplaceAll({{"%5B", "["}, {"%5D", "]"}}, &origin.address);
+  origin.is_loopback = tls::is_loopback(origin.address);
+  const auto known = context.auth_context();
+  if (known == nullptr) return origin;
+  for (const auto& [name, value] : *known) {
+    if (name == "transport_security_type") origin.is_tls = value == "ssl";
+    if (name == "x509_common_name") origin.common_name.assign(value.data(), value.size());
+  }
+  return origin;
+}
+
+}  // namespace kv

@@ -1,0 +1,124 @@
+#include "node/api/grpc/peer/service.h"
+
+#include <atomic>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/shard.h"
+
+namespace kv {
+
+// Owned by gRPC from construction until OnDone.
+class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame> {
+ public:
+  PeerStream(PeerService& service, grpc::CallbackServerContext* context)
+      : service_(service), context_(context) {
+    StartRead(&incoming_);
+  }
+
+  void cut() {
+    is_cut_ = true;
+    context_->TryCancel();
+  }
+
+  void OnReadDone(bool ok) override {
+    if (!ok || is_cut_) return finish(grpc::Status::OK);
+    if (!peer_.has_value()) {
+      if (!accept()) return;
+    } else {
+      const Shard::Turn turn;
+      for (const std::string& message : incoming_.messages()) service_.receive_(*peer_, message);
+      if (incoming_.has_heartbeat()) answer_heartbeat();
+    }
+    StartRead(&incoming_);
+  }
+
+  void OnWriteDone(bool ok) override {
+    const std::lock_guard lock(mutex_);
+    is_writing_ = false;
+    if (ok) write_next();
+  }
+
+  void OnCancel() override {
+    finish(grpc::Status(grpc::StatusCode::CANCELLED, "the stream was cut"));
+  }
+
+  void OnDone() override {
+    if (peer_.has_value()) service_.gate_.leave(*peer_, this);
+    delete this;
+  }
+
+ private:
+  bool accept() {
+    const v1::Hello& said = incoming_.hello();
+    const auto peer = service_.gate_.check({.cluster = said.cluster(),
+                                            .node = said.node(),
+                                            .incarnation = said.incarnation(),
+                                            .ring_digest = said.ring(),
+                                            .protocol = said.protocol()});
+    if (!peer.ok()) {
+      service_.gate_.log_refusal(said.node(),
+                                 {peer.status().message().data(), peer.status().message().size()});
+      finish(grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
+                          std::string(peer.status().message())));
+      return false;
+    }
+    peer_ = *peer;
+    service_.gate_.enter(*peer_, this, [this] { cut(); });
+    const std::lock_guard lock(mutex_);
+    if (is_finished_) return false;
+    auto* hello = writing_.mutable_hello();
+    const PeerIdentity self = service_.gate_.self();
+    hello->set_cluster(self.cluster);
+    hello->set_node(self.node);
+    hello->set_incarnation(self.incarnation);
+    hello->set_ring(self.ring_digest);
+    is_writing_ = true;
+    StartWrite(&writing_);
+    return true;
+  }
+
+  void answer_heartbeat() {
+    const std::lock_guard lock(mutex_);
+    heartbeat_ = incoming_.heartbeat().sent_us();
+    write_next();
+  }
+
+  // With the mutex held. Of several heartbeats that wait only the latest needs an answer.
+  void write_next() {
+    if (is_writing_ || is_finished_ || !heartbeat_.has_value()) return;
+    writing_.Clear();
+    writing_.mutable_heartbeat()->set_sent_us(*heartbeat_);
+    writing_.mutable_heartbeat()->set_wall_ms(wall_now().ms);
+    heartbeat_.reset();
+    is_writing_ = true;
+    StartWrite(&writing_);
+  }
+
+  void finish(const grpc::Status& status) {
+    const std::lock_guard lock(mutex_);
+    if (is_finished_) return;
+    is_finished_ = true;
+    Finish(status);
+  }
+
+  PeerService& service_;
+  grpc::CallbackServerContext* const context_;
+  v1::PeerFrame incoming_;
+  std::optional<NodeIndex> peer_;
+  std::atomic<bool> is_cut_ = false;
+
+  std::mutex mutex_;
+  v1::PeerFrame writing_;
+  bool is_writing_ = false;
+  bool is_finished_ = false;
+  std::optional<std::uint64_t> heartbeat_;
+};
+
+grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame>* PeerService::Connect(
+    grpc::CallbackServerContext* context) {
+  return new PeerStream(*this, context);
+}
+
+}  // namespace kv

@@ -1,0 +1,210 @@
+#include "node/api/http/metrics_page.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "node/api/http/help_texts.h"
+
+namespace kv {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+using Labels = std::vector<std::pair<std::string, std::string>>;
+
+enum class MetricType : std::uint8_t { kCounter, kGauge, kHistogram };
+
+// Without an exponent, and with as few digits as tell it from every other.
+std::string shown(double value) {
+  std::array<char, 512> digits;  // NOLINT(cppcoreguidelines-pro-type-member-init)
+  const auto end = std::to_chars(digits.begin(), digits.end(), value, std::chars_format::fixed).ptr;
+  return {digits.begin(), end};
+}
+
+// Prometheus' text format.
+class Page {
+ public:
+  // A metric is a family of values, which stand together.
+  void begin(const std::string& name, const std::string& help, MetricType type) {
+    if (name == family_) return;
+    family_ = name;
+    const std::array types{"counter", "gauge", "histogram"};
+    absl::StrAppend(&text_, "# HELP ", name, " ", help, "\n# TYPE ", name, " ",
+                    types.at(static_cast<std::size_t>(type)), "\n");
+  }
+  // `part`: of a histogram.
+  void value(const char* part, const Labels& labels, double value) {
+    absl::StrAppend(&text_, family_, part);
+    char before = '{';
+    for (const auto& [name, label] : labels) {
+      absl::StrAppend(&text_, std::string(1, before), name, "=\"",
+                      absl::StrReplaceAll(label, {{"\\", "\\\\"}, {"\"", "\\\""}, {"\n", "\\n"}}),
+                      "\"");
+      before = ',';
+    }
+    absl::StrAppend(&text_, labels.empty() ? " " : "} ", shown(value), "\n");
+  }
+  void add(const std::string& name, const std::string& help, MetricType type, const Labels& labels,
+           double value) {
+    begin(name, help, type);
+    this->value("", labels, value);
+  }
+  std::string text() && { return std::move(text_); }
+
+ private:
+  std::string family_;
+  std::string text_;
+};
+
+// Of a field that is a number: an incarnation counts nothing.
+std::optional<double> number(const Message& message, const FieldDescriptor& field) {
+  const auto& reflection = *message.GetReflection();
+  if (field.is_repeated() || field.name() == "incarnation") return std::nullopt;
+  switch (field.cpp_type()) {
+    case FieldDescriptor::CPPTYPE_UINT64:
+      return static_cast<double>(reflection.GetUInt64(message, &field));
+    case FieldDescriptor::CPPTYPE_INT64:
+      return static_cast<double>(reflection.GetInt64(message, &field));
+    case FieldDescriptor::CPPTYPE_BOOL:
+      return reflection.GetBool(message, &field) ? 1 : 0;
+    default:
+      return std::nullopt;
+  }
+}
+
+// A message, and the labels of its metrics.
+struct Source {
+  Labels labels;
+  const Message* message;
+};
+
+// `prefix`: of the metric's name. Times are in seconds, as everywhere in Prometheus.
+void add_field(Page& page, const std::string& prefix, MetricType type, const FieldDescriptor& field,
+               const std::vector<Source>& sources) {
+  std::string name = field.name();
+  double unit = 1;
+  if (absl::EndsWith(name, "_ms")) {
+    name.replace(name.size() - 2, 2, "seconds");
+    unit = 1000;
+  }
+  if (type == MetricType::kCounter)
+    name += "_total";
+  else if (absl::EndsWith(name, "_total"))  // only counters end so
+    name = "all_" + name.substr(0, name.size() - 6);
+  for (const Source& source : sources) {
+    const auto value = number(*source.message, field);
+    if (!value.has_value()) continue;
+    page.begin(prefix + name, help_of(field), type);
+    // What is absent is not 0, which might raise an alert.
+    if (!field.has_presence() || source.message->GetReflection()->HasField(*source.message, &field))
+      page.value("", source.labels, *value / unit);
+  }
+}
+
+void add_fields(Page& page, const std::string& prefix, MetricType type,
+                const google::protobuf::Descriptor& fields, const std::vector<Source>& sources) {
+  for (int i = 0; i < fields.field_count(); ++i)
+    add_field(page, prefix, type, *fields.field(i), sources);
+}
+
+void add_status(Page& page, const v1::StatusResponse& status) {
+  page.add(
+      "dunlin_node_info", "which node this is, and the version of its program", MetricType::kGauge,
+      {{"cluster", status.cluster()}, {"node", status.id()}, {"version", status.version()}}, 1);
+  const auto& fields = *v1::StatusResponse::descriptor();
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const FieldDescriptor& field = *fields.field(i);
+    if (field.cpp_type() != FieldDescriptor::CPPTYPE_MESSAGE) {
+      const bool is_total = field.number() == v1::StatusResponse::kCpuMsFieldNumber ||
+                            field.number() == v1::StatusResponse::kReplicasDiscardedFieldNumber;
+      add_field(page, "dunlin_", is_total ? MetricType::kCounter : MetricType::kGauge, field,
+                {{{}, &status}});
+    } else if (!field.is_repeated()) {
+      add_fields(page, absl::StrCat("dunlin_", field.name(), "_"), MetricType::kCounter,
+                 *field.message_type(),
+                 {{{}, &status.GetReflection()->GetMessage(status, &field)}});
+    }
+  }
+  std::vector<Source> peers;
+  for (const auto& peer : status.peers()) peers.push_back({{{"peer", peer.id()}}, &peer});
+  add_fields(page, "dunlin_peer_", MetricType::kGauge, *v1::StatusResponse::Peer::descriptor(),
+             peers);
+}
+
+void add_connections(Page& page, const v1::StatusResponse& status) {
+  for (const auto& port : status.connections())
+    for (const bool is_tls : {false, true})
+      page.add("dunlin_connections",
+               "connections that are open; between nodes those of both directions",
+               MetricType::kGauge, {{"port", port.port()}, {"tls", is_tls ? "true" : "false"}},
+               static_cast<double>(is_tls ? port.tls() : port.plain()));
+}
+
+// Also of what has not happened yet: a rate needs the number before the first error.
+void add_ends(Page& page, const RequestMeter& requests) {
+  for (std::size_t kind = 0; kind < kRequestKinds.size(); ++kind)
+    for (std::int32_t code = 0; code < RequestMeter::kCodes; ++code)
+      page.add("dunlin_requests_total",
+               "requests of clients, by how they ended; a scan counts once for each page",
+               MetricType::kCounter,
+               {{"operation", kRequestKinds[kind]},
+                {"code", absl::StatusCodeToString(static_cast<absl::StatusCode>(code))}},
+               static_cast<double>(requests.ended(static_cast<RequestKind>(kind), code)));
+}
+
+void add_histogram(Page& page, Labels labels, const RequestMeter::Latencies& latencies) {
+  std::uint64_t requests = 0;
+  labels.emplace_back("le", "");
+  for (std::size_t i = 0; i < latencies.requests.size(); ++i) {
+    requests += latencies.requests[i];
+    const bool is_last = i == RequestMeter::kBoundsUs.size();
+    labels.back().second =
+        is_last ? "+Inf" : shown(static_cast<double>(RequestMeter::kBoundsUs.at(i)) / 1e6);
+    page.value("_bucket", labels, static_cast<double>(requests));
+  }
+  labels.pop_back();
+  page.value("_sum", labels, static_cast<double>(latencies.sum_us) / 1e6);
+  page.value("_count", labels, static_cast<double>(requests));
+}
+
+// Of what has been asked for: the others would be most of the page.
+void add_latencies(Page& page, const RequestMeter& requests) {
+  const std::pair<Level, const char*> levels[] = {
+      {Level::kOne, "one"}, {Level::kQuorum, "quorum"}, {Level::kAll, "all"}};
+  for (std::size_t kind = 0; kind < kRequestKinds.size(); ++kind) {
+    for (const auto& [level, name] : levels) {
+      const auto latencies = requests.latencies(static_cast<RequestKind>(kind), level);
+      if (std::ranges::all_of(latencies.requests, [](auto count) { return count == 0; })) continue;
+      page.begin("dunlin_request_duration_seconds",
+                 "from the arrival of a request until its answer is ready", MetricType::kHistogram);
+      add_histogram(page, {{"operation", kRequestKinds[kind]}, {"level", name}}, latencies);
+    }
+  }
+}
+
+}  // namespace
+
+std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& requests,
+                         std::uint64_t memory_limit_bytes) {
+  Page page;
+  add_status(page, status);
+  add_connections(page, status);
+  if (memory_limit_bytes > 0)
+    page.add("dunlin_memory_limit_bytes",
+             "memory that the process may use: the machine's, or less if a container or a systemd "
+             "unit limits it",
+             MetricType::kGauge, Labels(), static_cast<double>(memory_limit_bytes));
+  add_ends(page, requests);
+  add_latencies(page, requests);
+  return std::move(page).text();
+}
+
+}  // namespace kv

@@ -1,0 +1,19 @@
+// What a node measures, in the text format of Prometheus. Pure.
+//
+// Every number of StatusResponse is a metric by itself: `reads.hedges` is dunlin_reads_hedges_total, `uptime_ms` is
+// dunlin_uptime_seconds, and `debt_dots` of a peer is dunlin_peer_debt_dots{peer="n2"}.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "kv/v1/admin.pb.h"
+#include "node/service/request_meter.h"
+
+namespace kv {
+
+// `memory_limit_bytes`: 0 if it is not known.
+std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& requests,
+                         std::uint64_t memory_limit_bytes = 0);
+
+}  // namespace kv

@@ -1,0 +1,47 @@
+// Where nodes are. What this node's own configuration says counts first; then what they say themselves, and what whoever added them to
+// the cluster said. A node that was removed and comes back elsewhere is not where the configuration says: it is found where the cluster
+// expects it, and counts as moved once it says the same. Thread-safe.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "node/api/peer/session.h"
+#include "node/ring/ring.h"
+
+namespace kv {
+
+class AddressBook {
+ public:
+  struct Addresses {
+    std::string client;  // "host:port"; empty: nobody has told
+    std::string peer;
+  };
+  using ById = std::map<std::string, Addresses>;
+
+  // `ring` outlives it.
+  AddressBook(ById configured, const Ring& ring)
+      : configured_(std::move(configured)), ring_(ring) {}
+
+  Addresses of(const std::string& id) const;
+
+  // Where to connect to now. If the node may be in two places, they take turns.
+  std::string peer_to_try(const std::string& id);
+
+  void note(const PeerIdentity& said);
+
+ private:
+  std::optional<Addresses> said_by(const std::string& id) const;
+  std::optional<Member> member(const std::string& id) const;
+
+  const ById configured_;
+  const Ring& ring_;
+  mutable std::mutex mutex_;
+  ById said_;                          // under mutex_, like the next
+  std::map<std::string, bool> tried_;  // whether what of() says was the last that was tried
+};
+
+}  // namespace kv

@@ -1,0 +1,79 @@
+// A TCP connection that carries frames (node/messages/frames.h) both ways.
+//
+// send() writes from the thread that calls it, as far as the kernel takes it; the rest goes as soon as it does. What waits is
+// bounded. Thread-safe; handlers are called on the thread of the io_context, one at a time.
+//
+// After close() nothing begins: what has come by then, and what a read brings that was complete, is dropped.
+#pragma once
+
+#include <atomic>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/messages/frames.h"
+#include "node/runtime/tls/filter.h"
+
+namespace kv {
+
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  struct Handlers {
+    // All frames that one read has brought; none, if it has brought a part of one. They die with the call.
+    std::function<void(const std::vector<Frame>& frames)> on_frames;
+    // Exactly once, and last.
+    std::function<void(std::string reason)> on_closed;
+    // What begins with these bytes is no frame; on_closed follows.
+    std::function<void(std::string_view bytes)> on_foreign = [](std::string_view) {};
+  };
+
+  // `socket` is connected. It breaks by itself once the other side has acknowledged nothing for `silence_ms` of what it was
+  // sent; 0: as long as TCP goes on trying. `filter`: has shaken hands; none: the connection is plain.
+  Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms,
+             std::unique_ptr<tls::Filter> filter = nullptr);
+
+  void start(Handlers handlers);
+
+  void send(std::string_view frames);
+  void send_first(std::string_view frames);  // before all that waits
+  void close(std::string reason);            // on_closed follows
+
+ private:
+  void read();
+  void take(std::size_t bytes);
+  void take_frames();
+  void write_when_possible();
+  bool write_waiting();
+  void send(std::string_view frames, bool is_first);
+  bool write(std::string_view& bytes);
+  bool write_raw(std::string_view& bytes);
+  void end(const std::string& reason);
+
+  boost::asio::ip::tcp::socket socket_;
+  Handlers handlers_;  // on the io_context's thread, with the next five
+  std::string opened_;
+  std::string incoming_;  // what was read last ends at filled_
+  std::size_t filled_ = 0;
+  std::vector<Frame> frames_;
+  bool is_ended_ = false;
+  std::atomic<bool> is_closed_ = false;  // the end follows, or has been
+
+  std::mutex mutex_;
+  bool is_open_ = true;              // under mutex_, with all below; the socket is closed under it
+  std::deque<std::string> waiting_;  // to be written; the first from written_ on
+  std::size_t written_ = 0;
+  bool is_begun_ = false;  // a part of the first has been written
+  std::size_t waiting_bytes_ = 0;
+  const std::unique_ptr<tls::Filter> filter_;
+  std::string sealed_;  // what the kernel has yet to take of the next sealed_from_ bytes that wait
+  std::size_t sealed_from_ = 0;
+};
+
+}  // namespace kv

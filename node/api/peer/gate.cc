@@ -1,0 +1,94 @@
+#include "node/api/peer/gate.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "node/ring/topology_codec.h"
+
+namespace kv {
+
+namespace {
+
+Ring at_one_version(const Ring& ring) { return Ring(ring); }
+
+}  // namespace
+
+PeerIdentity introduced(const PeerIdentity& self, const Ring& ring, std::uint64_t known) {
+  const Ring now = at_one_version(ring);
+  PeerIdentity identity = self;
+  identity.ring_digest = now.digest();
+  identity.version = now.version();
+  if (known < now.version()) identity.topology = encode_topology(now.topology());
+  return identity;
+}
+
+// Without the version: a node that waits to join logs each reason that is new.
+std::string PeerGate::why_no_member(const std::string& node) const {
+  const Plan& plan = ring_.topology().plan;
+  const auto is_it = [&](const Member& member) { return member.id == node; };
+  if (plan.state == Plan::State::kPlanned && std::any_of(plan.adds.begin(), plan.adds.end(), is_it))
+    return absl::StrCat("node \"", node,
+                        "\" joins once the plan is committed: `kv cluster status` ", "shows how");
+  if (ring_.version() == 1)
+    return absl::StrCat("node \"", node, "\" is not among the peers that ", self_.node,
+                        "'s configuration names; to add it: `kv cluster plan --add ", node,
+                        "=ADDRESS`");
+  return absl::StrCat("node \"", node, "\" is not a member of the cluster; `kv cluster plan --add ",
+                      node, "=ADDRESS` makes it one");
+}
+
+absl::StatusOr<NodeIndex> PeerGate::check(const PeerIdentity& hello) const {
+  if (hello.cluster != self_.cluster)
+    return absl::FailedPreconditionError(absl::StrCat(self_.node, " belongs to cluster \"",
+                                                      self_.cluster, "\" and ", hello.node,
+                                                      " to \"", hello.cluster, "\""));
+  const auto peer = ring_.find(hello.node);
+  if (!peer.has_value() || !ring_.is_member(*peer) || hello.node == self_.node)
+    return absl::FailedPreconditionError(why_no_member(hello.node));
+  const std::uint64_t version = ring_.version();
+  if (hello.protocol < kTopologyProtocol && version > 1)
+    return absl::FailedPreconditionError(
+        absl::StrCat(hello.node, " runs a program that knows nothing of the cluster's version ",
+                     version, ": upgrade it"));
+  // Whoever is behind is told.
+  if (hello.version == version && hello.ring_digest != ring_.digest())
+    return absl::FailedPreconditionError(
+        version == 1 ? absl::StrCat("the configurations of ", self_.node, " and ", hello.node,
+                                    " differ in nodes, zones, partitions or replicas")
+                     : absl::StrCat(self_.node, " and ", hello.node,
+                                    " know different things as version ", version,
+                                    " of the cluster: one of them is of another cluster of its "
+                                    "name"));
+  return *peer;
+}
+
+void PeerGate::log_refusal(const std::string& node, std::string_view reason) {
+  refusals_.met(node, absl::StrCat("rejected a peer: ", std::string(reason)));
+}
+
+void PeerGate::Stream::end() {
+  if (cut != nullptr) std::exchange(cut, nullptr)();
+}
+
+void PeerGate::enter(NodeIndex peer, const void* stream, std::function<void()> cut) {
+  const std::string& id = ring_.node_id(peer);
+  refusals_.ended(id, absl::StrCat("peer ", id, " is no longer rejected"));
+  const std::lock_guard lock(mutex_);
+  if (const auto it = streams_.find(peer); it != streams_.end()) it->second.end();
+  Stream& entered = streams_.insert_or_assign(peer, Stream{stream, std::move(cut)}).first->second;
+  if (!ring_.is_member(peer)) entered.end();  // removed since check()
+}
+
+void PeerGate::follow_ring() {
+  const std::lock_guard lock(mutex_);
+  for (auto& [peer, stream] : streams_)
+    if (!ring_.is_member(peer)) stream.end();
+}
+
+void PeerGate::leave(NodeIndex peer, const void* stream) {
+  const std::lock_guard lock(mutex_);
+  const auto it = streams_.find(peer);
+  if (it != streams_.end() && it->second.id == stream) streams_.erase(it);
+}
+
+}  // namespace kv

@@ -1,0 +1,40 @@
+#include "node/api/peer/gate.h"
+
+#include <gtest/gtest.h>
+
+#include "node/ring/testing/changes.h"
+
+namespace kv {
+namespace {
+
+PeerIdentity identity(const std::string& node, const Ring& ring) {
+  PeerIdentity identity;
+  identity.cluster = "c";
+  identity.node = node;
+  identity.ring_digest = ring.digest();
+  return identity;
+}
+
+// The listener's thread checks a peer, and another one learns that the peer has been removed.
+TEST(PeerGate, WhoIsRemovedWhileItComesInIsCut) {
+  Ring ring(Ring::make({{"n1", ""}, {"n2", ""}, {"n3", ""}}, 8, 2)->topology());
+  PeerGate gate(identity("n1", ring), ring);
+  const auto n2 = gate.check(identity("n2", ring));
+  const auto n3 = gate.check(identity("n3", ring));
+  ASSERT_TRUE(n2.ok() && n3.ok());
+
+  ring.take(changed(ring.topology(), {.removes = {"n2"}}));
+  gate.follow_ring();
+  int cut = 0;
+  gate.enter(*n2, &n2, [&] { ++cut; });
+  EXPECT_EQ(cut, 1);
+  gate.follow_ring();
+  EXPECT_EQ(cut, 1) << "once";
+  gate.leave(*n2, &n2);
+  gate.enter(*n3, &n3, [&] { ++cut; });
+  EXPECT_EQ(cut, 1) << "it stays";
+  gate.leave(*n3, &n3);
+}
+
+}  // namespace
+}  // namespace kv

@@ -1,0 +1,44 @@
+#include "node/api/peer/introduction.h"
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <memory>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "node/api/peer/tcp_session.h"
+
+namespace kv {
+
+absl::StatusOr<PeerIdentity> ask_who_is_there(const std::string& address, const PeerIdentity& self,
+                                              std::int64_t timeout_ms, tls::Setup& setup) {
+  boost::asio::io_context io;
+  boost::asio::steady_timer timer(io, std::chrono::milliseconds(timeout_ms));
+  std::optional<PeerIdentity> found;
+  std::string why;
+  bool is_older = false;
+  std::shared_ptr<PeerSession> session;
+  PeerSession::Handlers handlers;
+  handlers.on_hello = [&](const PeerIdentity& peer) { found = peer; };
+  handlers.on_accepted = [&] { session->close(); };
+  handlers.on_heartbeat = [](std::uint64_t, WallMs) {};
+  handlers.on_older = [&] { is_older = true; };
+  handlers.on_closed = [&](const std::string& reason) {
+    why = reason;
+    timer.cancel();
+  };
+  session = open_over_tcp(io, &setup)(address, "", self, timeout_ms, std::move(handlers));
+  timer.async_wait([&](const boost::system::error_code& error) {
+    if (!error) session->close();
+  });
+  io.run();
+  if (found.has_value() && !found->topology.empty()) return *std::move(found);
+  return absl::UnavailableError(
+      absl::StrCat(address, ": ",
+                   is_older ? "the node there runs a program that is too old to let others join"
+                   : why == "closed" ? "no answer in time"
+                                     : why));
+}
+
+}  // namespace kv

@@ -1,0 +1,61 @@
+// The outgoing side: one link to every other node, kept up for as long as that is a member.
+//
+// A link opens a session, watches it (node/membership/liveness.h), and opens the next one when it breaks or falls silent.
+// Thread-safe. Handlers are called on the links' own thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/api/peer/session.h"
+#include "node/membership/liveness.h"
+#include "node/ring/ring.h"
+
+namespace kv {
+
+struct LinkStatus {
+  bool alive = false;
+  std::optional<WallBounds> wall;  // the peer's wall clock
+  std::uint32_t protocol = 0;      // as in PeerIdentity; 0: it speaks gRPC only
+  std::int64_t unreachable_ms =
+      0;  // for how long it has not been alive, since this process has started
+  bool is_tls = false;
+};
+
+class PeerLinks {
+ public:
+  struct Handlers {
+    std::function<void(NodeIndex)> on_up;    // messages reach the peer from now on
+    std::function<void(NodeIndex)> on_down;  // what was on its way may be lost
+    // An answer told its wall clock; may be empty.
+    std::function<void(NodeIndex, const WallBounds&)> on_wall = {};
+    std::function<void(const PeerIdentity&)> on_hello = [](const PeerIdentity&) {};
+  };
+  using AddressOf = std::function<std::string(const std::string& id)>;
+
+  // `address_of`: asked before every attempt. `ring`: as all shards show it; outlives it. `open_older`: for peers that speak gRPC
+  // only. `setup`: as for open_over_tcp.
+  PeerLinks(const PeerIdentity& self, const Ring& ring, AddressOf address_of,
+            const LivenessOptions& liveness, Handlers handlers, PeerSession::Open open_older,
+            tls::Setup* setup = nullptr);
+  ~PeerLinks();  // closes them all
+
+  void start();
+  void stop();
+  void follow_ring();  // it has changed: opens links to new members, and closes those to others
+
+  // Lost if the link is down, or there is none. But a peer may ask this node before this node has reached it, as when both have just
+  // started: the answers wait for the first connection, for a moment. Frames: node/messages/frames.h.
+  void send(NodeIndex to, const std::string& frames);
+
+  std::vector<LinkStatus> status() const;  // by NodeIndex
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace kv

@@ -1,0 +1,266 @@
+#include "node/api/peer/listener.h"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+#include <thread>
+#include <vector>
+
+#include "node/api/peer/connection.h"
+#include "node/api/peer/control.h"
+#include "node/api/peer/limits.h"
+#include "node/api/peer/listen.h"
+#include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/shard.h"
+#include "node/runtime/tls/handshake.h"
+#include "node/runtime/tls/relay.h"
+
+namespace kv {
+
+using boost::asio::ip::tcp;
+
+namespace {
+
+// How long a connection may take to say who it is, and one that was refused to read why.
+constexpr std::chrono::seconds kHelloTimeout{10};
+
+constexpr std::chrono::milliseconds kAcceptAgain{100};
+
+// Connections that have not been let in. Beyond that the oldest ends, so that they can neither keep a node out nor use up the
+// descriptors. Few, once there are none left but those of the storage.
+constexpr std::size_t kMostStrangers = 1024;
+constexpr std::size_t kFewStrangers = 8;
+
+}  // namespace
+
+struct PeerListener::Impl {
+  Impl(PeerGate& g, Handlers h, tls::Setup* s)
+      : gate(g), setup(s), handlers(std::move(h)), acceptor(io), retry(io) {}
+
+  struct Incoming;
+
+  void accept();
+  void take(tcp::socket socket);
+
+  PeerGate& gate;
+  tls::Setup* const setup;
+  const Handlers handlers;
+  boost::asio::io_context io;
+  tcp::acceptor acceptor;
+  boost::asio::steady_timer retry;
+  std::thread thread;
+  int lowest_socket = 0;
+  std::set<std::shared_ptr<Connection>> open;                  // on the thread, with the rest
+  std::map<std::uint64_t, std::weak_ptr<Incoming>> strangers;  // the oldest first
+  std::uint64_t accepted = 0;
+};
+
+// One connection, from its first byte on. Kept by its own handlers.
+struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
+  Incoming(Impl& l, tcp::socket s, bool low)
+      : listener(l), number(++l.accepted), is_low(low), socket(std::move(s)), timer(l.io) {}
+
+  void start() {
+    listener.strangers.emplace(number, weak_from_this());
+    // Readable only once it has told by four bytes what it speaks.
+    set_low_water(kFrameHead);
+    timer.expires_after(kHelloTimeout);
+    timer.async_wait([me = shared_from_this()](const boost::system::error_code& error) {
+      if (!error && !me->peer.has_value()) me->send_away();
+    });
+    socket.async_wait(tcp::socket::wait_read,
+                      [me = shared_from_this()](const boost::system::error_code& error) {
+                        // It may have been complete when the time was over, or when this node stopped.
+                        if (!error && me->socket.is_open() && me->listener.acceptor.is_open())
+                          me->recognise();
+                      });
+  }
+
+  void send_away() {
+    stop_waiting();
+    boost::system::error_code ignored;
+    socket.shutdown(tcp::socket::shutdown_both, ignored);  // for a copy, too
+    socket.close(ignored);
+    if (connection != nullptr) connection->close("it does not say who it is");
+  }
+
+  void stop_waiting() {
+    timer.cancel();
+    listener.strangers.erase(number);
+  }
+
+  void set_low_water(std::size_t bytes) {
+    boost::system::error_code ignored;
+    socket.set_option(boost::asio::socket_base::receive_low_watermark(static_cast<int>(bytes)),
+                      ignored);
+  }
+
+  void recognise() {
+    std::array<char, kFrameHead> first{};
+    const ssize_t seen = recv(socket.native_handle(), first.data(), first.size(), MSG_PEEK);
+    set_low_water(1);
+    const bool is_http2 =
+        seen == kFrameHead && std::string_view(first.data(), first.size()) == "PRI ";
+    tls::answer(
+        socket, listener.setup, tls::Port::kPeer,
+        is_http2 ? ""
+                 : refusal_frame("the node there requires TLS: this one needs the section [tls]"),
+        [me = shared_from_this(), is_http2](absl::StatusOr<tls::Begun> begun) {
+          if (begun.ok() && me->socket.is_open() && me->listener.acceptor.is_open())
+            return me->serve(std::move(begun->filter), is_http2);
+          me->stop_waiting();
+        });
+  }
+
+  void serve(std::unique_ptr<tls::Filter> filter, bool is_plain_http2) {
+    if (filter != nullptr && filter->is_http2()) {
+      stop_waiting();
+      if (const int plain = tls::relay(std::move(socket), std::move(filter)); plain >= 0)
+        listener.handlers.take_older(plain);
+      return;
+    }
+    if (is_plain_http2) {
+      boost::system::error_code ignored;
+      socket.set_option(tcp::no_delay(true), ignored);
+      socket.native_non_blocking(true, ignored);
+      // gRPC would keep it for as long as the other end likes. So a low one stays a stranger, and gRPC gets a copy.
+      if (!is_low) stop_waiting();
+      const int given =
+          is_low ? ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0) : socket.release();
+      return given >= 0 ? listener.handlers.take_older(given) : send_away();
+    }
+    connection = std::make_shared<Connection>(std::move(socket), 0, std::move(filter));
+    listener.open.insert(connection);
+    connection->start(
+        {[me = shared_from_this()](const std::vector<Frame>& frames) { me->hear(frames); },
+         [me = shared_from_this()](const std::string&) { me->end(); }});
+  }
+
+  void hear(const std::vector<Frame>& frames) {
+    const Shard::Turn turn;
+    for (const Frame& frame : frames) {
+      if (is_refused) return;  // it is to read why
+      if (!peer.has_value())
+        greet(frame);
+      else if (!frame.is_control)
+        listener.handlers.receive(*peer, frame.bytes);
+      else if (const auto control = decode_control(frame.bytes);
+               control.has_value() && control->heartbeat.has_value())
+        answer_heartbeat(control->heartbeat->sent_us);
+    }
+    // What is behind a large message, or on a slow line behind many, comes late. The peer is not to take that for silence.
+    if (heartbeat_us.has_value() && after_ms(answered, kSignOfLifeMs) <= monotonic_now())
+      answer_heartbeat(*heartbeat_us);
+  }
+
+  void answer_heartbeat(std::uint64_t sent_us) {
+    heartbeat_us = sent_us;
+    answered = monotonic_now();
+    connection->send(heartbeat_frame(sent_us));
+  }
+
+  void greet(const Frame& frame) {
+    const auto control = frame.is_control ? decode_control(frame.bytes) : std::nullopt;
+    if (!control.has_value() || !control->hello.has_value())
+      return refuse("", "the first thing that a node says is who it is");
+    if (control->hello->cluster.empty()) {  // it only asks, to join
+      is_refused = true;
+      connection->send(
+          refusal_frame("a node without a cluster is let in nowhere", listener.gate.self()));
+      return;
+    }
+    listener.handlers.on_hello(*control->hello);
+    const auto found = listener.gate.check(*control->hello);
+    if (!found.ok()) return refuse(control->hello->node, found.status().message());
+    peer = *found;
+    stop_waiting();
+    listener.gate.enter(*peer, this,
+                        [cut = connection] { cut->close("a later one has taken its place"); });
+    connection->send(hello_frame(listener.gate.self(control->hello->version)));
+  }
+
+  void refuse(const std::string& node, absl::string_view reason) {
+    listener.gate.log_refusal(node, {reason.data(), reason.size()});
+    is_refused = true;
+    connection->send(refusal_frame({reason.data(), reason.size()}, listener.gate.self()));
+  }
+
+  void end() {
+    stop_waiting();
+    if (peer.has_value()) listener.gate.leave(*peer, this);
+    listener.open.erase(connection);
+    connection.reset();
+  }
+
+  Impl& listener;
+  const std::uint64_t number;
+  const bool is_low;   // its descriptor is one of those that are kept for the storage
+  tcp::socket socket;  // until it is known what it speaks
+  boost::asio::steady_timer timer;
+  std::shared_ptr<Connection> connection;
+  std::optional<NodeIndex> peer;
+  bool is_refused = false;
+  std::optional<std::uint64_t> heartbeat_us;  // the latest
+  Instant answered{};
+};
+
+void PeerListener::Impl::take(tcp::socket socket) {
+  const bool is_low = !move_up(socket, lowest_socket);
+  while (strangers.size() >= (is_low ? kFewStrangers : kMostStrangers))
+    if (const auto oldest = strangers.extract(strangers.begin()).mapped().lock())
+      oldest->send_away();
+  std::make_shared<Incoming>(*this, std::move(socket), is_low)->start();
+}
+
+void PeerListener::Impl::accept() {
+  acceptor.async_accept([this](const boost::system::error_code& error, tcp::socket socket) {
+    if (!acceptor.is_open()) return;
+    if (!error) {
+      take(std::move(socket));
+      return accept();
+    }
+    retry.expires_after(kAcceptAgain);  // out of descriptors, most likely: some will be free again
+    retry.async_wait([this](const boost::system::error_code& ended) {
+      if (!ended) accept();
+    });
+  });
+}
+
+PeerListener::PeerListener(PeerGate& gate, Handlers handlers, tls::Setup* setup)
+    : impl_(std::make_unique<Impl>(gate, std::move(handlers), setup)) {}
+
+PeerListener::~PeerListener() { stop(); }
+
+absl::Status PeerListener::start(const std::string& address, int lowest_socket) {
+  impl_->lowest_socket = lowest_socket;
+  const absl::Status listening = listen_at(address, impl_->acceptor);
+  if (!listening.ok()) return listening;
+  impl_->accept();
+  impl_->thread = std::thread([impl = impl_.get()] { impl->io.run(); });
+  return absl::OkStatus();
+}
+
+void PeerListener::stop() {
+  if (!impl_->thread.joinable()) return;
+  boost::asio::post(impl_->io, [impl = impl_.get()] {
+    boost::system::error_code ignored;
+    impl->acceptor.close(ignored);
+    impl->retry.cancel();
+    for (const auto& connection : impl->open) connection->close("this node stops");
+    boost::asio::post(impl->io, [impl] { impl->io.stop(); });  // after they have ended
+  });
+  impl_->thread.join();
+}
+
+int PeerListener::port() const { return impl_->acceptor.local_endpoint().port(); }
+
+}  // namespace kv

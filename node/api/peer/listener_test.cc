@@ -1,0 +1,87 @@
+// How the peer port answers, to a peer that a test plays.
+#include "node/api/peer/listener.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/write.hpp>
+#include <future>
+#include <limits>
+
+#include "node/api/peer/control.h"
+#include "node/messages/frames.h"
+
+namespace kv {
+namespace {
+
+using boost::asio::ip::tcp;
+
+// A message of some MiB takes longer on a slow line than a peer may be silent.
+TEST(PeerListener, AnswersHeartbeatsWhileALargeMessageIsStillComing) {
+  const Ring ring = Ring::make({{"n1", ""}, {"n2", ""}}, 4, 2).value();
+  PeerGate gate({.cluster = "c", .node = "n1", .ring_digest = ring.digest()}, ring);
+  PeerListener listener(gate, {[](NodeIndex, std::string_view) {}, [](int) {}});
+  ASSERT_TRUE(listener.start("127.0.0.1:0").ok());
+  boost::asio::io_context io;
+  tcp::socket peer(io);
+  peer.connect(
+      {boost::asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(listener.port())});
+  peer.set_option(tcp::no_delay(true));
+  const auto send = [&](const std::string& bytes) {
+    boost::asio::write(peer, boost::asio::buffer(bytes));
+  };
+  send(hello_frame({.cluster = "c", .node = "n2", .ring_digest = ring.digest()}));
+  send(heartbeat_frame(7));
+
+  std::string large;
+  append_frame(large, std::string(4'000'000, 'x'));
+  std::string heard;
+  int answers = 0;
+  for (std::size_t i = 0; i + 1 < large.size() && answers < 3; ++i) {
+    send(large.substr(i, 1));
+    if (const std::size_t come = peer.available(); come > 0) {
+      std::string some(come, ' ');
+      some.resize(peer.read_some(boost::asio::buffer(some)));
+      heard += some;
+    }
+    std::string_view left(heard);
+    while (const std::optional<Frame> frame = take_frame(left)) {
+      const auto control = decode_control(frame->bytes);
+      ASSERT_TRUE(control.has_value());
+      if (!control->heartbeat.has_value()) continue;
+      EXPECT_EQ(control->heartbeat->sent_us, 7U);
+      ++answers;
+    }
+    heard.erase(0, heard.size() - left.size());
+  }
+  EXPECT_EQ(answers, 3) << "to one heartbeat, while the message was not whole";
+}
+
+TEST(PeerListener, WithoutFreeDescriptorsGrpcGetsConnectionsButKeepsFew) {
+  const Ring ring = Ring::make({{"n1", ""}, {"n2", ""}}, 4, 2).value();
+  PeerGate gate({.cluster = "c", .node = "n1", .ring_digest = ring.digest()}, ring);
+  std::array<std::promise<int>, 20> promised;
+  std::size_t next = 0;
+  PeerListener listener(gate, {[](NodeIndex, std::string_view) {},
+                               [&](int socket) { promised.at(next++).set_value(socket); }});
+  ASSERT_TRUE(listener.start("127.0.0.1:0", std::numeric_limits<int>::max()).ok());
+  boost::asio::io_context io;
+  std::vector<tcp::socket> callers;
+  std::vector<int> given;
+  for (std::promise<int>& each : promised) {
+    callers.emplace_back(io).connect(
+        {boost::asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(listener.port())});
+    boost::asio::write(callers.back(), boost::asio::buffer("PRI ", 4));
+    given.push_back(each.get_future().get());
+  }
+  listener.stop();
+  const auto is_open = [](int socket) { return ::send(socket, "x", 1, MSG_NOSIGNAL) == 1; };
+  EXPECT_TRUE(is_open(given.back()));
+  EXPECT_LE(std::count_if(given.begin(), given.end(), is_open), 8);
+  for (const int socket : given) ::close(socket);
+}
+
+}  // namespace
+}  // namespace kv

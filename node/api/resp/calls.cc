@@ -1,0 +1,609 @@
+#include "node/api/resp/calls.h"
+
+#include <algorithm>
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/login.h"
+#include "node/base/limits.h"
+#include "node/coordinator/commands.h"
+#include "node/messages/redis_failure.h"
+#include "node/redis/grant.h"
+#include "node/redis/names.h"
+#include "node/redis/parts.h"
+#include "node/redis/sequence.h"
+#include "node/runtime/shard/clock.h"
+#include "node/service/convert.h"
+#include "node/service/submit_command.h"
+#include "node/storage/collections.h"
+
+namespace kv {
+namespace {
+
+// Of one command: the queues of the shards have room for other clients meanwhile.
+constexpr std::size_t kKeysAtOnce = 1000;
+constexpr std::size_t kKeysOfConnection = 16;
+// Beyond the ids of clients.
+constexpr std::uint64_t kNextConnection = std::uint64_t{1} << 44;
+
+bool is_strict(const storage::Bucket& bucket) { return bucket.policy == PolicyKind::kStrict; }
+
+bool is_database(const storage::Bucket& bucket) {
+  return (bucket.policy == PolicyKind::kRedis ||
+          (is_strict(bucket) && bucket.n == 0 && bucket.ttl_ms == 0)) &&
+         number_of_database(bucket.name).has_value();
+}
+
+// An error, or null.
+RedisReply check_database(const storage::Bucket& bucket, bool wants_strict) {
+  if (is_strict(bucket) && !is_database(bucket))
+    return RedisReply::error(absl::StrCat("ERR the bucket \"", bucket.name,
+                                          "\" is not a database, because it has a TTL or a number "
+                                          "of replicas of its own; make it without --ttl and --n"));
+  if (is_strict(bucket) || (bucket.policy == PolicyKind::kRedis && !wants_strict)) return {};
+  return RedisReply::error(absl::StrCat(
+      "ERR the bucket \"", bucket.name, "\" is of policy ",
+      std::string(policy(bucket.policy).name()),
+      wants_strict ? ", but strict_databases in the configuration names this database; drop the "
+                     "bucket, or change the setting"
+                   : ", not redis; select another database"));
+}
+
+// Spread over all nodes. Nobody can make a bucket of that name, so it is not listed.
+const storage::Bucket& kept_scripts() {
+  static const storage::Bucket bucket{PolicyKind::kRedis, "scripts of Redis clients"};
+  return bucket;
+}
+
+// Of numbers, or of lists of them; an error goes before all.
+void keep_least(RedisReply& least, RedisReply other) {
+  if (least.is_null() || other.is_error()) {
+    least = std::move(other);
+    return;
+  }
+  if (least.is_error()) return;
+  least.number = std::min(least.number, other.number);
+  for (std::size_t i = 0; i < std::min(least.items.size(), other.items.size()); ++i)
+    keep_least(least.items[i], std::move(other.items[i]));
+}
+
+std::optional<std::size_t> place_of(std::string_view database) {
+  const std::optional<int> number = number_of_database(database);
+  return number.has_value() ? std::optional(static_cast<std::size_t>(*number)) : std::nullopt;
+}
+
+Instant deadline() { return after_ms(monotonic_now(), kDefaultDeadlineMs); }
+
+RedisReply unavailable(const v1::Failure& failure) {
+  return failed(RedisFailure::kRefused, absl::StrCat("TRYAGAIN ", failure.message()));
+}
+
+}  // namespace
+
+std::optional<int> number_of_database(std::string_view bucket) {
+  static const std::vector<std::string> names = [] {
+    std::vector<std::string> all;
+    all.reserve(kRedisDatabases);
+    for (int i = 0; i < kRedisDatabases; ++i) all.push_back(redis_database(i));
+    return all;
+  }();
+  const auto found = std::find(names.begin(), names.end(), bucket);
+  return found == names.end() ? std::nullopt
+                              : std::optional(static_cast<int>(found - names.begin()));
+}
+
+RedisReply RedisCalls::stopping() {
+  return failed(RedisFailure::kRefused, "TRYAGAIN the node is stopping; nothing was changed");
+}
+
+v1::Bucket RedisCalls::definition(const std::string& name) const {
+  v1::Bucket wanted;
+  wanted.set_name(name);
+  wanted.set_policy(strict_databases_.test(place_of(name).value()) ? "strict" : "redis");
+  return wanted;
+}
+
+void RedisCalls::find(const std::string& name, OpenDone done) const {
+  buckets_.find(
+      name, deadline(), [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
+        if (failure.code() == 0)
+          return done(bucket, true,
+                      check_database(bucket, strict_databases_.test(place_of(name).value())));
+        if (failure.code() != static_cast<int>(absl::StatusCode::kNotFound))
+          return done({}, false, unavailable(failure));
+        const auto empty = buckets_.preview(definition(name));
+        if (!empty.ok()) return done({}, false, unavailable(not_applied(empty.status())));
+        done(*empty, false, {});
+      });
+}
+
+void RedisCalls::open(const std::string& name, OpenDone done) const {
+  find(name, [=, this](const storage::Bucket& database, bool exists, RedisReply error) {
+    if (!error.is_error()) was_missing_.at(place_of(name).value()) = !exists;
+    done(database, exists, std::move(error));
+  });
+}
+
+// A write to a database that may not exist. Unless it stores something in an empty one, the answer there is its answer.
+void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand command,
+                                  Done done) const {
+  const auto asked = std::make_shared<ClientCommand>(std::move(command));
+  const auto send_to = [=, this](const storage::Bucket& found) {
+    if (found != database && redis::is_about_several(asked->args, true))
+      return done(kv::unavailable("the database has just been created as another kind"));
+    ClientCommand again = make(found, std::move(asked->args));  // with all of its time
+    again.grant = asked->grant;
+    again.is_wanted = asked->is_wanted;
+    if (asked->connection == 0) again.connection = 0;
+    send(found, std::move(again), done);
+  };
+  const auto made = [=, this](const storage::Bucket& bucket, const v1::Failure& failure) {
+    if (failure.code() != 0) return done(unavailable(failure));
+    if (login_ != nullptr) login_->note_made(bucket.name);
+    send_to(bucket);
+  };
+  find(database.name, [=, this](const storage::Bucket& found, bool exists, RedisReply error) {
+    if (error.is_error()) return done(std::move(error));
+    if (exists) return send_to(found);
+    ClientCommand trial = *asked;
+    trial.args.insert(trial.args.begin(), kTry);
+    submit_command(shards_, std::move(trial), [=, this](ClientCommandReply tried) {
+      if (tried.wrote.counter == 0) return done(std::move(tried.reply));
+      buckets_.create(definition(database.name), deadline(), made);
+    });
+  });
+}
+
+Clock RedisCalls::seen(Partition partition) const {
+  const std::lock_guard lock(mutex_);
+  const auto it = seen_.find(partition);
+  return it == seen_.end() ? Clock{} : it->second;
+}
+
+void RedisCalls::note(Partition partition, const storage::Bucket& database, Dot wrote,
+                      bool is_elsewhere) const {
+  const Clock::Run all{wrote.actor, 1, wrote.counter};
+  const std::lock_guard lock(mutex_);
+  if (is_elsewhere) seen_[partition].add_run(all);
+  wrote_.try_emplace(partition, Wrote{database, {}}).first->second.dots.add_run(all);
+}
+
+// Every command passes here on its way to a replica. One that is made of several there takes the rights along.
+RedisReply RedisCalls::check_rights(ClientCommand& command) const {
+  if (login_ == nullptr || login_->is_free()) return {};
+  const Args& args = command.args;
+  if (args[0] == kPublish || args[0] == kHomeOf || command.database == kept_scripts().name)
+    return {};  // about no key of a database
+  if (redis::has_flag(args, redis::kPreauthorized)) return {};
+  if (args[0] == kListKeys) return login_->check({auth::Need::Kind::kPrefix, command.database});
+  if (!redis::is_about_several(args, command.is_whole))
+    return login_->check({auth::Need::Kind::kKey, command.database, args.at(1), is_write(args)});
+  command.grant = login_->grant(command.database);
+  return command.grant == redis::kGrantOfNothing ? login_->check_uses(command.database)
+                                                 : RedisReply{};
+}
+
+ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& database, Args args,
+                               Level level) const {
+  const Instant now = monotonic_now();
+  const bool is_patient = database.is_whole && !is_strict(database);
+  return {.id = 0,
+          .partition = partition,
+          .database = database.name,
+          .args = std::move(args),
+          .deadline = after_ms(now, is_patient ? kRedisPatienceMs : kDefaultDeadlineMs),
+          .level = level,
+          .after = seen(partition),
+          .is_whole = database.is_whole,
+          .may_be_stale = may_be_stale_,
+          .durability = durability_,
+          .is_patient = is_patient,
+          .wanted_until = after_ms(now, kDefaultDeadlineMs),
+          .is_paced = connection_ != 0};
+}
+
+ClientCommand RedisCalls::make(const storage::Bucket& database, Args args) const {
+  const Partition partition = partition_of(database, args.at(1));
+  ClientCommand command = make(partition, database, std::move(args), level_);
+  if (!is_strict(database)) command.connection = connection_;
+  command.is_paced = false;  // it may be one of very many
+  return command;
+}
+
+void RedisCalls::submit(const storage::Bucket& database, ClientCommand command, Done done) const {
+  if (RedisReply error = check_rights(command); error.is_error()) return done(std::move(error));
+  if (!command.grant.empty())
+    done = [this, answer = std::move(done)](RedisReply reply) {
+      // By its word, which a script may use too: this is only for the log.
+      if (reply.is_error() && reply.text.starts_with("NOPERM")) login_->note_denied(reply);
+      answer(std::move(reply));
+    };
+  const auto place = place_of(database.name);
+  if (place.has_value() && was_missing_.at(*place) && is_write(command.args))
+    return create_if_stored(database, std::move(command), std::move(done));
+  send(database, std::move(command), std::move(done));
+}
+
+void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Done done) const {
+  const Partition partition = command.partition;
+  if (is_strict(database)) {
+    if (command.args[0] == kListKeys) return list_strict(database, command, done);
+    // A majority has whatever was answered.
+    const RedisReply others =
+        RedisReply::of(static_cast<std::int64_t>(ring_.replicas(partition).size() / 2));
+    if (command.args[0] == redis::kConfirmed) return done(others);
+    if (command.args[0] == kCountOnDisk)
+      return done(RedisReply::list(RedisReply::Kind::kArray, {RedisReply::of(1), others}));
+    command.is_strict = true;
+    command.level = Level::kOne;
+  }
+  submit_command(shards_, std::move(command),
+                 [this, partition, database, done = std::move(done)](ClientCommandReply reply) {
+                   // What the client sends from now on does not depend on what was lost.
+                   if (reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kLost &&
+                       connection_ != 0 && has_parts_)
+                     connection_ += kNextConnection;
+                   if (reply.wrote.counter > 0)
+                     note(partition, database, reply.wrote, reply.is_elsewhere);
+                   done(std::move(reply.reply));
+                 });
+}
+
+void RedisCalls::list_strict(const storage::Bucket& database, const ClientCommand& command,
+                             const Done& done) const {
+  const storage::KeyRange all = storage::keys_with_prefix(database, "");
+  ClientScan scan{0,
+                  command.partition,
+                  storage::next_key(storage::storage_key(database, command.args[1])),
+                  all.end,
+                  static_cast<std::uint32_t>(std::stoul(command.args[2])),
+                  kMaxScanPageBytes,
+                  Level::kQuorum,
+                  command.deadline};
+  const auto answer = [done](const ClientReadReply& reply) {
+    if (reply.code != absl::StatusCode::kOk) return done(too_few_know(reply));
+    Args found{reply.more ? std::string(storage::user_key_of(reply.last)) : ""};
+    for (const ReadItem& item : reply.items)
+      if (std::any_of(item.versions.begin(), item.versions.end(), is_value))
+        found.insert(found.end(),
+                     {redis::shown_key(std::string(storage::user_key_of(item.key))), "string"});
+    done(RedisReply::texts(RedisReply::Kind::kArray, std::move(found)));
+  };
+  if (!shards_.of(command.partition).submit(std::move(scan), answer))
+    done(unavailable(not_applied(queue_full())));
+}
+
+void RedisCalls::run(const storage::Bucket& database, Args args, Done done) const {
+  ClientCommand command = make(database, std::move(args));
+  command.is_wanted = is_connected_;
+  submit(database, std::move(command), std::move(done));
+}
+
+Partition RedisCalls::partition_of(const storage::Bucket& database, const std::string& key) const {
+  if (is_strict(database))
+    return ring_.partition_of(storage::storage_key(database, redis::stored_key(key)));
+  const storage::KeyRange all = storage::leaves_under(database, redis::stored_key(key), {});
+  return ring_.partition_of(storage::placement_of(all.from), 0);
+}
+
+void RedisCalls::await(const storage::Bucket& database, const std::string& key, Instant until,
+                       Done done) const {
+  await(database, Args{kAwait, key}, until, std::move(done));
+}
+
+void RedisCalls::await_change(const storage::Bucket& database, const std::string& key,
+                              Instant until, Done done) const {
+  await(database, Args{kAwait, key, "stream"}, until, std::move(done));
+}
+
+void RedisCalls::await(const storage::Bucket& database, Args command, Instant until,
+                       Done done) const {
+  const Partition partition = partition_of(database, command.at(1));
+  submit_command(
+      shards_,
+      {0, partition, database.name, std::move(command), until, Level::kOne, {}, database.is_whole},
+      [done](ClientCommandReply reply) { done(std::move(reply.reply)); });
+}
+
+void RedisCalls::publish(const std::string& channel, const std::string& payload, Done done) const {
+  ClientCommand command =
+      make(ring_.first_partition(0), {}, {kPublish, channel, payload}, Level::kOne);
+  command.is_paced = false;  // no client waits for it
+  submit({}, std::move(command), std::move(done));
+}
+
+void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until, Done done) const {
+  const auto ask = [](ClientCommand& command, const Clock& dots) {
+    command.args = {redis::kConfirmed, ""};
+    for (const Clock::Run& run : dots.runs()) {
+      command.args.push_back(std::to_string(static_cast<std::int64_t>(run.actor.id)));
+      command.args.push_back(std::to_string(run.last));
+    }
+  };
+  count_written(database, until, ask, std::move(done));
+}
+
+void RedisCalls::count_on_disk(const storage::Bucket& database, Instant until, Done done) const {
+  const auto ask = [](ClientCommand& command, const Clock& dots) {
+    command.args = {kCountOnDisk, ""};
+    command.after = dots;
+  };
+  count_written(database, until, ask, std::move(done));
+}
+
+void RedisCalls::count_written(const storage::Bucket& database, Instant until,
+                               const std::function<void(ClientCommand&, const Clock&)>& ask,
+                               Done done) const {
+  std::map<Partition, Wrote> wrote;
+  {
+    const std::lock_guard lock(mutex_);
+    wrote = wrote_;
+  }
+  if (wrote.empty()) wrote[partition_of(database, "")] = {database, {}};
+  struct Least {
+    std::mutex mutex;
+    std::size_t missing = 0;
+    RedisReply reply;
+  };
+  const auto least = std::make_shared<Least>();
+  least->missing = wrote.size();
+  for (const auto& [partition, each] : wrote) {
+    ClientCommand command = make(partition, each.database, {}, Level::kOne);
+    command.deadline = until;
+    command.is_patient = false;
+    ask(command, each.dots);
+    submit(each.database, std::move(command), [least, done](RedisReply reply) {
+      std::unique_lock lock(least->mutex);
+      keep_least(least->reply, std::move(reply));
+      if (--least->missing > 0) return;
+      lock.unlock();
+      done(std::move(least->reply));
+    });
+  }
+}
+
+// ---- Scripts --------------------------------------------------------------------------------------------------------
+
+// At QUORUM each node finds what another has just been given. Where that cannot be had, one replica is asked.
+void RedisCalls::run_for_scripts(const Args& args, Done done) const {
+  const Partition partition = partition_of(kept_scripts(), args.at(1));
+  submit(kept_scripts(), make(partition, kept_scripts(), args, Level::kQuorum),
+         [this, partition, args, done = std::move(done)](RedisReply reply) {
+           if (!reply.is_error()) return done(std::move(reply));
+           submit(kept_scripts(), make(partition, kept_scripts(), args, Level::kOne), done);
+         });
+}
+
+void RedisCalls::keep_script(const std::string& sha1, const std::string& source, Done done) const {
+  constexpr int kSeconds = 30 * 24 * 3600;
+  run_for_scripts({"SET", sha1, source, "EX", std::to_string(kSeconds)}, std::move(done));
+}
+
+void RedisCalls::find_script(const std::string& sha1, Done done) const {
+  run_for_scripts({"GET", sha1}, std::move(done));
+}
+
+void RedisCalls::have_scripts(const std::vector<std::string>& sha1s, AllDone done) const {
+  std::vector<Args> commands;
+  commands.reserve(sha1s.size());
+  for (const std::string& sha1 : sha1s) commands.push_back({"EXISTS", sha1});
+  run_all(kept_scripts(), std::move(commands), std::move(done));
+}
+
+void RedisCalls::forget_scripts(Done done) const { clear(kept_scripts(), std::move(done)); }
+
+// ---- Several commands -----------------------------------------------------------------------------------------------
+
+struct RedisCalls::Group {
+  storage::Bucket database;
+  std::vector<Args> commands;
+  AllDone done;
+  std::vector<RedisReply> replies;
+  std::size_t begun = 0;
+  std::atomic<std::size_t> missing{0};  // of those
+};
+
+void RedisCalls::run_all(const storage::Bucket& database, std::vector<Args> commands,
+                         AllDone done) const {
+  const auto group = std::make_shared<Group>();
+  group->database = database;
+  group->replies.resize(commands.size());
+  group->commands = std::move(commands);
+  group->done = std::move(done);
+  run_next(group);
+}
+
+// What has begun goes on without its client: it may have to put something back. What it reads may be written elsewhere.
+redis::Runner RedisCalls::runner(const storage::Bucket& database) const {
+  return {.run =
+              [this, database](Args command, Done done) {
+                ClientCommand part = make(database, std::move(command));
+                part.may_be_stale = false;
+                submit(database, std::move(part), std::move(done));
+              },
+          .run_all =
+              [this, database](std::vector<Args> commands, AllDone done) {
+                run_all(database, std::move(commands), std::move(done));
+              }};
+}
+
+void RedisCalls::run_next(const std::shared_ptr<Group>& group) const {
+  const std::size_t first = group->begun;
+  const std::size_t end = std::min(first + kKeysAtOnce, group->commands.size());
+  if (first == end) return group->done(std::move(group->replies));
+  group->begun = end;
+  group->missing = end - first;
+  for (std::size_t i = first; i < end; ++i) {
+    ClientCommand command = make(group->database, std::move(group->commands[i]));
+    // So many at once are not what a connection has room for.
+    if (end - first > kKeysOfConnection) command.connection = 0;
+    submit(group->database, std::move(command), [this, group, first, i](RedisReply reply) {
+      group->replies[i] = std::move(reply);
+      if (--group->missing > 0) return;
+      const auto rest = group->replies.begin() + static_cast<std::ptrdiff_t>(group->begun);
+      const auto reason = std::find_if(group->replies.begin() + static_cast<std::ptrdiff_t>(first),
+                                       rest, redis::is_reason_to_stop);
+      if (reason == rest && !is_stopping_) return run_next(group);
+      std::fill(rest, group->replies.end(),
+                reason == rest ? stopping() : failed(RedisFailure::kRefused, reason->text));
+      group->done(std::move(group->replies));
+    });
+  }
+}
+
+void RedisCalls::list_keys(const storage::Bucket& database, Cursors::Position from,
+                           std::size_t count, PageDone done) const {
+  const Partition partition =
+      database.is_whole
+          ? partition_of(database, "")
+          : Partition{static_cast<std::uint16_t>(ring_.first_partition(0).value + from.partition)};
+  submit(
+      database,
+      make(partition, database, {kListKeys, from.after, std::to_string(count)}, Level::kOne),
+      [=, this](RedisReply reply) {
+        if (reply.is_error()) return done({}, std::move(reply));
+        KeyPage page;
+        for (std::size_t i = 1; i + 1 < reply.items.size(); i += 2)
+          page.keys.push_back({std::move(reply.items[i].text), std::move(reply.items[i + 1].text)});
+        const bool is_partition_done = reply.items.at(0).text.empty();
+        page.next = is_partition_done
+                        ? Cursors::Position{from.partition + 1, ""}
+                        : Cursors::Position{from.partition, std::move(reply.items[0].text)};
+        page.has_more = page.next.partition < partitions(database);
+        if (!is_partition_done || !page.has_more || page.keys.size() >= count)
+          return done(std::move(page), {});
+        const std::size_t left = count - page.keys.size();  // before they are moved
+        list_keys(database, page.next, left,
+                  [done, keys = std::move(page.keys)](KeyPage more, RedisReply error) mutable {
+                    keys.insert(keys.end(), std::make_move_iterator(more.keys.begin()),
+                                std::make_move_iterator(more.keys.end()));
+                    more.keys = std::move(keys);
+                    done(std::move(more), std::move(error));
+                  });
+      });
+}
+
+void RedisCalls::each_page(const storage::Bucket& database, Visit visit, Done done) const {
+  // Calls itself for the next page.
+  const auto ask = std::make_shared<std::function<void(Cursors::Position)>>();
+  *ask = [=, this, weak = std::weak_ptr(ask)](Cursors::Position from) {
+    const auto self = weak.lock();
+    list_keys(database, std::move(from), kKeysAtOnce,
+              [this, self, visit, done](KeyPage page, RedisReply error) {
+                if (error.is_error()) return done(std::move(error));
+                const bool has_more = page.has_more;
+                const Cursors::Position next = page.next;
+                visit(std::move(page), [this, self, done, has_more, next](RedisReply failed) {
+                  if (failed.is_error() || !has_more) return done(std::move(failed));
+                  if (is_stopping_) return done(stopping());
+                  (*self)(next);
+                });
+              });
+  };
+  (*ask)({});
+}
+
+void RedisCalls::each_database(
+    std::function<void(const storage::Bucket&, const Done&)> work,
+    std::function<void(const std::vector<Args>& names, const std::vector<RedisReply>&)> done,
+    std::function<void(RedisReply)> failed) const {
+  buckets_.list(
+      deadline(), [=](const std::vector<storage::Bucket>& buckets, const v1::Failure& failure) {
+        if (failure.code() != 0) return failed(unavailable(failure));
+        std::vector<Args> names;
+        std::map<std::string, storage::Bucket> by_name;
+        for (const storage::Bucket& bucket : buckets)
+          if (is_database(bucket)) {
+            names.push_back({bucket.name});
+            by_name.emplace(bucket.name, bucket);
+          }
+        redis::one_by_one(
+            names,
+            [work, by_name](const Args& name, const Done& worked) {
+              work(by_name.at(name.front()), worked);
+            },
+            [done, names](const std::vector<RedisReply>& replies) { done(names, replies); });
+      });
+}
+
+void RedisCalls::count_all(std::function<void(std::string, RedisReply)> done) const {
+  const auto keys = std::make_shared<std::map<int, std::size_t>>();  // by the database's number
+  each_database(
+      [this, keys](const storage::Bucket& database, const Done& counted) {
+        std::size_t& count = (*keys)[number_of_database(database.name).value_or(0)];
+        each_page(
+            database,
+            [&count](const KeyPage& page, const Done& go_on) {
+              count += page.keys.size();
+              go_on({});
+            },
+            counted);
+      },
+      [keys, done](const std::vector<Args>&, const std::vector<RedisReply>& replies) {
+        for (const RedisReply& reply : replies)
+          if (reply.is_error()) return done("", reply);
+        std::string lines;
+        for (const auto& [number, count] : *keys)
+          if (count > 0) absl::StrAppend(&lines, "db", number, ":keys=", count, "\r\n");
+        done(std::move(lines), {});
+      },
+      [done](RedisReply error) { done("", std::move(error)); });
+}
+
+// Only a home of an older version cannot do it by itself.
+void RedisCalls::clear(const storage::Bucket& database, Done done) const {
+  if (!database.is_whole || is_strict(database)) return clear_by_pages(database, std::move(done));
+  run(database, {redis::kFlush, ""}, [this, database, done = std::move(done)](RedisReply reply) {
+    const bool is_older = reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
+    is_older ? clear_by_pages(database, done) : done(std::move(reply));
+  });
+}
+
+void RedisCalls::clear_by_pages(const storage::Bucket& database, Done done) const {
+  const auto cleared = std::make_shared<std::int64_t>(0);  // keys
+  each_page(
+      database,
+      [this, database, cleared](KeyPage page, const Done& go_on) {
+        std::vector<Args> commands;
+        for (Found& key : page.keys) commands.push_back({"DEL", std::move(key.name)});
+        run_all(database, std::move(commands), [cleared, go_on](std::vector<RedisReply> replies) {
+          const auto is_error = [](const RedisReply& reply) { return reply.is_error(); };
+          const auto failed = std::find_if(replies.begin(), replies.end(), is_error);
+          *cleared += std::count_if(replies.begin(), replies.end(), std::not_fn(is_error));
+          if (failed == replies.end()) return go_on({});
+          go_on(*cleared == 0 ? redis::error_of_parts(replies) : *failed);
+        });
+      },
+      [database, cleared, done](RedisReply error) {
+        if (!error.is_error()) return done(RedisReply::ok());
+        done(*cleared == 0
+                 ? std::move(error)
+                 : redis::error_after(absl::StrCat(*cleared, " keys of ", database.name,
+                                                   " were deleted, and others are still there"),
+                                      error));
+      });
+}
+
+void RedisCalls::clear_all(Done done) const {
+  each_database(
+      [this](const storage::Bucket& database, const Done& cleared) { clear(database, cleared); },
+      [done](const std::vector<Args>& names, const std::vector<RedisReply>& replies) {
+        std::string emptied;
+        const RedisReply* error = nullptr;
+        for (std::size_t i = 0; i < replies.size(); ++i)
+          if (!replies[i].is_error())
+            absl::StrAppend(&emptied, emptied.empty() ? "" : ", ", names[i].front());
+          else if (error == nullptr)
+            error = &replies[i];
+        if (error == nullptr) return done(RedisReply::ok());
+        done(emptied.empty() ? *error
+                             : redis::error_after(
+                                   absl::StrCat("emptied: ", emptied, ", and no others"), *error));
+      },
+      done);
+}
+
+}  // namespace kv

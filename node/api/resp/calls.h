@@ -1,0 +1,198 @@
+// A client's way to the data: hands commands to the shards that own their keys, and finds the databases.
+//
+// It remembers what other nodes have written for the client, so that it sees that in its next commands. Thread-safe; callbacks come on any
+// thread, once each.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <bitset>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/api/resp/cursors.h"
+#include "node/redis/multi_key/several.h"
+#include "node/ring/ring.h"
+#include "node/runtime/shard/shards.h"
+#include "node/service/buckets.h"
+
+namespace kv {
+
+constexpr int kRedisDatabases = 16;
+using DatabaseSet = std::bitset<kRedisDatabases>;  // by their numbers
+
+// The bucket that clients see as a database by its number.
+inline std::string redis_database(int number) { return "redis" + std::to_string(number); }
+// None: it is no such bucket.
+std::optional<int> number_of_database(std::string_view bucket);
+
+class RedisLogin;
+
+class RedisCalls {
+ public:
+  using Args = redis::Args;
+  using Done = redis::Runner::Done;
+  using AllDone = redis::Runner::AllDone;
+
+  struct Nodes {
+    const Shards& shards;
+    const Ring& ring;
+    const Buckets& buckets;
+    DatabaseSet strict_databases{};  // by the configuration
+  };
+  // What `nodes` names outlives it, and so does `is_stopping`.
+  // `is_stopping`: what has many parts ends with an error after those that are under way.
+  // `login`: whose rights each key is checked against; null: it is the node itself.
+  RedisCalls(const Nodes& nodes, Level level, const std::atomic<bool>& is_stopping,
+             const RedisLogin* login = nullptr)
+      : shards_(nodes.shards),
+        ring_(nodes.ring),
+        buckets_(nodes.buckets),
+        strict_databases_(nodes.strict_databases),
+        level_(level),
+        is_stopping_(is_stopping),
+        login_(login) {}
+
+  // What is not begun any more is answered so.
+  static RedisReply stopping();
+
+  // How many replicas must know of a command, and tell what they know before it.
+  Level level() const { return level_; }
+  void set_level(Level level) { level_ = level; }
+  void set_durability(Durability durability) { durability_ = durability; }
+  // READONLY: reads are served by this node's replica as it is.
+  void set_may_be_stale(bool may_be) { may_be_stale_ = may_be; }
+  // The commands of run() then take effect in their order, and are dropped if they wait long and the client goes. `is_connected` outlives it.
+  void set_connection(std::uint64_t id, const std::function<bool()>& is_connected) {
+    connection_ = id;
+    is_connected_ = &is_connected;
+  }
+  // Of the client's next command. One with parts runs alone, and goes on after a part of unknown outcome. Any other ends its connection
+  // then, and what was pipelined behind it must not be executed.
+  void set_has_parts(bool has) { has_parts_ = has; }
+
+  // Finds the database: a bucket of policy redis, or a strict one. If there is none, `database` is the one that the first command to store
+  // something will create. The error is null, or says why there is no database.
+  using OpenDone =
+      std::function<void(const storage::Bucket& database, bool exists, RedisReply error)>;
+  void open(const std::string& name, OpenDone done) const;
+
+  // A command about the key args[1].
+  void run(const storage::Bucket& database, Args args, Done done) const;
+  // Several at once; the answers are in their order. Of very many, later ones are refused without being begun if earlier ones fail in a
+  // way that they would share.
+  void run_all(const storage::Bucket& database, std::vector<Args> commands, AllDone done) const;
+
+  redis::Runner runner(const storage::Bucket& database) const;
+
+  Partition partition_of(const storage::Bucket& database, const std::string& key) const;
+
+  // Calls back once the key may have something, or with 0 at the deadline (kAwait in node/coordinator/commands.h).
+  void await(const storage::Bucket& database, const std::string& key, Instant until,
+             Done done) const;
+  // Once the stream has changed.
+  void await_change(const storage::Bucket& database, const std::string& key, Instant until,
+                    Done done) const;
+
+  // To the clients of the other nodes, as far as they can be reached.
+  // `done` gets the number of these nodes.
+  void publish(const std::string& channel, const std::string& payload, Done done) const;
+
+  // How many replicas beside the one that took them have all that this client has written; an error: nobody could tell by then.
+  void count_confirmed(const storage::Bucket& database, Instant until, Done done) const;
+  // Two numbers: whether the replica that took them has them on its disk, and how many others have.
+  void count_on_disk(const storage::Bucket& database, Instant until, Done done) const;
+
+  // Scripts, by their SHA-1, that each node is to know: for a month after they were kept last, and in no database that clients see.
+  void keep_script(const std::string& sha1, const std::string& source, Done done) const;
+  void find_script(const std::string& sha1, Done done) const;  // its source, or null
+  void have_scripts(const std::vector<std::string>& sha1s, AllDone done) const;  // 1 or 0 for each
+  void forget_scripts(Done done) const;
+
+  struct Found {
+    std::string name;
+    std::string type;
+  };
+  struct KeyPage {
+    std::vector<Found> keys;
+    bool has_more = false;
+    Cursors::Position next{};
+  };
+  using PageDone = std::function<void(KeyPage, RedisReply error)>;
+
+  // Keys from a position on, of one partition after another, until so many have been looked at. An error, or null.
+  void list_keys(const storage::Bucket& database, Cursors::Position from, std::size_t count,
+                 PageDone done) const;
+  // All keys, page by page; `visit` calls its argument to go on, or with an error to end. At the end `done` gets null, or an error.
+  using Visit = std::function<void(KeyPage, Done go_on)>;
+  void each_page(const storage::Bucket& database, Visit visit, Done done) const;
+  std::uint32_t partitions(const storage::Bucket& database) const {
+    return database.is_whole ? 1 : ring_.partitions();
+  }
+
+  // How many keys each database has, a line for each.
+  void count_all(std::function<void(std::string lines, RedisReply error)> done) const;
+  void clear(const storage::Bucket& database, Done done) const;  // every key
+  void clear_all(Done done) const;                               // every database
+
+ private:
+  struct Group;
+  void run_next(const std::shared_ptr<Group>& group) const;
+  void await(const storage::Bucket& database, Args command, Instant until, Done done) const;
+  ClientCommand make(Partition partition, const storage::Bucket& database, Args args,
+                     Level level) const;
+  ClientCommand make(const storage::Bucket& database, Args args) const;  // about the key args[1]
+  void submit(const storage::Bucket& database, ClientCommand command, Done done) const;
+  void send(const storage::Bucket& database, ClientCommand command, Done done) const;
+  v1::Bucket definition(const std::string& name) const;  // of a database that is to be created
+  void find(const std::string& name, OpenDone done) const;
+  void create_if_stored(const storage::Bucket& database, ClientCommand command, Done done) const;
+  // The least of the answers to a command about each partition in which the client has written.
+  void count_written(const storage::Bucket& database, Instant until,
+                     const std::function<void(ClientCommand&, const Clock& dots)>& ask,
+                     Done done) const;
+  void clear_by_pages(const storage::Bucket& database, Done done) const;
+  RedisReply check_rights(ClientCommand& command) const;  // an error, or null
+  // As kListKeys answers it.
+  void list_strict(const storage::Bucket& database, const ClientCommand& command,
+                   const Done& done) const;
+  void run_for_scripts(const Args& args, Done done) const;
+  // One after another. `failed`: they could not be listed.
+  void each_database(
+      std::function<void(const storage::Bucket&, const Done&)> work,
+      std::function<void(const std::vector<Args>& names, const std::vector<RedisReply>&)> done,
+      std::function<void(RedisReply)> failed) const;
+  Clock seen(Partition partition) const;
+  void note(Partition partition, const storage::Bucket& database, Dot wrote,
+            bool is_elsewhere) const;
+
+  const Shards& shards_;
+  const Ring& ring_;
+  const Buckets& buckets_;
+  const DatabaseSet strict_databases_;
+  std::atomic<Level> level_;
+  Durability durability_ = Durability::kOs;
+  std::atomic<bool> has_parts_{false};
+  std::atomic<bool> may_be_stale_{false};
+  mutable std::atomic<std::uint64_t> connection_{0};
+  // Databases that open() did not find when it looked last, by their numbers.
+  mutable std::array<std::atomic<bool>, kRedisDatabases> was_missing_{};
+  const std::function<bool()>* is_connected_ = nullptr;
+  const std::atomic<bool>& is_stopping_;
+  const RedisLogin* const login_;
+  mutable std::mutex mutex_;
+  mutable std::map<Partition, Clock> seen_;  // under mutex_
+  struct Wrote {
+    storage::Bucket database;
+    Clock dots;
+  };
+  mutable std::map<Partition, Wrote> wrote_;  // likewise
+};
+
+}  // namespace kv

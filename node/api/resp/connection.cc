@@ -1,0 +1,387 @@
+#include "node/api/resp/connection.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <array>
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/write.hpp>
+#include <cerrno>
+#include <chrono>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/messages/redis_failure.h"
+#include "node/redis/arguments.h"
+#include "node/runtime/log/log.h"
+#include "node/runtime/shard/clock.h"
+#include "node/runtime/tls/refusals.h"
+
+namespace kv {
+namespace {
+
+constexpr std::size_t kReadBytes = 64 * 1024;
+constexpr std::size_t kMostCommands = 1000;  // of one group
+constexpr std::size_t kCommandsAtOnce =
+    128;  // so much is started before the size of the answers is looked at
+constexpr std::size_t kMostPushedBytes = 32 * 1024 * 1024;
+constexpr std::chrono::milliseconds kLookForRoomAfter{10};
+constexpr std::chrono::seconds kStuckAfter{5};
+constexpr std::size_t kWriteBytes = 1024 * 1024;  // of answers, after which those to come wait
+
+// A client whose machine has gone without a word is noticed after ten minutes, as by Redis.
+void keep_alive(int socket) {
+  const auto set = [&](int level, int name, int value) {
+    setsockopt(socket, level, name, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 300);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 100);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
+}
+
+// A browser begins so, whatever page it shows: what follows may be commands that the page has written.
+bool is_http(const std::string& word) {
+  return redis::is_word(word, "POST") || redis::is_word(word, "HOST:");
+}
+
+void warn_of_http(RedisAccess& access, const boost::asio::ip::tcp::socket& socket) {
+  constexpr std::int64_t kOnceInMs = 60'000;
+  const Instant now = monotonic_now();
+  const Instant last = access.warned_of_http;
+  if (last != Instant{} && now < after_ms(last, kOnceInMs)) return;
+  access.warned_of_http = now;
+  boost::system::error_code error;
+  const auto client = socket.remote_endpoint(error);
+  log::warn(absl::StrCat(
+      "closed a connection to the port for Redis clients that began with an HTTP request",
+      error ? "" : ", from " + client.address().to_string(),
+      ": a web page may have tried to make a browser write data"));
+}
+
+}  // namespace
+
+RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, RedisAccess& access,
+                                 std::uint64_t id, std::function<void()> on_end,
+                                 std::shared_ptr<void> life)
+    : life_(std::move(life)),
+      socket_(std::move(socket)),
+      descriptor_(socket_.native_handle()),
+      access_(access),
+      id_(id),
+      on_end_(std::move(on_end)) {
+  boost::system::error_code ignored;
+  socket_.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
+  socket_.non_blocking(true, ignored);
+  keep_alive(descriptor_);
+}
+
+void RedisConnection::start(tls::Setup* setup) {
+  tls::answer(socket_, setup, tls::Port::kRedis,
+              "-ERR this node requires TLS: connect with rediss://, or redis-cli --tls\r\n",
+              [me = shared_from_this()](absl::StatusOr<tls::Begun> begun) {
+                begun.ok() ? me->serve(*std::move(begun)) : me->end();
+              });
+}
+
+// Who calls back later asks whether the connection is still there.
+void RedisConnection::serve(tls::Begun begun) {
+  filter_ = std::move(begun.filter);
+  boost::system::error_code ignored;
+  const std::weak_ptr<RedisConnection> weak = weak_from_this();
+  const auto info = std::make_shared<RedisClientInfo>(
+      id_, begun.origin.address, tls::address_of(socket_.local_endpoint(ignored)), monotonic_now(),
+      [weak] {
+        if (const auto me = weak.lock(); me != nullptr) me->close();
+      });
+  session_.emplace(access_, id_,
+                   RedisSession::Link{[weak] {
+                                        const auto me = weak.lock();
+                                        return me != nullptr && me->is_connected();
+                                      },
+                                      [weak](RedisReply message) {
+                                        const auto me = weak.lock();
+                                        if (me == nullptr) return;
+                                        boost::asio::post(me->socket_.get_executor(),
+                                                          [me, message = std::move(message)] {
+                                                            me->push(message);
+                                                          });
+                                      },
+                                      info, std::move(begun.origin)});
+  wait();
+}
+
+void RedisConnection::close() {
+  boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->end(); });
+}
+
+// What a client sends while it waits for an answer stays in the socket, and says nothing of whether it still waits.
+bool RedisConnection::is_connected() const {
+  pollfd ends{descriptor_, POLLRDHUP, 0};
+  return !is_ended_ && poll(&ends, 1, 0) == 0;
+}
+
+void RedisConnection::hold(std::size_t bytes) {
+  access_.room.change(id_, std::exchange(held_, bytes), bytes);
+}
+
+// For more input, with nothing under way.
+void RedisConnection::wait() {
+  if (is_ended_) return;
+  if (!ahead_.empty()) {
+    ahead_bytes_ -= ahead_.front().size();
+    incoming_ += ahead_.front();
+    ahead_.pop_front();
+    return boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->go_on(); });
+  }
+  if (has_sent_all_ || (filter_ != nullptr && filter_->is_over())) return end();
+  wants_input_ = true;
+  listen();
+}
+
+void RedisConnection::listen() {
+  if (is_ended_ || is_listening_ || has_sent_all_ || (!wants_input_ && writing_.empty())) return;
+  if (is_far_ahead()) return;
+  is_listening_ = true;
+  if (!access_.room.has_more_for(id_, held_)) {
+    const auto timer =
+        std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kLookForRoomAfter);
+    return timer->async_wait([timer, me = shared_from_this()](const boost::system::error_code&) {
+      me->is_listening_ = false;
+      me->has_moved_ = true;  // it is not to blame
+      me->listen();
+    });
+  }
+  socket_.async_wait(boost::asio::socket_base::wait_read,
+                     [me = shared_from_this()](const boost::system::error_code& error) {
+                       me->is_listening_ = false;
+                       error ? me->end() : me->read();
+                     });
+}
+
+bool RedisConnection::is_far_ahead() const {
+  return ahead_bytes_ >= (session_->is_known() ? access_.room.most_unread() : kReadBytes);
+}
+
+// While a write waits. A client that reads nothing would wait for ever once no more is read ahead, and may take the room of others.
+void RedisConnection::end_if_stuck() {
+  has_moved_ = false;
+  stuck_timer_.expires_after(kStuckAfter);
+  stuck_timer_.async_wait([me = shared_from_this()](const boost::system::error_code& cancelled) {
+    if (cancelled || me->is_ended_ || me->writing_.empty()) return;
+    const bool is_in_the_way = me->ahead_bytes_ > kReadBytes && me->access_.room.is_full();
+    if (me->has_moved_ || (!me->is_far_ahead() && !is_in_the_way)) return me->end_if_stuck();
+    log::warn(absl::StrCat("closed the connection of Redis client ", me->id_, ": it has sent ",
+                           me->ahead_bytes_ >> 20,
+                           " MiB without reading its answers. Send shorter pipelines, or raise "
+                           "max_pending_bytes"));
+    me->end();
+  });
+}
+
+void RedisConnection::read() {
+  if (is_ended_) return;
+  thread_local std::array<char, kReadBytes> buffer;
+  const ssize_t bytes = recv(socket_.native_handle(), buffer.data(), buffer.size(), 0);
+  if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) return listen();
+  if (bytes < 0 || (bytes == 0 && wants_input_)) return end();
+  has_sent_all_ = bytes == 0;
+  if (has_sent_all_) return;
+  std::string& into = wants_input_ ? incoming_ : ahead_.emplace_back();
+  const std::size_t before = into.size();
+  if (!open({buffer.data(), static_cast<std::size_t>(bytes)}, into)) return end();
+  hold(held_ + into.size() - before);
+  if (std::exchange(wants_input_, false)) return go_on();
+  ahead_bytes_ += into.size();
+  has_moved_ = true;
+  listen();
+}
+
+// False: the client speaks TLS where there is none, and each side would wait for the other.
+bool RedisConnection::open(std::string_view come, std::string& into) {
+  if (filter_ != nullptr) {
+    filter_->open(come, into);
+    return true;
+  }
+  if (std::exchange(has_spoken_, true) || !come.starts_with(tls::kFirstByte)) {
+    into.append(come);
+    return true;
+  }
+  boost::system::error_code ignored;
+  tls::log_refusal(tls::Port::kRedis, tls::address_of(socket_.remote_endpoint(ignored)),
+                   "it speaks TLS, and this node has no section [tls]");
+  return false;
+}
+
+void RedisConnection::parse() {
+  std::string_view left = incoming_;
+  const bool is_known =
+      session_->is_known();  // what comes behind AUTH is looked at after its answer
+  while (commands_.size() < (is_known ? kMostCommands : 1)) {
+    auto taken = parser_.take(left, is_known);
+    if (!taken.ok()) {
+      encode_resp(RedisReply::error(std::string(taken.status().message())), 2, last_words_);
+      ends_after_these_ = true;
+      return;
+    }
+    if (!taken->has_value()) break;
+    if ((*taken)->empty()) continue;
+    if (is_http((*taken)->front())) {
+      warn_of_http(access_, socket_);
+      ends_after_these_ = true;
+      return;
+    }
+    commands_.push_back(*std::move(*taken));
+  }
+  incoming_.erase(0, incoming_.size() - left.size());
+  if (incoming_.empty()) std::string().swap(incoming_);
+}
+
+// With nothing under way: takes what has come, or waits for more.
+void RedisConnection::go_on() {
+  if (is_ended_) return;
+  if (next_ == commands_.size()) {
+    commands_.clear();
+    hold(incoming_.size() + parser_.bytes() + ahead_bytes_);
+    next_ = 0;
+    first_ = 0;
+    parse();
+    if (commands_.empty()) return ends_after_these_ ? write() : wait();
+    answers_.assign(commands_.size(), {});
+    samples_.assign(commands_.size(), {});
+  }
+  start_some();
+}
+
+void RedisConnection::start_some() {
+  while (!is_ended_) {
+    // What would be taken for a client that has gone while its command waited would be lost. And while this process stood still, a
+    // client may have sent the same to another node, and more since.
+    const bool may_have_gone =
+        std::exchange(has_waited_, false) || (access_.stood_still && access_.stood_still());
+    if (may_have_gone && !is_connected()) return end();
+    under_way_ = 1;  // this loop
+    // A node that is busy slows its clients down, so that it need not reject what they send.
+    const bool is_busy = access_.under_way >= access_.max_commands + access_.blocked;
+    const std::size_t end = std::min(next_ + (is_busy ? 1 : kCommandsAtOnce), commands_.size());
+    while (next_ < end) {
+      // In this order: an answer is noted as lost before it stops being under way.
+      if ((under_way_ > 1 && session_->must_wait(commands_[next_])) || is_last()) break;
+      const std::size_t command = next_++;
+      ++under_way_;
+      ++access_.under_way;
+      const bool is_alone = session_->must_wait(commands_[command]);
+      const auto counted = RedisSession::counted(commands_[command]);
+      has_waited_ |= counted.has_value() && counted->waits;
+      const Instant begun = monotonic_now();
+      session_->execute(
+          std::move(commands_[command]), begun,
+          [me = shared_from_this(), command, counted, begun](const RedisReply& reply) {
+            if (counted.has_value())
+              me->samples_[command] = CommandCounts::sample(
+                  counted->number, counted->waits ? 0 : elapsed_us(begun, monotonic_now()), reply);
+            me->answered(command, reply);
+          });
+      if (is_alone) break;
+    }
+    // Who brings it to 0 goes on: this loop, or the last answer.
+    if (--under_way_ > 0) return;
+    if (is_to_write()) return write();
+  }
+}
+
+// With nothing under way.
+bool RedisConnection::is_to_write() {
+  std::size_t bytes = 0;
+  for (std::size_t i = first_; i < next_; ++i) bytes += answers_[i].size();
+  // What has been answered does not wait with a command that waits itself: a job that was taken would be lost with its client.
+  return next_ == commands_.size() || bytes > kWriteBytes || is_last() ||
+         (bytes > 0 && RedisSession::may_block(commands_[next_]));
+}
+
+bool RedisConnection::is_last() const { return session_->is_over() || lost_ != kNone; }
+
+// Programs know what to do when a connection ends: Redis ends it when another server takes over. They do not with an error that
+// Redis does not have.
+void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
+  --access_.under_way;
+  if (reply.is_error()) access_.errors.add(reply.text);
+  if (reply.is_error() && failure_of(reply) == RedisFailure::kLost) {
+    std::size_t first = lost_;
+    while (command < first && !lost_.compare_exchange_weak(first, command)) {
+    }
+  }
+  encode_resp(reply, session_->protocol(), answers_[command]);
+  if (--under_way_ > 0) return;
+  boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
+    if (!me->is_ended_) me->is_to_write() ? me->write() : me->start_some();
+  });
+}
+
+void RedisConnection::write() {
+  if (is_ended_) return;
+  access_.counts.add(samples_.data() + first_, samples_.data() + next_);
+  for (; first_ < std::min(next_, lost_.load()); ++first_)
+    outgoing_ += std::exchange(answers_[first_], {});
+  const bool ends = is_last() || (next_ == commands_.size() && ends_after_these_);
+  if (ends && lost_ == kNone) outgoing_ += last_words_;
+  after_write_ = [this, ends] { ends ? end() : go_on(); };
+  flush();
+}
+
+// Who subscribes and does not read is disconnected, as Redis does it.
+void RedisConnection::push(const RedisReply& message) {
+  if (is_ended_) return;
+  encode_resp(message, session_->protocol(), outgoing_);
+  outgoing_.size() > kMostPushedBytes ? end() : flush();
+}
+
+void RedisConnection::flush() {
+  if (!writing_.empty() || is_ended_) return;
+  if (!outgoing_.empty()) {
+    if (filter_ != nullptr) outgoing_ = filter_->seal(outgoing_);
+    // Mostly the kernel takes it all.
+    const ssize_t sent = send(socket_.native_handle(), outgoing_.data(), outgoing_.size(),
+                              MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (sent > 0) outgoing_.erase(0, static_cast<std::size_t>(sent));
+    if (outgoing_.empty()) std::string().swap(outgoing_);
+  }
+  if (outgoing_.empty()) {
+    if (const auto next = std::exchange(after_write_, nullptr); next) next();
+    return;
+  }
+  writing_.swap(outgoing_);
+  const auto note_progress = [this](const boost::system::error_code& error, std::size_t) {
+    has_moved_ = true;
+    return error ? 0 : kWriteBytes;
+  };
+  boost::asio::async_write(socket_, boost::asio::buffer(writing_), note_progress,
+                           [me = shared_from_this(), next = std::exchange(after_write_, nullptr)](
+                               const boost::system::error_code& error, std::size_t) {
+                             std::string().swap(me->writing_);
+                             me->stuck_timer_.cancel();
+                             if (error) return me->end();
+                             if (next) next();
+                             me->flush();
+                           });
+  end_if_stuck();
+  listen();
+}
+
+void RedisConnection::end() {
+  if (is_ended_.exchange(true)) return;
+  if (session_.has_value()) session_->end();
+  if (filter_ != nullptr && writing_.empty()) filter_->say_goodbye(descriptor_);
+  hold(0);
+  boost::system::error_code ignored;
+  socket_.close(ignored);
+  stuck_timer_.cancel();
+  on_end_();
+}
+
+}  // namespace kv

@@ -1,0 +1,186 @@
+#include "node/api/resp/login.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/needs.h"
+#include "node/redis/grant.h"
+#include "node/service/auth/permissions.h"
+
+namespace kv {
+namespace {
+
+RedisReply wrong_password() {
+  return RedisReply::error("WRONGPASS invalid username-password pair or user is disabled.");
+}
+
+RedisReply error_of(const char* word, const v1::Failure& failure) {
+  return failure.code() == 0 ? RedisReply{}
+                             : RedisReply::error(absl::StrCat(word, " ", failure.message()));
+}
+
+}  // namespace
+
+// Or had one: removing it must not give all rights to the password of the file.
+bool RedisLogin::has_default_user() const {
+  if (guard_ == nullptr) return false;
+  const auto roster = guard_->roster().get();
+  return roster->accounts.contains(kDefaultUser) || roster->removed.contains(kDefaultUser);
+}
+
+bool RedisLogin::has_default_password() const { return !password_.empty() || has_default_user(); }
+
+void RedisLogin::log_in(const std::string& name, const std::string& password,
+                        const std::function<void(RedisReply)>& done) {
+  if (name == kDefaultUser && !has_default_user()) {
+    // Where no password is asked for, Redis takes any.
+    const Proof proof{.has_password_of_file = !password_.empty()};
+    const bool is_right =
+        password_.empty() || auth::fingerprint({password}) == auth::fingerprint({password_});
+    if (!is_right || !caller_by(proof).ok()) {
+      note_refused(absl::UnauthenticatedError("wrong password of the user default"));
+      return done(wrong_password());
+    }
+    if (guard_ != nullptr && !password_.empty())
+      guard_->audit().logged_in(name, auth::host_of(origin_), false);
+    set_proof(proof);
+    return done({});
+  }
+  if (guard_ == nullptr || guard_->is_open()) return done(wrong_password());
+  guard_->log_in(origin_, name, password,
+                 [this, done](const auth::Caller& user, const v1::Failure& failure) {
+                   if (failure.code() == 0) set_proof({.user = user});
+                   if (failure.code() != static_cast<int>(absl::StatusCode::kUnauthenticated))
+                     return done(error_of("TRYAGAIN", failure));
+                   done(guard_->check_private(origin_).ok() ? wrong_password()
+                                                            : error_of("WRONGPASS", failure));
+                 });
+}
+
+void RedisLogin::log_out() { set_proof({}); }
+
+bool RedisLogin::has_logged_in() const {
+  const std::lock_guard lock(mutex_);
+  return proof_.has_password_of_file || proof_.user.has_value();
+}
+
+void RedisLogin::set_proof(Proof proof) {
+  const std::lock_guard lock(mutex_);
+  proof_ = std::move(proof);
+  caller_at_ = 0;
+  free_at_ = 0;
+}
+
+absl::StatusOr<auth::Caller> RedisLogin::caller_by(const Proof& proof) const {
+  if (proof.user.has_value()) return guard_->renewed(*proof.user);
+  absl::StatusOr<auth::Caller> found = auth::Caller{.host = auth::host_of(origin_)};
+  // A node that does not know the users does not know whether one has taken the place of the file.
+  const bool is_blind = guard_ != nullptr && guard_->refuses_everybody();
+  if (proof.has_password_of_file && !is_blind && !has_default_user()) return found;
+  if (guard_ != nullptr) found = guard_->without_password(origin_);
+  if (!found.ok() || found->account != nullptr) return found;
+  if (password_.empty() && (guard_ == nullptr || origin_.is_loopback)) return found;
+  return absl::UnauthenticatedError("this port for Redis clients requires authentication");
+}
+
+RedisLogin::Known RedisLogin::caller() const {
+  const std::lock_guard lock(mutex_);
+  const std::uint64_t now = version();
+  if (std::exchange(caller_at_, now) == now) return caller_;
+  caller_ = std::make_shared<absl::StatusOr<auth::Caller>>(caller_by(proof_));
+  if (!caller_->ok()) return caller_;
+  const auth::Caller& found = **caller_;
+  const bool is_counted =
+      found.account != nullptr
+          ? found.account->rate != nullptr
+          : guard_ != nullptr && !proof_.has_password_of_file && !guard_->roster().is_empty();
+  if (found.may_do_all() && !is_counted) free_at_ = now;
+  return caller_;
+}
+
+bool RedisLogin::may_do_all() const {
+  const Known known = caller();
+  return known->ok() && (*known)->may_do_all();
+}
+
+bool RedisLogin::may_write_somewhere() const {
+  const Known known = caller();
+  if (!known->ok() || (*known)->may_do_all()) return known->ok();
+  const auto& rights = (*known)->account->user.permissions().rights();
+  return std::any_of(rights.begin(), rights.end(), [](const auto& right) { return right.write(); });
+}
+
+std::string RedisLogin::name() const {
+  const Known known = caller();
+  return known->ok() && (*known)->account != nullptr ? (*known)->account->user.name()
+                                                     : kDefaultUser;
+}
+
+void RedisLogin::note_refused(const absl::Status& why) const {
+  if (guard_ != nullptr) guard_->refuse({.host = auth::host_of(origin_)}, why);
+}
+
+RedisReply RedisLogin::check(const auth::Need& need) const {
+  if (is_free()) return {};
+  const Known known = caller();
+  if (known->ok())
+    return guard_ == nullptr ? RedisReply{}
+                             : error_of("NOPERM", guard_->check_right(**known, need));
+  note_refused(known->status());
+  if (absl::IsUnavailable(known->status()))
+    return RedisReply::error(absl::StrCat("LOADING ", known->status().message()));
+  return RedisReply::error("NOAUTH Authentication required.");
+}
+
+RedisReply RedisLogin::check_command(const redis::Args& args, int database) const {
+  if (is_free() || may_do_all()) return {};
+  for (const RedisNeed& need : needs_of_command(args, database))
+    if (RedisReply error = check({need.kind, need.subject, need.key, need.writes});
+        error.is_error())
+      return error;
+  return {};
+}
+
+RedisReply RedisLogin::check_rate(std::size_t requests) const {
+  const Known known = caller();
+  if (guard_ == nullptr || !known->ok() || is_free()) return {};
+  return error_of("THROTTLED", guard_->check_rate(**known, static_cast<std::uint32_t>(requests)));
+}
+
+RedisReply RedisLogin::check_uses(const std::string& database) const {
+  if (grant(database) != redis::kGrantOfNothing) return {};
+  return check({auth::Need::Kind::kPrefix, database});
+}
+
+bool RedisLogin::may_read_all(const std::string& database) const {
+  const Known known = caller();
+  return known->ok() && ((*known)->may_do_all() ||
+                         auth::permits((*known)->account->user.permissions(), database, "", false));
+}
+
+std::string RedisLogin::grant(const std::string& database) const {
+  const Known known = caller();
+  if (!known->ok()) return redis::kGrantOfNothing;
+  if ((*known)->may_do_all()) return "";
+  std::string granted = redis::kGrantOfNothing;
+  for (const v1::Right& right : (*known)->account->user.permissions().rights())
+    if (auth::is_about(right, database))
+      redis::add_to_grant(granted, right.prefix(), right.write());
+  return granted;
+}
+
+void RedisLogin::note_denied(const RedisReply& error) const {
+  const Known known = caller();
+  if (guard_ != nullptr && known->ok())
+    guard_->refuse(**known, absl::PermissionDeniedError(error.text.substr(0, 256)));
+}
+
+void RedisLogin::note_made(const std::string& database) const {
+  const Known known = caller();
+  if (guard_ != nullptr && known->ok())
+    auth::Audit::changed((*known)->who(),
+                         absl::StrCat("create bucket \"", database, "\" by its first write"), {});
+}
+
+}  // namespace kv

@@ -1,0 +1,73 @@
+// Who one Redis client is, and what it may do now: each question is answered by the users that the node knows at that moment.
+//
+// What returns a reply returns an error, or null. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <string>
+
+#include "node/redis/arguments.h"
+#include "node/service/auth/guard.h"
+
+namespace kv {
+
+class RedisLogin {
+ public:
+  static constexpr char kDefaultUser[] = "default";
+
+  // Both outlive it. `guard`: null if there are no users. `password`: of redis_password_file, or empty.
+  RedisLogin(auth::Guard* guard, const std::string& password, tls::Origin origin)
+      : guard_(guard), password_(password), origin_(std::move(origin)) {}
+
+  // Calls back once, on any thread. If it fails, the client stays who it was.
+  void log_in(const std::string& name, const std::string& password,
+              const std::function<void(RedisReply)>& done);
+  void log_out();
+  bool has_logged_in() const;  // with a password, which may no longer count
+  bool has_default_password() const;
+
+  // Nothing has to be checked or counted; without a lock.
+  bool is_free() const { return free_at_ == version(); }
+  bool is_known() const { return is_free() || caller()->ok(); }
+  bool may_do_all() const;
+  bool may_write_somewhere() const;  // in any bucket
+  std::string name() const;
+
+  RedisReply check(const auth::Need& need) const;
+  RedisReply check_command(const redis::Args& args, int database) const;  // needs.h
+  RedisReply check_rate(std::size_t requests) const;
+  RedisReply check_uses(const std::string& database) const;  // has some right there
+  // These two neither count nor log.
+  bool may_read_all(const std::string& database) const;
+  std::string grant(const std::string& database) const;  // node/redis/grant.h
+  void note_denied(const RedisReply& error) const;       // by a replica, for want of a grant
+  void note_made(const std::string& database) const;
+
+ private:
+  using Known = std::shared_ptr<const absl::StatusOr<auth::Caller>>;
+  // What AUTH has proved.
+  struct Proof {
+    bool has_password_of_file = false;
+    std::optional<auth::Caller> user{};
+  };
+
+  std::uint64_t version() const { return guard_ == nullptr ? 1 : guard_->roster().version(); }
+  bool has_default_user() const;
+  Known caller() const;
+  absl::StatusOr<auth::Caller> caller_by(const Proof& proof) const;
+  void set_proof(Proof proof);
+  void note_refused(const absl::Status& why) const;
+
+  auth::Guard* const guard_;
+  const std::string& password_;
+  const tls::Origin origin_;
+  mutable std::atomic<std::uint64_t> free_at_{0};  // a version of the users
+  mutable std::mutex mutex_;
+  Proof proof_;  // under mutex_, with the rest
+  mutable Known caller_;
+  mutable std::uint64_t caller_at_ = 0;
+};
+
+}  // namespace kv

@@ -1,0 +1,29 @@
+// What a command needs, as far as its arguments tell. By this it is refused before any part of it is done, and before it is queued in a
+// transaction. No key depends on this list: each is checked again where it is used (RedisCalls::submit, node/redis/grant.h). Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/redis/arguments.h"
+#include "node/service/auth/caller.h"
+
+namespace kv {
+
+struct RedisNeed {
+  auth::Need::Kind kind;
+  std::string subject;  // as in auth::Need, with the rest
+  std::string key{};
+  bool writes = false;
+};
+
+// Precondition: the name is in capital letters, and the number of arguments is right. A command that is not known here is for admins.
+std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database);
+
+// For the user's rate; the same precondition. None of what later commands of a pipeline rely on, such as SELECT and MULTI.
+std::size_t requests_in(const redis::Args& args);
+
+// The database whose keyspace events a channel carries; empty: none.
+std::string database_of_events(std::string_view channel);
+
+}  // namespace kv

@@ -1,0 +1,102 @@
+// A database that does not exist yet, and is created while a client uses it.
+#include "node/api/resp/testing/redis_clients.h"
+
+namespace kv {
+namespace {
+
+using testing::HasSubstr;
+
+class NewDatabase : public RedisServerTest {
+ protected:
+  void create(int number, const std::string& kind) {
+    v1::Bucket bucket;
+    bucket.set_name(redis_database(number));
+    bucket.set_policy(kind == "strict" ? "strict" : "redis");
+    bucket.set_spread(kind == "spread");
+    std::promise<int> made;
+    node_.operations().buckets().create(
+        bucket, after_ms(monotonic_now(), 30'000),
+        [&](const storage::Bucket&, const v1::Failure& why) { made.set_value(why.code()); });
+    ASSERT_EQ(made.get_future().get(), 0) << kind;
+  }
+};
+
+TEST_F(NewDatabase, IsNoticedByReadersAndWatchers) {
+  start();
+  int number = 0;
+  for (const char* kind : {"whole", "spread", "strict"}) {
+    SCOPED_TRACE(kind);
+    const std::string select = absl::StrCat("SELECT ", ++number, "|");
+    RedisClient reader = connect();
+    RedisClient watcher = connect();
+    RedisClient elsewhere = connect();
+    EXPECT_EQ(reader.ask(select + "GET k"), "+OK|$-1|");
+    EXPECT_EQ(watcher.ask(select + "WATCH k"), "+OK|+OK|");
+    EXPECT_EQ(elsewhere.ask(select + "WATCH k|SELECT 0"), "+OK|+OK|+OK|");
+    create(number, kind);
+    EXPECT_EQ(connect().ask(select + "SET k v"), "+OK|+OK|");
+    EXPECT_EQ(watcher.ask("MULTI|SET k mine|EXEC"), "+OK|+QUEUED|*-1|");
+    EXPECT_EQ(elsewhere.ask("MULTI|SET k mine|EXEC"), "+OK|+QUEUED|*-1|");
+    EXPECT_EQ(reader.ask("GET k"), "$1|v|");
+  }
+}
+
+TEST_F(NewDatabase, IsNoticedByBlockedClients) {
+  start();
+  int number = 0;
+  for (const std::string kind : {"whole", "spread", "strict"}) {
+    SCOPED_TRACE(kind);
+    const std::string select = absl::StrCat("SELECT ", ++number, "|");
+    RedisClient popper = connect();
+    RedisClient reader = connect();
+    RedisClient writer = connect();
+    popper.start(select + "BLPOP jobs 20");
+    reader.start(select + "XREAD BLOCK 20000 STREAMS events 0");
+    while (writer.ask("INFO").find("blocked_clients:2|") == std::string::npos)
+      std::this_thread::yield();
+    create(number, kind);
+    writer.ask(select + "RPUSH jobs first|XADD events 1-1 f v");
+    EXPECT_THAT(popper.answer(), HasSubstr(kind == "strict" ? "-CROSSSLOT" : "first"));
+    EXPECT_THAT(reader.answer(), HasSubstr(kind == "strict" ? "-CROSSSLOT" : "1-1"));
+  }
+}
+
+TEST_F(NewDatabase, DoesNotChangeTheKindOfTheOneThatIsSelectedAfterIt) {
+  start();
+  create(1, "spread");
+  EXPECT_EQ(connect().ask("SELECT 1|SET k v|SELECT 2|GET k|SELECT 1|GET k"),
+            "+OK|+OK|+OK|$-1|+OK|$1|v|");
+}
+
+TEST_F(NewDatabase, CanStillBeMadeStrictAfterCommandsThatStoredNothing) {
+  start();
+  RedisClient client = connect();
+  EXPECT_EQ(client.ask("DEL lock|EXPIRE lock 5|LPOP jobs"), ":0|:0|$-1|");
+  create(0, "strict");
+  EXPECT_EQ(client.ask("SET lock mine NX"), "+OK|");
+  EXPECT_THAT(client.ask("RPUSH list x"), HasSubstr("a strict database holds only strings"));
+}
+
+TEST_F(NewDatabase, IsFlushedByAClientThatHadFoundItMissing) {
+  start();
+  RedisClient client = connect();
+  EXPECT_EQ(client.ask("SELECT 1|DEL k|SELECT 0"), "+OK|:0|+OK|");
+  EXPECT_EQ(connect().ask("SELECT 1|SET k v"), "+OK|+OK|");
+  EXPECT_EQ(client.ask("FLUSHALL|SELECT 1|GET k"), "+OK|+OK|$-1|");
+}
+
+TEST_F(NewDatabase, IsStrictIfTheConfigurationSaysSo) {
+  RedisServer::Options options;
+  options.strict_databases.set(1).set(2).set(4);
+  start(options);
+  RedisClient client = connect();
+  EXPECT_EQ(client.ask("SELECT 1|GET lock|SET lock mine NX"), "+OK|$-1|+OK|");
+  EXPECT_THAT(client.ask("RPUSH list x"), HasSubstr("a strict database holds only strings"));
+  create(2, "whole");
+  EXPECT_THAT(client.ask("SELECT 2|SET lock mine NX"), HasSubstr("strict_databases"));
+  EXPECT_EQ(client.ask("SELECT 3|RPUSH list x"), "+OK|:1|");
+  EXPECT_EQ(client.ask("SELECT 4|WATCH k|MULTI|SET k v|EXEC"), "+OK|+OK|+OK|+QUEUED|*1|+OK|");
+}
+
+}  // namespace
+}  // namespace kv

@@ -1,0 +1,145 @@
+#include "node/api/resp/pubsub.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/calls.h"
+#include "node/redis/glob.h"
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+RedisReply message(std::vector<std::string> texts) {
+  return RedisReply::texts(RedisReply::Kind::kPush, std::move(texts));
+}
+
+using redis::key_events::Wanted;
+
+constexpr char kListenToEnds[] = "keyspace events: ends";
+constexpr char kListen[] = "keyspace events";
+
+}  // namespace
+
+PubSub::PubSub() {
+  for (const Wanted what : {Wanted::kNothing, Wanted::kEnds, Wanted::kEverything}) {
+    listeners_[what] = 0;
+    others_listen_until_us_[what] = after_ms(monotonic_now(), kListenMs).us;
+  }
+}
+
+void PubSub::subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push) {
+  const std::lock_guard lock(mutex_);
+  const bool is_new =
+      (by_pattern ? patterns_ : channels_)[name].insert_or_assign(client, std::move(push)).second;
+  if (is_new) ++listeners_.at(redis::key_events::wanted_by(name));
+}
+
+void PubSub::unsubscribe(std::uint64_t client, bool by_pattern, const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  auto& all = by_pattern ? patterns_ : channels_;
+  const auto it = all.find(name);
+  if (it == all.end()) return;
+  if (it->second.erase(client) > 0) --listeners_.at(redis::key_events::wanted_by(name));
+  if (it->second.empty()) all.erase(it);
+}
+
+void PubSub::hear_nodes(Hear hear) {
+  const std::lock_guard lock(mutex_);
+  hear_ = std::move(hear);
+}
+
+Wanted PubSub::listens_to() const {
+  for (const Wanted what : {Wanted::kEverything, Wanted::kEnds})
+    if (listeners_.at(what) > 0) return what;
+  return Wanted::kNothing;
+}
+
+Wanted PubSub::wants_key_events() const {
+  const std::int64_t now_us = monotonic_now().us;
+  for (const Wanted what : {Wanted::kEverything, Wanted::kEnds})
+    if (listeners_.at(what) > 0 || now_us < others_listen_until_us_.at(what)) return what;
+  return Wanted::kNothing;
+}
+
+std::string PubSub::say_listeners() const {
+  const Wanted what = listens_to();
+  return what == Wanted::kEverything ? kListen : what == Wanted::kEnds ? kListenToEnds : "";
+}
+
+bool PubSub::hear_listeners(const std::string& text) const {
+  if (text != kListen && text != kListenToEnds) return false;
+  others_listen_until_us_.at(text == kListen ? Wanted::kEverything : Wanted::kEnds) =
+      after_ms(monotonic_now(), kListenMs).us;
+  return true;
+}
+
+void PubSub::set_event_classes(const std::string& letters) {
+  const std::lock_guard lock(mutex_);
+  classes_.set(letters);
+}
+
+std::string PubSub::event_classes() const {
+  const std::lock_guard lock(mutex_);
+  return classes_.letters();
+}
+
+std::size_t PubSub::deliver(const std::string& channel, const std::string& payload) const {
+  const std::lock_guard lock(mutex_);
+  if (channel == kAmongNodes) {
+    if (!hear_listeners(payload) && hear_) hear_(payload);
+    return 0;
+  }
+  if (channel != redis::key_events::kChannel) return hand_out(channel, payload);
+  tell_key_event(payload);
+  return 0;
+}
+
+// With the mutex held, as in tell_key_event().
+std::size_t PubSub::hand_out(const std::string& channel, const std::string& payload) const {
+  std::size_t receivers = 0;
+  if (const auto it = channels_.find(channel); it != channels_.end())
+    for (const auto& [client, push] : it->second) {
+      push(message({"message", channel, payload}));
+      ++receivers;
+    }
+  for (const auto& [pattern, subscribers] : patterns_) {
+    if (!redis::matches(pattern, channel)) continue;
+    for (const auto& [client, push] : subscribers) {
+      push(message({"pmessage", pattern, channel, payload}));
+      ++receivers;
+    }
+  }
+  return receivers;
+}
+
+void PubSub::tell_key_event(const std::string& payload) const {
+  const redis::key_events::Event event = redis::key_events::decode(payload);
+  const std::optional<int> database = number_of_database(event.database);
+  if (!database.has_value() || !classes_.has_event(event.name)) return;
+  if (classes_.has('K'))
+    hand_out(absl::StrCat("__keyspace@", *database, "__:", event.key), event.name);
+  if (classes_.has('E'))
+    hand_out(absl::StrCat("__keyevent@", *database, "__:", event.name), event.key);
+}
+
+std::vector<std::string> PubSub::channels() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> names;
+  for (const auto& [name, subscribers] : channels_) names.push_back(name);
+  return names;
+}
+
+std::size_t PubSub::subscribers(const std::string& channel) const {
+  const std::lock_guard lock(mutex_);
+  const auto it = channels_.find(channel);
+  return it == channels_.end() ? 0 : it->second.size();
+}
+
+std::size_t PubSub::patterns() const {
+  const std::lock_guard lock(mutex_);
+  return patterns_.size();
+}
+
+}  // namespace kv

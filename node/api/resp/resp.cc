@@ -1,0 +1,184 @@
+#include "node/api/resp/resp.h"
+
+#include <charconv>
+#include <cstdint>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+
+namespace kv {
+namespace {
+
+constexpr std::string_view kLineEnd = "\r\n";
+
+absl::Status protocol_error(const std::string& what) {
+  return absl::InvalidArgumentError(absl::StrCat("ERR Protocol error: ", what));
+}
+
+// The line at the front, without its end; none: it is not whole yet.
+std::optional<std::string_view> take_line(std::string_view& bytes) {
+  const std::size_t end = bytes.find('\n');
+  if (end == std::string_view::npos) return std::nullopt;
+  std::string_view line = bytes.substr(0, end);
+  if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
+  bytes.remove_prefix(end + 1);
+  return line;
+}
+
+std::optional<std::int64_t> to_length(std::string_view digits) {
+  std::int64_t length = 0;
+  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), length);
+  const bool is_number = error == std::errc() && end == digits.data() + digits.size();
+  return is_number ? std::optional(length) : std::nullopt;
+}
+
+// A command as people type it: words, of which some are quoted. None: a quote is not closed.
+std::optional<std::vector<std::string>> split_words(std::string_view line) {
+  std::vector<std::string> words;
+  for (std::size_t at = 0;;) {
+    while (at < line.size() && absl::ascii_isspace(line[at])) ++at;
+    if (at == line.size()) return words;
+    std::string& word = words.emplace_back();
+    const char quote = line[at] == '"' || line[at] == '\'' ? line[at] : '\0';
+    if (quote == '\0') {
+      while (at < line.size() && !absl::ascii_isspace(line[at])) word += line[at++];
+      continue;
+    }
+    const std::size_t start = ++at;
+    while (at < line.size() && line[at] != quote) at += line[at] == '\\' ? 2 : 1;
+    if (at >= line.size()) return std::nullopt;
+    const std::string_view quoted = line.substr(start, at - start);
+    ++at;
+    if (at < line.size() && !absl::ascii_isspace(line[at])) return std::nullopt;
+    if (quote == '\'') {
+      word = quoted;
+    } else if (!absl::CUnescape({quoted.data(), quoted.size()}, &word)) {
+      return std::nullopt;
+    }
+  }
+}
+
+void append_line(std::string& out, char kind, std::string_view text) {
+  out += kind;
+  const std::size_t start = out.size();
+  out += text;
+  for (std::size_t i = start; i < out.size(); ++i)
+    if (out[i] == '\r' || out[i] == '\n') out[i] = ' ';
+  out += kLineEnd;
+}
+
+void append_text(std::string& out, std::string_view text) {
+  absl::StrAppend(&out, "$", text.size(), "\r\n");
+  out.append(text).append(kLineEnd);
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<std::vector<std::string>>> RespParser::take(std::string_view& bytes,
+                                                                         bool is_known) {
+  using Result = std::optional<std::vector<std::string>>;
+  if (missing_ == 0) {
+    std::string_view rest = bytes;
+    const auto line = take_line(rest);
+    if (!line.has_value() && bytes.size() > kMaxLineBytes)
+      return protocol_error("too big inline request");
+    if (!line.has_value()) return Result();
+    bytes = rest;
+    if (line->empty()) return Result(std::in_place);
+    if (line->front() != '*') {
+      auto words = split_words(*line);
+      if (!words.has_value()) return protocol_error("unbalanced quotes in request");
+      return Result(*std::move(words));
+    }
+    const auto count = to_length(line->substr(1));
+    if (!count.has_value() || *count > static_cast<std::int64_t>(kMaxArguments))
+      return protocol_error("invalid multibulk length");
+    if (!is_known && *count > static_cast<std::int64_t>(kMaxUnknownArguments))
+      return protocol_error("unauthenticated multibulk length");
+    if (*count <= 0) return Result(std::in_place);
+    missing_ = static_cast<std::size_t>(*count);
+    size_ = 0;
+  }
+  while (missing_ > 0) {
+    std::string_view rest = bytes;
+    const auto line = take_line(rest);
+    if (!line.has_value() && bytes.size() > kMaxLineBytes)
+      return protocol_error("too big bulk count string");
+    if (!line.has_value()) return Result();
+    if (line->empty() || line->front() != '$')
+      return protocol_error(absl::StrCat(
+          "expected '$', got '", line->empty() ? "" : std::string(line->substr(0, 1)), "'"));
+    const auto length = to_length(line->substr(1));
+    if (!length.has_value() || *length < 0 ||
+        *length > static_cast<std::int64_t>(kMaxCommandBytes - size_))
+      return protocol_error("invalid bulk length");
+    if (!is_known && *length > static_cast<std::int64_t>(kMaxUnknownArgumentBytes))
+      return protocol_error("unauthenticated bulk length");
+    const auto size = static_cast<std::size_t>(*length);
+    if (rest.size() < size + kLineEnd.size()) return Result();
+    args_.emplace_back(rest.substr(0, size));
+    size_ += size;
+    --missing_;
+    bytes = rest.substr(size + kLineEnd.size());
+  }
+  return Result(std::exchange(args_, {}));
+}
+
+void encode_resp(const RedisReply& reply, int version, std::string& out) {
+  using Kind = RedisReply::Kind;
+  const auto begin = [&](char kind, std::size_t size) {
+    out += kind;
+    absl::StrAppend(&out, size, "\r\n");
+  };
+  switch (reply.kind) {
+    case Kind::kNull:
+      out += version == 3 ? "_\r\n" : reply.number == 0 ? "$-1\r\n" : "*-1\r\n";
+      return;
+    case Kind::kStatus:
+      return append_line(out, '+', reply.text);
+    case Kind::kError:
+      return append_line(out, '-', reply.text);
+    case Kind::kNumber:
+      absl::StrAppend(&out, ":", reply.number, "\r\n");
+      return;
+    case Kind::kText:
+      if (version == 2 || reply.number == 0) return append_text(out, reply.text);
+      absl::StrAppend(&out, "=", reply.text.size() + 4, "\r\ntxt:", reply.text, "\r\n");
+      return;
+    case Kind::kDouble:
+      return version == 2 ? append_text(out, reply.text) : append_line(out, ',', reply.text);
+    case Kind::kArray:
+      begin('*', reply.items.size());
+      break;
+    case Kind::kMap:
+      version == 2 ? begin('*', reply.items.size()) : begin('%', reply.items.size() / 2);
+      break;
+    case Kind::kSet:
+      begin(version == 2 ? '*' : '~', reply.items.size());
+      break;
+    case Kind::kPush:
+      begin(version == 2 ? '*' : '>', reply.items.size());
+      break;
+    case Kind::kSequence:
+      break;
+    case Kind::kNamed:
+      begin(version == 2 ? '*' : '%', reply.items.size());
+      for (const RedisReply& item : reply.items) {
+        if (version == 2) begin('*', item.items.size());
+        for (const RedisReply& each : item.items) encode_resp(each, version, out);
+      }
+      return;
+    case Kind::kPairs:
+      begin('*', version == 2 ? reply.items.size() : reply.items.size() / 2);
+      for (std::size_t i = 0; i < reply.items.size(); ++i) {
+        if (version == 3 && i % 2 == 0) begin('*', 2);
+        encode_resp(reply.items[i], version, out);
+      }
+      return;
+  }
+  for (const RedisReply& item : reply.items) encode_resp(item, version, out);
+}
+
+}  // namespace kv

@@ -1,0 +1,42 @@
+#include "node/api/resp/script_cache.h"
+
+#include <cstddef>
+
+#include "absl/strings/ascii.h"
+#include "node/runtime/lua51/sha1.h"
+
+namespace kv {
+namespace {
+
+constexpr std::size_t kMostScripts = 1000;
+
+}  // namespace
+
+std::string ScriptCache::add(const std::string& source) {
+  const std::string sha1 = scripts::sha1_of(source);
+  const std::lock_guard lock(mutex_);
+  if (by_sha1_.contains(sha1)) return sha1;
+  scripts_.emplace_front(sha1, source);
+  by_sha1_.emplace(sha1, scripts_.begin());
+  if (scripts_.size() > kMostScripts) {
+    by_sha1_.erase(scripts_.back().first);
+    scripts_.pop_back();
+  }
+  return sha1;
+}
+
+std::optional<std::string> ScriptCache::find(const std::string& sha1) {
+  const std::lock_guard lock(mutex_);
+  const auto it = by_sha1_.find(absl::AsciiStrToLower(sha1));
+  if (it == by_sha1_.end()) return std::nullopt;
+  scripts_.splice(scripts_.begin(), scripts_, it->second);
+  return it->second->second;
+}
+
+void ScriptCache::clear() {
+  const std::lock_guard lock(mutex_);
+  scripts_.clear();
+  by_sha1_.clear();
+}
+
+}  // namespace kv

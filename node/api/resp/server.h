@@ -1,0 +1,59 @@
+// Where Redis clients connect. Thread-safe but for start() and stop().
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "node/api/resp/session.h"
+
+namespace kv {
+
+namespace tls {
+class Setup;
+}
+
+class RedisServer {
+ public:
+  struct Options {
+    std::size_t max_held_bytes = 64 << 20;  // of commands, together; see room.h
+    std::string address{};                  // "host:port"
+    std::string netns{};  // listens in this network namespace; empty: in that of the process
+    std::string password{};
+    std::string version{};                    // of the node
+    Level level = Level::kOne;                // of clients that choose none
+    Durability durability = Durability::kOs;  // of a write, before it is acknowledged
+    std::function<bool()> is_member{};        // of the cluster; none: it always is
+    std::function<std::string(const std::string& node)> address_of{};  // as in RedisAccess
+    // Whether this process stood still until a moment ago; none: it never does.
+    std::function<bool()> stood_still{};
+    DatabaseSet strict_databases{};
+    std::size_t max_clients = 10'000;
+    std::size_t max_commands = 5'000;  // as in RedisAccess
+    int lowest_socket = 0;             // for clients; who gets none from there on is refused, too
+    std::size_t threads = 1;
+    tls::Setup* tls = nullptr;     // outlives it
+    auth::Guard* guard = nullptr;  // likewise; none: there are no users
+  };
+
+  // All outlive it.
+  RedisServer(const Shards& shards, const Ring& ring, const Buckets& buckets, PubSub& pubsub);
+  ~RedisServer();  // stops
+
+  // UNAVAILABLE when the address cannot be taken, INVALID_ARGUMENT for one that others reach while there is no password: the text says
+  // which and why.
+  absl::Status start(Options options);
+  void stop();
+
+  int port() const;                // once started
+  std::uint64_t commands() const;  // since then
+  CommandCounts::Times times() const;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace kv

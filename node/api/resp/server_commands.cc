@@ -1,0 +1,216 @@
+// What clients and people ask about the server.
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "node/api/resp/resp.h"
+#include "node/api/resp/session.h"
+#include "node/redis/commands.h"
+#include "node/redis/glob.h"
+#include "node/redis/scripts.h"
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+using Kind = RedisReply::Kind;
+
+// Settings that clients look up on connecting. The write-ahead log is what Redis calls its append-only file.
+std::vector<std::pair<std::string, std::string>> fixed_settings(Durability durability) {
+  return {{"appendfsync", durability == Durability::kDisk ? "always" : "everysec"},
+          {"appendonly", "yes"},
+          {"cluster-enabled", "no"},
+          {"databases", "16"},
+          {"maxmemory", "0"},
+          {"maxmemory-policy", "noeviction"},
+          {"save", ""},
+          {"tcp-keepalive", "300"},
+          {"timeout", "0"}};
+}
+
+constexpr char kKeyEvents[] = "notify-keyspace-events";
+
+std::string in_units(std::uint64_t bytes) {
+  constexpr std::array<char, 4> kUnits = {'K', 'M', 'G', 'T'};
+  double size = static_cast<double>(bytes);
+  std::size_t unit = 0;
+  if (bytes < 1024) return absl::StrCat(bytes, "B");
+  for (size /= 1024; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
+  return absl::StrFormat("%.2f%c", size, kUnits[unit]);
+}
+
+// In bytes, from a line of /proc such as "VmRSS:   1234 kB".
+std::uint64_t memory_of(const char* file, const std::string& name) {
+  std::ifstream lines(file);
+  for (std::string line; std::getline(lines, line);)
+    if (line.starts_with(name + ":")) return std::stoull(line.substr(name.size() + 1)) * 1024;
+  return 0;
+}
+
+std::string memory_section() {
+  const std::uint64_t used = memory_of("/proc/self/status", "VmRSS");
+  const std::uint64_t peak = memory_of("/proc/self/status", "VmHWM");
+  const std::uint64_t total = memory_of("/proc/meminfo", "MemTotal");
+  return absl::StrCat("used_memory:", used, "\r\nused_memory_human:", in_units(used),
+                      "\r\nused_memory_rss:", used, "\r\nused_memory_rss_human:", in_units(used),
+                      "\r\nused_memory_peak:", peak, "\r\nused_memory_peak_human:", in_units(peak),
+                      "\r\ntotal_system_memory:", total,
+                      "\r\ntotal_system_memory_human:", in_units(total),
+                      "\r\nmaxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n");
+}
+
+std::string cpu_section() {
+  rusage used{};
+  getrusage(RUSAGE_SELF, &used);
+  const auto seconds = [](const timeval& time) {
+    return absl::StrFormat("%d.%06d", time.tv_sec, time.tv_usec);
+  };
+  return absl::StrCat("used_cpu_sys:", seconds(used.ru_stime),
+                      "\r\nused_cpu_user:", seconds(used.ru_utime), "\r\n");
+}
+
+}  // namespace
+
+std::string RedisSession::server_section() const {
+  const std::int64_t uptime_s = elapsed_us(access_.started, monotonic_now()) / 1'000'000;
+  return absl::StrCat(
+      "redis_version:", redis::kVersion, "\r\ndunlin_version:", access_.version,
+      "\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:", 8 * sizeof(void*),
+      "\r\nprocess_id:", getpid(),
+      "\r\ntcp_port:", info_->local_address.substr(info_->local_address.rfind(':') + 1),
+      "\r\nuptime_in_seconds:", uptime_s, "\r\nuptime_in_days:", uptime_s / 86'400, "\r\n");
+}
+
+void RedisSession::info(const Args& args, const Done& done) {
+  const std::vector<std::pair<std::string, std::string>> sections = {
+      {"Server", server_section()},
+      {"Clients", absl::StrCat("connected_clients:", access_.clients.load(),
+                               "\r\nmaxclients:", access_.max_clients,
+                               "\r\nblocked_clients:", access_.blocked.load(), "\r\n")},
+      {"Memory", memory_section()},
+      {"Persistence",
+       "loading:0\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"},
+      {"Stats",
+       absl::StrCat("total_connections_received:", access_.client_list.connections(),
+                    "\r\ntotal_commands_processed:", access_.commands.load(),
+                    "\r\ntotal_error_replies:", access_.errors.count(),
+                    "\r\nevicted_keys:0\r\npubsub_channels:", access_.pubsub.channels().size(),
+                    "\r\npubsub_patterns:", access_.pubsub.patterns(), "\r\n")},
+      {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
+      {"CPU", cpu_section()},
+      {"Errorstats", access_.errors.lines()},
+      {"Cluster", "cluster_enabled:0\r\n"},
+  };
+  const auto is_asked_for = [&](std::string_view name) {
+    return std::any_of(args.begin() + 1, args.end(), [&](const std::string& word) {
+      return redis::is_word(word, absl::AsciiStrToUpper(std::string(name)));
+    });
+  };
+  const bool shows_all = args.size() == 1 || is_asked_for("all") || is_asked_for("default") ||
+                         is_asked_for("everything");
+  std::string text;
+  if (is_asked_for("all") || is_asked_for("everything") || is_asked_for("commandstats"))
+    text = "# Commandstats\r\n" + access_.counts.lines();
+  for (const auto& [name, lines] : sections)
+    if (shows_all || is_asked_for(name))
+      absl::StrAppend(&text, text.empty() ? "" : "\r\n", "# ", name, "\r\n", lines);
+  if (!is_asked_for("keyspace")) return done(verbatim(std::move(text)));
+  // All keys are counted for it, so it has to be asked for by its name.
+  calls_.count_all([text, done](const std::string& lines, RedisReply error) {
+    if (error.is_error()) return done(std::move(error));
+    done(verbatim(absl::StrCat(text, text.empty() ? "" : "\r\n", "# Keyspace\r\n", lines)));
+  });
+}
+
+// Which keyspace events this node's clients get. Of anything else only what is so already can be set.
+RedisReply RedisSession::set_config(const Args& args) const {
+  const auto refused = [&](std::size_t at, const std::string& why) {
+    return RedisReply::error(absl::StrCat("ERR CONFIG SET failed (possibly related to argument '",
+                                          args[at], "') - ", why));
+  };
+  const auto settings = fixed_settings(access_.durability);
+  std::optional<std::string> classes;
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    const std::string name = absl::AsciiStrToLower(args[i]);
+    if (name == kKeyEvents) {
+      classes = args[i + 1];
+      if (redis::key_events::Classes().set(*classes)) continue;
+      return refused(i, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+    }
+    // Setup scripts send it, and lose nothing if their data is logged anyway.
+    if (name == "appendonly" && redis::is_word(args[i + 1], "NO")) continue;
+    const auto known = std::find_if(settings.begin(), settings.end(),
+                                    [&](const auto& each) { return each.first == name; });
+    if (known == settings.end())
+      return RedisReply::error(absl::StrCat(
+          "ERR Unknown option or number of arguments for CONFIG SET - '", args[i], "'"));
+    if (!absl::EqualsIgnoreCase(args[i + 1], known->second))
+      return refused(i, "can't set immutable config");
+  }
+  if (classes.has_value()) access_.pubsub.set_event_classes(*classes);
+  return RedisReply::ok();
+}
+
+RedisReply RedisSession::no_such_subcommand(const Args& args,
+                                            std::initializer_list<std::string_view> known) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  const std::string command = absl::AsciiStrToLower(args[0]);
+  if (what == "HELP" && args.size() == 2) {
+    std::vector<std::string> lines{
+        absl::StrCat(args[0], " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")};
+    for (const std::string_view name : known) lines.emplace_back(name);
+    lines.insert(lines.end(), {"HELP", "    Print this help."});
+    return RedisReply::texts(Kind::kArray, std::move(lines));
+  }
+  if (std::find(known.begin(), known.end(), what) != known.end())
+    return redis::wrong_number_of_arguments(
+        absl::StrCat(command, "|", absl::AsciiStrToLower(what)));
+  return RedisReply::error(absl::StrCat("ERR unknown subcommand '", args[1].substr(0, 128),
+                                        "'. Try ", absl::AsciiStrToUpper(command), " HELP."));
+}
+
+void RedisSession::config(const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  if (what == "GET" && args.size() > 2) {
+    std::vector<RedisReply> found;
+    auto settings = fixed_settings(access_.durability);
+    settings.emplace_back(kKeyEvents, access_.pubsub.event_classes());
+    for (const auto& [name, value] : settings) {
+      bool is_asked = false;
+      for (std::size_t i = 2; i < args.size(); ++i)
+        is_asked |= redis::matches(absl::AsciiStrToLower(args[i]), name);
+      if (!is_asked) continue;
+      found.push_back(RedisReply::of(name));
+      found.push_back(RedisReply::of(value));
+    }
+    return done(RedisReply::list(Kind::kMap, std::move(found)));
+  }
+  if (what == "SET" && args.size() > 3 && args.size() % 2 == 0) return done(set_config(args));
+  if (what == "RESETSTAT" && args.size() == 2) {
+    access_.commands = 0;
+    access_.errors.clear();
+    access_.counts.clear();
+    return done(RedisReply::ok());
+  }
+  done(no_such_subcommand(args, {"GET", "SET", "RESETSTAT"}));
+}
+
+// Libraries of functions cannot be loaded, so there are none.
+void RedisSession::function(const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  if (what == "FLUSH" && args.size() <= 3) return done(RedisReply::ok());
+  if (what == "LIST") return done(RedisReply::list(Kind::kArray, {}));
+  done(no_such_subcommand(args, {"FLUSH", "LIST"}));
+}
+
+void RedisSession::time(const Args&, const Done& done) { done(redis::time_reply(wall_now())); }
+
+}  // namespace kv

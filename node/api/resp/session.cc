@@ -1,0 +1,555 @@
+#include "node/api/resp/session.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "node/base/check.h"
+#include "node/messages/redis_failure.h"
+#include "node/redis/commands.h"
+#include "node/redis/connection_commands.h"
+#include "node/redis/exec.h"
+#include "node/redis/scripts.h"
+#include "node/redis/sequence.h"
+#include "node/strict/commands.h"
+
+namespace kv {
+namespace {
+
+using Kind = RedisReply::Kind;
+
+RedisReply unknown_command(const RedisSession::Args& args) {
+  std::string text = absl::StrCat("ERR unknown command '", args[0].substr(0, 128),
+                                  "', with args beginning with: ");
+  for (std::size_t i = 1; i < args.size() && text.size() < 256; ++i)
+    absl::StrAppend(&text, "'", args[i].substr(0, 128), "' ");
+  return RedisReply::error(std::move(text));
+}
+
+// To be sent to the node that executes it, or for an older one: each part of it has to be carried out by itself.
+bool is_too_large(const RedisReply& reply) {
+  return reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
+}
+
+RedisReply no_such_database() { return RedisReply::error("ERR DB index is out of range"); }
+
+// The database was created as another kind than the empty one in which a key was watched.
+bool is_replaced(const storage::Bucket& watched, const storage::Bucket& now) {
+  return watched.name == now.name &&
+         (watched.policy != now.policy || watched.is_whole != now.is_whole);
+}
+
+// Of a command that execute() has accepted.
+const redis::Command& row_of(std::string_view name) {
+  const redis::Command* command = redis::find_command(name);
+  KV_CHECK(command != nullptr, "the command is in the table");
+  return *command;
+}
+
+bool may_name_database(const RedisSession::Args& args) {
+  return args[0] == "COPY" && args.size() > 4;
+}
+
+}  // namespace
+
+RedisSession::Handler RedisSession::handler_of(const redis::Command& command) {
+  if (command.run_multi_key != nullptr)
+    return command.has(redis::kBlocking) ? &RedisSession::block : &RedisSession::several;
+  static const std::vector<Handler> handlers = [] {
+    std::vector<Handler> by_number(redis::command_names().size());
+#define KV_BIND(handler, name, ...) by_number.at(row_of(name).number) = &RedisSession::handler;
+    KV_REDIS_CONNECTION_COMMANDS(KV_BIND)
+#undef KV_BIND
+    return by_number;
+  }();
+  return handlers[command.number];
+}
+
+bool RedisSession::may_block(const Args& args) {
+  const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  return command != nullptr && command->has(redis::kBlocking);
+}
+
+std::optional<RedisSession::Counted> RedisSession::counted(const Args& args) {
+  const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  if (command == nullptr) return std::nullopt;
+  return Counted{command->number, command->has(redis::kBlocking)};
+}
+
+bool RedisSession::must_wait(const Args& args) {
+  if (is_put_off_ || access_.client_list.is_paused()) return true;
+  are_users_stale_ = access_.guard != nullptr && !access_.guard->is_ready();
+  if (are_users_stale_) return true;
+  const redis::Command* row = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  if (row == nullptr || !row->is_single_key(args.size()) || queued_.has_value()) return true;
+  // Strict keys are decided at different nodes: who frees a lock must not overtake its own writes.
+  return is_strict_ || !is_open();
+}
+
+void RedisSession::execute(Args args, Instant now, Done done) {
+  if (wait_for_users(args, done) || put_off(args, done)) return;
+  if (const bool is_skipped = std::exchange(skips_next_, false); is_skipped || is_silent_)
+    done = [this, is_skipped, done](RedisReply reply) {
+      // Of SUBSCRIBE and the like it is no answer, but a message.
+      const bool ends = reply.is_error() && failure_of(reply) == RedisFailure::kLost;
+      const bool is_heard = ends || reply.kind == Kind::kSequence || !(is_skipped || is_silent_);
+      done(is_heard ? std::move(reply) : no_answer());
+    };
+  ++access_.commands;
+  const std::string name = absl::AsciiStrToUpper(args[0]);
+  const redis::Command* row = redis::find_command(name);
+  const auto refuse = [&](RedisReply error) {
+    is_queue_broken_ |= queued_.has_value();
+    done(std::move(error));
+  };
+  if (RedisReply error = check_known(name); !error.is_null()) return refuse(std::move(error));
+  if (row == nullptr) return refuse(unknown_command(args));
+  args[0] = name;
+  show_command(name, now);
+  if (!redis::fits(row->arity, args.size()))
+    return refuse(redis::wrong_number_of_arguments(args[0]));
+  if (is_subscribed() && protocol_ == 2 && !row->has(redis::kAllowedSubscribed))
+    return refuse(RedisReply::error(absl::StrCat(
+        "ERR Can't execute '", absl::AsciiStrToLower(args[0]),
+        "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
+        "context")));
+  if (queued_.has_value() && args[0] == "WATCH")
+    return done(RedisReply::error("ERR WATCH inside MULTI is not allowed"));
+  if (queued_.has_value() && !row->has(redis::kNotQueued)) {
+    if (RedisReply error = check_to_queue(args); error.is_error()) return refuse(std::move(error));
+    queued_->push_back(args);
+    return with_script(args, [done] { done({Kind::kStatus, "QUEUED"}); });
+  }
+  if (RedisReply error = check_rate(args); error.is_error()) return done(std::move(error));
+  calls_.set_has_parts(!row->is_single_key(args.size()));
+  run(std::move(args), done);
+}
+
+void RedisSession::run(Args args, const Done& done) {
+  const redis::Command* row = &row_of(args[0]);
+  const bool is_about_key = row->is_single_key(args.size());
+  if (!is_about_key)  // else it has no parts, and the check where its key is used is all
+    if (RedisReply error = login_->check_command(args, database_); error.is_error())
+      return done(std::move(error));
+  if (!row->has(redis::kUsesDatabase)) return (this->*handler_of(*row))(args, done);
+  if (is_about_key && is_open() && !is_executing_)
+    return calls_.run(database(), std::move(args), done);
+  with_database(done, [this, args = std::move(args), done, row, is_about_key] {
+    // A transaction gets here piece by piece, if it has selected the database itself.
+    if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*row))))
+      done(strict::one_key_only());
+    else if (is_about_key)
+      calls_.run(database(), args, done);
+    else
+      (this->*handler_of(*row))(args, done);
+  });
+}
+
+// At the same moment: others lose nothing if they go through their keys one by one.
+bool RedisSession::needs_several_keys(const redis::Command& command) {
+  return command.run_multi_key != nullptr ? !command.has(redis::kPerKey)
+                                          : handler_of(command) == &RedisSession::move;
+}
+
+std::uint64_t RedisSession::opening() const {
+  const std::uint64_t changes = access_.nodes.buckets.catalog_changes();
+  return (1 + changes) * kRedisDatabases + static_cast<std::uint64_t>(database_);
+}
+
+storage::Bucket RedisSession::database() const {
+  storage::Bucket database{is_strict_ ? PolicyKind::kStrict : PolicyKind::kRedis,
+                           redis_database(database_)};
+  database.is_whole = is_whole_;
+  return database;
+}
+
+void RedisSession::with_database(const Done& done, std::function<void()> then) {
+  if (is_open()) return then();
+  calls_.open(redis_database(database_),
+              [this, done, opening = opening(), then = std::move(then)](
+                  const storage::Bucket& database, bool exists, RedisReply error) {
+                if (error.is_error() || is_ended_) return done(std::move(error));
+                is_whole_ = database.is_whole;
+                is_strict_ = database.policy == PolicyKind::kStrict;
+                opened_ = exists ? opening : 0;
+                then();
+              });
+}
+
+// In a whole database one replica carries it out, unless it cannot be sent there. Else each part of it goes to a replica of its key.
+void RedisSession::several(const Args& args, const Done& done) {
+  if (may_name_database(args)) return copy(args, done);
+  const storage::Bucket database = this->database();
+  const auto in_pieces = [this, database, args, done] {
+    redis::find_several(args)->run_multi_key(calls_.runner(database), args, done);
+  };
+  if (!database.is_whole) return in_pieces();
+  calls_.run(database, args, [in_pieces, done](RedisReply reply) {
+    is_too_large(reply) ? in_pieces() : done(std::move(reply));
+  });
+}
+
+// COPY ... DB number
+void RedisSession::copy(const Args& args, const Done& done) {
+  redis::CopyWords words;
+  if (RedisReply error = redis::read_copy_words(args, words); error.is_error())
+    return done(std::move(error));
+  const std::int64_t number = words.database.value_or(database_);
+  if (number < 0 || number >= kRedisDatabases) return done(no_such_database());
+  if (number == database_) {
+    Args plain(args.begin(), args.begin() + 3);
+    if (words.replaces) plain.emplace_back("REPLACE");
+    return several(plain, done);
+  }
+  calls_.open(redis_database(static_cast<int>(number)),
+              [this, args, done, replaces = words.replaces, from = calls_.runner(database())](
+                  const storage::Bucket& database, bool, RedisReply error) {
+                if (error.is_error()) return done(std::move(error));
+                if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
+                redis::copy_key(from, calls_.runner(database), args, replaces, done);
+              });
+}
+
+// MOVE key number: there first, so that it is in both if a node fails in between.
+void RedisSession::move(const Args& args, const Done& done) {
+  const auto number = redis::to_number(args[2]);
+  if (!number.has_value()) return done(redis::not_a_number());
+  if (*number < 0 || *number >= kRedisDatabases) return done(no_such_database());
+  if (*number == database_)
+    return done(RedisReply::error("ERR source and destination objects are the same"));
+  const redis::Runner from = calls_.runner(database());
+  calls_.open(
+      redis_database(static_cast<int>(*number)),
+      [this, from, key = args[1], done](const storage::Bucket& database, bool, RedisReply error) {
+        if (error.is_error()) return done(std::move(error));
+        if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
+        redis::move_key(from, calls_.runner(database), key, done);
+      });
+}
+
+// ---- About the connection -----------------------------------------------------------------------------------------------
+
+void RedisSession::ping(const Args& args, const Done& done) {
+  if (args.size() > 2) return done(redis::wrong_number_of_arguments(args[0]));
+  // Load balancers ask so whether clients should come here.
+  if (access_.is_member && !access_.is_member())
+    return done(RedisReply::error(
+        "LOADING this node is not a member of the cluster, and serves no keys: ask another one"));
+  if (is_subscribed() && protocol_ == 2)
+    return done(RedisReply::list(
+        Kind::kArray, {RedisReply::of("pong"), RedisReply::of(args.size() == 1 ? "" : args[1])}));
+  done(args.size() == 1 ? RedisReply{Kind::kStatus, "PONG"} : RedisReply::of(args[1]));
+}
+
+void RedisSession::echo(const Args& args, const Done& done) { done(RedisReply::of(args[1])); }
+
+void RedisSession::hello(const Args& args, const Done& done) {
+  int protocol = protocol_;
+  std::string name = name_;
+  std::size_t user_at = 0;
+  if (args.size() > 1) {
+    const auto wanted = redis::to_number(args[1]);
+    if (!wanted.has_value())
+      return done(RedisReply::error("ERR Protocol version is not an integer or out of range"));
+    if (*wanted != 2 && *wanted != 3)
+      return done(RedisReply::error("NOPROTO unsupported protocol version"));
+    protocol = static_cast<int>(*wanted);
+  }
+  for (std::size_t i = 2; i < args.size();) {
+    if (redis::is_word(args[i], "AUTH") && i + 2 < args.size()) {
+      user_at = i + 1;
+      i += 3;
+    } else if (redis::is_word(args[i], "SETNAME") && i + 1 < args.size()) {
+      name = args[i + 1];
+      if (RedisReply error = check_client_name(name); error.is_error())
+        return done(std::move(error));
+      i += 2;
+    } else {
+      return done(
+          RedisReply::error(absl::StrCat("ERR Syntax error in HELLO option '", args[i], "'")));
+    }
+  }
+  if (user_at == 0) return done(greet(protocol, name));
+  login_->log_in(args[user_at], args[user_at + 1], [this, protocol, name, done](RedisReply error) {
+    done(error.is_error() ? std::move(error) : greet(protocol, name));
+  });
+}
+
+RedisReply RedisSession::greet(int protocol, std::string name) {
+  if (!is_known())
+    return RedisReply::error(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
+        "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
+        "RESP protocol version at the same time");
+  protocol_ = protocol;
+  set_name(std::move(name));
+  show_state();
+  return RedisReply::list(
+      Kind::kMap,
+      {RedisReply::of("server"), RedisReply::of("redis"), RedisReply::of("version"),
+       RedisReply::of(redis::kVersion), RedisReply::of("proto"), RedisReply::of(protocol_),
+       RedisReply::of("id"), RedisReply::of(static_cast<std::int64_t>(id_)), RedisReply::of("mode"),
+       RedisReply::of("standalone"), RedisReply::of("role"), RedisReply::of("master"),
+       RedisReply::of("modules"), RedisReply::list(Kind::kArray, {})});
+}
+
+void RedisSession::select(const Args& args, const Done& done) {
+  const auto database = redis::to_number(args[1]);
+  if (!database.has_value()) return done(redis::not_a_number());
+  if (*database < 0 || *database >= kRedisDatabases) return done(no_such_database());
+  database_ = static_cast<int>(*database);
+  show_state();
+  done(RedisReply::ok());
+}
+
+void RedisSession::client(const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  if (what == "ID" && args.size() == 2) return done(RedisReply::of(static_cast<std::int64_t>(id_)));
+  if (what == "GETNAME" && args.size() == 2)
+    return done(name_.empty() ? RedisReply{} : RedisReply::of(name_));
+  if (what == "SETNAME" && args.size() == 3) {
+    if (RedisReply error = check_client_name(args[2]); error.is_error())
+      return done(std::move(error));
+    set_name(args[2]);
+    show_state();
+    return done(RedisReply::ok());
+  }
+  if (what == "LEVEL" && args.size() <= 3) return done(level(args));
+  if (what == "REPLY" && args.size() == 3) return done(set_replies(args));
+  other_clients(what, args, done);
+}
+
+// A name is sent with each new connection of a program: one that ends with "@quorum" says at which level it works.
+void RedisSession::set_name(std::string name) {
+  for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll})
+    if (absl::EndsWithIgnoreCase(name, absl::StrCat("@", to_string(level))))
+      calls_.set_level(level);
+  name_ = std::move(name);
+}
+
+// Not of Redis: CLIENT LEVEL [ONE | QUORUM | ALL].
+RedisReply RedisSession::level(const Args& args) {
+  if (args.size() == 2) return RedisReply::of(std::string(to_string(calls_.level())));
+  for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll})
+    if (redis::is_word(args[2], to_string(level))) {
+      calls_.set_level(level);
+      return RedisReply::ok();
+    }
+  return RedisReply::error(
+      absl::StrCat("ERR unknown level '", args[2], "': ONE, QUORUM and ALL are known"));
+}
+
+// CLIENT REPLY ON | OFF | SKIP; the last is about the next command, too.
+RedisReply RedisSession::set_replies(const Args& args) {
+  const bool skips = redis::is_word(args[2], "SKIP");
+  const bool is_off = redis::is_word(args[2], "OFF");
+  if (!skips && !is_off && !redis::is_word(args[2], "ON")) return redis::syntax_error();
+  if (!skips) is_silent_ = is_off;
+  skips_next_ = skips && !is_silent_;
+  return skips || is_off ? no_answer() : RedisReply::ok();
+}
+
+void RedisSession::read_only(const Args& args, const Done& done) {
+  calls_.set_may_be_stale(args[0] == "READONLY");
+  done(RedisReply::ok());
+}
+
+void RedisSession::reset(const Args&, const Done& done) {
+  is_silent_ = false;
+  unsubscribe_all();
+  calls_.set_level(access_.level);
+  calls_.set_may_be_stale(false);
+  name_.clear();
+  protocol_ = 2;
+  login_->log_out();
+  database_ = 0;
+  queued_.reset();
+  watched_.clear();
+  is_queue_broken_ = false;
+  show_state();
+  done({Kind::kStatus, "RESET"});
+}
+
+void RedisSession::quit(const Args&, const Done& done) {
+  is_over_ = true;
+  done(RedisReply::ok());
+}
+
+// ---- Transactions ---------------------------------------------------------------------------------------------------------
+
+void RedisSession::multi(const Args&, const Done& done) {
+  if (queued_.has_value()) return done(RedisReply::error("ERR MULTI calls can not be nested"));
+  queued_.emplace();
+  is_queue_broken_ = false;
+  done(RedisReply::ok());
+}
+
+void RedisSession::discard(const Args&, const Done& done) {
+  if (!queued_.has_value()) return done(RedisReply::error("ERR DISCARD without MULTI"));
+  queued_.reset();
+  watched_.clear();
+  done(RedisReply::ok());
+}
+
+void RedisSession::watch(const Args& args, const Done& done) {
+  std::vector<Args> digests;
+  for (std::size_t i = 1; i < args.size(); ++i) digests.push_back({redis::kDigest, args[i]});
+  calls_.run_all(database(), std::move(digests),
+                 [this, args, done](std::vector<RedisReply> replies) {
+                   for (RedisReply& reply : replies)
+                     if (reply.is_error()) return done(std::move(reply));
+                   for (std::size_t i = 0; i < replies.size(); ++i)
+                     watched_.push_back({database(), args[i + 1], std::move(replies[i].text)});
+                   done(RedisReply::ok());
+                 });
+}
+
+void RedisSession::unwatch(const Args&, const Done& done) {
+  watched_.clear();
+  done(RedisReply::ok());
+}
+
+// What its replica gets of a queued command; none: it is not about keys that are named.
+std::optional<RedisSession::Args> RedisSession::as_part(const Args& queued) const {
+  const redis::Command& row = row_of(queued[0]);
+  if (row.is_single_key(queued.size())) return queued;
+  if (handler_of(row) == &RedisSession::eval) {
+    Args command;
+    return read_script(queued, command).is_error() ? std::nullopt : std::optional(command);
+  }
+  const bool is_known =
+      is_whole_ && redis::find_several(queued) != nullptr && !may_name_database(queued);
+  return is_known ? std::optional(queued) : std::nullopt;
+}
+
+// None: not all of it is about keys of one partition.
+std::optional<RedisSession::Transaction> RedisSession::as_one(
+    const std::vector<Args>& queued, const std::vector<Watched>& watched_keys) const {
+  const storage::Bucket database = this->database();
+  redis::Exec exec;
+  std::vector<std::size_t> rest;
+  for (std::size_t i = 0; i < queued.size(); ++i) {
+    const redis::Command& row = row_of(queued[i][0]);
+    if (std::optional<Args> part = as_part(queued[i]); part.has_value())
+      exec.commands.push_back(*std::move(part));
+    else if (handler_of(row) == &RedisSession::select ||
+             (row.has(redis::kUsesDatabase) && handler_of(row) != &RedisSession::eval))
+      return std::nullopt;
+    else
+      rest.push_back(i);
+  }
+  if (exec.commands.empty()) return std::nullopt;
+  const Partition partition = calls_.partition_of(database, exec.commands.front()[1]);
+  const auto is_elsewhere = [&](const std::string& key) {
+    return calls_.partition_of(database, key) != partition;
+  };
+  for (const Args& command : exec.commands)
+    if (is_elsewhere(command[1])) return std::nullopt;
+  for (const Watched& watched : watched_keys) {
+    if (watched.database != database || is_elsewhere(watched.key)) return std::nullopt;
+    exec.watched.emplace_back(watched.key, watched.digest);
+  }
+  return Transaction{redis::encode(exec), std::move(rest)};
+}
+
+// Such a transaction is never carried out in pieces.
+bool RedisSession::is_about_strict(const std::vector<Args>& queued,
+                                   const std::vector<Watched>& watched) const {
+  const auto is_strict = [](const Watched& each) {
+    return each.database.policy == PolicyKind::kStrict;
+  };
+  const auto uses_keys = [](const Args& args) { return row_of(args[0]).has(redis::kUsesDatabase); };
+  return (is_strict_ || std::any_of(watched.begin(), watched.end(), is_strict)) &&
+         std::any_of(queued.begin(), queued.end(), uses_keys);
+}
+
+void RedisSession::exec(const Args&, const Done& done) {
+  if (!queued_.has_value()) return done(RedisReply::error("ERR EXEC without MULTI"));
+  const std::vector<Args> queued = *std::exchange(queued_, std::nullopt);
+  if (is_queue_broken_) {
+    watched_.clear();
+    return done(RedisReply::error("EXECABORT Transaction discarded because of previous errors."));
+  }
+  const std::vector<Watched> watched = std::exchange(watched_, {});
+  // Which database it is tells whether the keys are in one partition.
+  with_database(done, [this, queued, watched, done] {
+    for (const Watched& each : watched)
+      if (is_replaced(each.database, database())) return done(redis::no_array());
+    const auto in_pieces = [this, queued, watched, done] {
+      check_watched(watched, [this, queued, done](RedisReply changed) {
+        if (changed.is_null()) return done(redis::no_array());
+        if (changed.is_error()) return done(std::move(changed));
+        run_queued(queued, [done](std::vector<RedisReply> answers) {
+          done(RedisReply::list(Kind::kArray, std::move(answers)));
+        });
+      });
+    };
+    const std::optional<Transaction> together = as_one(queued, watched);
+    if (!together.has_value())
+      return is_about_strict(queued, watched) ? done(strict::one_key_only()) : in_pieces();
+    run_whole(queued, *together, [in_pieces, done](RedisReply reply) {
+      is_too_large(reply) ? in_pieces() : done(std::move(reply));
+    });
+  });
+}
+
+void RedisSession::run_whole(const std::vector<Args>& queued, const Transaction& transaction,
+                             const Done& done) {
+  calls_.run(database(), transaction.command,
+             [this, queued, rest = transaction.rest, done](RedisReply reply) {
+               if (reply.is_null()) return done(redis::no_array());
+               if (reply.is_error() || rest.empty()) return done(std::move(reply));
+               std::vector<Args> others;
+               others.reserve(rest.size());
+               for (const std::size_t i : rest) others.push_back(queued[i]);
+               run_queued(others, [rest, done, reply](std::vector<RedisReply> answers) {
+                 RedisReply all = reply;
+                 for (std::size_t i = 0; i < rest.size(); ++i)
+                   all.items.insert(all.items.begin() + static_cast<std::ptrdiff_t>(rest[i]),
+                                    std::move(answers[i]));
+                 done(std::move(all));
+               });
+             });
+}
+
+void RedisSession::run_queued(const std::vector<Args>& queued, const RedisCalls::AllDone& done) {
+  is_executing_ = true;
+  redis::one_by_one(
+      queued,
+      [this](const Args& args, const Done& answered) {
+        access_.is_stopping ? answered(RedisCalls::stopping()) : run(args, answered);
+      },
+      [this, done](std::vector<RedisReply> answers) {
+        is_executing_ = false;
+        done(std::move(answers));
+      });
+}
+
+// OK; or null if one of the keys has changed.
+void RedisSession::check_watched(const std::vector<Watched>& watched, const Done& done) const {
+  std::vector<Args> places;  // in `watched`
+  for (std::size_t i = 0; i < watched.size(); ++i) places.push_back({std::to_string(i)});
+  redis::one_by_one(
+      std::move(places),
+      [this, watched](const Args& place, const Done& answered) {
+        const Watched& each = watched[std::stoul(place[0])];
+        calls_.open(each.database.name,
+                    [this, each, answered](const storage::Bucket& now, bool, RedisReply error) {
+                      if (error.is_error() || is_replaced(each.database, now))
+                        return answered(std::move(error));
+                      calls_.run(each.database, {redis::kDigest, each.key}, answered);
+                    });
+      },
+      [watched, done](std::vector<RedisReply> replies) {
+        for (std::size_t i = 0; i < replies.size(); ++i) {
+          if (replies[i].is_error()) return done(std::move(replies[i]));
+          if (replies[i].text != watched[i].digest) return done({});
+        }
+        done(RedisReply::ok());
+      });
+}
+
+}  // namespace kv

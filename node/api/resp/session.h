@@ -1,0 +1,262 @@
+// What one client has said of itself, and what becomes of its commands: those about one key go to the replica that carries them out
+// (node/redis/commands.h); the others are here.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/api/resp/calls.h"
+#include "node/api/resp/client_list.h"
+#include "node/api/resp/command_counts.h"
+#include "node/api/resp/error_counts.h"
+#include "node/api/resp/login.h"
+#include "node/api/resp/pubsub.h"
+#include "node/api/resp/queues.h"
+#include "node/api/resp/room.h"
+#include "node/api/resp/script_cache.h"
+#include "node/api/resp/subscribers.h"
+#include "node/redis/commands.h"
+#include "node/runtime/tls/origin.h"
+
+namespace kv {
+
+// What the sessions of a node share. Thread-safe.
+struct RedisAccess {
+  RedisCalls::Nodes nodes;
+  PubSub& pubsub;
+  Subscribers subscribers{pubsub};
+  ScriptCache scripts{};
+  Cursors cursors{};
+  Queues queues{};  // of consumers, by their group
+  RedisRoom room{};
+  auth::Guard* guard = nullptr;  // null: there are no users
+  std::string password{};        // of redis_password_file; empty: none
+  std::string version{};         // of the node
+  Level level = Level::kOne;     // of clients that choose none
+  Durability durability = Durability::kOs;
+  std::function<bool()> stood_still{};  // just now; none: it never did
+  std::function<bool()> is_member{};    // of the cluster: else the node serves no keys
+  // Where a node listens for Redis clients, "host:port", by its name; "": this one. Empty: it is not known.
+  std::function<std::string(const std::string& node)> address_of{};
+  std::function<void(std::chrono::milliseconds, std::function<void()>)> after{};  // calls back then
+  Instant started{};
+  std::size_t max_clients = 0;
+  std::size_t max_commands = 0;  // under way; beyond that, each client has one at a time
+  RedisClientList client_list{};
+  std::atomic<std::uint64_t> clients{0};    // connected
+  std::atomic<std::uint64_t> blocked{0};    // of those: they wait with BLPOP or the like
+  std::atomic<std::uint64_t> under_way{0};  // commands, those of blocked clients too
+  std::atomic<std::uint64_t> commands{0};   // since the start
+  ErrorCounts errors{};
+  CommandCounts counts{redis::command_names()};
+  std::atomic<bool> is_stopping{false};  // what has many parts ends before it is done
+  std::atomic<Instant> warned_of_http{Instant{}};
+};
+
+class RedisSession {
+ public:
+  using Args = RedisCalls::Args;
+  using Done = RedisCalls::Done;
+
+  struct Link {
+    std::function<bool()>
+        is_connected;   // whether the client is still there, as far as that can be told
+    PubSub::Push push;  // sends what is no answer; from any thread
+    std::shared_ptr<RedisClientInfo> info;
+    tls::Origin origin{};
+  };
+
+  // `access` outlives it.
+  RedisSession(RedisAccess& access, std::uint64_t id, Link link)
+      : access_(access),
+        login_(std::make_shared<RedisLogin>(access.guard, access.password, link.origin)),
+        calls_(access.nodes, access.level, access.is_stopping, login_.get()),
+        id_(id),
+        link_(std::move(link)),
+        info_(link_.info) {
+    calls_.set_durability(access.durability);
+    calls_.set_connection(id, link_.is_connected);
+    info_->user = [login = login_] { return login->name(); };
+    access_.client_list.add(info_);
+  }
+  void end();  // of the connection: no command begins any more
+
+  // Calls back once, on any thread. The next command may come before that only if must_wait() allows.
+  void execute(Args args, Instant now, Done done);
+
+  // Whether the command has to wait until all before it have been answered. Those about one key may follow each other, since the shard
+  // of their partition keeps their order. To be asked before each execute().
+  bool must_wait(const Args& args);
+  // Whether its answer may take as long as the client wants to wait.
+  static bool may_block(const Args& args);
+  // What is counted of it when it has been answered; none: there is no such command. `waits`: its time says nothing.
+  struct Counted {
+    std::size_t number = 0;
+    bool waits = false;
+  };
+  static std::optional<Counted> counted(const Args& args);
+
+  int protocol() const { return protocol_; }
+  bool is_known() const { return login_->is_known(); }
+  bool is_over() const { return is_over_; }  // once its last answer has been written
+
+ private:
+  using Handler = void (RedisSession::*)(const Args& args, const Done& done);
+  struct Watched {
+    storage::Bucket database;
+    std::string key;
+    std::string digest;
+  };
+  static Handler handler_of(const redis::Command& command);  // unless it is about one key
+
+  void run(Args args, const Done& done);
+  // A database that does not exist is never open.
+  void with_database(const Done& done, std::function<void()> then);
+  // The database is there, as it was when this was last asked; it may have been dropped.
+  bool is_open() const { return opened_ == opening(); }
+  std::uint64_t opening() const;
+  storage::Bucket database() const;  // as with_database() found it last
+
+  // About the connection (session.cc).
+  void ping(const Args& args, const Done& done);
+  void echo(const Args& args, const Done& done);
+  void hello(const Args& args, const Done& done);
+  RedisReply greet(int protocol, std::string name);
+  void select(const Args& args, const Done& done);
+  void client(const Args& args, const Done& done);
+  RedisReply level(const Args& args);
+  RedisReply set_replies(const Args& args);
+  void set_name(std::string name);
+  void read_only(const Args& args, const Done& done);
+  void reset(const Args& args, const Done& done);
+  void quit(const Args& args, const Done& done);
+  void multi(const Args& args, const Done& done);
+  void exec(const Args& args, const Done& done);
+  void discard(const Args& args, const Done& done);
+  void watch(const Args& args, const Done& done);
+  void unwatch(const Args& args, const Done& done);
+  struct Transaction {
+    Args command;  // carries out what is about keys, as a whole
+    std::vector<std::size_t>
+        rest{};  // the others of what was queued: they are answered here, afterwards
+  };
+  std::optional<Transaction> as_one(const std::vector<Args>& queued,
+                                    const std::vector<Watched>& watched_keys) const;
+  std::optional<Args> as_part(const Args& queued) const;
+  void run_whole(const std::vector<Args>& queued, const Transaction& transaction, const Done& done);
+  void run_queued(const std::vector<Args>& queued, const RedisCalls::AllDone& done);
+  bool is_about_strict(const std::vector<Args>& queued, const std::vector<Watched>& watched) const;
+  static bool needs_several_keys(const redis::Command& command);
+  void check_watched(const std::vector<Watched>& watched, const Done& done) const;
+
+  static RedisReply no_answer() { return RedisReply::list(RedisReply::Kind::kSequence, {}); }
+
+  // About users (session_users.cc). Each check returns what a refused command is answered, or null.
+  bool wait_for_users(const Args& args, const Done& done);
+  RedisReply check_known(const std::string& command);
+  RedisReply check_rate(const Args& args);
+  RedisReply check_to_queue(const Args& args);
+  PubSub::Push push_if_permitted() const;
+  void auth(const Args& args, const Done& done);
+  void acl(const Args& args, const Done& done);
+
+  // About the clients (session_clients.cc).
+  void other_clients(const std::string& what, const Args& args, const Done& done);
+  static RedisReply check_client_name(const std::string& name);  // an error, or null
+  RedisReply set_client_library(const Args& args);
+  RedisReply list_clients(const Args& args) const;
+  RedisReply kill_clients(const Args& args);
+  RedisReply pause_clients(const Args& args);
+  bool put_off(const Args& args, const Done& done);
+  void show_state();  // to those who list the clients
+  void show_command(const std::string& name, Instant now);
+
+  // Scripts (session_scripts.cc).
+  void eval(const Args& args, const Done& done);
+  RedisReply read_script(const Args& args, Args& command) const;  // an error, or null
+  // Once this node knows the script that an EVALSHA names, if any does.
+  void with_script(const Args& args, const std::function<void()>& then);
+  void script_exists(const Args& args, const Done& done);
+  void script(const Args& args, const Done& done);
+  void sentinel(const Args& args, const Done& done);
+
+  // Messages (session_pubsub.cc).
+  void subscribe(const Args& args, const Done& done);
+  void unsubscribe(const Args& args, const Done& done);
+  void publish(const Args& args, const Done& done);
+  void pubsub(const Args& args, const Done& done);
+  void count_subscribers(const Args& args, std::vector<RedisReply> items, const Done& done);
+  void unsubscribe_all();
+  RedisReply subscription(const std::string& command, RedisReply name) const;
+  bool is_subscribed() const { return !channels_.empty() || !patterns_.empty(); }
+
+  // About the server (server_commands.cc).
+  void command(const Args& args, const Done& done);  // session_commands.cc
+  void function(const Args& args, const Done& done);
+  void info(const Args& args, const Done& done);
+  std::string server_section() const;
+  void config(const Args& args, const Done& done);
+  RedisReply set_config(const Args& args) const;
+  void time(const Args& args, const Done& done);
+  // `known`: subcommands that were given with a wrong number of arguments, if they are given.
+  static RedisReply no_such_subcommand(const Args& args,
+                                       std::initializer_list<std::string_view> known);
+
+  // About how keys are kept (session_objects.cc).
+  void object(const Args& args, const Done& done);
+  void memory(const Args& args, const Done& done);
+
+  // About several keys: node/redis/multi_key/several.h.
+  void several(const Args& args, const Done& done);
+  void copy(const Args& args, const Done& done);
+  void move(const Args& args, const Done& done);
+  void block(const Args& args,
+             const Done& done);  // those that wait for something to take (session_blocked.cc)
+  void wait(const Args& args, const Done& done);  // for other replicas, or for disks
+
+  // About all keys (session_keyspace.cc).
+  void scan(const Args& args, const Done& done);
+  void keys(const Args& args, const Done& done);
+  void randomkey(const Args& args, const Done& done);
+  void dbsize(const Args& args, const Done& done);
+  void flushdb(const Args& args, const Done& done);
+  void flushall(const Args& args, const Done& done);
+
+  RedisAccess& access_;
+  const std::shared_ptr<RedisLogin> login_;
+  RedisCalls calls_;
+  const std::uint64_t id_;
+  const Link link_;
+  const std::shared_ptr<RedisClientInfo> info_;
+  std::atomic<bool> is_put_off_{false};  // the last command, by CLIENT PAUSE
+  std::string name_;
+  int protocol_ = 2;
+  bool are_users_stale_ = false;  // as must_wait() has found, so the command is alone
+  bool is_over_ = false;
+  std::atomic<bool> is_silent_{false};  // CLIENT REPLY OFF
+  bool skips_next_ = false;             // CLIENT REPLY SKIP
+  int database_ = 0;
+  std::atomic<std::uint64_t> opened_{0};     // opening() of the database that was found last
+  std::atomic<bool> is_whole_{false};        // that database
+  std::atomic<bool> is_strict_{false};       // likewise
+  std::optional<std::vector<Args>> queued_;  // since MULTI
+  int queued_database_ = 0;                  // that will be selected at its end
+  bool is_queue_broken_ = false;             // it holds a command that cannot be
+  std::atomic<bool> is_executing_{false};    // what was queued
+  std::vector<Watched> watched_;             // by WATCH
+  std::atomic<bool> is_ended_{false};
+  std::mutex subscribing_;
+  std::set<std::string> channels_;  // subscribed to
+  std::set<std::string> patterns_;  // likewise
+};
+
+}  // namespace kv

@@ -1,0 +1,208 @@
+// CLIENT: what clients say of themselves, and ask about each other.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/resp.h"
+#include "node/api/resp/session.h"
+#include "node/redis/command_table.h"
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+using Args = RedisSession::Args;
+
+// Which clients CLIENT LIST and CLIENT KILL are about; what is empty says nothing.
+struct ClientFilter {
+  std::vector<std::uint64_t> ids{};
+  std::string type{};
+  std::string address{};
+  std::string local_address{};
+  std::string user{};
+  bool spares_self = true;
+
+  bool admits(const RedisClientInfo& client) const {
+    const bool is_its_type = type.empty() || type == (client.is_subscribed() ? "PUBSUB" : "NORMAL");
+    return is_its_type && (user.empty() || user == client.user()) &&
+           (address.empty() || address == client.address) &&
+           (local_address.empty() || local_address == client.local_address) &&
+           (ids.empty() || std::find(ids.begin(), ids.end(), client.id) != ids.end());
+  }
+};
+
+RedisReply no_user_named(const std::string& name) {
+  return RedisReply::error(absl::StrCat("ERR No such user '", name, "'"));
+}
+
+// One word and what follows it; an error, or null.
+RedisReply read_client_filter(const std::string& word, const std::string& value,
+                              ClientFilter& filter) {
+  if (redis::is_word(word, "ID")) {
+    const auto id = redis::to_number(value);
+    if (id.value_or(0) < 1) return RedisReply::error("ERR client-id should be greater than 0");
+    filter.ids.push_back(static_cast<std::uint64_t>(*id));
+  } else if (redis::is_word(word, "TYPE")) {
+    filter.type = absl::AsciiStrToUpper(value);
+    if (filter.type != "NORMAL" && filter.type != "PUBSUB" && filter.type != "MASTER" &&
+        filter.type != "REPLICA" && filter.type != "SLAVE")
+      return RedisReply::error(absl::StrCat("ERR Unknown client type '", value, "'"));
+  } else if (redis::is_word(word, "ADDR")) {
+    filter.address = value;
+  } else if (redis::is_word(word, "LADDR")) {
+    filter.local_address = value;
+  } else if (redis::is_word(word, "USER")) {
+    if (value.empty()) return no_user_named(value);
+    filter.user = value;
+  } else if (redis::is_word(word, "SKIPME") &&
+             (redis::is_word(value, "YES") || redis::is_word(value, "NO"))) {
+    filter.spares_self = redis::is_word(value, "YES");
+  } else {
+    return redis::syntax_error();
+  }
+  return {};
+}
+
+constexpr std::int64_t kLongestPauseMs = std::int64_t{1} << 40;
+
+bool is_client_name(const std::string& name) {
+  return std::all_of(name.begin(), name.end(), [](char c) { return c >= '!' && c <= '~'; });
+}
+
+}  // namespace
+
+RedisReply RedisSession::check_client_name(const std::string& name) {
+  return is_client_name(name)
+             ? RedisReply{}
+             : RedisReply::error(
+                   "ERR Client names cannot contain spaces, newlines or special characters.");
+}
+
+RedisReply RedisSession::set_client_library(const Args& args) {
+  const bool is_name = redis::is_word(args[2], "LIB-NAME");
+  if (!is_name && !redis::is_word(args[2], "LIB-VER"))
+    return RedisReply::error(absl::StrCat("ERR Unrecognized option '", args[2], "'"));
+  if (!is_client_name(args[3]))
+    return RedisReply::error(
+        absl::StrCat("ERR ", absl::AsciiStrToLower(args[2]),
+                     " cannot contain spaces, newlines or special characters."));
+  const std::lock_guard lock(info_->mutex);
+  (is_name ? info_->library : info_->library_version) = args[3];
+  return RedisReply::ok();
+}
+
+RedisReply RedisSession::list_clients(const Args& args) const {
+  ClientFilter filter;
+  if (args.size() == 4 && redis::is_word(args[2], "TYPE")) {
+    if (RedisReply error = read_client_filter(args[2], args[3], filter); error.is_error())
+      return error;
+  } else if (args.size() > 3 && redis::is_word(args[2], "ID")) {
+    for (std::size_t i = 3; i < args.size(); ++i)
+      if (read_client_filter("ID", args[i], filter).is_error())
+        return RedisReply::error("ERR Invalid client ID");
+  } else if (args.size() > 2) {
+    return redis::syntax_error();
+  }
+  if (!login_->may_do_all()) filter.user = login_->name();
+  std::string lines;
+  for (const auto& client : access_.client_list.all())
+    if (filter.admits(*client)) lines += client->line(monotonic_now());
+  return verbatim(std::move(lines));
+}
+
+// CLIENT KILL address, or words with values. Who ends itself gets its answer before that.
+RedisReply RedisSession::kill_clients(const Args& args) {
+  const bool is_short = args.size() == 3;
+  ClientFilter filter;
+  if (is_short) {
+    filter.address = args[2];
+    filter.spares_self = false;
+  } else if (args.size() % 2 != 0) {
+    return redis::syntax_error();
+  }
+  for (std::size_t i = 2; !is_short && i < args.size(); i += 2)
+    if (RedisReply error = read_client_filter(args[i], args[i + 1], filter); error.is_error())
+      return error;
+  if (!filter.user.empty() && filter.user != RedisLogin::kDefaultUser &&
+      (access_.guard == nullptr || access_.guard->roster().get()->find(filter.user) == nullptr))
+    return no_user_named(filter.user);
+  std::int64_t killed = 0;
+  for (const auto& client : access_.client_list.all()) {
+    if (!filter.admits(*client) || (client->id == id_ && filter.spares_self)) continue;
+    ++killed;
+    if (client->id == id_)
+      is_over_ = true;
+    else
+      client->close();
+  }
+  if (!is_short) return RedisReply::of(killed);
+  return killed > 0 ? RedisReply::ok() : RedisReply::error("ERR No such client");
+}
+
+RedisReply RedisSession::pause_clients(const Args& args) {
+  const auto ms = redis::to_number(args[2]);
+  if (!ms.has_value() || *ms > kLongestPauseMs)
+    return RedisReply::error("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return RedisReply::error("ERR timeout is negative");
+  const bool only_writes = args.size() == 4 && redis::is_word(args[3], "WRITE");
+  if (args.size() == 4 && !only_writes && !redis::is_word(args[3], "ALL"))
+    return RedisReply::error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  access_.client_list.pause(after_ms(monotonic_now(), *ms), only_writes);
+  return RedisReply::ok();
+}
+
+// Whether the command has to wait for the end of CLIENT PAUSE; it then begins later.
+bool RedisSession::put_off(const Args& args, const Done& done) {
+  is_put_off_ = false;
+  if (!access_.client_list.is_paused()) return false;
+  Args command = args;
+  command[0] = absl::AsciiStrToUpper(args[0]);
+  if (command[0] == "CLIENT" || is_ended_ || access_.is_stopping ||
+      (access_.client_list.pauses_only_writes() && !redis::has_flag(command, redis::kWrite)))
+    return false;
+  is_put_off_ = true;
+  constexpr std::chrono::milliseconds kLookAgain{5};
+  access_.after(kLookAgain, [this, args, done] {
+    is_ended_ ? done({}) : execute(args, monotonic_now(), done);
+  });
+  return true;
+}
+
+void RedisSession::show_state() {
+  const std::lock_guard lock(info_->mutex);
+  info_->name = name_;
+  info_->database = database_;
+  info_->protocol = protocol_;
+  info_->channels = channels_.size();
+  info_->patterns = patterns_.size();
+}
+
+void RedisSession::show_command(const std::string& name, Instant now) {
+  const std::lock_guard lock(info_->mutex);
+  info_->command = name;
+  info_->active = now;
+  info_->queued = queued_.has_value() ? static_cast<std::int64_t>(queued_->size()) : -1;
+}
+
+void RedisSession::other_clients(const std::string& what, const Args& args, const Done& done) {
+  const std::size_t size = args.size();
+  if (what == "SETINFO" && size == 4) return done(set_client_library(args));
+  if (what == "LIST") return done(list_clients(args));
+  if (what == "INFO" && size == 2) return done(verbatim(info_->line(monotonic_now())));
+  if (what == "KILL" && size > 2) return done(kill_clients(args));
+  if (what == "PAUSE" && (size == 3 || size == 4)) return done(pause_clients(args));
+  if (what == "UNPAUSE" && size == 2) {
+    access_.client_list.pause({}, false);
+    return done(RedisReply::ok());
+  }
+  // No client is disconnected for its memory, and no times of access are kept.
+  const bool is_switch =
+      size == 3 && (redis::is_word(args[2], "ON") || redis::is_word(args[2], "OFF"));
+  if ((what == "NO-EVICT" || what == "NO-TOUCH") && size == 3)
+    return done(is_switch ? RedisReply::ok() : redis::syntax_error());
+  done(no_such_subcommand(args, {"ID", "GETNAME", "SETNAME", "SETINFO", "LEVEL", "INFO", "KILL",
+                                 "LIST", "REPLY", "PAUSE", "UNPAUSE", "NO-EVICT", "NO-TOUCH"}));
+}
+
+}  // namespace kv

@@ -1,0 +1,105 @@
+// SUBSCRIBE, PUBLISH and the like.
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/session.h"
+#include "node/redis/arguments.h"
+#include "node/redis/glob.h"
+
+namespace kv {
+namespace {
+
+using Kind = RedisReply::Kind;
+
+RedisReply number(std::size_t n) { return RedisReply::of(static_cast<std::int64_t>(n)); }
+
+}  // namespace
+
+// Each name has an answer of its own.
+void RedisSession::subscribe(const Args& args, const Done& done) {
+  const bool by_pattern = args[0].starts_with('P');
+  auto& names = by_pattern ? patterns_ : channels_;
+  std::vector<RedisReply> replies;
+  const std::lock_guard lock(subscribing_);
+  if (is_ended_) return done({});
+  for (std::size_t i = 1; i < args.size(); ++i) {
+    if (names.insert(args[i]).second)
+      access_.pubsub.subscribe(id_, by_pattern, args[i], push_if_permitted());
+    replies.push_back(subscription(args[0], RedisReply::of(args[i])));
+  }
+  show_state();
+  access_.subscribers.note_listeners();
+  done(RedisReply::list(Kind::kSequence, std::move(replies)));
+}
+
+void RedisSession::unsubscribe(const Args& args, const Done& done) {
+  const bool by_pattern = args[0].starts_with('P');
+  auto& names = by_pattern ? patterns_ : channels_;
+  const std::lock_guard lock(subscribing_);
+  std::vector<std::string> gone(args.begin() + 1, args.end());
+  if (gone.empty()) gone.assign(names.begin(), names.end());
+  std::vector<RedisReply> replies;
+  for (const std::string& name : gone) {
+    if (names.erase(name) > 0) access_.pubsub.unsubscribe(id_, by_pattern, name);
+    replies.push_back(subscription(args[0], RedisReply::of(name)));
+  }
+  if (replies.empty()) replies.push_back(subscription(args[0], {}));
+  show_state();
+  done(RedisReply::list(Kind::kSequence, std::move(replies)));
+}
+
+RedisReply RedisSession::subscription(const std::string& command, RedisReply name) const {
+  return RedisReply::list(Kind::kPush,
+                          {RedisReply::of(absl::AsciiStrToLower(command)), std::move(name),
+                           number(channels_.size() + patterns_.size())});
+}
+
+void RedisSession::end() {
+  is_ended_ = true;
+  access_.client_list.remove(id_);
+  unsubscribe_all();
+}
+
+void RedisSession::unsubscribe_all() {
+  const std::lock_guard lock(subscribing_);
+  for (const std::string& name : channels_) access_.pubsub.unsubscribe(id_, false, name);
+  for (const std::string& name : patterns_) access_.pubsub.unsubscribe(id_, true, name);
+  channels_.clear();
+  patterns_.clear();
+}
+
+// To the clients of this node, which are counted, and to the other nodes, which hand it to theirs.
+void RedisSession::publish(const Args& args, const Done& done) {
+  if (PubSub::is_of_nodes(args[1])) return done(number(0));
+  calls_.publish(args[1], args[2], [](const RedisReply&) {});
+  done(number(access_.pubsub.deliver(args[1], args[2])));
+}
+
+// What this node knows, but for NUMSUB: by that programs tell how many of their kind there are.
+void RedisSession::pubsub(const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  std::vector<RedisReply> items;
+  if (what == "NUMPAT" && args.size() == 2) return done(number(access_.pubsub.patterns()));
+  if (what == "CHANNELS" && args.size() <= 3) {
+    for (std::string& name : access_.pubsub.channels())
+      if (args.size() == 2 || redis::matches(args[2], name))
+        items.push_back(RedisReply::of(std::move(name)));
+    return done(RedisReply::list(Kind::kArray, std::move(items)));
+  }
+  if (what != "NUMSUB") return done(no_such_subcommand(args, {"CHANNELS", "NUMPAT", "NUMSUB"}));
+  count_subscribers(args, std::move(items), done);
+}
+
+void RedisSession::count_subscribers(const Args& args, std::vector<RedisReply> items,
+                                     const Done& done) {
+  const std::size_t at = 2 + items.size() / 2;
+  if (at >= args.size()) return done(RedisReply::list(Kind::kArray, std::move(items)));
+  items.push_back(RedisReply::of(args[at]));
+  access_.subscribers.count(args[at], [this, args, items, done](std::size_t count) mutable {
+    items.push_back(number(count));
+    count_subscribers(args, std::move(items), done);
+  });
+}
+
+}  // namespace kv

@@ -1,0 +1,90 @@
+// EVAL, EVALSHA and SCRIPT.
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/session.h"
+#include "node/redis/scripts.h"
+#include "node/runtime/lua51/redis_script.h"
+
+namespace kv {
+
+void RedisSession::eval(const Args& args, const Done& done) {
+  with_script(args, [this, args, done] {
+    Args command;
+    if (RedisReply error = read_script(args, command); error.is_error())
+      return done(std::move(error));
+    calls_.run(database(), std::move(command), done);
+  });
+}
+
+void RedisSession::with_script(const Args& args, const std::function<void()>& then) {
+  constexpr std::size_t kDigits = 40;
+  if (!args[0].starts_with("EVALSHA") || args[1].size() != kDigits || access_.scripts.find(args[1]))
+    return then();
+  calls_.find_script(absl::AsciiStrToLower(args[1]), [this, then](const RedisReply& source) {
+    if (source.kind == RedisReply::Kind::kText) access_.scripts.add(source.text);
+    then();
+  });
+}
+
+// EVAL, EVALSHA or what only reads, as a replica gets it.
+RedisReply RedisSession::read_script(const Args& args, Args& command) const {
+  const auto count = redis::to_number(args[2]);
+  if (!count.has_value()) return redis::not_a_number();
+  if (*count < 0) return RedisReply::error("ERR Number of keys can't be negative");
+  if (*count > static_cast<std::int64_t>(args.size() - 3))
+    return RedisReply::error("ERR Number of keys can't be greater than number of args");
+  std::optional<std::string> source = args[1];
+  if (args[0].starts_with("EVALSHA"))
+    source = access_.scripts.find(args[1]);
+  else
+    access_.scripts.add(args[1]);
+  if (!source.has_value())
+    return RedisReply::error("NOSCRIPT No matching script. Please use EVAL.");
+  if (args[0].ends_with("_RO")) source = scripts::only_reading(*source);
+  // Where its first key is; without keys, anywhere.
+  command = {redis::kEval, *count > 0 ? args[3] : "-", *std::move(source)};
+  command.insert(command.end(), args.begin() + 2, args.end());
+  return {};
+}
+
+void RedisSession::script(const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  const bool is_load = what == "LOAD";
+  if (is_load ? args.size() != 3 : what == "EXISTS" && args.size() < 3)
+    return done(redis::wrong_number_of_arguments("script|" + absl::AsciiStrToLower(what)));
+  if (is_load) {
+    if (RedisReply error = scripts::check_redis_script(args[2]); error.is_error())
+      return done(std::move(error));
+    const std::string sha1 = access_.scripts.add(args[2]);
+    if (!login_->may_write_somewhere()) return done(RedisReply::of(sha1));  // it fills no disk
+    return calls_.keep_script(sha1, args[2], [done, sha1](RedisReply reply) {
+      done(reply.is_error() ? std::move(reply) : RedisReply::of(sha1));
+    });
+  }
+  if (what == "EXISTS") return script_exists(args, done);
+  if (what == "FLUSH") {
+    if (args.size() > 3 ||
+        (args.size() == 3 && !redis::is_word(args[2], "SYNC") && !redis::is_word(args[2], "ASYNC")))
+      return done(RedisReply::error("ERR SCRIPT FLUSH only support SYNC|ASYNC option"));
+    access_.scripts.clear();
+    return calls_.forget_scripts(done);
+  }
+  if (what == "KILL" && args.size() == 2)
+    return done(RedisReply::error("NOTBUSY No scripts in execution right now."));
+  done(no_such_subcommand(args, {"EXISTS", "FLUSH", "KILL", "LOAD"}));
+}
+
+void RedisSession::script_exists(const Args& args, const Done& done) {
+  std::vector<std::string> sha1s;
+  for (std::size_t i = 2; i < args.size(); ++i) sha1s.push_back(absl::AsciiStrToLower(args[i]));
+  calls_.have_scripts(sha1s, [this, sha1s, done](std::vector<RedisReply> replies) {
+    for (std::size_t i = 0; i < replies.size(); ++i)
+      if (replies[i].is_error() || access_.scripts.find(sha1s[i]))
+        replies[i] = RedisReply::of(access_.scripts.find(sha1s[i]) ? 1 : 0);
+    done(RedisReply::list(RedisReply::Kind::kArray, std::move(replies)));
+  });
+}
+
+}  // namespace kv

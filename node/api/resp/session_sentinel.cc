@@ -1,0 +1,58 @@
+// SENTINEL: clients that know Redis Sentinel ask for the address of "the master", and ask again when they have lost it. It is the home of
+// their database, so none of their writes is passed on.
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "node/api/peer/address.h"
+#include "node/api/resp/session.h"
+#include "node/base/limits.h"
+#include "node/coordinator/commands.h"
+#include "node/redis/grant.h"
+
+namespace kv {
+namespace {
+
+using Kind = RedisReply::Kind;
+
+RedisReply described(const std::string& name, const HostPort& address) {
+  std::vector<std::string> fields{
+      "name",   name,     "ip", address.host, "port", address.port,          "runid", "", "flags",
+      "master", "quorum", "1",  "num-slaves", "0",    "num-other-sentinels", "0"};
+  return RedisReply::texts(Kind::kMap, std::move(fields));
+}
+
+}  // namespace
+
+void RedisSession::sentinel(const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  if (what == "SENTINELS" || what == "SLAVES" || what == "REPLICAS")
+    return done(RedisReply::list(Kind::kArray, {}));
+  const bool is_address = what == "GET-MASTER-ADDR-BY-NAME" && args.size() == 3;
+  const bool is_one = what == "MASTER" && args.size() == 3;
+  if (!is_address && !is_one && what != "MASTERS")
+    return done(RedisReply::error(absl::StrCat("ERR unknown subcommand '", args[1],
+                                               "' or wrong number of arguments for SENTINEL")));
+  const std::string name = args.size() == 3 ? args[2] : "mymaster";
+  const auto answer = [this, is_address, is_one, name, done](const RedisReply& home) {
+    const auto address_of = [this](const std::string& node) {
+      return split_address(access_.address_of ? access_.address_of(node) : "");
+    };
+    auto address = address_of(home.is_error() ? "" : home.text);
+    if (!address.has_value()) address = address_of("");  // any node takes any command
+    if (!address.has_value())
+      return done(is_address ? RedisReply{} : RedisReply::list(Kind::kArray, {}));
+    if (is_address) return done(RedisReply::texts(Kind::kArray, {address->host, address->port}));
+    RedisReply master = described(name, *address);
+    done(is_one ? std::move(master) : RedisReply::list(Kind::kArray, {std::move(master)}));
+  };
+  // Clients select no database before they ask, and their user may have rights only in another one.
+  if (login_->grant(redis_database(database_)) == redis::kGrantOfNothing) return answer({});
+  with_database(done, [this, answer] {
+    // The home of a spread database is another one for each key.
+    if (!is_whole_) return answer({});
+    calls_.run(database(), {kHomeOf, "any"}, answer);
+  });
+}
+
+}  // namespace kv

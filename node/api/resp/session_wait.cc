@@ -1,0 +1,84 @@
+// WAIT: until other replicas have what the client has written. WAITAOF: until it is on disks.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "node/api/resp/session.h"
+#include "node/messages/redis_failure.h"
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+// WAIT replicas ms, or WAITAOF local replicas ms.
+struct WaitsFor {
+  bool is_on_disk = false;
+  std::int64_t local = 0;
+  std::int64_t replicas = 0;
+  std::int64_t ms = 0;
+
+  bool is_met_by(const RedisReply& counts) const {
+    if (!is_on_disk) return counts.number >= replicas;
+    return counts.items.at(0).number >= local && counts.items.at(1).number >= replicas;
+  }
+  RedisReply nothing() const {
+    const RedisReply zero = RedisReply::of(0);
+    return is_on_disk ? RedisReply::list(RedisReply::Kind::kArray, {zero, zero}) : zero;
+  }
+};
+
+// An error, or null.
+RedisReply read_wanted(const redis::Args& args, WaitsFor& wanted) {
+  wanted.is_on_disk = args[0] == "WAITAOF";
+  const auto local = redis::to_number(wanted.is_on_disk ? args[1] : "0");
+  const auto replicas = redis::to_number(args[args.size() - 2]);
+  const auto ms = redis::to_number(args.back());
+  if (!local.has_value() || !replicas.has_value()) return redis::not_a_number();
+  if (*local < 0 || *local > 1)
+    return RedisReply::error("ERR value is out of range, value must between 0 and 1");
+  if (wanted.is_on_disk && *replicas < 0)
+    return RedisReply::error("ERR value is out of range, must be positive");
+  if (!ms.has_value()) return RedisReply::error("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return RedisReply::error("ERR timeout is negative");
+  wanted = {wanted.is_on_disk, *local, *replicas, *ms};
+  return {};
+}
+
+}  // namespace
+
+void RedisSession::wait(const Args& args, const Done& done) {
+  WaitsFor wanted;
+  if (RedisReply error = read_wanted(args, wanted); error.is_error()) return done(std::move(error));
+  constexpr std::int64_t kLongestMs = std::int64_t{1} << 40;
+  const Instant until = is_executing_ ? monotonic_now()
+                        : wanted.ms == 0
+                            ? kNever
+                            : after_ms(monotonic_now(), std::min(wanted.ms, kLongestMs));
+  // Asks again, after a pause that grows.
+  const auto ask = std::make_shared<std::function<void(int)>>();
+  *ask = [this, done, until, wanted, database = database(),
+          weak = std::weak_ptr(ask)](int pause_ms) {
+    const auto self = weak.lock();
+    constexpr std::int64_t kAtLeastMs = 100;  // for the answer to travel
+    constexpr std::int64_t kAtMostMs = 2000;
+    const Instant now = monotonic_now();
+    const Instant answered = std::clamp(until, after_ms(now, kAtLeastMs), after_ms(now, kAtMostMs));
+    const auto look = [this, done, until, wanted, self, pause_ms](RedisReply found) {
+      if (found.is_error() && wanted.is_on_disk && failure_of(found) == RedisFailure::kTooFew)
+        return done(std::move(found));
+      if (found.is_error()) found = wanted.nothing();
+      if (wanted.is_met_by(found) || monotonic_now() >= until || !link_.is_connected() ||
+          access_.is_stopping)
+        return done(std::move(found));
+      access_.after(std::chrono::milliseconds(pause_ms),
+                    [self, pause_ms] { (*self)(std::min(2 * pause_ms, 50)); });
+    };
+    if (wanted.is_on_disk)
+      calls_.count_on_disk(database, answered, look);
+    else
+      calls_.count_confirmed(database, answered, look);
+  };
+  (*ask)(1);
+}
+
+}  // namespace kv

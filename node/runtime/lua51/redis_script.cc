@@ -1,0 +1,275 @@
+#include "node/runtime/lua51/redis_script.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "node/runtime/lua51/library.h"
+#include "node/runtime/lua51/redis_api.h"
+#include "node/runtime/lua51/sha1.h"
+#include "node/runtime/lua51/state.h"
+
+namespace kv::scripts {
+namespace {
+
+constexpr char kName[] = "@user_script";
+// Before a script that must not write. Nodes that know such first lines, but not this one, take it for what it says.
+constexpr char kOnlyReading[] = "#!lua flags=no-writes flags=\n";
+
+struct Run {
+  const std::string& whole_source;
+  std::string_view source;  // without its first line, if that is about it
+  const redis::Args& keys;
+  const redis::Args& arguments;
+  Script script;
+  RedisReply result{};
+};
+
+// ---- Globals --------------------------------------------------------------------------------------------------------
+
+int no_such_global(lua_State* lua) {
+  std::size_t size = 0;
+  const char* name = lua_tolstring(lua, 2, &size);
+  if (name != nullptr && open_library(lua, {name, size})) return 1;
+  return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
+                    luaL_checkstring(lua, 2));
+}
+int no_new_global(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
+
+// So that a forgotten `local` is found.
+void protect_globals(lua_State* lua) {
+  constexpr std::array<luaL_Reg, 3> kFunctions{
+      {{"__index", no_such_global}, {"__newindex", no_new_global}, {nullptr, nullptr}}};
+  lua_newtable(lua);
+  luaL_register(lua, nullptr, kFunctions.data());
+  lua_setmetatable(lua, LUA_GLOBALSINDEX);
+}
+
+// ---- The call -------------------------------------------------------------------------------------------------------
+
+// Programs send the same scripts again and again, and to compile one takes longer than to run it. So what it is compiled to is kept.
+// Thread-safe.
+class Compiled {
+ public:
+  using Code = std::shared_ptr<const std::string>;
+
+  // Null: it is not there.
+  Code find(std::string_view source) {
+    const std::lock_guard lock(mutex_);
+    const auto it = codes_.find(source);
+    return it == codes_.end() ? nullptr : it->second;
+  }
+
+  void add(std::string_view source, std::string code) {
+    const std::lock_guard lock(mutex_);
+    bytes_ += source.size() + code.size();
+    if (bytes_ > kMostBytes) {
+      codes_.clear();
+      bytes_ = source.size() + code.size();
+    }
+    codes_.emplace(source, std::make_shared<const std::string>(std::move(code)));
+  }
+
+ private:
+  static constexpr std::size_t kMostBytes = 16 * 1024 * 1024;
+
+  std::mutex mutex_;
+  std::map<std::string, Code, std::less<>> codes_;  // under mutex, by their source
+  std::size_t bytes_ = 0;                           // likewise
+};
+
+Compiled& compiled() {
+  static Compiled all;
+  return all;
+}
+
+int write_code(lua_State*, const void* code, std::size_t size, void* out) {
+  static_cast<std::string*>(out)->append(static_cast<const char*>(code), size);
+  return 0;
+}
+
+int load(lua_State* lua, std::string_view source) {
+  if (source.starts_with(LUA_SIGNATURE[0])) {  // compiled code could do anything
+    lua_pushliteral(lua, "user_script:1: unexpected symbol near 'char(27)'");
+    return LUA_ERRSYNTAX;
+  }
+  if (const Compiled::Code code = compiled().find(source); code != nullptr)
+    return luaL_loadbuffer(lua, code->data(), code->size(), kName);
+  State::of(lua).charge(static_cast<std::int64_t>(source.size()) / 4);
+  const int result = luaL_loadbuffer(lua, source.data(), source.size(), kName);
+  if (result != 0) return result;
+  std::string code;
+  lua_dump(lua, write_code, &code);
+  compiled().add(source, std::move(code));
+  return 0;
+}
+
+// What `error` was given, as text.
+std::string text_of_error(lua_State* lua) {
+  if (lua_isboolean(lua, 1)) return lua_toboolean(lua, 1) != 0 ? "true" : "false";
+  return lua_isstring(lua, 1) != 0 ? text_at(lua, 1) : luaL_typename(lua, 1);
+}
+
+// Where it was raised is noted in it, and it becomes {err = ...} if it is not.
+int note_error(lua_State* lua) {
+  lua_Debug where{};
+  bool is_known = false;
+  constexpr int kMostFunctions = 5;  // of ours and Lua's own, above the script's
+  for (int level = 1; level <= kMostFunctions && !is_known; ++level)
+    is_known = lua_getstack(lua, level, &where) != 0 && lua_getinfo(lua, "Sl", &where) != 0 &&
+               std::string_view(where.what) != "C";
+  if (!lua_istable(lua, 1)) {
+    const std::string text = "ERR " + text_of_error(lua);
+    lua_createtable(lua, 0, 2);
+    lua_pushlstring(lua, text.data(), text.size());
+    lua_setfield(lua, -2, "err");
+    lua_replace(lua, 1);
+  }
+  lua_settop(lua, 1);
+  if (!is_known) return 1;
+  lua_pushfstring(lua, "%s:%d", where.source, where.currentline);
+  lua_setfield(lua, 1, "where");
+  return 1;
+}
+
+std::string field_at_top(lua_State* lua, const char* name) {
+  lua_pushstring(lua, name);
+  lua_rawget(lua, -2);
+  std::string text = lua_isstring(lua, -1) != 0 ? text_at(lua, -1) : "";
+  lua_pop(lua, 1);
+  return text;
+}
+
+RedisReply error_of_compiling(const std::string& why) {
+  return RedisReply::error("ERR Error compiling script (new function): " + why);
+}
+RedisReply error_of_run(const std::string& name, const std::string& why) {
+  return RedisReply::error(absl::StrCat("ERR Error running script ", name, ", ", why));
+}
+
+// What the script raised, is at the top.
+RedisReply error_at_top(lua_State* lua, const std::string& name) {
+  if (!lua_istable(lua, -1))
+    return error_of_run(name, lua_isstring(lua, -1) != 0 ? text_at(lua, -1) : "execution failure");
+  const std::string text = field_at_top(lua, "err");
+  const std::string where = field_at_top(lua, "where");
+  std::string all = text.empty() ? "ERR the script has raised a table without a text" : text;
+  std::replace_if(
+      all.begin(), all.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  if (!where.empty()) absl::StrAppend(&all, " script: ", name, ", on ", where, ".");
+  return RedisReply::error(std::move(all));
+}
+
+int run(lua_State* lua) {
+  Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
+  lua_settop(lua, 0);
+  lua_pushcfunction(lua, note_error);
+  open_libraries(lua);
+  open_redis(lua, run.script);
+  push_texts(lua, run.keys);
+  lua_setglobal(lua, "KEYS");
+  push_texts(lua, run.arguments);
+  lua_setglobal(lua, "ARGV");
+  protect_globals(lua);
+  if (load(lua, run.source) != 0)
+    run.result = error_of_compiling(text_at(lua, -1));
+  else if (lua_pcall(lua, 0, 1, 1) != 0)
+    run.result = error_at_top(lua, sha1_of(run.whole_source));
+  else
+    run.result = reply_at_top(lua, run.script.protocol);
+  return 0;
+}
+
+// ---- The first line -------------------------------------------------------------------------------------------------
+
+// #!lua flags=no-writes. An error, or null; what is left of the source begins with the end of that line.
+RedisReply read_first_line(std::string_view& source, bool& may_write) {
+  constexpr std::array kFlags{"no-writes", "allow-oom", "allow-stale", "no-cluster",
+                              "allow-cross-slot-keys"};
+  if (!source.starts_with("#!")) return {};
+  const std::size_t end = source.find('\n');
+  if (end == std::string_view::npos) return RedisReply::error("ERR Invalid script shebang");
+  const std::vector<std::string> words =
+      absl::StrSplit(absl::string_view(source.data(), end), ' ', absl::SkipEmpty());
+  source.remove_prefix(end);
+  if (words.front() != "#!lua")
+    return RedisReply::error(
+        absl::StrCat("ERR Unexpected engine in script shebang: ", words.front()));
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    constexpr std::string_view kOption = "flags=";
+    if (!words[i].starts_with(kOption))
+      return RedisReply::error(absl::StrCat("ERR Unknown lua shebang option: ", words[i]));
+    const std::string flags = words[i].substr(kOption.size());
+    if (flags.empty()) continue;
+    for (const absl::string_view flag : absl::StrSplit(flags, ',')) {
+      if (std::none_of(kFlags.begin(), kFlags.end(),
+                       [&](const char* known) { return flag == known; }))
+        return RedisReply::error(absl::StrCat("ERR Unexpected flag in script shebang: ", flag));
+      may_write &= flag != "no-writes";
+    }
+  }
+  return {};
+}
+
+int compile(lua_State* lua) {
+  Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
+  if (load(lua, run.source) != 0) return lua_error(lua);
+  return 0;
+}
+
+// Why it failed, if it did. To read that, Lua is asked for no memory: nothing would catch its error.
+std::optional<std::string> run_protected(lua_State* lua, lua_CFunction function, Run& run) {
+  try {
+    if (lua_cpcall(lua, function, &run) == 0) return std::nullopt;
+    return lua_type(lua, -1) == LUA_TSTRING ? text_at(lua, -1) : "execution failure";
+  } catch (const std::runtime_error& error) {  // state.h
+    return error.what();
+  }
+}
+
+}  // namespace
+
+RedisReply run_redis_script(const std::string& source, const redis::Args& keys,
+                            const redis::Args& arguments, const redis::RunCommand& call) {
+  return run_within(kMaxProcessorMs, source, keys, arguments, call);
+}
+
+RedisReply run_within(std::int64_t max_processor_ms, const std::string& source,
+                      const redis::Args& keys, const redis::Args& arguments,
+                      const redis::RunCommand& call) {
+  const bool may_write = !source.starts_with(kOnlyReading);
+  const std::string own = may_write ? source : source.substr(std::size(kOnlyReading) - 1);
+  Run of_this{own, own, keys, arguments, {call, may_write}};
+  if (RedisReply error = read_first_line(of_this.source, of_this.script.may_write);
+      error.is_error())
+    return error;
+  State state(max_processor_ms);
+  if (const auto why = run_protected(state.lua(), run, of_this); why.has_value())
+    return error_of_run(sha1_of(own), *why);
+  return std::move(of_this.result);
+}
+
+std::string only_reading(const std::string& source) { return kOnlyReading + source; }
+
+RedisReply check_redis_script(const std::string& source) {
+  const redis::Args none;
+  const redis::RunCommand no_commands;
+  Run of_this{source, source, none, none, {no_commands}};
+  if (RedisReply error = read_first_line(of_this.source, of_this.script.may_write);
+      error.is_error())
+    return error;
+  State state(kMaxProcessorMs);
+  const auto why = run_protected(state.lua(), compile, of_this);
+  return why.has_value() ? error_of_compiling(*why) : RedisReply{};
+}
+
+}  // namespace kv::scripts

@@ -1,0 +1,158 @@
+#include "node/runtime/lua51/state.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <cstring>
+#include <ctime>
+#include <random>
+#include <stdexcept>
+#include <utility>
+
+#include "node/base/check.h"
+#include "node/base/rng.h"
+#include "node/runtime/shard/thread_stacks.h"
+
+namespace kv::scripts {
+namespace {
+
+// Between two looks at the clock.
+constexpr int kInstructions = 1000;
+constexpr std::int64_t kSteps = 10'000;
+
+constexpr std::size_t kBytesPerStep = 16;
+
+thread_local State* running = nullptr;
+
+std::int64_t processor_us() {
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1000;
+}
+
+// Each call has other numbers, and so has each node.
+std::uint64_t next_seed() {
+  thread_local Rng rng{std::uint64_t{std::random_device{}()} << 32 | std::random_device{}()};
+  return rng.next() >> 16;
+}
+
+int raise_uncaught(lua_State*) {
+  throw std::runtime_error("an error that no protected call of Lua catches");
+}
+
+}  // namespace
+
+State::State(std::int64_t max_processor_ms)
+    : random(next_seed()), max_processor_ms_(max_processor_ms), started_us_(processor_us()) {
+  lua_ = lua_newstate(allocate, this);
+  KV_CHECK(lua_ != nullptr, "an empty state is far below the limit");
+  lua_atpanic(lua_, raise_uncaught);
+  lua_sethook(lua_, count, LUA_MASKCOUNT, kInstructions);
+  running_ = lua_;
+  running = this;
+}
+
+State::~State() {
+  running = nullptr;
+  lua_close(lua_);
+}
+
+State& State::of(lua_State* lua) {
+  void* self = nullptr;
+  lua_getallocf(lua, &self);
+  return *static_cast<State*>(self);
+}
+
+void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_t new_bytes) {
+  State& state = *static_cast<State*>(self);
+  if (new_bytes == 0) {
+    std::free(block);
+    state.used_ -= old_bytes;
+    return nullptr;
+  }
+  // Lua counts on it that a block can always be made smaller.
+  const bool grows = new_bytes > old_bytes;
+  if (grows &&
+      (new_bytes > kMaxBlockBytes || state.used_ - old_bytes + new_bytes > kMaxMemoryBytes))
+    return nullptr;
+  void* moved = std::realloc(block, new_bytes);
+  KV_CHECK(moved != nullptr || grows, "a block can be made smaller");
+  if (moved == nullptr) return nullptr;
+  if (grows) state.note((new_bytes - old_bytes) / kBytesPerStep);
+  state.used_ = state.used_ - old_bytes + new_bytes;
+  return moved;
+}
+
+// lua_sethook() may be called at any time, also from a signal's handler.
+void State::note(std::size_t steps) {
+  steps_ += static_cast<std::int64_t>(steps);
+  if (steps_ < kSteps || looks_soon_ || running_ == nullptr) return;
+  looks_soon_ = true;
+  lua_sethook(running_, count, LUA_MASKCOUNT, 1);
+}
+
+void State::check_time() {
+  steps_ = 0;
+  if (is_ended_) luaL_error(running_, "it has been ended");
+  is_late_ |= processor_us() - started_us_ > max_processor_ms_ * 1000;
+  if (is_late_)
+    luaL_error(running_, "it takes longer than %d ms, the limit",
+               static_cast<int>(max_processor_ms_));
+}
+
+void State::end(const char* why) {
+  is_ended_ = true;
+  luaL_error(running_, "%s", why);
+}
+
+void State::take(std::size_t bytes) {
+  charge_bytes(bytes);
+  if (used_ > kMaxMemoryBytes || bytes > kMaxMemoryBytes - used_)
+    luaL_error(running_, "not enough memory");
+  used_ += bytes;
+}
+
+void State::charge(std::int64_t steps) {
+  steps_ += std::min(steps, kSteps);
+  if (is_over() || steps_ >= kSteps) check_time();
+}
+
+void State::charge_bytes(std::size_t bytes) {
+  charge(static_cast<std::int64_t>(bytes / kBytesPerStep));
+}
+
+State::Within::Within(State& state, lua_State* coroutine) : state_(state), before_(state.running_) {
+  constexpr int kMostCoroutines = 16;
+  if (state.coroutines_ == kMostCoroutines) luaL_error(before_, "C stack overflow");
+  ++state.coroutines_;
+  state.running_ = coroutine;
+  lua_sethook(coroutine, count, LUA_MASKCOUNT, state.looks_soon_ ? 1 : kInstructions);
+}
+
+State::Within::~Within() {
+  --state_.coroutines_;
+  state_.running_ = before_;
+  if (state_.looks_soon_) lua_sethook(before_, count, LUA_MASKCOUNT, 1);
+}
+
+void State::count(lua_State* lua, lua_Debug*) {
+  State& state = of(lua);
+  if (std::exchange(state.looks_soon_, false))
+    lua_sethook(lua, count, LUA_MASKCOUNT, kInstructions);
+  state.check_time();
+}
+
+}  // namespace kv::scripts
+
+// What Lua calls instead of the functions of those names (cmake/packages.cmake): one of its instructions compares texts, or makes a number of
+// one, however long they are. Texts with zeros are compared piece by piece.
+extern "C" int kv51_strcoll(const char* a, const char* b) {
+  constexpr std::size_t kMost = 1 << 20;
+  if (kv::scripts::running != nullptr) kv::scripts::running->note(4 + strnlen(a, kMost) / 64);
+  return std::strcmp(a, b);
+}
+
+extern "C" double kv51_strtod(const char* text, char** end) {
+  // Lua itself reads on behind the number.
+  if (kv::scripts::running != nullptr) kv::scripts::running->note(std::strlen(text) / 4);
+  return std::strtod(text, end);
+}

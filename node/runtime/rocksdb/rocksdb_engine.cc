@@ -1,0 +1,436 @@
+#include "node/runtime/rocksdb/rocksdb_engine.h"
+
+#include <rocksdb/convenience.h>
+#include <rocksdb/db.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <filesystem>
+#include <mutex>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "node/runtime/rocksdb/boot_file.h"
+#include "node/runtime/rocksdb/change_log.h"
+#include "node/runtime/rocksdb/damaged_directory.h"
+#include "node/runtime/rocksdb/directory_lock.h"
+#include "node/runtime/rocksdb/disk_reserve.h"
+#include "node/runtime/rocksdb/log_replay.h"
+#include "node/runtime/rocksdb/rocksdb_options.h"
+#include "node/runtime/rocksdb/rocksdb_status.h"
+#include "node/runtime/rocksdb/space_maker.h"
+#include "node/storage/keys.h"
+
+namespace kv::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr const char* kBeginEmpty = "/BEGIN_EMPTY";
+constexpr std::ptrdiff_t kLongRun = 8;  // from here on one delete of a range costs less
+
+rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
+std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
+
+absl::Status create_directory(const std::string& data_dir) {
+  if (data_dir.empty()) return absl::InvalidArgumentError("data_dir: empty; expected a directory");
+  std::error_code error;
+  fs::create_directories(data_dir, error);
+  if (!error) return absl::OkStatus();
+  const std::string text =
+      absl::StrCat(data_dir, ": cannot create the data directory: ", error.message());
+  switch (error.value()) {
+    case EACCES:
+    case EPERM:
+    case EROFS:
+      return with_advice(absl::PermissionDeniedError(text));
+    case ENOSPC:
+      return with_advice(absl::ResourceExhaustedError(text));
+    default:
+      return with_advice(absl::FailedPreconditionError(text));
+  }
+}
+
+// Before anything is created: a disk that is not mounted leaves an empty directory.
+absl::Status check_expected(const RocksdbOptions& options) {
+  const std::string& data_dir = options.data_dir;
+  if (!options.expects_data || has_data(data_dir) || !known_damage(data_dir).empty() ||
+      !moved_aside(data_dir).empty() || fs::exists(data_dir + kBeginEmpty))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      data_dir,
+      ": there is no data here, and expect_data in the configuration says that this node has some. "
+      "Is its disk mounted? If the node is to begin empty and take everything from the others, "
+      "create the file ",
+      data_dir, kBeginEmpty, " and start it again"));
+}
+
+using Change = WriteBatch::Changes::const_iterator;
+
+// The dot log forgets an actor's entries by the run. Where the run ends that begins here, or the next change if none does.
+Change end_of_run(Change from, Change end) {
+  static const std::size_t log_key_bytes = log_key(Partition{}, Dot{}).size();
+  const auto is_forgotten = [&](Change at) {
+    return at != end && at->first.first == Family::kLog && !at->second.has_value() &&
+           at->first.second.size() == log_key_bytes;
+  };
+  Change next = std::next(from);
+  if (!is_forgotten(from)) return next;
+  for (; is_forgotten(next); from = next++) {
+    const std::string& key = from->first.second;
+    const Dot dot = dot_of_log_key(key);
+    const std::size_t partition_bytes = partition_prefix(Partition{}).size();
+    const Dot after = dot_of_log_key(next->first.second);
+    const bool is_same_log =
+        key.compare(0, partition_bytes, next->first.second, 0, partition_bytes) == 0;
+    if (!is_same_log || after != Dot{dot.actor, dot.counter + 1}) break;
+  }
+  return next;
+}
+
+// What no process uses. Decided under the lock, so that a second start leaves the first one alone.
+absl::Status prepare(const std::string& data_dir) {
+  const auto lock = DirectoryLock::take(data_dir);
+  if (!lock.ok()) return lock.status();
+  if (const std::string damage = known_damage(data_dir); !damage.empty())
+    return absl::DataLossError(absl::StrCat(data_dir, ": corrupt: ", damage));
+  const bool is_meant = fs::exists(data_dir + kBeginEmpty);
+  return has_data(data_dir) || is_meant ? absl::OkStatus() : remember_put_aside(data_dir);
+}
+
+}  // namespace
+
+struct RocksdbEngine::Impl {
+  explicit Impl(const RocksdbOptions& options)
+      : data_dir(options.data_dir),
+        change_log_bytes(options.change_log_bytes),
+        reserve(options.data_dir, options.reserve_bytes) {}
+  ~Impl() { close(); }
+
+  rocksdb::Status open(const RocksdbOptions& options, LogHoles holes);
+  void make_room();
+  void close();
+
+  // `moment`: null for now.
+  absl::StatusOr<std::optional<std::string>> get(const rocksdb::Snapshot* moment, Family family,
+                                                 std::string_view key) const;
+  absl::Status scan(const rocksdb::Snapshot* moment, Family family, std::string_view from,
+                    std::string_view to, const Visitor& visit) const;
+
+  rocksdb::ColumnFamilyHandle* handle(Family family) const {
+    return handles[1 + static_cast<std::size_t>(family)];
+  }
+
+  // The failure after which nothing is written any more, or OK.
+  absl::Status failed() const {
+    const std::lock_guard lock(mutex);
+    return failure;
+  }
+
+  absl::Status fail(const absl::Status& status) {
+    const std::lock_guard lock(mutex);
+    if (failure.ok())
+      failure =
+          absl::InternalError(absl::StrCat(status.message(), ". Nothing is written any more"));
+    return failure;
+  }
+
+  const std::string data_dir;
+  const std::size_t change_log_bytes;
+  DiskReserve reserve;
+  std::string recovery_note;
+  std::string directory_found;
+  std::unique_ptr<BootFile> boot_file;  // if the run of the machine is known
+  std::unique_ptr<GapFilter> filter;    // the database keeps the pointer
+  std::unique_ptr<rocksdb::DB> db;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;  // as column_families(); owned by the database
+
+  // One sync at a time: the kernel reports a failed write once only, and a second sync beside the
+  // failing one would pass.
+  std::mutex sync_mutex;
+  std::optional<ChangeLogTrimmer> trimmer;  // once open; under sync_mutex
+  mutable std::mutex mutex;
+  absl::Status failure;                       // the first one; under mutex
+  std::uint64_t flushed_at = 0;               // position when room was made last; of that thread
+  std::unique_ptr<SpaceMaker> space_maker{};  // while open; goes first: its thread uses the rest
+};
+
+rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHoles holes) {
+  using Answer = rocksdb::WalFilter::WalProcessingOption;
+  filter = std::make_unique<GapFilter>(holes == LogHoles::kRefuse ? Answer::kCorruptedRecord
+                                                                  : Answer::kStopReplay);
+  rocksdb::DBOptions database = database_options(options, holes);
+  database.wal_filter = filter.get();
+  // RocksDB takes space ahead for its log and its manifest, which must not come out of the reserve.
+  const std::uint64_t ahead = options.write_buffer_bytes + options.write_buffer_bytes / 10 +
+                              database.max_manifest_file_size;
+  database.allow_fallocate = DiskReserve(data_dir, options.reserve_bytes + ahead).room().ok();
+  rocksdb::DB* opened = nullptr;
+  const auto status =
+      rocksdb::DB::Open(database, data_dir, column_families(options), &handles, &opened);
+  db.reset(opened);
+  if (!status.ok()) return status;
+  trimmer.emplace(*db, data_dir, change_log_bytes);
+  trimmer->remove_stale();
+  trimmer->trim();
+  space_maker = std::make_unique<SpaceMaker>([this] { make_room(); });
+  return status;
+}
+
+// What was deleted takes its space until RocksDB has written the deletes out and compacted, which otherwise waits for more writes.
+void RocksdbEngine::Impl::make_room() {
+  if (db->GetLatestSequenceNumber() != flushed_at) {
+    const rocksdb::Status flushed = db->Flush(rocksdb::FlushOptions(), handles);
+    if (flushed.ok()) flushed_at = db->GetLatestSequenceNumber();
+  }
+  const std::lock_guard syncing(sync_mutex);
+  trimmer->trim_to(0);
+}
+
+void RocksdbEngine::Impl::close() {
+  space_maker.reset();
+  for (auto* handle : handles) db->DestroyColumnFamilyHandle(handle);
+  handles.clear();
+  trimmer.reset();
+  db.reset();
+}
+
+RocksdbEngine::RocksdbEngine(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+RocksdbEngine::~RocksdbEngine() = default;
+
+absl::StatusOr<std::unique_ptr<RocksdbEngine>> RocksdbEngine::open(const RocksdbOptions& options) {
+  if (const absl::Status expected = check_expected(options); !expected.ok()) return expected;
+  if (const absl::Status created = create_directory(options.data_dir); !created.ok())
+    return created;
+  if (const absl::Status prepared = prepare(options.data_dir); !prepared.ok()) return prepared;
+  auto impl = std::make_unique<Impl>(options);
+  const std::string last_boot = read_boot_file(options.data_dir);
+  rocksdb::Status status = impl->open(options, LogHoles::kRefuse);
+  const bool may_have_holes = !options.boot_id.empty() && last_boot != options.boot_id;
+  if (status.IsCorruption() && may_have_holes) {
+    const std::string damage = status.ToString();
+    expect_stale_changes(options.data_dir);
+    status = impl->open(options, LogHoles::kStopThere);
+    impl->recovery_note = absl::StrCat(
+        options.data_dir,
+        ": not everything was on disk when the machine or the node stopped, which left "
+        "a hole in the log (",
+        damage, "). What was written after the hole is dropped here");
+  }
+  if (!status.ok()) return from_failed_open(status, options.data_dir);
+  std::error_code ignored;
+  fs::remove(options.data_dir + kBeginEmpty, ignored);
+  const std::uint64_t position = impl->db->GetLatestSequenceNumber();
+  impl->directory_found =
+      mark_as_found(options.data_dir, position, may_have_holes && impl->recovery_note.empty());
+  if (!options.boot_id.empty()) {
+    // Or the next entry would hide that it is a copy, if this start dies.
+    if (impl->directory_found.empty()) distrust_directory(options.data_dir);
+    auto boot_file = BootFile::open(options.data_dir, options.boot_id, position);
+    if (!boot_file.ok()) return boot_file.status();
+    impl->boot_file = *std::move(boot_file);
+  }
+  return std::unique_ptr<RocksdbEngine>(new RocksdbEngine(std::move(impl)));
+}
+
+absl::StatusOr<std::optional<std::string>> RocksdbEngine::Impl::get(const rocksdb::Snapshot* moment,
+                                                                    Family family,
+                                                                    std::string_view key) const {
+  rocksdb::ReadOptions options;
+  options.snapshot = moment;
+  std::string value;
+  const auto status = db->Get(options, handle(family), slice(key), &value);
+  if (status.IsNotFound()) return std::nullopt;
+  if (!status.ok()) return from_rocksdb(status, data_dir);
+  return value;
+}
+
+absl::Status RocksdbEngine::Impl::scan(const rocksdb::Snapshot* moment, Family family,
+                                       std::string_view from, std::string_view to,
+                                       const Visitor& visit) const {
+  rocksdb::ReadOptions options;
+  options.snapshot = moment;
+  const rocksdb::Slice bound = slice(to);
+  if (!to.empty()) options.iterate_upper_bound = &bound;
+  const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options, handle(family)));
+  for (it->Seek(slice(from)); it->Valid(); it->Next())
+    if (!visit(view(it->key()), view(it->value()))) return absl::OkStatus();
+  return from_rocksdb(it->status(), data_dir);
+}
+
+absl::StatusOr<std::optional<std::string>> RocksdbEngine::get(Family family,
+                                                              std::string_view key) const {
+  return impl_->get(nullptr, family, key);
+}
+
+absl::Status RocksdbEngine::scan(Family family, std::string_view from, std::string_view to,
+                                 const Visitor& visit) const {
+  return impl_->scan(nullptr, family, from, to, visit);
+}
+
+std::unique_ptr<const Readable> RocksdbEngine::snapshot() const {
+  class Snapshot final : public Readable {
+   public:
+    explicit Snapshot(const Impl& engine) : engine_(engine), moment_(engine.db->GetSnapshot()) {}
+    ~Snapshot() override { engine_.db->ReleaseSnapshot(moment_); }
+    Snapshot(const Snapshot&) = delete;
+    Snapshot& operator=(const Snapshot&) = delete;
+
+    absl::StatusOr<std::optional<std::string>> get(Family family,
+                                                   std::string_view key) const override {
+      return engine_.get(moment_, family, key);
+    }
+    absl::Status scan(Family family, std::string_view from, std::string_view to,
+                      const Visitor& visit) const override {
+      return engine_.scan(moment_, family, from, to, visit);
+    }
+
+   private:
+    const Impl& engine_;
+    const rocksdb::Snapshot* const moment_;
+  };
+  return std::make_unique<Snapshot>(*impl_);
+}
+
+double RocksdbEngine::sample(std::string_view from, std::string_view to,
+                             const Visitor& visit) const {
+  auto* const objects = impl_->handle(Family::kObjects);
+  rocksdb::ReadOptions options;
+  const rocksdb::Slice bound = slice(to);
+  options.iterate_upper_bound = &bound;
+  options.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> it(impl_->db->NewIterator(options, objects));
+  it->Seek(slice(from));
+  while (it->Valid() && visit(view(it->key()), view(it->value()))) it->Next();
+  if (!it->Valid()) return 1;
+  rocksdb::SizeApproximationOptions both;
+  both.include_memtables = true;
+  const std::string last = it->key().ToString();
+  const std::array<rocksdb::Range, 2> ranges{rocksdb::Range(slice(from), last),
+                                             rocksdb::Range(slice(from), bound)};
+  std::array<std::uint64_t, 2> bytes{};
+  const rocksdb::Status known =
+      impl_->db->GetApproximateSizes(both, objects, ranges.data(), 2, bytes.data());
+  if (!known.ok() || bytes[0] == 0) return 1;
+  return std::max(1.0, static_cast<double>(bytes[1]) / static_cast<double>(bytes[0]));
+}
+
+absl::Status RocksdbEngine::commit(const WriteBatch& batch) {
+  if (const absl::Status failed = impl_->failed(); !failed.ok()) return failed;
+  if (batch.empty()) return absl::OkStatus();
+  rocksdb::WriteBatch changes;
+  if (!batch.announced().empty()) {  // first: whoever reads it knows what to look for
+    const auto status = changes.PutLogData(encode_announced(batch.announced()));
+    if (!status.ok()) return from_rocksdb(status, impl_->data_dir);
+  }
+  for (const WriteBatch::Range& range : batch.ranges()) {
+    const auto status = changes.DeleteRange(impl_->handle(range.family), range.from, range.to);
+    if (!status.ok()) return from_rocksdb(status, impl_->data_dir);
+  }
+  const Change end = batch.changes().end();
+  for (Change run = batch.changes().begin(); run != end;) {
+    const Change next = end_of_run(run, end);
+    auto* family = impl_->handle(run->first.first);
+    rocksdb::Status status;
+    if (std::distance(run, next) >= kLongRun) {
+      status =
+          changes.DeleteRange(family, run->first.second, next_key(std::prev(next)->first.second));
+      run = next;
+    }
+    for (; run != next && status.ok(); ++run)
+      status = run->second.has_value() ? changes.Put(family, run->first.second, *run->second)
+                                       : changes.Delete(family, run->first.second);
+    if (!status.ok()) return from_rocksdb(status, impl_->data_dir);
+  }
+  const absl::Status admitted = impl_->reserve.admit(changes.GetDataSize());
+  if (!admitted.ok()) return admitted;
+  rocksdb::WriteOptions options;
+  options.sync = false;
+  const rocksdb::Status status = impl_->db->Write(options, &changes);
+  if (status.ok()) {
+    impl_->trimmer->wrote(changes.GetDataSize());
+    if (impl_->boot_file != nullptr)
+      impl_->boot_file->committed(impl_->db->GetLatestSequenceNumber());
+    return batch.ranges().empty() ? absl::OkStatus() : drop_erased_tables(batch);
+  }
+  const absl::Status mapped = from_rocksdb(status, impl_->data_dir);
+  if (absl::IsDataLoss(mapped)) mark_damaged(impl_->data_dir, status.ToString());
+  // A severity is that of an earlier failure in the background, which RocksDB may overcome. Without
+  // one this very write failed, and may have left half a batch at the end of the log.
+  return status.severity() == rocksdb::Status::Severity::kNoError ? impl_->fail(mapped) : mapped;
+}
+
+absl::Status RocksdbEngine::drop_erased_tables(const WriteBatch& batch) {
+  // Tables go at once and for good, so what says that their content is gone must be durable before.
+  if (const absl::Status synced = sync(); !synced.ok()) return synced;
+  for (const WriteBatch::Range& range : batch.ranges()) {
+    // What the batch wrote there may be in a table by now, however unlikely; then all of them stay.
+    const auto written = batch.changes().lower_bound(WriteBatch::KeyView{range.family, range.from});
+    if (written == batch.changes().end() ||
+        WriteBatch::KeyView(written->first) >= WriteBatch::KeyView{range.family, range.to}) {
+      const rocksdb::Slice from = slice(range.from);
+      const rocksdb::Slice to = slice(range.to);
+      const auto status = rocksdb::DeleteFilesInRange(impl_->db.get(), impl_->handle(range.family),
+                                                      &from, &to, /*include_end=*/false);
+      if (!status.ok()) return impl_->fail(from_rocksdb(status, impl_->data_dir));
+    }
+    const absl::Status readable =
+        scan(range.family, range.from, range.to, [](auto, auto) { return false; });
+    if (!absl::IsDataLoss(readable)) continue;
+    mark_damaged(impl_->data_dir, std::string(readable.message()));
+    impl_->fail(readable).IgnoreError();
+    return readable;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RocksdbEngine::sync() {
+  const std::lock_guard syncing(impl_->sync_mutex);
+  if (const absl::Status failed = impl_->failed(); !failed.ok()) return failed;
+  const absl::Status status = from_rocksdb(impl_->db->SyncWAL(), impl_->data_dir);
+  if (status.ok()) {
+    impl_->trimmer->trim_if_due();
+    return status;
+  }
+  distrust_directory(impl_->data_dir);  // the kernel may have dropped what it could not write
+  return impl_->fail(status);
+}
+
+std::uint64_t RocksdbEngine::position() const { return impl_->db->GetLatestSequenceNumber() + 1; }
+
+absl::StatusOr<std::unique_ptr<ChangeReader>> RocksdbEngine::changes(std::uint64_t from) const {
+  return read_change_log(*impl_->db, impl_->handle(Family::kObjects)->GetID(), from,
+                         impl_->data_dir);
+}
+
+std::uint64_t RocksdbEngine::disk_bytes() const {
+  std::uint64_t bytes = 0;
+  std::error_code error;  // files come and go meanwhile: what is gone counts nothing
+  for (fs::recursive_directory_iterator it(impl_->data_dir, error), end; !error && it != end;
+       it.increment(error)) {
+    std::error_code gone;
+    const std::uintmax_t size = it->is_regular_file(gone) ? it->file_size(gone) : 0;
+    if (!gone) bytes += size;
+  }
+  return bytes;
+}
+
+absl::Status RocksdbEngine::room() const {
+  absl::Status room = impl_->reserve.room();
+  if (!room.ok()) impl_->space_maker->want();
+  return room;
+}
+
+void RocksdbEngine::make_room() { impl_->make_room(); }
+
+const std::string& RocksdbEngine::recovery_note() const { return impl_->recovery_note; }
+
+const std::string& RocksdbEngine::directory_found() const { return impl_->directory_found; }
+
+std::string RocksdbEngine::directory() const { return directory_mark(impl_->data_dir); }
+
+}  // namespace kv::storage

@@ -1,0 +1,166 @@
+#include "node/runtime/rocksdb/rocksdb_options.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/env.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
+#include <rocksdb/slice_transform.h>
+#include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
+
+#include <algorithm>
+#include <bit>
+#include <limits>
+#include <string>
+
+#include "node/runtime/rocksdb/machine_memory.h"
+#include "node/storage/keys.h"
+
+namespace kv::storage {
+namespace {
+
+constexpr double kBloomBitsPerKey = 10;  // 1 % false positives; most lookups of a new key end here
+constexpr std::size_t kMinWriteBufferBytes = 1 << 20;
+constexpr double kMostDeletes = 0.5;  // share of a table's entries
+
+// Of a table with small values the index and the filter take a twentieth. They are read as a whole, so tables and the parts of
+// the cache are sized for each other: a part holds those of several tables.
+constexpr std::size_t kTableBytes = 16 << 20;
+constexpr std::size_t kCachePartBytes = 64 << 20;
+
+// Ends a block with its partition, too: what is damaged in one partition is in no other's way.
+class BlockPerPartition final : public rocksdb::FlushBlockPolicy {
+ public:
+  explicit BlockPerPartition(std::unique_ptr<rocksdb::FlushBlockPolicy> by_size)
+      : by_size_(std::move(by_size)) {}
+
+  bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    const std::size_t bytes = partition_prefix(Partition{}).size();
+    const std::string_view prefix(key.data(), std::min(bytes, key.size()));
+    const bool is_next = !prefix_.empty() && prefix != prefix_;
+    prefix_ = prefix;
+    return by_size_->Update(key, value) || is_next;
+  }
+
+ private:
+  const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+  std::string prefix_;
+};
+
+class BlocksPerPartition final : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "BlocksPerPartition"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(
+      const rocksdb::BlockBasedTableOptions& options,
+      const rocksdb::BlockBuilder& block) const override {
+    return new BlockPerPartition(std::unique_ptr<rocksdb::FlushBlockPolicy>(
+        rocksdb::FlushBlockBySizePolicyFactory().NewFlushBlockPolicy(options, block)));
+  }
+};
+
+std::shared_ptr<rocksdb::Cache> block_cache(std::uint64_t bytes) {
+  if (bytes == 0) bytes = default_cache_bytes();
+  rocksdb::LRUCacheOptions cache;
+  cache.capacity = bytes;
+  cache.num_shard_bits = static_cast<int>(std::bit_width(bytes / kCachePartBytes / 2));
+  cache.high_pri_pool_ratio = 0.5;  // for indexes and filters, which data must not push out
+  return cache.MakeSharedCache();
+}
+
+std::shared_ptr<rocksdb::TableFactory> table_factory(const std::shared_ptr<rocksdb::Cache>& cache) {
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache = cache;
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kBloomBitsPerKey));
+  table.whole_key_filtering = true;
+  // Indexes and filters live in the cache too, so that one number bounds what reading costs.
+  table.cache_index_and_filter_blocks = true;
+  table.cache_index_and_filter_blocks_with_high_priority = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  table.format_version = 5;
+  // With the first and last key of each block in the index, whole, a scan reads no block of another partition.
+  table.flush_block_policy_factory = std::make_shared<BlocksPerPartition>();
+  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
+  table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
+  return std::shared_ptr<rocksdb::TableFactory>(rocksdb::NewBlockBasedTableFactory(table));
+}
+
+}  // namespace
+
+rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles holes) {
+  rocksdb::DBOptions db;
+  db.create_if_missing = true;
+  db.create_missing_column_families = true;
+  db.paranoid_checks = true;
+
+  // kTolerateCorruptedTailRecords accepts an incomplete last record, which is what a killed process
+  // leaves, and fails on any other damage. kPointInTimeRecovery would silently drop everything from
+  // a damaged record on, though acknowledged to clients; kAbsoluteConsistency would not start after
+  // a kill. GapFilter closes the hole that the first one leaves.
+  db.wal_recovery_mode = holes == LogHoles::kRefuse
+                             ? rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords
+                             : rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+
+  // The log of the last run becomes tables when it is replayed, so that a log is only ever read by
+  // the start after it.
+  db.avoid_flush_during_recovery = false;
+
+  // Families fill at different speeds, and a log file lives until all of them are written out: this
+  // bounds the replay.
+  db.max_total_wal_size = 4 * std::max(options.write_buffer_bytes, kMinWriteBufferBytes);
+
+  // Logs that no restart needs are kept, until change_log.h removes them. With any smaller number RocksDB removes those that seem
+  // to be of the future, after the clock was set back.
+  db.WAL_ttl_seconds = std::numeric_limits<std::uint64_t>::max();
+  db.WAL_size_limit_MB = 0;
+
+  db.max_open_files = most_open_tables();
+
+  // Several nodes share one small machine: few threads, a short info log and no periodic statistics.
+  db.max_background_jobs = 2;
+  // Clients come before compaction.
+  db.env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow);
+  db.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
+  db.max_log_file_size = 1 << 20;
+  db.keep_log_file_num = 2;
+  db.stats_dump_period_sec = 0;
+  db.stats_persist_period_sec = 0;
+  db.max_manifest_file_size = 4 << 20;
+
+  // Tables are written out as they are made, not in one burst that would hold up the log's fsync.
+  db.bytes_per_sync = 1 << 20;
+  return db;
+}
+
+std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOptions& options) {
+  rocksdb::ColumnFamilyOptions family;
+  family.table_factory = table_factory(block_cache(options.block_cache_bytes));
+  family.target_file_size_base = kTableBytes;
+  family.target_file_size_multiplier = 2;  // fewer files where there is much data
+  // LZ4 halves typical values for about a microsecond per block. Stronger methods cost more CPU than two cores shared by three
+  // nodes have to give, so scripts/engine builds none.
+  family.compression = rocksdb::kLZ4Compression;
+  family.level_compaction_dynamic_level_bytes = true;
+
+  rocksdb::ColumnFamilyOptions objects = family;
+  objects.write_buffer_size = std::max(options.write_buffer_bytes, kMinWriteBufferBytes);
+  // Most reads before a write find nothing: a filter tells that of what is in memory, too.
+  objects.memtable_prefix_bloom_size_ratio = 0.02;
+  objects.memtable_whole_key_filtering = true;
+  // A table that holds mostly deletes is compacted soon: what they delete takes space until then.
+  objects.table_properties_collector_factories.push_back(
+      rocksdb::NewCompactOnDeletionCollectorFactory(0, 0, kMostDeletes));
+  rocksdb::ColumnFamilyOptions small = family;
+  small.write_buffer_size = std::max(options.write_buffer_bytes / 8, kMinWriteBufferBytes);
+  // What one actor has written follows each other in the log: each entry finds its place from the one before.
+  rocksdb::ColumnFamilyOptions log = small;
+  // Most entries are deleted within a second: with room for what comes until then, no table ever holds them.
+  log.write_buffer_size = std::max(options.write_buffer_bytes / 4, kMinWriteBufferBytes);
+  log.memtable_insert_with_hint_prefix_extractor.reset(
+      rocksdb::NewFixedPrefixTransform(partition_prefix(Partition{}).size() + sizeof(Actor)));
+  return {{rocksdb::kDefaultColumnFamilyName, small},
+          {"objects", objects},
+          {"log", log},
+          {"meta", small}};
+}
+
+}  // namespace kv::storage

@@ -1,0 +1,641 @@
+#include "node/runtime/shard/shard.h"
+
+#include <algorithm>
+#include <atomic>
+#include <boost/asio/post.hpp>
+#include <boost/asio/thread_pool.hpp>
+#include <chrono>
+#include <climits>
+#include <condition_variable>
+#include <deque>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "node/base/check.h"
+#include "node/messages/frames.h"
+#include "node/messages/message_codec.h"
+#include "node/messages/redis_failure.h"
+#include "node/runtime/log/log.h"
+#include "node/runtime/shard/clock.h"
+#include "node/storage/keys.h"
+
+namespace kv {
+namespace {
+
+// How many events share a commit at most: bounds the time until the first of them is answered.
+constexpr std::size_t kMaxGroup = 512;
+// And how large they are, about: a group is held several times, as its batch, its messages and in the storage's memory.
+constexpr std::size_t kMaxGroupBytes = 8 << 20;
+
+// A step of what comes in bulk takes so long, or so many times what the rest of its group took; a single event may exceed it.
+constexpr std::int64_t kBulkStepUs = 1000;
+constexpr std::int64_t kBulkShare = 2;
+
+// Times what may be queued. Who is refused sends everything again, which costs more than it saves, so that is for the worst only.
+constexpr std::size_t kHeldTimes = 4;
+
+// How often a thread that brought work looks for more of it, before it leaves the rest to the shard's own.
+constexpr int kRoundsForOthers = 8;
+// So much at once is left to it, too: whoever brought it has others' requests to read.
+constexpr std::size_t kBytesForOthers = 1 << 20;
+
+// Messages that nobody waits for leave at once when the last of their kind is this old; else they gather until then, or until
+// there are so many.
+constexpr std::int64_t kGatherUs = 2000;
+constexpr std::size_t kGatherBytes = 64 * 1024;
+
+thread_local Shard::Turn* current_turn = nullptr;
+thread_local bool submits_bulk = false;
+
+struct Inspect {
+  std::size_t queued_requests = 0;  // before it
+  std::size_t queued_bytes = 0;
+  std::function<void(const CoreStatus&)> callback;
+};
+struct Look {
+  std::function<void(const Core&)> callback;
+};
+struct Received {
+  FromPeer message;
+  std::size_t bytes = 0;  // as it came
+};
+using OnAnswer = std::variant<Shard::OnWrite, Shard::OnRead, Shard::OnCommand, Shard::OnChange>;
+struct Asked {
+  std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientChange> request;
+  OnAnswer answer;
+  std::size_t bytes = 0;
+  int restarts = 0;
+};
+struct UnderWay {
+  OnAnswer answer;
+  std::size_t bytes = 0;                                     // of the request
+  std::variant<std::monostate, ClientGet, ClientScan> read;  // to begin it again
+  int restarts = 0;
+};
+struct SyncEnded {
+  std::uint64_t core = 0;  // the one that asked for it
+};
+using Queued = std::variant<Asked, Received, PeerUp, PeerDown, WallHeard, NewTopology,
+                            TopologyHeard, SyncEnded, Inspect, Look>;
+
+std::size_t bytes_of(const Queued& item) {
+  if (const auto* asked = std::get_if<Asked>(&item)) return asked->bytes;
+  const auto* received = std::get_if<Received>(&item);
+  return received == nullptr ? 0 : received->bytes;
+}
+
+// Others wait for answers, and for acknowledgements. Any order is as good for the core.
+bool is_bulk(const Message& message) {
+  if (const auto* delta = std::get_if<Delta>(&message.body))
+    return delta->answered || delta->is_bulk;
+  if (const auto* forwarded = std::get_if<ForwardRequest>(&message.body))
+    return forwarded->write.is_bulk;
+  // A command stays behind the writes that its client has made here before: nobody waits for those any more.
+  return is_anti_entropy(message) || std::holds_alternative<CommandRequest>(message.body) ||
+         std::holds_alternative<ScanChunkRequest>(message.body) ||
+         std::holds_alternative<ScrubRequest>(message.body) ||
+         std::holds_alternative<ScrubReply>(message.body);
+}
+
+[[noreturn]] void die(const absl::Status& status) {
+  log::error(absl::StrCat("cannot continue: ", status.ToString()));
+  std::abort();
+}
+
+// A commit that fails costs all requests under way. So for so long after one, peers are not heard if that would take another.
+constexpr std::int64_t kFullMs = 5'000;
+// Of a read, after commits that have failed: it may be what makes them fail.
+constexpr int kMostRestarts = 3;
+constexpr std::int64_t kLogFailedCommitsEveryMs = 60'000;
+
+ClientReadReply unreadable(std::uint64_t id, const std::string& why) {
+  ClientReadReply reply;
+  reply.id = id;
+  reply.code = absl::StatusCode::kUnavailable;
+  reply.message = why + "; ask another node";
+  return reply;
+}
+
+}  // namespace
+
+struct Shard::Impl {
+  Impl(const Options& o, const Ring& r, NodeIndex s, storage::Engine& e, Send send_message)
+      : options(o), ring(r), self(s), engine(e), send(std::move(send_message)), rng(o.seed) {
+    make_core();
+  }
+
+  void make_core() {
+    core.emplace(options.core, ring, self, engine, Rng(rng.next()));
+    ++core_number;
+    follow_ring();
+  }
+  void follow_ring();
+
+  bool ask(Asked asked);
+  void post(Queued item, bool bulk = false);
+  bool is_much() const { return queue_load.bytes + bulk_load.bytes > kBytesForOthers; }
+  bool has_queued() const { return !queue.empty() || !bulk_queue.empty() || !backlog.empty(); }
+  void wake();
+  void help();
+  void run();
+  void carry_out_queue(std::unique_lock<std::mutex>& lock, int rounds);
+  void carry_out_groups();
+  void take_backlog(Now at);
+  void look_for_room(Now at);
+
+  void take(Queued& item, Now at);
+  void take_request(Asked& asked, Now at);
+  void carry_out(Effects& effects);
+  bool changes_catalog(const storage::WriteBatch& batch) const;
+  void start_over(const absl::Status& why);
+  void answer(ClientReply& reply);
+  void wake_up_at(Instant at);
+  Instant send_all(const std::vector<Envelope>& messages);
+
+  const Options options;
+  const Ring& ring;
+  const NodeIndex self;
+  storage::Engine& engine;
+  const Send send;
+  Rng rng;
+
+  boost::asio::thread_pool sync_pool{1};
+  std::thread thread;
+
+  std::mutex mutex;
+  std::condition_variable changed;  // what the shard's thread waits for
+  std::vector<Queued> queue;        // under mutex, with all down to sleeping_until
+  std::deque<Queued> bulk_queue;
+  struct Load {
+    std::size_t requests = 0;
+    std::size_t bytes = 0;
+  };
+  Load queue_load;
+  Load bulk_load;
+  std::atomic<std::size_t> held_bytes{0};  // of all requests that have no answer yet
+  bool accepting = false;
+  bool is_stopping = false;
+  bool is_busy = false;             // some thread carries the queue out
+  bool is_woken = false;            // the shard's thread is to do so
+  Instant wake_at;                  // when the core wants its next step
+  Instant sleeping_until = kNever;  // the shard's thread
+
+  std::atomic<std::uint64_t> catalog_changes{0};
+
+  // Of the thread that carries the queue out.
+  std::vector<Queued> taken;
+  std::deque<Queued> backlog;     // taken from bulk_queue
+  bool is_short_of_room = false;  // as the core was told
+  Instant log_failed_commit_from{};
+  std::optional<Core> core;
+  std::uint64_t core_number = 0;  // of the current one
+  std::uint64_t shown = 0;        // version of the topology
+  std::vector<bool> up;           // peers, to tell a new core
+  std::uint64_t next_id = 1;
+  std::uint64_t group_first_id = 1;  // requests from here on are of the group being carried out
+  std::map<std::uint64_t, UnderWay> under_way;
+  std::uint64_t anti_entropy_bytes_sent = 0;
+  std::uint64_t anti_entropy_bytes_received = 0;
+  struct Outgoing {
+    std::string frames;
+    bool is_urgent = false;
+    Instant gathered_at{};  // when the last that could wait were sent
+  };
+  std::vector<Outgoing> outgoing;  // by receiver
+};
+
+// ---- Queueing, on any thread ------------------------------------------------------------------------------------------
+
+bool Shard::Impl::ask(Asked asked) {
+  const std::lock_guard lock(mutex);
+  const bool is_full =
+      queue_load.requests + bulk_load.requests >= options.max_queued_requests ||
+      queue_load.bytes + bulk_load.bytes + asked.bytes > options.max_queued_bytes ||
+      held_bytes + asked.bytes > kHeldTimes * options.max_queued_bytes;
+  // A connection of a Redis client bounds by itself what it hands over.
+  const auto* command = std::get_if<ClientCommand>(&asked.request);
+  const bool is_bounded = command != nullptr && (command->connection != 0 || command->is_paced);
+  if (!accepting || (is_full && !is_bounded)) return false;
+  held_bytes += asked.bytes;
+  Load& load = submits_bulk ? bulk_load : queue_load;
+  ++load.requests;
+  load.bytes += asked.bytes;
+  if (auto* write = std::get_if<ClientWrite>(&asked.request)) write->is_bulk = submits_bulk;
+  if (submits_bulk)
+    bulk_queue.emplace_back(std::move(asked));
+  else
+    queue.emplace_back(std::move(asked));
+  wake();
+  return true;
+}
+
+void Shard::Impl::post(Queued item, bool bulk) {
+  const std::lock_guard lock(mutex);
+  if (bulk)
+    bulk_queue.push_back(std::move(item));
+  else
+    queue.push_back(std::move(item));
+  wake();
+}
+
+// With the mutex held: sees to it that some thread looks at the queue. Whoever is busy will, before it ends.
+void Shard::Impl::wake() {
+  if (is_busy || is_woken) return;
+  if (current_turn != nullptr) return current_turn->add(*this);
+  is_woken = true;
+  changed.notify_one();
+}
+
+void Shard::Impl::help() {
+  std::unique_lock lock(mutex);
+  if (is_busy || is_stopping || !has_queued()) return;
+  if (!is_much()) return carry_out_queue(lock, kRoundsForOthers);
+  is_woken = true;
+  changed.notify_one();
+}
+
+// The shard's own thread.
+void Shard::Impl::run() {
+  std::unique_lock lock(mutex);
+  while (true) {
+    const Instant at = monotonic_now();
+    const bool is_due = wake_at <= at;
+    if (!is_busy && (is_woken || is_stopping || is_due)) {
+      carry_out_queue(lock, INT_MAX);
+      if (is_stopping) return;
+      continue;
+    }
+    // Past the time, and another thread is busy: that one says when it has ended.
+    sleeping_until = is_due ? kNever : wake_at;
+    if (sleeping_until == kNever)
+      changed.wait(lock);
+    else
+      changed.wait_for(lock, std::chrono::microseconds(elapsed_us(at, sleeping_until) + 1));
+  }
+}
+
+// ---- Carrying out, on one thread at a time --------------------------------------------------------------------------------
+
+// Until nothing is queued; after so many rounds the shard's thread goes on. The mutex is held, and nobody is busy.
+void Shard::Impl::carry_out_queue(std::unique_lock<std::mutex>& lock, int rounds) {
+  is_busy = true;
+  is_woken = false;
+  do {
+    taken.swap(queue);
+    queue_load = {};
+    if (backlog.empty()) {
+      backlog.swap(bulk_queue);
+      bulk_load = {};
+    }
+    lock.unlock();
+    carry_out_groups();
+    lock.lock();
+  } while (has_queued() && --rounds > 0 && (rounds > kRoundsForOthers || !is_much()));
+  is_busy = false;
+  is_woken = has_queued();
+  if (is_woken || is_stopping || wake_at < sleeping_until) changed.notify_one();
+}
+
+void Shard::Impl::carry_out_groups() {
+  std::size_t last = 0;
+  do {
+    const std::size_t first = last;
+    const Now at = now();
+    group_first_id = next_id;
+    for (std::size_t bytes = 0;
+         last < taken.size() && last < first + kMaxGroup && bytes < kMaxGroupBytes; ++last)
+      bytes += bytes_of(taken[last]);
+    // Before the first step of the group: what the core says now has been committed.
+    for (std::size_t i = first; i < last; ++i)
+      if (const auto* look = std::get_if<Look>(&taken[i])) look->callback(*core);
+    look_for_room(at);
+    for (std::size_t i = first; i < last; ++i) take(taken[i], at);
+    take_backlog(at);
+    carry_out(core->flush(now()));
+  } while (last < taken.size());
+  taken.clear();
+}
+
+void Shard::Impl::take_backlog(Now at) {
+  if (backlog.empty()) return;
+  const Instant began = monotonic_now();
+  const std::int64_t limit_us = std::max(kBulkStepUs, kBulkShare * elapsed_us(at.mono, began));
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < kMaxGroup && bytes < kMaxGroupBytes && !backlog.empty(); ++i) {
+    bytes += bytes_of(backlog.front());
+    take(backlog.front(), at);
+    backlog.pop_front();
+    if (elapsed_us(began, monotonic_now()) >= limit_us) return;
+  }
+}
+
+// Tells the core when there is hardly any, and when there is again.
+void Shard::Impl::look_for_room(Now at) {
+  const absl::Status room = engine.room();
+  if (is_short_of_room != room.ok()) return;
+  is_short_of_room = !room.ok();
+  if (room.ok())
+    log::info("there is room on the disk again");
+  else
+    log::error(std::string(room.message()));
+  core->step(RoomChanged{std::string(room.message())}, at);
+}
+
+void Shard::Impl::take(Queued& item, Now at) {
+  if (auto* asked = std::get_if<Asked>(&item)) {
+    take_request(*asked, at);
+  } else if (auto* received = std::get_if<Received>(&item)) {
+    if (is_anti_entropy(received->message.message)) anti_entropy_bytes_received += received->bytes;
+    core->step(std::move(received->message), at);
+  } else if (auto* peer_up = std::get_if<PeerUp>(&item)) {
+    up[peer_up->peer.value] = true;
+    core->step(*peer_up, at);
+  } else if (auto* peer_down = std::get_if<PeerDown>(&item)) {
+    up[peer_down->peer.value] = false;
+    outgoing[peer_down->peer.value].frames.clear();
+    core->step(*peer_down, at);
+  } else if (auto* wall = std::get_if<WallHeard>(&item)) {
+    core->step(*wall, at);
+  } else if (auto* topology = std::get_if<NewTopology>(&item)) {
+    core->step(std::move(*topology), at);
+  } else if (auto* heard = std::get_if<TopologyHeard>(&item)) {
+    core->step(std::move(*heard), at);
+  } else if (auto* sync = std::get_if<SyncEnded>(&item)) {
+    // A core that started over meanwhile has synced by itself, and has asked for none of these.
+    if (sync->core == core_number) core->step(Synced{}, at);
+  } else if (auto* inspect = std::get_if<Inspect>(&item)) {
+    CoreStatus status = core->status(at);
+    status.anti_entropy.bytes_sent = anti_entropy_bytes_sent;
+    status.anti_entropy.bytes_received = anti_entropy_bytes_received;
+    status.queued_requests = inspect->queued_requests;
+    status.queued_bytes = inspect->queued_bytes;
+    inspect->callback(status);
+  }
+}
+
+void Shard::Impl::take_request(Asked& asked, Now at) {
+  const std::uint64_t id = next_id++;
+  UnderWay& started = under_way[id];
+  started.answer = std::move(asked.answer);
+  started.bytes = asked.bytes;
+  started.restarts = asked.restarts;
+  if (const auto* get = std::get_if<ClientGet>(&asked.request)) started.read = *get;
+  if (const auto* scan = std::get_if<ClientScan>(&asked.request)) started.read = *scan;
+  std::visit(
+      [&](auto& request) {
+        request.id = id;
+        core->step(std::move(request), at);
+      },
+      asked.request);
+}
+
+// The nodes that it names may be more.
+void Shard::Impl::follow_ring() {
+  if (core->ring().version() == shown) return;
+  shown = core->ring().version();
+  up.resize(core->ring().nodes().size());
+  outgoing.resize(up.size());
+  options.on_shown(shown);
+}
+
+void Shard::Impl::carry_out(Effects& effects) {
+  follow_ring();
+  if (!effects.batch.empty()) {
+    const absl::Status committed = engine.commit(effects.batch);
+    if (absl::IsResourceExhausted(committed)) return start_over(committed);
+    if (!committed.ok()) die(committed);
+    if (changes_catalog(effects.batch)) ++catalog_changes;
+    options.on_commit();
+  }
+  if (effects.sync) {
+    boost::asio::post(sync_pool, [this, asked_by = core_number] {
+      const absl::Status synced = engine.sync();
+      if (!synced.ok()) die(synced);
+      post(SyncEnded{asked_by});
+    });
+  }
+  const Instant next_send = send_all(effects.messages);
+  for (ClientReply& reply : effects.replies) answer(reply);
+  for (const auto& [channel, payload] : effects.published) options.on_published(channel, payload);
+  for (const std::string& warning : effects.warnings) log::warn(warning);
+  if (!effects.topology.empty()) options.on_topology(effects.topology);
+  wake_up_at(std::min(effects.wake_at, next_send));
+}
+
+bool Shard::Impl::changes_catalog(const storage::WriteBatch& batch) const {
+  const std::string prefix = storage::partition_prefix(ring.catalog());
+  const auto first =
+      batch.changes().lower_bound(storage::WriteBatch::KeyView{storage::Family::kObjects, prefix});
+  return first != batch.changes().end() && first->first.first == storage::Family::kObjects &&
+         first->first.second.starts_with(prefix);
+}
+
+// Returns when to look again at what gathers.
+Instant Shard::Impl::send_all(const std::vector<Envelope>& messages) {
+  for (const Envelope& envelope : messages) {
+    const std::string bytes = encode_message(envelope.message);
+    if (is_anti_entropy(envelope.message))
+      anti_entropy_bytes_sent += bytes.size() * envelope.to.size();
+    for (const NodeIndex to : envelope.to) {
+      append_frame(outgoing[to.value].frames, bytes);
+      outgoing[to.value].is_urgent |= !envelope.can_wait;
+    }
+  }
+  Instant next = kNever;
+  for (std::size_t i = 0; i < outgoing.size(); ++i) {
+    Outgoing& out = outgoing[i];
+    if (out.frames.empty()) continue;
+    const Instant at = monotonic_now();
+    const Instant due = after_us(out.gathered_at, kGatherUs);
+    if (!out.is_urgent && out.frames.size() < kGatherBytes && due > at) {
+      next = std::min(next, due);
+      continue;
+    }
+    if (!out.is_urgent) out.gathered_at = at;
+    send(NodeIndex{static_cast<std::uint16_t>(i)}, out.frames);
+    out.frames.clear();
+    out.is_urgent = false;
+  }
+  return next;
+}
+
+void Shard::Impl::answer(ClientReply& reply) {
+  const std::uint64_t id = std::visit([](const auto& r) { return r.id; }, reply);
+  const auto it = under_way.find(id);
+  KV_CHECK(it != under_way.end(), "every request is answered once");
+  held_bytes -= it->second.bytes;  // first: who is answered may ask again
+  if (auto* written = std::get_if<ClientWriteReply>(&reply))
+    std::get<OnWrite>(it->second.answer)(*written);
+  else if (auto* command = std::get_if<ClientCommandReply>(&reply))
+    std::get<OnCommand>(it->second.answer)(std::move(*command));
+  else if (auto* change = std::get_if<ClientChangeReply>(&reply))
+    std::get<OnChange>(it->second.answer)(*change);
+  else
+    std::get<OnRead>(it->second.answer)(std::move(std::get<ClientReadReply>(reply)));
+  under_way.erase(it);
+}
+
+void Shard::Impl::start_over(const absl::Status& why) {
+  if (const Instant at = monotonic_now(); at >= log_failed_commit_from) {
+    log_failed_commit_from = after_ms(at, kLogFailedCommitsEveryMs);
+    log::error(absl::StrCat("nothing of the last group was written: ", std::string(why.message())));
+  }
+  const std::string text = absl::StrCat("the node could not write: ", std::string(why.message()));
+  WriteResult refused{Outcome::kNotApplied,
+                      absl::StatusCode::kResourceExhausted,
+                      text + "; not applied",
+                      {},
+                      {},
+                      0};
+  WriteResult unknown{Outcome::kUnknown,
+                      absl::StatusCode::kDeadlineExceeded,
+                      text + "; it may have been stored",
+                      {},
+                      {},
+                      0};
+  std::vector<Asked> reads;
+  for (auto& [id, started] : std::exchange(under_way, {})) {
+    held_bytes -= started.bytes;
+    if (auto* on_write = std::get_if<OnWrite>(&started.answer))
+      (*on_write)({id, self, id >= group_first_id ? refused : unknown});
+    else if (auto* on_command = std::get_if<OnCommand>(&started.answer))
+      (*on_command)({id, id >= group_first_id
+                             ? failed(RedisFailure::kNoRoom,
+                                      absl::StrCat("MISCONF ", text, "; nothing was changed"))
+                             : failed(RedisFailure::kUnknown,
+                                      absl::StrCat("MISCONF ", text, "; it may have been"))});
+    else if (auto* on_change = std::get_if<OnChange>(&started.answer))
+      (*on_change)({id, absl::StatusCode::kDeadlineExceeded,
+                    text + "; the cluster may have changed all the same: `kv cluster status`"});
+    else if (started.restarts++ == kMostRestarts)
+      std::get<OnRead>(started.answer)(unreadable(id, text));
+    else if (auto* get = std::get_if<ClientGet>(&started.read))
+      reads.push_back({std::move(*get), std::move(started.answer), 0, started.restarts});
+    else
+      reads.push_back({std::get<ClientScan>(std::move(started.read)), std::move(started.answer), 0,
+                       started.restarts});
+  }
+  make_core();
+  const absl::Status recovered = core->recover(true);
+  if (!recovered.ok()) die(recovered);
+  for (std::size_t i = 0; i < up.size(); ++i)
+    if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, now());
+  const absl::Status room = engine.room();
+  is_short_of_room = !room.ok();
+  if (is_short_of_room)
+    core->step(RoomChanged{std::string(room.message()), after_ms(monotonic_now(), kFullMs)}, now());
+  for (Asked& read : reads) take_request(read, now());
+  wake_up_at(monotonic_now());
+}
+
+void Shard::Impl::wake_up_at(Instant at) {
+  const std::lock_guard lock(mutex);
+  wake_at = at;
+}
+
+// ---- The public face --------------------------------------------------------------------------------------------------
+
+Shard::Shard(const Options& options, const Ring& ring, NodeIndex self, storage::Engine& engine,
+             Send send)
+    : impl_(std::make_unique<Impl>(options, ring, self, engine, std::move(send))) {}
+
+Shard::~Shard() { stop(); }
+
+absl::Status Shard::recover(bool keep_actors, bool is_same_disk) {
+  return impl_->core->recover(keep_actors, is_same_disk);
+}
+
+void Shard::start() {
+  KV_CHECK(!impl_->thread.joinable(), "started once");
+  impl_->accepting = true;
+  impl_->thread = std::thread([impl = impl_.get()] { impl->run(); });
+}
+
+void Shard::stop() {
+  if (!impl_->thread.joinable()) return;
+  {
+    const std::lock_guard lock(impl_->mutex);
+    impl_->accepting = false;
+  }
+  impl_->sync_pool.join();
+  {
+    const std::lock_guard lock(impl_->mutex);
+    impl_->is_stopping = true;
+    impl_->changed.notify_one();
+  }
+  impl_->thread.join();
+}
+
+Shard::Bulk::Bulk() : outer_(std::exchange(submits_bulk, true)) {}
+
+Shard::Bulk::~Bulk() { submits_bulk = outer_; }
+
+Shard::Turn::Turn() : outer_(std::exchange(current_turn, this)) {}
+
+Shard::Turn::~Turn() {
+  current_turn = outer_;
+  for (Impl* shard : shards_) shard->help();
+}
+
+void Shard::Turn::add(Impl& shard) {
+  if (std::find(shards_.begin(), shards_.end(), &shard) == shards_.end()) shards_.push_back(&shard);
+}
+
+bool Shard::submit(ClientWrite write, OnWrite answer) {
+  const std::size_t bytes = write.key.size() + (write.value ? write.value->size() : 0);
+  return impl_->ask({std::move(write), std::move(answer), bytes});
+}
+
+bool Shard::submit(ClientGet get, OnRead answer) {
+  const std::size_t bytes = get.key.size();
+  return impl_->ask({std::move(get), std::move(answer), bytes});
+}
+
+bool Shard::submit(ClientScan scan, OnRead answer) {
+  const std::size_t bytes = scan.from.size() + scan.end.size();
+  return impl_->ask({std::move(scan), std::move(answer), bytes});
+}
+
+bool Shard::submit(ClientCommand command, OnCommand answer) {
+  std::size_t bytes = 0;
+  for (const std::string& arg : command.args) bytes += arg.size();
+  return impl_->ask({std::move(command), std::move(answer), bytes});
+}
+
+bool Shard::submit(ClientChange change, OnChange answer) {
+  return impl_->ask({std::move(change), std::move(answer), 0});
+}
+
+void Shard::post(FromPeer message, std::size_t encoded_bytes) {
+  const bool bulk = is_bulk(message.message);
+  impl_->post(Received{std::move(message), encoded_bytes}, bulk);
+}
+void Shard::post(PeerUp event) { impl_->post(event); }
+void Shard::post(PeerDown event) { impl_->post(event); }
+void Shard::post(WallHeard event) { impl_->post(event); }
+void Shard::post(NewTopology event) { impl_->post(std::move(event)); }
+void Shard::post(TopologyHeard event) { impl_->post(std::move(event)); }
+
+void Shard::look(std::function<void(const Core&)> callback) {
+  impl_->post(Look{std::move(callback)});
+}
+
+std::uint64_t Shard::catalog_changes() const { return impl_->catalog_changes; }
+
+void Shard::inspect(std::function<void(const CoreStatus&)> callback) {
+  Inspect inspect{.callback = std::move(callback)};
+  {
+    const std::lock_guard lock(impl_->mutex);
+    inspect.queued_requests = impl_->queue_load.requests + impl_->bulk_load.requests;
+    inspect.queued_bytes = impl_->queue_load.bytes + impl_->bulk_load.bytes;
+  }
+  impl_->post(std::move(inspect));
+}
+
+}  // namespace kv

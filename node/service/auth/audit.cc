@@ -1,0 +1,57 @@
+#include "node/service/auth/audit.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/runtime/log/log.h"
+
+namespace kv::auth {
+
+void Audit::logged_in(const std::string& name, const std::string& host, bool by_certificate) {
+  constexpr std::size_t kMostKept = 64 * 1024;
+  {
+    const std::lock_guard lock(mutex_);
+    if (logins_.contains(std::tie(name, host, by_certificate))) return;
+    if (logins_.size() >= kMostKept) logins_.clear();
+    logins_.emplace(name, host, by_certificate);
+  }
+  log::info(absl::StrCat("audit: ", name, " at ", host, ": authenticated by ",
+                         by_certificate ? "certificate" : "password"));
+}
+
+void Audit::refused(const std::string& who, const std::string& why) {
+  const std::string line = absl::StrCat("audit: ", who, ": rejected: ", why);
+  {
+    const std::lock_guard lock(mutex_);
+    if (refusals_.size() >= kRefusalsAMinute || !refusals_.insert(line).second) {
+      ++left_out_;
+      return;
+    }
+  }
+  log::warn(line);
+}
+
+void Audit::changed(const std::string& who, const std::string& what, const v1::Failure& failure) {
+  const char* const end = failure.code() == 0                         ? "done"
+                          : failure.outcome() == v1::Failure::UNKNOWN ? "outcome unknown: "
+                                                                      : "failed: ";
+  log::info(absl::StrCat("audit: ", who, ": ", what, ": ", end, failure.message()));
+}
+
+void Audit::tick(Instant now) {
+  constexpr std::int64_t kMinuteMs = 60'000;
+  std::unique_lock lock(mutex_);
+  if (now >= logins_until_) {
+    logins_.clear();
+    logins_until_ = after_ms(now, 60 * kMinuteMs);
+  }
+  if (now < refusals_until_) return;
+  refusals_.clear();
+  refusals_until_ = after_ms(now, kMinuteMs);
+  const std::uint64_t left_out = std::exchange(left_out_, 0);
+  lock.unlock();
+  if (left_out > 0)
+    log::warn(absl::StrCat("audit: ", left_out, " more rejections in the last minute"));
+}
+
+}  // namespace kv::auth

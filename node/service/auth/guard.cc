@@ -1,0 +1,271 @@
+#include "node/service/auth/guard.h"
+
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "node/runtime/log/log.h"
+#include "node/runtime/shard/clock.h"
+#include "node/service/auth/permissions.h"
+#include "node/service/convert.h"
+
+namespace kv::auth {
+namespace {
+
+constexpr char kTooManyPasswords[] =
+    "too many passwords wait to be checked at this node, or were wrong lately";
+
+// Who has a node's key could join the cluster with it, so nothing is kept from it.
+const std::shared_ptr<const Account>& account_of_nodes() {
+  static const std::shared_ptr<const Account> account = [] {
+    v1::User user;
+    user.set_name(std::string(tls::kNodeName));
+    user.mutable_permissions()->set_admin(true);
+    return std::make_shared<Account>(Account{user});
+  }();
+  return account;
+}
+
+absl::Status users_unknown(const Roster& roster) {
+  return absl::UnavailableError(absl::StrCat(
+      "this node cannot know the users yet, and lets nobody in; ask another one. Of the catalog: ",
+      roster.why_unknown));
+}
+
+absl::Status wrong_login() { return absl::UnauthenticatedError("wrong name or password"); }
+
+v1::Failure wait_for(std::uint64_t ms, const std::string& why) {
+  v1::Failure failure =
+      not_applied(absl::ResourceExhaustedError(absl::StrCat(why, "; try again in ", ms, " ms")));
+  failure.set_retry_after_ms(ms);
+  return failure;
+}
+
+std::string what_is_denied(const Need& need) {
+  if (need.kind == Need::Kind::kAdmin)
+    return absl::StrCat(std::string(need.subject), ": only an admin may");
+  const std::string keys = need.kind == Need::Kind::kKey ? "the key " + in_quotes(need.key)
+                           : need.key.empty()            ? "all keys"
+                                              : "all keys that begin with " + in_quotes(need.key);
+  return absl::StrCat(need.writes ? "write " : "read ", keys, " in bucket ",
+                      in_quotes(need.subject), ": an admin grants permissions with `kv user set`");
+}
+
+}  // namespace
+
+std::string host_of(const tls::Origin& origin) {
+  return origin.address.substr(0, origin.address.rfind(':'));
+}
+
+v1::Failure too_many_logins() {
+  constexpr std::uint64_t kWaitMs = 200;
+  return wait_for(kWaitMs, kTooManyPasswords);
+}
+
+Guard::Guard(const Shards& shards, const Ring& ring, NodeIndex self, Options options)
+    : options_(std::move(options)),
+      catalog_(shards, ring),
+      roster_(catalog_, self, [this](const Roster& roster) { look(roster); }) {}
+
+void Guard::stop() {
+  passwords_.stop();
+  roster_.stop();
+}
+
+void Guard::admit(const tls::Origin& origin, std::string_view authorization, const Need& need,
+                  const Done& done) {
+  if (need.kind == Need::Kind::kStatus ? roster_.is_current() : is_ready())
+    return admit_now(origin, authorization, need, done);
+  const bool waits = roster_.after_reading(
+      [=, this, header = std::string(authorization)] { admit_now(origin, header, need, done); });
+  if (!waits) done({}, not_applied(queue_full()));
+}
+
+void Guard::admit_now(const tls::Origin& origin, std::string_view authorization, const Need& need,
+                      const Done& done) {
+  if (need.kind == Need::Kind::kStatus && !roster_.is_known()) return done({}, {});
+  const auto check = [this, need, done](const Caller& caller, const v1::Failure& login) {
+    if (login.code() != 0) return done(caller, login);
+    const v1::Failure right = check_right(caller, need);
+    // An admin can always lift its own limit.
+    const bool is_free = need.kind == Need::Kind::kAdmin && caller.account != nullptr;
+    if (right.code() != 0 || is_free) return done(caller, right);
+    done(caller, check_rate(caller, need.requests));
+  };
+  // Other schemes are meant for a proxy on the way, and so is this one where nothing speaks of users.
+  constexpr absl::string_view kBasic = "Basic ";
+  const absl::string_view header(authorization.data(), authorization.size());
+  if (!absl::StartsWithIgnoreCase(header, kBasic) || (roster_.is_empty() && !expects_users())) {
+    const auto caller = without_password(origin);
+    if (!caller.ok()) return done({}, refuse({.host = host_of(origin)}, caller.status()));
+    return check(*caller, {});
+  }
+  std::string both;
+  const std::size_t colon = absl::Base64Unescape(header.substr(kBasic.size()), &both)
+                                ? both.find(':')
+                                : std::string::npos;
+  if (colon == std::string::npos)
+    return done({}, refuse({.host = host_of(origin)},
+                           absl::UnauthenticatedError(
+                               "authorization: after \"Basic\" comes name:password in base64")));
+  log_in(origin, both.substr(0, colon), both.substr(colon + 1), check);
+}
+
+void Guard::admit_again(const Caller& caller, const Need& need, const Done& done) {
+  const auto check = [=, this] {
+    const auto now = renewed(caller);
+    done(caller, now.ok() ? check_right(*now, need) : refuse(caller, now.status()));
+  };
+  if (roster_.is_current() || !roster_.after_reading(check)) check();
+}
+
+absl::Status Guard::check_private(const tls::Origin& origin) const {
+  if (origin.is_tls || origin.is_loopback || options_.plain_passwords()) return absl::OkStatus();
+  return absl::UnauthenticatedError(
+      "a password from another machine is taken only over TLS: use that, or set plain_passwords = "
+      "true under [tls] at the nodes");
+}
+
+void Guard::log_in(const tls::Origin& origin, const std::string& name, const std::string& password,
+                   const Done& done) {
+  const auto roster = roster_.get();
+  const Caller claimed{roster->find(name), host_of(origin)};
+  if (!roster->is_known) return done({}, not_applied(users_unknown(*roster)));
+  if (const absl::Status is_private = check_private(origin); !is_private.ok())
+    return done({}, refuse(claimed, is_private));
+  if (roster->accounts.empty())
+    return done({}, refuse(claimed, absl::UnauthenticatedError(
+                                        "this cluster has no users: leave name and password out")));
+  if (password.size() > kMaxPasswordBytes) return done({}, refuse(claimed, wrong_login()));
+  PasswordChecks::Attempt attempt{claimed.host, name, "", password};
+  if (claimed.account != nullptr) attempt.hash = claimed.account->user.password_hash();
+  if (const auto verdict = passwords_.remembered(attempt); verdict.has_value())
+    return conclude(claimed, *verdict, done);
+  passwords_.check(attempt, [this, claimed, done](PasswordChecks::Verdict verdict) {
+    if (verdict != PasswordChecks::Verdict::kRight) return conclude(claimed, verdict, done);
+    const auto now = renewed(claimed);  // it has waited
+    now.ok() ? conclude(*now, verdict, done) : done({}, refuse(claimed, now.status()));
+  });
+}
+
+// A name that is no user's stays out of the log: it may be a password.
+void Guard::conclude(const Caller& claimed, PasswordChecks::Verdict verdict, const Done& done) {
+  if (verdict == PasswordChecks::Verdict::kWrong) return done({}, refuse(claimed, wrong_login()));
+  if (verdict == PasswordChecks::Verdict::kBusy) {
+    ++logins_put_off_;
+    audit_.refused(claimed.who(), kTooManyPasswords);
+    return done({}, too_many_logins());
+  }
+  audit_.logged_in(claimed.account->user.name(), claimed.host, false);
+  done(claimed, {});
+}
+
+absl::StatusOr<Caller> Guard::without_password(const tls::Origin& origin) {
+  const std::string& name = origin.common_name;
+  const auto roster = roster_.get();
+  Caller caller{name == tls::kNodeName ? account_of_nodes() : roster->find(name), host_of(origin)};
+  if (caller.account != nullptr) {
+    caller.by_certificate = true;
+    audit_.logged_in(name, caller.host, true);
+    return caller;
+  }
+  if (!name.empty() && (roster->is_login_required || roster->removed.contains(name)))
+    return absl::UnauthenticatedError(
+        absl::StrCat("the certificate is for ", in_quotes(name),
+                     ", and there is no such user: an admin adds one with `kv user add`"));
+  return renewed(std::move(caller));
+}
+
+absl::StatusOr<Caller> Guard::renewed(Caller caller) const {
+  if (caller.account == account_of_nodes()) return caller;
+  const auto roster = roster_.get();
+  if (!roster->is_known && expects_users()) return users_unknown(*roster);
+  if (caller.account == nullptr) {
+    if (!roster->is_login_required) return caller;
+    return absl::UnauthenticatedError(
+        "authentication is required: give a user's name and password, or its certificate");
+  }
+  const v1::User& was = caller.account->user;
+  auto now = roster->find(was.name());
+  if (now == nullptr ||
+      (!caller.by_certificate && now->user.password_hash() != was.password_hash()))
+    return absl::UnauthenticatedError(
+        absl::StrCat(was.name(), " has been removed, or has another password: authenticate again"));
+  caller.account = std::move(now);
+  return caller;
+}
+
+v1::Failure Guard::check_right(const Caller& caller, const Need& need) {
+  if (caller.may_do_all() || need.kind == Need::Kind::kStatus || need.kind == Need::Kind::kAnyUser)
+    return {};
+  const v1::User& user = caller.account->user;
+  if (need.kind != Need::Kind::kAdmin &&
+      permits(user.permissions(), need.subject, need.key, need.writes))
+    return {};
+  return refuse(caller, absl::PermissionDeniedError(
+                            absl::StrCat(user.name(), " may not ", what_is_denied(need))));
+}
+
+v1::Failure Guard::check_rate(const Caller& caller, std::uint32_t requests) {
+  if (caller.account == nullptr && !roster_.is_empty()) anonymous_ += requests;
+  if (caller.account == nullptr || caller.account->rate == nullptr || requests == 0) return {};
+  const std::uint64_t wait_ms = caller.account->rate->take(requests, monotonic_now());
+  if (wait_ms == 0) return {};
+  ++limited_;
+  const v1::User& user = caller.account->user;
+  const std::string why = absl::StrCat(user.name(), " is over its rate limit of ",
+                                       user.permissions().requests_per_s(), " requests per second");
+  audit_.refused(caller.who(), why);
+  return wait_for(wait_ms, why);
+}
+
+v1::Failure Guard::refuse(const Caller& caller, const absl::Status& why) {
+  if (absl::IsUnauthenticated(why)) ++logins_refused_;
+  if (absl::IsPermissionDenied(why)) ++denied_;
+  audit_.refused(caller.who(), std::string(why.message()));
+  return not_applied(why);
+}
+
+void Guard::fill(v1::StatusResponse* status) const {
+  const auto roster = roster_.get();
+  status->set_users(roster->accounts.size());
+  status->set_login_required(roster->is_login_required);
+  status->set_users_unknown(refuses_everybody());
+  v1::StatusResponse::Access& counters = *status->mutable_access();
+  counters.set_passwords_hashed(passwords_.hashed());
+  counters.set_logins_refused(logins_refused_);
+  counters.set_logins_put_off(logins_put_off_);
+  counters.set_denied(denied_);
+  counters.set_limited(limited_);
+  counters.set_anonymous(anonymous_);
+}
+
+// Tells the operator who gets in.
+void Guard::look(const Roster& roster) {
+  options_.on_look(!roster.is_known && expects_users());
+  audit_.tick(monotonic_now());
+  if (!roster.is_known) return;
+  if (std::exchange(told_required_, roster.is_login_required) != roster.is_login_required)
+    log::info(roster.is_login_required
+                  ? "clients must authenticate"
+                  : "no authentication is required: open to everybody who reaches " +
+                        options_.address);
+  if (!roster.is_login_required) return;
+  if (const std::string older = options_.older_member(); !older.empty())
+    gaps_.met("older", older +
+                           " runs a version that knows no users, and lets everybody in: "
+                           "upgrade it");
+  if (options_.takes_plain_peers())
+    gaps_.met("peers",
+              "authentication is required, but anyone who reaches the peer port counts as a node, "
+              "and can read and write everything: set required = \"nodes\" in [tls]");
+  if (!expects_users())
+    gaps_.met("settings",
+              "authentication is required, and this node has neither a certificate nor "
+              "plain_passwords: set one, or after the loss of its disk it lets everybody in until "
+              "it has read the users again");
+}
+
+}  // namespace kv::auth

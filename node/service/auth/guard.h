@@ -1,0 +1,96 @@
+// Decides who a client is and whether it may do what it asks, for any protocol. It counts and logs what it refuses.
+// docs/design/security.md has the reasons.
+//
+// A failure with code 0 means yes. Callbacks come once each, at once or on any thread. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/runtime/log/lasting.h"
+#include "node/runtime/tls/origin.h"
+#include "node/service/auth/audit.h"
+#include "node/service/auth/caller.h"
+#include "node/service/auth/password_checks.h"
+
+namespace kv::auth {
+
+class Guard {
+ public:
+  struct Options {
+    bool has_tls = false;
+    std::function<bool()> plain_passwords = [] { return false; };
+    // A connected node whose version knows no users; empty: there is none.
+    std::function<std::string()> older_member = [] { return std::string(); };
+    std::function<bool()> takes_plain_peers = [] { return false; };
+    std::string address{};  // for clients, as the log names it
+    std::function<void(bool refuses_everybody)> on_look = [](bool) {};  // often, until stop()
+  };
+  using Done = std::function<void(const Caller&, const v1::Failure&)>;
+
+  // `shards` run until stop().
+  Guard(const Shards& shards, const Ring& ring, NodeIndex self, Options options);
+  ~Guard() { stop(); }
+  void stop();
+
+  // Whether the node's settings are those of a cluster that may require logins. With an empty disk it has nothing else to go by.
+  bool expects_users() const { return options_.has_tls || options_.plain_passwords(); }
+  bool refuses_everybody() const { return !roster_.is_known() && expects_users(); }
+  bool is_login_required() const { return roster_.get()->is_login_required; }
+  // False: a request should wait for LiveRoster::after_reading().
+  bool is_ready() const { return roster_.is_current() && !refuses_everybody(); }
+  // There is nothing to check of a request without a login.
+  bool is_open() const { return is_ready() && roster_.is_empty(); }
+
+  // Login, right and rate of a request that has the header `authorization`, or an empty one. What `need` names lives until `done`.
+  void admit(const tls::Origin& origin, std::string_view authorization, const Need& need,
+             const Done& done);
+  // Whether what was admitted earlier may go on.
+  void admit_again(const Caller& caller, const Need& need, const Done& done);
+
+  // The parts of that, for connections that log in once.
+  void log_in(const tls::Origin& origin, const std::string& name, const std::string& password,
+              const Done& done);
+  absl::StatusOr<Caller> without_password(const tls::Origin& origin);
+  absl::StatusOr<Caller> renewed(Caller caller) const;  // with the rights that it has now
+  v1::Failure check_right(const Caller& caller, const Need& need);
+  v1::Failure check_rate(const Caller& caller, std::uint32_t requests);
+  v1::Failure refuse(const Caller& caller, const absl::Status& why);  // counts and logs it
+  absl::Status check_private(const tls::Origin& origin) const;        // enough for a password
+
+  void fill(v1::StatusResponse* status) const;
+
+  const Options& options() const { return options_; }
+  const Catalog& catalog() const { return catalog_; }
+  LiveRoster& roster() { return roster_; }
+  PasswordChecks& passwords() { return passwords_; }
+  Audit& audit() { return audit_; }
+
+ private:
+  void admit_now(const tls::Origin& origin, std::string_view authorization, const Need& need,
+                 const Done& done);
+  void conclude(const Caller& claimed, PasswordChecks::Verdict verdict, const Done& done);
+  void look(const Roster& roster);
+
+  const Options options_;
+  const Catalog catalog_;
+  Audit audit_;
+  std::atomic<std::uint64_t> logins_refused_{0};
+  std::atomic<std::uint64_t> logins_put_off_{0};
+  std::atomic<std::uint64_t> denied_{0};
+  std::atomic<std::uint64_t> limited_{0};
+  std::atomic<std::uint64_t> anonymous_{0};
+  log::Lasting gaps_;
+  std::optional<bool> told_required_;  // in the log; by the roster's thread
+  PasswordChecks passwords_;
+  LiveRoster roster_;
+};
+
+std::string host_of(const tls::Origin& origin);
+// Of a node whose queue of passwords is full.
+v1::Failure too_many_logins();
+
+}  // namespace kv::auth

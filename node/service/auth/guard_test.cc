@@ -1,0 +1,238 @@
+#include "node/service/auth/guard.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <latch>
+
+#include "absl/strings/escaping.h"
+#include "node/service/auth/permissions.h"
+#include "node/service/auth/testing/users.h"
+#include "node/service/testing/shards_in_memory.h"
+
+namespace kv::auth {
+namespace {
+
+using Code = absl::StatusCode;
+using Verdict = PasswordChecks::Verdict;
+
+TEST(Permissions, EveryKeyOfARangeBeginsWithItsPrefix) {
+  const std::vector<std::string> keys = {"",    "a",     "a:", "a:1", "a:2",  "a;",
+                                         "a;0", "a\xff", "b",  "c",   "\xff", "\xff\xff"};
+  for (const std::string& start : keys)
+    for (const std::string& end : keys)
+      for (const std::string& key : keys)
+        EXPECT_TRUE(key < start || (!end.empty() && key >= end) ||
+                    key.starts_with(prefix_of_range(start, end)))
+            << start << " " << key << " " << end;
+  EXPECT_EQ(prefix_of_range("a:1", "a;"), "a:");
+  EXPECT_EQ(prefix_of_range("a:1", "a:5"), "a:");
+}
+
+TEST(Rate, TakesThoseOfASecondAtOnceAndNamesTheWaitForTheNext) {
+  Rate rate(10);
+  for (int i = 0; i < 10; ++i) EXPECT_EQ(rate.take(1, {}), 0U);
+  EXPECT_EQ(rate.take(1, {}), 100U);
+  EXPECT_EQ(rate.take(1, after_ms({}, 99)), 1U);
+  EXPECT_EQ(rate.take(1, after_ms({}, 100)), 0U);
+  EXPECT_EQ(rate.take(50, after_ms({}, 60'000)), 0U);
+  EXPECT_EQ(rate.take(1, after_ms({}, 60'000)), 4100U);
+}
+
+TEST(Password, HasItsOwnSaltAndNoOtherIsRight) {
+  const std::string hash = hash_password("secret");
+  EXPECT_NE(hash, hash_password("secret"));
+  EXPECT_EQ(is_password_of(hash, "secret"), true);
+  EXPECT_EQ(is_password_of(hash, "Secret"), false);
+  EXPECT_EQ(is_password_of("", ""), false);
+  EXPECT_NE(fingerprint({"ab", "c"}), fingerprint({"a", "bc"}));
+}
+
+TEST(PasswordChecks, AMachineThatGuessesFillsOnlyItsOwnQueue) {
+  std::latch may_begin(1);
+  std::latch logged_in(101);
+  std::atomic<std::size_t> busy{0};
+  std::atomic<std::uint64_t> hashed_by_then{0};
+  PasswordChecks checks;
+  checks.hash("holds the thread", [&](const std::string&) { may_begin.wait(); });
+  for (int i = 0; i < 1000; ++i)
+    checks.check({"guesser", "ada", kHashOfSecret, std::to_string(i)},
+                 [&](Verdict verdict) { busy += verdict == Verdict::kBusy ? 1 : 0; });
+  EXPECT_EQ(busy, 1000 - PasswordChecks::kMostOfHost);
+  for (int i = 0; i < 101; ++i)
+    checks.check({i < 100 ? "one" : "two", "ada", kHashOfSecret, "secret"}, [&](Verdict verdict) {
+      EXPECT_EQ(verdict, Verdict::kRight);
+      hashed_by_then = checks.hashed();
+      logged_in.count_down();
+    });
+  may_begin.count_down();
+  logged_in.wait();
+  EXPECT_LE(hashed_by_then, 2U) << "one guess, and one for all who know it";
+  EXPECT_EQ(checks.remembered({"one", "ada", kHashOfSecret, "secret"}), Verdict::kRight);
+  EXPECT_EQ(checks.remembered({"guesser", "ada", kHashOfSecret, "secret"}), std::nullopt);
+  EXPECT_EQ(checks.remembered({"one", "ada", "changed", "secret"}), std::nullopt);
+}
+
+TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecondAndThenFewer) {
+  std::atomic<std::int64_t> ms{0};
+  PasswordChecks checks([&] { return after_ms(Instant{}, ms); });
+  const auto verdict_on = [&](const char* host, const std::string& password) {
+    const auto verdict = std::make_shared<std::promise<Verdict>>();
+    auto given = verdict->get_future();
+    checks.check({host, "ada", kHashOfSecret, password},
+                 [verdict](Verdict one) { verdict->set_value(one); });
+    return given.get();
+  };
+  for (std::size_t i = 0; i < PasswordChecks::kMostOfHost; ++i)
+    ASSERT_EQ(verdict_on("guesser", std::to_string(i)), Verdict::kWrong);
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
+  EXPECT_EQ(verdict_on("another", "secret"), Verdict::kRight);
+  ms += PasswordChecks::kWrongMs;
+  EXPECT_EQ(verdict_on("guesser", "one more"), Verdict::kWrong);
+  EXPECT_EQ(verdict_on("guesser", "and another"), Verdict::kBusy);
+  ms += PasswordChecks::kWrongMs;
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kRight);
+
+  int guess = 0;
+  const auto hashed_in = [&](int seconds) {
+    const std::uint64_t before = checks.hashed();
+    for (int i = 0; i < seconds; ++i, ms += 1000)
+      verdict_on("guesser", "guess " + std::to_string(++guess));
+    return checks.hashed() - before;
+  };
+  EXPECT_EQ(hashed_in(48), 48U) << "which makes 65";
+  EXPECT_EQ(hashed_in(30), 3U);
+
+  ms += 14'000;  // some places are free, not all
+  std::latch may_begin(1);
+  std::latch judged(PasswordChecks::kMostOfHost);
+  checks.hash("holds the thread", [&](const std::string&) { may_begin.wait(); });
+  for (std::size_t i = 0; i < PasswordChecks::kMostOfHost; ++i)
+    checks.check({"guesser", "ada", kHashOfSecret, "at once " + std::to_string(i)},
+                 [&](Verdict) { judged.count_down(); });
+  may_begin.count_down();
+  judged.wait();
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
+  ms += PasswordChecks::kGuessMs;
+  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kRight) << "however many came at once";
+
+  ms += 30'000;
+  EXPECT_EQ(hashed_in(3), 3U) << "a pause makes up for it";
+}
+
+TEST(Audit, CountsTheRefusalsThatItLeavesOut) {
+  Audit audit;
+  testing::internal::CaptureStderr();
+  for (int i = 0; i < 1000; ++i) audit.refused("ada", std::to_string(i / 2));
+  audit.tick({});
+  const std::string lines = testing::internal::GetCapturedStderr();
+  EXPECT_EQ(std::count(lines.begin(), lines.end(), '\n'), 101);
+  EXPECT_THAT(lines, testing::HasSubstr("audit: 900 more rejections"));
+}
+
+struct GuardedNode {
+  explicit GuardedNode(const Guard::Options& options, std::size_t nodes = 1)
+      : shards(nodes), guard(shards.shards(), shards.ring(), NodeIndex{0}, options) {}
+
+  // `login`: "name:password", or empty.
+  Code admit(const tls::Origin& origin, const std::string& login,
+             Need::Kind kind = Need::Kind::kAnyUser) {
+    const auto code = std::make_shared<std::promise<int>>();
+    auto answered = code->get_future();
+    guard.admit(origin, login.empty() ? "" : "Basic " + absl::Base64Escape(login), {kind},
+                [code](const Caller&, const v1::Failure& why) { code->set_value(why.code()); });
+    return static_cast<Code>(answered.get());
+  }
+  Code set(const v1::SetUserRequest& request) { return as_admin(guard, set_user, request); }
+
+  ShardsInMemory shards;
+  Guard guard;
+};
+
+TEST(Guard, TakesPasswordsWhereNobodyListensAndCertificatesOfUsers) {
+  std::atomic<bool> plain{false};
+  GuardedNode node({.has_tls = true, .plain_passwords = [&] { return plain.load(); }});
+  EXPECT_EQ(node.admit({.is_tls = true}, "ada:secret"), Code::kUnauthenticated) << "no users";
+  ASSERT_EQ(node.set(user_with("ada", "")), Code::kOk);
+  EXPECT_EQ(node.admit({}, "", Need::Kind::kAdmin), Code::kOk);
+  EXPECT_EQ(node.admit({.common_name = "bo"}, ""), Code::kOk);
+  ASSERT_EQ(require_login(node.guard), Code::kOk);
+  EXPECT_EQ(node.admit({}, ""), Code::kUnauthenticated);
+  EXPECT_EQ(node.admit({.common_name = "bo"}, ""), Code::kUnauthenticated);
+  EXPECT_EQ(node.admit({.common_name = "ada"}, "", Need::Kind::kAdmin), Code::kPermissionDenied);
+  EXPECT_EQ(node.admit({.common_name = "node"}, "", Need::Kind::kAdmin), Code::kOk);
+  EXPECT_EQ(node.admit({.is_tls = true}, "ada:secret"), Code::kOk);
+  EXPECT_EQ(node.admit({.is_loopback = true}, "ada:secret"), Code::kOk);
+  EXPECT_EQ(node.admit({}, "ada:secret"), Code::kUnauthenticated);
+  plain = true;
+  EXPECT_EQ(node.admit({}, "ada:secret"), Code::kOk);
+  EXPECT_EQ(node.guard.passwords().hashed(), 1U);
+  for (const char* wrong : {"ada:", "bo:secret", "node:", "ada"})
+    EXPECT_EQ(node.admit({}, wrong), Code::kUnauthenticated) << wrong;
+  EXPECT_EQ(node.guard.passwords().hashed(), 4U) << "a wrong name costs as much";
+}
+
+TEST(Guard, WhoIsRemovedIsNotTakenForAClientWithoutALogin) {
+  GuardedNode node({});
+  EXPECT_EQ(node.admit({}, "of:a-proxy"), Code::kOk);
+  ASSERT_EQ(node.set(user_with("ada", "")), Code::kOk);
+  ASSERT_EQ(remove_named(node.guard, "ada"), Code::kOk);
+  EXPECT_EQ(node.admit({.common_name = "ada"}, ""), Code::kUnauthenticated);
+  EXPECT_EQ(node.admit({.is_tls = true}, "ada:secret"), Code::kUnauthenticated);
+  EXPECT_FALSE(node.guard.is_open());
+}
+
+TEST(Guard, AnEmptyNodeRefusesUntilItKnowsUnlessItsSettingsRuleLoginsOut) {
+  GuardedNode secured({.has_tls = true}, 3);
+  EXPECT_EQ(secured.admit({}, ""), Code::kUnavailable);
+  EXPECT_EQ(secured.admit({.is_tls = true}, "ada:secret"), Code::kUnavailable);
+  EXPECT_EQ(secured.admit({}, "", Need::Kind::kStatus), Code::kOk);
+  secured.shards.set_all_peers_up();
+  EXPECT_EQ(secured.admit({}, ""), Code::kOk);
+
+  GuardedNode open({}, 3);
+  EXPECT_EQ(open.admit({}, ""), Code::kOk);
+  EXPECT_EQ(require_login(open.guard), Code::kFailedPrecondition);
+}
+
+TEST(UserAdmin, BadRequestsChangeNothingAndTheLastAdminStays) {
+  GuardedNode node({.plain_passwords = [] { return true; }});
+  ASSERT_EQ(node.set(user_with("root", "admin")), Code::kOk);
+  ASSERT_EQ(require_login(node.guard), Code::kOk);
+  const std::uint64_t changes = node.guard.catalog().changes();
+  for (const char* name : {"", "node", "a:b", "a/b"})
+    EXPECT_EQ(node.set(user_with(name, "")), Code::kInvalidArgument) << name;
+  EXPECT_EQ(node.set(user_with("ada", "r=no!")), Code::kInvalidArgument);
+  v1::SetUserRequest root = user_with("root", "admin");
+  root.set_password("");
+  EXPECT_EQ(node.set(root), Code::kInvalidArgument);
+  root.set_password_hash("scrypt$14$8$1$00$00");
+  EXPECT_EQ(node.set(root), Code::kInvalidArgument);
+  root.set_no_password(true);
+  EXPECT_EQ(node.set(root), Code::kFailedPrecondition);
+  root.set_mode(v1::SetUserRequest::ADD);
+  EXPECT_EQ(node.set(root), Code::kAlreadyExists);
+  EXPECT_EQ(node.set(user_with("root", "w=*")), Code::kFailedPrecondition);
+  EXPECT_EQ(remove_named(node.guard, "root"), Code::kFailedPrecondition);
+  EXPECT_EQ(remove_named(node.guard, "ada"), Code::kNotFound);
+  const auto without_login = [](Guard& guard, const Caller&, const auto&... rest) {
+    set_user(guard, {}, rest...);
+  };
+  EXPECT_EQ(as_admin(node.guard, without_login, user_with("bo", "admin")), Code::kUnauthenticated);
+  EXPECT_EQ(node.guard.catalog().changes(), changes);
+  ASSERT_EQ(node.set(user_with("next", "admin")), Code::kOk);
+  EXPECT_EQ(remove_named(node.guard, "root"), Code::kOk);
+}
+
+TEST(UserAdmin, BesideAnOlderNodeRightsCanBeTakenButNoUsersMade) {
+  std::atomic<bool> is_mixed{false};
+  GuardedNode node({.has_tls = true, .older_member = [&] { return is_mixed ? "n2" : ""; }});
+  ASSERT_EQ(node.set(user_with("ada", "w=*")), Code::kOk);
+  is_mixed = true;
+  EXPECT_EQ(node.set(user_with("bo", "")), Code::kFailedPrecondition);
+  EXPECT_EQ(require_login(node.guard), Code::kFailedPrecondition);
+  EXPECT_EQ(node.set(user_with("ada", "")), Code::kOk);
+}
+
+}  // namespace
+}  // namespace kv::auth

@@ -1,0 +1,134 @@
+#include "node/service/batch_call.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "node/base/limits.h"
+#include "node/service/convert.h"
+
+namespace kv {
+namespace {
+
+constexpr int kFewOperations = 16;  // a batch of more is carried out as bulk
+constexpr std::size_t kFirstReads = 4;
+constexpr std::size_t kMostReads = 32;
+constexpr std::size_t kOtherBytes = 256;  // of an answer beside values and the token that was sent
+
+// What is left of a message of 4 MiB, which every gRPC client takes.
+std::size_t room_for_values(const v1::BatchRequest& request) {
+  std::size_t taken = 0;
+  for (const auto& operation : request.operations())
+    taken += kOtherBytes + operation.put().token().size() + operation.delete_().token().size();
+  return kMaxBatchBytes - std::min(taken, kMaxBatchBytes);
+}
+
+v1::Failure no_room() {
+  v1::Failure failure = not_applied(absl::ResourceExhaustedError(
+      absl::StrCat("the answers to this batch would have more than ", kMaxBatchBytes,
+                   " bytes together; read this key again, alone or with fewer others")));
+  failure.set_left_out(true);
+  return failure;
+}
+
+}  // namespace
+
+BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, Instant deadline,
+                     BatchDone done)
+    : operations_(operations),
+      request_(request),
+      deadline_(deadline),
+      done_(std::move(done)),
+      count_(request.operations_size()),
+      room_(room_for_values(request)),
+      unanswered_(count_) {
+  for (int i = 0; i < count_; ++i) response_.add_results();
+}
+
+std::size_t BatchCall::reads_at_once() const {
+  return std::clamp<std::size_t>(room_ / largest_, 1, std::min(kFirstReads + read_, kMostReads));
+}
+
+bool BatchCall::may_start(int place) const {
+  return !request_.operations(place).has_get() || is_full_ || reading_ < reads_at_once();
+}
+
+// Starts what may be. Of several threads one does it, and sees what the others have changed.
+void BatchCall::go_on() {
+  const auto me = shared_from_this();  // the last answer may come, and the request go, meanwhile
+  std::unique_lock lock(mutex_);
+  if (is_starting_) return;
+  is_starting_ = true;
+  std::optional<Shard::Bulk> bulk;
+  if (count_ > kFewOperations) bulk.emplace();
+  while (next_ < count_ && may_start(next_)) {
+    const int place = next_++;
+    const bool is_get = request_.operations(place).has_get();
+    const bool is_left_out = is_get && is_full_;
+    if (is_get && !is_left_out) ++reading_;
+    lock.unlock();
+    if (is_left_out)
+      leave_out(place);
+    else
+      start_one(place);
+    lock.lock();
+  }
+  is_starting_ = false;
+}
+
+void BatchCall::start_one(int place) {
+  const auto written = [me = shared_from_this(), place](v1::WriteResponse response,
+                                                        v1::Failure failure) {
+    v1::BatchResponse::Result& result = *me->response_.mutable_results(place);
+    if (failure.code() == 0)
+      *result.mutable_write() = std::move(response);
+    else
+      *result.mutable_failure() = std::move(failure);
+    me->answered_one();
+  };
+  auto& operation = *request_.mutable_operations(place);
+  if (operation.has_put()) return operations_.put(*operation.mutable_put(), deadline_, written);
+  if (operation.has_delete_()) return operations_.del(operation.delete_(), deadline_, written);
+  if (operation.has_update()) return operations_.update(operation.update(), deadline_, written);
+  if (operation.has_get())
+    return operations_.get(
+        operation.get(), deadline_,
+        [me = shared_from_this(), place](v1::GetResponse response, v1::Failure failure) {
+          me->take(place, std::move(response), std::move(failure));
+        });
+  written({}, not_applied(absl::InvalidArgumentError(
+                  absl::StrCat("operation ", place, " is of no known kind"))));
+}
+
+void BatchCall::take(int place, v1::GetResponse response, v1::Failure failure) {
+  const std::size_t size = failure.code() == 0 ? response.ByteSizeLong() : 0;
+  bool has_room = true;
+  {
+    const std::lock_guard lock(mutex_);
+    --reading_;
+    ++read_;
+    largest_ = std::max(largest_, size);
+    has_room = bytes_ == 0 || bytes_ + size <= room_;
+    if (has_room) bytes_ += size;
+    is_full_ |= !has_room || bytes_ >= room_;
+  }
+  v1::BatchResponse::Result& result = *response_.mutable_results(place);
+  if (!has_room)
+    *result.mutable_failure() = no_room();
+  else if (failure.code() == 0)
+    *result.mutable_get() = std::move(response);
+  else
+    *result.mutable_failure() = std::move(failure);
+  go_on();  // before this one counts as answered: then the request may go
+  answered_one();
+}
+
+void BatchCall::leave_out(int place) {
+  *response_.mutable_results(place)->mutable_failure() = no_room();
+  answered_one();
+}
+
+void BatchCall::answered_one() {
+  if (unanswered_.fetch_sub(1) == 1) done_(std::move(response_), {});
+}
+
+}  // namespace kv

@@ -1,0 +1,119 @@
+// The buckets of the cluster: their definitions live in the catalog, the partition that every node holds (ring.h), one key
+// each, and never change.
+//
+// A definition is an object of policy siblings, so that nothing decides silently between two that are made at the same time:
+// whoever makes one *proposes* it at QUORUM and reads at QUORUM. Of two at least one sees the other's. Who sees another takes its
+// own back and is refused, even if that makes two; who sees none writes the definition, at QUORUM, in place of the proposal. So of
+// any name at most one definition is ever made, and only those count: nobody uses a proposal. What a maker that died has proposed
+// stays, and stands in the way of other definitions of that name, since it might have been made somewhere; who makes the same one
+// finishes it.
+//
+// Dropping a bucket writes a *drop mark* in place of its definition. Nodes remember definitions, and a node looks again when its
+// copy of the catalog has changed. So once every node has the mark, none uses the definition any more, and the mark is removed:
+// the name is free. Until then it stands in the way of a new definition, whose maker first tries to bring the mark everywhere.
+//
+// Each function calls back exactly once, on any thread, at the latest at its deadline. Thread-safe.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <shared_mutex>
+#include <string>
+#include <vector>
+
+#include "kv/v1/admin.pb.h"
+#include "kv/v1/kv.pb.h"
+#include "node/ring/ring.h"
+#include "node/runtime/shard/shards.h"
+#include "node/service/merge/merging.h"
+#include "node/storage/keys.h"
+
+namespace kv {
+
+// A failure with code 0 means that the rest is there.
+using BucketDone = std::function<void(const storage::Bucket&, const v1::Failure&)>;
+using DropDone = std::function<void(const v1::DropBucketResponse&, const v1::Failure&)>;
+using BucketsDone = std::function<void(const std::vector<storage::Bucket>&, const v1::Failure&)>;
+
+class Buckets {
+ public:
+  enum class Novelty { kRedis, kWhole, kStrict };
+  // A connected node that runs an older version, which does not know this; empty: there is none.
+  using OlderNode = std::function<std::string(Novelty)>;
+
+  // What is given by reference outlives it.
+  Buckets(const Shards& shards, const Ring& ring, const Merging& merging, OlderNode older_node)
+      : shards_(shards), ring_(ring), merging_(merging), older_node_(std::move(older_node)) {}
+
+  // "" means the default one. NOT_FOUND, or why a quorum could not be asked.
+  void find(const std::string& name, Instant deadline, BucketDone done) const;
+
+  // Succeeds as well when the same bucket exists; ALREADY_EXISTS for another one of that name, ABORTED while another one is
+  // proposed. A merge function is tried first (node/service/merge/laws.h). Whoever wants a bucket that this node is making waits for
+  // that: a hundred proposals of one name are more siblings than a key may have.
+  void create(const v1::Bucket& bucket, Instant deadline, BucketDone done) const;
+
+  // What create() would make if the name were free, or why it would not. Asks nobody.
+  absl::StatusOr<storage::Bucket> preview(const v1::Bucket& bucket) const;
+
+  // Removes the definition; the keys are left. NOT_FOUND: there is none.
+  void drop(const std::string& name, Instant deadline, DropDone done) const;
+
+  // Ascending by name. At level ONE only this node's own copy of the catalog is read, which may lack the latest.
+  void list(Instant deadline, BucketsDone done, Level level = Level::kQuorum) const;
+
+  // What find() has told stands as long as this number does.
+  std::uint64_t catalog_changes() const;
+
+ private:
+  using ReadDone = std::function<void(const ClientReadReply&)>;
+  using WriteDone = std::function<void(const ClientWriteReply&)>;
+
+  using FreeDone = std::function<void(const absl::Status&)>;
+
+  // A definition that a quorum has confirmed, and Shard::catalog_changes() from before it was asked.
+  struct Known {
+    storage::Bucket bucket;
+    std::uint64_t changes = 0;
+  };
+
+  // A bucket that is being made.
+  struct Making {
+    storage::Bucket bucket;
+    Instant deadline;
+    std::vector<BucketDone> waiting;
+  };
+
+  std::optional<Known> known(const std::string& name) const;
+  void remember(const Known& found) const;
+  void ask(const std::string& name, std::uint64_t changes, Instant deadline, BucketDone done) const;
+  void read(const std::string& name, Level level, Instant deadline, ReadDone done) const;
+  void write(const std::string& name, std::optional<std::string> value, std::optional<Token> token,
+             Instant deadline, WriteDone done, Level level = Level::kQuorum) const;
+  // Sees to it that no node uses a dropped definition of that name; or why some may.
+  void free_name(const std::string& name, Instant deadline, FreeDone done) const;
+  // Whether all connected nodes know databases that are in one partition (storage::Bucket::is_whole).
+  bool may_be_whole() const { return older_node_(Novelty::kWhole).empty(); }
+  void make_either(const storage::Bucket& database, Instant deadline, BucketDone done) const;
+  void make(const storage::Bucket& bucket, Instant deadline, BucketDone done) const;
+  void propose(const storage::Bucket& bucket, Instant deadline, BucketDone done) const;
+  void confirm(const storage::Bucket& bucket, Dot own, Instant deadline, BucketDone done) const;
+  void define(const storage::Bucket& bucket, Token seen, Instant deadline, BucketDone done) const;
+  void list_from(std::string from, std::vector<storage::Bucket> found, Level level,
+                 Instant deadline, BucketsDone done) const;
+
+  const Shards& shards_;
+  const Ring& ring_;
+  const Merging& merging_;
+  const OlderNode older_node_;
+  mutable std::shared_mutex mutex_;
+  mutable std::map<std::string, Known> known_;
+  mutable std::mutex making_mutex_;
+  mutable std::map<std::string, Making> making_;  // by name, under making_mutex_
+};
+
+v1::Bucket to_proto(const storage::Bucket& bucket);
+
+}  // namespace kv
