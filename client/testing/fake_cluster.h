@@ -38,6 +38,7 @@ class FakeCluster {
   FakeNode& node(std::size_t i) { return *nodes_[i]; }
   std::vector<std::string> addresses() const {
     std::vector<std::string> addresses;
+    addresses.reserve(nodes_.size());
     for (const auto& node : nodes_) addresses.push_back(node->address());
     return addresses;
   }

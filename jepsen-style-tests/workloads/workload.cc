@@ -291,6 +291,7 @@ Request Generator::one(const Mix& mix) {
 std::vector<Request> Generator::next() {
   const Mix& mix = workload_.mixes[rng_.below(workload_.mixes.size())];
   std::vector<Request> requests;
+  requests.reserve(workload_.batch);
   for (std::uint32_t i = 0; i < workload_.batch; ++i) requests.push_back(one(mix));
   const auto draw = [this](const std::vector<Level>& levels) {
     return levels[rng_.below(levels.size())];

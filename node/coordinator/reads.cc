@@ -192,6 +192,7 @@ void Reads::begin(Step& step, Pending pending) {
 
 std::vector<ReplicaObject> Reads::objects_of(const Pending& pending) {
   std::vector<ReplicaObject> objects;
+  objects.reserve(pending.answers.size());
   for (const Answer& answer : pending.answers)
     objects.push_back({&answer.items.front().object, &answer.clock, answer.floor});
   return objects;
@@ -472,6 +473,7 @@ Instant Reads::next_deadline() const {
 
 std::vector<NodeIndex> Reads::nodes_of(const Pending& pending) {
   std::vector<NodeIndex> nodes;
+  nodes.reserve(pending.answers.size());
   for (const Answer& answer : pending.answers) nodes.push_back(answer.node);
   return nodes;
 }
@@ -497,6 +499,7 @@ void Reads::finish(Step& step, Iterator it) {
   if (KV_PLANTED(kReplicaNamedTwice)) reply.replicas.back() = reply.replicas.front();
   if (pending.is_scan) {
     std::vector<ScanAnswer> answers;
+    answers.reserve(pending.answers.size());
     for (const Answer& answer : pending.answers)
       answers.push_back({&answer.items, answer.more, &answer.clock, answer.floor});
     join_scan(answers, step.now.wall, reply);

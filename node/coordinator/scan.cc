@@ -56,6 +56,7 @@ void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadRep
   for (const auto& [key, slots] : objects) {
     if (horizon.has_value() && key > *horizon) break;
     std::vector<ReplicaObject> replicas;
+    replicas.reserve(answers.size());
     for (std::size_t i = 0; i < answers.size(); ++i)
       replicas.push_back(
           {slots[i] != nullptr ? slots[i] : &absent, answers[i].clock, answers[i].floor});

@@ -45,6 +45,7 @@ class ReadsOfASession : public testing::Test {
   }
   std::vector<NodeIndex> asked(const Effects& effects) {
     std::vector<NodeIndex> nodes;
+    nodes.reserve(effects.messages.size());
     for (const Envelope& envelope : effects.messages) nodes.push_back(envelope.to.front());
     return nodes;
   }

@@ -57,6 +57,7 @@ class Scrubbed : public testing::TestWithParam<std::size_t> {
   // So that whatever was there to be found has been.
   void pass_twice() {
     std::vector<std::uint64_t> before;
+    before.reserve(cluster_.size());
     for (std::size_t node = 0; node < cluster_.size(); ++node) before.push_back(scrub(node).passes);
     ASSERT_TRUE(cluster_.run_until(
         [&] {

@@ -22,6 +22,7 @@ SyncRequest ask_full(const ReplicaOnDisk& replica, const std::string& after = ""
 
 std::vector<std::string> keys_of(const SyncPage& page) {
   std::vector<std::string> keys;
+  keys.reserve(page.items.size());
   for (const Item& item : page.items) keys.emplace_back(storage::user_key_of(item.key));
   return keys;
 }

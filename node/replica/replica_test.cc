@@ -203,6 +203,7 @@ TEST(Replica, StartsWithWhatItHasOnDisk) {
 RC_GTEST_PROP(Replica, ConvergesWhateverHappensToDeltas, ()) {
   constexpr std::size_t kReplicas = 3;
   std::vector<std::unique_ptr<ReplicaOnDisk>> replicas;
+  replicas.reserve(kReplicas);
   for (std::size_t i = 0; i < kReplicas; ++i)
     replicas.push_back(std::make_unique<ReplicaOnDisk>(i));
   std::vector<Delta> deltas;

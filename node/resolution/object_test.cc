@@ -16,6 +16,7 @@ Version version(Dot dot, std::optional<std::string> value, std::uint64_t hlc = 1
 
 std::vector<Dot> dots(const Object& object) {
   std::vector<Dot> out;
+  out.reserve(object.versions.size());
   for (const Version& v : object.versions) out.push_back(v.dot);
   return out;
 }

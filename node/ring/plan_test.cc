@@ -132,6 +132,7 @@ struct Access {
 };
 std::vector<Access> access_to(const Topology& now) {
   std::vector<Access> all;
+  all.reserve(now.replicas.size());
   for (const Places& places : now.replicas) all.push_back({places, {places}});
   for (const Move& move : now.moves) {
     if (move.phase != Phase::kCopying) all[move.partition].written.push_back(move.to);

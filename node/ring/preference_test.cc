@@ -189,6 +189,7 @@ RC_GTEST_PROP(Preference, RaisingNAddsReplicasAndMovesNone, ()) {
 
 std::size_t replicas_moved(std::size_t nodes, std::uint32_t partitions, std::size_t zones) {
   std::vector<RingNode> before;
+  before.reserve(nodes);
   for (std::size_t i = 0; i < nodes; ++i) {
     before.push_back(
         {"n" + std::to_string(100 + i), zones == 0 ? "" : "z" + std::to_string(i % zones)});

@@ -23,6 +23,7 @@ std::vector<RingNode> five_nodes_three_zones() {
 
 std::vector<RingNode> numbered_nodes(std::size_t count) {
   std::vector<RingNode> nodes;
+  nodes.reserve(count);
   for (std::size_t i = 0; i < count; ++i) nodes.push_back({"n" + std::to_string(i), ""});
   return nodes;
 }

@@ -32,20 +32,20 @@ TEST(RequestMeter, AnUnknownCodeIsCountedAsUnknown) {
 }
 
 TEST(RequestMeter, LosesNothingThatThreadsCountAtTheSameTime) {
-  constexpr int kThreads = 12;  // some share a place
+  constexpr int kWriters = 12;  // some share a place
   constexpr int kEach = 10'000;
   RequestMeter meter;
   std::vector<std::thread> threads;
-  threads.reserve(kThreads);
-  for (int i = 0; i < kThreads; ++i)
+  threads.reserve(kWriters);
+  for (int i = 0; i < kWriters; ++i)
     threads.emplace_back([&] {
       for (int n = 0; n < kEach; ++n) meter.count(RequestKind::kScan, Level::kQuorum, 0, 1000);
     });
   for (std::thread& thread : threads) thread.join();
   const auto latencies = meter.latencies(RequestKind::kScan, Level::kQuorum);
   EXPECT_EQ(std::accumulate(latencies.requests.begin(), latencies.requests.end(), std::uint64_t{0}),
-            std::uint64_t{kThreads * kEach});
-  EXPECT_EQ(latencies.sum_us, std::uint64_t{kThreads * kEach} * 1000);
+            std::uint64_t{kWriters * kEach});
+  EXPECT_EQ(latencies.sum_us, std::uint64_t{kWriters * kEach} * 1000);
 }
 
 }  // namespace

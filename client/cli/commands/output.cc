@@ -155,6 +155,7 @@ Json watch_json(const client::WatchUpdate& update, bool base64) {
     json["dots"] = Json::array();
     for (const client::Dot& dot : event.dots) json["dots"].push_back(client::format_dot(dot));
     std::vector<std::string> values;
+    values.reserve(event.shown.size());
     for (const auto& version : event.shown) values.push_back(version.value);
     add_bytes_list(json, "values", values, base64);
     json["deleted"] = event.shown.empty();

@@ -42,6 +42,7 @@ class Set : public ClientCommand {
     if (action_ == "ls") return list(options, leaves, console);
     if (elements_.empty()) return leaves.remove_all({}, write_);
     std::vector<client::Leaf> changed;
+    changed.reserve(elements_.size());
     for (const std::string& element : elements_) changed.push_back({.element = element});
     using Kind = client::LeafChange::Kind;
     return leaves.change(changed, {.kind = action_ == "add" ? Kind::kPresent : Kind::kAbsent},

@@ -28,6 +28,7 @@ std::string receipt_text(const client::Receipt& receipt) {
                             ? ""
                             : absl::StrCat("; no answer from ", joined(receipt.unreachable)));
   std::vector<std::string> texts;
+  texts.reserve(receipt.replicas.size());
   for (const auto& replica : receipt.replicas)
     texts.push_back(absl::StrCat(replica.id, replica.durable   ? " on disk"
                                              : replica.applied ? " has it"

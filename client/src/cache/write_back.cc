@@ -33,6 +33,7 @@ WriteBack::~WriteBack() {
   thread_.join();
   flush(options_.timeout);
   std::vector<Lost> lost;
+  lost.reserve(pending_.size());
   for (auto& [key, pending] : pending_)
     lost.push_back({key,
                     std::move(pending.value),

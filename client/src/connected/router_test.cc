@@ -323,6 +323,7 @@ TEST(Connect, StickyRequestsStayAtOneNode) {
   for (int i = 0; i < 10; ++i)
     ASSERT_TRUE(client->get("k" + std::to_string(i), {.sticky_to = "192.0.2.7"}).ok());
   std::vector<int> calls;
+  calls.reserve(3);
   for (std::size_t i = 0; i < 3; ++i) calls.push_back(cluster.node(i).calls("Get"));
   EXPECT_THAT(calls, ::testing::UnorderedElementsAre(0, 0, 10));
 }

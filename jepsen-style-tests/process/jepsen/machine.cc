@@ -103,6 +103,7 @@ void Machine::make_network(std::uint64_t seed) {
   for (std::size_t i = 0; i < ends_.size(); ++i) plug_in(ends_[i], absl::StrCat("p", i + 1));
   if (!network::why_no_tap().empty()) return;
   std::vector<network::End> ends;
+  ends.reserve(ends_.size());
   for (const End& end : ends_)
     ends.push_back({end.name, hardware_address(end.number), 0x0a4e0000U + end.number});
   switch_ = std::make_unique<network::Tap>("switch0", network::Switch(ends, kPorts, seed));

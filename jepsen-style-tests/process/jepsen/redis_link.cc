@@ -101,6 +101,7 @@ std::string in_words(const redisReply& reply) {
   if (reply.type == REDIS_REPLY_INTEGER) return std::to_string(reply.integer);
   if (reply.type != REDIS_REPLY_ARRAY) return check::model::as_word({reply.str, reply.len});
   std::vector<std::string> items;
+  items.reserve(reply.elements);
   for (std::size_t i = 0; i < reply.elements; ++i) items.push_back(in_words(*reply.element[i]));
   return absl::StrCat("[", absl::StrJoin(items, " "), "]");
 }

@@ -150,6 +150,7 @@ void Session::set_condition(const workload::Request& request, Operation& op, std
 Outcome Session::perform(const std::string& node, const std::vector<workload::Request>& requests) {
   std::vector<Operation> operations;
   std::vector<std::string> tokens(requests.size());
+  operations.reserve(requests.size());
   for (std::size_t i = 0; i < requests.size(); ++i)
     operations.push_back(prepare(node, requests[i], tokens[i]));
   const std::string& policy = requests.front().mix->policy;
@@ -258,6 +259,7 @@ client::Result<client::OperationAnswer> Session::read_elements(client::Client& c
 Outcome Session::send_batch(client::Client& client, std::vector<Operation> operations,
                             const std::vector<std::string>& tokens, const std::string& policy) {
   std::vector<client::Operation> batch;
+  batch.reserve(operations.size());
   for (std::size_t i = 0; i < operations.size(); ++i)
     batch.push_back({operations[i].kind == history::Kind::kGet ? client::Operation::Kind::kGet
                      : operations[i].kind == history::Kind::kDelete

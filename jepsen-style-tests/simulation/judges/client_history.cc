@@ -70,6 +70,7 @@ void fill(history::Operation& /*op*/, const ClientChangeReply& /*reply*/) {
 
 std::vector<Dot> dots_of(const ReadItem& item) {
   std::vector<Dot> dots;
+  dots.reserve(item.versions.size());
   for (const Version& version : item.versions) dots.push_back(version.dot);
   return dots;
 }

@@ -23,6 +23,7 @@ std::string in_words(const RedisReply& reply) {
   if (reply.kind == RedisReply::Kind::kNumber) return absl::StrCat(reply.number);
   if (reply.items.empty()) return reply.text;
   std::vector<std::string> items;
+  items.reserve(reply.items.size());
   for (const RedisReply& item : reply.items) items.push_back(in_words(item));
   return absl::StrJoin(items, " ");
 }
@@ -36,6 +37,7 @@ std::int64_t number_of(const RedisReply& reply) {
 // Of an answer's items.
 std::vector<std::string> texts_of(const RedisReply& reply) {
   std::vector<std::string> texts;
+  texts.reserve(reply.items.size());
   for (std::size_t i = 0; i < reply.items.size(); ++i) texts.push_back(reply.items[i].text);
   return texts;
 }

@@ -568,6 +568,7 @@ void RedisCalls::clear_by_pages(const storage::Bucket& database, Done done) cons
       database,
       [this, database, cleared](KeyPage page, const Done& go_on) {
         std::vector<Args> commands;
+        commands.reserve(page.keys.size());
         for (Found& key : page.keys) commands.push_back({"DEL", std::move(key.name)});
         run_all(database, std::move(commands), [cleared, go_on](std::vector<RedisReply> replies) {
           const auto is_error = [](const RedisReply& reply) { return reply.is_error(); };

@@ -127,6 +127,7 @@ void PubSub::tell_key_event(const std::string& payload) const {
 std::vector<std::string> PubSub::channels() const {
   const std::lock_guard lock(mutex_);
   std::vector<std::string> names;
+  names.reserve(channels_.size());
   for (const auto& [name, subscribers] : channels_) names.push_back(name);
   return names;
 }

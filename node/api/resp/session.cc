@@ -531,6 +531,7 @@ void RedisSession::run_queued(const std::vector<Args>& queued, const RedisCalls:
 // OK; or null if one of the keys has changed.
 void RedisSession::check_watched(const std::vector<Watched>& watched, const Done& done) const {
   std::vector<Args> places;  // in `watched`
+  places.reserve(watched.size());
   for (std::size_t i = 0; i < watched.size(); ++i) places.push_back({std::to_string(i)});
   redis::one_by_one(
       std::move(places),

@@ -188,6 +188,7 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
     if (failure_of(error) == RedisFailure::kWrongType) return finish(unblocked);
     if (!error.text.starts_with("NOGROUP")) return finish(std::move(error));
     std::vector<RedisCalls::Args> asked;
+    asked.reserve(keys_.size());
     for (const std::string& key : keys_) asked.push_back({"EXISTS", key});
     calls_.run_all(database_, std::move(asked),
                    [me = shared_from_this(), unblocked](const std::vector<RedisReply>& found) {

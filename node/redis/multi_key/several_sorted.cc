@@ -101,6 +101,7 @@ Scores combined(const SetsPlan& plan, const std::vector<Scores>& sets) {
 void combine(const Runner& runner, const SetsPlan& plan,
              std::function<void(Scores scores, RedisReply error)> done) {
   std::vector<Args> dumps;
+  dumps.reserve(plan.keys.size());
   for (const std::string& key : plan.keys) dumps.push_back({kDump, key});
   runner.run_all(std::move(dumps), [plan, done = std::move(done)](std::vector<RedisReply> dumped) {
     std::vector<Scores> sets(dumped.size());

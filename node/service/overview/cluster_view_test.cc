@@ -21,6 +21,7 @@ class ClusterViewTest : public testing::Test {
   }
   std::vector<std::string> asked() const {
     std::vector<std::string> ids;
+    ids.reserve(asked_.size());
     for (const auto& [id, done] : asked_) ids.push_back(id);
     return ids;
   }

@@ -80,6 +80,7 @@ void Followers::await_mark(std::chrono::milliseconds limit) {
 
 std::vector<std::string> Followers::mark() {
   std::vector<std::string> keys;
+  keys.reserve(kMarkKeys);
   for (std::size_t i = 0; i < kMarkKeys; ++i) keys.push_back(absl::StrCat(kMarkPrefix, i));
   return keys;
 }
