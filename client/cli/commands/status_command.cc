@@ -151,7 +151,7 @@ The first line says how the cluster is. On a narrow terminal the table has fewer
 columns. Standard error says whether the cluster is open to everybody, and names
 each node that would not find it again after the loss of its disk.
 
-  KEYS        of all buckets, also those of Redis clients
+  KEYS        of all buckets; each element or field counts as one
   LAG         replication lag: writes that other nodes are not known to have.
               While clients write, there are always some
   SKEW        the node's clock minus the majority's

@@ -505,11 +505,12 @@ void Shard::Impl::start_over(const absl::Status& why) {
     if (auto* on_write = std::get_if<OnWrite>(&started.answer))
       (*on_write)({id, self, id >= group_first_id ? refused : unknown});
     else if (auto* on_command = std::get_if<OnCommand>(&started.answer))
-      (*on_command)({id, id >= group_first_id
-                             ? failed(RedisFailure::kNoRoom,
-                                      absl::StrCat("MISCONF ", text, "; nothing was changed"))
-                             : failed(RedisFailure::kUnknown,
-                                      absl::StrCat("MISCONF ", text, "; it may have been"))});
+      (*on_command)(
+          {id, id >= group_first_id
+                   ? failed(RedisFailure::kNoRoom,
+                            absl::StrCat("MISCONF ", text, "; nothing was changed"))
+                   : failed(RedisFailure::kUnknown,
+                            absl::StrCat("MISCONF ", text, "; it may have been executed"))});
     else if (auto* on_change = std::get_if<OnChange>(&started.answer))
       (*on_change)({id, absl::StatusCode::kDeadlineExceeded,
                     text + "; the cluster may have changed all the same: `kv cluster status`"});

@@ -216,6 +216,8 @@ TEST_F(ImportCommand, AdvisesWholeCommands) {
       << latin.err;
   const CliResult no_bucket = run({"--bucket", "shop", "import", "-"}, json_lines(1));
   EXPECT_NE(no_bucket.err.find("kv bucket create shop --policy lww\n"), std::string::npos);
+  const CliResult no_database = run({"--bucket", "redis5", "import", "-"}, json_lines(1));
+  EXPECT_NE(no_database.err.find("kv bucket create redis5 --policy redis\n"), std::string::npos);
 }
 
 // Its buckets come after their records.

@@ -82,10 +82,13 @@ client::Result<std::string> Targets::policy_of(const std::string& bucket) {
   const char* backup = bucket.empty() ? ""
                                       : ". To make all buckets of a backup that was sorted: "
                                         "zgrep '^{\"name\"' FILE | kv import -";
+  // With another policy, Redis clients could not select that database any more.
+  const bool is_database = name.starts_with("redis") && name.size() > 5 &&
+                           name.find_first_not_of("0123456789", 5) == std::string::npos;
   return client::Failure{
       .code = absl::StatusCode::kNotFound,
       .message = absl::StrCat("there is no bucket \"", name, "\". To make it: kv bucket create ",
-                              name, " --policy lww", backup)};
+                              name, " --policy ", is_database ? "redis" : "lww", backup)};
 }
 
 std::optional<client::Failure> Targets::raise(const FenceFloor& floor) {
