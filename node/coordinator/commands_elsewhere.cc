@@ -87,12 +87,11 @@ RedisReply in_own_terms(RedisReply error, const ClientCommand& command, const st
 // Of a key that nobody can write: what the replicas know of it is all that they know.
 ClientGet query_before(const ClientCommand& command) {
   const storage::Leaf nothing{{"?"}, PolicyKind::kCounter, ""};
-  return {command.id,
-          command.partition,
-          storage::leaf_key(database_of(command), command.args.at(1), nothing),
-          command.level,
-          command.deadline,
-          command.after};
+  std::string key = storage::leaf_key(database_of(command), command.args.at(1), nothing);
+  // Peers drop a request whose key is malformed, and some commands name none.
+  if (!storage::is_storage_key(key)) key = storage::leaf_key(database_of(command), "?", nothing);
+  return {command.id,    command.partition, std::move(key),
+          command.level, command.deadline,  command.after};
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "node/coordinator/testing/node_alone.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
+#include "node/redis/multi_key/several.h"
 #include "node/redis/scripts.h"
 #include "node/redis/testing/say.h"
 #include "node/storage/collections.h"
@@ -298,6 +299,18 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
   EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }),
             "TIMEOUT the command was executed, but fewer replicas than QUORUM needs confirmed it "
             "in time; it may still take effect");
+}
+
+TEST_F(CommandsTest, TheQueryBeforeACommandWithoutAKeyIsWellFormed) {
+  std::uint64_t id = 0;
+  for (const std::string& key : {std::string(), std::string(kMaxKeyBytes + 1, 'k')}) {
+    ClientCommand flush{
+        ++id, partition_of("k"), "redis0", {redis::kFlush, key}, after_ms(now_.mono, 100)};
+    flush.level = Level::kQuorum;
+    with_step([&](Step& step) {
+      EXPECT_TRUE(storage::is_storage_key(commands_.start(step, flush).value().key));
+    });
+  }
 }
 
 TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAskedFor) {
