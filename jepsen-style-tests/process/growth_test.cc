@@ -291,6 +291,14 @@ TEST(Growth, WithANodeDeadAndAnotherCopiedTheAdviceOfKvStatusBringsStrictKeysBac
   cluster.start("n3");
   await_votes(cluster);
   EXPECT_EQ(n1({"--bucket", "ids", "get", "k"}).out, "7");
+  // n2 votes about the members a moment later than about keys. Only a plan without n3 shows that it does.
+  ASSERT_TRUE(eventually([&] {
+    cluster.pause("n3");
+    planned = n1({"cluster", "plan", "--remove", "n3", "--timeout", "1s"});
+    cluster.resume("n3");
+    await_votes(cluster);
+    return planned.code == 0;
+  })) << planned;
   // Now it can be removed, too.
   cluster.kill("n3");
   cluster.await_unheard("n1", "n3");
