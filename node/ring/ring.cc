@@ -141,7 +141,7 @@ Ring::Ring(Topology topology, const std::vector<std::string>& known) {
 Ring::Ring(const Ring& other) : now_(nullptr) { show(other.latest()); }
 
 std::shared_ptr<const Ring::State> Ring::latest() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return kept_.back();
 }
 
@@ -153,7 +153,7 @@ void Ring::take(const Ring& later) {
 }
 
 void Ring::show(std::shared_ptr<const State> state) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   now_ = state.get();
   kept_.push_back(std::move(state));
   if (kept_.size() > kKeptVersions) kept_.pop_front();

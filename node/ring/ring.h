@@ -15,7 +15,6 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,6 +22,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/base/mutex.h"
 #include "node/base/types.h"
 #include "node/ring/preference.h"
 #include "node/ring/topology.h"
@@ -136,8 +136,8 @@ class Ring {
   const State& now() const { return *now_.load(std::memory_order_acquire); }
   const Moving* moving(Partition partition) const;
 
-  mutable std::mutex mutex_;
-  std::deque<std::shared_ptr<const State>> kept_;  // under mutex_; the latest last
+  mutable Mutex mutex_;
+  std::deque<std::shared_ptr<const State>> kept_ ABSL_GUARDED_BY(mutex_);  // the latest last
   std::atomic<const State*> now_;
 };
 
