@@ -129,7 +129,7 @@ MemoryEngine::Live& MemoryEngine::writable(Family family) {
 
 absl::StatusOr<std::optional<std::string>> MemoryEngine::get(Family family,
                                                              std::string_view key) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!faults_.get.ok()) return faults_.get;
   if (damaged_[index_of(family)].contains(key))
     return absl::DataLossError("corrupt: checksum mismatch");
@@ -143,7 +143,7 @@ absl::Status MemoryEngine::scan(Family family, std::string_view from, std::strin
                                 const Visitor& visit) const {
   std::optional<std::string> damaged;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!faults_.scan.ok()) return faults_.scan;
     const auto& all = damaged_[index_of(family)];
     if (const auto first = all.lower_bound(from); first != all.end() && (to.empty() || *first < to))
@@ -163,18 +163,18 @@ void MemoryEngine::inspect(Family family, std::string_view from, std::string_vie
                            const Visitor& visit) const {
   std::shared_ptr<const Live> moment;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     moment = live_[index_of(family)];
   }
   const Map& map = moment->map;
   for (auto it = map.lower_bound(from); it != map.end() && (to.empty() || it->first < to); ++it)
     if (!visit(it->first, it->second)) break;
-  const std::lock_guard lock(mutex_);  // use_count() is exact only if it changes under the lock
+  const MutexLock lock(mutex_);  // use_count() is exact only if it changes under the lock
   moment.reset();
 }
 
 void MemoryEngine::damage(Family family, std::string key) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   damaged_[index_of(family)].insert(std::move(key));
 }
 
@@ -207,7 +207,7 @@ void MemoryEngine::change_live(Family family, std::string_view key,
 }
 
 absl::Status MemoryEngine::commit(const WriteBatch& batch) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!failed_.ok()) return failed_;
   if (!faults_.commit.ok()) return faults_.commit;
   if (batch.empty()) return absl::OkStatus();
@@ -235,7 +235,7 @@ absl::Status MemoryEngine::commit(const WriteBatch& batch) {
 }
 
 absl::Status MemoryEngine::sync() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!failed_.ok()) return failed_;
   if (!faults_.sync.ok()) return failed_ = faults_.sync;
   frame_ends_.clear();
@@ -249,7 +249,7 @@ absl::Status MemoryEngine::sync() {
 }
 
 std::uint64_t MemoryEngine::position() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return position_;
 }
 
@@ -258,7 +258,7 @@ class MemoryEngine::Reader final : public ChangeReader {
   Reader(const MemoryEngine& engine, std::uint64_t from) : engine_(engine), next_(from) {}
 
   absl::StatusOr<bool> next(CommittedChange& out) override {
-    const std::lock_guard lock(engine_.mutex_);
+    const MutexLock lock(engine_.mutex_);
     const auto& kept = engine_.changes_;
     const std::uint64_t first = engine_.position_ - kept.size();
     if (next_ < first || next_ > engine_.position_)
@@ -275,36 +275,37 @@ class MemoryEngine::Reader final : public ChangeReader {
 };
 
 absl::StatusOr<std::unique_ptr<ChangeReader>> MemoryEngine::changes(std::uint64_t from) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (from < position_ - changes_.size() || from > position_)
     return absl::OutOfRangeError(absl::StrCat("commit ", from, " is not kept"));
   return std::make_unique<Reader>(*this, from);
 }
 
 void MemoryEngine::keep_changes(std::size_t commits) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   kept_changes_ = commits;
   while (changes_.size() > kept_changes_) changes_.pop_front();
 }
 
 std::uint64_t MemoryEngine::disk_bytes() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return synced_bytes_ + log_.size() - synced_end_;
 }
 
 void MemoryEngine::set_faults(Faults faults) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   faults_ = std::move(faults);
 }
 
 std::size_t MemoryEngine::unsynced() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return frame_ends_.size();
 }
 
 std::unique_ptr<MemoryEngine> MemoryEngine::copy() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto made = std::make_unique<MemoryEngine>();
+  made->mutex_.assert_held();  // in effect: no other thread knows the copy yet
   for (std::size_t i = 0; i < kFamilies; ++i) {
     made->live_[i] = std::make_shared<Live>(*live_[i]);
     made->tables_[i] = tables_[i];
@@ -322,7 +323,7 @@ std::unique_ptr<MemoryEngine> MemoryEngine::copy() const {
 }
 
 void MemoryEngine::crash(std::size_t keep, std::size_t torn_bytes) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   KV_CHECK(keep <= frame_ends_.size(), "only what was committed can be kept");
   const std::size_t kept_end = keep == 0 ? synced_end_ : frame_ends_[keep - 1];
   const std::size_t next_end = keep < frame_ends_.size() ? frame_ends_[keep] - 1 : kept_end;
@@ -334,6 +335,7 @@ void MemoryEngine::crash(std::size_t keep, std::size_t torn_bytes) {
   }
   const std::size_t end =
       replay(log_, [&](Family family, Do what, std::string_view key, std::string_view value) {
+        mutex_.assert_held();
         if (what == Do::kEraseRange) return erase_live(family, key, value);
         change_live(family, key, what == Do::kPut ? std::optional(value) : std::nullopt);
       });

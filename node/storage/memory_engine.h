@@ -14,13 +14,13 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "node/base/mutex.h"
 #include "node/storage/engine.h"
 
 namespace kv::storage {
@@ -57,7 +57,8 @@ class MemoryEngine final : public Engine {
   void keep_changes(std::size_t commits);
 
   void set_faults(Faults faults);
-  const Faults& faults() const { return faults_; }
+  // Needs no lock: only the thread that sets the faults may ask.
+  const Faults& faults() const ABSL_NO_THREAD_SAFETY_ANALYSIS { return faults_; }
 
   // Bits of what is stored under the key have rotted: reading it, or scanning over it, answers DATA_LOSS until a range that
   // holds it is erased.
@@ -94,27 +95,30 @@ class MemoryEngine final : public Engine {
   };
   class Reader;
 
-  Live& writable(Family family);
-  void erase_live(Family family, std::string_view from, std::string_view to);
-  void change_live(Family family, std::string_view key, std::optional<std::string_view> value);
+  Live& writable(Family family) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void erase_live(Family family, std::string_view from, std::string_view to)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void change_live(Family family, std::string_view key, std::optional<std::string_view> value)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   // What readers see: tables and log. A scan holds on to its family's map, so that it sees one
   // moment without blocking anyone; a commit that finds a map held copies it first.
-  std::shared_ptr<Live> live_[kFamilies];
-  std::uint64_t live_bytes_ = 0;
-  Map tables_[kFamilies];
-  std::string log_;                      // every commit since the tables were made
-  std::size_t synced_end_ = 0;           // in log_
-  std::uint64_t synced_bytes_ = 0;       // what was live then
-  std::vector<std::size_t> frame_ends_;  // in log_, one per unsynced commit
-  std::set<std::string, std::less<>> damaged_[kFamilies];
+  std::shared_ptr<Live> live_[kFamilies] ABSL_GUARDED_BY(mutex_);
+  std::uint64_t live_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  Map tables_[kFamilies] ABSL_GUARDED_BY(mutex_);
+  std::string log_ ABSL_GUARDED_BY(mutex_);             // every commit since the tables were made
+  std::size_t synced_end_ ABSL_GUARDED_BY(mutex_) = 0;  // in log_
+  std::uint64_t synced_bytes_ ABSL_GUARDED_BY(mutex_) = 0;       // what was live then
+  std::vector<std::size_t> frame_ends_ ABSL_GUARDED_BY(mutex_);  // in log_, one per unsynced commit
+  std::set<std::string, std::less<>> damaged_[kFamilies] ABSL_GUARDED_BY(mutex_);
   // The latest commits; their positions follow each other.
-  std::deque<std::shared_ptr<const CommittedChange>> changes_;
-  std::size_t kept_changes_ = kDefaultKeptChanges;
-  std::uint64_t position_ = 1;
-  absl::Status failed_;  // of the first failed sync: nothing after it can be trusted
-  Faults faults_;
+  std::deque<std::shared_ptr<const CommittedChange>> changes_ ABSL_GUARDED_BY(mutex_);
+  std::size_t kept_changes_ ABSL_GUARDED_BY(mutex_) = kDefaultKeptChanges;
+  std::uint64_t position_ ABSL_GUARDED_BY(mutex_) = 1;
+  // Of the first failed sync: nothing after it can be trusted.
+  absl::Status failed_ ABSL_GUARDED_BY(mutex_);
+  Faults faults_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv::storage

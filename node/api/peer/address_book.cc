@@ -3,7 +3,7 @@
 namespace kv {
 
 std::optional<AddressBook::Addresses> AddressBook::said_by(const std::string& id) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = said_.find(id);
   return found == said_.end() ? std::nullopt : std::optional(found->second);
 }
@@ -37,14 +37,14 @@ std::string AddressBook::peer_to_try(const std::string& id) {
   if (!known.has_value() || known->since == 1 || known->peer_address.empty() ||
       known->peer_address == first)
     return first;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   bool& tried = tried_[id];
   tried = !tried;
   return tried ? first : known->peer_address;
 }
 
 void AddressBook::note(const PeerIdentity& said) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   said_[said.node] = {said.client_address, said.peer_address};
 }
 

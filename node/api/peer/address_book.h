@@ -4,12 +4,12 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "node/api/peer/session.h"
+#include "node/base/mutex.h"
 #include "node/ring/ring.h"
 
 namespace kv {
@@ -39,9 +39,10 @@ class AddressBook {
 
   const ById configured_;
   const Ring& ring_;
-  mutable std::mutex mutex_;
-  ById said_;                          // under mutex_, like the next
-  std::map<std::string, bool> tried_;  // whether what of() says was the last that was tried
+  mutable Mutex mutex_;
+  ById said_ ABSL_GUARDED_BY(mutex_);
+  // By node: whether the last attempt used the address that of() returns.
+  std::map<std::string, bool> tried_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

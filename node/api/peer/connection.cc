@@ -58,7 +58,7 @@ void Connection::read() {
 void Connection::take(std::size_t bytes) {
   std::string why_over;
   if (filter_ != nullptr) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     opened_.clear();
     filter_->open({incoming_.data() + filled_, bytes}, opened_);
     bytes = opened_.size();
@@ -92,7 +92,7 @@ void Connection::send(std::string_view frames) { send(frames, false); }
 void Connection::send_first(std::string_view frames) { send(frames, true); }
 
 void Connection::send(std::string_view frames, bool is_first) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!is_open_) return;
   const bool is_waiting = !waiting_.empty();
   const std::size_t bytes = frames.size();
@@ -111,7 +111,8 @@ void Connection::send(std::string_view frames, bool is_first) {
                       [me = shared_from_this()] { me->write_when_possible(); });
 }
 
-// With the mutex held: takes off the front what the kernel has taken. False: the connection is broken, which the read tells.
+// Removes from `bytes` what the kernel has taken. False: the connection is broken, which the next
+// read reports.
 bool Connection::write(std::string_view& bytes) {
   if (filter_ == nullptr) return write_raw(bytes);
   while (!bytes.empty()) {
@@ -139,7 +140,7 @@ bool Connection::write_raw(std::string_view& bytes) {
   return true;
 }
 
-// With the mutex held. False: nothing is left, or the connection is broken.
+// False: nothing is left, or the connection is broken.
 bool Connection::write_waiting() {
   while (!waiting_.empty()) {
     std::string_view left(waiting_.front());
@@ -158,13 +159,13 @@ bool Connection::write_waiting() {
 }
 
 void Connection::write_when_possible() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!is_open_) return;
   socket_.async_wait(boost::asio::socket_base::wait_write,
                      [me = shared_from_this()](const boost::system::error_code& error) {
                        if (error) return;
                        {
-                         const std::lock_guard locked(me->mutex_);
+                         const MutexLock locked(me->mutex_);
                          if (!me->is_open_) return;
                          if (!me->write_waiting()) return;
                        }
@@ -182,7 +183,7 @@ void Connection::end(const std::string& reason) {
   if (std::exchange(is_ended_, true)) return;
   is_closed_ = true;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_open_ = false;
     boost::system::error_code ignored;
     socket_.close(ignored);

@@ -13,11 +13,11 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "node/base/mutex.h"
 #include "node/messages/frames.h"
 #include "node/runtime/tls/filter.h"
 
@@ -50,10 +50,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void take(std::size_t bytes);
   void take_frames();
   void write_when_possible();
-  bool write_waiting();
+  bool write_waiting() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void send(std::string_view frames, bool is_first);
-  bool write(std::string_view& bytes);
-  bool write_raw(std::string_view& bytes);
+  bool write(std::string_view& bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool write_raw(std::string_view& bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void end(const std::string& reason);
 
   boost::asio::ip::tcp::socket socket_;
@@ -65,15 +65,17 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool is_ended_ = false;
   std::atomic<bool> is_closed_ = false;  // the end follows, or has been
 
-  std::mutex mutex_;
-  bool is_open_ = true;              // under mutex_, with all below; the socket is closed under it
-  std::deque<std::string> waiting_;  // to be written; the first from written_ on
-  std::size_t written_ = 0;
-  bool is_begun_ = false;  // a part of the first has been written
-  std::size_t waiting_bytes_ = 0;
-  const std::unique_ptr<tls::Filter> filter_;
-  std::string sealed_;  // what the kernel has yet to take of the next sealed_from_ bytes that wait
-  std::size_t sealed_from_ = 0;
+  Mutex mutex_;
+  bool is_open_ ABSL_GUARDED_BY(mutex_) = true;  // the socket is closed under the lock
+  // Frames to be written; the first from written_ on.
+  std::deque<std::string> waiting_ ABSL_GUARDED_BY(mutex_);
+  std::size_t written_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool is_begun_ ABSL_GUARDED_BY(mutex_) = false;  // a part of the first has been written
+  std::size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  const std::unique_ptr<tls::Filter> filter_ ABSL_PT_GUARDED_BY(mutex_);
+  // What the kernel has yet to take of the next sealed_from_ bytes that wait.
+  std::string sealed_ ABSL_GUARDED_BY(mutex_);
+  std::size_t sealed_from_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace kv

@@ -73,20 +73,20 @@ void PeerGate::Stream::end() {
 void PeerGate::enter(NodeIndex peer, const void* stream, std::function<void()> cut) {
   const std::string& id = ring_.node_id(peer);
   refusals_.ended(id, absl::StrCat("peer ", id, " is no longer rejected"));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (const auto it = streams_.find(peer); it != streams_.end()) it->second.end();
   Stream& entered = streams_.insert_or_assign(peer, Stream{stream, std::move(cut)}).first->second;
   if (!ring_.is_member(peer)) entered.end();  // removed since check()
 }
 
 void PeerGate::follow_ring() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (auto& [peer, stream] : streams_)
     if (!ring_.is_member(peer)) stream.end();
 }
 
 void PeerGate::leave(NodeIndex peer, const void* stream) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto it = streams_.find(peer);
   if (it != streams_.end() && it->second.id == stream) streams_.erase(it);
 }

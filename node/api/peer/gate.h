@@ -4,13 +4,13 @@
 
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "node/api/peer/session.h"
+#include "node/base/mutex.h"
 #include "node/ring/ring.h"
 #include "node/runtime/log/lasting.h"
 
@@ -52,8 +52,8 @@ class PeerGate {
   const PeerIdentity self_;
   const Ring& ring_;
   log::Lasting refusals_;  // by node id
-  std::mutex mutex_;
-  std::map<NodeIndex, Stream> streams_;  // under mutex_
+  Mutex mutex_;
+  std::map<NodeIndex, Stream> streams_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

@@ -10,7 +10,6 @@
 #include <deque>
 #include <future>
 #include <limits>
-#include <mutex>
 #include <set>
 #include <thread>
 #include <utility>
@@ -19,6 +18,7 @@
 #include "node/api/peer/gate.h"
 #include "node/api/peer/limits.h"
 #include "node/api/peer/tcp_session.h"
+#include "node/base/mutex.h"
 #include "node/base/rng.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
@@ -48,23 +48,24 @@ struct PeerLinks::Impl {
     std::atomic<std::uint32_t> protocol{0};  // as it said last
     std::atomic<bool> has_tls{false};        // likewise
 
-    std::mutex mutex;
-    std::shared_ptr<PeerSession> session;  // under mutex; set while messages may be sent
-    std::shared_ptr<PeerSession> opening;  // under mutex; the current one, accepted or not
-    LinkStatus status;                     // under mutex
-    Instant lost_at = monotonic_now();     // under mutex; counts while it is not alive
-    // Under mutex: what waits for the next connection, and until when. The peer may have reached this node first, and wait for an answer.
-    std::string early;
-    Instant early_until{};
+    Mutex mutex;
+    std::shared_ptr<PeerSession> session ABSL_GUARDED_BY(mutex);  // set while messages may be sent
+    std::shared_ptr<PeerSession> opening
+        ABSL_GUARDED_BY(mutex);  // the current one, accepted or not
+    LinkStatus status ABSL_GUARDED_BY(mutex);
+    Instant lost_at ABSL_GUARDED_BY(mutex) = monotonic_now();  // counts while it is not alive
+    // Frames that wait for the next connection, and until when. The peer may have reached this
+    // node first, and wait for an answer.
+    std::string early ABSL_GUARDED_BY(mutex);
+    Instant early_until ABSL_GUARDED_BY(mutex){};
 
-    // With the mutex held.
-    void keep(const std::string& frames) {
+    void keep(const std::string& frames) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
       const Instant at = monotonic_now();
       if (early_until < at) early.clear();
       if (early.empty()) early_until = after_ms(at, kEarlyMs);
       if (early.size() + frames.size() <= kMaxEarlyBytes) early += frames;
     }
-    std::string take_early() {
+    std::string take_early() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
       if (early_until < monotonic_now()) early.clear();
       return std::exchange(early, "");
     }
@@ -107,9 +108,9 @@ struct PeerLinks::Impl {
   Rng rng;
   bool is_stopping = false;  // on the links' thread
 
-  std::mutex open_mutex;
+  Mutex open_mutex;
   std::condition_variable all_closed;
-  std::size_t open_sessions = 0;  // under open_mutex
+  std::size_t open_sessions ABSL_GUARDED_BY(open_mutex) = 0;
 };
 
 void PeerLinks::Impl::add_links() {
@@ -137,7 +138,7 @@ void PeerLinks::Impl::follow_ring() {
     link->is_wanted = !link->is_wanted;
     link->timer.cancel();
     if (link->is_wanted && link->is_closed) open(*link);
-    const std::lock_guard lock(link->mutex);
+    const MutexLock lock(link->mutex);
     if (!link->is_wanted && link->opening != nullptr) link->opening->close();
   }
 }
@@ -148,7 +149,7 @@ void PeerLinks::Impl::open(Link& link) {
   const std::uint64_t number = ++link.session_number;
   link.is_closed = false;
   {
-    const std::lock_guard lock(open_mutex);
+    const MutexLock lock(open_mutex);
     ++open_sessions;
   }
   PeerSession::Handlers callbacks;
@@ -167,7 +168,7 @@ void PeerLinks::Impl::open(Link& link) {
   };
   callbacks.on_closed = [this, &link, number](const std::string& reason) {
     asio::post(io, [this, &link, number, reason] { closed(link, number, reason); });
-    const std::lock_guard lock(open_mutex);
+    const MutexLock lock(open_mutex);
     --open_sessions;
     all_closed.notify_all();
   };
@@ -189,7 +190,7 @@ void PeerLinks::Impl::open(Link& link) {
   link.timer.async_wait([session](const boost::system::error_code& error) {
     if (!error) session->close();  // nobody said hello
   });
-  const std::lock_guard lock(link.mutex);
+  const MutexLock lock(link.mutex);
   link.opening = std::move(session);
 }
 
@@ -197,14 +198,14 @@ void PeerLinks::Impl::act(Link& link, const LivenessActions& actions) {
   std::shared_ptr<PeerSession> current;
   std::string early;
   {
-    const std::lock_guard lock(link.mutex);
+    const MutexLock lock(link.mutex);
     current = link.opening;
   }
   // Before any message on a new connection: the peer answers it again and again while it reads what comes behind.
   if (actions.send_heartbeat_sent_us.has_value() && current != nullptr)
     current->send_heartbeat(*actions.send_heartbeat_sent_us);
   {
-    const std::lock_guard lock(link.mutex);
+    const MutexLock lock(link.mutex);
     if (actions.became_not_alive) link.session.reset();
     if (actions.became_not_alive) link.lost_at = monotonic_now();
     if (actions.became_alive) link.session = link.opening;
@@ -232,7 +233,7 @@ void PeerLinks::Impl::closed(Link& link, std::uint64_t session, const std::strin
   link.is_closed = true;
   act(link, link.liveness.on_disconnected(monotonic_now(), session));
   {
-    const std::lock_guard lock(link.mutex);
+    const MutexLock lock(link.mutex);
     link.opening.reset();
   }
   if (link.is_older) return open(link);
@@ -288,7 +289,7 @@ void PeerLinks::stop() {
     for (const auto& link : impl->links()) {
       if (link == nullptr) continue;
       link->timer.cancel();
-      const std::lock_guard lock(link->mutex);
+      const MutexLock lock(link->mutex);
       if (link->opening != nullptr) link->opening->close();
     }
     impl->work.reset();
@@ -296,8 +297,8 @@ void PeerLinks::stop() {
   });
   stopping.get_future().wait();
   {
-    std::unique_lock lock(impl_->open_mutex);
-    impl_->all_closed.wait(lock, [&] { return impl_->open_sessions == 0; });
+    MutexLock lock(impl_->open_mutex);
+    while (impl_->open_sessions > 0) impl_->all_closed.wait(lock.native());
   }
   impl_->thread.join();
 }
@@ -308,7 +309,7 @@ void PeerLinks::send(NodeIndex to, const std::string& frames) {
   std::shared_ptr<PeerSession> session;
   {
     Impl::Link& link = *links[to.value];
-    const std::lock_guard lock(link.mutex);
+    const MutexLock lock(link.mutex);
     session = link.session;
     if (session == nullptr) link.keep(frames);
   }
@@ -322,7 +323,7 @@ std::vector<LinkStatus> PeerLinks::status() const {
       all.push_back({true, own_wall(now())});
       continue;
     }
-    const std::lock_guard lock(link->mutex);
+    const MutexLock lock(link->mutex);
     all.push_back(link->status);
     if (!link->status.alive)
       all.back().unreachable_ms = elapsed_us(link->lost_at, monotonic_now()) / 1000;

@@ -3,7 +3,6 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <map>
-#include <mutex>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -11,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -32,8 +32,8 @@ absl::StatusOr<Names::Endpoints> look_up(boost::asio::io_context& io, const Host
 
 // Somebody who waits for a name.
 struct Wish {
-  std::mutex mutex;
-  boost::asio::steady_timer* timer = nullptr;  // under mutex; null: it is over
+  Mutex mutex;
+  boost::asio::steady_timer* timer ABSL_GUARDED_BY(mutex) = nullptr;  // null: it is over
 };
 
 }  // namespace
@@ -48,24 +48,26 @@ struct Names::State {
   void seek(const HostPort& name);
 
   Lookup lookup;
-  std::mutex mutex;
-  std::map<std::pair<std::string, std::string>, Name> names;  // under mutex; by host and port
+  Mutex mutex;
+  std::map<std::pair<std::string, std::string>, Name> names
+      ABSL_GUARDED_BY(mutex);  // by host and port
 };
 
 void Names::State::seek(const HostPort& name) {
   absl::StatusOr<Endpoints> found = lookup(name);
   std::vector<std::shared_ptr<Wish>> wishes;
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     Name& known = names[{name.host, name.port}];
     known.is_sought = false;
     if (found.ok() || !known.found.ok()) known.found = std::move(found);
     wishes.swap(known.wishes);
   }
   for (const std::shared_ptr<Wish>& wish : wishes) {
-    const std::lock_guard lock(wish->mutex);
+    const MutexLock lock(wish->mutex);
     if (wish->timer == nullptr) continue;
     boost::asio::post(wish->timer->get_executor(), [wish] {
+      const MutexLock locked(wish->mutex);
       if (wish->timer != nullptr) wish->timer->cancel();
     });
   }
@@ -90,23 +92,26 @@ void Names::find(boost::asio::io_context& io, const HostPort& name, Done done,
                              [found = std::move(address), done = std::move(done)] { done(found); });
   const auto wish = std::make_shared<Wish>();
   const auto timer = std::make_shared<boost::asio::steady_timer>(io, patience);
-  wish->timer = timer.get();
+  {
+    const MutexLock lock(wish->mutex);
+    wish->timer = timer.get();
+  }
   timer->async_wait([state = state_, name, wish, timer,
                      done = std::move(done)](const boost::system::error_code&) {
     {
-      const std::lock_guard lock(wish->mutex);
+      const MutexLock lock(wish->mutex);
       wish->timer = nullptr;
     }
     absl::StatusOr<Endpoints> found = unknown(name.host, "no server has answered for it yet");
     {
-      const std::lock_guard lock(state->mutex);
+      const MutexLock lock(state->mutex);
       const State::Name& known = state->names[{name.host, name.port}];
       if (known.found.ok() || !known.is_sought) found = known.found;
     }
     done(found);
   });
   {
-    const std::lock_guard lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     State::Name& known = state_->names[{name.host, name.port}];
     known.wishes.push_back(wish);
     if (std::exchange(known.is_sought, true)) return;
@@ -114,7 +119,7 @@ void Names::find(boost::asio::io_context& io, const HostPort& name, Done done,
   try {
     std::thread([state = state_, name] { state->seek(name); }).detach();
   } catch (const std::system_error&) {  // too many threads: the next attempt may find room
-    const std::lock_guard lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     state_->names[{name.host, name.port}].is_sought = false;
   }
 }

@@ -3,7 +3,6 @@
 #include <boost/asio/connect.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <mutex>
 #include <string_view>
 #include <utility>
 
@@ -12,6 +11,7 @@
 #include "node/api/peer/connection.h"
 #include "node/api/peer/control.h"
 #include "node/api/peer/names.h"
+#include "node/base/mutex.h"
 #include "node/runtime/tls/handshake.h"
 #include "node/runtime/tls/setup.h"
 
@@ -69,7 +69,7 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
 
  private:
   std::shared_ptr<Connection> current() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return connection_;
   }
 
@@ -117,7 +117,7 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
                        }});
     connection->send(hello_frame(self_));
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       connection_ = connection;
     }
     if (is_closing_) connection->close("closed");
@@ -152,7 +152,7 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
   }
   void finish(const std::string& reason) {
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       connection_.reset();
     }
     boost::system::error_code ignored;
@@ -174,8 +174,8 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
   bool is_accepted_ = false;
   std::string why_;  // this side ends the session
 
-  std::mutex mutex_;
-  std::shared_ptr<Connection> connection_;  // under mutex_; while there is one
+  Mutex mutex_;
+  std::shared_ptr<Connection> connection_ ABSL_GUARDED_BY(mutex_);  // while there is one
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/login.h"
 #include "node/base/limits.h"
+#include "node/base/mutex.h"
 #include "node/coordinator/commands.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/grant.h"
@@ -158,7 +159,7 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
 }
 
 Clock RedisCalls::seen(Partition partition) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto it = seen_.find(partition);
   return it == seen_.end() ? Clock{} : it->second;
 }
@@ -166,7 +167,7 @@ Clock RedisCalls::seen(Partition partition) const {
 void RedisCalls::note(Partition partition, const storage::Bucket& database, Dot wrote,
                       bool is_elsewhere) const {
   const Clock::Run all{wrote.actor, 1, wrote.counter};
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (is_elsewhere) seen_[partition].add_run(all);
   wrote_.try_emplace(partition, Wrote{database, {}}).first->second.dots.add_run(all);
 }
@@ -339,28 +340,29 @@ void RedisCalls::count_written(const storage::Bucket& database, Instant until,
                                Done done) const {
   std::map<Partition, Wrote> wrote;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     wrote = wrote_;
   }
   if (wrote.empty()) wrote[partition_of(database, "")] = {database, {}};
   struct Least {
-    std::mutex mutex;
-    std::size_t missing = 0;
-    RedisReply reply;
+    explicit Least(std::size_t answers) : missing(answers) {}
+    Mutex mutex;
+    std::size_t missing ABSL_GUARDED_BY(mutex);
+    RedisReply reply ABSL_GUARDED_BY(mutex);
   };
-  const auto least = std::make_shared<Least>();
-  least->missing = wrote.size();
+  const auto least = std::make_shared<Least>(wrote.size());
   for (const auto& [partition, each] : wrote) {
     ClientCommand command = make(partition, each.database, {}, Level::kOne);
     command.deadline = until;
     command.is_patient = false;
     ask(command, each.dots);
     submit(each.database, std::move(command), [least, done](RedisReply reply) {
-      std::unique_lock lock(least->mutex);
+      MutexLock lock(least->mutex);
       keep_least(least->reply, std::move(reply));
       if (--least->missing > 0) return;
+      RedisReply result = std::move(least->reply);
       lock.unlock();
-      done(std::move(least->reply));
+      done(std::move(result));
     });
   }
 }

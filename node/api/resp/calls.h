@@ -10,13 +10,13 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "node/api/resp/cursors.h"
+#include "node/base/mutex.h"
 #include "node/redis/multi_key/several.h"
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shards.h"
@@ -186,13 +186,13 @@ class RedisCalls {
   const std::function<bool()>* is_connected_ = nullptr;
   const std::atomic<bool>& is_stopping_;
   const RedisLogin* const login_;
-  mutable std::mutex mutex_;
-  mutable std::map<Partition, Clock> seen_;  // under mutex_
+  mutable Mutex mutex_;
+  mutable std::map<Partition, Clock> seen_ ABSL_GUARDED_BY(mutex_);
   struct Wrote {
     storage::Bucket database;
     Clock dots;
   };
-  mutable std::map<Partition, Wrote> wrote_;  // likewise
+  mutable std::map<Partition, Wrote> wrote_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

@@ -7,12 +7,12 @@
 namespace kv {
 
 bool RedisClientInfo::is_subscribed() const {
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   return channels + patterns > 0;
 }
 
 std::string RedisClientInfo::line(Instant now) const {
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   const auto seconds = [now](Instant then) { return elapsed_us(then, now) / 1'000'000; };
   const char* flags = channels + patterns > 0 ? "P" : queued >= 0 ? "x" : "N";
   return absl::StrCat("id=", id, " addr=", address, " laddr=", local_address, " name=", name,
@@ -24,18 +24,18 @@ std::string RedisClientInfo::line(Instant now) const {
 }
 
 void RedisClientList::add(const std::shared_ptr<RedisClientInfo>& client) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   clients_[client->id] = client;
   ++connections_;
 }
 
 void RedisClientList::remove(std::uint64_t id) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   clients_.erase(id);
 }
 
 RedisClientList::Clients RedisClientList::all() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Clients all;
   for (const auto& [id, client] : clients_) all.push_back(client);
   return all;

@@ -6,11 +6,11 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "node/base/mutex.h"
 #include "node/base/time.h"
 
 namespace kv {
@@ -32,18 +32,17 @@ struct RedisClientInfo {
   const std::function<void()> close;    // from any thread
   std::function<std::string()> user{};  // likewise; set before it is listed
 
-  mutable std::mutex mutex;
-  // Under mutex:
-  std::string name{};
-  std::string library{};
-  std::string library_version{};
-  std::string command{};  // the last one, in capital letters
-  Instant active;         // then
-  int database = 0;
-  int protocol = 2;
-  std::size_t channels = 0;
-  std::size_t patterns = 0;
-  std::int64_t queued = -1;  // commands since MULTI
+  mutable Mutex mutex;
+  std::string name ABSL_GUARDED_BY(mutex){};
+  std::string library ABSL_GUARDED_BY(mutex){};
+  std::string library_version ABSL_GUARDED_BY(mutex){};
+  std::string command ABSL_GUARDED_BY(mutex){};  // the last one, in capital letters
+  Instant active ABSL_GUARDED_BY(mutex);         // when that command came
+  int database ABSL_GUARDED_BY(mutex) = 0;
+  int protocol ABSL_GUARDED_BY(mutex) = 2;
+  std::size_t channels ABSL_GUARDED_BY(mutex) = 0;
+  std::size_t patterns ABSL_GUARDED_BY(mutex) = 0;
+  std::int64_t queued ABSL_GUARDED_BY(mutex) = -1;  // commands since MULTI
 
   bool is_subscribed() const;
   std::string line(Instant now) const;
@@ -64,8 +63,8 @@ class RedisClientList {
   bool pauses_only_writes() const { return only_writes_; }
 
  private:
-  mutable std::mutex mutex_;
-  std::map<std::uint64_t, std::shared_ptr<RedisClientInfo>> clients_;  // under mutex
+  mutable Mutex mutex_;
+  std::map<std::uint64_t, std::shared_ptr<RedisClientInfo>> clients_ ABSL_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> connections_{0};
   std::atomic<Instant> paused_until_{Instant{}};
   std::atomic<bool> only_writes_{false};

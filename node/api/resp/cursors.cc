@@ -7,7 +7,7 @@ namespace kv {
 std::uint64_t Cursors::keep(Position position) {
   // A client in JavaScript reads it as a double.
   constexpr std::uint64_t kGreatest = (1ULL << 53) - 1;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::uint64_t id = 0;
   while (id == 0 || positions_.contains(id)) id = random_() & kGreatest;
   positions_.emplace(id, std::move(position));
@@ -20,7 +20,7 @@ std::uint64_t Cursors::keep(Position position) {
 }
 
 std::optional<Cursors::Position> Cursors::find(std::uint64_t id) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto it = positions_.find(id);
   return it == positions_.end() ? std::nullopt : std::optional(it->second);
 }

@@ -4,10 +4,11 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <random>
 #include <string>
+
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -24,10 +25,10 @@ class Cursors {
  private:
   static constexpr std::size_t kMost = 10'000;
 
-  mutable std::mutex mutex_;
-  std::mt19937_64 random_{std::random_device{}()};
-  std::map<std::uint64_t, Position> positions_;
-  std::deque<std::uint64_t> order_;  // the oldest first
+  mutable Mutex mutex_;
+  std::mt19937_64 random_ ABSL_GUARDED_BY(mutex_){std::random_device{}()};
+  std::map<std::uint64_t, Position> positions_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::uint64_t> order_ ABSL_GUARDED_BY(mutex_);  // the oldest first
 };
 
 }  // namespace kv

@@ -4,9 +4,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <string>
 #include <string_view>
+
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -17,21 +18,21 @@ class ErrorCounts {
     constexpr std::size_t kMostWords = 128;
     constexpr std::size_t kMostBytes = 32;
     const std::string word(text.substr(0, std::min(text.find(' '), kMostBytes)));
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     ++all_;
     if (by_word_.size() < kMostWords || by_word_.contains(word)) ++by_word_[word];
   }
   void clear() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     by_word_.clear();
     all_ = 0;
   }
   std::uint64_t count() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return all_;
   }
   std::string lines() const {  // as INFO has them
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     std::string lines;
     for (const auto& [word, count] : by_word_)
       lines += "errorstat_" + word + ":count=" + std::to_string(count) + "\r\n";
@@ -39,9 +40,9 @@ class ErrorCounts {
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::map<std::string, std::uint64_t> by_word_;
-  std::uint64_t all_ = 0;
+  mutable Mutex mutex_;
+  std::map<std::string, std::uint64_t> by_word_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t all_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace kv

@@ -61,12 +61,12 @@ void RedisLogin::log_in(const std::string& name, const std::string& password,
 void RedisLogin::log_out() { set_proof({}); }
 
 bool RedisLogin::has_logged_in() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return proof_.has_password_of_file || proof_.user.has_value();
 }
 
 void RedisLogin::set_proof(Proof proof) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   proof_ = std::move(proof);
   caller_at_ = 0;
   free_at_ = 0;
@@ -85,7 +85,7 @@ absl::StatusOr<auth::Caller> RedisLogin::caller_by(const Proof& proof) const {
 }
 
 RedisLogin::Known RedisLogin::caller() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const std::uint64_t now = version();
   if (std::exchange(caller_at_, now) == now) return caller_;
   caller_ = std::make_shared<absl::StatusOr<auth::Caller>>(caller_by(proof_));

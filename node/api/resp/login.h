@@ -5,9 +5,9 @@
 
 #include <atomic>
 #include <functional>
-#include <mutex>
 #include <string>
 
+#include "node/base/mutex.h"
 #include "node/redis/arguments.h"
 #include "node/service/auth/guard.h"
 
@@ -64,10 +64,10 @@ class RedisLogin {
   const std::string& password_;
   const tls::Origin origin_;
   mutable std::atomic<std::uint64_t> free_at_{0};  // a version of the users
-  mutable std::mutex mutex_;
-  Proof proof_;  // under mutex_, with the rest
-  mutable Known caller_;
-  mutable std::uint64_t caller_at_ = 0;
+  mutable Mutex mutex_;
+  Proof proof_ ABSL_GUARDED_BY(mutex_);
+  mutable Known caller_ ABSL_GUARDED_BY(mutex_);
+  mutable std::uint64_t caller_at_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace kv

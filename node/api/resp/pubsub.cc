@@ -30,14 +30,14 @@ PubSub::PubSub() {
 }
 
 void PubSub::subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const bool is_new =
       (by_pattern ? patterns_ : channels_)[name].insert_or_assign(client, std::move(push)).second;
   if (is_new) ++listeners_.at(redis::key_events::wanted_by(name));
 }
 
 void PubSub::unsubscribe(std::uint64_t client, bool by_pattern, const std::string& name) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto& all = by_pattern ? patterns_ : channels_;
   const auto it = all.find(name);
   if (it == all.end()) return;
@@ -46,7 +46,7 @@ void PubSub::unsubscribe(std::uint64_t client, bool by_pattern, const std::strin
 }
 
 void PubSub::hear_nodes(Hear hear) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   hear_ = std::move(hear);
 }
 
@@ -76,17 +76,17 @@ bool PubSub::hear_listeners(const std::string& text) const {
 }
 
 void PubSub::set_event_classes(const std::string& letters) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   classes_.set(letters);
 }
 
 std::string PubSub::event_classes() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return classes_.letters();
 }
 
 std::size_t PubSub::deliver(const std::string& channel, const std::string& payload) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (channel == kAmongNodes) {
     if (!hear_listeners(payload) && hear_) hear_(payload);
     return 0;
@@ -96,7 +96,6 @@ std::size_t PubSub::deliver(const std::string& channel, const std::string& paylo
   return 0;
 }
 
-// With the mutex held, as in tell_key_event().
 std::size_t PubSub::hand_out(const std::string& channel, const std::string& payload) const {
   std::size_t receivers = 0;
   if (const auto it = channels_.find(channel); it != channels_.end())
@@ -125,7 +124,7 @@ void PubSub::tell_key_event(const std::string& payload) const {
 }
 
 std::vector<std::string> PubSub::channels() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<std::string> names;
   names.reserve(channels_.size());
   for (const auto& [name, subscribers] : channels_) names.push_back(name);
@@ -133,13 +132,13 @@ std::vector<std::string> PubSub::channels() const {
 }
 
 std::size_t PubSub::subscribers(const std::string& channel) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto it = channels_.find(channel);
   return it == channels_.end() ? 0 : it->second.size();
 }
 
 std::size_t PubSub::patterns() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return patterns_.size();
 }
 

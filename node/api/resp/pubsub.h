@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "node/base/mutex.h"
 #include "node/messages/redis_reply.h"
 #include "node/redis/key_events.h"
 
@@ -52,15 +52,16 @@ class PubSub {
  private:
   using Clients = std::map<std::uint64_t, Push>;
 
-  std::size_t hand_out(const std::string& channel, const std::string& payload) const;
-  void tell_key_event(const std::string& payload) const;
+  std::size_t hand_out(const std::string& channel, const std::string& payload) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void tell_key_event(const std::string& payload) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool hear_listeners(const std::string& text) const;
 
-  mutable std::mutex mutex_;
-  std::map<std::string, Clients> channels_;  // under mutex
-  std::map<std::string, Clients> patterns_;  // likewise
-  Hear hear_;                                // likewise
-  redis::key_events::Classes classes_;       // likewise
+  mutable Mutex mutex_;
+  std::map<std::string, Clients> channels_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Clients> patterns_ ABSL_GUARDED_BY(mutex_);
+  Hear hear_ ABSL_GUARDED_BY(mutex_);
+  redis::key_events::Classes classes_ ABSL_GUARDED_BY(mutex_);
   // By what they want. Until a moment after the start it is not known what the other nodes' clients do.
   static constexpr std::int64_t kListenMs = 20'000;
   using Wanted = redis::key_events::Wanted;

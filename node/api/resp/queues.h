@@ -5,9 +5,10 @@
 #include <functional>
 #include <list>
 #include <map>
-#include <mutex>
 #include <string>
 #include <utility>
+
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -18,7 +19,7 @@ class Queues {
   // `turn`: called once, when nobody is before `who`; perhaps at once.
   void join(const std::string& queue, const void* who, const Turn& turn) {
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       std::list<Waiting>& waiting = queues_[queue];
       waiting.emplace_back(who, turn);
       if (waiting.size() > 1) return;
@@ -30,7 +31,7 @@ class Queues {
   void leave(const std::string& queue, const void* who) {
     Turn next;
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       const auto found = queues_.find(queue);
       if (found == queues_.end()) return;
       std::list<Waiting>& waiting = found->second;
@@ -49,8 +50,8 @@ class Queues {
 
  private:
   using Waiting = std::pair<const void*, Turn>;
-  std::mutex mutex_;
-  std::map<std::string, std::list<Waiting>> queues_;
+  Mutex mutex_;
+  std::map<std::string, std::list<Waiting>> queues_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

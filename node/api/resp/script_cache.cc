@@ -14,7 +14,7 @@ constexpr std::size_t kMostScripts = 1000;
 
 std::string ScriptCache::add(const std::string& source) {
   const std::string sha1 = scripts::sha1_of(source);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (by_sha1_.contains(sha1)) return sha1;
   scripts_.emplace_front(sha1, source);
   by_sha1_.emplace(sha1, scripts_.begin());
@@ -26,7 +26,7 @@ std::string ScriptCache::add(const std::string& source) {
 }
 
 std::optional<std::string> ScriptCache::find(const std::string& sha1) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto it = by_sha1_.find(absl::AsciiStrToLower(sha1));
   if (it == by_sha1_.end()) return std::nullopt;
   scripts_.splice(scripts_.begin(), scripts_, it->second);
@@ -34,7 +34,7 @@ std::optional<std::string> ScriptCache::find(const std::string& sha1) {
 }
 
 void ScriptCache::clear() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   scripts_.clear();
   by_sha1_.clear();
 }

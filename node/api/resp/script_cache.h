@@ -4,10 +4,11 @@
 
 #include <list>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
+
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -20,9 +21,9 @@ class ScriptCache {
  private:
   using Scripts = std::list<std::pair<std::string, std::string>>;
 
-  std::mutex mutex_;
-  Scripts scripts_;  // under mutex; the one used last comes first
-  std::map<std::string, Scripts::iterator> by_sha1_;
+  Mutex mutex_;
+  Scripts scripts_ ABSL_GUARDED_BY(mutex_);  // the one used last comes first
+  std::map<std::string, Scripts::iterator> by_sha1_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

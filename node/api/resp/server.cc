@@ -10,7 +10,6 @@
 #include <chrono>
 #include <condition_variable>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -19,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/peer/listen.h"
 #include "node/api/resp/connection.h"
+#include "node/base/mutex.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
@@ -31,16 +31,16 @@ namespace {
 
 // The connections that are still there, whoever holds on to them.
 struct Lives {
-  std::mutex mutex;
+  Mutex mutex;
   std::condition_variable ended;
-  std::size_t count = 0;  // under mutex
+  std::size_t count ABSL_GUARDED_BY(mutex) = 0;
 };
 
 std::shared_ptr<void> begin_life(const std::shared_ptr<Lives>& lives) {
-  const std::lock_guard lock(lives->mutex);
+  const MutexLock lock(lives->mutex);
   ++lives->count;
   return {lives.get(), [lives](void*) {
-            const std::lock_guard end(lives->mutex);
+            const MutexLock end(lives->mutex);
             --lives->count;
             lives->ended.notify_all();
           }};
@@ -69,8 +69,8 @@ struct RedisServer::Impl {
   std::uint64_t next_id = 1;
 
   log::Lasting refused;
-  std::mutex mutex;
-  std::map<std::uint64_t, std::weak_ptr<RedisConnection>> open;  // under mutex
+  Mutex mutex;
+  std::map<std::uint64_t, std::weak_ptr<RedisConnection>> open ABSL_GUARDED_BY(mutex);
 };
 
 // What all clients have sent by now is carried out together, and shares a commit.
@@ -115,13 +115,13 @@ void RedisServer::Impl::take(tcp::socket socket) {
   ++access.clients;
   const auto on_end = [this, id] {
     --access.clients;
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     open.erase(id);
   };
   const auto connection =
       std::make_shared<RedisConnection>(std::move(socket), access, id, on_end, begin_life(lives));
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     open.emplace(id, connection);
   }
   connection->start(options.tls);
@@ -190,13 +190,14 @@ void RedisServer::stop() {
     boost::system::error_code ignored;
     impl->acceptor.close(ignored);
     impl->retry.cancel();
-    const std::lock_guard lock(impl->mutex);
+    const MutexLock lock(impl->mutex);
     for (const auto& [id, connection] : impl->open)
       if (const auto found = connection.lock(); found != nullptr) found->close();
   });
   {
-    std::unique_lock lock(impl_->lives->mutex);
-    impl_->lives->ended.wait(lock, [this] { return impl_->lives->count == 0; });
+    Lives& lives = *impl_->lives;
+    MutexLock lock(lives.mutex);
+    while (lives.count > 0) lives.ended.wait(lock.native());
   }
   impl_->work.reset();
   for (std::thread& thread : impl_->threads) thread.join();

@@ -111,7 +111,7 @@ void RedisSession::execute(Args args, Instant now, Done done) {
   show_command(name, now);
   if (!redis::fits(row->arity, args.size()))
     return refuse(redis::wrong_number_of_arguments(args[0]));
-  if (is_subscribed() && protocol_ == 2 && !row->has(redis::kAllowedSubscribed))
+  if (is_subscribed_ && protocol_ == 2 && !row->has(redis::kAllowedSubscribed))
     return refuse(RedisReply::error(absl::StrCat(
         "ERR Can't execute '", absl::AsciiStrToLower(args[0]),
         "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
@@ -238,7 +238,7 @@ void RedisSession::ping(const Args& args, const Done& done) {
   if (access_.is_member && !access_.is_member())
     return done(RedisReply::error(
         "LOADING this node is not a member of the cluster, and serves no keys: ask another one"));
-  if (is_subscribed() && protocol_ == 2)
+  if (is_subscribed_ && protocol_ == 2)
     return done(RedisReply::list(
         Kind::kArray, {RedisReply::of("pong"), RedisReply::of(args.size() == 1 ? "" : args[1])}));
   done(args.size() == 1 ? RedisReply{Kind::kStatus, "PONG"} : RedisReply::of(args[1]));

@@ -8,7 +8,6 @@
 #include <functional>
 #include <initializer_list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -24,6 +23,7 @@
 #include "node/api/resp/room.h"
 #include "node/api/resp/script_cache.h"
 #include "node/api/resp/subscribers.h"
+#include "node/base/mutex.h"
 #include "node/redis/commands.h"
 #include "node/runtime/tls/origin.h"
 
@@ -196,8 +196,9 @@ class RedisSession {
   void pubsub(const Args& args, const Done& done);
   void count_subscribers(const Args& args, std::vector<RedisReply> items, const Done& done);
   void unsubscribe_all();
-  RedisReply subscription(const std::string& command, RedisReply name) const;
-  bool is_subscribed() const { return !channels_.empty() || !patterns_.empty(); }
+  RedisReply subscription(const std::string& command, RedisReply name) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(subscribing_);
+  void note_subscriptions() ABSL_EXCLUSIVE_LOCKS_REQUIRED(subscribing_);  // after each change
 
   // About the server (server_commands.cc).
   void command(const Args& args, const Done& done);  // session_commands.cc
@@ -254,9 +255,10 @@ class RedisSession {
   std::atomic<bool> is_executing_{false};    // what was queued
   std::vector<Watched> watched_;             // by WATCH
   std::atomic<bool> is_ended_{false};
-  std::mutex subscribing_;
-  std::set<std::string> channels_;  // subscribed to
-  std::set<std::string> patterns_;  // likewise
+  std::atomic<bool> is_subscribed_{false};  // every command asks, so this needs no lock
+  Mutex subscribing_;
+  std::set<std::string> channels_ ABSL_GUARDED_BY(subscribing_);
+  std::set<std::string> patterns_ ABSL_GUARDED_BY(subscribing_);
 };
 
 }  // namespace kv

@@ -87,7 +87,7 @@ RedisReply RedisSession::set_client_library(const Args& args) {
     return RedisReply::error(
         absl::StrCat("ERR ", absl::AsciiStrToLower(args[2]),
                      " cannot contain spaces, newlines or special characters."));
-  const std::lock_guard lock(info_->mutex);
+  const MutexLock lock(info_->mutex);
   (is_name ? info_->library : info_->library_version) = args[3];
   return RedisReply::ok();
 }
@@ -170,16 +170,14 @@ bool RedisSession::put_off(const Args& args, const Done& done) {
 }
 
 void RedisSession::show_state() {
-  const std::lock_guard lock(info_->mutex);
+  const MutexLock lock(info_->mutex);
   info_->name = name_;
   info_->database = database_;
   info_->protocol = protocol_;
-  info_->channels = channels_.size();
-  info_->patterns = patterns_.size();
 }
 
 void RedisSession::show_command(const std::string& name, Instant now) {
-  const std::lock_guard lock(info_->mutex);
+  const MutexLock lock(info_->mutex);
   info_->command = name;
   info_->active = now;
   info_->queued = queued_.has_value() ? static_cast<std::int64_t>(queued_->size()) : -1;

@@ -19,24 +19,24 @@ RedisReply number(std::size_t n) { return RedisReply::of(static_cast<std::int64_
 // Each name has an answer of its own.
 void RedisSession::subscribe(const Args& args, const Done& done) {
   const bool by_pattern = args[0].starts_with('P');
-  auto& names = by_pattern ? patterns_ : channels_;
   std::vector<RedisReply> replies;
-  const std::lock_guard lock(subscribing_);
+  const MutexLock lock(subscribing_);
+  auto& names = by_pattern ? patterns_ : channels_;
   if (is_ended_) return done({});
   for (std::size_t i = 1; i < args.size(); ++i) {
     if (names.insert(args[i]).second)
       access_.pubsub.subscribe(id_, by_pattern, args[i], push_if_permitted());
     replies.push_back(subscription(args[0], RedisReply::of(args[i])));
   }
-  show_state();
+  note_subscriptions();
   access_.subscribers.note_listeners();
   done(RedisReply::list(Kind::kSequence, std::move(replies)));
 }
 
 void RedisSession::unsubscribe(const Args& args, const Done& done) {
   const bool by_pattern = args[0].starts_with('P');
+  const MutexLock lock(subscribing_);
   auto& names = by_pattern ? patterns_ : channels_;
-  const std::lock_guard lock(subscribing_);
   std::vector<std::string> gone(args.begin() + 1, args.end());
   if (gone.empty()) gone.assign(names.begin(), names.end());
   std::vector<RedisReply> replies;
@@ -45,7 +45,7 @@ void RedisSession::unsubscribe(const Args& args, const Done& done) {
     replies.push_back(subscription(args[0], RedisReply::of(name)));
   }
   if (replies.empty()) replies.push_back(subscription(args[0], {}));
-  show_state();
+  note_subscriptions();
   done(RedisReply::list(Kind::kSequence, std::move(replies)));
 }
 
@@ -55,6 +55,13 @@ RedisReply RedisSession::subscription(const std::string& command, RedisReply nam
                            number(channels_.size() + patterns_.size())});
 }
 
+void RedisSession::note_subscriptions() {
+  is_subscribed_ = !channels_.empty() || !patterns_.empty();
+  const MutexLock lock(info_->mutex);
+  info_->channels = channels_.size();
+  info_->patterns = patterns_.size();
+}
+
 void RedisSession::end() {
   is_ended_ = true;
   access_.client_list.remove(id_);
@@ -62,11 +69,12 @@ void RedisSession::end() {
 }
 
 void RedisSession::unsubscribe_all() {
-  const std::lock_guard lock(subscribing_);
+  const MutexLock lock(subscribing_);
   for (const std::string& name : channels_) access_.pubsub.unsubscribe(id_, false, name);
   for (const std::string& name : patterns_) access_.pubsub.unsubscribe(id_, true, name);
   channels_.clear();
   patterns_.clear();
+  note_subscriptions();
 }
 
 // To the clients of this node, which are counted, and to the other nodes, which hand it to theirs.

@@ -34,7 +34,7 @@ void Subscribers::stop() {
 void Subscribers::count(const std::string& channel, const Done& done) {
   std::string id;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     id = absl::StrCat(node_, "-", ++last_);
     questions_.emplace(id, Question{.count = pubsub_.subscribers(channel), .done = done});
   }
@@ -81,7 +81,7 @@ void Subscribers::hear(const std::string& text) {
 void Subscribers::note(const std::string& id, const std::function<bool(Question&)>& change) {
   Question answered;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = questions_.find(id);
     if (found == questions_.end() || !change(found->second)) return;
     answered = std::move(found->second);

@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <random>
 #include <string>
 
 #include "node/api/resp/pubsub.h"
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -52,9 +52,9 @@ class Subscribers {
   const std::uint64_t node_ = std::random_device{}();  // by chance, unlike all others'
   std::atomic<bool> is_repeating_ = false;             // that it has listeners
   std::atomic<bool> is_stopping_ = false;
-  std::mutex mutex_;
-  std::uint64_t last_ = 0;                     // under mutex
-  std::map<std::string, Question> questions_;  // likewise
+  Mutex mutex_;
+  std::uint64_t last_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::map<std::string, Question> questions_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

@@ -7,7 +7,7 @@
 namespace kv::log {
 
 void Lasting::met(const std::string& what, const std::string& text, Clock::time_point now) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::erase_if(conditions_,
                 [&](const auto& each) { return now - each.second.met_at > kForgetAfter; });
   const auto known = conditions_.find(what);
@@ -24,7 +24,7 @@ void Lasting::met(const std::string& what, const std::string& text, Clock::time_
 }
 
 void Lasting::ended(const std::string& what, const std::string& text) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (conditions_.erase(what) > 0) info(text);
 }
 

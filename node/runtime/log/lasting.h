@@ -6,8 +6,9 @@
 
 #include <chrono>
 #include <map>
-#include <mutex>
 #include <string>
+
+#include "node/base/mutex.h"
 
 namespace kv::log {
 
@@ -32,8 +33,8 @@ class Lasting {
     Clock::time_point met_at;
   };
 
-  std::mutex mutex_;
-  std::map<std::string, Condition> conditions_;  // by what; under mutex_
+  Mutex mutex_;
+  std::map<std::string, Condition> conditions_ ABSL_GUARDED_BY(mutex_);  // by what
 };
 
 }  // namespace kv::log

@@ -8,7 +8,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <system_error>
 #include <utility>
@@ -18,6 +17,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "node/base/mutex.h"
 #include "node/runtime/log/crashes.h"
 
 namespace kv::log {
@@ -130,13 +130,13 @@ class Logger {
     const std::string line = options_.format == Format::kJson
                                  ? json_line(time, level_name(level), options_.node, message)
                                  : human_line(time, level_name(level), options_.node, message);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     held_ += line;
     if (level > Level::kDebug || held_.size() > kMostHeld) write_held();
   }
 
   void replace(File file) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     write_held();
     file_ = std::move(file);
   }
@@ -144,7 +144,7 @@ class Logger {
  private:
   static constexpr std::size_t kMostHeld = 4096;
 
-  void write_held() {
+  void write_held() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const int error = file_.write(held_);
     held_.clear();
     const absl::Time now = absl::Now();
@@ -155,10 +155,10 @@ class Logger {
   }
 
   const Options options_;
-  std::mutex mutex_;
-  File file_;
-  std::string held_;
-  absl::Time quiet_until_;
+  Mutex mutex_;
+  File file_ ABSL_GUARDED_BY(mutex_);
+  std::string held_ ABSL_GUARDED_BY(mutex_);
+  absl::Time quiet_until_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Never destroyed: what other static objects log while the process ends still arrives.

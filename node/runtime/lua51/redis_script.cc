@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stdexcept>
 #include <string_view>
@@ -13,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "node/base/mutex.h"
 #include "node/runtime/lua51/library.h"
 #include "node/runtime/lua51/redis_api.h"
 #include "node/runtime/lua51/sha1.h"
@@ -64,13 +64,13 @@ class Compiled {
 
   // Null: it is not there.
   Code find(std::string_view source) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto it = codes_.find(source);
     return it == codes_.end() ? nullptr : it->second;
   }
 
   void add(std::string_view source, std::string code) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     bytes_ += source.size() + code.size();
     if (bytes_ > kMostBytes) {
       codes_.clear();
@@ -82,9 +82,9 @@ class Compiled {
  private:
   static constexpr std::size_t kMostBytes = 16 * 1024 * 1024;
 
-  std::mutex mutex_;
-  std::map<std::string, Code, std::less<>> codes_;  // under mutex, by their source
-  std::size_t bytes_ = 0;                           // likewise
+  Mutex mutex_;
+  std::map<std::string, Code, std::less<>> codes_ ABSL_GUARDED_BY(mutex_);  // by their source
+  std::size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 Compiled& compiled() {

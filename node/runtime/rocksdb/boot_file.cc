@@ -151,7 +151,7 @@ absl::StatusOr<std::unique_ptr<BootFile>> BootFile::open(const std::string& data
 BootFile::~BootFile() { ::close(file_); }
 
 void BootFile::committed(std::uint64_t position) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   append(position);
   if (!is_timely()) append(position);  // this thread was held up in between
 }

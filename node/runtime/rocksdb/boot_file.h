@@ -9,11 +9,11 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "node/base/mutex.h"
 
 namespace kv::storage {
 
@@ -51,14 +51,15 @@ class BootFile {
   BootFile(int file, std::uint64_t start, std::uint64_t end)
       : file_(file), start_(start), end_(end) {}
 
-  void append(std::uint64_t position);
-  bool is_timely() const;  // the last entry's time is that of the file
+  void append(std::uint64_t position) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Whether the last entry's time is that of the file.
+  bool is_timely() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int file_;
   const std::uint64_t start_;  // of the entries
-  std::mutex mutex_;
-  std::uint64_t end_;       // under mutex_, with the next
-  std::int64_t at_ns_ = 0;  // of the last entry
+  Mutex mutex_;
+  std::uint64_t end_ ABSL_GUARDED_BY(mutex_);
+  std::int64_t at_ns_ ABSL_GUARDED_BY(mutex_) = 0;  // of the last entry
 };
 
 }  // namespace kv::storage

@@ -7,13 +7,13 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
-#include <mutex>
 #include <optional>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/base/mutex.h"
 #include "node/runtime/rocksdb/boot_file.h"
 #include "node/runtime/rocksdb/change_log.h"
 #include "node/runtime/rocksdb/damaged_directory.h"
@@ -127,12 +127,12 @@ struct RocksdbEngine::Impl {
 
   // The failure after which nothing is written any more, or OK.
   absl::Status failed() const {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     return failure;
   }
 
   absl::Status fail(const absl::Status& status) {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     if (failure.ok())
       failure =
           absl::InternalError(absl::StrCat(status.message(), ". Nothing is written any more"));
@@ -151,12 +151,13 @@ struct RocksdbEngine::Impl {
 
   // One sync at a time: the kernel reports a failed write once only, and a second sync beside the
   // failing one would pass.
-  std::mutex sync_mutex;
-  std::optional<ChangeLogTrimmer> trimmer;  // once open; under sync_mutex
-  mutable std::mutex mutex;
-  absl::Status failure;                       // the first one; under mutex
-  std::uint64_t flushed_at = 0;               // position when room was made last; of that thread
-  std::unique_ptr<SpaceMaker> space_maker{};  // while open; goes first: its thread uses the rest
+  Mutex sync_mutex;
+  // Once open. It trims under sync_mutex, but commits call wrote() without that lock.
+  std::optional<ChangeLogTrimmer> trimmer;
+  mutable Mutex mutex;
+  absl::Status failure ABSL_GUARDED_BY(mutex);  // the first one
+  std::uint64_t flushed_at = 0;                 // position when room was made last; of that thread
+  std::unique_ptr<SpaceMaker> space_maker{};    // while open; goes first: its thread uses the rest
 };
 
 rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHoles holes) {
@@ -187,7 +188,7 @@ void RocksdbEngine::Impl::make_room() {
     const rocksdb::Status flushed = db->Flush(rocksdb::FlushOptions(), handles);
     if (flushed.ok()) flushed_at = db->GetLatestSequenceNumber();
   }
-  const std::lock_guard syncing(sync_mutex);
+  const MutexLock syncing(sync_mutex);
   trimmer->trim_to(0);
 }
 
@@ -389,7 +390,7 @@ absl::Status RocksdbEngine::drop_erased_tables(const WriteBatch& batch) {
 }
 
 absl::Status RocksdbEngine::sync() {
-  const std::lock_guard syncing(impl_->sync_mutex);
+  const MutexLock syncing(impl_->sync_mutex);
   if (const absl::Status failed = impl_->failed(); !failed.ok()) return failed;
   const absl::Status status = from_rocksdb(impl_->db->SyncWAL(), impl_->data_dir);
   if (status.ok()) {

@@ -10,7 +10,7 @@ SpaceMaker::SpaceMaker(std::function<void()> make_room)
 
 SpaceMaker::~SpaceMaker() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_stopping_ = true;
   }
   changed_.notify_all();
@@ -18,20 +18,23 @@ SpaceMaker::~SpaceMaker() {
 }
 
 void SpaceMaker::want() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!std::exchange(is_wanted_, true)) changed_.notify_all();
 }
 
 void SpaceMaker::run() {
   constexpr std::chrono::seconds kPause{3};
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return is_wanted_ || is_stopping_; });
+    while (!is_wanted_ && !is_stopping_) changed_.wait(lock.native());
     if (is_stopping_) return;
     lock.unlock();
     make_room_();
     lock.lock();
-    changed_.wait_for(lock, kPause, [this] { return is_stopping_; });
+    changed_.wait_for(lock.native(), kPause, [this] {
+      mutex_.assert_held();
+      return is_stopping_;
+    });
     is_wanted_ = false;
   }
 }

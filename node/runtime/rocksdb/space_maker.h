@@ -3,8 +3,9 @@
 
 #include <condition_variable>
 #include <functional>
-#include <mutex>
 #include <thread>
+
+#include "node/base/mutex.h"
 
 namespace kv::storage {
 
@@ -22,10 +23,10 @@ class SpaceMaker {
   void run();
 
   const std::function<void()> make_room_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
-  bool is_wanted_ = false;  // under mutex_, with the next
-  bool is_stopping_ = false;
+  bool is_wanted_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -6,14 +6,14 @@
 namespace kv {
 
 std::shared_ptr<const Ring> LiveRing::take(const Topology& later) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (later.version <= latest_.version()) return nullptr;
   latest_.take(later);
   return told_[later.version] = std::make_shared<const Ring>(latest_);
 }
 
 bool LiveRing::on_shown(std::uint32_t shard, std::uint64_t version) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   versions_[shard] = version;
   const auto later = told_.upper_bound(*std::min_element(versions_.begin(), versions_.end()));
   if (later == told_.begin()) return false;

@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <vector>
 
+#include "node/base/mutex.h"
 #include "node/ring/ring.h"
 
 namespace kv {
@@ -31,9 +31,10 @@ class LiveRing {
  private:
   Ring latest_;
   Ring shown_;
-  std::mutex mutex_;
-  std::vector<std::uint64_t> versions_;  // by shard; under mutex_, like the next
-  std::map<std::uint64_t, std::shared_ptr<const Ring>> told_;  // that not every shard shows yet
+  Mutex mutex_;
+  std::vector<std::uint64_t> versions_ ABSL_GUARDED_BY(mutex_);  // by shard
+  // The versions that not every shard shows yet.
+  std::map<std::uint64_t, std::shared_ptr<const Ring>> told_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

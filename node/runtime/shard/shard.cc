@@ -9,7 +9,6 @@
 #include <condition_variable>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -18,6 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
+#include "node/base/mutex.h"
 #include "node/messages/frames.h"
 #include "node/messages/message_codec.h"
 #include "node/messages/redis_failure.h"
@@ -139,12 +139,16 @@ struct Shard::Impl {
 
   bool ask(Asked asked);
   void post(Queued item, bool bulk = false);
-  bool is_much() const { return queue_load.bytes + bulk_load.bytes > kBytesForOthers; }
-  bool has_queued() const { return !queue.empty() || !bulk_queue.empty() || !backlog.empty(); }
-  void wake();
+  bool is_much() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    return queue_load.bytes + bulk_load.bytes > kBytesForOthers;
+  }
+  bool has_queued() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    return !queue.empty() || !bulk_queue.empty() || !backlog.empty();
+  }
+  void wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void help();
   void run();
-  void carry_out_queue(std::unique_lock<std::mutex>& lock, int rounds);
+  void carry_out_queue(int rounds) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void carry_out_groups();
   void take_backlog(Now at);
   void look_for_room(Now at);
@@ -168,23 +172,23 @@ struct Shard::Impl {
   boost::asio::thread_pool sync_pool{1};
   std::thread thread;
 
-  std::mutex mutex;
+  Mutex mutex;
   std::condition_variable changed;  // what the shard's thread waits for
-  std::vector<Queued> queue;        // under mutex, with all down to sleeping_until
-  std::deque<Queued> bulk_queue;
+  std::vector<Queued> queue ABSL_GUARDED_BY(mutex);
+  std::deque<Queued> bulk_queue ABSL_GUARDED_BY(mutex);
   struct Load {
     std::size_t requests = 0;
     std::size_t bytes = 0;
   };
-  Load queue_load;
-  Load bulk_load;
+  Load queue_load ABSL_GUARDED_BY(mutex);
+  Load bulk_load ABSL_GUARDED_BY(mutex);
   std::atomic<std::size_t> held_bytes{0};  // of all requests that have no answer yet
-  bool accepting = false;
-  bool is_stopping = false;
-  bool is_busy = false;             // some thread carries the queue out
-  bool is_woken = false;            // the shard's thread is to do so
-  Instant wake_at;                  // when the core wants its next step
-  Instant sleeping_until = kNever;  // the shard's thread
+  bool accepting ABSL_GUARDED_BY(mutex) = false;
+  bool is_stopping ABSL_GUARDED_BY(mutex) = false;
+  bool is_busy ABSL_GUARDED_BY(mutex) = false;             // some thread carries the queue out
+  bool is_woken ABSL_GUARDED_BY(mutex) = false;            // the shard's thread is to do so
+  Instant wake_at ABSL_GUARDED_BY(mutex);                  // when the core wants its next step
+  Instant sleeping_until ABSL_GUARDED_BY(mutex) = kNever;  // the shard's thread
 
   std::atomic<std::uint64_t> catalog_changes{0};
 
@@ -213,7 +217,7 @@ struct Shard::Impl {
 // ---- Queueing, on any thread ------------------------------------------------------------------------------------------
 
 bool Shard::Impl::ask(Asked asked) {
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   const bool is_full =
       queue_load.requests + bulk_load.requests >= options.max_queued_requests ||
       queue_load.bytes + bulk_load.bytes + asked.bytes > options.max_queued_bytes ||
@@ -236,7 +240,7 @@ bool Shard::Impl::ask(Asked asked) {
 }
 
 void Shard::Impl::post(Queued item, bool bulk) {
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   if (bulk)
     bulk_queue.push_back(std::move(item));
   else
@@ -244,7 +248,7 @@ void Shard::Impl::post(Queued item, bool bulk) {
   wake();
 }
 
-// With the mutex held: sees to it that some thread looks at the queue. Whoever is busy will, before it ends.
+// Makes some thread look at the queue. A busy one does so before it ends.
 void Shard::Impl::wake() {
   if (is_busy || is_woken) return;
   if (current_turn != nullptr) return current_turn->add(*this);
@@ -253,37 +257,39 @@ void Shard::Impl::wake() {
 }
 
 void Shard::Impl::help() {
-  std::unique_lock lock(mutex);
+  const MutexLock lock(mutex);
   if (is_busy || is_stopping || !has_queued()) return;
-  if (!is_much()) return carry_out_queue(lock, kRoundsForOthers);
+  if (!is_much()) return carry_out_queue(kRoundsForOthers);
   is_woken = true;
   changed.notify_one();
 }
 
 // The shard's own thread.
 void Shard::Impl::run() {
-  std::unique_lock lock(mutex);
+  MutexLock lock(mutex);
   while (true) {
     const Instant at = monotonic_now();
     const bool is_due = wake_at <= at;
     if (!is_busy && (is_woken || is_stopping || is_due)) {
-      carry_out_queue(lock, INT_MAX);
+      carry_out_queue(INT_MAX);
       if (is_stopping) return;
       continue;
     }
     // Past the time, and another thread is busy: that one says when it has ended.
     sleeping_until = is_due ? kNever : wake_at;
     if (sleeping_until == kNever)
-      changed.wait(lock);
+      changed.wait(lock.native());
     else
-      changed.wait_for(lock, std::chrono::microseconds(elapsed_us(at, sleeping_until) + 1));
+      changed.wait_for(lock.native(),
+                       std::chrono::microseconds(elapsed_us(at, sleeping_until) + 1));
   }
 }
 
 // ---- Carrying out, on one thread at a time --------------------------------------------------------------------------------
 
-// Until nothing is queued; after so many rounds the shard's thread goes on. The mutex is held, and nobody is busy.
-void Shard::Impl::carry_out_queue(std::unique_lock<std::mutex>& lock, int rounds) {
+// Runs until nothing is queued; after `rounds` the shard's own thread continues.
+// Precondition: no thread is busy.
+void Shard::Impl::carry_out_queue(int rounds) {
   is_busy = true;
   is_woken = false;
   do {
@@ -293,9 +299,9 @@ void Shard::Impl::carry_out_queue(std::unique_lock<std::mutex>& lock, int rounds
       backlog.swap(bulk_queue);
       bulk_load = {};
     }
-    lock.unlock();
+    mutex.unlock();
     carry_out_groups();
-    lock.lock();
+    mutex.lock();
   } while (has_queued() && --rounds > 0 && (rounds > kRoundsForOthers || !is_much()));
   is_busy = false;
   is_woken = has_queued();
@@ -536,7 +542,7 @@ void Shard::Impl::start_over(const absl::Status& why) {
 }
 
 void Shard::Impl::wake_up_at(Instant at) {
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   wake_at = at;
 }
 
@@ -554,6 +560,7 @@ absl::Status Shard::recover(bool keep_actors, bool is_same_disk) {
 
 void Shard::start() {
   KV_CHECK(!impl_->thread.joinable(), "started once");
+  const MutexLock lock(impl_->mutex);
   impl_->accepting = true;
   impl_->thread = std::thread([impl = impl_.get()] { impl->run(); });
 }
@@ -561,12 +568,12 @@ void Shard::start() {
 void Shard::stop() {
   if (!impl_->thread.joinable()) return;
   {
-    const std::lock_guard lock(impl_->mutex);
+    const MutexLock lock(impl_->mutex);
     impl_->accepting = false;
   }
   impl_->sync_pool.join();
   {
-    const std::lock_guard lock(impl_->mutex);
+    const MutexLock lock(impl_->mutex);
     impl_->is_stopping = true;
     impl_->changed.notify_one();
   }
@@ -632,7 +639,7 @@ std::uint64_t Shard::catalog_changes() const { return impl_->catalog_changes; }
 void Shard::inspect(std::function<void(const CoreStatus&)> callback) {
   Inspect inspect{.callback = std::move(callback)};
   {
-    const std::lock_guard lock(impl_->mutex);
+    const MutexLock lock(impl_->mutex);
     inspect.queued_requests = impl_->queue_load.requests + impl_->bulk_load.requests;
     inspect.queued_bytes = impl_->queue_load.bytes + impl_->bulk_load.bytes;
   }

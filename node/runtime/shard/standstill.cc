@@ -19,7 +19,7 @@ Standstill::Standstill() : looked_at_us_(monotonic_now().us), thread_([this] { l
 
 Standstill::~Standstill() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_ending_ = true;
   }
   ends_.notify_all();
@@ -27,9 +27,12 @@ Standstill::~Standstill() {
 }
 
 void Standstill::look() {
-  std::unique_lock lock(mutex_);
-  while (!ends_.wait_for(lock, std::chrono::milliseconds(kLookEveryMs),
-                         [this] { return is_ending_; })) {
+  MutexLock lock(mutex_);
+  const auto is_ending = [this] {
+    mutex_.assert_held();
+    return is_ending_;
+  };
+  while (!ends_.wait_for(lock.native(), std::chrono::milliseconds(kLookEveryMs), is_ending)) {
     const Instant now = monotonic_now();
     if (now.us - looked_at_us_.load() > kStandstillUs) over_at_us_ = now.us;
     looked_at_us_ = now.us;

@@ -9,9 +9,9 @@
 
 #include <atomic>
 #include <condition_variable>
-#include <mutex>
 #include <thread>
 
+#include "node/base/mutex.h"
 #include "node/base/time.h"
 
 namespace kv {
@@ -34,9 +34,9 @@ class Standstill {
 
   std::atomic<std::int64_t> looked_at_us_;
   std::atomic<std::int64_t> over_at_us_{0};
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable ends_;
-  bool is_ending_ = false;
+  bool is_ending_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -3,19 +3,19 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
-#include <mutex>
 #include <thread>
 
+#include "node/base/mutex.h"
 #include "node/runtime/log/log.h"
 
 namespace kv {
 
 StopLimit::StopLimit(std::chrono::milliseconds limit)
     : thread_([limit](const std::stop_token& in_time) {
-        std::mutex mutex;
+        Mutex mutex;
         std::condition_variable_any waiting;
-        std::unique_lock lock(mutex);
-        waiting.wait_for(lock, in_time, limit, [] { return false; });
+        MutexLock lock(mutex);
+        waiting.wait_for(lock.native(), in_time, limit, [] { return false; });
         if (in_time.stop_requested()) return;
         // On a thread of its own, for it may be the log that hangs.
         std::thread([] {

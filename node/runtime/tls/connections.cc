@@ -47,7 +47,7 @@ const char* name_of(TlsRequired required) {
 
 bool Connections::admit(int socket, Port port, bool is_tls) {
   const Open open{inode_of(socket), {port, is_tls}};
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!allows(required_, open.kind)) return false;
   if (open.inode != 0) open_.insert_or_assign(socket, open);
   return true;
@@ -56,20 +56,20 @@ bool Connections::admit(int socket, Port port, bool is_tls) {
 bool Connections::takes_plain(Port port) const { return allows(required(), {port, false}); }
 
 void Connections::require(TlsRequired required) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   required_ = required;
   for (const auto& [descriptor, open] : open_)
     if (!allows(required, open.kind)) cut(descriptor, open.inode);
 }
 
 TlsRequired Connections::required() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return required_;
 }
 
 Connections::Counts Connections::count() {
   const auto now = std::chrono::steady_clock::now();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (now < counts_until_) return counts_;
   std::erase_if(open_, [](const auto& each) { return inode_of(each.first) != each.second.inode; });
   for (const Port port : kPorts) counts_[{port, false}] = counts_[{port, true}] = 0;

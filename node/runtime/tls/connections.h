@@ -7,9 +7,9 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <utility>
 
+#include "node/base/mutex.h"
 #include "node/runtime/config/settings.h"
 
 namespace kv::tls {
@@ -41,11 +41,11 @@ class Connections {
     Kind kind;
   };
 
-  mutable std::mutex mutex_;
-  TlsRequired required_ = TlsRequired::kNothing;  // under mutex_, with all below
-  std::map<int, Open> open_;                      // by descriptor
-  Counts counts_;
-  std::chrono::steady_clock::time_point counts_until_;
+  mutable Mutex mutex_;
+  TlsRequired required_ ABSL_GUARDED_BY(mutex_) = TlsRequired::kNothing;
+  std::map<int, Open> open_ ABSL_GUARDED_BY(mutex_);  // by descriptor
+  Counts counts_ ABSL_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point counts_until_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv::tls

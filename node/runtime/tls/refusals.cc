@@ -6,10 +6,10 @@
 #include <chrono>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/base/mutex.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/tls/certificates.h"
 
@@ -21,7 +21,7 @@ class Refusals {
  public:
   void met(const std::string& text) {
     const auto now = std::chrono::steady_clock::now();
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     std::erase_if(met_at_,
                   [&](const auto& each) { return now - each.second > std::chrono::minutes(1); });
     const std::string line =
@@ -34,8 +34,8 @@ class Refusals {
  private:
   static constexpr std::size_t kMost = 100;
 
-  std::mutex mutex_;
-  std::map<std::string, std::chrono::steady_clock::time_point> met_at_;  // under mutex_
+  Mutex mutex_;
+  std::map<std::string, std::chrono::steady_clock::time_point> met_at_ ABSL_GUARDED_BY(mutex_);
 };
 
 thread_local const std::string* address_of_next = nullptr;

@@ -36,7 +36,7 @@ std::string described(const Certificates& certificates) {
 Setup::~Setup() {
   if (!watcher_.joinable()) return;
   {
-    const std::lock_guard lock(reading_);
+    const MutexLock lock(reading_);
     is_ending_ = true;
   }
   ending_.notify_all();
@@ -54,7 +54,7 @@ absl::Status Setup::change(const Config::Tls& settings) {
   if (settings.certificate.empty() == has_certificates_)
     return absl::FailedPreconditionError(
         absl::StrCat("it takes a restart to turn TLS ", has_certificates_ ? "off" : "on"));
-  const std::lock_guard lock(reading_);
+  const MutexLock lock(reading_);
   if (has_certificates_)
     if (absl::Status found = read(settings); !found.ok()) return found;
   settings_ = settings;
@@ -66,11 +66,10 @@ absl::Status Setup::change(const Config::Tls& settings) {
 }
 
 std::shared_ptr<const Certificates> Setup::certificates() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return certificates_;
 }
 
-// With reading_ held.
 absl::Status Setup::read(const Config::Tls& settings) {
   auto files = read_files(settings);
   if (!files.ok()) return files.status();
@@ -79,7 +78,7 @@ absl::Status Setup::read(const Config::Tls& settings) {
   const auto made = Certificates::make(*std::move(files));
   if (!made.ok()) return made.status();
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     certificates_ = *made;
   }
   log::info("new connections use the certificate " + described(**made));
@@ -87,8 +86,12 @@ absl::Status Setup::read(const Config::Tls& settings) {
 }
 
 void Setup::watch() {
-  std::unique_lock lock(reading_);
-  while (!ending_.wait_for(lock, kReadEvery, [this] { return is_ending_; })) {
+  MutexLock lock(reading_);
+  const auto is_ending = [this] {
+    reading_.assert_held();
+    return is_ending_;
+  };
+  while (!ending_.wait_for(lock.native(), kReadEvery, is_ending)) {
     if (const absl::Status found = read(settings_); found.ok())
       troubles_.ended("files", "the files of [tls] are valid again");
     else

@@ -6,10 +6,10 @@
 #include <atomic>
 #include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <thread>
 
 #include "absl/status/status.h"
+#include "node/base/mutex.h"
 #include "node/runtime/config/config.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/tls/certificates.h"
@@ -31,7 +31,7 @@ class Setup {
   Connections& connections() { return connections_; }
 
  private:
-  absl::Status read(const Config::Tls& settings);
+  absl::Status read(const Config::Tls& settings) ABSL_EXCLUSIVE_LOCKS_REQUIRED(reading_);
   void watch();
 
   bool has_certificates_ = false;
@@ -39,12 +39,12 @@ class Setup {
   Connections connections_;
   log::Lasting troubles_;
 
-  mutable std::mutex mutex_;
-  std::shared_ptr<const Certificates> certificates_;  // under mutex_
+  mutable Mutex mutex_;
+  std::shared_ptr<const Certificates> certificates_ ABSL_GUARDED_BY(mutex_);
 
-  std::mutex reading_;    // a disk may be slow: connections do not wait for it
-  Config::Tls settings_;  // under reading_, with the next
-  bool is_ending_ = false;
+  Mutex reading_;  // a disk may be slow: connections do not wait for it
+  Config::Tls settings_ ABSL_GUARDED_BY(reading_);
+  bool is_ending_ ABSL_GUARDED_BY(reading_) = false;
   std::condition_variable ending_;
   std::thread watcher_;
 };
