@@ -1,3 +1,3 @@
 kv_library(kv_redis_server SRCS calls.cc client_list.cc command_counts.cc connection.cc cursors.cc login.cc needs.cc password_file.cc pubsub.cc resp.cc script_cache.cc server.cc server_commands.cc session.cc session_keyspace.cc session_blocked.cc session_clients.cc session_commands.cc session_objects.cc session_pubsub.cc session_scripts.cc session_sentinel.cc session_users.cc session_wait.cc subscribers.cc
-           DEPS kv_access kv_shards kv_service PRIVATE_DEPS kv_redis kv_scripts kv_peers kv_log kv_asio absl::str_format absl::strings)
+           DEPS kv_access kv_shards kv_service PRIVATE_DEPS kv_redis kv_scripts kv_sha1 kv_peers kv_log kv_asio absl::str_format absl::strings)
 kv_test(redis_server_test SRCS calls_test.cc ends_test.cc new_database_test.cc parts_test.cc password_file_test.cc resp_test.cc rights_test.cc server_test.cc DEPS kv_redis_server kv_redis kv_scripts kv_asio kv_log)

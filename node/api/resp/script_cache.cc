@@ -3,7 +3,7 @@
 #include <cstddef>
 
 #include "absl/strings/ascii.h"
-#include "node/runtime/lua51/sha1.h"
+#include "node/runtime/tls/sha1.h"
 
 namespace kv {
 namespace {
@@ -13,7 +13,7 @@ constexpr std::size_t kMostScripts = 1000;
 }  // namespace
 
 std::string ScriptCache::add(const std::string& source) {
-  const std::string sha1 = scripts::sha1_of(source);
+  const std::string sha1 = sha1_of(source);
   const MutexLock lock(mutex_);
   if (by_sha1_.contains(sha1)) return sha1;
   scripts_.emplace_front(sha1, source);

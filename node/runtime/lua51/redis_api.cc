@@ -14,8 +14,8 @@
 #include "node/redis/all_keys.h"
 #include "node/redis/command_table.h"
 #include "node/runtime/log/log.h"
-#include "node/runtime/lua51/sha1.h"
 #include "node/runtime/lua51/state.h"
+#include "node/runtime/tls/sha1.h"
 
 namespace kv::scripts {
 namespace {

@@ -15,8 +15,8 @@
 #include "node/base/mutex.h"
 #include "node/runtime/lua51/library.h"
 #include "node/runtime/lua51/redis_api.h"
-#include "node/runtime/lua51/sha1.h"
 #include "node/runtime/lua51/state.h"
+#include "node/runtime/tls/sha1.h"
 
 namespace kv::scripts {
 namespace {
