@@ -37,7 +37,7 @@ from manuals.pages_test import SOURCE, free_ports
 # Coordinator: who a gRPC answer names. "replica" is the node that was asked, or any replica if that is the outsider.
 # "create" is a put with IF_ABSENT, and "clear" a delete of a key that has no value.
 #
-# Two rows pin less than the manual promises: KEYS ignores the level, and "clear" in a Redis database may report one ack at any level.
+# One row pins less than the manual promises: "clear" in a Redis database may report one ack at any level.
 TABLE = """
                                     replicas                  confirms from
 protocol  bucket          request   default ONE QUORUM ALL    os      disk    coordinator
@@ -81,14 +81,19 @@ Redis     redis-single    EVAL      1       1   2      3      memory  disk    -
 Redis     redis-single    EXEC      1       1   2      3      memory  disk    -
 Redis     redis-single    GET       1       1   2      3      -       -       -
 Redis     redis-single    MGET      1       1   2      3      -       -       -
-Redis     redis-single    KEYS      1       1   1      1      -       -       -
+Redis     redis-single    KEYS      1       1   2      3      -       -       -
+Redis     redis-single    SCAN      1       1   2      3      -       -       -
+Redis     redis-single    DBSIZE    1       1   2      3      -       -       -
+Redis     redis-single    RANDOMKEY 1       1   2      3      -       -       -
 Redis     redis-sharded   SET       1       1   2      3      memory  disk    -
 Redis     redis-sharded   INCR      1       1   2      3      memory  disk    -
 Redis     redis-sharded   MSET      1       1   2      3      memory  disk    -
 Redis     redis-sharded   GET       1       1   2      3      -       -       -
 Redis     redis-sharded   MGET      1       1   2      3      -       -       -
+Redis     redis-sharded   KEYS      1       1   2      3      -       -       -
 Redis     redis-strict    SET       2       2   2      2      disk    disk    -
 Redis     redis-strict    GET       2       2   2      2      -       -       -
+Redis     redis-strict    KEYS      2       2   2      2      -       -       -
 Redis     lww             SET       -       -   -      -      memory  disk    -
 Redis     siblings        SET       -       -   -      -      memory  disk    -
 Redis     counter         SET       -       -   -      -      memory  disk    -
@@ -345,6 +350,9 @@ async def ask_by_redis(node, cell, key, timeout):
         "GET": [f"GET {key}"],
         "MGET": [f"MGET {key} none"],
         "KEYS": [f"KEYS {key}"],
+        "SCAN": [f"SCAN 0 MATCH {key} COUNT 10000"],
+        "DBSIZE": ["DBSIZE"],
+        "RANDOMKEY": ["RANDOMKEY"],
         "SET": [f"SET {key} {value}"],
         "INCR": [f"INCR {key}"],
         "MSET": [f"MSET {key} {value} {key}:too {value}"],
@@ -419,13 +427,19 @@ async def stored_keys(node):
     return keys
 
 
+def is_right_read(request, values):
+    if request in ("DBSIZE", "RANDOMKEY"):  # other cells write meanwhile, so only an empty database is wrong
+        return values not in ([], [b"0"])
+    return values == {"KEYS": [b"known"], "SCAN": [b"0", b"known"]}.get(request, [VALUE])
+
+
 def fault_in(answer, cell, phase, roles):
     must = cell.must(phase)
     if answer.verdict not in VERDICTS[must]:
         return f"must {must}, but: {answer.verdict} {answer.text}"
     if answer.verdict != "succeeded":
         return None
-    if not cell.is_write and answer.values != [b"known" if cell.request == "KEYS" else VALUE]:
+    if not cell.is_write and not is_right_read(cell.request, answer.values):
         return f"has read {answer.values}"
     least = 1 if (cell.bucket, cell.request) == ("redis-single", "clear") else cell.needs
     if answer.acks is not None and not least <= answer.acks <= cell.can_confirm(phase):

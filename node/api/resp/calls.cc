@@ -464,7 +464,7 @@ void RedisCalls::list_keys(const storage::Bucket& database, Cursors::Position fr
           : Partition{static_cast<std::uint16_t>(ring_.first_partition(0).value + from.partition)};
   submit(
       database,
-      make(partition, database, {kListKeys, from.after, std::to_string(count)}, Level::kOne),
+      make(partition, database, {kListKeys, from.after, std::to_string(count)}, level_),
       [=, this](RedisReply reply) {
         if (reply.is_error()) return done({}, std::move(reply));
         KeyPage page;
