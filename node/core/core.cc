@@ -357,6 +357,7 @@ void Core::handle(Step& step, PeerUp& event) {
   replication_->on_peer_up(step, event.peer);
   commands_.on_peer_up(step, event.peer);
   strict_.on_peer_up(event.peer);
+  if (membership_.has_value()) membership_->on_peer_up(step, event.peer);
 }
 
 void Core::handle(Step& step, PeerDown& event) {

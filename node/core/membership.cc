@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "node/base/simulation.h"
 #include "node/ring/topology_codec.h"
 #include "node/storage/keys.h"
@@ -173,6 +174,19 @@ std::string Membership::too_few_voters() const {
                       ring().node_id(neighbours_.self), " (not: ", silent, ")");
 }
 
+std::string Membership::why_late() const {
+  std::vector<std::string> ids;
+  for (const NodeIndex node : voting_.recovering())
+    if (neighbours_.is_up(node)) ids.emplace_back(ring().node_id(node));
+  const std::string recovering =
+      ids.empty() ? ""
+                  : absl::StrCat(" (", absl::StrJoin(ids, ", "),
+                                 " started empty or from a copy, and cannot vote before more of "
+                                 "the other nodes have answered)");
+  return absl::StrCat("no majority of the nodes has agreed in time", recovering,
+                      "; the change may still be made: `kv cluster status`");
+}
+
 // Those that it names know where the first members are; who joins without a file does not.
 void Membership::add_addresses(Topology& topology) const {
   if (configured_ == nullptr) return;
@@ -293,10 +307,7 @@ void Membership::tick(Step& step) {
       ++it;
       continue;
     }
-    answer(
-        step, *it,
-        absl::DeadlineExceededError("no majority of the nodes has agreed in time; the change may "
-                                    "still be made: `kv cluster status`"));
+    answer(step, *it, absl::DeadlineExceededError(why_late()));
     it = asked_.erase(it);
   }
   go_on(step);

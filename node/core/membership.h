@@ -50,6 +50,7 @@ class Membership {
   bool handle(Step& step, NodeIndex from, const Message& message);
   void hear(Step& step, const std::string& document);
   void on_taken(Step& step);  // the ring shows a later version
+  void on_peer_up(Step& step, NodeIndex peer) { voting_.on_peer_up(peer, step.now); }
 
   void tick(Step& step);
   void flush(Step& step);  // at the end of a group
@@ -76,6 +77,7 @@ class Membership {
   void add_addresses(Topology& topology) const;
   absl::StatusOr<Topology> made_by(const ClientChange& change, WallMs wall) const;
   std::string too_few_voters() const;  // empty: there are enough
+  std::string why_late() const;
   void answer(Step& step, const Asked& asked, const absl::Status& status);
   void go_on(Step& step);
   void propose_asked(Step& step);

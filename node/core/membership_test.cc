@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "node/core/testing/cluster.h"
@@ -120,6 +121,59 @@ TEST(Membership, AClusterIsNotQuietWhileAProposalIsUnderWay) {
   for (const std::size_t to : {1U, 2U}) cluster.unclog(0, to);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.is_quiet(); }, 20'000));
   EXPECT_EQ(cluster.ring().version(), 2U);
+}
+
+// By then its timer has backed off to seconds.
+TEST(Membership, AVoterInRecoveryAsksAPeerAsSoonAsItConnects) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    ClusterOptions options = three_of_four();
+    options.seed = seed;
+    Cluster cluster(options);
+    cluster.run_for(3000);
+    cluster.crash(2, Disk::kKept);
+    cluster.crash(1, Disk::kWiped);
+    ASSERT_TRUE(cluster.start(1));
+    cluster.run_for(20'000);
+    ASSERT_FALSE(cluster.remembers_votes(1));
+    ASSERT_TRUE(cluster.start(2));
+    EXPECT_TRUE(cluster.run_until([&] { return cluster.remembers_votes(1); }, 400)) << seed;
+  }
+}
+
+// Each needs all others, and they outbid each other.
+TEST(Membership, TheVotersOfANewClusterRecoverSoonAfterTheLastOneHasStarted) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    ClusterOptions options;
+    options.shards = {1, 1, 1, 1, 1};
+    options.core.votes = true;
+    options.seed = seed;
+    Cluster cluster(options);
+    cluster.crash(4, Disk::kWiped);
+    cluster.run_for(20'000);
+    ASSERT_TRUE(cluster.start(4));
+    cluster.run_for(1000);
+    for (std::size_t node = 0; node < 5; ++node)
+      EXPECT_TRUE(cluster.remembers_votes(node)) << "seed " << seed << ", node " << node;
+  }
+}
+
+TEST(Membership, AChangeThatTimesOutNamesTheVotersInRecovery) {
+  Cluster cluster(three_of_four());
+  cluster.run_for(3000);
+  cluster.crash(2, Disk::kKept);
+  cluster.crash(1, Disk::kWiped);
+  ASSERT_TRUE(cluster.start(1));
+  cluster.run_for(1000);
+  for (const std::size_t at : {0U, 1U}) {
+    ClientChange plan;
+    plan.deadline = after_ms(cluster.now(), 500);
+    plan.change.adds = {{"n4", ""}};
+    const std::uint64_t asked = cluster.change(at, plan);
+    cluster.run_for(1000);
+    ASSERT_NE(cluster.change_reply(asked), nullptr);
+    const std::string& message = cluster.change_reply(asked)->message;
+    EXPECT_NE(message.find("(n2 started empty"), std::string::npos) << message;
+  }
 }
 
 }  // namespace

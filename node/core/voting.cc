@@ -49,6 +49,8 @@ void Voting::begin(std::uint64_t version, NodeIndex self, const std::vector<Node
   voters_ = voters;
   round_.reset();
   is_contested_ = false;
+  askers_.clear();
+  recovering_.clear();
   if (said_.version >= version) return;
   said_ = {version, {}, {}, "", said_.is_new || said_.is_new_to_next};
   is_changed_ = true;
@@ -78,18 +80,44 @@ void Voting::start(bool is_recovery, std::string document, Now now) {
   round.own_document = document;
   round.document = std::move(document);
   round.patience_ms = patience_ms;
+  round.backoff_ms = patience_ms;
+  // A recovery may have waited long for absent voters, which says nothing about its rivals.
+  if (is_recovery && round_.has_value())
+    round.backoff_ms =
+        round_->is_outbid ? std::min(2 * round_->backoff_ms, kMaxPatienceMs) : kFirstPatienceMs;
   round.retry_at = after_ms(now.mono, rng_.between(patience_ms / 2, patience_ms * 3 / 2));
   round_ = std::move(round);
   ask();
 }
 
 void Voting::ask() {
-  for (const NodeIndex voter : voters_) {
-    if (round_->is_recovery && voter == self_) continue;
-    requests_.push_back(
-        {voter, VoteRequest{version_, round_->ballot, round_->is_accepting ? round_->document : "",
-                            round_->is_recovery}});
+  for (const NodeIndex voter : voters_)
+    if (!round_->is_recovery || voter != self_) ask(voter);
+}
+
+void Voting::ask(NodeIndex voter) {
+  requests_.push_back(
+      {voter, VoteRequest{version_, round_->ballot, round_->is_accepting ? round_->document : "",
+                          round_->is_recovery}});
+}
+
+// Each direction has its own connection, so an answer may have been lost although its question came.
+void Voting::on_peer_up(NodeIndex peer, Now now) {
+  if (const auto asker = askers_.find(peer); asker != askers_.end()) {
+    answer(peer, asker->second);
+    if (!said_.is_new) askers_.erase(asker);
   }
+  if (!said_.is_new || place_of(peer) == voters_.size()) return;
+  if (round_.has_value())
+    ask(peer);
+  else
+    tick(now);
+}
+
+std::set<NodeIndex> Voting::recovering() const {
+  std::set<NodeIndex> all = recovering_;
+  if (said_.is_new) all.insert(self_);
+  return all;
 }
 
 std::size_t Voting::place_of(NodeIndex voter) const {
@@ -104,8 +132,13 @@ void Voting::begin_life(std::size_t place, Ballot ballot) {
   is_changed_ = true;
 }
 
-// One who does not know what it has said promises, which binds it from now on, and grants nothing.
 void Voting::on_request(NodeIndex from, const VoteRequest& request) {
+  if (request.is_recovery && request.version == version_) askers_[from] = request;
+  answer(from, request);
+}
+
+// One who does not know what it has said promises, which binds it from now on, and grants nothing.
+void Voting::answer(NodeIndex from, const VoteRequest& request) {
   greatest_ = std::max(greatest_, request.ballot);
   VoteReply reply{version_,       request.ballot, false, said_.is_new,
                   said_.promised, said_.accepted, ""};
@@ -163,6 +196,7 @@ void Voting::end_recovery() {
   said_.is_new = false;
   is_changed_ = true;
   round_.reset();
+  for (const auto& [node, request] : askers_) answer(node, request);
 }
 
 std::optional<std::string> Voting::on_reply(NodeIndex from, const VoteReply& reply, Now now) {
@@ -171,10 +205,15 @@ std::optional<std::string> Voting::on_reply(NodeIndex from, const VoteReply& rep
   Ballot asked = reply.ballot;
   if (KV_PLANTED(kLatePromiseIsVote) && round_->is_accepting) asked = vote_ballot(asked);
   if (asked != round_->ballot) return std::nullopt;
+  if (reply.is_new && !round_->is_recovery)
+    recovering_.insert(from);
+  else
+    recovering_.erase(from);
   // Somebody else is at it: later, with a greater one.
   if (reply.promised > round_->ballot && !only_asks()) {
+    round_->is_outbid = true;
     round_->retry_at =
-        std::min(round_->retry_at, after_ms(now.mono, rng_.between(5, round_->patience_ms)));
+        std::min(round_->retry_at, after_ms(now.mono, rng_.between(5, round_->backoff_ms)));
     return std::nullopt;
   }
   if (!round_->is_recovery && !reply.is_granted) return std::nullopt;

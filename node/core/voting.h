@@ -14,6 +14,10 @@
 // proposal that counts on such a promise gets no majority. Where some voter has accepted something, the next version may exist, and the
 // node may have voted about that, too: then it asks again when it gets there.
 //
+// A recovery does not wait for its timer when there is news. The question is repeated to a voter
+// that connects. The answer is repeated to an asker that connects, and when the voter that gave it
+// has recovered itself. To Paxos these are duplicates of messages.
+//
 // The document is opaque here. Not thread-safe: one shard owns it.
 #pragma once
 
@@ -21,6 +25,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,6 +55,10 @@ class Voting {
   void propose(std::string document, Now now);
   bool is_proposing() const { return round_.has_value() && !round_->is_recovery; }
 
+  // Voters that are in recovery, by their last answer to a proposal; and this node, if it is.
+  std::set<NodeIndex> recovering() const;
+
+  void on_peer_up(NodeIndex peer, Now now);
   void on_request(NodeIndex from, const VoteRequest& request);
   // The document that has been decided, now that the last vote for it has come: not always the one that was proposed.
   std::optional<std::string> on_reply(NodeIndex from, const VoteReply& reply, Now now);
@@ -88,11 +97,15 @@ class Voting {
     std::map<NodeIndex, VoteReply> granted;
     Instant retry_at;
     std::int64_t patience_ms = 0;
+    std::int64_t backoff_ms = 0;  // longest wait after being outbid
+    bool is_outbid = false;
   };
 
   bool votes() const { return std::find(voters_.begin(), voters_.end(), self_) != voters_.end(); }
   void start(bool is_recovery, std::string document, Now now);
   void ask();
+  void ask(NodeIndex voter);
+  void answer(NodeIndex from, const VoteRequest& request);
   bool is_enough() const;
   std::size_t place_of(NodeIndex voter) const;  // among the voters; their number: it is none
   void begin_life(std::size_t place, Ballot ballot);
@@ -109,6 +122,8 @@ class Voting {
   Ballot greatest_;            // that has been heard of
   bool is_contested_ = false;  // some voter has accepted something
   std::optional<Round> round_;
+  std::map<NodeIndex, VoteRequest> askers_;  // the last question of each node in recovery
+  std::set<NodeIndex> recovering_;
   std::vector<Outgoing> requests_;
   std::vector<Outgoing> replies_;
 };

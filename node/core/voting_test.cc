@@ -159,5 +159,32 @@ TEST_F(Voters, WhoeverHasMissedNothingVotesOn) {
   EXPECT_FALSE(at(0).is_new());
 }
 
+TEST_F(Voters, AnAnswerToARecoveryIsRepeatedWhenTheAskerConnects) {
+  start(0, true);
+  at(0).tick(now_);
+  const Requests question = at(0).take_requests();
+  arrive(0, answers(0, question, {1, 2}));
+  answers(0, question, {3});  // lost: 3 has no connection to 0 yet
+  ASSERT_TRUE(at(0).is_new());
+  at(3).on_peer_up(NodeIndex{0}, now_);
+  for (const Voting::Outgoing& reply : at(3).take_replies())
+    arrive(0, {{3, std::get<VoteReply>(reply.body)}});
+  EXPECT_FALSE(at(0).is_new());
+}
+
+TEST_F(Voters, AVoterThatHasRecoveredAnswersAgain) {
+  for (const std::uint16_t node : {std::uint16_t{0}, std::uint16_t{1}}) start(node, true);
+  at(1).tick(now_);
+  const Answers on_their_way = answers(1, at(1).take_requests(), {0, 2, 3, 4});
+  at(0).tick(now_);
+  arrive(0, answers(0, at(0).take_requests(), {1, 2, 3}));  // 4 has died
+  ASSERT_TRUE(at(0).is_new());
+  arrive(1, on_their_way);
+  ASSERT_FALSE(at(1).is_new());
+  for (const Voting::Outgoing& reply : at(1).take_replies())
+    arrive(0, {{1, std::get<VoteReply>(reply.body)}});
+  EXPECT_FALSE(at(0).is_new());
+}
+
 }  // namespace
 }  // namespace kv
