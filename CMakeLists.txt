@@ -36,9 +36,9 @@ set(KV_FOLDERS
     node/membership
     node/messages
     node/replica
-    node/redis
     node/coordinator
     node/strict
+    node/redis
     node/replication
     node/core
     node/runtime/config

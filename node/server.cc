@@ -38,7 +38,6 @@
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/beginning.h"
-#include "node/coordinator/commands.h"
 #include "node/core/identity.h"
 #include "node/messages/frames.h"
 #include "node/messages/message_codec.h"
@@ -796,11 +795,8 @@ void Server::Impl::hand_over() {
   const auto left = std::make_shared<std::counting_semaphore<>>(0);
   for (std::size_t i = 0; i < count; ++i)
     submit_command(*shards,
-                   {0,
-                    Partition{static_cast<std::uint16_t>(i)},
-                    "",
-                    {kLeave, ""},
-                    after_ms(monotonic_now(), kFinishMs)},
+                   ClientControl{0, Partition{static_cast<std::uint16_t>(i)},
+                                 after_ms(monotonic_now(), kFinishMs), ClientControl::HandOver{}},
                    [left](const ClientCommandReply&) { left->release(); });
   for (std::size_t i = 0; i < count; ++i)
     if (!left->try_acquire_for(std::chrono::milliseconds(kFinishMs + kHandOverMs))) return;

@@ -4,7 +4,8 @@
 BEGIN {
   # The layer of each folder under node/. What is in no layer is checked by path alone.
   rank["base"] = 1; rank["causality"] = 2; rank["resolution"] = 3; rank["storage"] = 4; rank["ring"] = 5; rank["membership"] = 5
-  rank["messages"] = 5; rank["feed"] = 7; rank["replica"] = 6; rank["redis"] = 6.5; rank["coordinator"] = 7; rank["replication"] = 7; rank["strict"] = 7.5; rank["core"] = 8
+  rank["messages"] = 5; rank["feed"] = 7; rank["replica"] = 6; rank["coordinator"] = 7; rank["replication"] = 7
+  rank["strict"] = 7.3; rank["redis"] = 7.6; rank["core"] = 8
   rank["runtime"] = 9; rank["service"] = 10; rank["api"] = 11; rank["main"] = 12
   only_base["ring"] = 1; only_base["membership"] = 1
 

@@ -36,8 +36,6 @@ from manuals.pages_test import SOURCE, free_ports
 # Confirms from: where those replicas must have a write, for each durability.
 # Coordinator: who a gRPC answer names. "replica" is the node that was asked, or any replica if that is the outsider.
 # "create" is a put with IF_ABSENT, and "clear" a delete of a key that has no value.
-#
-# One row pins less than the manual promises: "clear" in a Redis database may report one ack at any level.
 TABLE = """
                                     replicas                  confirms from
 protocol  bucket          request   default ONE QUORUM ALL    os      disk    coordinator
@@ -441,8 +439,7 @@ def fault_in(answer, cell, phase, roles):
         return None
     if not cell.is_write and not is_right_read(cell.request, answer.values):
         return f"has read {answer.values}"
-    least = 1 if (cell.bucket, cell.request) == ("redis-single", "clear") else cell.needs
-    if answer.acks is not None and not least <= answer.acks <= cell.can_confirm(phase):
+    if answer.acks is not None and not cell.needs <= answer.acks <= cell.can_confirm(phase):
         return f"reports {answer.acks} acks; it needs {cell.needs}, and {cell.can_confirm(phase)} replicas can confirm"
     if answer.coordinator is not None:
         expected = ["primary"] if cell.coordinator == "primary" else REPLICAS if cell.asked == "outsider" else [cell.asked]

@@ -1,5 +1,6 @@
-kv_library(kv_coordinator SRCS command_lanes.cc command_runner.cc command_steps.cc command_traits.cc commands.cc commands_elsewhere.cc commands_quorum.cc commands_reads.cc homes.cc join_answers.cc reads.cc latency.cc read_repair.cc session.cc request_id.cc requests.cc order.cc peer_commands.cc peer_requests.cc scan.cc snapshot_reads.cc snapshots.cc validate.cc writes.cc DEPS kv_redis kv_replica kv_ring)
-kv_test(coordinator_test SRCS commands_test.cc join_answers_test.cc latency_test.cc read_repair_test.cc session_reads_test.cc session_test.cc reads_test.cc request_id_test.cc requests_test.cc scan_test.cc validate_test.cc writes_test.cc
+kv_library(kv_coordinator SRCS election.cc join_answers.cc latency.cc pre_write_query.cc publish.cc read_repair.cc reads.cc reorder.cc request_id.cc
+                router.cc scan.cc session.cc snapshot_reads.cc snapshots.cc validate.cc writes.cc DEPS kv_replica kv_ring)
+kv_test(coordinator_test SRCS join_answers_test.cc latency_test.cc read_repair_test.cc session_reads_test.cc session_test.cc reads_test.cc request_id_test.cc requests_test.cc router_test.cc scan_test.cc validate_test.cc writes_test.cc
         DEPS kv_coordinator rapidcheck rapidcheck_gtest)
 
 # Cases of each law and policy, and operations of the histories of which every one is tried: where nothing is optimised they would

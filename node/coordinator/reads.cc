@@ -25,7 +25,8 @@ bool serves(const Replica& replica) {
 
 Reads::Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
              std::int64_t spare_after_ms, std::uint64_t first_request,
-             std::int64_t repair_bytes_per_s, Snapshots::Source snapshots)
+             std::int64_t repair_bytes_per_s, Snapshots::Source snapshots,
+             MergeStrings merge_strings)
     : neighbours_(neighbours),
       replicas_(replicas),
       max_pending_(max_pending),
@@ -34,7 +35,8 @@ Reads::Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t
       repairs_(neighbours.self, repair_bytes_per_s),
       // Its requests are of the same kind, so their numbers stay far from these.
       snapshots_(neighbours, replicas, std::move(snapshots), max_pending,
-                 first_request ^ (1ULL << 63)) {}
+                 first_request ^ (1ULL << 63), merge_strings),
+      merge_strings_(merge_strings) {}
 
 ReadCounters Reads::counters() const {
   ReadCounters counters = counters_;
@@ -502,7 +504,7 @@ void Reads::finish(Step& step, Iterator it) {
     answers.reserve(pending.answers.size());
     for (const Answer& answer : pending.answers)
       answers.push_back({&answer.items, answer.more, &answer.clock, answer.floor});
-    join_scan(answers, step.now.wall, reply);
+    join_scan(answers, step.now.wall, reply, merge_strings_);
   } else {
     std::vector<ReplicaObject> objects = objects_of(pending);
     if (KV_PLANTED(kFirstAnswerWins) && !pending.session.has_value()) objects.resize(1);

@@ -43,7 +43,8 @@ class Reads {
   // `spare_after_ms`: how long to wait for a replica at most before asking one more; at least 1.
   Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
         std::int64_t spare_after_ms, std::uint64_t first_request,
-        std::int64_t repair_bytes_per_s = kRepairBytesPerS, Snapshots::Source snapshots = {});
+        std::int64_t repair_bytes_per_s = kRepairBytesPerS, Snapshots::Source snapshots = {},
+        MergeStrings merge_strings = nullptr);
 
   void start(Step& step, ClientGet get);
   void start(Step& step, ClientScan scan);
@@ -141,6 +142,7 @@ class Reads {
   HedgeBudget hedges_;
   ReadRepair repairs_;
   SnapshotReads snapshots_;
+  const MergeStrings merge_strings_;
   ReadCounters counters_;
   std::map<std::uint64_t, Pending> pending_;
   std::set<std::pair<Instant, std::uint64_t>> wakes_;

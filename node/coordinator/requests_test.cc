@@ -20,7 +20,7 @@ class RequestsAtAReplica : public testing::Test {
  protected:
   explicit RequestsAtAReplica(std::size_t nodes = 3, std::size_t place = 0)
       : node(nodes, place),
-        writes(node.neighbours(), node.replicas(), node.hlc(), peer_requests, 8,
+        writes(node.neighbours(), node.replicas(), node.hlc(), router, 8,
                RequestLimits{60'000, 3}) {}
 
   ClientWrite write(std::uint64_t id = 7, Level level = Level::kOne,
@@ -31,8 +31,9 @@ class RequestsAtAReplica : public testing::Test {
             node.in_ms(1000)};
   }
   ForwardRequest forwarded(std::uint64_t number, bool asked) const {
-    return {
-        number, {.key = kKey, .value = "value", .request = kId, .level = Level::kOne}, 1000, asked};
+    return {{number, 1000},
+            {.key = kKey, .value = "value", .request = kId, .level = Level::kOne},
+            asked};
   }
 
   Effects start(ClientWrite write) {
@@ -44,7 +45,10 @@ class RequestsAtAReplica : public testing::Test {
     });
   }
   Effects expire() {
-    return node.step([&](Step& step) { writes.expire(step); });
+    return node.step([&](Step& step) {
+      router.expire(step);
+      writes.expire(step);
+    });
   }
   Effects forward_request(std::size_t from, const ForwardRequest& request) {
     return node.step(
@@ -87,7 +91,7 @@ class RequestsAtAReplica : public testing::Test {
   std::uint64_t dots() { return node.replica().clock().count(); }
 
   NodeAlone node;
-  PeerRequests peer_requests{100};
+  Router router{node.neighbours(), 100};
   Writes writes;
 };
 

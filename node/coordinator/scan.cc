@@ -7,8 +7,8 @@
 
 #include "node/base/check.h"
 #include "node/coordinator/join_answers.h"
-#include "node/redis/leaves.h"
 #include "node/storage/collections.h"
+#include "node/storage/database.h"
 
 namespace kv {
 namespace {
@@ -24,21 +24,22 @@ std::size_t bytes_of(const ReadItem& item) {
   return bytes;
 }
 
-// A string of Redis clients is shown as they see it.
-ReadItem to_scan_item(std::string_view key, Joined joined, const Policy& policy, WallMs now) {
+ReadItem to_scan_item(std::string_view key, Joined joined, const Policy& policy, WallMs now,
+                      MergeStrings merge) {
   std::vector<Version> concurrent;
-  if (joined.object.versions.size() > 1 && storage::is_string(key))
+  if (merge != nullptr && joined.object.versions.size() > 1 && storage::is_string(key))
     concurrent = joined.object.versions;
   ReadItem item = to_read_item(std::string(key), std::move(joined), policy, now);
   if (concurrent.empty()) return item;
   for (Version& shown : item.versions)
-    if (shown.value.has_value()) shown.value = redis::merged_string(*shown.value, concurrent);
+    if (shown.value.has_value()) shown.value = merge(*shown.value, concurrent);
   return item;
 }
 
 }  // namespace
 
-void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply) {
+void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply,
+               MergeStrings merge) {
   std::optional<std::string_view> horizon;
   std::map<std::string_view, std::vector<const Object*>> objects;  // by key; one slot per answer
   for (std::size_t i = 0; i < answers.size(); ++i) {
@@ -63,7 +64,7 @@ void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadRep
     const Policy& policy = storage::policy_of(key);
     Joined joined = join_answers(replicas, policy, now);
     reply.agreed &= joined.agreed;
-    ReadItem item = to_scan_item(key, std::move(joined), policy, now);
+    ReadItem item = to_scan_item(key, std::move(joined), policy, now, merge);
     if (has_value(item)) reply.items.push_back(std::move(item));
   }
   reply.more = horizon.has_value();

@@ -19,9 +19,13 @@ struct ScanAnswer {
   Hlc floor{};
 };
 
+// What a scan shows of a Redis string that several nodes have set concurrently; null: the latest.
+using MergeStrings = std::string (*)(std::string latest, const std::vector<Version>& concurrent);
+
 // Joins them key by key into `reply`'s items, more and last. Keys beyond the end of the shortest cut answer are left for
 // the next page, since that replica has not told about them. Keys without a value at `now` are left out.
-void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply);
+void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply,
+               MergeStrings merge = nullptr);
 
 struct ScanPage {
   std::vector<ReadItem> items;  // by key, ascending

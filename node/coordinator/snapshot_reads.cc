@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
-#include "node/coordinator/scan.h"
 
 namespace kv {
 namespace {
@@ -127,7 +126,8 @@ void SnapshotReads::on_reply(Step& step, NodeIndex from, const ScanChunkReply& r
   answer.replicas = {from};
   answer.snapshot = reply.snapshot;
   answer.fence_floor = std::max(pending.fence_floor, reply.reserved);
-  join_scan({{&reply.items, reply.more, &reply.clock, reply.floor}}, step.now.wall, answer);
+  join_scan({{&reply.items, reply.more, &reply.clock, reply.floor}}, step.now.wall, answer,
+            merge_strings_);
   step.effects.replies.push_back(std::move(answer));
   pending_.erase(it);
 }

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "node/coordinator/scan.h"
 #include "node/coordinator/snapshots.h"
 
 namespace kv {
@@ -28,8 +29,9 @@ class SnapshotReads {
   };
 
   SnapshotReads(const Neighbours& neighbours, const Replicas& replicas, Snapshots::Source source,
-                std::size_t max_pending, std::uint64_t first_request)
+                std::size_t max_pending, std::uint64_t first_request, MergeStrings merge_strings)
       : neighbours_(neighbours),
+        merge_strings_(merge_strings),
         max_pending_(max_pending),
         next_request_(first_request),
         held_(replicas, std::move(source), first_request) {}
@@ -63,6 +65,7 @@ class SnapshotReads {
   void fail(Step& step, Iterator it, absl::StatusCode code, const std::string& what_holder_does);
 
   const Neighbours& neighbours_;
+  const MergeStrings merge_strings_;
   const std::size_t max_pending_;
   std::uint64_t next_request_;
   Snapshots held_;

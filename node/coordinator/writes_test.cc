@@ -26,7 +26,7 @@ class Bench {
  public:
   explicit Bench(std::size_t nodes, std::size_t place)
       : node(nodes, place),
-        writes(node.neighbours(), node.replicas(), node.hlc(), peer_requests, kMaxPending) {}
+        writes(node.neighbours(), node.replicas(), node.hlc(), router, kMaxPending) {}
 
   Effects start(ClientWrite write) {
     return node.step([&](Step& step) { writes.start(step, std::move(write)); });
@@ -37,7 +37,10 @@ class Bench {
         [&](Step& step) { writes.on_confirmed(step, node.node(place), partition, dots, durable); });
   }
   Effects expire() {
-    return node.step([&](Step& step) { writes.expire(step); });
+    return node.step([&](Step& step) {
+      router.expire(step);
+      writes.expire(step);
+    });
   }
   Effects forward_request(std::size_t from, const ForwardRequest& request) {
     return node.step(
@@ -48,11 +51,14 @@ class Bench {
   }
   Effects peer_down(std::size_t place) {
     node.set_up(place, false);
-    return node.step([&](Step& step) { writes.on_peer_down(step, node.node(place)); });
+    return node.step([&](Step& step) {
+      router.on_peer_down(step, node.node(place));
+      writes.on_peer_down(step, node.node(place));
+    });
   }
 
   NodeAlone node;
-  PeerRequests peer_requests{100};
+  Router router{node.neighbours(), 100};
   Writes writes;
 };
 
@@ -86,7 +92,7 @@ TEST_F(WritesAtAReplica, OneIsAnsweredByTheCommit) {
   EXPECT_FALSE(effects.batch.empty()) << "the reply comes with the batch that makes it true";
   EXPECT_EQ(std::get<ClientWriteReply>(effects.replies[0]).coordinator, node.node(0));
   EXPECT_EQ(writes.pending(), 0U);
-  EXPECT_EQ(writes.next_deadline(), kNever);
+  EXPECT_EQ(std::min(writes.next_deadline(), router.next_deadline()), kNever);
 
   const auto pushes = node.take_pushes();
   ASSERT_EQ(pushes.size(), 1U);
@@ -135,7 +141,7 @@ TEST_F(WritesAtAReplica, OneClockMayConfirmManyWrites) {
   Clock all;
   all.add_run({Actor{0xa}, 1, 3});
   EXPECT_EQ(confirm(2, all).replies.size(), 3U);
-  EXPECT_EQ(writes.next_deadline(), kNever);
+  EXPECT_EQ(std::min(writes.next_deadline(), router.next_deadline()), kNever);
 }
 
 TEST_F(WritesAtAReplica, DiskCountsWhatIsDurableOnly) {
@@ -338,7 +344,7 @@ TEST_F(WritesThatAreOutdone, AnAcknowledgementThatCannotSayWhatLostConfirmsNothi
 // ---- Forwarded to a replica ---------------------------------------------------------------------------------------------
 
 ForwardRequest any_forward(Level level, std::uint64_t request = 55) {
-  return {request, {.key = kKey, .value = "value", .level = level}, 1000};
+  return {{request, 1000}, {.key = kKey, .value = "value", .level = level}};
 }
 
 class WritesForOthers : public testing::Test, public Bench {
@@ -459,7 +465,7 @@ TEST_F(WritesAtNoReplica, TheFinalAnswerIsPassedOn) {
   EXPECT_EQ(std::get<ClientWriteReply>(effects.replies[0]).coordinator, node.node(0));
   EXPECT_TRUE(forward_reply(0, done(request)).replies.empty());
   EXPECT_EQ(writes.pending(), 0U);
-  EXPECT_EQ(writes.next_deadline(), kNever);
+  EXPECT_EQ(std::min(writes.next_deadline(), router.next_deadline()), kNever);
 }
 
 WriteResult refused_as(absl::StatusCode code) {
@@ -485,7 +491,7 @@ TEST_F(WritesAtNoReplica, WhatOneCannotDoIsTakenToTheNextAndOnlyTheLastRefusalIs
   }
   EXPECT_EQ(answer(forward_reply(2, {request.request, true, refused})).value(), refused);
   EXPECT_EQ(writes.pending(), 0U);
-  EXPECT_EQ(writes.next_deadline(), kNever);
+  EXPECT_EQ(std::min(writes.next_deadline(), router.next_deadline()), kNever);
 }
 
 TEST_F(WritesAtNoReplica, WhoHasGoneMeanwhileIsPassedOver) {
@@ -513,10 +519,8 @@ TEST_F(WritesAtNoReplica, NoAnswerInTimeIsUnknownWithTheDotIfItWasTold) {
   EXPECT_EQ(result.code, absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(result.dot, Dot{});
   EXPECT_EQ(result.acks, 0U);
-  EXPECT_EQ(
-      result.message,
-      node.id(0) +
-          ", to which the write was forwarded, did not answer in time; it may still take effect");
+  EXPECT_EQ(result.message, "the write was forwarded, and " + node.id(0) +
+                                " did not answer in time; it may still take effect");
   EXPECT_TRUE(forward_reply(0, done(silent)).replies.empty()) << "too late";
 
   forward_reply(0, accepted(forwarded(500)));
@@ -534,9 +538,8 @@ TEST_F(WritesAtNoReplica, ABrokenConnectionIsUnknownAtOnceWithTheDotIfItWasTold)
   const WriteResult result = answer(peer_down(0)).value();
   EXPECT_EQ(result.outcome, Outcome::kUnknown);
   EXPECT_EQ(result.dot, kDot);
-  EXPECT_EQ(result.message,
-            "the connection to " + node.id(0) +
-                ", to which the write was forwarded, broke; it may still take effect");
+  EXPECT_EQ(result.message, "the write was forwarded, and the connection to " + node.id(0) +
+                                " broke; it may still take effect");
   EXPECT_EQ(writes.pending(), 0U);
 }
 
@@ -557,7 +560,7 @@ class WritesWithAClockThatIsOff : public testing::Test, public Bench {
  protected:
   WritesWithAClockThatIsOff() : Bench(3, 0) { node.hear_ahead(5000, {1, 2}); }
   ForwardRequest forward_of(const std::string& key) {
-    return {55, {.key = key, .value = "v", .level = Level::kOne}, 1000};
+    return {{55, 1000}, {.key = key, .value = "v", .level = Level::kOne}};
   }
 };
 

@@ -115,7 +115,8 @@ TEST_F(Backups, ASnapshotDuringAHandOverHasAllOfALargeCommand) {
   for (std::size_t i = 0; i < kMembers; ++i) add.push_back(absl::StrCat(i));
   cluster_.command(a_, add, 5000);
   ASSERT_TRUE(cluster_.run_until([&] { return cluster_.status(b_).keys > 0; }, 5000));
-  cluster_.command(a_, {kLeave, "k"}, 5000);  // too soon to finish the command first
+  cluster_.control(a_, "k", ClientControl::HandOver{},
+                   5000);  // too soon to finish the command first
   const ClientReadReply half = take(b_, b_);
   const ClientReadReply whole = ask(outsider_, request(SnapshotUse::kTakeAtPrimary));
   ASSERT_EQ(whole.code, absl::StatusCode::kOk) << whole.message;
@@ -134,7 +135,7 @@ TEST_F(Backups, NoReplicaStandsInForThePrimary) {
     // No command has made it the primary yet.
     EXPECT_EQ(holder(outsider_), absl::StrCat(primary));
     EXPECT_EQ(holder(c_), absl::StrCat(primary));
-    cluster_.command(primary, {kLeave, "k"}, 5000);
+    cluster_.control(primary, "k", ClientControl::HandOver{}, 5000);
     cluster_.run_for(100);
   }
   EXPECT_THAT(holder(c_), ::testing::HasSubstr("finds no primary"));

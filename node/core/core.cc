@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/publish.h"
+#include "node/redis/leaves.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -37,7 +39,9 @@ bool is_for_clients(const Event& event) {
     return !is_anti_entropy(of_peer->message) &&
            !std::holds_alternative<Ack>(of_peer->message.body);
   return std::holds_alternative<ClientGet>(event) || std::holds_alternative<ClientWrite>(event) ||
-         std::holds_alternative<ClientScan>(event) || std::holds_alternative<ClientCommand>(event);
+         std::holds_alternative<ClientScan>(event) ||
+         std::holds_alternative<ClientCommand>(event) ||
+         std::holds_alternative<ClientControl>(event);
 }
 
 }  // namespace
@@ -51,8 +55,8 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       hlc_(options.max_clock_skew_ms),
       neighbours_(ring_, self, options.max_clock_skew_ms),
       cache_(options.object_cache_bytes),
-      peer_requests_(rng_.next(), options.max_remembered, options.standstill_ms),
-      writes_(neighbours_, replicas_, hlc_, peer_requests_, options.max_pending, options.requests),
+      router_(neighbours_, rng_.next(), options.max_remembered, options.standstill_ms),
+      writes_(neighbours_, replicas_, hlc_, router_, options.max_pending, options.requests),
       reads_(
           neighbours_, replicas_, options.max_pending, options.spare_read_after_ms, rng_.next(),
           options.repair_bytes_per_s,
@@ -60,16 +64,15 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
            [this](Step& step, Partition partition) { return commands_.find_home(step, partition); },
            [this](Step& step, Partition partition, NodeIndex asker) {
              return commands_.is_settled_home(step, partition, asker);
-           }}),
-      commands_(neighbours_, replicas_, hlc_, news_.leaves, peer_requests_, options.max_pending,
+           }},
+          redis::merged_string),
+      commands_(neighbours_, replicas_, hlc_, news_.leaves, router_, options.max_pending,
                 Rng(Rng(rng_).next()), options.run_script, options.orders,
                 options.wants_key_events),
-      strict_(neighbours_, replicas_, peer_requests_, Rng(Rng(rng_).next() ^ 2),
-              {options.max_pending, options.requests.window_ms, options.run_script,
-               options.wants_key_events,
-               [this](Step& step, Partition partition, strict::Publications messages) {
-                 commands_.tell_all(step, partition, std::move(messages));
-               }}),
+      strict_commands_(neighbours_, Rng(Rng(rng_).next() ^ 2), options_.run_script,
+                       options_.wants_key_events),
+      strict_(neighbours_, replicas_, router_, strict_commands_, Rng(Rng(rng_).next() ^ 2),
+              options.max_pending, options.requests.window_ms),
       scrub_(options.scrub, neighbours_, replicas_, Rng(rng_).next()) {}
 
 absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
@@ -271,7 +274,7 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
   else if (auto* chunk = std::get_if<ScanChunkReply>(&message.body))
     reads_.on_scan_reply(step, from, partition, std::move(*chunk));
   else if (auto* forward = std::get_if<ForwardRequest>(&message.body))
-    writes_.on_forward_request(step, from, partition, *forward);
+    writes_.on_forward_request(step, from, partition, std::move(*forward));
   else if (auto* forwarded = std::get_if<ForwardReply>(&message.body))
     writes_.on_forward_reply(step, from, *forwarded);
   else if (auto* query = std::get_if<WriteQuery>(&message.body))
@@ -284,6 +287,12 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
     commands_.on_request(step, from, partition, std::move(*command));
   else if (auto* answered = std::get_if<CommandReply>(&message.body))
     commands_.on_reply(step, from, std::move(*answered));
+  else if (auto* progress = std::get_if<ProgressQuery>(&message.body))
+    commands_.on_progress_query(step, from, partition, *progress);
+  else if (auto* election = std::get_if<ElectionMessage>(&message.body))
+    commands_.on_election(step, from, partition, *election);
+  else if (auto* published = std::get_if<Published>(&message.body))
+    on_published(step, router_, from, std::move(*published));
   else
     return strict_.handle(step, from, message);
   return true;
@@ -368,6 +377,7 @@ void Core::handle(Step& step, PeerDown& event) {
   if (ring_.version() > 1 && ring_.topology().members.size() < 3) neighbours_.clocks.acquit();
   std::erase_if(early_, [&](const FromPeer& early) { return early.from == event.peer; });
   replication_->on_peer_down(event.peer);
+  router_.on_peer_down(step, event.peer);
   writes_.on_peer_down(step, event.peer);
   reads_.on_peer_down(step, event.peer);
   commands_.on_peer_down(step, event.peer);
@@ -410,6 +420,7 @@ void Core::confirm_here(Step& step, const FlatMap<Partition, Clock>& clocks) {
 Effects& Core::flush(Now now) {
   Step step = step_at(now);
   for (const NodeIndex from : held_.late(now.mono)) take_held(step, from);
+  router_.expire(step);
   writes_.expire(step);
   reads_.expire(step);
   pass_queries_on(step);
@@ -436,9 +447,9 @@ Effects& Core::flush(Now now) {
   decide_sync(step);
   next_tick_ = replication_->next_wake();
   effects_.wake_at =
-      std::min({writes_.next_deadline(), reads_.next_deadline(), commands_.next_deadline(),
-                next_tick_, held_.next_deadline(), scrub_.next_wake(), strict_.next_wake(),
-                sync_under_way_ ? kNever : next_sync_, next_maintenance_,
+      std::min({router_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
+                commands_.next_deadline(), next_tick_, held_.next_deadline(), scrub_.next_wake(),
+                strict_.next_wake(), sync_under_way_ ? kNever : next_sync_, next_maintenance_,
                 to_keep_up_.empty() ? kNever : next_keep_up_});
   if (membership_.has_value())
     effects_.wake_at = std::min(effects_.wake_at, membership_->next_wake());
@@ -652,7 +663,7 @@ Held Core::held() const {
   return {writes_.pending(),
           reads_.pending(),
           strict_.pending_for_clients(),
-          peer_requests_.remembered(),
+          router_.remembered(),
           replication_->max_window_bytes(),
           replication_->max_exchanges()};
 }

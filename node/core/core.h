@@ -18,12 +18,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "node/coordinator/commands.h"
 #include "node/coordinator/reads.h"
 #include "node/coordinator/writes.h"
 #include "node/core/held_writes.h"
 #include "node/core/membership.h"
 #include "node/core/status.h"
+#include "node/redis/executor/executor.h"
+#include "node/redis/executor/strict_commands.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
 #include "node/strict/strict_keys.h"
@@ -45,8 +46,8 @@ struct CoreOptions {
   std::set<Partition> of_databases{};
   RequestLimits requests;
   // Forwarded requests, against repetition.
-  std::size_t max_remembered = PeerRequests::kRemembered;
-  std::int64_t standstill_ms = PeerRequests::kStandstillMs;
+  std::size_t max_remembered = Router::kRemembered;
+  std::int64_t standstill_ms = Router::kPauseMs;
   std::size_t object_cache_bytes = 0;  // of what has been read or written lately
   redis::Orders::Limits orders;        // large keys of Redis clients
   ReplicationOptions replication;
@@ -90,9 +91,9 @@ struct TopologyHeard {
 };
 struct Synced {};  // the sync that the last effects with `sync` asked for has succeeded
 struct Tick {};    // time has passed
-using Event =
-    std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientChange, FromPeer, PeerUp,
-                 PeerDown, WallHeard, RoomChanged, NewTopology, TopologyHeard, Synced, Tick>;
+using Event = std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientControl,
+                           ClientChange, FromPeer, PeerUp, PeerDown, WallHeard, RoomChanged,
+                           NewTopology, TopologyHeard, Synced, Tick>;
 
 // How much is held now of what has a limit among the options, for whoever watches that it keeps within.
 struct Held {
@@ -185,6 +186,7 @@ class Core {
   void handle(Step& step, ClientGet& get);
   void handle(Step& step, ClientScan& scan) { reads_.start(step, std::move(scan)); }
   void handle(Step& step, ClientCommand& command);
+  void handle(Step& step, ClientControl& control) { commands_.start(step, std::move(control)); }
   void handle(Step& step, FromPeer& event);
   void take(Step& step, NodeIndex from, Message& message);
   void take_held(Step& step, NodeIndex from);
@@ -257,10 +259,11 @@ class Core {
   ReplicaNews news_;   // of all in replicas_
   ObjectCache cache_;  // likewise
   Replicas replicas_;
-  PeerRequests peer_requests_;
+  Router router_;
   Writes writes_;
   Reads reads_;
-  Commands commands_;
+  CommandExecutor commands_;
+  StrictCommands strict_commands_;
   StrictKeys strict_;
   Scrub scrub_;
   std::optional<Replication> replication_;  // made by recover()

@@ -56,7 +56,7 @@ class Homes : public testing::Test, public sim::Observer {
   void stop(std::size_t node) {
     leaving_.insert(node);
     work_for(5);
-    cluster_.command(node, {kLeave, "n"});
+    cluster_.control(node, "n", ClientControl::HandOver{});
 
     work_for(50);
     cluster_.crash(node, sim::Disk::kKept);
@@ -115,7 +115,8 @@ class HomeThatStoodStill : public testing::Test, public sim::Observer {
     }
   }
   std::size_t home() {
-    const std::string name = cluster_.command_now(0, {kHomeOf, "k"}).text;
+    const std::string name =
+        cluster_.answer_now(cluster_.control(0, "k", ClientControl::FindPrimary{})).reply.text;
     return static_cast<std::size_t>(name.back() - '1');
   }
 

@@ -71,7 +71,7 @@ class OneServer : public testing::Test, public sim::Observer {
     return answers(send(node, pipeline, level));
   }
   std::size_t home_by(std::size_t node) {
-    const std::uint64_t id = cluster_.command(node, {kHomeOf, "k"});
+    const std::uint64_t id = cluster_.control(node, "k", ClientControl::FindPrimary{});
     answers({id});
     return static_cast<std::size_t>(replies_.at(id).reply.text.back() - '1');
   }
@@ -207,7 +207,7 @@ TEST_F(OneServer, TheNextHomeGetsFromAThirdReplicaWhatItAwaitedOfOneThatHasGone)
   hold_writes(home_, third);
   hold_writes(third, next);
   EXPECT_EQ(ask(home_, "INCRBY n 100"), "100");
-  cluster_.command(home_, {kLeave, "k"}, 30'000);
+  cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(100);
   const Ids ids = send(next, "INCR n");
   cluster_.run_for(100);  // the third has said that it has nothing
@@ -222,7 +222,7 @@ TEST_F(OneServer, TheNextHomeGetsFromAThirdReplicaWhatItAwaitedOfOneThatHasGone)
 
 TEST_F(OneServer, ANodeThatIsStillTakenForTheHomeSaysThatItIsNot) {
   for (const std::size_t other : others_) cluster_.block(home_, other, true);
-  cluster_.command(home_, {kLeave, "k"}, 30'000);
+  cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(20);
   for (const std::size_t other : others_) cluster_.block(home_, other, false);
   for (const std::size_t other : others_) ASSERT_EQ(home_by(other), home_);
@@ -287,7 +287,8 @@ TEST_F(OneServer, UpkeepTakesNothingFromACommandInParts) {
     ask(home_, absl::StrCat(numbered("SADD a", 50), "|", numbered("SADD b", 50), "|PEXPIREAT a ",
                             at, "|PEXPIREAT b ", at));
     // Whoever has set a time deletes the key.
-    if (is_deleted_elsewhere) answers({cluster_.command(home_, {kLeave, "k"}, 30'000)});
+    if (is_deleted_elsewhere)
+      answers({cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000)});
     ASSERT_EQ(ask(others_[0], "EXISTS a b"), "2");
     const std::size_t home = home_by(others_[0]);
     ASSERT_EQ(home != home_, is_deleted_elsewhere);
@@ -411,7 +412,7 @@ TEST_F(OneServer, ACommandTooLargeForOneMessageFollowsAHomeThatStops) {
   cluster_.pause(home_, 100);
   const Ids ids = send(others_[1], numbered("SADD set", 8, key));
   cluster_.run_for(10);
-  answers({cluster_.command(home_, {kLeave, "k"}, 30'000)});
+  answers({cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000)});
   EXPECT_EQ(answers(ids), "8");
 }
 
@@ -426,7 +427,7 @@ TEST_F(OneServer, AHomeThatStopsFinishesWhatItHasBegun) {
       },
       1000));
   ASSERT_FALSE(replies_.contains(renamed[0]));
-  const std::uint64_t left = cluster_.command(home_, {kLeave, "k"}, 30'000);
+  const std::uint64_t left = cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(1);
   const Ids counted = send(others_[0], "SCARD live|EXISTS new");
   EXPECT_EQ(ask(others_[0], "INCR unrelated"), "1");

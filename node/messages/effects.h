@@ -29,10 +29,6 @@ struct Effects {
   bool sync = false;
   std::vector<Envelope> messages;
   std::vector<ClientReply> replies;
-  struct Publication {
-    std::string channel;
-    std::string payload;
-  };
   std::vector<Publication>
       published;  // by other nodes' Redis clients, and by scripts, for the clients of this one
   std::vector<std::string> warnings;  // for the log: things that an operator should know

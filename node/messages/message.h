@@ -1,7 +1,7 @@
 // What nodes say to each other (proto/kv/v1/peer.proto), as plain data.
 //
-// Every message is safe to lose, to repeat and to reorder; all but a ForwardRequest, a CommandRequest and a StrictRequest
-// also to deliver on a later connection, long after. Keys are storage keys (node/storage/keys.h).
+// Every message is safe to lose, to repeat and to reorder. All but those of is_routed() are also
+// safe to deliver on a later connection, long after. Keys are storage keys (node/storage/keys.h).
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,8 @@
 #include "node/base/types.h"
 #include "node/causality/clock.h"
 #include "node/causality/token_codec.h"
+#include "node/messages/election.h"
+#include "node/messages/outcome.h"
 #include "node/messages/redis_reply.h"
 #include "node/resolution/object.h"
 #include "node/storage/record_codec.h"
@@ -81,9 +83,6 @@ struct Repair {
   bool operator==(const Repair&) const = default;
 };
 
-// What became of a write: as many replicas have it as were asked for; no replica ever will; or it may have been stored.
-enum class Outcome : std::uint8_t { kApplied = 1, kNotApplied = 2, kUnknown = 3 };
-
 struct WriteResult {
   Outcome outcome = Outcome::kNotApplied;
   absl::StatusCode code = absl::StatusCode::kOk;
@@ -121,14 +120,18 @@ struct KeyWrite {
   bool operator==(const KeyWrite&) const = default;
 };
 
-// A write sent on to the node that is to coordinate it.
-struct ForwardRequest {
-  std::uint64_t request = 0;
-  KeyWrite write;
+// What every forwarded request begins with (node/coordinator/router.h).
+struct RequestHeader {
+  std::uint64_t request = 0;  // comes back with the reply
   std::uint32_t timeout_ms = 0;
+  WallMs until{};  // the deadline, by the receiver's wall clock; 0: an older node does not say
+  bool operator==(const RequestHeader&) const = default;
+};
+
+// A write, forwarded to the node that is to coordinate it.
+struct ForwardRequest : RequestHeader {
+  KeyWrite write;
   bool asked = false;  // no replica can know the request, or the sender has found none that does
-  // When the client's time is over, by the receiver's wall clock; 0: an older node does not say.
-  WallMs until{};
   bool operator==(const ForwardRequest&) const = default;
 };
 
@@ -264,31 +267,48 @@ struct ScrubReply {
   bool operator==(const ScrubReply&) const = default;
 };
 
-// Stands before the name of a command in a whole database (storage::Bucket): nodes that know of none answer that they do not know it, and
-// change nothing.
-constexpr char kInWhole[] = "in a whole database";
-// Stands, with the grant, before the name of a command that has one; likewise.
-constexpr char kWithGrant[] = "with a grant";
-// Stands before the name of a command of durability disk; likewise.
-constexpr char kToDisk[] = "to the disk";
-
-// A command of a Redis client, sent on to the replica that is to carry it out.
-struct CommandRequest {
-  std::uint64_t request = 0;
-  std::string database;
-  std::vector<std::string> args;
-  std::uint32_t timeout_ms = 0;
-  Level level = Level::kOne;  // as in ClientCommand, like the next
+// A command of a Redis client, forwarded to the replica that is to execute it.
+struct CommandRequest : RequestHeader {
+  // Of a command that is too large for one message. Each piece but the last is answered at once.
+  struct Piece {
+    std::uint64_t previous;  // the request of the piece before; 0: none
+    bool is_last;
+    bool operator==(const Piece&) const = default;
+  };
+  std::string database{};
+  std::vector<std::string> args{};
+  Level level = Level::kOne;  // as in ClientCommand, like the next five
   Clock after{};
-  WallMs until{};             // as in ForwardRequest
-  bool is_whole = false;      // as in ClientCommand
-  bool is_passed_on = false;  // by a node that is not where it has come in
-  std::string grant{};        // as in ClientCommand
-  std::uint64_t follows = 0;  // the request after which it is to be executed; 0: none
-  bool needs_home = false;    // a read, too: see ClientCommand::may_be_stale
-  bool is_patient = false;    // as in ClientCommand, like the next
+  bool is_whole = false;
+  std::string grant{};
+  bool is_patient = false;
   Durability durability = Durability::kOs;
+  bool needs_home = false;    // a read, too: see ClientCommand::may_be_stale
+  bool is_passed_on = false;  // by a node that the client did not ask
+  std::uint64_t follows = 0;  // the request after which it is to be executed; 0: none
+  std::optional<Piece> piece{};
   bool operator==(const CommandRequest&) const = default;
+};
+
+// Asks whether a forwarded command is still in progress. A CommandReply to that command answers.
+struct ProgressQuery {
+  std::uint64_t request = 0;
+  std::uint64_t about = 0;
+  bool is_patient = false;  // else only a loss is reported
+  bool operator==(const ProgressQuery&) const = default;
+};
+
+// A message for the subscribers of a channel.
+struct Publication {
+  std::string channel;
+  std::string payload;
+  bool operator==(const Publication&) const = default;
+};
+
+struct Published {
+  std::uint64_t request = 0;
+  Publication publication;
+  bool operator==(const Published&) const = default;
 };
 
 struct CommandReply {
@@ -411,12 +431,9 @@ struct StrictResult {
   bool operator==(const StrictResult&) const = default;
 };
 
-// An operation sent on to the replica that is to coordinate it.
-struct StrictRequest {
-  std::uint64_t request = 0;
+// An operation, forwarded to the replica that is to coordinate it.
+struct StrictRequest : RequestHeader {
   StrictOperation operation;
-  std::uint32_t timeout_ms = 0;
-  WallMs until{};  // as in ForwardRequest
   bool operator==(const StrictRequest&) const = default;
 };
 
@@ -432,12 +449,26 @@ struct Message {
                ScanChunkReply, Probe, SyncRequest, SyncPage, Repair, WriteQuery, WriteAnswer,
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
                TopologyNews, MoveReport, StrictAsk, StrictTake, StrictAnswer, RecallRequest,
-               RecallReply, StrictRequest, StrictReply>
+               RecallReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there first (Core::is_early).
   std::uint64_t version = 1;
   bool operator==(const Message&) const = default;
 };
+
+// These keep their order among each other, and behind the writes that were sent before them.
+inline bool is_about_commands(const Message& message) {
+  return std::holds_alternative<CommandRequest>(message.body) ||
+         std::holds_alternative<ProgressQuery>(message.body) ||
+         std::holds_alternative<Published>(message.body) ||
+         std::holds_alternative<ElectionMessage>(message.body);
+}
+
+// The receiver's router recognises a repeat of these, but not across a restart.
+inline bool is_routed(const Message& message) {
+  return is_about_commands(message) || std::holds_alternative<ForwardRequest>(message.body) ||
+         std::holds_alternative<StrictRequest>(message.body);
+}
 
 inline bool is_anti_entropy(const Message& message) {
   return std::holds_alternative<Probe>(message.body) ||

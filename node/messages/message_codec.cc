@@ -10,6 +10,7 @@
 #include "node/base/utf8.h"
 #include "node/causality/clock_codec.h"
 #include "node/causality/scratch.h"
+#include "node/messages/command_codec.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 
@@ -267,12 +268,7 @@ void encode(const CommandRequest& request, Record& out) {
   auto* record = out.mutable_command_request();
   record->set_request(request.request);
   record->set_database(request.database);
-  if (request.is_whole) record->add_args(kInWhole);
-  if (request.durability == Durability::kDisk) record->add_args(kToDisk);
-  if (!request.grant.empty()) {
-    record->add_args(kWithGrant);
-    record->add_args(request.grant);
-  }
+  encode_options(request, [record](const std::string& word) { record->add_args(word); });
   for (const std::string& arg : request.args) record->add_args(arg);
   record->set_timeout_ms(request.timeout_ms);
   record->set_level(static_cast<std::uint32_t>(request.level));
@@ -283,6 +279,10 @@ void encode(const CommandRequest& request, Record& out) {
   record->set_needs_home(request.needs_home);
   record->set_patient(request.is_patient);
 }
+
+void encode(const ElectionMessage& message, Record& out) { encode(as_command(message), out); }
+void encode(const Published& message, Record& out) { encode(as_command(message), out); }
+void encode(const ProgressQuery& message, Record& out) { encode(as_command(message), out); }
 
 void encode(const CommandReply& reply, Record& out) {
   auto* record = out.mutable_command_reply();
@@ -371,6 +371,10 @@ class Reader {
 
   storage::RequestRecord request(const v1::RequestRecord& record) {
     return take(storage::request_from_record(record));
+  }
+
+  decltype(Message::body) words(CommandRequest request) {
+    return take(decode_words(std::move(request)));
   }
 
   std::string key(const std::string& key) {
@@ -591,33 +595,20 @@ RedisReply decode(Reader& in, const Record::RedisReply& record) {
   return reply;
 }
 
-CommandRequest decode(Reader& in, const Record::CommandRequest& record) {
-  CommandRequest request{record.request(),
+decltype(Message::body) decode(Reader& in, const Record::CommandRequest& record) {
+  CommandRequest request{{record.request(), record.timeout_ms(), WallMs{record.until_ms()}},
                          record.database(),
                          {record.args().begin(), record.args().end()},
-                         record.timeout_ms(),
                          in.choice(record.level(), Level::kAll),
-                         in.clock(record.after()),
-                         WallMs{record.until_ms()}};
+                         in.clock(record.after())};
   request.is_passed_on = record.passed_on();
   request.follows = record.follows();
   request.needs_home = record.needs_home();
   request.is_patient = record.patient();
-  request.is_whole = !request.args.empty() && request.args.front() == kInWhole;
-  if (request.is_whole) request.args.erase(request.args.begin());
-  if (!request.args.empty() && request.args.front() == kToDisk) {
-    request.durability = Durability::kDisk;
-    request.args.erase(request.args.begin());
-  }
-  if (request.args.size() > 2 && request.args.front() == kWithGrant) {
-    request.grant = std::move(request.args[1]);
-    request.args.erase(request.args.begin(), request.args.begin() + 2);
-  }
-  in.require(!request.args.empty(), "command: it has no name");
   in.require(request.database.size() <= kMaxBucketBytes,
              "command: the database's name is too long");
   in.require(record.timeout_ms() <= kMaxDeadlineMs, "command: timeout out of range");
-  return request;
+  return in.words(std::move(request));
 }
 
 CommandReply decode(Reader& in, const Record::CommandReply& record) {
@@ -687,14 +678,12 @@ StrictRequest decode(Reader& in, const Record::StrictRequest& record) {
   forward.write.adds = record.adds();
   const Kind kind = in.choice(record.kind(), Kind::kCommand);
   in.require(kind != Kind::kCommand || record.args_size() >= 2, "command: it has no key");
-  return {forward.request,
+  return {{forward.request, forward.timeout_ms, forward.until},
           {kind,
            std::move(forward.write),
            forward.asked,
            {record.args().begin(), record.args().end()},
-           record.grant()},
-          forward.timeout_ms,
-          forward.until};
+           record.grant()}};
 }
 
 StrictReply decode(Reader& in, const Record::StrictReply& record) {

@@ -81,7 +81,7 @@ Delta any_delta() {
 }
 
 ForwardRequest any_forward_request() {
-  ForwardRequest request{up_to(9), {.key = any_key(), .value = any_value()}};
+  ForwardRequest request{{up_to(9)}, {.key = any_key(), .value = any_value()}};
   KeyWrite& write = request.write;
   if (coin()) write.token = Token{any_clock(), any_hlc()};
   write.level = *rc::gen::element(Level::kOne, Level::kQuorum, Level::kAll);
@@ -170,7 +170,8 @@ StrictRequest any_strict_request() {
   write.key = any_strict_key();
   write.adds = coin();
   const auto kind = static_cast<StrictOperation::Kind>(1 + up_to(2));
-  return {up_to(9), {kind, write, coin(), {any_bytes(), any_bytes()}, any_bytes()}, 50, WallMs{9}};
+  return {{up_to(9), 50, WallMs{9}},
+          {kind, write, coin(), {any_bytes(), any_bytes()}, any_bytes()}};
 }
 
 StrictReply any_strict_reply() {
@@ -222,20 +223,20 @@ decltype(Message::body) any_body(std::size_t kind) {
       return ScrubReply{up_to(9), static_cast<ScrubVerdict>(1 + up_to(2)), any_items(),
                         any_bytes()};
     case 16:
-      return CommandRequest{up_to(9),
-                            "redis0",
-                            {"SET", any_bytes(), any_bytes()},
-                            7,
-                            *rc::gen::element(Level::kOne, Level::kAll),
-                            any_clock(),
-                            WallMs{},
-                            coin(),
-                            coin(),
-                            coin() ? "" : "grant",
-                            up_to(9),
-                            coin(),
-                            coin(),
-                            *rc::gen::element(Durability::kOs, Durability::kDisk)};
+      return CommandRequest{
+          {up_to(9), 7},
+          "redis0",
+          {"SET", any_bytes(), any_bytes()},
+          *rc::gen::element(Level::kOne, Level::kAll),
+          any_clock(),
+          coin(),
+          coin() ? "" : "grant",
+          coin(),
+          *rc::gen::element(Durability::kOs, Durability::kDisk),
+          coin(),
+          coin(),
+          up_to(9),
+          coin() ? std::optional(CommandRequest::Piece{up_to(9), coin()}) : std::nullopt};
     case 17:
       return CommandReply{up_to(9), any_reply(), Dot{Actor{up_to(9)}, up_to(9)}, 2, any_clock()};
     case 18:
@@ -260,6 +261,12 @@ decltype(Message::body) any_body(std::size_t kind) {
       return any_strict_request();
     case 28:
       return any_strict_reply();
+    case 29:
+      return ProgressQuery{up_to(9), up_to(9), coin()};
+    case 30:
+      return Published{up_to(9), {any_bytes(), any_bytes()}};
+    case 31:
+      return ElectionMessage{up_to(9), election::Objection{up_to(9), -1, any_bytes()}, any_clock()};
     default:
       return MoveReport{{{Partition{3}, up_to(9), coin(), {1, 2}}, {Partition{4}, 1, true, {}}}};
   }
@@ -348,7 +355,7 @@ TEST(MessageCodec, RefusesKeysOutOfBounds) {
 TEST(MessageCodec, ChecksTheKeysOfEveryKind) {
   const Delta delta{kKey, {kDot, Hlc{1}, "v"}, Clock{kDot}, false};
   EXPECT_EQ(refusal_of(delta, [](Record& r) { r.mutable_delta()->set_key("k"); }), kBadKey);
-  EXPECT_EQ(refusal_of(ForwardRequest{1, {.key = kKey, .value = "v"}, 5},
+  EXPECT_EQ(refusal_of(ForwardRequest{{1, 5}, {.key = kKey, .value = "v"}},
                        [](Record& r) { r.mutable_forward_request()->set_key("k"); }),
             kBadKey);
   EXPECT_EQ(refusal_of(ScanChunkReply{1, {{kKey, {}, {}}}, {}, false, Hlc{}},
@@ -385,9 +392,43 @@ TEST(MessageCodec, RefusesDeltasThatCouldNotHaveBeenIssued) {
             "version: no actor");
 }
 
+// Released nodes send and expect exactly these words.
+TEST(MessageCodec, ElectionsAndPublicationsTravelAsTheCommandsOfReleasedNodes) {
+  using Reason = election::Resignation::Reason;
+  using Words = std::vector<std::string>;
+  const auto said = [](election::Body body) {
+    return ElectionMessage{7, std::move(body), Clock{kDot}};
+  };
+  const std::vector<std::pair<decltype(Message::body), Words>> cases = {
+      {said(election::Announcement{-1}), {"home", "-1"}},
+      {said(election::Candidacy{3, 2, true}), {"home: may I", "3", "2", "1"}},
+      {said(election::Consent{3, true}), {"home: yes", "3", "1"}},
+      {said(election::Objection{3, 2, "n1"}), {"home: no", "3", "2", "n1"}},
+      {said(election::Resignation{Reason::kStopping}), {"home: no more", "1"}},
+      {said(election::Resignation{Reason::kLowDisk, "n2"}), {"home: no more", "2", "n2"}},
+      {said(election::Check{}), {"home: are you"}},
+      {Published{7, {"news", "text"}}, {"publish", "news", "text"}},
+      {ProgressQuery{7, 5, true}, {"is it under way", ""}}};
+  for (const auto& [body, words] : cases) {
+    const Message message{Partition{1}, body};
+    Record record;
+    ASSERT_TRUE(record.ParseFromString(encode_message(message)));
+    const auto& args = record.command_request().args();
+    EXPECT_EQ(Words(args.begin(), args.end()), words);
+    EXPECT_TRUE(decode_message(record.SerializeAsString()).value() == message) << words.front();
+  }
+
+  Record shorter;  // as a released node consents
+  ASSERT_TRUE(
+      shorter.ParseFromString(encode_message({Partition{1}, said(election::Consent{3, true})})));
+  shorter.mutable_command_request()->mutable_args()->RemoveLast();
+  EXPECT_TRUE(std::get<ElectionMessage>(decode_message(shorter.SerializeAsString()).value().body) ==
+              said(election::Consent{3, false}));
+}
+
 TEST(MessageCodec, RefusesForwardsOutOfBounds) {
-  const ForwardRequest request{
-      1, {.key = kKey, .value = "v", .token = Token{Clock{kDot}, Hlc{9}}}, 5};
+  const ForwardRequest request{{1, 5},
+                               {.key = kKey, .value = "v", .token = Token{Clock{kDot}, Hlc{9}}}};
   const auto spoil = [&](auto change) {
     return refusal_of(request, [&](Record& r) { change(*r.mutable_forward_request()); });
   };

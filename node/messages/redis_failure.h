@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "node/messages/outcome.h"
 #include "node/messages/redis_reply.h"
 
 namespace kv {
@@ -36,9 +37,30 @@ inline RedisFailure failure_of(const RedisReply& error) {
   return is_known ? static_cast<RedisFailure>(error.number) : RedisFailure::kUnknown;
 }
 
-// Precondition: it is an error.
-inline bool is_unknown(const RedisReply& error) {
-  return failure_of(error) == RedisFailure::kUnknown || failure_of(error) == RedisFailure::kLost;
+// A command that has answered with an error of its own has been applied: it may be a script.
+inline Outcome outcome_of(const RedisReply& reply) {
+  switch (reply.is_error() ? failure_of(reply) : RedisFailure::kAnswer) {
+    case RedisFailure::kAnswer:
+    case RedisFailure::kWrongType:
+      return Outcome::kApplied;
+    case RedisFailure::kNoRoom:
+    case RedisFailure::kRefused:
+    case RedisFailure::kTooFew:
+    case RedisFailure::kInPieces:
+      return Outcome::kNotApplied;
+    case RedisFailure::kUnknown:
+    case RedisFailure::kLonger:
+    case RedisFailure::kLost:
+      break;
+  }
+  return Outcome::kUnknown;
+}
+
+inline bool is_unknown(const RedisReply& reply) { return outcome_of(reply) == Outcome::kUnknown; }
+
+// The command was not executed; another replica may take it.
+inline RedisReply unavailable(const std::string& why) {
+  return failed(RedisFailure::kRefused, "TRYAGAIN " + why + "; nothing was changed");
 }
 
 }  // namespace kv

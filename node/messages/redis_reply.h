@@ -47,4 +47,11 @@ struct RedisReply {
   bool is_null() const { return kind == Kind::kNull; }
 };
 
+// About as much as it takes in a message.
+inline std::size_t bytes_of(const RedisReply& reply) {
+  std::size_t bytes = reply.text.size() + 8;
+  for (const RedisReply& item : reply.items) bytes += bytes_of(item);
+  return bytes;
+}
+
 }  // namespace kv

@@ -11,6 +11,7 @@
 #include "node/base/time.h"
 #include "node/messages/message.h"
 #include "node/messages/redis_reply.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 
@@ -71,6 +72,32 @@ struct ClientCommand {
   Instant wanted_until{};
   // Without a `connection`: its client waits for it before it hands over more, so a busy node need not reject it.
   bool is_paced = false;
+  // The database does not exist. The command runs in an empty one that is never stored, and the
+  // reply names a write if it made one there.
+  bool is_trial = false;
+};
+
+// What Redis clients and the node itself ask for besides commands. A ClientCommandReply answers.
+struct ClientControl {
+  // Answers 1 once the key has something, 0 at the deadline, or null if this node cannot know.
+  struct AwaitKey {
+    storage::Bucket database;
+    std::string key;
+    bool is_stream;  // only its next change counts
+  };
+  // Answers the id of the partition's primary; "" if there is none.
+  struct FindPrimary {};
+  // This node is about to stop. Answers once the commands that have begun here are done and another
+  // replica has their writes, or at the deadline.
+  struct HandOver {};
+
+  // A Publication goes to the other nodes; the answer is their number.
+  using What = std::variant<AwaitKey, Publication, FindPrimary, HandOver>;
+
+  std::uint64_t id = 0;
+  Partition partition;
+  Instant deadline;
+  What what;
 };
 
 struct ClientCommandReply {

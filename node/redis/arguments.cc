@@ -21,14 +21,6 @@ std::vector<std::string> members_in(const Args& args) {
   return members;
 }
 
-std::optional<std::int64_t> to_number(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  if (absl::StrCat(number).size() != text.size()) return std::nullopt;  // leading zeros, "-0"
-  return number;
-}
-
 std::optional<long double> to_decimal(std::string_view text) {
   constexpr std::size_t kMostDigits = 5 * 1024;  // as in Redis
   if (text.empty() || text.size() > kMostDigits || absl::ascii_isspace(text.front()))

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/base/number.h"
 #include "node/base/time.h"
 #include "node/messages/redis_reply.h"
 
@@ -17,8 +18,7 @@ using Args = std::vector<std::string>;  // the command's name first, in capital 
 // The members that a command names after its key, ascending, each once.
 std::vector<std::string> members_in(const Args& args);
 
-// A whole number of 64 bits, written as Redis writes it: "07", "+7" and " 7" are none.
-std::optional<std::int64_t> to_number(std::string_view text);
+using kv::to_number;
 
 std::optional<long double> to_decimal(
     std::string_view text);                    // "1.5", "3e2"; neither infinite nor NaN

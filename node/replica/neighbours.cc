@@ -9,6 +9,14 @@
 
 namespace kv {
 
+std::vector<NodeIndex> Neighbours::connected_peers() const {
+  std::vector<NodeIndex> peers;
+  for (std::size_t i = 0; i < up.size(); ++i)
+    if (const NodeIndex node{static_cast<std::uint16_t>(i)}; node != self && is_up(node))
+      peers.push_back(node);
+  return peers;
+}
+
 std::vector<NodeIndex> Neighbours::reachable(Partition partition) const {
   std::vector<NodeIndex> nodes;
   nodes.reserve(ring.replicas(partition).size());

@@ -30,6 +30,8 @@ struct Neighbours {
   // Who is no member, or was given up as lost, answers for nothing: also this node.
   bool is_up(NodeIndex node) const { return up[node.value] && ring.is_member(node); }
 
+  std::vector<NodeIndex> connected_peers() const;
+
   // The partition's replicas that can be reached, this node first if it is one, else in order of preference.
   std::vector<NodeIndex> reachable(Partition partition) const;
   std::size_t count_reachable(Partition partition) const;  // how many those are

@@ -53,7 +53,7 @@ void Operations::take_snapshot(const v1::TakeSnapshotRequest& request, Instant d
                   if (unknown.code() != 0) return done({}, unknown);
                   std::optional<Partition> at_primary;
                   if (bucket.is_whole && level != Level::kOne)
-                    at_primary = to_command(bucket, {kHomeOf, "any key"}, v1::LEVEL_ONE, deadline,
+                    at_primary = to_command(bucket, {"EXISTS", "any key"}, v1::LEVEL_ONE, deadline,
                                             std::nullopt)
                                      .partition;
                   take_parts(bucket, level, at_primary, deadline, done);

@@ -1,41 +1,32 @@
-// Commands of Redis clients on a strict key, which is a string.
-//
-// The key is copied into a database of its own that is never stored. There the command, script or transaction runs as any other does, and
-// what it leaves is the key's next value. Not thread-safe: one shard owns it.
+// What strict keys need to know about Redis commands. The layer above implements it.
 #pragma once
 
 #include <string>
+#include <vector>
 
-#include "node/coordinator/command_runner.h"
-#include "node/storage/memory_engine.h"
+#include "absl/status/statusor.h"
 #include "node/strict/draft.h"
 
 namespace kv::strict {
 
-// Of what is not carried out because it needs more than one key.
-RedisReply one_key_only();
-
 class Commands {
  public:
-  // What is given by reference outlives it.
-  Commands(const Neighbours& neighbours, Rng rng, const redis::RunScript& run_script,
-           const redis::WantsKeyEvents& wants_key_events)
-      : neighbours_(neighbours),
-        rng_(rng),
-        run_script_(run_script),
-        wants_key_events_(wants_key_events) {}
+  virtual ~Commands() = default;
 
-  // `published`: gets what clients are to hear if the draft is decided.
-  StrictResult run(Instant mono, const StrictOperation& operation, Draft& draft,
-                   Publications& published);
-  void tell_expired(const std::string& storage_key, Publications& published) const;
+  // INVALID_ARGUMENT if the command or its key is too large.
+  virtual absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const = 0;
+  virtual bool writes(const std::vector<std::string>& args) const = 0;
+  // A script or a transaction, which may take long.
+  virtual bool is_compound(const std::vector<std::string>& args) const = 0;
+  virtual bool frees_space(const std::vector<std::string>& args) const = 0;
 
- private:
-  const Neighbours& neighbours_;
-  Rng rng_;
-  const redis::RunScript& run_script_;
-  const redis::WantsKeyEvents& wants_key_events_;
-  const storage::MemoryEngine empty_;
+  // `published`: gets what subscribers are to hear if the draft is decided.
+  virtual StrictResult run(Instant mono, const StrictOperation& operation, Draft& draft,
+                           Publications& published) = 0;
+  virtual void tell_expired(const std::string& storage_key, Publications& published) const = 0;
+
+  // The reply to a command that was not applied, or whose outcome is unknown.
+  virtual RedisReply error_of(const WriteResult& result) const = 0;
 };
 
 }  // namespace kv::strict

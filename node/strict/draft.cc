@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
+#include "node/base/number.h"
 #include "node/base/simulation.h"
-#include "node/redis/arguments.h"
 
 namespace kv::strict {
 
@@ -100,8 +100,8 @@ WallMs Draft::expiry_of(const KeyWrite& write) const {
 
 // The number keeps the time that it got when it began.
 StrictResult Draft::add(const KeyWrite& write) {
-  const auto before = redis::to_number(value_.value_or("0"));
-  const auto amount = redis::to_number(write.value.value_or(""));
+  const auto before = to_number(value_.value_or("0"));
+  const auto amount = to_number(write.value.value_or(""));
   if (!before.has_value() || !amount.has_value())
     return refused(absl::StatusCode::kFailedPrecondition,
                    "the key's value is not a 64-bit integer; put one, or delete the key");

@@ -16,7 +16,7 @@ Recall::Inquiry& Recall::inquiry_of(const Replica& replica) {
   Inquiry& inquiry = inquiries_[replica.partition()];
   if (inquiry.actor == replica.actor() && inquiry.version == neighbours_.ring.version())
     return inquiry;
-  inquiry = {replica.actor(), neighbours_.ring.version(), numbers_.next()};
+  inquiry = {replica.actor(), neighbours_.ring.version(), router_.next_number()};
   for (const auto& [peer, known] : replica.peers()) inquiry.peers[peer];
   return inquiry;
 }
@@ -46,7 +46,7 @@ bool Recall::is_done(const Replica& replica) {
   if (KV_PLANTED(kStrictRecalledOnce)) inquiry.is_second = true;
   if (!inquiry.is_second && std::all_of(peers.begin(), peers.end(), has_answered)) {
     inquiry.is_second = true;
-    inquiry.request = numbers_.next();
+    inquiry.request = router_.next_number();
     for (auto& [peer, asked] : peers) asked = {};
   }
   return std::all_of(peers.begin(), peers.end(), [&](const auto& peer) {

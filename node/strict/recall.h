@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <map>
 
-#include "node/coordinator/peer_requests.h"
+#include "node/coordinator/router.h"
 #include "node/replica/neighbours.h"
 #include "node/strict/voter.h"
 
@@ -20,8 +20,8 @@ namespace kv::strict {
 class Recall {
  public:
   // All outlive it.
-  Recall(const Neighbours& neighbours, Replicas& replicas, Voter& voter, PeerRequests& numbers)
-      : neighbours_(neighbours), replicas_(replicas), voter_(voter), numbers_(numbers) {}
+  Recall(const Neighbours& neighbours, Replicas& replicas, Voter& voter, Router& router)
+      : neighbours_(neighbours), replicas_(replicas), voter_(voter), router_(router) {}
 
   void on_reply(Step& step, NodeIndex from, Replica& replica, const RecallReply& reply);
   void on_peer_up(NodeIndex peer);
@@ -48,7 +48,7 @@ class Recall {
   const Neighbours& neighbours_;
   Replicas& replicas_;
   Voter& voter_;
-  PeerRequests& numbers_;
+  Router& router_;
   std::map<Partition, Inquiry> inquiries_;
 };
 

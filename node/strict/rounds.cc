@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/command_traits.h"
 
 namespace kv::strict {
 namespace {
@@ -28,10 +27,9 @@ constexpr std::int64_t kClockPatienceMs = 10;
 constexpr std::size_t kMostRoundBytes = 4 << 20;
 constexpr std::size_t kScriptBytes = kMostRoundBytes / 8;  // what its time counts as
 
-std::size_t weight_of(const StrictOperation& operation, const StrictResult& result,
-                      const Draft& draft) {
-  const bool may_be_script =
-      !operation.args.empty() && redis::is_about_several(operation.args, false);
+std::size_t weight_of(const Commands& commands, const StrictOperation& operation,
+                      const StrictResult& result, const Draft& draft) {
+  const bool may_be_script = !operation.args.empty() && commands.is_compound(operation.args);
   return (may_be_script ? kScriptBytes : 0) + bytes_of(result.reply) +
          (draft.value().has_value() ? draft.value()->size() : 0);
 }
@@ -214,7 +212,8 @@ void Rounds::enter(Step& step, Key& key, Stage stage, const std::optional<std::s
       static_cast<std::int64_t>(value.has_value() ? value->size() / kSlowBytesPerMs : 0);
   Round& round = key.round;
   by_round_.erase(round.number);
-  round = {stage, numbers_.next(), round.actor, round.ballot, round.until, std::move(round.newest)};
+  round = {stage,        router_.next_number(), round.actor,
+           round.ballot, round.until,           std::move(round.newest)};
   by_round_.emplace(round.number, &key);
   round.asked.add(neighbours_.self);
   wake_at(key, after_ms(step.now.mono, patience_ms << std::min(key.failures, kMostDoublings)));
@@ -349,7 +348,7 @@ Draft Rounds::draft(Step& step, Key& key) {
       round.until = std::min(round.until, place);
     if (place >= round.until) break;
     waiting.answer = carry_out(step, waiting, next, round.ballot);
-    weight += weight_of(waiting.task.operation, waiting.answer->result, next);
+    weight += weight_of(commands_, waiting.task.operation, waiting.answer->result, next);
     if (has_expired && count == 1) commands_.tell_expired(*key.name, waiting.answer->published);
   }
   return next;

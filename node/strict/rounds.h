@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "node/base/counter.h"
-#include "node/coordinator/peer_requests.h"
+#include "node/coordinator/router.h"
 #include "node/replica/neighbours.h"
 #include "node/ring/quorum.h"
 #include "node/strict/commands.h"
@@ -31,12 +31,12 @@ namespace strict {
 class Rounds {
  public:
   // What is given by reference outlives it. `window_ms`: as in RequestLimits.
-  Rounds(const Neighbours& neighbours, Replicas& replicas, Voter& voter, PeerRequests& numbers,
+  Rounds(const Neighbours& neighbours, Replicas& replicas, Voter& voter, Router& router,
          Commands& commands, Rng rng, std::int64_t window_ms)
       : neighbours_(neighbours),
         replicas_(replicas),
         voter_(voter),
-        numbers_(numbers),
+        router_(router),
         commands_(commands),
         rng_(rng),
         window_ms_(window_ms) {}
@@ -132,7 +132,7 @@ class Rounds {
   const Neighbours& neighbours_;
   Replicas& replicas_;
   Voter& voter_;
-  PeerRequests& numbers_;
+  Router& router_;
   Commands& commands_;
   Rng rng_;
   const std::int64_t window_ms_;

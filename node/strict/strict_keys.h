@@ -1,13 +1,11 @@
-// All that a shard does for strict keys. This class finds each operation a coordinator, and brings its answer back.
+// Operations on strict keys: which replica coordinates each, and its answer.
 //
-// The first replica that can do so coordinates all writes of a key, so that they do not outdo each other. Nothing but speed depends on that.
-// Any replica looks for its own clients. Not thread-safe: one shard owns it.
+// The first replica that can coordinates all writes of a key, so that their ballots do not compete.
+// Only speed depends on that. Any replica tries reads of its own clients first.
+// Not thread-safe: one shard owns it.
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <map>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -18,17 +16,11 @@ namespace kv {
 
 class StrictKeys {
  public:
-  struct Options {
-    std::size_t max_pending = 0;
-    std::int64_t window_ms = 0;  // as in RequestLimits
-    redis::RunScript run_script;
-    redis::WantsKeyEvents wants_key_events;
-    // To the Redis clients of all nodes.
-    std::function<void(Step&, Partition, strict::Publications)> publish;
-  };
-  // What is given by reference outlives it.
-  StrictKeys(const Neighbours& neighbours, Replicas& replicas, PeerRequests& peer_requests, Rng rng,
-             Options options);
+  using Task = strict::Task;
+
+  // What is given by reference outlives it. `window_ms`: as in RequestLimits.
+  StrictKeys(const Neighbours& neighbours, Replicas& replicas, Router& router,
+             strict::Commands& commands, Rng rng, std::size_t max_pending, std::int64_t window_ms);
 
   void start(Step& step, ClientWrite write);
   void start(Step& step, ClientGet get);
@@ -50,39 +42,42 @@ class StrictKeys {
 
   void maintain(Instant now);  // from time to time
   void flush(Step& step);      // at the end of a group
-  Instant next_wake() const;
+  Instant next_wake() const { return rounds_.next_wake(); }
 
-  std::size_t pending() const { return rounds_.pending() + forwards_.size(); }
+  std::size_t pending() const { return rounds_.pending() + router_.forwarded(kKind); }
   std::size_t pending_for_clients() const { return pending() - expiring_; }
   StrictCounters counters() const;
 
- private:
-  using Task = strict::Task;
+  // For the router (Routable).
+  static constexpr RouteKind kKind = RouteKind::kStrict;
+  Candidates candidates(const Step& step, const Task& task) const;
+  void execute(Step& step, Task task);
+  static StrictRequest message(const Task& task, const RequestHeader& header) {
+    return {header, task.operation};
+  }
+  void retry(Step& step, Task task);
+  void fail(Step& step, Task task, Outcome outcome);
 
+ private:
   void admit(Step& step, Task task);
-  void route(Step& step, Task task);
-  std::optional<NodeIndex> coordinator_of(const Task& task, Now now) const;
-  void coordinate(Step& step, Task task);
-  void forward(Step& step, NodeIndex to, Task task);
-  Task take_forward(std::uint64_t request);
+  bool only_reads(const StrictOperation& operation) const;
+  bool takes_room(const StrictOperation& operation) const;
+  bool is_coordinator(const Step& step, const Task& task) const;
   void on_request(Step& step, NodeIndex from, Partition partition, StrictRequest& request);
   void handle_for_replica(Step& step, NodeIndex from, Message& message);
   void on_result(Step& step, Task task, StrictResult result);
-  void on_silence(Step& step, Task task, const char* what);
   void answer(Step& step, Task task, StrictResult result);
   ClientReply reply_to(Task task, StrictResult result) const;
 
   const Neighbours& neighbours_;
   Replicas& replicas_;
-  PeerRequests& peer_requests_;
-  const Options options_;
+  Router& router_;
+  strict::Commands& commands_;
+  const std::size_t max_pending_;
   strict::Voter voter_;
   strict::Recall recall_;
-  strict::Commands commands_;
   strict::Rounds rounds_;
 
-  std::map<std::uint64_t, Task> forwards_;  // by request; to the last one that each has tried
-  std::set<std::pair<Instant, std::uint64_t>> forward_deadlines_;
   std::string shortage_;
   std::size_t expiring_ = 0;
   std::size_t expiring_bytes_ = 0;

@@ -2,15 +2,7 @@
 
 #include <utility>
 
-#include "node/coordinator/command_traits.h"
-
 namespace kv::strict {
-
-bool only_reads(const StrictOperation& operation) {
-  using Kind = StrictOperation::Kind;
-  return operation.kind == Kind::kGet ||
-         (operation.kind == Kind::kCommand && !is_write(operation.args));
-}
 
 StrictResult carried_out() { return {{Outcome::kApplied, absl::StatusCode::kOk, "", {}, {}}}; }
 

@@ -3,34 +3,28 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "node/messages/effects.h"
+#include "node/coordinator/router.h"
 
 namespace kv::strict {
 
 struct Task {
-  enum class Asker : std::uint8_t { kClient, kPeer, kUpkeep };
-  Asker asker = Asker::kClient;
-  std::uint64_t id = 0;  // as the asker knows it
-  NodeIndex peer{};
-
+  std::uint64_t id = 0;  // as its client knows it, or the node that forwarded it
   Partition partition{};
   StrictOperation operation{};
   Instant deadline{};
-  std::size_t expiring_bytes = 0;  // of upkeep: the size of the value
+  Route route{};
+  // Of a read that deletes an expired key, which nobody waits for: the size of the value.
+  std::optional<std::size_t> expiring_bytes{};
 
   // It is at a replica that does not coordinate the key, and goes to that one unless a look answers it.
   bool only_looks = false;
-  std::vector<NodeIndex> tried{};  // replicas that could not coordinate it
-  std::uint64_t tried_at = 0;      // version of the topology
-  std::string refusal{};           // of the last of them
 };
 
-using Publications = std::vector<Effects::Publication>;
-
-bool only_reads(const StrictOperation& operation);
+using Publications = std::vector<Publication>;
 
 StrictResult carried_out();
 StrictResult refused(absl::StatusCode code, std::string why);  // nothing was changed

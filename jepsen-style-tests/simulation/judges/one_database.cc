@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "node/coordinator/commands.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
+#include "node/redis/executor/executor.h"
 
 namespace kv::sim {
 namespace {
@@ -209,7 +209,7 @@ void OneDatabase::on_heal() {
 
 void OneDatabase::leave(std::size_t node) {
   leaving_ = node;
-  leave_request_ = cluster_.command(node, {kLeave, "n"}, kCommandTimeoutMs);
+  leave_request_ = cluster_.control(node, "n", ClientControl::HandOver{}, kCommandTimeoutMs);
 }
 
 std::optional<std::size_t> OneDatabase::take_left() {

@@ -6,8 +6,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "node/coordinator/commands.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/executor/executor.h"
 
 namespace kv::sim {
 namespace {

@@ -10,8 +10,8 @@
 #include "node/api/resp/login.h"
 #include "node/base/limits.h"
 #include "node/base/mutex.h"
-#include "node/coordinator/commands.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/executor/executor.h"
 #include "node/redis/grant.h"
 #include "node/redis/names.h"
 #include "node/redis/parts.h"
@@ -150,7 +150,7 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
     if (error.is_error()) return done(std::move(error));
     if (exists) return send_to(found);
     ClientCommand trial = *asked;
-    trial.args.insert(trial.args.begin(), kTry);
+    trial.is_trial = true;
     submit_command(shards_, std::move(trial), [=, this](ClientCommandReply tried) {
       if (tried.wrote.counter == 0) return done(std::move(tried.reply));
       buckets_.create(definition(database.name), deadline(), made);
@@ -176,8 +176,7 @@ void RedisCalls::note(Partition partition, const storage::Bucket& database, Dot 
 RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   if (login_ == nullptr || login_->is_free()) return {};
   const Args& args = command.args;
-  if (args[0] == kPublish || args[0] == kHomeOf || command.database == kept_scripts().name)
-    return {};  // about no key of a database
+  if (command.database == kept_scripts().name) return {};  // about no key of a database
   if (redis::has_flag(args, redis::kPreauthorized)) return {};
   if (args[0] == kListKeys) return login_->check({auth::Need::Kind::kPrefix, command.database});
   if (!redis::is_about_several(args, command.is_whole))
@@ -292,28 +291,30 @@ Partition RedisCalls::partition_of(const storage::Bucket& database, const std::s
 
 void RedisCalls::await(const storage::Bucket& database, const std::string& key, Instant until,
                        Done done) const {
-  await(database, Args{kAwait, key}, until, std::move(done));
+  control({0, partition_of(database, key), until, ClientControl::AwaitKey{database, key, false}},
+          std::move(done));
 }
 
 void RedisCalls::await_change(const storage::Bucket& database, const std::string& key,
                               Instant until, Done done) const {
-  await(database, Args{kAwait, key, "stream"}, until, std::move(done));
-}
-
-void RedisCalls::await(const storage::Bucket& database, Args command, Instant until,
-                       Done done) const {
-  const Partition partition = partition_of(database, command.at(1));
-  submit_command(
-      shards_,
-      {0, partition, database.name, std::move(command), until, Level::kOne, {}, database.is_whole},
-      [done](ClientCommandReply reply) { done(std::move(reply.reply)); });
+  control({0, partition_of(database, key), until, ClientControl::AwaitKey{database, key, true}},
+          std::move(done));
 }
 
 void RedisCalls::publish(const std::string& channel, const std::string& payload, Done done) const {
-  ClientCommand command =
-      make(ring_.first_partition(0), {}, {kPublish, channel, payload}, Level::kOne);
-  command.is_paced = false;  // no client waits for it
-  submit({}, std::move(command), std::move(done));
+  control({0, ring_.first_partition(0), deadline(), Publication{channel, payload}},
+          std::move(done));
+}
+
+void RedisCalls::find_primary(const storage::Bucket& database, Done done) const {
+  control({0, partition_of(database, ""), deadline(), ClientControl::FindPrimary{}},
+          std::move(done));
+}
+
+void RedisCalls::control(ClientControl request, Done done) const {
+  submit_command(shards_, std::move(request), [done = std::move(done)](ClientCommandReply reply) {
+    done(std::move(reply.reply));
+  });
 }
 
 void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until, Done done) const {
@@ -463,8 +464,7 @@ void RedisCalls::list_keys(const storage::Bucket& database, Cursors::Position fr
           ? partition_of(database, "")
           : Partition{static_cast<std::uint16_t>(ring_.first_partition(0).value + from.partition)};
   submit(
-      database,
-      make(partition, database, {kListKeys, from.after, std::to_string(count)}, level_),
+      database, make(partition, database, {kListKeys, from.after, std::to_string(count)}, level_),
       [=, this](RedisReply reply) {
         if (reply.is_error()) return done({}, std::move(reply));
         KeyPage page;

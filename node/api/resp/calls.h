@@ -93,7 +93,7 @@ class RedisCalls {
 
   Partition partition_of(const storage::Bucket& database, const std::string& key) const;
 
-  // Calls back once the key may have something, or with 0 at the deadline (kAwait in node/coordinator/commands.h).
+  // Calls back once the key may have something, or with 0 at the deadline (ClientControl::AwaitKey).
   void await(const storage::Bucket& database, const std::string& key, Instant until,
              Done done) const;
   // Once the stream has changed.
@@ -103,6 +103,8 @@ class RedisCalls {
   // To the clients of the other nodes, as far as they can be reached.
   // `done` gets the number of these nodes.
   void publish(const std::string& channel, const std::string& payload, Done done) const;
+  // Answers the node id of the primary of a single-partition database; "" if there is none.
+  void find_primary(const storage::Bucket& database, Done done) const;
 
   // How many replicas beside the one that took them have all that this client has written; an error: nobody could tell by then.
   void count_confirmed(const storage::Bucket& database, Instant until, Done done) const;
@@ -144,7 +146,7 @@ class RedisCalls {
  private:
   struct Group;
   void run_next(const std::shared_ptr<Group>& group) const;
-  void await(const storage::Bucket& database, Args command, Instant until, Done done) const;
+  void control(ClientControl request, Done done) const;
   ClientCommand make(Partition partition, const storage::Bucket& database, Args args,
                      Level level) const;
   ClientCommand make(const storage::Bucket& database, Args args) const;  // about the key args[1]

@@ -12,9 +12,9 @@
 #include "node/redis/commands.h"
 #include "node/redis/connection_commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/executor/strict_commands.h"
 #include "node/redis/scripts.h"
 #include "node/redis/sequence.h"
-#include "node/strict/commands.h"
 
 namespace kv {
 namespace {
@@ -140,7 +140,7 @@ void RedisSession::run(Args args, const Done& done) {
   with_database(done, [this, args = std::move(args), done, row, is_about_key] {
     // A transaction gets here piece by piece, if it has selected the database itself.
     if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*row))))
-      done(strict::one_key_only());
+      done(one_key_only());
     else if (is_about_key)
       calls_.run(database(), args, done);
     else
@@ -208,7 +208,7 @@ void RedisSession::copy(const Args& args, const Done& done) {
               [this, args, done, replaces = words.replaces, from = calls_.runner(database())](
                   const storage::Bucket& database, bool, RedisReply error) {
                 if (error.is_error()) return done(std::move(error));
-                if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
+                if (database.policy == PolicyKind::kStrict) return done(one_key_only());
                 redis::copy_key(from, calls_.runner(database), args, replaces, done);
               });
 }
@@ -225,7 +225,7 @@ void RedisSession::move(const Args& args, const Done& done) {
       redis_database(static_cast<int>(*number)),
       [this, from, key = args[1], done](const storage::Bucket& database, bool, RedisReply error) {
         if (error.is_error()) return done(std::move(error));
-        if (database.policy == PolicyKind::kStrict) return done(strict::one_key_only());
+        if (database.policy == PolicyKind::kStrict) return done(one_key_only());
         redis::move_key(from, calls_.runner(database), key, done);
       });
 }
@@ -489,7 +489,7 @@ void RedisSession::exec(const Args&, const Done& done) {
     };
     const std::optional<Transaction> together = as_one(queued, watched);
     if (!together.has_value())
-      return is_about_strict(queued, watched) ? done(strict::one_key_only()) : in_pieces();
+      return is_about_strict(queued, watched) ? done(one_key_only()) : in_pieces();
     run_whole(queued, *together, [in_pieces, done](RedisReply reply) {
       is_too_large(reply) ? in_pieces() : done(std::move(reply));
     });

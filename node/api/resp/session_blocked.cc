@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/session.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/executor/strict_commands.h"
 #include "node/runtime/shard/clock.h"
-#include "node/strict/commands.h"
 
 namespace kv {
 namespace {
@@ -245,9 +245,8 @@ void RedisSession::block(const Args& args, const Done& done) {
   // While the client waits, the database may be created as another kind than the empty one in which it began.
   const auto in_database = [this](const Blocked::Try& attempt) -> Blocked::Try {
     return [this, attempt](const Done& tried) {
-      with_database(tried, [this, attempt, tried] {
-        is_strict_ ? tried(strict::one_key_only()) : attempt(tried);
-      });
+      with_database(
+          tried, [this, attempt, tried] { is_strict_ ? tried(one_key_only()) : attempt(tried); });
     };
   };
   if (!waiting.again.empty())

@@ -7,7 +7,6 @@
 #include "node/api/peer/address.h"
 #include "node/api/resp/session.h"
 #include "node/base/limits.h"
-#include "node/coordinator/commands.h"
 #include "node/redis/grant.h"
 
 namespace kv {
@@ -51,7 +50,7 @@ void RedisSession::sentinel(const Args& args, const Done& done) {
   with_database(done, [this, answer] {
     // The home of a spread database is another one for each key.
     if (!is_whole_) return answer({});
-    calls_.run(database(), {kHomeOf, "any"}, answer);
+    calls_.find_primary(database(), answer);
   });
 }
 

@@ -317,6 +317,16 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
   return id;
 }
 
+std::uint64_t Cluster::control(std::size_t node, const std::string& key, ClientControl::What what,
+                               std::int64_t timeout_ms) {
+  const std::uint64_t id = next_request_++;
+  const Partition partition = home_of_redis(key);
+  if (nodes_[node].up)
+    deliver(node, partition.value % nodes_[node].shards.size(),
+            ClientControl{id, partition, after_ms(now_, timeout_ms), std::move(what)});
+  return id;
+}
+
 std::uint64_t Cluster::strict_command(std::size_t node, std::vector<std::string> args,
                                       std::int64_t timeout_ms) {
   const std::uint64_t id = next_request_++;
@@ -341,7 +351,10 @@ RedisReply Cluster::command_now(std::size_t node, std::vector<std::string> args,
 
 ClientCommandReply Cluster::answer_now(std::size_t node, std::vector<std::string> args, Level level,
                                        Clock after) {
-  const std::uint64_t id = command(node, std::move(args), 1000, level, std::move(after));
+  return answer_now(command(node, std::move(args), 1000, level, std::move(after)));
+}
+
+ClientCommandReply Cluster::answer_now(std::uint64_t id) {
   // A command about a large key may take longer than its deadline says.
   const bool answered = run_until([&] { return replies_.contains(id); }, 16'100);
   KV_CHECK(answered, "a request is answered");

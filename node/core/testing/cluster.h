@@ -151,6 +151,9 @@ class Cluster {
   std::uint64_t command(std::size_t node, std::vector<std::string> args,
                         std::int64_t timeout_ms = 1000, Level level = Level::kOne, Clock after = {},
                         const CommandOptions& options = {});
+  // About the partition of that key.
+  std::uint64_t control(std::size_t node, const std::string& key, ClientControl::What what,
+                        std::int64_t timeout_ms = 1000);
   // On a key whose name begins with "strict:".
   std::uint64_t strict_command(std::size_t node, std::vector<std::string> args,
                                std::int64_t timeout_ms = 1000);
@@ -159,6 +162,7 @@ class Cluster {
                          Level level = Level::kOne);
   ClientCommandReply answer_now(std::size_t node, std::vector<std::string> args, Level level,
                                 Clock after);
+  ClientCommandReply answer_now(std::uint64_t id);
   Partition home_of_redis(const std::string& key) const;
   bool redis_is_whole() const { return options_.redis_is_whole; }
   std::string stored_by_redis(const std::string& key) const;  // what its storage keys begin with

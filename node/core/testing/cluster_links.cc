@@ -26,10 +26,7 @@ std::vector<std::string> ids_of(const Ring& ring) {
 
 void Cluster::transmit(std::size_t from, const Envelope& envelope) {
   std::string bytes = encode_message(envelope.message);
-  // A forwarded write is tied to its connection: its receiver remembers those it has seen, but not across a restart.
-  const bool is_tied = std::holds_alternative<ForwardRequest>(envelope.message.body) ||
-                       std::holds_alternative<CommandRequest>(envelope.message.body) ||
-                       std::holds_alternative<StrictRequest>(envelope.message.body);
+  const bool is_tied = is_routed(envelope.message);  // to its connection
   for (auto to = envelope.to.begin(); to + 1 != envelope.to.end(); ++to)
     transmit(from, to->value, bytes, is_tied);
   transmit(from, envelope.to.back().value, std::move(bytes), is_tied);

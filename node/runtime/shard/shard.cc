@@ -67,7 +67,8 @@ struct Received {
 };
 using OnAnswer = std::variant<Shard::OnWrite, Shard::OnRead, Shard::OnCommand, Shard::OnChange>;
 struct Asked {
-  std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientChange> request;
+  std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientControl, ClientChange>
+      request;
   OnAnswer answer;
   std::size_t bytes = 0;
   int restarts = 0;
@@ -90,6 +91,15 @@ std::size_t bytes_of(const Queued& item) {
   return received == nullptr ? 0 : received->bytes;
 }
 
+// Whoever asks for it bounds by itself what it hands over, so a full queue need not reject it.
+bool is_bounded(const Asked& asked) {
+  if (const auto* command = std::get_if<ClientCommand>(&asked.request))
+    return command->connection != 0 || command->is_paced;
+  const auto* control = std::get_if<ClientControl>(&asked.request);
+  return control != nullptr && (std::holds_alternative<ClientControl::FindPrimary>(control->what) ||
+                                std::holds_alternative<ClientControl::HandOver>(control->what));
+}
+
 // Others wait for answers, and for acknowledgements. Any order is as good for the core.
 bool is_bulk(const Message& message) {
   if (const auto* delta = std::get_if<Delta>(&message.body))
@@ -97,7 +107,7 @@ bool is_bulk(const Message& message) {
   if (const auto* forwarded = std::get_if<ForwardRequest>(&message.body))
     return forwarded->write.is_bulk;
   // A command stays behind the writes that its client has made here before: nobody waits for those any more.
-  return is_anti_entropy(message) || std::holds_alternative<CommandRequest>(message.body) ||
+  return is_anti_entropy(message) || is_about_commands(message) ||
          std::holds_alternative<ScanChunkRequest>(message.body) ||
          std::holds_alternative<ScrubRequest>(message.body) ||
          std::holds_alternative<ScrubReply>(message.body);
@@ -222,10 +232,7 @@ bool Shard::Impl::ask(Asked asked) {
       queue_load.requests + bulk_load.requests >= options.max_queued_requests ||
       queue_load.bytes + bulk_load.bytes + asked.bytes > options.max_queued_bytes ||
       held_bytes + asked.bytes > kHeldTimes * options.max_queued_bytes;
-  // A connection of a Redis client bounds by itself what it hands over.
-  const auto* command = std::get_if<ClientCommand>(&asked.request);
-  const bool is_bounded = command != nullptr && (command->connection != 0 || command->is_paced);
-  if (!accepting || (is_full && !is_bounded)) return false;
+  if (!accepting || (is_full && !is_bounded(asked))) return false;
   held_bytes += asked.bytes;
   Load& load = submits_bulk ? bulk_load : queue_load;
   ++load.requests;
@@ -614,6 +621,15 @@ bool Shard::submit(ClientCommand command, OnCommand answer) {
   std::size_t bytes = 0;
   for (const std::string& arg : command.args) bytes += arg.size();
   return impl_->ask({std::move(command), std::move(answer), bytes});
+}
+
+bool Shard::submit(ClientControl control, OnCommand answer) {
+  std::size_t bytes = 0;
+  if (const auto* publication = std::get_if<Publication>(&control.what))
+    bytes = publication->channel.size() + publication->payload.size();
+  if (const auto* wait = std::get_if<ClientControl::AwaitKey>(&control.what))
+    bytes = wait->key.size();
+  return impl_->ask({std::move(control), std::move(answer), bytes});
 }
 
 bool Shard::submit(ClientChange change, OnChange answer) {

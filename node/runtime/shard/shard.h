@@ -97,6 +97,7 @@ class Shard {
   bool submit(ClientGet get, OnRead answer);
   bool submit(ClientScan scan, OnRead answer);
   bool submit(ClientCommand command, OnCommand answer);
+  bool submit(ClientControl control, OnCommand answer);
   bool submit(ClientChange change, OnChange answer);  // to the first shard
 
   // From the peers' side; never refused, since what a peer may have under way is bounded.

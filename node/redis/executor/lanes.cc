@@ -1,4 +1,4 @@
-#include "node/coordinator/command_lanes.h"
+#include "node/redis/executor/lanes.h"
 
 #include <algorithm>
 
@@ -7,9 +7,9 @@
 namespace kv {
 
 CommandLanes::Key CommandLanes::key_of(const CommandTask& task) {
-  std::uint64_t connection = task.command.connection;
+  std::uint64_t connection = task.connection;
   if (KV_PLANTED(kPipelineOvertakes)) connection = 0;
-  return {connection, task.command.partition, connection == 0 ? task.number : 0};
+  return {connection, task.partition, connection == 0 ? task.number : 0};
 }
 
 CommandLanes::Way CommandLanes::way_of_new(CommandTask& task) const {
@@ -17,15 +17,15 @@ CommandLanes::Way CommandLanes::way_of_new(CommandTask& task) const {
   if (it == lanes_.end()) return {};
   const Lane& lane = it->second;
   if (!lane.waiting.empty() || lane.is_broken) return {Way::Kind::kBusy};
-  if (!lane.seen.empty()) task.command.after.join(lane.seen);
+  if (!lane.seen.empty()) task.after.join(lane.seen);
   return lane.way;
 }
 
 // The time that a command spends behind others of its own connection does not count against it.
 void CommandLanes::offer(Lane& lane, CommandTask& task, Instant now) {
-  if (!lane.seen.empty()) task.command.after.join(lane.seen);
-  if (task.command.connection == 0 || task.number <= lane.offered) return;
-  task.command.deadline = after_us(task.command.deadline, elapsed_us(task.came_at, now));
+  if (!lane.seen.empty()) task.after.join(lane.seen);
+  if (task.connection == 0 || task.number <= lane.offered) return;
+  task.deadline = after_us(task.deadline, elapsed_us(task.came_at, now));
   task.came_at = now;
   if (lane.away == 0) lane.offered = task.number;
 }
@@ -69,7 +69,7 @@ bool CommandLanes::is_behind_waiting(const CommandTask& task) const {
 }
 
 void CommandLanes::end(CommandTask& task, End how, Dot wrote) {
-  if (!task.is_away && (how != End::kLost || task.command.connection == 0)) return;
+  if (!task.is_away && (how != End::kLost || task.connection == 0)) return;
   const Key key = key_of(task);
   Lane& lane = lanes_[key];
   if (task.is_away) come_back(lane, task);
@@ -91,7 +91,7 @@ void CommandLanes::look_at_all() {
   if (waiting_ == 0) return;
   for (auto& [key, lane] : lanes_) {
     if (lane.waiting.empty()) continue;
-    lane.waiting.begin()->second.not_before = {};
+    lane.waiting.begin()->second.route.not_before = {};
     ready_.insert(key);
   }
 }

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "node/base/simulation.h"
-#include "node/coordinator/command_traits.h"
-#include "node/coordinator/commands.h"
+#include "node/redis/executor/executor.h"
+#include "node/redis/executor/traits.h"
 #include "node/redis/multi_key/several.h"
 
 namespace kv {
@@ -25,26 +25,26 @@ bool has_later(const Clock& here, const Clock& home, Actor actor) {
 
 }  // namespace
 
-bool Commands::may_join_group(const Step& step, const Task& task, NodeIndex home) const {
-  const Partition partition = task.command.partition;
-  if (task.writes || task.must_be_sent || !task.command.is_whole ||
-      redis::has_flag(task.command.args, redis::kOnPrimary))
+bool CommandExecutor::may_join_group(const Step& step, const Task& task, NodeIndex home) const {
+  const Partition partition = task.partition;
+  if (task.writes || task.must_be_sent || !task.is_whole ||
+      redis::has_flag(task.args, redis::kOnPrimary))
     return false;
   const auto lags = lags_until_.find(partition);
   return (lags == lags_until_.end() || lags->second <= step.now.mono) &&
          homes_.known(partition) == home && may_read_here(partition);
 }
 
-void Commands::join_group(Task task) {
+void CommandExecutor::join_group(Task task) {
   lanes_.leave(task, {Way::Kind::kInGroup});
-  ReadGroup& group = gathering_[task.command.partition];
-  group.partition = task.command.partition;
+  ReadGroup& group = gathering_[task.partition];
+  group.partition = task.partition;
   group.tasks.push_back(std::move(task));
   ++grouped_;
 }
 
 // At the end of a turn.
-void Commands::ask_for_clocks(Step& step) {
+void CommandExecutor::ask_for_clocks(Step& step) {
   for (auto& [partition, group] : std::exchange(gathering_, {})) {
     for (const Task& task : group.tasks) lanes_.hold_back(task);
     const std::optional<NodeIndex> home = homes_.known(partition);
@@ -54,31 +54,28 @@ void Commands::ask_for_clocks(Step& step) {
     }
     group.home = *home;
     group.until = after_ms(step.now.mono, kClockWithinMs);
-    for (const Task& task : group.tasks) group.until = std::min(group.until, task.command.deadline);
+    for (const Task& task : group.tasks) group.until = std::min(group.until, task.deadline);
     group.until = std::max(group.until, after_ms(step.now.mono, 1));
-    const std::uint64_t request = peer_requests_.next();
-    step.effects.send(*home, partition,
-                      CommandRequest{.request = request,
-                                     .database = "",
-                                     .args = {kReadClock, ""},
-                                     .timeout_ms = kClockWithinMs,
-                                     .is_whole = true,
-                                     .is_passed_on = true,  // only the home itself is to answer
-                                     .needs_home = true});
+    const std::uint64_t request = router_.next_number();
+    CommandRequest question{{request, kClockWithinMs}, "", {kReadClock, ""}};
+    question.is_whole = true;
+    question.needs_home = true;
+    question.is_passed_on = true;  // only the primary itself is to answer
+    step.effects.send(*home, partition, std::move(question));
     asked_.emplace(request, std::move(group));
   }
 }
 
 // At the home. In the midst of a command its clock names no state that a client may see.
-void Commands::tell_clock(Step& step, Task& task) {
-  if (is_writing_parts(task.command.partition))
+void CommandExecutor::tell_clock(Step& step, Task& task) {
+  if (is_writing_parts(task.partition))
     return answer(step, task, unavailable("a command is executed in parts"));
-  const Replica& here = replicas_.at(task.command.partition);
+  const Replica& here = replicas_.at(task.partition);
   task.wrote = {here.actor(), here.clock().base(here.actor())};
   answer(step, task, RedisReply::of(step.now.wall.ms), 0, here.clock());
 }
 
-bool Commands::on_clock(Step& step, NodeIndex from, CommandReply& reply) {
+bool CommandExecutor::on_clock(Step& step, NodeIndex from, CommandReply& reply) {
   const auto it = asked_.find(reply.request);
   if (it == asked_.end()) return false;
   ReadGroup& group = it->second;
@@ -93,11 +90,11 @@ bool Commands::on_clock(Step& step, NodeIndex from, CommandReply& reply) {
   return true;
 }
 
-void Commands::on_page(Partition partition) {
+void CommandExecutor::on_page(Partition partition) {
   for (auto& [request, group] : asked_) group.is_spoiled |= group.partition == partition;
 }
 
-void Commands::serve_reads(Step& step) {
+void CommandExecutor::serve_reads(Step& step) {
   if (asked_.empty()) return;
   if (with_clock_ > 0) look_whether_awake(step);
   const std::size_t before = asked_.size();
@@ -113,7 +110,7 @@ void Commands::serve_reads(Step& step) {
 }
 
 // False: the group goes on waiting.
-bool Commands::serve(Step& step, ReadGroup& group) {
+bool CommandExecutor::serve(Step& step, ReadGroup& group) {
   const bool is_late = group.until <= step.now.mono;
   if (!group.clock.has_value() && !is_late && !group.is_spoiled) return false;
   bool can_serve = group.clock.has_value() && !group.is_spoiled && may_read_here(group.partition) &&
@@ -138,8 +135,7 @@ bool Commands::serve(Step& step, ReadGroup& group) {
   for (Task& task : group.tasks) {
     // A read that takes several turns would see what comes in between.
     if (!lanes_.is_behind_waiting(task) &&
-        replicas_.at(group.partition).clock().covers(task.command.after) &&
-        carry_out(step, task, false))
+        replicas_.at(group.partition).clock().covers(task.after) && carry_out(step, task, false))
       continue;
     task.progress = {};
     task.must_be_sent = true;
@@ -149,7 +145,7 @@ bool Commands::serve(Step& step, ReadGroup& group) {
   return true;
 }
 
-void Commands::give_up(Step& step, ReadGroup& group) {
+void CommandExecutor::give_up(Step& step, ReadGroup& group) {
   KV_MARK(kReadSentHome);
   lags_until_[group.partition] = after_ms(step.now.mono, kLagsMs);
   grouped_ -= group.tasks.size();

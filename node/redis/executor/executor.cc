@@ -1,18 +1,16 @@
 // The execution of commands at this node, and their answers.
-#include "node/coordinator/commands.h"
+#include "node/redis/executor/executor.h"
 
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/command_traits.h"
 #include "node/messages/message.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/commands.h"
+#include "node/redis/executor/traits.h"
 #include "node/redis/multi_key/several.h"
-#include "node/redis/names.h"
-#include "node/redis/streams/stream.h"
 
 namespace kv {
 namespace {
@@ -25,25 +23,19 @@ constexpr std::int64_t kAskAgainUs = 100'000;
 constexpr std::int64_t kGoOnUs = 100;
 // So long a script or transaction lets others go on while its keys are read.
 constexpr std::int64_t kPutOffMs = 1000;
-// A home that is to stop hands over at the latest when this is left of its time.
-constexpr std::int64_t kHandOverMs = 15'000;
-
-bool has_any_begun(const auto& holders) {
-  return std::any_of(holders.begin(), holders.end(),
-                     [](const auto* holder) { return holder->task.progress.has_begun(); });
-}
 
 }  // namespace
 
-Commands::Commands(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc,
-                   LeafWatch& leaves, PeerRequests& peer_requests, std::size_t max_pending, Rng rng,
-                   redis::RunScript run_script, const redis::Orders::Limits& orders,
-                   redis::WantsKeyEvents wants_key_events)
+CommandExecutor::CommandExecutor(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc,
+                                 LeafWatch& leaves, Router& router, std::size_t max_pending,
+                                 Rng rng, redis::RunScript run_script,
+                                 const redis::Orders::Limits& orders,
+                                 redis::WantsKeyEvents wants_key_events)
     : neighbours_(neighbours),
       replicas_(replicas),
       max_pending_(max_pending),
-      peer_requests_(peer_requests),
-      homes_(neighbours, replicas, peer_requests),
+      router_(router),
+      homes_(neighbours, replicas, router),
       runner_(neighbours, replicas, hlc, leaves, rng, std::move(run_script), orders,
               std::move(wants_key_events)),
       leaves_(leaves) {}
@@ -51,20 +43,20 @@ Commands::Commands(const Neighbours& neighbours, Replicas& replicas, HlcClock& h
 // ---- Waiting here -----------------------------------------------------------------------------------------------------
 
 // A command of a client that may run here, or any of another node.
-void Commands::take(Step& step, Task task) {
+void CommandExecutor::execute(Step& step, Task task) {
   Late late{std::move(task), step.now.mono};
   if (advance(step, late, true, true)) return;
   KV_MARK(kCommandLate);
-  if (late.task.from.has_value() && is_full(late.task) && !late.task.progress.has_begun())
+  if (late.task.route.from.has_value() && is_full(late.task) && !late.task.progress.has_begun())
     return answer(step, late.task, unavailable(kTooMany));
-  if (!late.task.from.has_value() && !late.task.is_answered)
+  if (!late.task.route.from.has_value() && !late.task.is_answered)
     lanes_.leave(late.task, {Way::Kind::kBusy});
   late_.push_back(std::move(late));
   note_late(late_.back());
 }
 
 // `is_new_turn`: what is done in parts goes on.
-void Commands::go_on(Step& step, bool is_new_turn) {
+void CommandExecutor::go_on(Step& step, bool is_new_turn) {
   late_wake_ = kNever;
   const bool has_any = !late_.empty();
   for (auto it = late_.begin(); it != late_.end();) {
@@ -84,27 +76,27 @@ void Commands::go_on(Step& step, bool is_new_turn) {
   advance_lanes(step);
 }
 
-void Commands::note_late(const Late& late) {
-  const ClientCommand& command = late.task.command;
+void CommandExecutor::note_late(const Late& late) {
+  const ClientCommand& command = late.task;
   if (late.is_long) holders_.push_back(&late);
   if (!is_about_any(command)) return;
   // Until it is the next of its connection it must hold nobody back: what it waits for may be among them.
-  const bool has_turn =
-      late.is_long || !late.task.from.has_value() ||
-      peer_commands_.turn_after(*late.task.from, late.task.follows) == PeerCommands::Turn::kNow;
+  const bool has_turn = late.is_long || !late.task.route.from.has_value() ||
+                        peer_commands_.turn_after(*late.task.route.from, late.task.follows) ==
+                            PeerCommands::Turn::kNow;
   if (has_turn) groups_.emplace(command.partition, command.database);
 }
 
-void Commands::note_all_late() {
+void CommandExecutor::note_all_late() {
   holders_.clear();
   groups_.clear();
   for (const Late& late : late_) note_late(late);
 }
 
 // True: it is not here any more. `is_new`: it has just been taken.
-bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
+bool CommandExecutor::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
   Task& task = late.task;
-  const ClientCommand& command = task.command;
+  const ClientCommand& command = task;
   if (task.progress.has_begun()) {
     const auto here = replicas_.find(command.partition);
     if (here == replicas_.end() || !here->second.is_fit()) {
@@ -117,15 +109,15 @@ bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
         !is_copied(here->second, task.progress.to_be_copied, false))
       return wait_on(step, late, Wait::kForCopy);
   } else {
-    const auto turn = task.from.has_value() && !late.is_long
-                          ? peer_commands_.turn_after(*task.from, task.follows)
+    const auto turn = task.route.from.has_value() && !late.is_long
+                          ? peer_commands_.turn_after(*task.route.from, task.follows)
                           : PeerCommands::Turn::kNow;
     if (turn == PeerCommands::Turn::kMissed) {
       reject(step, task, "an earlier command of the connection has to come first");
       return true;
     }
     if (turn == PeerCommands::Turn::kLater) return wait_on(step, late, Wait::kForTurn);
-    if ((task.from.has_value() || !is_new) && !stays(step, task, is_new)) return true;
+    if ((task.route.from.has_value() || !is_new) && !stays(step, task, is_new)) return true;
     if (const Wait wait = why_wait(late); wait != Wait::kNo) return wait_on(step, late, wait);
   }
   if (is_new_turn || !late.is_long) {
@@ -143,16 +135,16 @@ bool Commands::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
 }
 
 // False: it has been passed on, rejected, or put back into its lane.
-bool Commands::stays(Step& step, Task& task, bool is_new) {
-  const Partition partition = task.command.partition;
+bool CommandExecutor::stays(Step& step, Task& task, bool is_new) {
+  const Partition partition = task.partition;
   std::optional<NodeIndex> home;
   if (task.needs_home)
     home = homes_.of(step, partition, may_write_here(step, partition),
-                     is_new ? task.from : std::nullopt);
+                     is_new ? task.route.from : std::nullopt);
   if (task.needs_home ? home == neighbours_.self : may_run_here(step, task)) return true;
   // A node that is about to stop might not see the answer.
-  if (task.from.has_value() && home.has_value() && home != task.from && !task.is_passed_on &&
-      !homes_.has_left()) {
+  if (task.route.from.has_value() && home.has_value() && home != task.route.from &&
+      !task.is_passed_on && !homes_.has_left()) {
     task.progress = {};
     forward(step, std::move(task), *home, 0);
     return false;
@@ -164,18 +156,19 @@ bool Commands::stays(Step& step, Task& task, bool is_new) {
 }
 
 // Precondition: it has not begun. The node where it has come in looks for another place.
-void Commands::reject(Step& step, Task& task, const std::string& why) {
-  if (task.from.has_value()) return answer(step, task, unavailable(why));
+void CommandExecutor::reject(Step& step, Task& task, const std::string& why) {
+  if (task.route.from.has_value()) return answer(step, task, unavailable(why));
   task.progress = {};
-  task.refusal = unavailable(why);
+  task.route.why = unavailable(why).text;
   lanes_.wait(std::move(task));
 }
 
 // What other nodes, or that one, have sent and may have given up.
-void Commands::reject_late(Step& step, std::optional<NodeIndex> sender, const std::string& why) {
+void CommandExecutor::reject_late(Step& step, std::optional<NodeIndex> sender,
+                                  const std::string& why) {
   for (auto it = late_.begin(); it != late_.end();) {
     Task& task = it->task;
-    if (!task.from.has_value() || (sender.has_value() && task.from != sender) ||
+    if (!task.route.from.has_value() || (sender.has_value() && task.route.from != sender) ||
         task.progress.has_begun()) {
       ++it;
       continue;
@@ -186,8 +179,8 @@ void Commands::reject_late(Step& step, std::optional<NodeIndex> sender, const st
   note_all_late();
 }
 
-Commands::Wait Commands::why_wait(const Late& late) {
-  const ClientCommand& command = late.task.command;
+CommandExecutor::Wait CommandExecutor::why_wait(const Late& late) {
+  const ClientCommand& command = late.task;
   const Replica& here = replicas_.at(command.partition);
   if (late.task.needs_home &&
       (neighbours_.still_deciding(here).has_value() || homes_.must_wait(command.partition)))
@@ -199,11 +192,11 @@ Commands::Wait Commands::why_wait(const Late& late) {
 }
 
 // By another one that takes several turns. One that has done a part holds its keys against all, else only against those that come later.
-bool Commands::is_held_up(const Late& late) const {
+bool CommandExecutor::is_held_up(const Late& late) const {
   if (KV_PLANTED(kPartsHoldNothing)) return false;
-  const ClientCommand& command = late.task.command;
+  const ClientCommand& command = late.task;
   return std::any_of(holders_.begin(), holders_.end(), [&](const Late* holder) {
-    const ClientCommand& other = holder->task.command;
+    const ClientCommand& other = holder->task;
     if (holder == &late || other.partition != command.partition ||
         other.database != command.database)
       return false;
@@ -214,34 +207,34 @@ bool Commands::is_held_up(const Late& late) const {
   });
 }
 
-bool Commands::is_writing_parts(Partition partition) const {
+bool CommandExecutor::is_writing_parts(Partition partition) const {
   return std::any_of(holders_.begin(), holders_.end(), [&](const Late* holder) {
-    return holder->task.command.partition == partition && holder->task.progress.has_begun();
+    return holder->task.partition == partition && holder->task.progress.has_begun();
   });
 }
 
-WallMs Commands::oldest_time(Partition partition, WallMs now) const {
+WallMs CommandExecutor::oldest_time(Partition partition, WallMs now) const {
   for (const Late* holder : holders_)
-    if (holder->task.command.partition == partition)
+    if (holder->task.partition == partition)
       now = std::min(now, holder->task.progress.wall.value_or(now));
   return now;
 }
 
 // Its client has gone; or it is a read that need not see everything, but lacks the client's own write, which the home has.
-bool Commands::ends_waiting(Step& step, Late& late, Wait wait) {
+bool CommandExecutor::ends_waiting(Step& step, Late& late, Wait wait) {
   Task& task = late.task;
-  if (task.from.has_value()) return false;
+  if (task.route.from.has_value()) return false;
   if (late.look_at <= step.now.mono) {
     late.look_at = after_us(step.now.mono, kAskAgainUs);
-    if (is_abandoned(task.command, step.now.mono)) {
+    if (is_abandoned(task, step.now.mono)) {
       answer(step, task, abandoned());
       return true;
     }
   }
-  if (wait != Wait::kForWrites || step.now.mono < late.fetch_at || !task.command.is_patient ||
+  if (wait != Wait::kForWrites || step.now.mono < late.fetch_at || !task.is_patient ||
       task.needs_home || task.must_be_sent)
     return false;
-  task.command.may_be_stale = false;
+  task.may_be_stale = false;
   task.needs_home = true;
   task.must_be_sent = true;
   reject(step, task, "this replica lacks a write of the client");
@@ -250,9 +243,9 @@ bool Commands::ends_waiting(Step& step, Late& late, Wait wait) {
 
 // True: its time is over, and it has been answered. A write that has not begun by its deadline is not made any more: its client may have
 // gone elsewhere.
-bool Commands::wait_on(Step& step, Late& late, Wait wait) {
+bool CommandExecutor::wait_on(Step& step, Late& late, Wait wait) {
   Task& task = late.task;
-  const ClientCommand& command = task.command;
+  const ClientCommand& command = task;
   const Instant now = step.now.mono;
   const bool has_begun = task.progress.has_begun();
   if (!has_begun && ends_waiting(step, late, wait)) return true;
@@ -285,7 +278,7 @@ bool Commands::wait_on(Step& step, Late& late, Wait wait) {
 }
 
 // What commands wait for, from whoever has it.
-void Commands::fetch(Step& step, Partition partition) {
+void CommandExecutor::fetch(Step& step, Partition partition) {
   KV_MARK(kCommandFetched);
   auto& exchanges = step.outbox.exchanges;
   for (const auto& [peer, clock] : replicas_.at(partition).peers()) {
@@ -297,17 +290,17 @@ void Commands::fetch(Step& step, Partition partition) {
 }
 
 // The node that has sent it on would otherwise take it for lost.
-void Commands::tell_longer(Step& step, Task& task) {
+void CommandExecutor::tell_longer(Step& step, Task& task) {
   constexpr std::int64_t kBeforeMs = 1000;
-  if (!task.from.has_value() || task.has_told) return;
-  if (after_ms(step.now.mono, kBeforeMs) < task.command.deadline) return;
+  if (!task.route.from.has_value() || task.has_told) return;
+  if (after_ms(step.now.mono, kBeforeMs) < task.deadline) return;
   task.has_told = true;
-  send(step, *task.from, task.command.partition,
-       {task.command.id,
+  send(step, *task.route.from, task.partition,
+       {task.id,
         failed(RedisFailure::kLonger, "TIMEOUT the command takes longer, and may be executed")});
 }
 
-RedisReply Commands::too_late(const Late& late, Wait wait) const {
+RedisReply CommandExecutor::too_late(const Late& late, Wait wait) const {
   const std::string& self = neighbours_.ring.node_id(neighbours_.self);
   if (late.task.progress.has_begun())
     return failed(RedisFailure::kUnknown, "TIMEOUT the command takes longer, and will be executed");
@@ -328,8 +321,8 @@ RedisReply Commands::too_late(const Late& late, Wait wait) const {
 // ---- Executing --------------------------------------------------------------------------------------------------------
 
 // Why it is not begun, or null.
-RedisReply Commands::refuse(const Step& step, const Task& task) const {
-  const ClientCommand& command = task.command;
+RedisReply CommandExecutor::refuse(const Step& step, const Task& task) const {
+  const ClientCommand& command = task;
   if (command.deadline <= step.now.mono && task.writes && !task.is_tried)
     return unavailable("the command's deadline passed before it could begin");
   if (task.writes && is_abandoned(command, step.now.mono)) return abandoned();
@@ -340,8 +333,8 @@ RedisReply Commands::refuse(const Step& step, const Task& task) const {
 }
 
 // False: it goes on in a later turn. `at_once`: as for CommandRunner::run.
-bool Commands::carry_out(Step& step, Task& task, bool at_once) {
-  const ClientCommand& command = task.command;
+bool CommandExecutor::carry_out(Step& step, Task& task, bool at_once) {
+  const ClientCommand& command = task;
   const Partition partition = command.partition;
   if (!task.progress.has_begun()) {
     RedisReply refusal = refuse(step, task);
@@ -362,7 +355,7 @@ bool Commands::carry_out(Step& step, Task& task, bool at_once) {
                                         : runner_.run(step, partition, database_of(command),
                                                       command.args, task.progress, at_once);
   push(step, task, is_enough);
-  tell_all(step, partition);
+  publish_events(step, partition);
   if (!reply.has_value()) {
     task.progress.has_begun() ? KV_MARK(kLargeWritten) : KV_MARK(kLargeRead);
     return false;
@@ -372,34 +365,34 @@ bool Commands::carry_out(Step& step, Task& task, bool at_once) {
 }
 
 // What it has written in this turn. `is_enough`: this replica is all that its answer needs.
-void Commands::push(Step& step, Task& task, bool is_enough) {
+void CommandExecutor::push(Step& step, Task& task, bool is_enough) {
   std::vector<Delta> deltas = runner_.take_deltas();
   for (std::size_t i = 0; i < deltas.size(); ++i) {
     Delta& delta = deltas[i];
     task.wrote = delta.version.dot;
     if (!is_enough) task.dots.add(task.wrote);
     // Else the acknowledgement, or the client's next command, is waited for.
-    delta.answered = is_enough && !task.from.has_value();
-    delta.wants_durable = task.command.durability == Durability::kDisk;
+    delta.answered = is_enough && !task.route.from.has_value();
+    delta.wants_durable = task.durability == Durability::kDisk;
     delta.is_bulk = task.progress.has_begun() || task.progress.is_done;
     delta.has_next = i + 1 < deltas.size();
     if (KV_PLANTED(kHalfOfACommand)) delta.has_next = false;
     step.outbox.wants_sync |= delta.wants_durable;
-    step.outbox.pushes.emplace_back(task.command.partition, std::move(delta));
+    step.outbox.pushes.emplace_back(task.partition, std::move(delta));
   }
 }
 
 // It has been executed: the next one of its connection may be, and it is answered once its level is met.
-void Commands::finish(Step& step, Task& task, RedisReply reply, bool is_enough) {
-  const ClientCommand& command = task.command;
+void CommandExecutor::finish(Step& step, Task& task, RedisReply reply, bool is_enough) {
+  const ClientCommand& command = task;
   const Partition partition = command.partition;
   const Replica& replica = replicas_.at(partition);
   const Dot latest{replica.actor(), replica.clock().base(replica.actor())};
   // What its client watches it also reads, or something later.
   if (command.args.front() == redis::kDigest) task.wrote = latest;
-  if (task.from.has_value() && !task.is_answered) {
+  if (task.route.from.has_value() && !task.is_answered) {
     const std::size_t bytes = bytes_of(reply);
-    peer_commands_.executed(*task.from, command.id, task.follows, bytes);
+    peer_commands_.executed(*task.route.from, command.id, task.follows, bytes);
     if (bytes > kMaxSentBytes) {
       const bool has_written = task.writes && task.wrote.counter > 0;
       RedisReply error = failed(
@@ -412,18 +405,27 @@ void Commands::finish(Step& step, Task& task, RedisReply reply, bool is_enough) 
     }
   }
   lanes_.end(task, End::kExecuted);
-  // A write that finds nothing to do says that an earlier one has been made.
-  const bool relies = command.durability == Durability::kDisk && task.writes && task.dots.empty() &&
-                      !reply.is_error() && latest.counter > 0;
-  if (relies) task.dots.add(latest);
+  // A write that finds nothing to do says that an earlier one has been made. A removal then leaves
+  // no tombstone, so its level is met only once enough replicas have all that this one has.
+  const bool is_no_op = task.writes && task.dots.empty() && !reply.is_error();
+  const bool removes_nothing = is_no_op && command.level != Level::kOne &&
+                               reply.kind == RedisReply::Kind::kNumber &&
+                               makes_room(command.args.front());
+  const bool relies = removes_nothing || (is_no_op && command.durability == Durability::kDisk);
+  if (removes_nothing)
+    task.dots = replica.clock();
+  else if (relies && latest.counter > 0)
+    task.dots.add(latest);
   bool is_confirmed = is_enough || task.dots.empty() || task.is_answered;
   if (KV_PLANTED(kCommandUnconfirmed)) is_confirmed = true;
-  if (is_confirmed) return answer(step, task, std::move(reply), 1);
+  // If nothing has ever been written, no replica lacks anything.
+  const auto acks = static_cast<std::uint32_t>(removes_nothing ? own_quorum(command).needed() : 1);
+  if (is_confirmed) return answer(step, task, std::move(reply), acks);
   await_quorum(step, std::move(task), std::move(reply), relies);
 }
 
 // Whether this replica has the client's writes on its disk, and how many others are known to.
-RedisReply Commands::count_on_disk(Step& step, const ClientCommand& command) {
+RedisReply CommandExecutor::count_on_disk(Step& step, const ClientCommand& command) {
   const Replica& here = replicas_.at(command.partition);
   const bool is_here = here.durable().covers(command.after);
   const auto others =
@@ -435,7 +437,7 @@ RedisReply Commands::count_on_disk(Step& step, const ClientCommand& command) {
                                                      RedisReply::of(std::int64_t{others})});
 }
 
-void Commands::on_new_ring(Step& step) {
+void CommandExecutor::on_new_ring(Step& step) {
   look_whether_awake(step);
   homes_.on_new_ring(step);
   for (auto it = unconfirmed_.begin(); it != unconfirmed_.end();) answer_if_confirmed(step, it++);
@@ -443,154 +445,56 @@ void Commands::on_new_ring(Step& step) {
   go_on(step, false);
 }
 
-// ---- What is about no data ------------------------------------------------------------------------------------------------
-
-// Some connected replica that could be the next home has them, or there is none.
-bool Commands::is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const {
-  bool is_alone = true;
-  for (const auto& [peer, known] : here.peers()) {
-    if (!neighbours_.is_up(peer) || !homes_.may_follow(peer)) continue;
-    if (known.applied.covers(dots)) return true;
-    is_alone &= !known.is_fit && !awaits_unfit;
-  }
-  return is_alone;
-}
-
-// Nothing is half done, and whoever follows this node can have all that it has written.
-bool Commands::has_handed_over() const {
-  if (!homes_.has_left() || !unconfirmed_.empty() || has_any_begun(holders_)) return false;
-  return std::all_of(handed_over_.begin(), handed_over_.end(), [&](Partition partition) {
-    const auto here = replicas_.find(partition);
-    return here == replicas_.end() || is_copied(here->second, own_writes(here->second), true);
-  });
-}
-
-void Commands::await(Step& step, const ClientCommand& command) {
-  const auto say = [&](RedisReply reply) {
-    step.effects.replies.push_back(ClientCommandReply{command.id, std::move(reply)});
-  };
-  const auto it = replicas_.find(command.partition);
-  if (it == replicas_.end() || !it->second.is_fit() || waits_.size() >= max_pending_)
-    return say({});
-  const std::string& key = command.args.at(1);
-  std::string all = storage::leaves_under(database_of(command), redis::stored_key(key), {}).from;
-  if (command.args.size() > 2)
-    all = redis::summary_prefix(all);
-  else if (runner_.exists(step, command.partition, database_of(command), key))
-    return say(RedisReply::of(1));
-  leaves_.await(all);
-  waits_.add(all, command.deadline, command.id);
-}
-
-void Commands::wake(Step& step) {
-  for (const std::string& key : leaves_.take_woken())
-    for (const std::uint64_t client : waits_.take(key))
-      step.effects.replies.push_back(ClientCommandReply{client, RedisReply::of(1)});
-}
-
-// What the runner has to say, to the clients of all nodes.
-void Commands::tell_all(Step& step, Partition partition) {
-  tell_all(step, partition, runner_.take_published());
-}
-
-void Commands::tell_all(Step& step, Partition partition,
-                        std::vector<Effects::Publication> messages) {
-  for (Effects::Publication& message : messages) {
-    tell_others(step, partition, {kPublish, message.channel, message.payload});
-    step.effects.published.push_back(std::move(message));
-  }
-}
-
-// By the node that has set the time. If that has gone, by the home, a while later.
-void Commands::tell_expired(Step& step, const std::vector<ReplicaNews::Expired>& keys) {
-  for (const ReplicaNews::Expired& key : keys) {
-    if (!key.is_own && !homes_.is_here(key.partition)) continue;
-    runner_.tell_expired(key.expiry);
-    tell_all(step, key.partition);
-  }
-}
-
-std::size_t Commands::tell_others(Step& step, Partition partition, const redis::Args& args) {
-  Envelope::Recipients others;
-  for (std::size_t i = 0; i < neighbours_.up.size(); ++i)
-    if (const NodeIndex node{static_cast<std::uint16_t>(i)};
-        node != neighbours_.self && neighbours_.is_up(node))
-      others.push_back(node);
-  const std::size_t count = others.size();
-  if (count > 0)
-    step.effects.send(std::move(others), partition,
-                      CommandRequest{peer_requests_.next(), "", args, 1}, true);
-  return count;
-}
-
 // ---- Answers --------------------------------------------------------------------------------------------------------
 
-void Commands::expire(Step& step) {
+void CommandExecutor::expire(Step& step) {
   const Instant now = step.now.mono;
   look_whether_awake(step);
   homes_.note_room(step, runner_.is_short_of_room());
   runner_.begin_turn();
   homes_.tick(step);
-  look_at_forwarded(step);
   serve_reads(step);
   go_on(step, true);
-  // No other home can begin before the last part of a command, so this one serves the other keys until then.
-  if (!leaving_.empty() && !homes_.has_left() &&
-      (!has_any_begun(holders_) || leaving_.front().deadline <= after_ms(now, kHandOverMs))) {
-    handed_over_ = homes_.leave(step);
-    go_on(step, false);
-  }
+  hand_over_when_ready(step);
   while (!gathering_.empty()) {
     ask_for_clocks(step);
     advance_lanes(step);
   }
   lanes_.sweep(now);
   std::erase_if(incomplete_, [now](const auto& each) { return each.second.until <= now; });
-  const auto end_await = [this](const std::string& key) { leaves_.end_await(key); };
-  for (const std::uint64_t client : waits_.take_expired(now, end_await))
-    step.effects.replies.push_back(ClientCommandReply{client, RedisReply::of(0)});
+  expire_waits(step);
   expire_unconfirmed(step);
-  std::erase_if(leaving_, [&](const ClientCommand& leave) {
-    const bool is_done = has_handed_over();
-    if (now < leave.deadline && !is_done) return false;
-    if (!is_done)
-      step.effects.warnings.emplace_back(
-          "stopping although a Redis command is unfinished, or no other replica has the last "
-          "writes");
-    step.effects.replies.push_back(ClientCommandReply{leave.id, {}});
-    return true;
-  });
+  answer_hand_over(step);
 }
 
-Instant Commands::next_deadline() const {
-  Instant next = std::min(
-      {waits_.next_deadline(), homes_.next_deadline(), lanes_.next_deadline(), late_wake_});
-  if (!deadlines_.empty()) next = std::min(next, deadlines_.begin()->first);
-  if (!unconfirmed_deadlines_.empty()) next = std::min(next, unconfirmed_deadlines_.begin()->first);
+Instant CommandExecutor::next_deadline() const {
+  Instant next = std::min({waits_.next_deadline(), homes_.next_deadline(), lanes_.next_deadline(),
+                           unconfirmed_.next_deadline(), late_wake_});
   for (const auto& [request, group] : asked_) next = std::min(next, group.until);
-  for (const ClientCommand& leave : leaving_) next = std::min(next, leave.deadline);
+  for (const ClientControl& leave : leaving_) next = std::min(next, leave.deadline);
   return next;
 }
 
 // After what has been written.
-void Commands::send(Step& step, NodeIndex to, Partition partition, CommandReply reply) {
+void CommandExecutor::send(Step& step, NodeIndex to, Partition partition, CommandReply reply) {
   step.outbox.messages.push_back({{to}, {partition, std::move(reply)}});
 }
 
 // `acks`: replicas that are known to have what it has written.
-void Commands::answer(Step& step, Task& task, RedisReply reply, std::uint32_t acks, Clock has) {
-  const ClientCommand& command = task.command;
+void CommandExecutor::answer(Step& step, Task& task, RedisReply reply, std::uint32_t acks,
+                             Clock has) {
+  const ClientCommand& command = task;
   const bool is_lost = reply.is_error() && failure_of(reply) == RedisFailure::kLost;
   lanes_.end(task, is_lost ? End::kLost : End::kNoEffect);
   if (std::exchange(task.is_answered, true)) return;
-  const Dot wrote = reply.is_error() && is_unknown(reply) ? Dot{} : task.wrote;
-  if (!task.from.has_value()) {
+  const Dot wrote = is_unknown(reply) ? Dot{} : task.wrote;
+  if (!task.route.from.has_value()) {
     step.effects.replies.push_back(
         ClientCommandReply{command.id, std::move(reply), wrote, neighbours_.self, false, acks});
     return;
   }
-  peer_commands_.close(*task.from, command.id);
-  send(step, *task.from, command.partition,
+  peer_commands_.close(*task.route.from, command.id);
+  send(step, *task.route.from, command.partition,
        {command.id, std::move(reply), wrote, acks, std::move(has)});
 }
 

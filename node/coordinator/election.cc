@@ -1,25 +1,14 @@
-#include "node/coordinator/homes.h"
+#include "node/coordinator/election.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "node/base/simulation.h"
-#include "node/redis/arguments.h"
 
 namespace kv {
 namespace {
 
-// Commands that only nodes send. "h" is a home's rank, "q" the number of a question.
-constexpr char kHome[] = "home";  // h: the sender is the home
-constexpr char kMayI[] =
-    "home: may I";  // q, h, and whether the sender is one already: it wants to be the only one
-constexpr char kYes[] =
-    "home: yes";  // q, or 0: it follows the receiver now, and not another one; 1: it could be the home
-constexpr char kNo[] = "home: no";  // q, h, and the id of the home
-// 1: the sender is about to stop; 2: it is short of disk space; 0: neither. Then perhaps the id of who is to follow.
-constexpr char kNoMore[] = "home: no more";
-// Answered by kHome or kNoMore. What a node has only heard of a home, or of one that asked, may be wrong.
-constexpr char kAreYou[] = "home: are you";
+using Reason = election::Resignation::Reason;
 
 // After a start, all that are there have connected by then.
 constexpr std::int64_t kMeetMs = 1000;
@@ -30,36 +19,19 @@ constexpr std::int64_t kReconnectsMs = 600;
 // Fewer writes are fetched as quickly as another node is asked to be the home.
 constexpr std::uint64_t kFarBehind = 1000;
 
-std::int64_t number_in(const std::vector<std::string>& args, std::size_t at) {
-  return at < args.size() ? redis::to_number(args[at]).value_or(0) : 0;
-}
-
 }  // namespace
 
-bool Homes::is_message(const std::vector<std::string>& args) {
-  return args.front().starts_with(kHome);
-}
-
 void Homes::say(Step& step, const std::vector<NodeIndex>& to, Partition partition,
-                std::vector<std::string> args) {
+                election::Body body) {
   if (to.empty()) return;
   constexpr std::size_t kMostSent = 10'000;
   if (sent_.size() >= kMostSent) sent_.erase(sent_.begin());
-  CommandRequest request{peer_requests_.next(), "", std::move(args), 1};
-  sent_.insert(request.request);
+  ElectionMessage message{router_.next_number(), std::move(body)};
+  sent_.insert(message.request);
   // A damaged replica hands over what it can read. The wait for the rest ends when it is discarded, and answers with less.
   if (const auto here = replicas_.find(partition); here != replicas_.end())
-    request.after = here->second.clock();
-  step.outbox.messages.push_back({{to.begin(), to.end()}, {partition, std::move(request)}});
-}
-
-std::vector<NodeIndex> Homes::everyone() const {
-  std::vector<NodeIndex> others;
-  for (std::size_t i = 0; i < neighbours_.up.size(); ++i)
-    if (const NodeIndex node{static_cast<std::uint16_t>(i)};
-        node != self() && neighbours_.is_up(node))
-      others.push_back(node);
-  return others;
+    message.has = here->second.clock();
+  step.outbox.messages.push_back({{to.begin(), to.end()}, {partition, std::move(message)}});
 }
 
 // ---- Who it is ------------------------------------------------------------------------------------------------------
@@ -86,12 +58,8 @@ std::optional<NodeIndex> Homes::of(Step& step, Partition partition, bool can_be_
     if (home == self()) ask(step, partition, place);
   }
   // Or nodes that each take another for the home would do so for ever.
-  if (sender.has_value() && home != self()) {
-    std::vector<std::string> args{kNoMore, why_no_more()};
-    if (const auto other = known(partition); other.has_value())
-      args.push_back(neighbours_.ring.node_id(*other));
-    say(step, {*sender}, partition, std::move(args));
-  }
+  if (sender.has_value() && home != self())
+    say(step, {*sender}, partition, resignation(known(partition)));
   return home;
 }
 
@@ -178,8 +146,7 @@ void Homes::repeat(Step& step, Partition partition, Place& place) {
   if (lacks_some(partition, place))
     for (const auto& [node, clock] : place.needs) asked.insert(node);
   say(step, {asked.begin(), asked.end()}, partition,
-      {kMayI, std::to_string(place.question), std::to_string(place.rank),
-       place.has_begun ? "1" : "0"});
+      election::Candidacy{place.question, place.rank, place.has_begun});
 }
 
 bool Homes::may_meet_more(Partition partition, Now now) const {
@@ -221,7 +188,7 @@ void Homes::begin(Step& step, Partition partition, Place& place) {
   place.is_asking = false;
   place.has_begun = true;
   place.unanswered.clear();
-  say(step, everyone(), partition, {kHome, std::to_string(place.rank)});
+  say(step, neighbours_.connected_peers(), partition, election::Announcement{place.rank});
 }
 
 void Homes::follow(Partition partition, Place& place, NodeIndex home, std::int64_t rank,
@@ -241,16 +208,19 @@ void Homes::hand_over(Step& step, Partition partition, Place& place, std::option
   place.through = to;
   place.through_until = after_ms(step.now.mono, kThroughMs);
   asking_.erase(partition);
-  std::vector<std::string> args{kNoMore, why_no_more()};
-  if (to.has_value()) args.push_back(neighbours_.ring.node_id(*to));
-  say(step, everyone(), partition, std::move(args));
+  say(step, neighbours_.connected_peers(), partition, resignation(to));
 }
 
-std::string Homes::why_no_more() const { return has_left_ ? "1" : is_short_ ? "2" : "0"; }
+election::Resignation Homes::resignation(std::optional<NodeIndex> successor) const {
+  return {has_left_   ? Reason::kStopping
+          : is_short_ ? Reason::kLowDisk
+                      : Reason::kNone,
+          successor.has_value() ? neighbours_.ring.node_id(*successor) : ""};
+}
 
 void Homes::note_room(Step& step, bool is_short) {
   if (std::exchange(is_short_, is_short) == is_short || places_.empty()) return;
-  say(step, everyone(), places_.begin()->first, {kNoMore, why_no_more()});
+  say(step, neighbours_.connected_peers(), places_.begin()->first, resignation());
   if (is_short) give_room(step);
 }
 
@@ -291,32 +261,39 @@ bool Homes::gives_way(const Place& place, NodeIndex other, std::int64_t rank) co
 }
 
 void Homes::on_message(Step& step, NodeIndex from, Partition partition,
-                       const std::vector<std::string>& args, const Clock& has, Here here) {
+                       const ElectionMessage& message, Here here) {
   Place& place = places_[partition];
-  if (args.front() == kHome) return on_home(step, from, partition, place, number_in(args, 1));
-  if (args.front() == kMayI) return on_question(step, from, partition, place, args, here);
-  if (args.front() == kYes) return on_yes(step, from, partition, place, args, has);
-  if (args.front() == kAreYou && place.home != self())
-    return say(step, {from}, partition, {kNoMore, why_no_more()});
-  if (args.front() == kAreYou && !place.is_asking)
-    return say(step, {from}, partition, {kHome, std::to_string(place.rank)});
-  if (args.front() == kNoMore) {
-    if (place.home == from) place.needs[from] = has;  // it may be no replica any more
-    return on_no_more(step, from, partition, place, args, here);
+  if (const auto* announcement = std::get_if<election::Announcement>(&message.body)) {
+    on_announcement(step, from, partition, place, announcement->term);
+  } else if (const auto* candidacy = std::get_if<election::Candidacy>(&message.body)) {
+    on_candidacy(step, from, partition, place, *candidacy, here);
+  } else if (const auto* consent = std::get_if<election::Consent>(&message.body)) {
+    on_consent(step, from, partition, place, *consent, message.has);
+  } else if (const auto* objection = std::get_if<election::Objection>(&message.body)) {
+    on_objection(step, from, partition, place, *objection);
+  } else if (const auto* resigned = std::get_if<election::Resignation>(&message.body)) {
+    if (place.home == from) place.needs[from] = message.has;  // it may be no replica any more
+    on_resignation(step, from, partition, place, *resigned, here);
+  } else if (place.home != self()) {  // a Check
+    say(step, {from}, partition, resignation());
+  } else if (!place.is_asking) {
+    say(step, {from}, partition, election::Announcement{place.rank});
   }
-  const auto question = static_cast<std::uint64_t>(number_in(args, 1));
-  const auto home = args.size() > 3 ? neighbours_.ring.find(args[3]) : std::nullopt;
-  if (args.front() != kNo || !place.is_asking || question != place.question || !home.has_value() ||
-      *home == self())
+}
+
+void Homes::on_objection(Step& step, NodeIndex from, Partition partition, Place& place,
+                         const election::Objection& objection) {
+  const auto home = neighbours_.ring.find(objection.primary);
+  if (!place.is_asking || objection.round != place.question || !home.has_value() || *home == self())
     return;
-  follow(partition, place, *home, number_in(args, 2));
+  follow(partition, place, *home, objection.term);
   place.through = from;
   place.through_until = after_ms(step.now.mono, kThroughMs);
 }
 
-void Homes::on_yes(Step& step, NodeIndex from, Partition partition, Place& place,
-                   const std::vector<std::string>& args, const Clock& has) {
-  const auto question = static_cast<std::uint64_t>(number_in(args, 1));
+void Homes::on_consent(Step& step, NodeIndex from, Partition partition, Place& place,
+                       const election::Consent& consent, const Clock& has) {
+  const std::uint64_t question = consent.round;
   if (place.home != self() || (question != 0 && question != place.question)) return;
   if (question == 0) {
     place.needs[from].join(has);
@@ -325,24 +302,24 @@ void Homes::on_yes(Step& step, NodeIndex from, Partition partition, Place& place
   } else if (place.is_asking && place.unanswered.erase(from) > 0) {
     place.needs[from].join(has);
     ++place.agreed;
-    if (number_in(args, 2) == 1) place.able.insert(from);
+    if (consent.is_eligible) place.able.insert(from);
     begin(step, partition, place);
   } else if (const auto need = place.needs.find(from); need != place.needs.end()) {
     need->second = need->second.intersect(has);
   }
 }
 
-void Homes::on_no_more(Step& step, NodeIndex from, Partition partition, Place& place,
-                       const std::vector<std::string>& args, Here here) {
-  if (number_in(args, 1) == 1) leaving_.insert(from);
+void Homes::on_resignation(Step& step, NodeIndex from, Partition partition, Place& place,
+                           const election::Resignation& resigned, Here here) {
+  if (resigned.reason == Reason::kStopping) leaving_.insert(from);
   short_.erase(from);
-  if (number_in(args, 1) == 2) short_.insert(from);
+  if (resigned.reason == Reason::kLowDisk) short_.insert(from);
   if (place.home == from) place.home.reset();
-  if (is_short_ && number_in(args, 1) == 0) give_room(step);
-  const auto named = args.size() > 2 ? neighbours_.ring.find(args[2]) : std::nullopt;
+  if (is_short_ && resigned.reason == Reason::kNone) give_room(step);
+  const auto named = neighbours_.ring.find(resigned.successor);
   if (!named.has_value() || place.home.has_value() || !neighbours_.is_up(*named)) return;
   if (*named != self()) {
-    say(step, {*named}, partition, {kAreYou});
+    say(step, {*named}, partition, election::Check{});
     place.through = named;
     place.through_until = after_ms(step.now.mono, kThroughMs);
   } else if (here.takes_writes && !has_left_) {
@@ -351,8 +328,8 @@ void Homes::on_no_more(Step& step, NodeIndex from, Partition partition, Place& p
   }
 }
 
-void Homes::on_home(Step& step, NodeIndex from, Partition partition, Place& place,
-                    std::int64_t rank) {
+void Homes::on_announcement(Step& step, NodeIndex from, Partition partition, Place& place,
+                            std::int64_t rank) {
   const std::optional<NodeIndex> before = place.home;
   const bool is_another = before.has_value() && before != from && neighbours_.is_up(*before) &&
                           !(before == self() && place.is_asking && !place.is_home);
@@ -364,14 +341,12 @@ void Homes::on_home(Step& step, NodeIndex from, Partition partition, Place& plac
   follow(partition, place, from, rank);
   if (!is_another) return;
   KV_MARK(kHomesMet);
-  say(step, {from}, partition, {kYes, "0"});
+  say(step, {from}, partition, election::Consent{});
 }
 
-void Homes::on_question(Step& step, NodeIndex from, Partition partition, Place& place,
-                        const std::vector<std::string>& args, Here here) {
-  if (args.size() < 2) return;
-  const std::int64_t rank = number_in(args, 2);
-  const bool is_home = number_in(args, 3) == 1;
+void Homes::on_candidacy(Step& step, NodeIndex from, Partition partition, Place& place,
+                         const election::Candidacy& candidacy, Here here) {
+  const auto [question, rank, is_home] = candidacy;
   bool agrees = !place.home.has_value() || place.home == from || !neighbours_.is_up(*place.home) ||
                 leaving_.contains(*place.home);
   if (!agrees && place.home == self() && place.is_asking && !place.is_home)
@@ -385,11 +360,11 @@ void Homes::on_question(Step& step, NodeIndex from, Partition partition, Place& 
     follow(partition, place, from, std::max(place.rank, rank), is_home);
     if (here.is_writing_parts) return;  // it asks again
     const bool is_able = here.takes_writes && !has_left_ && !is_short_;
-    return say(step, {from}, partition, {kYes, args.at(1), is_able ? "1" : "0"});
+    return say(step, {from}, partition, election::Consent{question, is_able});
   }
   say(step, {from}, partition,
-      {kNo, args.at(1), std::to_string(place.rank), neighbours_.ring.node_id(*place.home)});
-  if (place.home != self()) say(step, {*place.home}, partition, {kAreYou});
+      election::Objection{question, place.rank, neighbours_.ring.node_id(*place.home)});
+  if (place.home != self()) say(step, {*place.home}, partition, election::Check{});
 }
 
 bool Homes::on_reply(Step& step, NodeIndex from, std::uint64_t request) {
@@ -414,13 +389,12 @@ void Homes::on_peer_up(Step& step, NodeIndex peer) {
   leaving_.erase(peer);
   short_.erase(peer);
   older_.erase(peer);
-  if (is_short_ && !places_.empty())
-    say(step, {peer}, places_.begin()->first, {kNoMore, why_no_more()});
+  if (is_short_ && !places_.empty()) say(step, {peer}, places_.begin()->first, resignation());
   for (auto& [partition, place] : places_) {
     if (place.home != self()) continue;
     const std::vector<NodeIndex>& replicas = neighbours_.ring.replicas(partition);
     if (!place.is_asking) {
-      say(step, {peer}, partition, {kHome, std::to_string(place.rank)});
+      say(step, {peer}, partition, election::Announcement{place.rank});
     } else if (std::find(replicas.begin(), replicas.end(), peer) != replicas.end()) {
       place.unanswered.insert(peer);
       repeat(step, partition, place);

@@ -1,22 +1,23 @@
-#include "node/strict/commands.h"
+#include "node/redis/executor/strict_commands.h"
 
 #include <utility>
 
-#include "node/coordinator/command_traits.h"
+#include "absl/strings/str_cat.h"
+#include "node/base/limits.h"
 #include "node/redis/all_keys.h"
 #include "node/redis/commands.h"
 #include "node/redis/names.h"
 
-namespace kv::strict {
+namespace kv {
 namespace {
 
 StrictResult answered(RedisReply reply) {
-  StrictResult result = carried_out();
+  StrictResult result = strict::carried_out();
   result.reply = std::move(reply);
   return result;
 }
 
-redis::Args copy_of(const Draft& draft, const std::string& name) {
+redis::Args copy_of(const strict::Draft& draft, const std::string& name) {
   return {redis::kFill, name, to_string(redis::Type::kString), std::to_string(draft.expires().ms),
           *draft.value()};
 }
@@ -29,8 +30,31 @@ RedisReply one_key_only() {
       "transaction may use only one. Nothing was changed");
 }
 
-StrictResult Commands::run(Instant mono, const StrictOperation& operation, Draft& draft,
-                           Publications& published) {
+absl::StatusOr<StrictOperation> StrictCommands::operation_of(ClientCommand command) const {
+  const std::string name = redis::stored_key(command.args.at(1));
+  if (name.size() > kMaxKeyBytes || bytes_of(command.args) > kMaxSentBytes)
+    return absl::InvalidArgumentError(
+        absl::StrCat("a key may have ", kMaxKeyBytes, " bytes, and a command ", kMaxSentBytes));
+  return StrictOperation{
+      StrictOperation::Kind::kCommand,
+      {.key = storage::storage_key({PolicyKind::kStrict, command.database}, name)},
+      true,
+      std::move(command.args),
+      std::move(command.grant)};
+}
+
+RedisReply StrictCommands::error_of(const WriteResult& result) const {
+  if (result.outcome == Outcome::kUnknown)
+    return failed(RedisFailure::kLost, absl::StrCat("TIMEOUT ", result.message));
+  if (result.code == absl::StatusCode::kInvalidArgument)
+    return RedisReply::error(absl::StrCat("ERR ", result.message));
+  if (result.code != absl::StatusCode::kUnavailable) return unavailable(result.message);
+  return failed(RedisFailure::kTooFew,
+                absl::StrCat("NOREPLICAS ", result.message, "; nothing was changed"));
+}
+
+StrictResult StrictCommands::run(Instant mono, const StrictOperation& operation,
+                                 strict::Draft& draft, strict::Publications& published) {
   const std::string& name = operation.args.at(1);
   storage::Bucket database{PolicyKind::kRedis,
                            std::string(storage::bucket_of(operation.write.key))};
@@ -84,7 +108,8 @@ StrictResult Commands::run(Instant mono, const StrictOperation& operation, Draft
 }
 
 // Nodes hand it on to their clients only if the bucket is a database.
-void Commands::tell_expired(const std::string& storage_key, Publications& published) const {
+void StrictCommands::tell_expired(const std::string& storage_key,
+                                  strict::Publications& published) const {
   namespace events = redis::key_events;
   if (wants_key_events_ == nullptr || wants_key_events_() == events::Wanted::kNothing) return;
   const events::Event event{std::string(storage::bucket_of(storage_key)), events::kExpired,
@@ -92,4 +117,4 @@ void Commands::tell_expired(const std::string& storage_key, Publications& publis
   published.insert(published.begin(), {events::kChannel, events::encode(event)});
 }
 
-}  // namespace kv::strict
+}  // namespace kv

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "node/base/rng.h"
-#include "node/coordinator/command_traits.h"
+#include "node/redis/executor/traits.h"
 #include "node/redis/key.h"
 #include "node/redis/key_events.h"
 #include "node/redis/multi_key/several.h"
@@ -82,7 +82,7 @@ class CommandRunner {
   // What has been written since the last call.
   std::vector<Delta> take_deltas() { return std::exchange(deltas_, {}); }
   // Likewise what scripts have published, and keyspace events.
-  std::vector<Effects::Publication> take_published() { return std::exchange(published_, {}); }
+  std::vector<Publication> take_published() { return std::exchange(published_, {}); }
 
   redis::key_events::Wanted wants_key_events() const {
     return wants_key_events_ == nullptr ? redis::key_events::Wanted::kNothing : wants_key_events_();
@@ -107,7 +107,7 @@ class CommandRunner {
   void tell(Step& step, Partition partition, const storage::Bucket& database, const Args& args,
             const RedisReply& reply, redis::key_events::Wanted wanted);
   RedisReply not_applied(Step& step, const absl::Status& status);
-  // Commands about several keys that are too large for one step (command_steps.cc).
+  // Commands about several keys that are too large for one step (steps.cc).
   static void begin_steps(const Args& args, Progress& progress);
   bool may_have_lost_keys(Step& step, Partition partition, const storage::Bucket& database,
                           Progress& progress);
@@ -134,7 +134,7 @@ class CommandRunner {
   std::string grant_;
   Intercept intercept_;
   std::vector<Delta> deltas_;
-  std::vector<Effects::Publication> published_;
+  std::vector<Publication> published_;
   const redis::WantsKeyEvents wants_key_events_;
   const Args* client_command_ =
       nullptr;  // during run(): what is carried out is that, or a part of it

@@ -13,7 +13,7 @@
 #include <tuple>
 #include <utility>
 
-#include "node/coordinator/command_task.h"
+#include "node/redis/executor/task.h"
 
 namespace kv {
 
@@ -97,8 +97,8 @@ void CommandLanes::advance(Instant now, Start start, Drop drop) {
       } else {
         if (task.is_querying || lane.way.kind == Way::Kind::kBusy) break;
         offer(lane, task, now);
-        if (task.not_before > now || !start(task, lane.way)) {
-          if (task.not_before > now) due_.emplace(task.not_before, key);
+        if (task.route.not_before > now || !start(task, lane.way)) {
+          if (task.route.not_before > now) due_.emplace(task.route.not_before, key);
           break;
         }
       }

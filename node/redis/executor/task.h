@@ -7,36 +7,32 @@
 #include <utility>
 #include <vector>
 
-#include "node/coordinator/command_runner.h"
-#include "node/coordinator/command_traits.h"
+#include "node/coordinator/router.h"
+#include "node/redis/executor/runner.h"
+#include "node/redis/executor/traits.h"
 
 namespace kv {
 
-struct CommandTask {
-  // The command's id is its client's here, or the request of the node that has sent it on.
-  explicit CommandTask(ClientCommand the_command, std::optional<NodeIndex> sender = {})
-      : command(std::move(the_command)),
-        from(sender),
-        writes(is_write(command.args)),
-        needs_home(goes_home(command)) {}
+// Its id is its client's, or the request of the node that has forwarded it.
+struct CommandTask : ClientCommand {
+  explicit CommandTask(ClientCommand command, std::optional<NodeIndex> sender = {})
+      : ClientCommand(std::move(command)),
+        route{.from = sender, .is_probed = true, .is_patient = is_patient},
+        writes(is_write(args)),
+        needs_home(goes_home(*this)) {}
 
-  ClientCommand command;
-  std::optional<NodeIndex> from;
+  Route route;
   bool writes;
   bool needs_home;
 
-  // Of one that a client has sent here (command_lanes.h).
+  // Of one that a client has sent here (lanes.h).
   std::uint64_t number = 0;  // ascending, as they came
   Instant came_at{};
   bool is_away = false;      // from its lane, and not executed yet
   bool is_querying = false;  // its level wants to know first what other replicas have
   bool must_be_sent =
       false;  // a read that this replica could not serve, or has left to the home once
-  Instant not_before{};
-  Instant refused_since = kNever;
-  RedisReply refusal{};  // the last one
-  std::vector<NodeIndex> refused_by{};
-  std::uint64_t refused_at_version = 0;  // of the topology
+  std::uint64_t sent_after = 0;  // the request that it follows at the node where it went
   // If it is too large for one message: how much has been sent, and the request of the last piece that was taken.
   std::size_t sent_args = 0;
   std::uint64_t last_piece = 0;

@@ -23,8 +23,8 @@ constexpr char kTooMany[] = "too many commands are in progress at this node";
 
 // What nodes send each other has 32 MiB at most.
 constexpr std::size_t kMaxSentBytes = 24 << 20;
+inline std::size_t bytes_of_word(const std::string& word) { return word.size() + 8; }
 std::size_t bytes_of(const std::vector<std::string>& args);
-std::size_t bytes_of(const RedisReply& reply);
 
 storage::Bucket database_of(const ClientCommand& command);
 
@@ -54,8 +54,5 @@ RedisFailure in_pieces_or(const ClientCommand& command, RedisFailure otherwise);
 
 // A command that takes long because its key is large may do so.
 Instant end_of_work(const ClientCommand& command);
-
-// It was not carried out; another replica may take it.
-RedisReply unavailable(const std::string& why);
 
 }  // namespace kv

@@ -1,14 +1,14 @@
-// The home of a partition: the node that carries out those of its commands whose answer settles something, such as whose lock it is, and in
-// a whole database all writes. Any node takes a command and passes it on.
+// Elects the primary of a partition: the node that executes its read-modify-write commands, and in a
+// single-partition database all writes.
 //
-// There is one at a time, as long as the replicas can reach each other. A home changes only when it has gone or hands over. Who is to follow
-// it asks all other replicas that it reaches: each says what it has, and keeps the answer back if it still reaches another home. The next one
-// begins when all have answered, and once it has what they had: no timer ends that wait, only the loss of the replica. One that is far behind
-// names the replica that has most instead. So a node that comes back takes nothing away.
+// There is one at a time while the replicas reach each other. It changes only when it has gone or
+// hands over. A candidate asks all replicas that it reaches. Each reports its clock, and objects if
+// it still reaches another primary. The candidate begins when all have answered and it has their
+// writes: no timer ends that wait, only the loss of the replica. A candidate that is far behind
+// names the replica that has most instead. So a node that returns takes nothing away.
 //
-// If the network splits, each side has a home. When two homes meet, the one that most replicas had agreed to goes on, and the other hands over.
-//
-// Not thread-safe: one shard owns it.
+// If the network splits, each side has a primary. When two meet, the one that most replicas had
+// agreed to continues, and the other hands over. Not thread-safe: one shard owns it.
 #pragma once
 
 #include <map>
@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "node/base/time.h"
-#include "node/coordinator/peer_requests.h"
+#include "node/coordinator/router.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
 
@@ -27,8 +27,8 @@ namespace kv {
 class Homes {
  public:
   // All outlive it.
-  Homes(const Neighbours& neighbours, const Replicas& replicas, PeerRequests& peer_requests)
-      : neighbours_(neighbours), replicas_(replicas), peer_requests_(peer_requests) {}
+  Homes(const Neighbours& neighbours, const Replicas& replicas, Router& router)
+      : neighbours_(neighbours), replicas_(replicas), router_(router) {}
 
   // Who is to carry a command of the partition out, as far as this node knows. If there is none, and this node is the next, it begins to ask
   // the others. None: nobody can. `can_be_here`: this node's replica takes writes.
@@ -58,15 +58,13 @@ class Homes {
   std::vector<Partition> leave(Step& step);
   bool has_left() const { return has_left_; }
 
-  // What nodes say to each other about it, as a command that only nodes send. `has`: what the sender's replica has.
-  static bool is_message(const std::vector<std::string>& args);
   struct Here {  // this node's replica
     bool takes_writes = false;
     bool is_writing_parts = false;  // of a command: no other home may begin before the last
   };
-  void on_message(Step& step, NodeIndex from, Partition partition,
-                  const std::vector<std::string>& args, const Clock& has, Here here);
-  // Whether that answers such a message. Only nodes of older versions do.
+  void on_message(Step& step, NodeIndex from, Partition partition, const ElectionMessage& message,
+                  Here here);
+  // Whether the reply rejects an ElectionMessage, as nodes of older releases do.
   bool on_reply(Step& step, NodeIndex from, std::uint64_t request);
 
   void on_peer_up(Step& step, NodeIndex peer);
@@ -96,9 +94,7 @@ class Homes {
   };
 
   NodeIndex self() const { return neighbours_.self; }
-  std::vector<NodeIndex> everyone() const;
-  void say(Step& step, const std::vector<NodeIndex>& to, Partition partition,
-           std::vector<std::string> args);
+  void say(Step& step, const std::vector<NodeIndex>& to, Partition partition, election::Body body);
   void ask(Step& step, Partition partition, Place& place, std::optional<NodeIndex> other = {});
   void repeat(Step& step, Partition partition, Place& place);
   bool lacks_some(Partition partition, Place& place) const;
@@ -108,22 +104,25 @@ class Homes {
               bool has_begun = true);
   std::optional<NodeIndex> next(Step& step, Partition partition, bool can_be_here,
                                 std::optional<NodeIndex> sender, bool may_be_short) const;
-  std::string why_no_more() const;
+  election::Resignation resignation(std::optional<NodeIndex> successor = {}) const;
   void give_room(Step& step);
   void hand_over(Step& step, Partition partition, Place& place, std::optional<NodeIndex> to = {});
   bool gives_way(const Place& place, NodeIndex other, std::int64_t rank) const;
-  void on_home(Step& step, NodeIndex from, Partition partition, Place& place, std::int64_t rank);
-  void on_question(Step& step, NodeIndex from, Partition partition, Place& place,
-                   const std::vector<std::string>& args, Here here);
-  void on_yes(Step& step, NodeIndex from, Partition partition, Place& place,
-              const std::vector<std::string>& args, const Clock& has);
-  void on_no_more(Step& step, NodeIndex from, Partition partition, Place& place,
-                  const std::vector<std::string>& args, Here here);
+  void on_announcement(Step& step, NodeIndex from, Partition partition, Place& place,
+                       std::int64_t term);
+  void on_candidacy(Step& step, NodeIndex from, Partition partition, Place& place,
+                    const election::Candidacy& candidacy, Here here);
+  void on_consent(Step& step, NodeIndex from, Partition partition, Place& place,
+                  const election::Consent& consent, const Clock& has);
+  void on_objection(Step& step, NodeIndex from, Partition partition, Place& place,
+                    const election::Objection& objection);
+  void on_resignation(Step& step, NodeIndex from, Partition partition, Place& place,
+                      const election::Resignation& resigned, Here here);
   void answer_for(Step& step, NodeIndex peer);
 
   const Neighbours& neighbours_;
   const Replicas& replicas_;
-  PeerRequests& peer_requests_;
+  Router& router_;
   std::map<Partition, Place> places_;
   std::set<Partition> asking_;   // or waiting for what others had
   std::set<NodeIndex> met_;      // since the start, or found to be down before a standstill

@@ -1,5 +1,9 @@
-// What a coordinator asks the other replicas before it makes a write: whether they know its request, for its client may have
-// sent it before; and, while the replica here is catching up, what it must be ordered after.
+// What a coordinator asks the other replicas before it makes a write, for a part of the time left:
+//
+// - Whether they know its request id, unless the client says that this is the first attempt. One
+//   that does gets the write. So a retry finds its first attempt through any node that reaches it.
+// - Whether they have a later version, which a condition may be about.
+// - What the write must be ordered after, while the replica here is catching up.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -22,7 +26,7 @@ constexpr std::int64_t kCatchUpUs = 5'000;
 }  // namespace
 
 // Answers the write if it has been made, as far as the replica here knows; or says why it cannot be known.
-bool Writes::answer_known(Step& step, const Asker& asker, const ClientWrite& write) {
+bool Writes::answer_known(Step& step, const Task& write) {
   if (KV_PLANTED(kRequestIgnored)) return false;
   if (!write.request.has_value()) return false;
   const auto here = replicas_.find(write.partition);
@@ -30,7 +34,7 @@ bool Writes::answer_known(Step& step, const Asker& asker, const ClientWrite& wri
   const auto made = here->second.find_request(step.tx.view, *write.request);
   if (!made.ok()) {
     step.effects.warnings.push_back(absl::StrCat("request: ", made.status().ToString()));
-    refuse(step, asker, write.partition,
+    reject(step, write,
            absl::IsDataLoss(made.status()) ? absl::StatusCode::kUnavailable
                                            : absl::StatusCode::kInternal,
            absl::StrCat("the replica could not read what it knows of the request id: ",
@@ -40,10 +44,10 @@ bool Writes::answer_known(Step& step, const Asker& asker, const ClientWrite& wri
   if (!made->has_value()) return false;
   if ((*made)->id == *write.request) {
     KV_MARK(kRequestKnown);
-    resume(step, asker, write, **made);
+    resume(step, write, **made);
     return true;
   }
-  refuse(step, asker, write.partition, absl::StatusCode::kInvalidArgument,
+  reject(step, write, absl::StatusCode::kInvalidArgument,
          absl::StrCat("this request id has made another write of this key (",
                       to_string((*made)->dot), ") within the last ",
                       request_limits_.window_ms / 60'000, " minutes; a new write needs a new id"));
@@ -51,8 +55,7 @@ bool Writes::answer_known(Step& step, const Asker& asker, const ClientWrite& wri
 }
 
 // As if the first attempt had come now: whoever is known to have its dot counts.
-void Writes::resume(Step& step, const Asker& asker, const ClientWrite& write,
-                    const storage::RequestRecord& made) {
+void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
   const Replica& here = replicas_.at(write.partition);
   const bool disk = write.durability == Durability::kDisk;
   Quorum quorum(neighbours_.ring, write.partition, write.level, write.durability);
@@ -67,16 +70,16 @@ void Writes::resume(Step& step, const Asker& asker, const ClientWrite& write,
     for (const auto& [peer, clock] : here.peers())
       if (!quorum.has(peer)) step.outbox.exchanges.emplace_back(write.partition, peer);
   }
-  wait_for(step, {asker, made.hlc, std::move(quorum), write.deadline}, made.dot);
+  wait_for(step, {Asker(write), made.hlc, std::move(quorum), write.deadline}, made.dot);
 }
 
 // Precondition: this node holds a replica, and may write.
-void Writes::inquire(Step& step, Asker asker, ClientWrite write) {
+void Writes::execute(Step& step, Task write) {
   if (write.condition != Condition::kAlways) {
     const auto deciding = neighbours_.still_deciding(replicas_.at(write.partition));
     if (deciding.has_value()) {
       KV_MARK(kDecisionHandedOver);
-      Inquiry inquiry{asker, std::move(write), {}, {}};
+      Inquiry inquiry{std::move(write), {}, {}};
       inquiry.ahead = deciding;
       waits_for_later(step, inquiry);
       return;
@@ -93,10 +96,10 @@ void Writes::inquire(Step& step, Asker asker, ClientWrite write) {
   std::vector<NodeIndex> others;
   if (query.id.has_value() || !query.key.empty()) others = neighbours_.reachable(write.partition);
   std::erase(others, neighbours_.self);
-  if (others.empty()) return write_here(step, asker, std::move(write));
+  if (others.empty()) return write_here(step, std::move(write));
   if (query.id.has_value()) KV_MARK(kRequestAsked);
   if (needs_floor) KV_MARK(kFloorAsked);
-  const std::uint64_t number = query.request = peer_requests_.next();
+  const std::uint64_t number = query.request = router_.next_number();
   const std::int64_t left_us = elapsed_us(step.now.mono, write.deadline);
   const Instant until =
       after_us(step.now.mono, std::clamp<std::int64_t>(left_us / kInquiryShare, 0, kMaxInquiryUs));
@@ -105,9 +108,7 @@ void Writes::inquire(Step& step, Asker asker, ClientWrite write) {
   const std::size_t majority = Quorum(neighbours_.ring, write.partition, Level::kQuorum).needed();
   const bool needs_all = query.id.has_value() || needs_floor || others.size() + 1 < majority;
   const std::size_t spared = needs_all ? 0 : others.size() + 1 - majority;
-  inquiry_deadlines_.emplace(until, number);
-  inquiries_.emplace(
-      number, Inquiry{asker, std::move(write), std::move(others), until, spared, needs_floor});
+  inquiries_.add(number, {std::move(write), std::move(others), until, spared, needs_floor});
 }
 
 void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
@@ -142,23 +143,17 @@ void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answ
     it->second.ahead = from;
   if (it->second.needs_floor) it->second.write.after = std::max(asked.after, answer.after);
   if (!answer.known) return note_unknown(step, it, from);
-  Inquiry inquiry = take_inquiry(it);
-  if (answer_known(step, inquiry.asker, inquiry.write)) return;  // it has come here meanwhile
+  Task write = inquiries_.pop(it).write;
+  if (answer_known(step, write)) return;  // it has come here meanwhile
   KV_MARK(kRequestElsewhere);
-  forward(step, inquiry.asker, from, {}, std::move(inquiry.write), true);
-}
-
-Writes::Inquiry Writes::take_inquiry(std::map<std::uint64_t, Inquiry>::iterator it) {
-  Inquiry inquiry = std::move(it->second);
-  inquiry_deadlines_.erase({inquiry.until, it->first});
-  inquiries_.erase(it);
-  return inquiry;
+  write.known_at = from;
+  router_.send(step, *this, std::move(write), from);
 }
 
 // `at` does not know the request, or cannot be asked any more.
-void Writes::note_unknown(Step& step, std::map<std::uint64_t, Inquiry>::iterator it, NodeIndex at) {
+void Writes::note_unknown(Step& step, InquiryAt it, NodeIndex at) {
   std::erase(it->second.silent, at);
-  if (it->second.silent.size() <= it->second.spared) write_unknown(step, take_inquiry(it));
+  if (it->second.silent.size() <= it->second.spared) write_unknown(step, inquiries_.pop(it));
 }
 
 // Another replica has a write of the key that is not here, and that the condition may be about: it is fetched, and all are asked
@@ -167,7 +162,7 @@ bool Writes::waits_for_later(Step& step, Inquiry& inquiry) {
   if (!inquiry.ahead.has_value()) return false;
   const Instant again = after_us(step.now.mono, kCatchUpUs);
   if (inquiry.write.deadline <= again) {
-    refuse(step, inquiry.asker, inquiry.write.partition, absl::StatusCode::kUnavailable,
+    reject(step, inquiry.write, absl::StatusCode::kUnavailable,
            absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
                         " lacks a write of the key that ", neighbours_.ring.node_id(*inquiry.ahead),
                         " has, and did not get it in time to decide the condition"));
@@ -176,26 +171,23 @@ bool Writes::waits_for_later(Step& step, Inquiry& inquiry) {
   KV_MARK(kConditionBehind);
   step.outbox.exchanges.emplace_back(inquiry.write.partition,
                                      *std::exchange(inquiry.ahead, std::nullopt));
-  const std::uint64_t number = peer_requests_.next();
+  const std::uint64_t number = router_.next_number();
   inquiry.silent = {neighbours_.self};  // nobody else ends this
   inquiry.spared = 0;
-  inquiry.until = again;
+  inquiry.deadline = again;
   inquiry.is_waiting = true;
-  inquiry_deadlines_.emplace(again, number);
-  inquiries_.emplace(number, std::move(inquiry));
+  inquiries_.add(number, std::move(inquiry));
   return true;
 }
 
 // Nobody knows the request. What held when the inquiry began may have changed.
 void Writes::write_unknown(Step& step, Inquiry inquiry) {
-  if (inquiry.is_waiting) return inquire(step, inquiry.asker, std::move(inquiry.write));
+  if (inquiry.is_waiting) return execute(step, std::move(inquiry.write));
   if (waits_for_later(step, inquiry)) return;
-  const ClientWrite& write = inquiry.write;
-  if (answer_known(step, inquiry.asker, write)) return;
-  if (!reaches_enough(step, inquiry.asker, write.partition, write.level)) return;
-  if (is_skewed_for(step.now, write.key))
-    return refuse_skewed(step, inquiry.asker, write.partition, write.key);
-  write_here(step, inquiry.asker, std::move(inquiry.write));
+  Task& write = inquiry.write;
+  if (answer_known(step, write) || !reaches_enough(step, write)) return;
+  if (is_skewed_for(step.now, write.key)) return reject_skewed(step, write);
+  write_here(step, std::move(write));
 }
 
 }  // namespace kv

@@ -134,9 +134,7 @@ bool Writes::is_in_order(Step& step, Doubt doubt) {
   const auto made = issue(step, again);
   if (!made.ok()) return false;
   KV_MARK(kOrderedAgain);
-  deadlines_.erase({outdone.deadline, it->first});
-  Pending pending = std::move(outdone);
-  pending_.erase(it);
+  Pending pending = pending_.pop(it);
   pending.hlc = made->hlc;
   pending.quorum = own_quorum(*pending.again);
   pending.outdone_at.push_back(doubt.node);

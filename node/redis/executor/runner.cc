@@ -1,4 +1,4 @@
-#include "node/coordinator/command_runner.h"
+#include "node/redis/executor/runner.h"
 
 #include <algorithm>
 #include <string_view>
@@ -6,11 +6,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
-#include "node/coordinator/command_traits.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/all_keys.h"
 #include "node/redis/commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/executor/traits.h"
 #include "node/redis/grant.h"
 #include "node/redis/key_events.h"
 #include "node/redis/keyspace.h"

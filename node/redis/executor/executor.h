@@ -1,16 +1,16 @@
-// Commands of Redis clients under way: which replica executes each, what it has to have before, and who has to have its writes before the
-// client is answered.
+// Redis commands in progress: which replica executes each, what that must have before, and who must
+// have its writes before the client is answered.
 //
-// What decides something, and in a whole database every write, waits for the home of the partition (homes.h), however slow that is. Only a
-// command that was not sent, or was rejected, goes to the next home; of any other that is not answered the outcome is unknown.
+// A read-modify-write command, and in a single-partition database every write, waits for the primary
+// (node/coordinator/election.h), however slow that is. The router takes it there.
 //
-// A read of a whole database sees all that was acknowledged before it. The home is asked for its clock, once for all reads of a turn, and they
-// are served here if this replica comes to exactly that state; else the home serves them. Other reads go to this node's own replica, or to the
-// next. A replica that lacks a write which the client has seen gets it first. At QUORUM and ALL a query asks first what as many replicas know.
+// A read of a single-partition database sees all that was acknowledged before it (replica_reads.cc).
+// Other reads go to this node's replica, or to the next. A replica that lacks a write which the
+// client has seen gets it first. At QUORUM and ALL a query asks first what as many replicas know.
 //
-// The commands of one connection take effect in their order (command_lanes.h, peer_commands.h). One that takes several turns holds its keys.
-//
-// Every command gets exactly one reply. Not thread-safe: one shard owns it.
+// The commands of one connection take effect in their order (lanes.h, peer_commands.h). One that
+// takes several turns holds its keys. Every command gets exactly one reply.
+// Not thread-safe: one shard owns it.
 #pragma once
 
 #include <list>
@@ -21,45 +21,28 @@
 #include <utility>
 #include <vector>
 
-#include "node/coordinator/command_lanes.h"
-#include "node/coordinator/command_runner.h"
-#include "node/coordinator/homes.h"
-#include "node/coordinator/peer_commands.h"
-#include "node/coordinator/peer_requests.h"
-#include "node/coordinator/waits.h"
+#include "node/coordinator/election.h"
+#include "node/coordinator/router.h"
+#include "node/redis/executor/lanes.h"
+#include "node/redis/executor/peer_commands.h"
+#include "node/redis/executor/runner.h"
+#include "node/redis/executor/waits.h"
 #include "node/ring/quorum.h"
 
 namespace kv {
 
-// A command that only nodes send: the key args[1] is about to be waited for. The answer is 1 once it has something, at once if it has, and
-// 0 at the deadline; or null, if this node cannot know. With another argument it is a stream, and the answer comes with its next change.
-constexpr char kAwait[] = "await";
-
-// Another: a message, args[2], for the clients of all other nodes that have subscribed to the channel args[1]. It is not stored, and the
-// answer says nothing.
-constexpr char kPublish[] = "publish";
-
-// Another: the name of the node that is the home of the key args[1]; "" if there is none.
-constexpr char kHomeOf[] = "home of";
-
-// Another: this node is about to stop, and hands over what it is the home of. It is answered once what has begun here is done, and
-// another replica has it; at its deadline at the latest.
-constexpr char kLeave[] = "leave";
-
-// Another: the rest is a command for a database that does not exist. It is executed in an empty one that is never stored, and the reply names
-// a write if it made one there.
-constexpr char kTry[] = "try";
-
 // What the client is told if the query before its command had no answer in time.
 RedisReply too_few_know(const ClientReadReply& reply);
 
-class Commands {
+class CommandExecutor {
  public:
+  using Task = CommandTask;
+
   // `leaves`: of the replicas.
-  Commands(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc, LeafWatch& leaves,
-           PeerRequests& peer_requests, std::size_t max_pending, Rng rng,
-           redis::RunScript run_script = nullptr, const redis::Orders::Limits& orders = {},
-           redis::WantsKeyEvents wants_key_events = nullptr);
+  CommandExecutor(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc,
+                  LeafWatch& leaves, Router& router, std::size_t max_pending, Rng rng,
+                  redis::RunScript run_script = nullptr, const redis::Orders::Limits& orders = {},
+                  redis::WantsKeyEvents wants_key_events = nullptr);
 
   // Returns the query that the command's level needs. The command waits until on_query_reply() gets its answer.
   std::optional<ClientGet> start(Step& step, ClientCommand command);
@@ -67,6 +50,10 @@ class Commands {
   bool has_queries() const { return !queries_.empty(); }
   void on_query_reply(Step& step, ClientReadReply reply);
 
+  void start(Step& step, ClientControl control);
+  void on_election(Step& step, NodeIndex from, Partition partition, const ElectionMessage& message);
+  void on_progress_query(Step& step, NodeIndex from, Partition partition,
+                         const ProgressQuery& query);
   void on_request(Step& step, NodeIndex from, Partition partition, CommandRequest request);
   void on_reply(Step& step, NodeIndex from, CommandReply reply);
   void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
@@ -81,7 +68,8 @@ class Commands {
   void expire(Step& step);  // executes what had to wait, and answers what is past its deadline
   Instant next_deadline() const;
   std::size_t pending() const {
-    return lanes_.waiting() + forwarded_.size() + grouped_ + late_.size() + unconfirmed_.size();
+    return lanes_.waiting() + router_.forwarded(kKind) + grouped_ + late_.size() +
+           unconfirmed_.size();
   }
   void wake(Step& step);        // those who wait for what has changed
   bool has_listeners() const {  // to keyspace events
@@ -102,23 +90,17 @@ class Commands {
   std::size_t homes() const { return homes_.count_here(); }
   void set_shortage(std::string why) { runner_.set_shortage(std::move(why)); }
 
-  // To the clients of all nodes.
-  void tell_all(Step& step, Partition partition, std::vector<Effects::Publication> messages);
+  // For the router (Routable).
+  static constexpr RouteKind kKind = RouteKind::kCommand;
+  Candidates candidates(const Step& step, const Task& task) const;
+  void execute(Step& step, Task task);
+  CommandRequest message(Task& task, const RequestHeader& header);
+  void retry(Step&, Task task) { lanes_.wait(std::move(task)); }
+  void fail(Step& step, Task task, Outcome outcome);
 
  private:
-  using Task = CommandTask;
   using Way = CommandLanes::Way;
   using End = CommandLanes::End;
-
-  struct Forwarded {
-    Task task;
-    NodeIndex target;
-    bool follows = false;  // another one
-    Instant sent_at{};
-    Instant until{};    // the answer is not waited for any longer
-    Instant look_at{};  // whether it can still come
-  };
-  using Iterator = std::map<std::uint64_t, Forwarded>::iterator;
 
   // Reads that came in one turn.
   struct ReadGroup {
@@ -151,32 +133,29 @@ class Commands {
     std::vector<std::pair<NodeIndex, Clock>>
         lacking;  // the dots that each replica may not have yet
     Instant deadline;
+    bool relies = false;  // on earlier writes: it has made none
   };
   using UnconfirmedKey = std::pair<Partition, std::uint64_t>;
-  using UnconfirmedIterator = std::map<UnconfirmedKey, Unconfirmed>::iterator;
+  using UnconfirmedIterator = DeadlineMap<UnconfirmedKey, Unconfirmed>::Iterator;
 
-  // Where a command goes (commands_elsewhere.cc).
-  bool start_own(Step& step, ClientCommand& command);
+  // Where a command goes (redis/executor/dispatch.cc).
+  void try_in_empty(Step& step, const ClientCommand& command);
   bool may_read_here(Partition partition) const;
   bool may_write_here(const Step& step, Partition partition) const;
   bool may_run_here(const Step& step, const Task& task) const;
-  std::vector<NodeIndex> candidates(const Step& step, Task& task) const;
   std::string why_not_here(const Step& step, Partition partition) const;
   bool is_full(const Task& task) const;
   bool dispatch(Step& step, Task& task, const Way& way);
   bool go_home(Step& step, Task& task, const Way& way);
   bool go_to(Step& step, Task& task, NodeIndex node, const Way& way);
   void forward(Step& step, Task task, NodeIndex target, std::uint64_t follows);
-  Forwarded end(Iterator it);
-  void on_refused(Step& step, Forwarded ended, RedisReply refusal);
-  void lose(Step& step, Iterator it, const std::string& why);
-  void look_at_forwarded(Step& step);
+  void on_result(Step& step, NodeIndex from, Task task, CommandReply reply);
+  Router::Retry retry_after_rejection(const Task& task) const;
   bool put_together(Step& step, NodeIndex from, Partition partition, CommandRequest& request);
-  void on_probe(Step& step, NodeIndex from, Partition partition, const CommandRequest& probe);
   void advance_lanes(Step& step);
   void look_whether_awake(Step& step);
 
-  // Reads at a replica that is not the home (commands_reads.cc).
+  // Reads at a replica that is not the home (redis/executor/replica_reads.cc).
   bool may_join_group(const Step& step, const Task& task, NodeIndex home) const;
   void join_group(Task task);
   void ask_for_clocks(Step& step);
@@ -185,18 +164,16 @@ class Commands {
   bool serve(Step& step, ReadGroup& group);
   void give_up(Step& step, ReadGroup& group);
 
-  // Waiting for other replicas (commands_quorum.cc).
+  // Waiting for other replicas (redis/executor/acknowledgements.cc).
   Quorum own_quorum(const ClientCommand& command) const;
   void await_quorum(Step& step, Task task, RedisReply reply, bool relies);
   void acknowledge(Step& step, UnconfirmedKey first, NodeIndex node, const Clock& dots,
                    Durability reached);
-  Unconfirmed pop_unconfirmed(UnconfirmedIterator it);
   void answer_if_confirmed(Step& step, UnconfirmedIterator it);
   void shorten_unreachable(Instant now);
   void expire_unconfirmed(Step& step);
 
-  // Execution at this node (commands.cc).
-  void take(Step& step, Task task);
+  // Execution at this node (executor.cc).
   void go_on(Step& step, bool is_new_turn);
   bool advance(Step& step, Late& late, bool is_new, bool is_new_turn);
   bool stays(Step& step, Task& task, bool is_new);
@@ -216,18 +193,23 @@ class Commands {
   void push(Step& step, Task& task, bool is_enough);
   void finish(Step& step, Task& task, RedisReply reply, bool is_enough);
   RedisReply count_on_disk(Step& step, const ClientCommand& command);
-  bool is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const;
-  bool has_handed_over() const;
-  void await(Step& step, const ClientCommand& command);
-  std::size_t tell_others(Step& step, Partition partition, const redis::Args& args);
-  void tell_all(Step& step, Partition partition);
   void answer(Step& step, Task& task, RedisReply reply, std::uint32_t acks = 0, Clock has = {});
   static void send(Step& step, NodeIndex to, Partition partition, CommandReply reply);
+
+  // What is not a command (control.cc).
+  void await(Step& step, const ClientControl& control);
+  void expire_waits(Step& step);
+  void hand_over_when_ready(Step& step);
+  void answer_hand_over(Step& step);
+  bool has_handed_over() const;
+  bool has_any_begun() const;
+  bool is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const;
+  void publish_events(Step& step, Partition partition);
 
   const Neighbours& neighbours_;
   Replicas& replicas_;
   const std::size_t max_pending_;
-  PeerRequests& peer_requests_;
+  Router& router_;
   Instant woke_at_{};
   Homes homes_;
   CommandRunner runner_;
@@ -235,9 +217,6 @@ class Commands {
   std::uint64_t last_number_ = 0;
   CommandLanes lanes_;
   std::map<std::uint64_t, std::pair<CommandLanes::Key, std::uint64_t>> queries_;  // by id
-  std::map<std::uint64_t, Forwarded> forwarded_;                                  // by request
-  std::set<std::pair<Instant, std::uint64_t>> deadlines_;                         // of those
-  std::map<NodeIndex, Instant> heard_at_;  // the last answer of each peer
 
   std::map<Partition, ReadGroup> gathering_;
   std::map<std::uint64_t, ReadGroup> asked_;  // by request
@@ -250,7 +229,7 @@ class Commands {
     redis::Args args;
     Instant until;
   };
-  std::map<std::pair<NodeIndex, std::string>, Incomplete> incomplete_;
+  std::map<std::pair<NodeIndex, std::uint64_t>, Incomplete> incomplete_;
   PeerCommands peer_commands_;
   std::list<Late> late_;              // in the order in which they came
   std::vector<const Late*> holders_;  // those that are long
@@ -258,11 +237,10 @@ class Commands {
   std::set<std::pair<Partition, std::string>> groups_;
   Instant late_wake_ = kNever;
 
-  std::map<UnconfirmedKey, Unconfirmed> unconfirmed_;
-  std::set<std::pair<Instant, UnconfirmedKey>> unconfirmed_deadlines_;
+  DeadlineMap<UnconfirmedKey, Unconfirmed> unconfirmed_;
   std::uint64_t next_unconfirmed_ = 0;
 
-  std::vector<ClientCommand> leaving_;  // kLeave, not answered yet
+  std::vector<ClientControl> leaving_;  // each a HandOver, not answered yet
   std::vector<Partition> handed_over_;
   LeafWatch& leaves_;
   Waits waits_;

@@ -1,5 +1,5 @@
 // Where a command is carried out, and what a client is told when that node is lost. Virtual time; the other nodes are played.
-#include "node/coordinator/commands.h"
+#include "node/redis/executor/executor.h"
 
 #include <gtest/gtest.h>
 
@@ -58,19 +58,34 @@ class CommandsTest : public testing::Test {
   std::string after_agreeing(std::string answer) {
     const std::vector<Envelope> all = left_.messages;
     std::erase_if(left_.messages, [](const Envelope& sent) {
-      return std::holds_alternative<CommandRequest>(sent.message.body);
+      return std::holds_alternative<ElectionMessage>(sent.message.body);
     });
     for (const Envelope& sent : all) {
-      const auto* asked = std::get_if<CommandRequest>(&sent.message.body);
-      if (asked == nullptr || asked->args.front() != "home: may I") continue;
+      const auto* message = std::get_if<ElectionMessage>(&sent.message.body);
+      const auto* asked =
+          message == nullptr ? nullptr : std::get_if<election::Candidacy>(&message->body);
+      if (asked == nullptr) continue;
       for (const NodeIndex other : sent.to) {
-        const CommandRequest yes{++messages_, "", {"home: yes", asked->args.at(1)}, 1};
-        const std::string late = with_step(
-            [&](Step& step) { commands_.on_request(step, other, sent.message.partition, yes); });
+        const std::string late =
+            hear(other, sent.message.partition, election::Consent{asked->round});
         if (!late.empty()) answer = late;
       }
     }
     return answer;
+  }
+  std::string hear(NodeIndex from, Partition partition, const election::Body& said) {
+    return with_step([&](Step& step) {
+      commands_.on_election(step, from, partition, {++messages_, said});
+    });
+  }
+  // Both as the core does it.
+  void peer_down(Step& step, NodeIndex peer) {
+    router_.on_peer_down(step, peer);
+    commands_.on_peer_down(step, peer);
+  }
+  void expire(Step& step) {
+    router_.expire(step);
+    commands_.expire(step);
   }
   template <typename What>
   std::string with_step(What what) {
@@ -92,7 +107,7 @@ class CommandsTest : public testing::Test {
     std::vector<std::string> answers;
     for (int i = 0; i < count; ++i) {
       now_.mono = after_us(now_.mono, 100);
-      with_step([&](Step& step) { commands_.expire(step); });
+      with_step([&](Step& step) { expire(step); });
       for (const ClientReply& reply : effects_.replies)
         answers.push_back(redis::say(std::get<ClientCommandReply>(reply).reply));
     }
@@ -132,10 +147,10 @@ class CommandsTest : public testing::Test {
     command.insert(command.end(), arguments.begin(), arguments.end());
     return call(command);
   };
-  PeerRequests peer_requests_{1, 10};
-  Commands commands_{neighbours_, replicas_,      hlc_,
-                     leaves_,     peer_requests_, 10,
-                     Rng(1),      run_script_,    {.leaves_at_once = 8}};
+  Router router_{neighbours_, 1, 10};
+  CommandExecutor commands_{neighbours_, replicas_,   hlc_,
+                            leaves_,     router_,     10,
+                            Rng(1),      run_script_, {.leaves_at_once = 8}};
 };
 
 TEST_F(CommandsTest, WhatDecidesNothingIsCarriedOutHere) {
@@ -148,11 +163,14 @@ TEST_F(CommandsTest, WhatDecidesNothingIsCarriedOutHere) {
 TEST_F(CommandsTest, NothingIsLeftOfAKeyThatWasAwaitedInVain) {
   for (int i = 0; i < 5; ++i) {
     now_.mono = after_us(now_.mono, 1);
-    EXPECT_EQ(start({kAwait, "k" + std::to_string(i)}), "");
+    const std::string key = "k" + std::to_string(i);
+    const ClientControl wait{1, partition_of(key), after_ms(now_.mono, 100),
+                             ClientControl::AwaitKey{{PolicyKind::kRedis, database_}, key, false}};
+    EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, wait); }), "");
   }
   EXPECT_EQ(leaves_.awaited(), 5U);
   now_.mono = after_ms(now_.mono, 100);
-  EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }), "0");
+  EXPECT_EQ(with_step([&](Step& step) { expire(step); }), "0");
   EXPECT_EQ(leaves_.awaited(), 0U);
 }
 
@@ -174,17 +192,16 @@ TEST_F(CommandsTest, WhatDecidesIsCarriedOutByTheFirstReplicaThatIsAlive) {
 TEST_F(CommandsTest, AWriteWhoseNodeIsLostMayHaveBeenMadeAndAReadIsAskedAnew) {
   const std::string key = key_decided_by(0);
   start({"SET", key, "v", "NX"});
-  EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }),
+  EXPECT_EQ(with_step([&](Step& step) { peer_down(step, NodeIndex{0}); }),
             "TIMEOUT the connection to n1 broke; the command may have been executed");
   start({"INCR", key});
   now_.mono = after_ms(now_.mono, 100);
-  EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }),
+  EXPECT_EQ(with_step([&](Step& step) { expire(step); }),
             "TIMEOUT n1 did not answer in time; the command may have been executed");
   EXPECT_EQ(commands_.pending(), 0U);
   start({redis::kDigest, key});  // what WATCH sends
   neighbours_.up[0] = false;
-  const std::string digest =
-      with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); });
+  const std::string digest = with_step([&](Step& step) { peer_down(step, NodeIndex{0}); });
   EXPECT_EQ(digest.find("TIMEOUT"), std::string::npos) << digest;
   EXPECT_EQ(commands_.pending(), digest.empty() ? 1U : 0U);
 }
@@ -194,7 +211,7 @@ TEST_F(CommandsTest, AnUnknownCommandIsNotSentAgain) {
   use_whole_database_at(0);
   start({"NONE", "k"});
   ASSERT_EQ(sent().args.front(), "NONE");
-  EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }),
+  EXPECT_EQ(with_step([&](Step& step) { peer_down(step, NodeIndex{0}); }),
             "TIMEOUT the connection to n1 broke; the command may have been executed");
 }
 
@@ -207,11 +224,9 @@ TEST_F(CommandsTest, WhatAHomeRefusesGoesToTheNextOneOnceThereIsOne) {
     start({"INCR", key});
     const CommandReply reply{sent().request, refusal};
     EXPECT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }), "");
-    const CommandRequest home{++messages_, "", {"home", "2"}, 1};
-    with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, home); });
+    hear(NodeIndex{2}, partition, election::Announcement{2});
     EXPECT_EQ(effects_.messages.at(0).to.front(), NodeIndex{2});
-    const CommandRequest gone{++messages_, "", {"home: no more", "0"}, 1};
-    with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, gone); });
+    hear(NodeIndex{2}, partition, election::Resignation{});
   }
 }
 
@@ -254,7 +269,7 @@ TEST_F(CommandsTest, ACommandWaitsForWhatItsClientHasSeen) {
   EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, get); }), "");
   EXPECT_EQ(commands_.pending(), 1U);
   now_.mono = after_ms(now_.mono, 10);
-  EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }), "");
+  EXPECT_EQ(with_step([&](Step& step) { expire(step); }), "");
   EXPECT_EQ(left_.exchanges.size(), 2U) << "it did not come by itself";
 
   Delta delta{
@@ -262,7 +277,7 @@ TEST_F(CommandsTest, ACommandWaitsForWhatItsClientHasSeen) {
       {seen, Hlc{1}, "theirs"},
       Clock{seen}};
   with_step([&](Step& step) { ASSERT_TRUE(replicas_.at(partition).apply(step.tx, delta).ok()); });
-  EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }), "\"theirs\"");
+  EXPECT_EQ(with_step([&](Step& step) { expire(step); }), "\"theirs\"");
 }
 
 TEST_F(CommandsTest, WhatAClientHasSeenAndNobodyBringsIsAnError) {
@@ -272,7 +287,7 @@ TEST_F(CommandsTest, WhatAClientHasSeenAndNobodyBringsIsAnError) {
   with_step([&](Step& step) { commands_.start(step, get); });
   now_.mono = after_ms(now_.mono, 100);
   EXPECT_EQ(
-      with_step([&](Step& step) { commands_.expire(step); }),
+      with_step([&](Step& step) { expire(step); }),
       "TRYAGAIN the replica at n2 lacks a write that this client has seen, and did not get it "
       "in time; nothing was changed");
   EXPECT_EQ(commands_.pending(), 0U);
@@ -296,9 +311,40 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
             "OK");
   with_step(start_queried);
   now_.mono = after_ms(now_.mono, 100);
-  EXPECT_EQ(with_step([&](Step& step) { commands_.expire(step); }),
+  EXPECT_EQ(with_step([&](Step& step) { expire(step); }),
             "TIMEOUT the command was executed, but fewer replicas than QUORUM needs confirmed it "
             "in time; it may still take effect");
+}
+
+TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
+  const std::string key = key_decided_by(1);
+  const Partition partition = partition_of(key);
+  start({"SET", key, "v"});
+  start({"DEL", key});
+  const auto at_quorum = [&](const char* name) {
+    return after_agreeing(with_step([&](Step& step) {
+      ClientReadReply known;
+      known.id =
+          commands_
+              .start(
+                  step,
+                  {1, partition, "redis0", {name, key}, after_ms(now_.mono, 100), Level::kQuorum})
+              .value()
+              .id;
+      commands_.on_query_reply(step, std::move(known));
+    }));
+  };
+  EXPECT_EQ(at_quorum("RPOP"), "nil") << "an empty queue is polled without waiting";
+  EXPECT_EQ(at_quorum("DEL"), "");
+  now_.mono = after_ms(now_.mono, 100);
+  EXPECT_TRUE(with_step([&](Step& step) { expire(step); }).starts_with("NOREPLICAS"));
+
+  EXPECT_EQ(at_quorum("DEL"), "");
+  const Clock all = replicas_.at(partition).clock();
+  EXPECT_EQ(
+      with_step([&](Step& step) { commands_.on_confirmed(step, NodeIndex{2}, partition, all); }),
+      "0");
+  EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).acks, 2U);
 }
 
 TEST_F(CommandsTest, TheQueryBeforeACommandWithoutAKeyIsWellFormed) {
@@ -346,7 +392,7 @@ TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAske
 
 TEST_F(CommandsTest, ARepeatedMessageIsCarriedOutOnce) {
   const std::string key = key_decided_by(1);
-  const CommandRequest request{5, "redis0", {"INCR", key}, 100};
+  const CommandRequest request{{5, 100}, "redis0", {"INCR", key}};
   for (int i = 0; i < 2; ++i)
     after_agreeing(with_step(
         [&](Step& step) { commands_.on_request(step, NodeIndex{0}, partition_of(key), request); }));
@@ -431,7 +477,7 @@ TEST_F(CommandsTest, AWriteWaitsForItsHomeAndIsNotMadeElsewhereOnceItWasSent) {
   EXPECT_EQ(sent().args, (std::vector<std::string>{"SET", "k", "v"}));
   EXPECT_EQ(turns(20'000), std::vector<std::string>{});
   neighbours_.up[0] = false;
-  EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }),
+  EXPECT_EQ(with_step([&](Step& step) { peer_down(step, NodeIndex{0}); }),
             "TIMEOUT the connection to n1 broke; the command may have been executed");
   EXPECT_EQ(commands_.pending(), 0U);
   EXPECT_TRUE(left_.pushes.empty());
@@ -454,13 +500,13 @@ TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
 
 TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughTheHomeHasGone) {
   use_whole_database_at(0);
-  CommandRequest request{7, database_, {"XREAD", "STREAMS", "s", "0"}, 1000};
+  CommandRequest request{{7, 1000}, database_, {"XREAD", "STREAMS", "s", "0"}};
   request.is_whole = true;
   const Partition partition = partition_of("s");
   with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, request); });
   EXPECT_EQ(sent().args, request.args);
   neighbours_.up[0] = false;
-  EXPECT_EQ(with_step([&](Step& step) { commands_.on_peer_down(step, NodeIndex{0}); }), "");
+  EXPECT_EQ(with_step([&](Step& step) { peer_down(step, NodeIndex{0}); }), "");
   EXPECT_EQ(turns(20'000), std::vector<std::string>{});
   EXPECT_EQ(commands_.pending(), 0U);
 }

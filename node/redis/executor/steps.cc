@@ -4,7 +4,7 @@
 #include <deque>
 #include <utility>
 
-#include "node/coordinator/command_runner.h"
+#include "node/redis/executor/runner.h"
 #include "node/redis/parts.h"
 
 namespace kv {

@@ -1,4 +1,4 @@
-#include "node/coordinator/peer_commands.h"
+#include "node/redis/executor/peer_commands.h"
 
 namespace kv {
 namespace {

@@ -1,8 +1,7 @@
-#include "node/coordinator/command_traits.h"
+#include "node/redis/executor/traits.h"
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "node/redis/exec.h"
 #include "node/redis/multi_key/several.h"
 #include "node/redis/scripts.h"
@@ -11,13 +10,7 @@ namespace kv {
 
 std::size_t bytes_of(const std::vector<std::string>& args) {
   std::size_t bytes = 0;
-  for (const std::string& arg : args) bytes += arg.size() + 8;
-  return bytes;
-}
-
-std::size_t bytes_of(const RedisReply& reply) {
-  std::size_t bytes = reply.text.size() + 8;
-  for (const RedisReply& item : reply.items) bytes += bytes_of(item);
+  for (const std::string& arg : args) bytes += bytes_of_word(arg);
   return bytes;
 }
 
@@ -86,10 +79,6 @@ Instant end_of_work(const ClientCommand& command) {
   constexpr std::int64_t kLongMs = 15'000;
   return redis::may_take_long(command.args) ? after_ms(command.deadline, kLongMs)
                                             : command.deadline;
-}
-
-RedisReply unavailable(const std::string& why) {
-  return failed(RedisFailure::kRefused, absl::StrCat("TRYAGAIN ", why, "; nothing was changed"));
 }
 
 }  // namespace kv

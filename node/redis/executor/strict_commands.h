@@ -1,0 +1,48 @@
+// Redis commands on a strict key, which is a string.
+//
+// The key is copied into a database of its own that is never stored. There the command, script or
+// transaction runs as any other does, and what it leaves is the key's next value.
+// Not thread-safe: one shard owns it.
+#pragma once
+
+#include <string>
+
+#include "node/redis/executor/runner.h"
+#include "node/storage/memory_engine.h"
+#include "node/strict/commands.h"
+
+namespace kv {
+
+// The reply to what is not executed because it needs more than one key.
+RedisReply one_key_only();
+
+class StrictCommands final : public strict::Commands {
+ public:
+  // What is given by reference outlives it.
+  StrictCommands(const Neighbours& neighbours, Rng rng, const redis::RunScript& run_script,
+                 const redis::WantsKeyEvents& wants_key_events)
+      : neighbours_(neighbours),
+        rng_(rng),
+        run_script_(run_script),
+        wants_key_events_(wants_key_events) {}
+
+  absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const override;
+  bool writes(const redis::Args& args) const override { return is_write(args); }
+  bool is_compound(const redis::Args& args) const override {
+    return redis::is_about_several(args, false);
+  }
+  bool frees_space(const redis::Args& args) const override { return makes_room(args.front()); }
+  StrictResult run(Instant mono, const StrictOperation& operation, strict::Draft& draft,
+                   strict::Publications& published) override;
+  void tell_expired(const std::string& storage_key, strict::Publications& published) const override;
+  RedisReply error_of(const WriteResult& result) const override;
+
+ private:
+  const Neighbours& neighbours_;
+  Rng rng_;
+  const redis::RunScript& run_script_;
+  const redis::WantsKeyEvents& wants_key_events_;
+  const storage::MemoryEngine empty_;
+};
+
+}  // namespace kv
