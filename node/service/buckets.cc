@@ -1,7 +1,7 @@
 #include "node/service/buckets.h"
 
 #include <algorithm>
-#include <mutex>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -16,8 +16,8 @@ namespace {
 constexpr std::int64_t kMomentMs = 100;
 
 // As stored: kv.v1.Bucket.whole.
-constexpr std::uint32_t kProposedWhole = 1;
-constexpr std::uint32_t kMadeWhole = 2;
+constexpr std::uint32_t kProposedSinglePartition = 1;
+constexpr std::uint32_t kMadeSinglePartition = 2;
 constexpr char kNoOther[] = "all keys in one partition";
 
 // Older nodes overlook a policy that they do not know, and would make the name anew: as a Redis database whose numbers repeat. So a
@@ -46,7 +46,8 @@ std::optional<Definition> decode(const Version& version) {
   if (!found.bucket.is_whole && !is_strict) return found;
   if (is_strict) found.bucket.policy = PolicyKind::kStrict;
   found.bucket.merge.clear();
-  found.proposed = is_strict ? bucket.merge() != kMadeStrict : bucket.whole() == kProposedWhole;
+  found.proposed =
+      is_strict ? bucket.merge() != kMadeStrict : bucket.whole() == kProposedSinglePartition;
   return found;
 }
 
@@ -59,7 +60,7 @@ std::string encode(const storage::Bucket& bucket, bool proposed) {
     out.set_merge(proposed ? kProposedStrict : kMadeStrict);
   }
   if (bucket.is_whole) {
-    out.set_whole(proposed ? kProposedWhole : kMadeWhole);
+    out.set_whole(proposed ? kProposedSinglePartition : kMadeSinglePartition);
     out.set_merge(kNoOther);
   }
   return out.SerializeAsString();
@@ -166,6 +167,45 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
 }
 
 bool is_ok(const ClientReadReply& reply) { return reply.code == absl::StatusCode::kOk; }
+bool is_ok(const WriteResult& result) { return result.outcome == Outcome::kApplied; }
+bool has_code(const v1::Failure& failure, absl::StatusCode code) {
+  return failure.code() == static_cast<int>(code);
+}
+
+std::optional<storage::Bucket> definition_in(const ClientReadReply& reply) {
+  return is_ok(reply) ? definition_in(reply.items.at(0)) : std::nullopt;
+}
+
+// A definition or proposal that differs from `bucket`.
+std::optional<Definition> rival_in(const ReadItem& item, const storage::Bucket& bucket) {
+  for (const Version& version : item.versions)
+    if (auto other = decode(version); other.has_value() && other->bucket != bucket) return other;
+  return std::nullopt;
+}
+
+bool has_definition_or_proposal(const ReadItem& item) {
+  return std::any_of(item.versions.begin(), item.versions.end(),
+                     [](const Version& version) { return decode(version).has_value(); });
+}
+
+template <typename Request>
+Task<ClientReadReply> read_from(Shard& shard, Request request) {
+  return Task<ClientReadReply>([&shard, request](const auto& done) {
+    if (shard.submit(request, done)) return;
+    ClientReadReply rejected;
+    rejected.code = queue_full().code();
+    rejected.message = std::string(queue_full().message());
+    done(std::move(rejected));
+  });
+}
+
+// For Task::start(): hands its result to a callback of the public interface.
+template <typename T>
+auto unpacked_for(std::function<void(const T&, const v1::Failure&)> done) {
+  return [done = std::move(done)](const ValueOrFailure<T>& result) {
+    done(result.value, result.failure);
+  };
+}
 
 }  // namespace
 
@@ -185,53 +225,64 @@ std::uint64_t Buckets::catalog_changes() const {
 }
 
 std::optional<Buckets::Known> Buckets::known(const std::string& name) const {
-  const std::shared_lock lock(mutex_);
+  const ReaderLock lock(mutex_);
   const auto it = known_.find(name);
   return it == known_.end() ? std::nullopt : std::optional(it->second);
 }
 
 void Buckets::remember(const Known& found) const {
-  const std::unique_lock lock(mutex_);
+  const WriterLock lock(mutex_);
   known_.insert_or_assign(found.bucket.name, found);
 }
 
+// Every request comes here, so a known bucket is answered without a task, which would allocate.
 void Buckets::find(const std::string& name, Instant deadline, BucketDone done) const {
   if (name.empty() || name == storage::default_bucket().name)
     return done(storage::default_bucket(), {});
   const std::uint64_t changes = catalog_changes();
   const std::optional<Known> before = known(name);
-  if (!before.has_value()) return ask(name, changes, deadline, std::move(done));
-  if (before->changes == changes) return done(before->bucket, {});
-  // Most changes are of other buckets, which this node's own copy tells without asking others.
-  read(name, Level::kOne, deadline, [=, this](const ClientReadReply& here) {
-    const auto own = is_ok(here) ? definition_in(here.items.at(0)) : std::nullopt;
-    if (own != before->bucket) return ask(name, changes, deadline, done);
-    remember({*own, changes});
-    done(*own, {});
+  if (before.has_value() && before->changes == changes) return done(before->bucket, {});
+  read_definition(name, before, changes, deadline).start(unpacked_for(std::move(done)));
+}
+
+Task<Buckets::BucketResult> Buckets::look_up(const std::string& name, Instant deadline) const {
+  return Task<BucketResult>([this, name, deadline](const auto& done) {
+    find(name, deadline, [done](const storage::Bucket& bucket, const v1::Failure& failure) {
+      done({bucket, failure});
+    });
   });
 }
 
-void Buckets::ask(const std::string& name, std::uint64_t changes, Instant deadline,
-                  BucketDone done) const {
-  const absl::Status checked = check_bucket_name(name);
-  if (!checked.ok()) return done({}, not_applied(checked));
-  read(name, Level::kQuorum, deadline, [=, this](const ClientReadReply& asked) {
-    const auto bucket = is_ok(asked) ? definition_in(asked.items.at(0)) : std::nullopt;
-    if (bucket.has_value()) {
-      const absl::Status held = check_replicas(ring_, bucket->n);
-      if (!held.ok()) return done({}, not_applied(held));
-      remember({*bucket, changes});
-      return done(*bucket, {});
+Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::optional<Known> before,
+                                                     std::uint64_t changes,
+                                                     Instant deadline) const {
+  if (before.has_value()) {
+    // Most changes are of other buckets, which this node's own copy tells without asking others.
+    const ClientReadReply here = co_await read(name, Level::kOne, deadline);
+    if (definition_in(here) == before->bucket) {
+      remember({before->bucket, changes});
+      co_return {before->bucket};
     }
-    if (is_ok(asked)) return done({}, not_applied(no_such_bucket(name)));
-    // On the small side of a partition this node's own copy has to do.
-    read(name, Level::kOne, deadline, [=, this](const ClientReadReply& here) {
-      const auto own = is_ok(here) ? definition_in(here.items.at(0)) : std::nullopt;
-      if (own.has_value() && check_replicas(ring_, own->n).ok()) return done(*own, {});
-      done({}, not_applied(absl::Status(asked.code,
-                                        absl::StrCat("bucket \"", name, "\": ", asked.message))));
-    });
-  });
+  }
+  const absl::Status named = check_bucket_name(name);
+  if (!named.ok()) co_return {.failure = not_applied(named)};
+
+  const ClientReadReply asked = co_await read(name, Level::kQuorum, deadline);
+  if (is_ok(asked)) {
+    const auto bucket = definition_in(asked);
+    const absl::Status usable =
+        bucket.has_value() ? check_replicas(ring_, bucket->n) : no_such_bucket(name);
+    if (!usable.ok()) co_return {.failure = not_applied(usable)};
+    remember({*bucket, changes});
+    co_return {*bucket};
+  }
+
+  // On the small side of a partition this node's own copy has to do.
+  const ClientReadReply here = co_await read(name, Level::kOne, deadline);
+  const auto own = definition_in(here);
+  if (own.has_value() && check_replicas(ring_, own->n).ok()) co_return {*own};
+  const absl::Status why(asked.code, absl::StrCat("bucket \"", name, "\": ", asked.message));
+  co_return {.failure = not_applied(why)};
 }
 
 absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const {
@@ -241,117 +292,90 @@ absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const
                             : wanted->policy == PolicyKind::kStrict ? older_node_(Novelty::kStrict)
                                                                     : std::string();
   if (!older.empty()) return needs_upgrade(*wanted, older);
-  if (wanted->is_whole && !may_be_whole()) wanted->is_whole = false;
+  if (wanted->is_whole && !may_be_single_partition()) wanted->is_whole = false;
   return wanted;
 }
 
 void Buckets::create(const v1::Bucket& bucket, Instant deadline, BucketDone done) const {
-  const auto wanted = checked(ring_, bucket);
-  if (!wanted.ok()) return done({}, not_applied(wanted.status()));
-  const std::vector<std::string> samples(bucket.samples().begin(), bucket.samples().end());
-  const bool dry_run = bucket.dry_run();
-  find(wanted->name, deadline,
-       [=, this, wanted = *wanted, request = bucket](const storage::Bucket& found,
-                                                     const v1::Failure& failure) mutable {
-         if (failure.code() == 0)
-           return is_wanted(wanted, request, found)
-                      ? done(found, {})
-                      : done({}, not_applied(stands_in_the_way({found})));
-         if (failure.code() != static_cast<int>(absl::StatusCode::kNotFound))
-           return done({}, failure);
-         const auto possible = preview(request);
-         if (!possible.ok()) return done({}, not_applied(possible.status()));
-         wanted = *possible;
-         const bool is_either = wanted.policy == PolicyKind::kRedis && !request.spread();
-         const auto make_it = [=, this] {
-           if (dry_run) return done(wanted, {});
-           is_either ? make_either(wanted, deadline, done) : make(wanted, deadline, done);
-         };
-         if (wanted.policy != PolicyKind::kCustom) return make_it();
-         const auto work = [=] {
-           const absl::Status lawful = Merging::check(wanted.merge, samples);
-           if (!lawful.ok()) return done({}, not_applied(lawful));
-           make_it();
-         };
-         if (!merging_.submit(work)) done({}, not_applied(queue_full()));
-       });
+  find_or_make(bucket, deadline).start(unpacked_for(std::move(done)));
 }
 
-// A database of the other kind, if one of that name is being made or was left half made.
-void Buckets::make_either(const storage::Bucket& database, Instant deadline,
-                          BucketDone done) const {
-  make(database, deadline, [=, this](const storage::Bucket& made, const v1::Failure& failure) {
-    storage::Bucket other = database;
-    other.is_whole = !database.is_whole;
-    const bool is_there = failure.code() == static_cast<int>(absl::StatusCode::kAborted);
-    if (!is_there || (other.is_whole && !may_be_whole())) return done(made, failure);
-    make(other, deadline, done);
+Task<Buckets::BucketResult> Buckets::find_or_make(v1::Bucket request, Instant deadline) const {
+  const auto wanted = checked(ring_, request);
+  if (!wanted.ok()) co_return {.failure = not_applied(wanted.status())};
+  const BucketResult found = co_await look_up(wanted->name, deadline);
+  if (found.failure.code() == 0 && !is_wanted(*wanted, request, found.value))
+    co_return {.failure = not_applied(stands_in_the_way({found.value}))};
+  if (!has_code(found.failure, absl::StatusCode::kNotFound)) co_return found;
+
+  auto bucket = preview(request);
+  if (!bucket.ok()) co_return {.failure = not_applied(bucket.status())};
+  if (bucket->policy == PolicyKind::kCustom) {
+    const absl::Status lawful = co_await check_merge_function(request);
+    if (!lawful.ok()) co_return {.failure = not_applied(lawful)};
+  }
+  if (request.dry_run()) co_return {*bucket};
+  const BucketResult made = co_await make_or_join(*bucket, deadline);
+
+  // A database of the other kind will do, if one is being made or was left half made.
+  const bool is_either = bucket->policy == PolicyKind::kRedis && !request.spread();
+  if (!is_either || !has_code(made.failure, absl::StatusCode::kAborted)) co_return made;
+  bucket->is_whole = !bucket->is_whole;
+  if (bucket->is_whole && !may_be_single_partition()) co_return made;
+  co_return co_await make_or_join(*bucket, deadline);
+}
+
+Task<absl::Status> Buckets::check_merge_function(const v1::Bucket& request) const {
+  const std::vector<std::string> samples(request.samples().begin(), request.samples().end());
+  return Task<absl::Status>([this, source = request.merge(), samples](const auto& done) {
+    if (!merging_.submit([=] { done(Merging::check(source, samples)); })) done(queue_full());
   });
 }
 
-void Buckets::make(const storage::Bucket& bucket, Instant deadline, BucketDone done) const {
-  {
-    const std::lock_guard lock(making_mutex_);
+// Those who want the same bucket at the same time share one make().
+Task<Buckets::BucketResult> Buckets::make_or_join(const storage::Bucket& bucket,
+                                                  Instant deadline) const {
+  return Task<BucketResult>([this, bucket, deadline](const auto& done) {
+    MutexLock lock(making_mutex_);
     const auto [it, is_first] = making_.try_emplace(bucket.name, Making{bucket, deadline, {}});
     Making& making = it->second;
     // Of those that come together the first may have the latest deadline, by a moment.
-    const bool is_in_time = making.deadline <= after_ms(deadline, kMomentMs);
-    if (!is_first && (making.bucket != bucket || !is_in_time))
-      return propose(bucket, deadline, std::move(done));
-    making.waiting.push_back(std::move(done));
+    const bool shares = making.bucket == bucket && making.deadline <= after_ms(deadline, kMomentMs);
+    if (shares) making.waiting.push_back(done);
+    lock.unlock();
+    if (!shares) return make(bucket, deadline).start(done);
     if (!is_first) return;
+    make(bucket, deadline).start([this, name = bucket.name](const BucketResult& made) {
+      MutexLock again(making_mutex_);
+      const auto waiting = std::move(making_.extract(name).mapped().waiting);
+      again.unlock();
+      for (const auto& each : waiting) each(made);
+    });
+  });
+}
+
+Task<Buckets::BucketResult> Buckets::make(storage::Bucket bucket, Instant deadline) const {
+  const absl::Status is_free = co_await free_name(bucket.name, deadline);
+  if (!is_free.ok()) co_return {.failure = not_applied(is_free)};
+  const WriteResult proposed =
+      co_await write(bucket.name, encode(bucket, true), std::nullopt, deadline);
+  if (!is_ok(proposed)) co_return {.failure = to_failure(proposed, "")};
+
+  const ClientReadReply seen = co_await read(bucket.name, Level::kQuorum, deadline);
+  if (!is_ok(seen)) co_return {.failure = to_failure(seen)};
+  const ReadItem& item = seen.items.at(0);
+  const std::optional<Definition> rival = rival_in(item, bucket);
+  if (rival.has_value()) {
+    co_await withdraw(bucket.name, proposed.dot, deadline);
+    co_return {.failure = not_applied(stands_in_the_way(*rival))};
   }
-  propose(bucket, deadline,
-          [this, name = bucket.name](const storage::Bucket& made, const v1::Failure& failure) {
-            std::vector<BucketDone> waiting;
-            {
-              const std::lock_guard lock(making_mutex_);
-              waiting = std::move(making_.extract(name).mapped().waiting);
-            }
-            for (const BucketDone& each : waiting) each(made, failure);
-          });
-}
 
-void Buckets::propose(const storage::Bucket& bucket, Instant deadline, BucketDone done) const {
-  free_name(bucket.name, deadline, [=, this](const absl::Status& is_free) {
-    if (!is_free.ok()) return done({}, not_applied(is_free));
-    write(bucket.name, encode(bucket, true), std::nullopt, deadline,
-          [=, this](const ClientWriteReply& written) {
-            if (written.result.outcome != Outcome::kApplied)
-              return done({}, to_failure(written.result, ""));
-            confirm(bucket, written.result.dot, deadline, done);
-          });
-  });
-}
-
-// Whoever sees another one beside its own withdraws.
-void Buckets::confirm(const storage::Bucket& bucket, Dot own, Instant deadline,
-                      BucketDone done) const {
-  read(bucket.name, Level::kQuorum, deadline, [=, this](const ClientReadReply& reply) {
-    if (!is_ok(reply)) return done({}, to_failure(reply));
-    const ReadItem& item = reply.items.at(0);
-    for (const Version& version : item.versions) {
-      const auto other = decode(version);
-      if (!other.has_value() || other->bucket == bucket) continue;
-      return write(bucket.name, std::nullopt, Token{Clock{own}, Hlc{}}, deadline,
-                   [done, other = *other](const ClientWriteReply&) {
-                     done({}, not_applied(stands_in_the_way(other)));
-                   });
-    }
-    define(bucket, item.token, deadline, done);
-  });
-}
-
-void Buckets::define(const storage::Bucket& bucket, Token seen, Instant deadline,
-                     BucketDone done) const {
   const std::uint64_t changes = catalog_changes();
-  write(bucket.name, encode(bucket, false), std::move(seen), deadline,
-        [=, this](const ClientWriteReply& written) {
-          if (written.result.outcome != Outcome::kApplied)
-            return done({}, to_failure(written.result, ""));
-          remember({bucket, changes});
-          done(bucket, {});
-        });
+  const WriteResult defined =
+      co_await write(bucket.name, encode(bucket, false), item.token, deadline);
+  if (!is_ok(defined)) co_return {.failure = to_failure(defined, "")};
+  remember({bucket, changes});
+  co_return {bucket};
 }
 
 void Buckets::drop(const std::string& name, Instant deadline, DropDone done) const {
@@ -360,102 +384,99 @@ void Buckets::drop(const std::string& name, Instant deadline, DropDone done) con
     named = absl::InvalidArgumentError(
         absl::StrCat("the bucket \"", name, "\" is always there and cannot be dropped"));
   if (!named.ok()) return done({}, not_applied(named));
-  const auto finish = [=, this] {
-    free_name(name, deadline, [done](const absl::Status& is_free) {
-      v1::DropBucketResponse dropped;
-      dropped.set_name_is_free(is_free.ok());
-      dropped.set_waiting(std::string(is_free.message()));
-      done(dropped, {});
-    });
-  };
-  read(name, Level::kQuorum, deadline, [=, this](const ClientReadReply& reply) {
-    if (!is_ok(reply)) return done({}, to_failure(reply));
-    const ReadItem& item = reply.items.at(0);
-    const bool is_defined = std::any_of(item.versions.begin(), item.versions.end(),
-                                        [](const Version& v) { return decode(v).has_value(); });
-    if (!is_defined && !has_drop_mark(item)) return done({}, not_applied(no_such_bucket(name)));
-    if (!is_defined) return finish();
-    write(name, drop_mark(name), item.token, deadline, [=](const ClientWriteReply& written) {
-      if (written.result.outcome != Outcome::kApplied)
-        return done({}, to_failure(written.result, ""));
-      finish();
-    });
-  });
+  mark_dropped(name, deadline).start(unpacked_for(std::move(done)));
 }
 
-void Buckets::free_name(const std::string& name, Instant deadline, FreeDone done) const {
-  read(name, Level::kQuorum, deadline, [=, this](const ClientReadReply& reply) {
-    if (!is_ok(reply)) return done(absl::Status(reply.code, reply.message));
-    const ReadItem& item = reply.items.at(0);
-    if (!has_drop_mark(item)) return done(absl::OkStatus());
-    const auto spread = [=, this](const ClientWriteReply& written) {
-      if (written.result.outcome != Outcome::kApplied)
-        return done(absl::Status(
-            written.result.code,
-            absl::StrCat("a bucket \"", name,
-                         "\" was dropped, and its name is free once every node has confirmed; now ",
-                         absl::StripSuffix(written.result.message, "; not applied"))));
-      // Should this fail, the next who wants the name does it all again.
-      write(name, std::nullopt, Token{Clock{written.result.dot}, Hlc{}}, deadline,
-            [done](const ClientWriteReply&) { done(absl::OkStatus()); });
-    };
-    write(name, drop_mark(name), item.token, deadline, spread, Level::kAll);
-  });
+Task<ValueOrFailure<v1::DropBucketResponse>> Buckets::mark_dropped(std::string name,
+                                                                   Instant deadline) const {
+  const ClientReadReply seen = co_await read(name, Level::kQuorum, deadline);
+  if (!is_ok(seen)) co_return {.failure = to_failure(seen)};
+  const ReadItem& item = seen.items.at(0);
+  if (has_definition_or_proposal(item)) {
+    const WriteResult marked = co_await write(name, drop_mark(name), item.token, deadline);
+    if (!is_ok(marked)) co_return {.failure = to_failure(marked, "")};
+  } else if (!has_drop_mark(item)) {
+    co_return {.failure = not_applied(no_such_bucket(name))};
+  }
+  const absl::Status is_free = co_await free_name(name, deadline);
+  v1::DropBucketResponse dropped;
+  dropped.set_name_is_free(is_free.ok());
+  dropped.set_waiting(std::string(is_free.message()));
+  co_return {dropped};
+}
+
+Task<absl::Status> Buckets::free_name(std::string name, Instant deadline) const {
+  const ClientReadReply seen = co_await read(name, Level::kQuorum, deadline);
+  if (!is_ok(seen)) co_return absl::Status(seen.code, seen.message);
+  const ReadItem& item = seen.items.at(0);
+  if (!has_drop_mark(item)) co_return absl::OkStatus();
+  const WriteResult marked =
+      co_await write(name, drop_mark(name), item.token, deadline, Level::kAll);
+  if (!is_ok(marked))
+    co_return absl::Status(
+        marked.code,
+        absl::StrCat("a bucket \"", name,
+                     "\" was dropped, and its name is free once every node has confirmed; now ",
+                     absl::StripSuffix(marked.message, "; not applied")));
+  // Should this fail, the next who wants the name does it all again.
+  co_await withdraw(name, marked.dot, deadline);
+  co_return absl::OkStatus();
 }
 
 void Buckets::list(Instant deadline, BucketsDone done, Level level) const {
-  list_from(key_of(""), {storage::default_bucket()}, level, deadline, std::move(done));
+  read_all(level, deadline).start(unpacked_for(std::move(done)));
 }
 
-void Buckets::list_from(std::string from, std::vector<storage::Bucket> found, Level level,
-                        Instant deadline, BucketsDone done) const {
-  ClientScan scan{0,
-                  ring_.catalog(),
-                  std::move(from),
-                  storage::prefix_end(key_of("")),
-                  static_cast<std::uint32_t>(kMaxScanPageItems),
-                  static_cast<std::uint32_t>(kMaxScanPageBytes),
-                  level,
-                  deadline};
-  const auto answer = [=, this](const ClientReadReply& reply) {
-    if (!is_ok(reply)) return done({}, to_failure(reply));
-    std::vector<storage::Bucket> all = found;
-    for (const ReadItem& item : reply.items)
+Task<ValueOrFailure<std::vector<storage::Bucket>>> Buckets::read_all(Level level,
+                                                                     Instant deadline) const {
+  std::vector<storage::Bucket> all(1, storage::default_bucket());
+  for (std::string from = key_of("");;) {
+    const ClientReadReply page = co_await scan(from, level, deadline);
+    if (!is_ok(page)) co_return {.failure = to_failure(page)};
+    for (const ReadItem& item : page.items)
       if (auto bucket = definition_in(item); bucket.has_value()) all.push_back(*bucket);
-    if (reply.more) return list_from(storage::next_key(reply.last), all, level, deadline, done);
-    std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
-    done(all, {});
-  };
-  if (!shards_.of(ring_.catalog()).submit(std::move(scan), answer))
-    done({}, not_applied(queue_full()));
+    if (!page.more) break;
+    from = storage::next_key(page.last);
+  }
+  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  co_return {std::move(all)};
 }
 
-void Buckets::read(const std::string& name, Level level, Instant deadline, ReadDone done) const {
-  const auto refused = [&] {
-    ClientReadReply reply;
-    reply.code = queue_full().code();
-    reply.message = std::string(queue_full().message());
-    return reply;
-  };
-  ClientGet get{0, ring_.catalog(), key_of(name), level, deadline};
-  if (!shards_.of(ring_.catalog()).submit(std::move(get), done)) done(refused());
+Task<ClientReadReply> Buckets::read(const std::string& name, Level level, Instant deadline) const {
+  return read_from(shards_.of(ring_.catalog()),
+                   ClientGet{0, ring_.catalog(), key_of(name), level, deadline});
 }
 
-void Buckets::write(const std::string& name, std::optional<std::string> value,
-                    std::optional<Token> token, Instant deadline, WriteDone done,
-                    Level level) const {
-  ClientWrite write{{.key = key_of(name),
-                     .value = std::move(value),
-                     .token = std::move(token),
-                     .level = level,
-                     .durability = Durability::kDisk},
-                    0,
-                    ring_.catalog(),
-                    deadline};
-  ClientWriteReply refused;
-  refused.result.code = queue_full().code();
-  refused.result.message = std::string(queue_full().message());
-  if (!shards_.of(ring_.catalog()).submit(std::move(write), done)) done(refused);
+Task<ClientReadReply> Buckets::scan(std::string from, Level level, Instant deadline) const {
+  return read_from(shards_.of(ring_.catalog()),
+                   ClientScan{0, ring_.catalog(), std::move(from), storage::prefix_end(key_of("")),
+                              static_cast<std::uint32_t>(kMaxScanPageItems),
+                              static_cast<std::uint32_t>(kMaxScanPageBytes), level, deadline});
+}
+
+Task<WriteResult> Buckets::write(const std::string& name, std::optional<std::string> value,
+                                 std::optional<Token> token, Instant deadline, Level level) const {
+  const ClientWrite request{{.key = key_of(name),
+                             .value = std::move(value),
+                             .token = std::move(token),
+                             .level = level,
+                             .durability = Durability::kDisk},
+                            0,
+                            ring_.catalog(),
+                            deadline};
+  return Task<WriteResult>([this, request](const auto& done) {
+    const auto answer = [done](const ClientWriteReply& reply) { done(reply.result); };
+    if (shards_.of(ring_.catalog()).submit(request, answer)) return;
+    WriteResult rejected;
+    rejected.code = queue_full().code();
+    rejected.message = std::string(queue_full().message());
+    done(std::move(rejected));
+  });
+}
+
+// Deletes the version that this node has written, and no other.
+Task<WriteResult> Buckets::withdraw(const std::string& name, Dot own, Instant deadline) const {
+  return write(name, std::nullopt, Token{Clock{own}, Hlc{}}, deadline);
 }
 
 }  // namespace kv

@@ -17,17 +17,17 @@
 
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
-#include <shared_mutex>
 #include <string>
 #include <vector>
 
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/kv.pb.h"
+#include "node/base/mutex.h"
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shards.h"
 #include "node/service/merge/merging.h"
+#include "node/service/task.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -36,6 +36,12 @@ namespace kv {
 using BucketDone = std::function<void(const storage::Bucket&, const v1::Failure&)>;
 using DropDone = std::function<void(const v1::DropBucketResponse&, const v1::Failure&)>;
 using BucketsDone = std::function<void(const std::vector<storage::Bucket>&, const v1::Failure&)>;
+
+template <typename T>
+struct ValueOrFailure {
+  T value{};
+  v1::Failure failure{};  // with code 0, the value is there
+};
 
 class Buckets {
  public:
@@ -68,10 +74,7 @@ class Buckets {
   std::uint64_t catalog_changes() const;
 
  private:
-  using ReadDone = std::function<void(const ClientReadReply&)>;
-  using WriteDone = std::function<void(const ClientWriteReply&)>;
-
-  using FreeDone = std::function<void(const absl::Status&)>;
+  using BucketResult = ValueOrFailure<storage::Bucket>;
 
   // A definition that a quorum has confirmed, and Shard::catalog_changes() from before it was asked.
   struct Known {
@@ -83,35 +86,43 @@ class Buckets {
   struct Making {
     storage::Bucket bucket;
     Instant deadline;
-    std::vector<BucketDone> waiting;
+    std::vector<Task<BucketResult>::Done> waiting;
   };
 
   std::optional<Known> known(const std::string& name) const;
   void remember(const Known& found) const;
-  void ask(const std::string& name, std::uint64_t changes, Instant deadline, BucketDone done) const;
-  void read(const std::string& name, Level level, Instant deadline, ReadDone done) const;
-  void write(const std::string& name, std::optional<std::string> value, std::optional<Token> token,
-             Instant deadline, WriteDone done, Level level = Level::kQuorum) const;
+  // Whether all connected nodes know single-partition databases (storage::Bucket::is_whole).
+  bool may_be_single_partition() const { return older_node_(Novelty::kWhole).empty(); }
+
+  Task<BucketResult> look_up(const std::string& name, Instant deadline) const;  // find(), to await
+  Task<BucketResult> read_definition(std::string name, std::optional<Known> before,
+                                     std::uint64_t changes, Instant deadline) const;
+  Task<BucketResult> find_or_make(v1::Bucket request, Instant deadline) const;
+  Task<absl::Status> check_merge_function(const v1::Bucket& request) const;
+  Task<BucketResult> make_or_join(const storage::Bucket& bucket, Instant deadline) const;
+  Task<BucketResult> make(storage::Bucket bucket, Instant deadline) const;
+  Task<ValueOrFailure<v1::DropBucketResponse>> mark_dropped(std::string name,
+                                                            Instant deadline) const;
   // Sees to it that no node uses a dropped definition of that name; or why some may.
-  void free_name(const std::string& name, Instant deadline, FreeDone done) const;
-  // Whether all connected nodes know databases that are in one partition (storage::Bucket::is_whole).
-  bool may_be_whole() const { return older_node_(Novelty::kWhole).empty(); }
-  void make_either(const storage::Bucket& database, Instant deadline, BucketDone done) const;
-  void make(const storage::Bucket& bucket, Instant deadline, BucketDone done) const;
-  void propose(const storage::Bucket& bucket, Instant deadline, BucketDone done) const;
-  void confirm(const storage::Bucket& bucket, Dot own, Instant deadline, BucketDone done) const;
-  void define(const storage::Bucket& bucket, Token seen, Instant deadline, BucketDone done) const;
-  void list_from(std::string from, std::vector<storage::Bucket> found, Level level,
-                 Instant deadline, BucketsDone done) const;
+  Task<absl::Status> free_name(std::string name, Instant deadline) const;
+  Task<ValueOrFailure<std::vector<storage::Bucket>>> read_all(Level level, Instant deadline) const;
+
+  // Requests to the catalog.
+  Task<ClientReadReply> read(const std::string& name, Level level, Instant deadline) const;
+  Task<ClientReadReply> scan(std::string from, Level level, Instant deadline) const;
+  Task<WriteResult> write(const std::string& name, std::optional<std::string> value,
+                          std::optional<Token> token, Instant deadline,
+                          Level level = Level::kQuorum) const;
+  Task<WriteResult> withdraw(const std::string& name, Dot own, Instant deadline) const;
 
   const Shards& shards_;
   const Ring& ring_;
   const Merging& merging_;
   const OlderNode older_node_;
-  mutable std::shared_mutex mutex_;
-  mutable std::map<std::string, Known> known_;
-  mutable std::mutex making_mutex_;
-  mutable std::map<std::string, Making> making_;  // by name, under making_mutex_
+  mutable SharedMutex mutex_;
+  mutable std::map<std::string, Known> known_ ABSL_GUARDED_BY(mutex_);
+  mutable Mutex making_mutex_;
+  mutable std::map<std::string, Making> making_ ABSL_GUARDED_BY(making_mutex_);  // by name
 };
 
 v1::Bucket to_proto(const storage::Bucket& bucket);
