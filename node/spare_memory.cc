@@ -3,7 +3,8 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
-#include <mutex>
+
+#include "node/base/mutex.h"
 
 // Of gperftools; not there where a sanitizer brings its own allocator.
 extern "C" {
@@ -24,11 +25,11 @@ constexpr std::size_t kStep = 16 << 20;  // nobody gets memory meanwhile
 SpareMemory::SpareMemory()
     : thread_([](const std::stop_token& over) {
         if (MallocExtension_ReleaseToSystem == nullptr) return;
-        std::mutex mutex;
+        Mutex mutex;  // protects nothing: the wait needs one
         std::condition_variable_any waiting;
-        std::unique_lock lock(mutex);
+        MutexLock lock(mutex);
         while (!over.stop_requested()) {
-          waiting.wait_for(lock, over, kLookEvery, [] { return false; });
+          waiting.wait_for(lock.native(), over, kLookEvery, [] { return false; });
           std::size_t free = 0;
           MallocExtension_GetNumericProperty("tcmalloc.pageheap_free_bytes", &free);
           if (free > kKept) MallocExtension_ReleaseToSystem(kStep);

@@ -6,9 +6,10 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
-#include <mutex>
 #include <thread>
 #include <utility>
+
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -27,32 +28,37 @@ class Ticker {
     });
   }
 
-  void poke() { set(is_poked_); }
+  void poke() {
+    const MutexLock lock(mutex_);
+    is_poked_ = true;
+    changed_.notify_one();
+  }
 
   // Waits for a call that is in progress.
   void stop() {
-    set(is_stopped_);
+    {
+      const MutexLock lock(mutex_);
+      is_stopped_ = true;
+      changed_.notify_one();
+    }
     if (thread_.joinable()) thread_.join();
   }
 
  private:
-  void set(bool& flag) {
-    const std::lock_guard lock(mutex_);
-    flag = true;
-    changed_.notify_one();
-  }
-
   bool wait(std::chrono::milliseconds period) {
-    std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, period, [this] { return is_poked_ || is_stopped_; });
+    MutexLock lock(mutex_);
+    changed_.wait_for(lock.native(), period, [this] {
+      mutex_.assert_held();
+      return is_poked_ || is_stopped_;
+    });
     is_poked_ = false;
     return !is_stopped_;
   }
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
-  bool is_poked_ = false;  // under mutex_, with the next
-  bool is_stopped_ = false;
+  bool is_poked_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -9,20 +9,20 @@
 namespace kv {
 namespace {
 
-constexpr int kFewOperations = 16;  // a batch of more is carried out as bulk
+constexpr int kFewOperations = 16;  // a batch of more is executed as bulk
 constexpr std::size_t kFirstReads = 4;
 constexpr std::size_t kMostReads = 32;
 constexpr std::size_t kOtherBytes = 256;  // of an answer beside values and the token that was sent
 
 // What is left of a message of 4 MiB, which every gRPC client takes.
-std::size_t room_for_values(const v1::BatchRequest& request) {
+std::size_t bytes_for_values(const v1::BatchRequest& request) {
   std::size_t taken = 0;
   for (const auto& operation : request.operations())
     taken += kOtherBytes + operation.put().token().size() + operation.delete_().token().size();
   return kMaxBatchBytes - std::min(taken, kMaxBatchBytes);
 }
 
-v1::Failure no_room() {
+v1::Failure left_out_failure() {
   v1::Failure failure = not_applied(absl::ResourceExhaustedError(
       absl::StrCat("the answers to this batch would have more than ", kMaxBatchBytes,
                    " bytes together; read this key again, alone or with fewer others")));
@@ -39,13 +39,14 @@ BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, In
       deadline_(deadline),
       done_(std::move(done)),
       count_(request.operations_size()),
-      room_(room_for_values(request)),
+      max_bytes_(bytes_for_values(request)),
       unanswered_(count_) {
   for (int i = 0; i < count_; ++i) response_.add_results();
 }
 
 std::size_t BatchCall::reads_at_once() const {
-  return std::clamp<std::size_t>(room_ / largest_, 1, std::min(kFirstReads + read_, kMostReads));
+  return std::clamp<std::size_t>(max_bytes_ / largest_, 1,
+                                 std::min(kFirstReads + read_, kMostReads));
 }
 
 bool BatchCall::may_start(int place) const {
@@ -53,9 +54,9 @@ bool BatchCall::may_start(int place) const {
 }
 
 // Starts what may be. Of several threads one does it, and sees what the others have changed.
-void BatchCall::go_on() {
+void BatchCall::resume() {
   const auto me = shared_from_this();  // the last answer may come, and the request go, meanwhile
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (is_starting_) return;
   is_starting_ = true;
   std::optional<Shard::Bulk> bulk;
@@ -93,37 +94,37 @@ void BatchCall::start_one(int place) {
     return operations_.get(
         operation.get(), deadline_,
         [me = shared_from_this(), place](v1::GetResponse response, v1::Failure failure) {
-          me->take(place, std::move(response), std::move(failure));
+          me->handle_answer(place, std::move(response), std::move(failure));
         });
   written({}, not_applied(absl::InvalidArgumentError(
                   absl::StrCat("operation ", place, " is of no known kind"))));
 }
 
-void BatchCall::take(int place, v1::GetResponse response, v1::Failure failure) {
+void BatchCall::handle_answer(int place, v1::GetResponse response, v1::Failure failure) {
   const std::size_t size = failure.code() == 0 ? response.ByteSizeLong() : 0;
-  bool has_room = true;
+  bool fits = true;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     --reading_;
     ++read_;
     largest_ = std::max(largest_, size);
-    has_room = bytes_ == 0 || bytes_ + size <= room_;
-    if (has_room) bytes_ += size;
-    is_full_ |= !has_room || bytes_ >= room_;
+    fits = bytes_ == 0 || bytes_ + size <= max_bytes_;
+    if (fits) bytes_ += size;
+    is_full_ |= !fits || bytes_ >= max_bytes_;
   }
   v1::BatchResponse::Result& result = *response_.mutable_results(place);
-  if (!has_room)
-    *result.mutable_failure() = no_room();
+  if (!fits)
+    *result.mutable_failure() = left_out_failure();
   else if (failure.code() == 0)
     *result.mutable_get() = std::move(response);
   else
     *result.mutable_failure() = std::move(failure);
-  go_on();  // before this one counts as answered: then the request may go
+  resume();  // before this one counts as answered: then the request may go
   answered_one();
 }
 
 void BatchCall::leave_out(int place) {
-  *response_.mutable_results(place)->mutable_failure() = no_room();
+  *response_.mutable_results(place)->mutable_failure() = left_out_failure();
   answered_one();
 }
 

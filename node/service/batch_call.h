@@ -10,8 +10,8 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
-#include <mutex>
 
+#include "node/base/mutex.h"
 #include "node/service/operations.h"
 
 namespace kv {
@@ -22,36 +22,35 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   BatchCall(const Operations& operations, v1::BatchRequest& request, Instant deadline,
             BatchDone done);
 
-  void start() { go_on(); }
+  void start() { resume(); }
 
  private:
-  void go_on();
+  void resume();
   void start_one(int place);
-  void take(int place, v1::GetResponse response, v1::Failure failure);
+  void handle_answer(int place, v1::GetResponse response, v1::Failure failure);
   void leave_out(int place);
   void answered_one();
 
-  // With the mutex held.
-  bool may_start(int place) const;
-  std::size_t reads_at_once() const;
+  bool may_start(int place) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::size_t reads_at_once() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Operations& operations_;
   v1::BatchRequest& request_;
   const Instant deadline_;
   const BatchDone done_;
   const int count_;
-  const std::size_t room_;  // for values that are read
+  const std::size_t max_bytes_;  // for values that are read
   v1::BatchResponse response_;
   std::atomic<int> unanswered_;
 
-  std::mutex mutex_;
-  int next_ = 0;              // under mutex_, with the rest: the operation to start
-  bool is_starting_ = false;  // some thread is at it
-  bool is_full_ = false;
-  std::size_t reading_ = 0;  // gets under way
-  std::size_t read_ = 0;     // gets answered
-  std::size_t bytes_ = 0;    // of their answers
-  std::size_t largest_ = 1;
+  Mutex mutex_;
+  int next_ ABSL_GUARDED_BY(mutex_) = 0;              // the operation to start
+  bool is_starting_ ABSL_GUARDED_BY(mutex_) = false;  // some thread is at it
+  bool is_full_ ABSL_GUARDED_BY(mutex_) = false;
+  std::size_t reading_ ABSL_GUARDED_BY(mutex_) = 0;  // gets under way
+  std::size_t read_ ABSL_GUARDED_BY(mutex_) = 0;     // gets answered
+  std::size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;    // of their answers
+  std::size_t largest_ ABSL_GUARDED_BY(mutex_) = 1;
 };
 
 }  // namespace kv

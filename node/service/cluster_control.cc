@@ -240,10 +240,11 @@ void ClusterControl::safe_to_stop(const v1::SafeToStopRequest& request,
     if (response.held().empty()) response.set_held(all->SerializeAsString());
     done(std::move(response), failure);
   };
+  v1::SafeToStopResponse first;
+  first.set_id(node_.self.id());
+  first.set_held(request.held());
   const auto gather =
-      std::make_shared<Gather<v1::SafeToStopResponse>>(shards_.all().size(), finish);
-  gather->response.set_id(node_.self.id());
-  gather->response.set_held(request.held());
+      std::make_shared<Gather<v1::SafeToStopResponse>>(shards_.all().size(), finish, first);
   const std::uint32_t shards = static_cast<std::uint32_t>(shards_.all().size());
   for (std::uint32_t shard = 0; shard < shards; ++shard)
     shards_.all()[shard]->look([=, level = to_level(request.level())](const Core& core) {

@@ -1,36 +1,46 @@
-// One answer that all shards of the node have a part in. Thread-safe.
+// One response that several shards fill, one after the other. Thread-safe.
 #pragma once
 
 #include <cstddef>
-#include <mutex>
 #include <utility>
 
+#include "node/base/mutex.h"
 #include "node/service/inspection.h"
 
 namespace kv {
 
-// One response that all shards fill, one after the other.
 template <typename Response>
-struct Gather {
-  Gather(std::size_t shards, InspectionDone<Response> when_all)
-      : left(shards), done(std::move(when_all)) {}
+class Gather {
+ public:
+  // `done` is called after `parts` calls of add() or fail().
+  Gather(std::size_t parts, InspectionDone<Response> done, Response first = {})
+      : done_(std::move(done)), response_(std::move(first)), left_(parts) {}
 
-  // Called on the shard's thread with what it has to add.
   template <typename Add>
   void add(const Add& adds) {
-    {
-      const std::lock_guard lock(mutex);
-      adds(response);
-      if (--left > 0) return;
-    }
-    done(std::move(response), failure);
+    MutexLock lock(mutex_);
+    adds(response_);
+    if (--left_ > 0) return;
+    Response response = std::move(response_);
+    const v1::Failure failure = std::move(failure_);
+    lock.unlock();
+    done_(std::move(response), failure);
   }
 
-  std::mutex mutex;
-  Response response;
-  v1::Failure failure;  // of any of them
-  std::size_t left;
-  const InspectionDone<Response> done;
+  void fail(const v1::Failure& failure) {
+    {
+      const MutexLock lock(mutex_);
+      failure_ = failure;
+    }
+    add([](Response&) {});
+  }
+
+ private:
+  const InspectionDone<Response> done_;
+  Mutex mutex_;
+  Response response_ ABSL_GUARDED_BY(mutex_);
+  v1::Failure failure_ ABSL_GUARDED_BY(mutex_);  // the latest of any part
+  std::size_t left_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

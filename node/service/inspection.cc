@@ -90,8 +90,10 @@ void Inspection::clocks(InspectionDone<v1::ClocksResponse> done) const {
               [](const auto& a, const auto& b) { return a.partition() < b.partition(); });
     done(std::move(response), failure);
   };
-  const auto gather = std::make_shared<Gather<v1::ClocksResponse>>(shards_.all().size(), sorted);
-  gather->response.set_id(ring_.node_id(self_));
+  v1::ClocksResponse first;
+  first.set_id(ring_.node_id(self_));
+  const auto gather =
+      std::make_shared<Gather<v1::ClocksResponse>>(shards_.all().size(), sorted, first);
   for (const auto& shard : shards_.all())
     shard->look([this, gather](const Core& core) {
       gather->add([&](v1::ClocksResponse& response) {
@@ -111,14 +113,15 @@ void Inspection::holds(const v1::HoldsRequest& request,
   if (static_cast<std::size_t>(request.dots_size()) > kMaxBatchOperations)
     return done({}, not_applied(absl::InvalidArgumentError(absl::StrCat(
                         request.dots_size(), " dots; the limit is ", kMaxBatchOperations))));
-  const auto gather =
-      std::make_shared<Gather<v1::HoldsResponse>>(shards_.all().size(), std::move(done));
-  gather->response.set_id(ring_.node_id(self_));
+  v1::HoldsResponse first;
+  first.set_id(ring_.node_id(self_));
   std::vector<Dot> dots;
   for (const v1::Dot& dot : request.dots()) {
     dots.push_back({Actor{dot.actor()}, dot.counter()});
-    gather->response.add_held();
+    first.add_held();
   }
+  const auto gather =
+      std::make_shared<Gather<v1::HoldsResponse>>(shards_.all().size(), std::move(done), first);
   for (const auto& shard : shards_.all())
     shard->look([this, gather, dots](const Core& core) {
       gather->add([&](v1::HoldsResponse& response) {
@@ -179,16 +182,15 @@ void Inspection::conflicts(const v1::ConflictsRequest& request,
     if (failure.code() != 0) return done({}, failure);
     done(latest_of(std::move(response), limit), {});
   };
-  const auto gather = std::make_shared<Gather<v1::ConflictsResponse>>(shards_.all().size(), latest);
-  gather->response.set_id(ring_.node_id(self_));
+  v1::ConflictsResponse first;
+  first.set_id(ring_.node_id(self_));
+  const auto gather =
+      std::make_shared<Gather<v1::ConflictsResponse>>(shards_.all().size(), latest, first);
   for (const auto& shard : shards_.all())
     shard->look([gather, request](const Core& core) {
       const auto noted = core.conflicts();
+      if (!noted.ok()) return gather->fail(not_applied(noted.status()));
       gather->add([&](v1::ConflictsResponse& response) {
-        if (!noted.ok()) {
-          gather->failure = not_applied(noted.status());
-          return;
-        }
         for (const NotedConflict& each : *noted)
           if (auto conflict = told(each, request.has_dot()); is_asked_for(request, conflict))
             *response.add_conflicts() = std::move(conflict);

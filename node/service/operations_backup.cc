@@ -76,24 +76,20 @@ void Operations::take_parts(const storage::Bucket& bucket, Level level,
   };
   const std::size_t partitions = ring_.partitions();
   const Partition first = ring_.first_partition(bucket.n);
-  const auto all = std::make_shared<Gather<TakenSnapshot>>(partitions, finish);
-  all->response.snapshot = {first, std::vector<BucketSnapshot::Part>(partitions)};
+  const TakenSnapshot empty{{first, std::vector<BucketSnapshot::Part>(partitions)}, {}};
+  const auto all = std::make_shared<Gather<TakenSnapshot>>(partitions, finish, empty);
   for (std::size_t i = 0; i < partitions; ++i) {
     ClientScan scan = about_snapshot(SnapshotUse::kTake, first, i, deadline);
     scan.level = level;
     if (scan.partition == at_primary) scan.use = SnapshotUse::kTakeAtPrimary;
     const auto answer = [all, i](const ClientReadReply& reply) {
+      if (reply.code != absl::StatusCode::kOk) return all->fail(to_failure(reply));
       all->add([&](TakenSnapshot& taken) {
-        if (reply.code != absl::StatusCode::kOk) {
-          all->failure = to_failure(reply);
-          return;
-        }
         taken.snapshot.parts[i] = {reply.replicas.front(), reply.snapshot};
         taken.fence_floor = std::max(taken.fence_floor, reply.fence_floor);
       });
     };
-    if (!shards_.of(scan.partition).submit(scan, answer))
-      all->add([&](TakenSnapshot&) { all->failure = not_applied(queue_full()); });
+    if (!shards_.of(scan.partition).submit(scan, answer)) all->fail(not_applied(queue_full()));
   }
 }
 
@@ -143,9 +139,8 @@ void Operations::raise_fence_floor(const v1::RaiseFenceFloorRequest& request, In
         const auto all =
             std::make_shared<Gather<v1::RaiseFenceFloorResponse>>(ring_.partitions(), done);
         const auto note = [all](const v1::Failure& failure) {
-          all->add([&](v1::RaiseFenceFloorResponse&) {
-            if (failure.code() != 0) all->failure = failure;
-          });
+          if (failure.code() != 0) return all->fail(failure);
+          all->add([](v1::RaiseFenceFloorResponse&) {});
         };
         const auto answer = [note, floor](const ClientWriteReply& reply) {
           note(floor_failure(reply.result, floor));

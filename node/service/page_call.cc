@@ -1,6 +1,7 @@
 #include "node/service/page_call.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "node/base/limits.h"
 #include "node/service/convert.h"
@@ -37,7 +38,10 @@ void PageCall::ask(std::size_t partitions) {
   const std::size_t begin = asked_;
   const std::size_t end = std::min<std::size_t>(begin + partitions, ring_.partitions());
   asked_ = end;
-  waiting_ = end - begin;  // nobody else is here yet
+  {
+    const MutexLock lock(mutex_);
+    waiting_ = end - begin;
+  }
   const ScanRange range = range_;
   const Shard::Bulk bulk;
   for (std::size_t i = begin; i < end; ++i) {
@@ -51,31 +55,35 @@ void PageCall::ask(std::size_t partitions) {
       scan.snapshot = snapshot_->parts[i].number;
     }
     const auto answer = [me = shared_from_this()](ClientReadReply chunk) {
-      me->take(std::move(chunk));
+      me->handle_answer(std::move(chunk));
     };
     if (shards_.of(partition).submit(std::move(scan), answer)) continue;
     ClientReadReply refused;
     refused.code = queue_full().code();
     refused.message = std::string(queue_full().message());
-    take(std::move(refused));
+    handle_answer(std::move(refused));
   }
 }
 
-void PageCall::take(ClientReadReply chunk) {
+void PageCall::handle_answer(ClientReadReply chunk) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (chunk.code != absl::StatusCode::kOk) failure_ = to_failure(chunk);
     chunks_.push_back(std::move(chunk));
     if (--waiting_ > 0) return;
   }
-  go_on();
+  resume();
 }
 
-void PageCall::go_on() {
-  if (failure_.code() != 0) return done_({}, "", failure_);
+void PageCall::resume() {
+  MutexLock lock(mutex_);
+  const v1::Failure failure = failure_;
+  std::vector<ClientReadReply> chunks = std::exchange(chunks_, {});
+  lock.unlock();
+  if (failure.code() != 0) return done_({}, "", failure);
   std::size_t largest = 1;
-  for (const ClientReadReply& chunk : chunks_) largest = std::max(largest, value_bytes(chunk));
-  ScanPage page = merge_chunks(std::move(chunks_), max_items_, kMaxScanPageBytes);
+  for (const ClientReadReply& chunk : chunks) largest = std::max(largest, value_bytes(chunk));
+  ScanPage page = merge_chunks(std::move(chunks), max_items_, kMaxScanPageBytes);
   if (asked_ == ring_.partitions()) {
     v1::ScanResponse response;
     response.set_of_snapshot(snapshot_ != nullptr);
@@ -87,8 +95,9 @@ void PageCall::go_on() {
   so_far.items = std::move(page.items);
   so_far.more = page.more;
   so_far.last = std::move(page.last);
-  chunks_.clear();
+  lock.lock();
   chunks_.push_back(std::move(so_far));
+  lock.unlock();
   ask(std::max<std::size_t>(kMaxReadBytes / largest, 1));
 }
 

@@ -8,9 +8,9 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <vector>
 
+#include "node/base/mutex.h"
 #include "node/runtime/shard/shards.h"
 #include "node/service/operations.h"
 
@@ -29,8 +29,8 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   static constexpr std::size_t kFirst = 16;  // partitions that are asked before anything is known
 
   void ask(std::size_t partitions);
-  void take(ClientReadReply chunk);
-  void go_on();  // once all that were asked have answered
+  void handle_answer(ClientReadReply chunk);
+  void resume();  // once all that were asked have answered
 
   const Shards& shards_;
   const Ring& ring_;
@@ -44,10 +44,11 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   ScanRange range_;  // its end comes closer as the page fills
   std::size_t asked_ = 0;
 
-  std::mutex mutex_;
-  std::size_t waiting_ = 0;              // under mutex_, with the next two
-  std::vector<ClientReadReply> chunks_;  // the page so far is the first of them
-  v1::Failure failure_;
+  Mutex mutex_;
+  std::size_t waiting_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::vector<ClientReadReply> chunks_
+      ABSL_GUARDED_BY(mutex_);  // the page so far is the first of them
+  v1::Failure failure_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

@@ -95,8 +95,8 @@ struct HttpServer::Impl::Connection : std::enable_shared_from_this<Connection> {
   void parse() {
     error_code found = http::error::need_more;
     if (!incoming.empty()) incoming.erase(0, request->put(asio::buffer(incoming), found));
-    if (found != http::error::need_more) return take(found);
-    if (incoming.size() > kMaxHeaderBytes) return take(http::error::header_limit);
+    if (found != http::error::need_more) return handle_request(found);
+    if (incoming.size() > kMaxHeaderBytes) return handle_request(http::error::header_limit);
     if (begun.filter != nullptr && begun.filter->is_over()) return close();
     socket.async_read_some(asio::buffer(piece),
                            [me = shared_from_this()](const error_code& error, std::size_t bytes) {
@@ -109,7 +109,7 @@ struct HttpServer::Impl::Connection : std::enable_shared_from_this<Connection> {
                            });
   }
 
-  void take(const error_code& error) {
+  void handle_request(const error_code& error) {
     if (error == http::error::header_limit) return refuse(431, "the request is too long");
     if (error) return refuse(400, absl::StrCat("this is not an HTTP request: ", error.message()));
     const auto& header = request->get();

@@ -10,7 +10,7 @@ namespace kv::auth {
 void Audit::logged_in(const std::string& name, const std::string& host, bool by_certificate) {
   constexpr std::size_t kMostKept = 64 * 1024;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (logins_.contains(std::tie(name, host, by_certificate))) return;
     if (logins_.size() >= kMostKept) logins_.clear();
     logins_.emplace(name, host, by_certificate);
@@ -22,7 +22,7 @@ void Audit::logged_in(const std::string& name, const std::string& host, bool by_
 void Audit::refused(const std::string& who, const std::string& why) {
   const std::string line = absl::StrCat("audit: ", who, ": rejected: ", why);
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (refusals_.size() >= kRefusalsAMinute || !refusals_.insert(line).second) {
       ++left_out_;
       return;
@@ -40,7 +40,7 @@ void Audit::changed(const std::string& who, const std::string& what, const v1::F
 
 void Audit::tick(Instant now) {
   constexpr std::int64_t kMinuteMs = 60'000;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (now >= logins_until_) {
     logins_.clear();
     logins_until_ = after_ms(now, 60 * kMinuteMs);

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <mutex>
 #include <set>
 #include <string>
 #include <tuple>
 
 #include "kv/v1/kv.pb.h"
+#include "node/base/mutex.h"
 #include "node/base/time.h"
 
 namespace kv::auth {
@@ -26,12 +26,12 @@ class Audit {
   void tick(Instant now);  // about every second
 
  private:
-  std::mutex mutex_;
-  std::set<std::tuple<std::string, std::string, bool>, std::less<>> logins_;  // all under mutex_
-  Instant logins_until_{};
-  std::set<std::string> refusals_;
-  Instant refusals_until_{};
-  std::uint64_t left_out_ = 0;
+  Mutex mutex_;
+  std::set<std::tuple<std::string, std::string, bool>, std::less<>> logins_ ABSL_GUARDED_BY(mutex_);
+  Instant logins_until_ ABSL_GUARDED_BY(mutex_){};
+  std::set<std::string> refusals_ ABSL_GUARDED_BY(mutex_);
+  Instant refusals_until_ ABSL_GUARDED_BY(mutex_){};
+  std::uint64_t left_out_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace kv::auth

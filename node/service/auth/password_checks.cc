@@ -24,7 +24,7 @@ void keep(std::set<Fingerprint>& kept, std::size_t most, const Fingerprint& one)
 
 void PasswordChecks::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_stopped_ = true;
   }
   wake_.notify_one();
@@ -33,7 +33,7 @@ void PasswordChecks::stop() {
 
 std::optional<PasswordChecks::Verdict> PasswordChecks::remembered(const Attempt& attempt) const {
   const Fingerprint of = fingerprint_of(attempt);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (right_.contains(of)) return Verdict::kRight;
   if (wrong_.contains(of)) return Verdict::kWrong;
   return std::nullopt;
@@ -58,7 +58,7 @@ void PasswordChecks::hash(const std::string& password,
 }
 
 bool PasswordChecks::enqueue(const std::string& host, Job job, const Done& done) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (is_stopped_ || attempts_ >= kMostAttempts) return false;
   if (jobs_.size() >= kMostHosts && !jobs_.contains(host)) return false;
   const std::size_t wrong = places_of_wrong(host);
@@ -98,7 +98,7 @@ void PasswordChecks::note_wrong(const std::string& host) {
 PasswordChecks::Verdict PasswordChecks::judge(const Fingerprint& of, const std::string& hash,
                                               const std::string& password) {
   const Fingerprint anywhere = fingerprint({hash, password});
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (!right_.contains(anywhere)) {
     lock.unlock();
     ++hashed_;
@@ -117,9 +117,12 @@ PasswordChecks::Verdict PasswordChecks::judge(const Fingerprint& of, const std::
 
 void PasswordChecks::work() {
   std::string last;  // the host that has had its turn
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [this] { return is_stopped_ || !jobs_.empty(); });
+    wake_.wait(lock.native(), [this] {
+      mutex_.assert_held();
+      return is_stopped_ || !jobs_.empty();
+    });
     if (jobs_.empty()) return;
     auto host = jobs_.upper_bound(last);
     if (host == jobs_.end()) host = jobs_.begin();

@@ -13,7 +13,6 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/base/mutex.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/auth/password.h"
 
@@ -73,20 +73,21 @@ class PasswordChecks {
 
   bool enqueue(const std::string& host, Job job, const Done& done);
   Verdict judge(const Fingerprint& of, const std::string& hash, const std::string& password);
-  std::size_t places_of_wrong(const std::string& host) const;
-  void note_wrong(const std::string& host);
+  std::size_t places_of_wrong(const std::string& host) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void note_wrong(const std::string& host) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void work();
 
   const std::function<Instant()> now_;
   std::atomic<std::uint64_t> hashed_{0};
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::condition_variable wake_;
-  std::map<std::string, std::deque<Job>> jobs_;  // by host; under mutex_, with the rest
-  std::size_t attempts_ = 0;                     // in them
-  std::map<std::string, Wrong> wrong_of_;        // by host
-  std::set<Fingerprint> right_;
-  std::set<Fingerprint> wrong_;  // apart, so that they push no right ones out
-  bool is_stopped_ = false;
+  std::map<std::string, std::deque<Job>> jobs_ ABSL_GUARDED_BY(mutex_);  // by host
+  std::size_t attempts_ ABSL_GUARDED_BY(mutex_) = 0;                     // in jobs_
+  std::map<std::string, Wrong> wrong_of_ ABSL_GUARDED_BY(mutex_);        // by host
+  std::set<Fingerprint> right_ ABSL_GUARDED_BY(mutex_);
+  // Kept apart, so that wrong passwords push no right ones out.
+  std::set<Fingerprint> wrong_ ABSL_GUARDED_BY(mutex_);
+  bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -14,16 +14,19 @@ constexpr std::size_t kAtOnce = 16;  // nodes that are asked
 }  // namespace
 
 void ClusterView::stop() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   to_ask_.clear();
-  answered_.wait(lock, [this] { return under_way_ == 0; });
+  answered_.wait(lock.native(), [this] {
+    mutex_.assert_held();
+    return under_way_ == 0;
+  });
 }
 
 void ClusterView::look(std::function<void()> done) {
   const std::vector<Peer> peers = sources_.peers();
   std::size_t lanes = 0;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const bool is_asking = under_way_ > 0;
     const bool is_fresh = elapsed_us(asked_at_, monotonic_now()) < sources_.fresh_us;
     if (is_asking || !is_fresh) waiting_.push_back(std::exchange(done, nullptr));
@@ -33,15 +36,15 @@ void ClusterView::look(std::function<void()> done) {
   if (done != nullptr) return done();
   sources_.list_buckets([this](std::vector<v1::Bucket> buckets) {
     if (!buckets.empty()) {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       buckets_ = std::move(buckets);
     }
-    go_on();
+    resume();
   });
-  for (; lanes > 0; --lanes) go_on();
+  for (; lanes > 0; --lanes) resume();
 }
 
-// With the mutex held. Returns how many questions may begin.
+// Returns how many questions may begin.
 std::size_t ClusterView::begin(const std::vector<Peer>& peers) {
   asked_at_ = monotonic_now();
   to_ask_ = {sources_.self};
@@ -61,13 +64,13 @@ std::size_t ClusterView::begin(const std::vector<Peer>& peers) {
 }
 
 // After each answer: asks the next node. Who finds none to ask ends, and the last of them tells those who look.
-void ClusterView::go_on() {
-  std::unique_lock lock(mutex_);
+void ClusterView::resume() {
+  MutexLock lock(mutex_);
   if (!to_ask_.empty()) {
     const std::string id = std::move(to_ask_.back());
     to_ask_.pop_back();
     lock.unlock();
-    sources_.ask(id, [this, id](Answer answer) { take(id, std::move(answer)); });
+    sources_.ask(id, [this, id](Answer answer) { handle_answer(id, std::move(answer)); });
     return;
   }
   while (under_way_ == 1 && !waiting_.empty()) {
@@ -80,9 +83,9 @@ void ClusterView::go_on() {
   answered_.notify_all();  // with the mutex held: this may be destroyed once it is free
 }
 
-void ClusterView::take(const std::string& id, Answer answer) {
+void ClusterView::handle_answer(const std::string& id, Answer answer) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     Known& known = known_[id];
     known.state = answer.state;
     if (answer.state == "up") {
@@ -90,7 +93,7 @@ void ClusterView::take(const std::string& id, Answer answer) {
       known.overview = std::move(answer.overview);
     }
   }
-  go_on();
+  resume();
 }
 
 v1::ClusterOverview ClusterView::overview() const {
@@ -98,7 +101,7 @@ v1::ClusterOverview ClusterView::overview() const {
   out.set_now_ms(wall_now().ms);
   out.set_self(sources_.self);
   *out.mutable_cluster() = sources_.cluster();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const v1::Bucket& bucket : buckets_) *out.add_buckets() = bucket;
   for (const auto& [id, known] : known_) {
     auto* node = out.add_nodes();

@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "kv/v1/overview.pb.h"
+#include "node/base/mutex.h"
 #include "node/base/time.h"
 
 namespace kv {
@@ -52,19 +52,19 @@ class ClusterView {
     v1::NodeOverview overview;
   };
 
-  std::size_t begin(const std::vector<Peer>& peers);
-  void go_on();
-  void take(const std::string& id, Answer answer);
+  std::size_t begin(const std::vector<Peer>& peers) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void resume();
+  void handle_answer(const std::string& id, Answer answer);
 
   const Sources sources_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::condition_variable answered_;
-  std::map<std::string, Known> known_;  // by id; under mutex_, with all below
-  std::vector<v1::Bucket> buckets_;
-  std::vector<std::string> to_ask_;
-  std::size_t under_way_ = 0;  // questions
-  std::vector<std::function<void()>> waiting_;
-  Instant asked_at_{INT64_MIN / 2};
+  std::map<std::string, Known> known_ ABSL_GUARDED_BY(mutex_);  // by id
+  std::vector<v1::Bucket> buckets_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> to_ask_ ABSL_GUARDED_BY(mutex_);
+  std::size_t under_way_ ABSL_GUARDED_BY(mutex_) = 0;  // questions
+  std::vector<std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);
+  Instant asked_at_ ABSL_GUARDED_BY(mutex_){INT64_MIN / 2};
 };
 
 }  // namespace kv

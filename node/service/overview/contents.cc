@@ -47,7 +47,7 @@ std::uint64_t times(double factor, std::uint64_t number) {
 
 BucketContents::~BucketContents() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_ending_ = true;
   }
   ends_.notify_all();
@@ -55,7 +55,7 @@ BucketContents::~BucketContents() {
 }
 
 void BucketContents::fill(v1::NodeOverview* out) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const auto& [key, contents] : latest_.contents) *out->add_contents() = contents;
   for (const v1::Lost& lost : latest_.lost) *out->add_lost() = lost;
   if (is_counting_ || is_ending_ || monotonic_now().us < next_at_us_) return;
@@ -66,8 +66,11 @@ void BucketContents::fill(v1::NodeOverview* out) {
 
 // False: it is to end.
 bool BucketContents::rest(std::int64_t us) {
-  std::unique_lock lock(mutex_);
-  return !ends_.wait_for(lock, std::chrono::microseconds(us), [this] { return is_ending_; });
+  MutexLock lock(mutex_);
+  return !ends_.wait_for(lock.native(), std::chrono::microseconds(us), [this] {
+    mutex_.assert_held();
+    return is_ending_;
+  });
 }
 
 void BucketContents::count() {
@@ -87,7 +90,7 @@ void BucketContents::count() {
     worked_us += took_us;
     if (!rest(took_us)) return;
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   latest_ = std::move(all);
   next_at_us_ = monotonic_now().us + std::max(kLeastRestUs, kRests * worked_us);
   is_counting_ = false;

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -14,6 +13,7 @@
 #include <vector>
 
 #include "kv/v1/overview.pb.h"
+#include "node/base/mutex.h"
 #include "node/ring/ring.h"
 #include "node/storage/engine.h"
 
@@ -52,12 +52,12 @@ class BucketContents {
   const Ring& ring_;
   const Sample sample_;
   const std::function<Counts()> begin_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable ends_;
-  bool is_ending_ = false;  // under mutex_, with all below
-  bool is_counting_ = false;
-  std::int64_t next_at_us_ = 0;
-  All latest_;
+  bool is_ending_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_counting_ ABSL_GUARDED_BY(mutex_) = false;
+  std::int64_t next_at_us_ ABSL_GUARDED_BY(mutex_) = 0;
+  All latest_ ABSL_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

@@ -33,7 +33,7 @@ RequestHistory::RequestHistory(std::function<v1::Activity()> count)
 
 RequestHistory::~RequestHistory() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_ending_ = true;
   }
   ends_.notify_all();
@@ -43,11 +43,14 @@ RequestHistory::~RequestHistory() {
 void RequestHistory::run() {
   v1::Activity before = count_();
   std::int64_t began_ms = wall_now().ms / kSpanMs * kSpanMs;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const auto left = [&] {  // the clock may be set meanwhile
     return std::chrono::milliseconds(std::min(began_ms + kSpanMs - wall_now().ms, kSpanMs));
   };
-  while (!ends_.wait_for(lock, left(), [this] { return is_ending_; })) {
+  while (!ends_.wait_for(lock.native(), left(), [this] {
+    mutex_.assert_held();
+    return is_ending_;
+  })) {
     v1::Activity now = count_();
     v1::Activity span;
     span.set_began_ms(began_ms);
@@ -61,7 +64,7 @@ void RequestHistory::run() {
 }
 
 void RequestHistory::fill(google::protobuf::RepeatedPtrField<v1::Activity>* out) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const v1::Activity& span : spans_) *out->Add() = span;
 }
 

@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <thread>
 
 #include "kv/v1/overview.pb.h"
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -31,10 +31,10 @@ class RequestHistory {
   void run();
 
   const std::function<v1::Activity()> count_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::condition_variable ends_;
-  bool is_ending_ = false;          // under mutex_
-  std::deque<v1::Activity> spans_;  // likewise
+  bool is_ending_ ABSL_GUARDED_BY(mutex_) = false;
+  std::deque<v1::Activity> spans_ ABSL_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

@@ -11,19 +11,19 @@ class HealthService::HealthWatch final : public grpc::ServerWriteReactor<HealthC
   explicit HealthWatch(HealthService& service) : service_(service) {}
 
   void show(HealthCheckResponse::ServingStatus status) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (wanted_ != HealthCheckResponse::SERVICE_UNKNOWN) wanted_ = status;
     if (!is_writing_ && !is_finished_ && response_.status() != wanted_) write();
   }
 
   void stop() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_stopping_ = true;
     if (!is_writing_) end();
   }
 
   void OnWriteDone(bool ok) override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_writing_ = false;
     if (!ok || is_finished_) return;
     if (is_stopping_)
@@ -33,27 +33,26 @@ class HealthService::HealthWatch final : public grpc::ServerWriteReactor<HealthC
   }
 
   void OnCancel() override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (std::exchange(is_finished_, true)) return;
     Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client is gone"));
   }
 
   void OnDone() override {
     {
-      const std::lock_guard lock(service_.mutex_);
+      const MutexLock lock(service_.mutex_);
       service_.watches_.erase(this);
     }
     delete this;
   }
 
  private:
-  // Both with the mutex held.
-  void write() {
+  void write() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     response_.set_status(wanted_);
     is_writing_ = true;
     StartWrite(&response_);
   }
-  void end() {
+  void end() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (std::exchange(is_finished_, true)) return;
     response_.set_status(HealthCheckResponse::NOT_SERVING);
     StartWriteAndFinish(&response_, grpc::WriteOptions(),
@@ -61,12 +60,12 @@ class HealthService::HealthWatch final : public grpc::ServerWriteReactor<HealthC
   }
 
   HealthService& service_;
-  std::mutex mutex_;
-  HealthCheckResponse response_;  // under mutex_, with the rest
-  HealthCheckResponse::ServingStatus wanted_ = HealthCheckResponse::UNKNOWN;
-  bool is_writing_ = false;
-  bool is_stopping_ = false;
-  bool is_finished_ = false;
+  Mutex mutex_;
+  HealthCheckResponse response_ ABSL_GUARDED_BY(mutex_);
+  HealthCheckResponse::ServingStatus wanted_ ABSL_GUARDED_BY(mutex_) = HealthCheckResponse::UNKNOWN;
+  bool is_writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_finished_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 HealthService::HealthService() = default;
@@ -78,13 +77,13 @@ HealthCheckResponse::ServingStatus HealthService::status() const {
 }
 
 void HealthService::set_serving(bool is_serving) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (std::exchange(is_serving_, is_serving) == is_serving) return;
   for (HealthWatch* watch : watches_) watch->show(status());
 }
 
 void HealthService::stop() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   is_stopping_ = true;
   for (HealthWatch* watch : watches_) watch->stop();
 }
@@ -98,7 +97,7 @@ grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* cont
                                  "there is no service \"" + request->service() + "\" here"));
     return reactor;
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   response->set_status(status());
   reactor->Finish(grpc::Status::OK);
   return reactor;
@@ -107,7 +106,7 @@ grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* cont
 grpc::ServerWriteReactor<HealthCheckResponse>* HealthService::Watch(
     grpc::CallbackServerContext* /*context*/, const HealthCheckRequest* request) {
   auto* watch = new HealthWatch(*this);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   watch->show(services_.contains(request->service()) ? status()
                                                      : HealthCheckResponse::SERVICE_UNKNOWN);
   watches_.insert(watch);

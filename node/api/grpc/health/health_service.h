@@ -5,11 +5,11 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 
 #include "grpc/health/v1/health.grpc.pb.h"
+#include "node/base/mutex.h"
 
 namespace kv {
 
@@ -37,14 +37,14 @@ class HealthService final : public grpc::health::v1::Health::CallbackService {
  private:
   class HealthWatch;
 
-  // With the mutex held.
-  grpc::health::v1::HealthCheckResponse::ServingStatus status() const;
+  grpc::health::v1::HealthCheckResponse::ServingStatus status() const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   std::set<std::string> services_{""};
-  std::mutex mutex_;
-  bool is_stopping_ = false;  // under mutex_, like the next
-  bool is_serving_ = true;
-  std::set<HealthWatch*> watches_;  // under mutex_
+  Mutex mutex_;
+  bool is_stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_serving_ ABSL_GUARDED_BY(mutex_) = true;
+  std::set<HealthWatch*> watches_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "node/base/mutex.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/shard.h"
 
@@ -35,7 +36,7 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
   }
 
   void OnWriteDone(bool ok) override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_writing_ = false;
     if (ok) write_next();
   }
@@ -66,7 +67,7 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
     }
     peer_ = *peer;
     service_.gate_.enter(*peer_, this, [this] { cut(); });
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (is_finished_) return false;
     auto* hello = writing_.mutable_hello();
     const PeerIdentity self = service_.gate_.self();
@@ -80,13 +81,13 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
   }
 
   void answer_heartbeat() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     heartbeat_ = incoming_.heartbeat().sent_us();
     write_next();
   }
 
-  // With the mutex held. Of several heartbeats that wait only the latest needs an answer.
-  void write_next() {
+  // Of several heartbeats that wait only the latest needs an answer.
+  void write_next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (is_writing_ || is_finished_ || !heartbeat_.has_value()) return;
     writing_.Clear();
     writing_.mutable_heartbeat()->set_sent_us(*heartbeat_);
@@ -97,7 +98,7 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
   }
 
   void finish(const grpc::Status& status) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (is_finished_) return;
     is_finished_ = true;
     Finish(status);
@@ -109,11 +110,11 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
   std::optional<NodeIndex> peer_;
   std::atomic<bool> is_cut_ = false;
 
-  std::mutex mutex_;
-  v1::PeerFrame writing_;
-  bool is_writing_ = false;
-  bool is_finished_ = false;
-  std::optional<std::uint64_t> heartbeat_;
+  Mutex mutex_;
+  v1::PeerFrame writing_ ABSL_GUARDED_BY(mutex_);
+  bool is_writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_finished_ ABSL_GUARDED_BY(mutex_) = false;
+  std::optional<std::uint64_t> heartbeat_ ABSL_GUARDED_BY(mutex_);
 };
 
 grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame>* PeerService::Connect(

@@ -2,7 +2,6 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <mutex>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "kv/v1/peer.grpc.pb.h"
 #include "node/api/peer/limits.h"
+#include "node/base/mutex.h"
 #include "node/messages/frames.h"
 #include "node/runtime/shard/clock.h"
 
@@ -53,6 +53,7 @@ class OpenSession final : public PeerSession,
 
   void start(const PeerIdentity& self, std::shared_ptr<OpenSession> me) {
     me_ = std::move(me);
+    MutexLock lock(mutex_);
     auto* hello = writing_.mutable_hello();
     hello->set_cluster(self.cluster);
     hello->set_node(self.node);
@@ -61,12 +62,13 @@ class OpenSession final : public PeerSession,
     stub_->async()->Connect(&context_, this);
     StartRead(&incoming_);
     StartWrite(&writing_);
+    lock.unlock();
     AddHold();  // others start writes: the call must not end under them
     StartCall();
   }
 
   void send(const std::string& frames) override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     std::string_view left(frames);
     while (const auto frame = take_frame(left)) {
       if (is_about_topology(frame->bytes)) continue;
@@ -78,7 +80,7 @@ class OpenSession final : public PeerSession,
   }
 
   void send_heartbeat(std::uint64_t sent_us) override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     heartbeat_ = sent_us;
     write_next();
   }
@@ -86,7 +88,7 @@ class OpenSession final : public PeerSession,
   void close() override { context_.TryCancel(); }
 
   void OnWriteDone(bool ok) override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_writing_ = false;
     if (ok) write_next();
   }
@@ -94,7 +96,7 @@ class OpenSession final : public PeerSession,
   void OnReadDone(bool ok) override {
     if (!ok) {
       {
-        const std::lock_guard lock(mutex_);
+        const MutexLock lock(mutex_);
         is_broken_ = true;
       }
       RemoveHold();
@@ -123,8 +125,7 @@ class OpenSession final : public PeerSession,
   }
 
  private:
-  // With the mutex held.
-  void write_next() {
+  void write_next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (is_writing_ || is_broken_ || (waiting_.empty() && !heartbeat_.has_value())) return;
     writing_.Clear();
     if (heartbeat_.has_value()) {
@@ -157,13 +158,13 @@ class OpenSession final : public PeerSession,
   bool is_accepted_ = false;
   std::optional<std::string> wrong_peer_;
 
-  std::mutex mutex_;
-  bool is_writing_ = true;  // the hello; under mutex_, with all below
-  bool is_broken_ = false;
-  v1::PeerFrame writing_;
-  std::vector<std::string> waiting_;
-  std::size_t waiting_bytes_ = 0;
-  std::optional<std::uint64_t> heartbeat_;
+  Mutex mutex_;
+  bool is_writing_ ABSL_GUARDED_BY(mutex_) = true;  // the hello
+  bool is_broken_ ABSL_GUARDED_BY(mutex_) = false;
+  v1::PeerFrame writing_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> waiting_ ABSL_GUARDED_BY(mutex_);
+  std::size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<std::uint64_t> heartbeat_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
