@@ -1,4 +1,5 @@
-// The operations of the KeyValue service, apart from gRPC's calls: check, hand to the shard, convert the answer.
+// Operations on keys, for any transport: check, hand to the shard, convert the answer. Requests
+// have been admitted (admission.h).
 //
 // Each calls back exactly once, on any thread, at the latest at its deadline; until then the request stays where it is.
 // Thread-safe.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/v1/admin.grpc.pb.h"
-#include "node/service/auth/guard.h"
+#include "node/service/admission.h"
 #include "node/service/buckets.h"
 #include "node/service/cluster_control.h"
 #include "node/service/inspection.h"
@@ -18,16 +18,16 @@ class AdminService final : public v1::Admin::CallbackService {
   // Fills a status and calls back, on any thread.
   using Collect = std::function<void(std::function<void(v1::StatusResponse)> done)>;
 
-  // What is given by reference outlives it, and so does `guard`. Without one there are no users.
-  AdminService(Collect collect, const Buckets& buckets, const Inspection& inspection,
-               const kv::Layout& layout, const ClusterControl& cluster,
-               auth::Guard* guard = nullptr)
-      : collect_(std::move(collect)),
+  // What is given by reference outlives it.
+  AdminService(const Admission& admission, Collect collect, const Buckets& buckets,
+               const Inspection& inspection, const kv::Layout& layout,
+               const ClusterControl& cluster)
+      : admission_(admission),
+        collect_(std::move(collect)),
         buckets_(buckets),
         inspection_(inspection),
         layout_(layout),
-        cluster_(cluster),
-        guard_(guard) {}
+        cluster_(cluster) {}
 
   grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
                                    v1::StatusResponse* response) override;
@@ -79,20 +79,12 @@ class AdminService final : public v1::Admin::CallbackService {
                                    v1::WhoAmIResponse* response) override;
 
  private:
-  // `start` is copied, and gets the caller, the deadline and what to call in the end.
-  template <typename Response, typename Start>
-  grpc::ServerUnaryReactor* serve(grpc::CallbackServerContext* context, Response* response,
-                                  const auth::Need& need, const Start& start);
-  template <typename Response, typename Start>
-  grpc::ServerUnaryReactor* serve_users(grpc::CallbackServerContext* context, Response* response,
-                                        const auth::Need& need, const Start& start);
-
+  const Admission& admission_;
   const Collect collect_;
   const Buckets& buckets_;
   const Inspection& inspection_;
   const kv::Layout& layout_;
   const ClusterControl& cluster_;
-  auth::Guard* const guard_;
 };
 
 }  // namespace kv

@@ -5,15 +5,11 @@
 
 #include "absl/strings/numbers.h"
 #include "kv/v1/status.pb.h"
+#include "node/base/limits.h"
 #include "node/base/utf8.h"
-#include "node/coordinator/validate.h"
-#include "node/runtime/shard/clock.h"
 
 namespace kv {
 namespace {
-
-// The client stops waiting at its deadline, so the answer that a write's outcome is unknown must leave before it.
-constexpr std::int64_t kMaxMarginUs = 100'000;
 
 // A failure's text is sent three times: in the Failure, and shortened where gRPC's own tools look. With these limits a failure
 // without token and session fits into kMetadataBytes, whatever characters it is made of.
@@ -58,29 +54,23 @@ std::size_t metadata_bytes(const grpc::Status& status) {
          (status.error_details().size() + 2) / 3 * 4;
 }
 
-// gRPC sends three digits of a timeout and rounds them up, so that one of a minute arrives a little longer.
-std::int64_t as_sent_ms(std::int64_t left_ms) {
-  return left_ms <= kMaxDeadlineMs + kMaxDeadlineMs / 100 ? std::min(left_ms, kMaxDeadlineMs)
-                                                          : left_ms;
-}
-
 }  // namespace
 
-grpc::Status to_grpc(v1::Failure failure, std::size_t room) {
+grpc::Status to_grpc(v1::Failure failure, std::size_t max_bytes) {
   failure.set_message(cut(failure.message(), kMaxTextBytes));
   grpc::Status status = pack(failure);
-  if (metadata_bytes(status) > room) {
+  if (metadata_bytes(status) > max_bytes) {
     failure.clear_session();
     status = pack(failure);
   }
-  if (metadata_bytes(status) > room) {
+  if (metadata_bytes(status) > max_bytes) {
     failure.clear_token();
     status = pack(failure);
   }
   return status;
 }
 
-std::size_t metadata_room(const grpc::CallbackServerContext& context, std::size_t sent_bytes) {
+std::size_t metadata_limit(const grpc::CallbackServerContext& context, std::size_t sent_bytes) {
   if (sent_bytes <= kSmallBytes) return kMetadataBytes;
   const auto said = context.client_metadata().find(kMetadataLimitName);
   std::size_t limit = 0;
@@ -90,17 +80,19 @@ std::size_t metadata_room(const grpc::CallbackServerContext& context, std::size_
   return std::clamp(limit, kMetadataBytes, kMaxMetadataBytes);
 }
 
-absl::StatusOr<Instant> deadline_of(const grpc::CallbackServerContext& context) {
-  std::int64_t left_us = -1;
-  if (context.deadline() != std::chrono::system_clock::time_point::max()) {
-    const auto left = context.deadline() - std::chrono::system_clock::now();
-    left_us = std::max<std::int64_t>(
-        0, std::chrono::duration_cast<std::chrono::microseconds>(left).count());
-  }
-  const auto checked_ms = checked_timeout_ms(left_us < 0 ? -1 : as_sent_ms(left_us / 1000));
-  if (!checked_ms.ok()) return checked_ms.status();
-  if (left_us < 0) left_us = *checked_ms * 1000;
-  return after_us(monotonic_now(), left_us - std::min(left_us / 10, kMaxMarginUs));
+std::string_view authorization_of(const grpc::CallbackServerContext& context) {
+  const auto found = context.client_metadata().find("authorization");
+  if (found == context.client_metadata().end()) return {};
+  return {found->second.data(), found->second.size()};
+}
+
+std::optional<std::int64_t> time_left_us_of(const grpc::CallbackServerContext& context) {
+  if (context.deadline() == std::chrono::system_clock::time_point::max()) return std::nullopt;
+  const auto left = context.deadline() - std::chrono::system_clock::now();
+  const std::int64_t left_us = std::chrono::duration_cast<std::chrono::microseconds>(left).count();
+  // gRPC sends three digits of a timeout and rounds up, so the longest arrives a little longer.
+  if (left_us / 1000 > kMaxDeadlineMs + kMaxDeadlineMs / 100) return left_us;
+  return std::clamp<std::int64_t>(left_us, 0, kMaxDeadlineMs * 1000);
 }
 
 }  // namespace kv

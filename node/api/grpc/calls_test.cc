@@ -29,14 +29,14 @@ TEST(Calls, AFailureFitsWhatItsClientTakes) {
   v1::Failure failure = not_applied(absl::DeadlineExceededError(std::string(5000, '\n')));
   failure.mutable_dot()->set_counter(7);
   failure.set_session(std::string(60'000, 's'));
-  const auto sent = [&](std::size_t room) {
-    const grpc::Status status = to_grpc(failure, room);
-    EXPECT_LT(status.error_details().size() * 4 / 3 + status.error_message().size() * 3, room);
+  const auto sent = [&](std::size_t max_bytes) {
+    const grpc::Status status = to_grpc(failure, max_bytes);
+    EXPECT_LT(status.error_details().size() * 4 / 3 + status.error_message().size() * 3, max_bytes);
     v1::RpcStatus details;
     v1::Failure found;
     EXPECT_TRUE(details.ParseFromString(status.error_details()));
     EXPECT_TRUE(found.ParseFromString(details.details(0).value()));
-    EXPECT_EQ(found.dot().counter(), 7U) << room;
+    EXPECT_EQ(found.dot().counter(), 7U) << max_bytes;
     return found;
   };
   failure.set_token("short");

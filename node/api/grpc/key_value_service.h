@@ -2,22 +2,18 @@
 #pragma once
 
 #include "kv/v1/kv.grpc.pb.h"
-#include "node/api/grpc/calls.h"
-#include "node/api/grpc/watch/watch_call.h"
+#include "node/service/admission.h"
 #include "node/service/operations.h"
+#include "node/service/watch_hub.h"
 
 namespace kv {
 
 class KeyValueService final : public v1::KeyValue::CallbackService {
  public:
-  // All outlive it, and so does what `watching` names. `meter` counts the requests. `standstill` and `guard` may be null.
-  KeyValueService(const Operations& operations, const Watching& watching, RequestMeter& meter,
-                  const Standstill* standstill = nullptr, auth::Guard* guard = nullptr)
-      : operations_(operations),
-        watching_(watching),
-        meter_(meter),
-        standstill_(standstill),
-        guard_(guard) {}
+  // All outlive it, and so does what `watching` names.
+  KeyValueService(const Admission& admission, const Operations& operations,
+                  const Watching& watching)
+      : admission_(admission), operations_(operations), watching_(watching) {}
 
   grpc::ServerUnaryReactor* Get(grpc::CallbackServerContext* context, const v1::GetRequest* request,
                                 v1::GetResponse* response) override;
@@ -50,15 +46,9 @@ class KeyValueService final : public v1::KeyValue::CallbackService {
                                                      const v1::WatchRequest* request) override;
 
  private:
-  Metered metered(RequestKind kind, v1::Level level) const;
-  void batch(const auth::Caller& caller, v1::BatchRequest& request, Instant deadline,
-             const BatchDone& done) const;
-
+  const Admission& admission_;
   const Operations& operations_;
   const Watching& watching_;
-  RequestMeter& meter_;
-  const Standstill* standstill_;
-  auth::Guard* const guard_;
 };
 
 }  // namespace kv

@@ -97,14 +97,14 @@ class AnyCall {
 class RpcRights : public testing::Test {
  protected:
   void set(const std::string& name, const std::string& rights) {
-    ASSERT_EQ(as_admin(node_.guard(), auth::set_user, auth::user_with(name, rights)),
+    ASSERT_EQ(as_admin(node_.authorizer(), auth::set_user, auth::user_with(name, rights)),
               absl::StatusCode::kOk);
   }
   AnyCall call(const std::string& login, const std::string& method, const std::string& request) {
     return {*channel_, login, method, request};
   }
 
-  ServiceInProcess node_{1, {}, {}, auth::Guard::Options{.has_tls = true}};
+  ServiceInProcess node_{1, {}, {}, auth::Authorizer::Options{.has_tls = true}};
   const std::shared_ptr<grpc::Channel> channel_ =
       grpc::CreateChannel(node_.address(), grpc::InsecureChannelCredentials());
 };
@@ -155,7 +155,7 @@ TEST_F(RpcRights, AWatchEndsWithItsRight) {
   AnyCall of_nobody = call("", "KeyValue.Watch", "prefix: ''");
   ASSERT_TRUE(of_ada.first().ok() && of_nobody.first().ok());
   set("ada", "r=default/a");
-  ASSERT_EQ(require_login(node_.guard()), absl::StatusCode::kOk);
+  ASSERT_EQ(require_login(node_.authorizer()), absl::StatusCode::kOk);
   ASSERT_TRUE(call("root:secret", "KeyValue.Put", "key: 'hidden'").first().ok());
   for (AnyCall* watch : {&of_ada, &of_nobody})
     while (const auto message = watch->next())

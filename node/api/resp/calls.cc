@@ -178,9 +178,11 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   const Args& args = command.args;
   if (command.database == kept_scripts().name) return {};  // about no key of a database
   if (redis::has_flag(args, redis::kPreauthorized)) return {};
-  if (args[0] == kListKeys) return login_->check({auth::Need::Kind::kPrefix, command.database});
+  if (args[0] == kListKeys)
+    return login_->check({auth::Permission::Kind::kPrefix, command.database});
   if (!redis::is_about_several(args, command.is_whole))
-    return login_->check({auth::Need::Kind::kKey, command.database, args.at(1), is_write(args)});
+    return login_->check(
+        {auth::Permission::Kind::kKey, command.database, args.at(1), is_write(args)});
   command.grant = login_->grant(command.database);
   return command.grant == redis::kGrantOfNothing ? login_->check_uses(command.database)
                                                  : RedisReply{};

@@ -25,7 +25,7 @@ RedisReply error_of(const char* word, const v1::Failure& failure) {
 // Or had one: removing it must not give all rights to the password of the file.
 bool RedisLogin::has_default_user() const {
   if (guard_ == nullptr) return false;
-  const auto roster = guard_->roster().get();
+  const auto roster = guard_->user_cache().get();
   return roster->accounts.contains(kDefaultUser) || roster->removed.contains(kDefaultUser);
 }
 
@@ -94,7 +94,7 @@ RedisLogin::Known RedisLogin::caller() const {
   const bool is_counted =
       found.account != nullptr
           ? found.account->rate != nullptr
-          : guard_ != nullptr && !proof_.has_password_of_file && !guard_->roster().is_empty();
+          : guard_ != nullptr && !proof_.has_password_of_file && !guard_->user_cache().is_empty();
   if (found.may_do_all() && !is_counted) free_at_ = now;
   return caller_;
 }
@@ -121,12 +121,12 @@ void RedisLogin::note_refused(const absl::Status& why) const {
   if (guard_ != nullptr) guard_->refuse({.host = auth::host_of(origin_)}, why);
 }
 
-RedisReply RedisLogin::check(const auth::Need& need) const {
+RedisReply RedisLogin::check(const auth::Permission& need) const {
   if (is_free()) return {};
   const Known known = caller();
   if (known->ok())
     return guard_ == nullptr ? RedisReply{}
-                             : error_of("NOPERM", guard_->check_right(**known, need));
+                             : error_of("NOPERM", guard_->check_permission(**known, need));
   note_refused(known->status());
   if (absl::IsUnavailable(known->status()))
     return RedisReply::error(absl::StrCat("LOADING ", known->status().message()));
@@ -150,7 +150,7 @@ RedisReply RedisLogin::check_rate(std::size_t requests) const {
 
 RedisReply RedisLogin::check_uses(const std::string& database) const {
   if (grant(database) != redis::kGrantOfNothing) return {};
-  return check({auth::Need::Kind::kPrefix, database});
+  return check({auth::Permission::Kind::kPrefix, database});
 }
 
 bool RedisLogin::may_read_all(const std::string& database) const {

@@ -9,7 +9,7 @@
 
 #include "node/base/mutex.h"
 #include "node/redis/arguments.h"
-#include "node/service/auth/guard.h"
+#include "node/service/auth/authorizer.h"
 
 namespace kv {
 
@@ -18,7 +18,7 @@ class RedisLogin {
   static constexpr char kDefaultUser[] = "default";
 
   // Both outlive it. `guard`: null if there are no users. `password`: of redis_password_file, or empty.
-  RedisLogin(auth::Guard* guard, const std::string& password, tls::Origin origin)
+  RedisLogin(auth::Authorizer* guard, const std::string& password, tls::Origin origin)
       : guard_(guard), password_(password), origin_(std::move(origin)) {}
 
   // Calls back once, on any thread. If it fails, the client stays who it was.
@@ -35,7 +35,7 @@ class RedisLogin {
   bool may_write_somewhere() const;  // in any bucket
   std::string name() const;
 
-  RedisReply check(const auth::Need& need) const;
+  RedisReply check(const auth::Permission& need) const;
   RedisReply check_command(const redis::Args& args, int database) const;  // needs.h
   RedisReply check_rate(std::size_t requests) const;
   RedisReply check_uses(const std::string& database) const;  // has some right there
@@ -53,14 +53,14 @@ class RedisLogin {
     std::optional<auth::Caller> user{};
   };
 
-  std::uint64_t version() const { return guard_ == nullptr ? 1 : guard_->roster().version(); }
+  std::uint64_t version() const { return guard_ == nullptr ? 1 : guard_->user_cache().version(); }
   bool has_default_user() const;
   Known caller() const;
   absl::StatusOr<auth::Caller> caller_by(const Proof& proof) const;
   void set_proof(Proof proof);
   void note_refused(const absl::Status& why) const;
 
-  auth::Guard* const guard_;
+  auth::Authorizer* const guard_;
   const std::string& password_;
   const tls::Origin origin_;
   mutable std::atomic<std::uint64_t> free_at_{0};  // a version of the users

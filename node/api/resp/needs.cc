@@ -12,7 +12,7 @@
 namespace kv {
 namespace {
 
-using NeedKind = auth::Need::Kind;
+using NeedKind = auth::Permission::Kind;
 using redis::Permission;
 using Needs = std::vector<RedisNeed>;
 

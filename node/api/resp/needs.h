@@ -11,8 +11,8 @@
 namespace kv {
 
 struct RedisNeed {
-  auth::Need::Kind kind;
-  std::string subject;  // as in auth::Need, with the rest
+  auth::Permission::Kind kind;
+  std::string subject;  // as in auth::Permission, with the rest
   std::string key{};
   bool writes = false;
 };

@@ -135,7 +135,7 @@ class RedisRights : public RedisServerTest {
     }
   }
 
-  auth::Guard guard_{node_.shards(), node_.ring(), NodeIndex{0}, {.has_tls = true}};
+  auth::Authorizer guard_{node_.shards(), node_.ring(), NodeIndex{0}, {.has_tls = true}};
 
  private:
   void expect_refused(const std::string& command) {

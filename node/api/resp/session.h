@@ -38,10 +38,10 @@ struct RedisAccess {
   Cursors cursors{};
   Queues queues{};  // of consumers, by their group
   RedisRoom room{};
-  auth::Guard* guard = nullptr;  // null: there are no users
-  std::string password{};        // of redis_password_file; empty: none
-  std::string version{};         // of the node
-  Level level = Level::kOne;     // of clients that choose none
+  auth::Authorizer* guard = nullptr;  // null: there are no users
+  std::string password{};             // of redis_password_file; empty: none
+  std::string version{};              // of the node
+  Level level = Level::kOne;          // of clients that choose none
   Durability durability = Durability::kOs;
   std::function<bool()> stood_still{};  // just now; none: it never did
   std::function<bool()> is_member{};    // of the cluster: else the node serves no keys

@@ -33,7 +33,7 @@ std::string acl_line(const v1::User& user, const std::string& database) {
 // Whether the command begins later, when the node has read the users again.
 bool RedisSession::wait_for_users(const Args& args, const Done& done) {
   if (!std::exchange(are_users_stale_, false)) return false;
-  return access_.guard->roster().after_reading(
+  return access_.guard->user_cache().after_reading(
       [this, args, done] { is_ended_ ? done({}) : execute(args, monotonic_now(), done); });
 }
 
@@ -47,7 +47,7 @@ RedisReply RedisSession::check_known(const std::string& command) {
   is_over_ |= is_loading || queued_.has_value() || login_->has_logged_in();
   // An error while it connects makes ioredis give up all commands that wait. It keeps them if the node seems down.
   if (is_loading && (logs_in || command == "INFO")) return no_answer();
-  return login_->check({auth::Need::Kind::kAnyUser});
+  return login_->check({auth::Permission::Kind::kAnyUser});
 }
 
 // A transaction counts as a whole, at its end: or one that is longer than the rate would never pass.
@@ -78,7 +78,7 @@ RedisReply RedisSession::check_to_queue(const Args& args) {
 PubSub::Push RedisSession::push_if_permitted() const {
   return [login = login_, link = link_, own = redis_database(database_)](RedisReply message) {
     if (login->is_free()) return link.push(std::move(message));
-    if (login->check({auth::Need::Kind::kPrefix, own}).is_error()) return link.info->close();
+    if (login->check({auth::Permission::Kind::kPrefix, own}).is_error()) return link.info->close();
     const std::string other = database_of_events(message.items.at(message.items.size() - 2).text);
     if (other.empty() || login->may_read_all(other)) link.push(std::move(message));
   };
@@ -102,8 +102,8 @@ void RedisSession::acl(const Args& args, const Done& done) {
     return done(RedisReply::error("ERR users belong to the whole cluster: use kv user"));
   if ((what != "LIST" && what != "USERS") || args.size() != 2)
     return done(no_such_subcommand(args, {"LIST", "USERS", "WHOAMI"}));
-  const auto roster = access_.guard != nullptr ? access_.guard->roster().get()
-                                               : std::make_shared<const auth::Roster>();
+  const auto roster = access_.guard != nullptr ? access_.guard->user_cache().get()
+                                               : std::make_shared<const auth::UserSnapshot>();
   std::map<std::string, std::string> lines;  // by name
   if (access_.password.empty() ? !roster->is_login_required
                                : !roster->removed.contains(RedisLogin::kDefaultUser))

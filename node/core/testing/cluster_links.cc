@@ -239,7 +239,7 @@ Identity Cluster::identity(std::size_t node) const {
           absl::StrCat(body.directory)};
 }
 
-// As node/beginning.h has it: whose directory is empty begins with the latest version that it can hear of.
+// As in node/bootstrap.h: a node with an empty directory takes the latest version it hears of.
 void Cluster::ask_others(std::size_t node) {
   const Ring* latest = &homes_;
   for (std::size_t peer = 0; peer < nodes_.size(); ++peer)

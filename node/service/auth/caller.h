@@ -1,4 +1,4 @@
-// Who asks, and what a request needs. Plain data.
+// Who asks, and the permission that a request needs. Plain data.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/service/auth/roster.h"
+#include "node/service/auth/user_cache.h"
 
 namespace kv::auth {
 
@@ -22,7 +22,7 @@ struct Caller {
   }
 };
 
-struct Need {
+struct Permission {
   enum class Kind {
     kStatus,  // as the next, but a node that cannot know the users tells anybody: operators must see why
     kAnyUser,
@@ -34,7 +34,8 @@ struct Need {
   std::string_view subject{};  // the bucket; or what only an admin may do: "drop buckets"
   std::string_view key{};
   bool writes = false;
-  std::uint32_t requests = 1;  // for the user's rate
+  std::uint32_t requests = 1;   // for the user's rate
+  bool sends_password = false;  // in its body, so the connection must be private
 };
 
 }  // namespace kv::auth

@@ -16,8 +16,8 @@ absl::Status check_logged_in(const Caller& caller, const Records& records) {
 }
 
 // The user is what was to be written, also if that has failed.
-void carry_out(const Catalog& catalog, const Caller& caller, v1::Level level, Instant deadline,
-               const Planner& plan, const Answer<v1::User>& done) {
+void execute(const Catalog& catalog, const Caller& caller, v1::Level level, Instant deadline,
+             const Planner& plan, const Answer<v1::User>& done) {
   catalog.read(to_level(level), deadline, [=, &catalog](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk)
       return done({}, not_applied(absl::Status(reply.code, reply.message)));
@@ -47,8 +47,8 @@ absl::Status check_request(const v1::SetUserRequest& request) {
   return named.ok() ? check_rights(request.rights()) : named;
 }
 
-absl::Status check_versions(const Guard& guard) {
-  const std::string older = guard.options().older_member();
+absl::Status check_versions(const Authorizer& authorizer) {
+  const std::string older = authorizer.options().older_member();
   if (older.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       older,
@@ -56,34 +56,36 @@ absl::Status check_versions(const Guard& guard) {
       "first"));
 }
 
-absl::Status check_may_require(const Guard& guard, const Caller& caller) {
+absl::Status check_may_require(const Authorizer& authorizer, const Caller& caller) {
   if (caller.account == nullptr)
     return absl::UnauthenticatedError(
         "only an authenticated admin can require authentication, so that somebody still gets in: "
         "add one with `kv user add NAME --admin`, and authenticate as that user");
-  if (!guard.expects_users())
+  if (!authorizer.expects_users())
     return absl::FailedPreconditionError(
         "authentication cannot be required while the nodes have neither a certificate nor "
         "plain_passwords = true: no other machine could authenticate, and a node that lost its "
         "disk would not know that it has to ask. Set one of them under [tls] at every node");
-  return check_versions(guard);
+  return check_versions(authorizer);
 }
 
 }  // namespace
 
-void set_user(Guard& guard, const Caller& caller, const v1::SetUserRequest& request,
+void set_user(Authorizer& authorizer, const Caller& caller, const v1::SetUserRequest& request,
               Instant deadline, const Answer<v1::User>& done) {
   if (const absl::Status checked = check_request(request); !checked.ok())
     return done({}, not_applied(checked));
   if (request.has_password())
-    return guard.passwords().hash(request.password(), [=, &guard](const std::string& hash) {
-      if (hash.empty()) return done({}, too_many_logins());
-      v1::SetUserRequest hashed = request;
-      hashed.set_password_hash(hash);
-      set_user(guard, caller, hashed, deadline, done);
-    });
+    return authorizer.passwords().hash(request.password(),
+                                       [=, &authorizer](const std::string& hash) {
+                                         if (hash.empty()) return done({}, too_many_logins());
+                                         v1::SetUserRequest hashed = request;
+                                         hashed.set_password_hash(hash);
+                                         set_user(authorizer, caller, hashed, deadline, done);
+                                       });
   // Beside an older node rights can still be taken away.
-  const auto plan = [request, versions = check_versions(guard), has_tls = guard.options().has_tls](
+  const auto plan = [request, versions = check_versions(authorizer),
+                     has_tls = authorizer.options().has_tls](
                         const Records& records) -> absl::StatusOr<Records::Change> {
     if (!versions.ok() && !records.users().contains(request.name())) return versions;
     return records.set(request, has_tls);
@@ -97,14 +99,14 @@ void set_user(Guard& guard, const Caller& caller, const v1::SetUserRequest& requ
     Audit::changed(caller.who(), what, failure);
     done(user, failure);
   };
-  carry_out(guard.catalog(), caller, request.level(), deadline, plan, told);
+  execute(authorizer.catalog(), caller, request.level(), deadline, plan, told);
 }
 
-void remove_user(Guard& guard, const Caller& caller, const v1::RemoveUserRequest& request,
+void remove_user(Authorizer& authorizer, const Caller& caller, const v1::RemoveUserRequest& request,
                  Instant deadline, const Answer<v1::RemoveUserResponse>& done) {
-  const bool has_tls = guard.options().has_tls;
-  carry_out(
-      guard.catalog(), caller, request.level(), deadline,
+  const bool has_tls = authorizer.options().has_tls;
+  execute(
+      authorizer.catalog(), caller, request.level(), deadline,
       [=](const Records& records) { return records.remove(request.name(), has_tls); },
       [=](const v1::User&, const v1::Failure& failure) {
         Audit::changed(caller.who(), "remove user " + in_quotes(request.name()), failure);
@@ -112,13 +114,14 @@ void remove_user(Guard& guard, const Caller& caller, const v1::RemoveUserRequest
       });
 }
 
-void set_login(Guard& guard, const Caller& caller, const v1::SetLoginRequest& request,
+void set_login(Authorizer& authorizer, const Caller& caller, const v1::SetLoginRequest& request,
                Instant deadline, const Answer<v1::SetLoginResponse>& done) {
   const bool is_required = request.required();
-  const absl::Status allowed = is_required ? check_may_require(guard, caller) : absl::OkStatus();
-  if (!allowed.ok()) return done({}, guard.refuse(caller, allowed));
-  carry_out(
-      guard.catalog(), caller, request.level(), deadline,
+  const absl::Status allowed =
+      is_required ? check_may_require(authorizer, caller) : absl::OkStatus();
+  if (!allowed.ok()) return done({}, authorizer.refuse(caller, allowed));
+  execute(
+      authorizer.catalog(), caller, request.level(), deadline,
       [=](const Records& records) { return records.set_login(is_required); },
       [=](const v1::User&, const v1::Failure& failure) {
         Audit::changed(caller.who(), is_required ? "login required" : "login optional", failure);
@@ -126,9 +129,9 @@ void set_login(Guard& guard, const Caller& caller, const v1::SetLoginRequest& re
       });
 }
 
-void list_users(Guard& guard, const Caller& caller, const v1::ListUsersRequest& request,
+void list_users(Authorizer& authorizer, const Caller& caller, const v1::ListUsersRequest& request,
                 Instant deadline, const Answer<v1::ListUsersResponse>& done) {
-  guard.catalog().read(to_level(request.level()), deadline, [=](const ClientReadReply& reply) {
+  authorizer.catalog().read(to_level(request.level()), deadline, [=](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
     const Records records(reply.items);
     if (const absl::Status known = check_logged_in(caller, records); !known.ok())
@@ -145,9 +148,9 @@ void list_users(Guard& guard, const Caller& caller, const v1::ListUsersRequest& 
   });
 }
 
-v1::WhoAmIResponse who_is(const Guard& guard, const Caller& caller) {
+v1::WhoAmIResponse who_is(const Authorizer& authorizer, const Caller& caller) {
   v1::WhoAmIResponse answer;
-  answer.set_login_required(guard.is_login_required());
+  answer.set_login_required(authorizer.is_login_required());
   answer.set_by_certificate(caller.by_certificate);
   if (caller.account == nullptr) {
     answer.mutable_permissions()->set_admin(true);

@@ -5,21 +5,21 @@
 
 #include <functional>
 
-#include "node/service/auth/guard.h"
+#include "node/service/auth/authorizer.h"
 
 namespace kv::auth {
 
 template <typename Response>
 using Answer = std::function<void(Response, const v1::Failure&)>;
 
-void set_user(Guard& guard, const Caller& caller, const v1::SetUserRequest& request,
+void set_user(Authorizer& authorizer, const Caller& caller, const v1::SetUserRequest& request,
               Instant deadline, const Answer<v1::User>& done);
-void remove_user(Guard& guard, const Caller& caller, const v1::RemoveUserRequest& request,
+void remove_user(Authorizer& authorizer, const Caller& caller, const v1::RemoveUserRequest& request,
                  Instant deadline, const Answer<v1::RemoveUserResponse>& done);
-void set_login(Guard& guard, const Caller& caller, const v1::SetLoginRequest& request,
+void set_login(Authorizer& authorizer, const Caller& caller, const v1::SetLoginRequest& request,
                Instant deadline, const Answer<v1::SetLoginResponse>& done);
-void list_users(Guard& guard, const Caller& caller, const v1::ListUsersRequest& request,
+void list_users(Authorizer& authorizer, const Caller& caller, const v1::ListUsersRequest& request,
                 Instant deadline, const Answer<v1::ListUsersResponse>& done);
-v1::WhoAmIResponse who_is(const Guard& guard, const Caller& caller);
+v1::WhoAmIResponse who_is(const Authorizer& authorizer, const Caller& caller);
 
 }  // namespace kv::auth

@@ -159,7 +159,7 @@ absl::Status Listener::start(const Options& options, const std::vector<grpc::Ser
 
 int Listener::port() const { return acceptor_->port(); }
 
-void Listener::take(int socket) { grpc::AddInsecureChannelFromFd(server_.get(), socket); }
+void Listener::accept(int socket) { grpc::AddInsecureChannelFromFd(server_.get(), socket); }
 
 void Listener::stop(std::int64_t grace_ms) {
   if (server_ == nullptr) return;

@@ -23,7 +23,7 @@ class Setup;
 class Listener {
  public:
   struct Options {
-    std::string address;  // host:port; empty: it takes only what take() is given
+    std::string address;  // host:port; empty: it takes only what accept() is given
     std::string netns;    // path of the network namespace to listen in; empty: the process's own
     int max_message_bytes = 0;
     bool with_reflection = false;
@@ -45,7 +45,7 @@ class Listener {
   void set_serving(bool is_serving) { health_.set_serving(is_serving); }
 
   // Serves a connection that somebody else has accepted, and closes it.
-  void take(int socket);
+  void accept(int socket);
 
   // Refuses new calls, and waits for those under way, up to `grace_ms`; then cuts them.
   void stop(std::int64_t grace_ms);

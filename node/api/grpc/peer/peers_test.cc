@@ -96,7 +96,7 @@ class PeerPort {
   PeerPort(const PeerIdentity& self, const Ring& ring, const Receive& receive)
       : gate_(self, ring),
         service_(gate_, receive),
-        listener_(gate_, {receive, [this](int socket) { grpc_.take(socket); }}) {
+        listener_(gate_, {receive, [this](int socket) { grpc_.accept(socket); }}) {
     EXPECT_TRUE(grpc_.start({"", "", kMaxFrameBytes, false}, {&service_}).ok());
     EXPECT_TRUE(listener_.start("127.0.0.1:0").ok());
   }

@@ -25,11 +25,11 @@ class ServiceInProcess {
  public:
   explicit ServiceInProcess(std::size_t nodes = 1, const Shard::Options& options = {},
                             const WatchHub::Options& watch = {},
-                            const std::optional<auth::Guard::Options>& users = std::nullopt)
+                            const std::optional<auth::Authorizer::Options>& users = std::nullopt)
       : shards_(nodes, options, watch),
-        guard_(users.has_value() ? std::make_unique<auth::Guard>(shards_.shards(), shards_.ring(),
-                                                                 NodeIndex{0}, *users)
-                                 : nullptr) {
+        authorizer_(users.has_value() ? std::make_unique<auth::Authorizer>(
+                                            shards_.shards(), shards_.ring(), NodeIndex{0}, *users)
+                                      : nullptr) {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
@@ -62,7 +62,7 @@ class ServiceInProcess {
   v1::Admin::Stub& admin() { return *admin_stub_; }
   storage::GatedEngine& engine() { return shards_.engine(); }
   WatchHub& watch_hub() { return shards_.watch_hub(); }
-  auth::Guard& guard() { return *guard_; }  // with `users`
+  auth::Authorizer& authorizer() { return *authorizer_; }  // with `users`
   const RequestMeter& meter() const { return meter_; }
 
   void set_all_peers_up() { shards_.set_all_peers_up(); }
@@ -152,19 +152,20 @@ class ServiceInProcess {
 
   std::string address_;
   ShardsInMemory shards_;
-  const std::unique_ptr<auth::Guard> guard_;
+  const std::unique_ptr<auth::Authorizer> authorizer_;
   RequestMeter meter_;
-  KeyValueService service_{shards_.operations(), shards_.watching(), meter_, nullptr, guard_.get()};
+  const Admission admission_{meter_, authorizer_.get()};
+  KeyValueService service_{admission_, shards_.operations(), shards_.watching()};
   Inspection inspection_{shards_.shards(), shards_.ring(), shards_.operations().buckets(),
                          NodeIndex{0}};
   Layout layout_{shards_.ring(), shards_.operations().buckets(), "test", "n1", address_of};
   ClusterControl cluster_{shards_.shards(), shards_.ring(), node()};
-  AdminService admin_service_{[](const auto& done) { done({}); },
+  AdminService admin_service_{admission_,
+                              [](const auto& done) { done({}); },
                               shards_.operations().buckets(),
                               inspection_,
                               layout_,
-                              cluster_,
-                              guard_.get()};
+                              cluster_};
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<v1::KeyValue::Stub> stub_;
   std::unique_ptr<v1::Admin::Stub> admin_stub_;

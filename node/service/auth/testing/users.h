@@ -43,25 +43,25 @@ inline v1::SetUserRequest user_with(const std::string& name, const std::string& 
 
 // One of user_admin.h, as a node's certificate would ask for it.
 template <typename Function, typename Request>
-absl::StatusCode as_admin(Guard& guard, Function function, const Request& request) {
+absl::StatusCode as_admin(Authorizer& authorizer, Function function, const Request& request) {
   const auto code = std::make_shared<std::promise<int>>();
   auto answered = code->get_future();
-  function(guard, *guard.without_password({.common_name = "node"}), request,
+  function(authorizer, *authorizer.without_password({.common_name = "node"}), request,
            after_ms(monotonic_now(), 30'000),
            [code](const auto&, const v1::Failure& failure) { code->set_value(failure.code()); });
   return static_cast<absl::StatusCode>(answered.get());
 }
 
-inline absl::StatusCode require_login(Guard& guard) {
+inline absl::StatusCode require_login(Authorizer& authorizer) {
   v1::SetLoginRequest request;
   request.set_required(true);
-  return as_admin(guard, set_login, request);
+  return as_admin(authorizer, set_login, request);
 }
 
-inline absl::StatusCode remove_named(Guard& guard, const std::string& name) {
+inline absl::StatusCode remove_named(Authorizer& authorizer, const std::string& name) {
   v1::RemoveUserRequest request;
   request.set_name(name);
-  return as_admin(guard, remove_user, request);
+  return as_admin(authorizer, remove_user, request);
 }
 
 }  // namespace kv::auth

@@ -1,4 +1,4 @@
-#include "node/beginning.h"
+#include "node/bootstrap.h"
 
 #include <algorithm>
 #include <chrono>
@@ -88,7 +88,7 @@ absl::StatusOr<Ring> make_ring(const Config& config) {
   return Ring::make(std::move(nodes), config.partitions, config.replicas, config.bucket_replicas);
 }
 
-absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& config,
+absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
                                        const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup) {
@@ -97,7 +97,7 @@ absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& co
   const auto stored = stored_topology(engine);
   if (!stored.ok()) return stored.status();
   if (stored->has_value())
-    return Beginning{config.cluster.empty() ? *recorded : config.cluster,
+    return Bootstrap{config.cluster.empty() ? *recorded : config.cluster,
                      Ring(**stored, {self.node})};
   const auto configured = make_ring(config);
   if (!configured.ok()) return configured.status();
@@ -115,17 +115,20 @@ absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& co
     asking.ring_digest = configured->digest();
     heard = ask_configured(config, asking, setup);
   }
-  if (!heard.has_value()) return Beginning{config.cluster, *configured, true};
+  if (!heard.has_value()) return Bootstrap{config.cluster, *configured, true};
   log::info(absl::StrCat("other nodes know the cluster's version ", heard->topology.version));
   storage::WriteBatch batch;
   batch.put(storage::Family::kMeta, storage::topology_key(), encode_topology(heard->topology));
   const absl::Status written = engine.commit(batch);
   const absl::Status kept = written.ok() ? engine.sync() : written;
   if (!kept.ok()) return kept;
-  return Beginning{heard->by.cluster, Ring(heard->topology, {self.node}), false, heard->by};
+  return Bootstrap{heard->by.cluster, Ring(heard->topology, {self.node}), false, heard->by};
 }
 
-const Member* member_to_name(const Config& config, const std::string& self, const Ring& ring) {
+const Member* member_to_name(const ServerOptions& options, const Ring& ring) {
+  const Config& config = options.config;
+  const std::string& self = options.node;
+  if (!options.join.empty() || config.storage.expect_data) return nullptr;
   const auto staying = [&](const std::string& id) -> const Member* {
     const auto node = ring.find(id);
     const Member* const member = node.has_value() ? ring.member(*node) : nullptr;

@@ -8,12 +8,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "node/base/mutex.h"
 #include "node/service/auth/catalog.h"
 #include "node/service/auth/rate.h"
 
@@ -25,7 +25,7 @@ struct Account {
 };
 
 // Never changes.
-struct Roster {
+struct UserSnapshot {
   bool is_known = false;
   std::string why_unknown{};  // empty before the first attempt to read it
   bool is_login_required = false;
@@ -38,14 +38,15 @@ struct Roster {
   }
 };
 
-class LiveRoster {
+class UserCache {
  public:
   // `catalog` outlives it. `on_look`: on its thread, several times a second.
-  LiveRoster(const Catalog& catalog, NodeIndex self, std::function<void(const Roster&)> on_look);
-  ~LiveRoster() { stop(); }
+  UserCache(const Catalog& catalog, NodeIndex self,
+            std::function<void(const UserSnapshot&)> on_look);
+  ~UserCache() { stop(); }
   void stop();  // before the shards do
 
-  std::shared_ptr<const Roster> get() const;
+  std::shared_ptr<const UserSnapshot> get() const;
   std::uint64_t version() const { return version_; }  // grows after get() has changed; never 0
   bool is_known() const { return is_known_; }
   bool is_empty() const { return is_empty_; }  // there never was a user, and no login is required
@@ -62,17 +63,18 @@ class LiveRoster {
 
   const Catalog& catalog_;
   const NodeIndex self_;
-  const std::function<void(const Roster&)> on_look_;
+  const std::function<void(const UserSnapshot&)> on_look_;
   std::atomic<std::uint64_t> read_at_{UINT64_MAX};
   std::atomic<std::uint64_t> version_{1};
   std::atomic<bool> is_known_{false};
   std::atomic<bool> is_empty_{true};
 
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::condition_variable wake_;
-  std::shared_ptr<const Roster> roster_ = std::make_shared<Roster>();  // under mutex_
-  std::vector<std::function<void()>> waiting_;                         // likewise
-  bool is_stopped_ = false;                                            // likewise
+  std::shared_ptr<const UserSnapshot> users_ ABSL_GUARDED_BY(mutex_) =
+      std::make_shared<UserSnapshot>();
+  std::vector<std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);
+  bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -18,7 +18,7 @@
 
 namespace kv::auth {
 
-class Guard {
+class Authorizer {
  public:
   struct Options {
     bool has_tls = false;
@@ -32,31 +32,32 @@ class Guard {
   using Done = std::function<void(const Caller&, const v1::Failure&)>;
 
   // `shards` run until stop().
-  Guard(const Shards& shards, const Ring& ring, NodeIndex self, Options options);
-  ~Guard() { stop(); }
+  Authorizer(const Shards& shards, const Ring& ring, NodeIndex self, Options options);
+  ~Authorizer() { stop(); }
   void stop();
 
   // Whether the node's settings are those of a cluster that may require logins. With an empty disk it has nothing else to go by.
   bool expects_users() const { return options_.has_tls || options_.plain_passwords(); }
-  bool refuses_everybody() const { return !roster_.is_known() && expects_users(); }
-  bool is_login_required() const { return roster_.get()->is_login_required; }
-  // False: a request should wait for LiveRoster::after_reading().
-  bool is_ready() const { return roster_.is_current() && !refuses_everybody(); }
+  bool refuses_everybody() const { return !user_cache_.is_known() && expects_users(); }
+  bool is_login_required() const { return user_cache_.get()->is_login_required; }
+  // False: a request should wait for UserCache::after_reading().
+  bool is_ready() const { return user_cache_.is_current() && !refuses_everybody(); }
   // There is nothing to check of a request without a login.
-  bool is_open() const { return is_ready() && roster_.is_empty(); }
+  bool is_open() const { return is_ready() && user_cache_.is_empty(); }
 
-  // Login, right and rate of a request that has the header `authorization`, or an empty one. What `need` names lives until `done`.
-  void admit(const tls::Origin& origin, std::string_view authorization, const Need& need,
-             const Done& done);
+  // Checks login, permission and rate of a request with the header `authorization`, which may be
+  // empty. What `permission` refers to lives until `done`.
+  void admit(const tls::Origin& origin, std::string_view authorization,
+             const Permission& permission, const Done& done);
   // Whether what was admitted earlier may go on.
-  void admit_again(const Caller& caller, const Need& need, const Done& done);
+  void admit_again(const Caller& caller, const Permission& permission, const Done& done);
 
   // The parts of that, for connections that log in once.
   void log_in(const tls::Origin& origin, const std::string& name, const std::string& password,
               const Done& done);
   absl::StatusOr<Caller> without_password(const tls::Origin& origin);
   absl::StatusOr<Caller> renewed(Caller caller) const;  // with the rights that it has now
-  v1::Failure check_right(const Caller& caller, const Need& need);
+  v1::Failure check_permission(const Caller& caller, const Permission& permission);
   v1::Failure check_rate(const Caller& caller, std::uint32_t requests);
   v1::Failure refuse(const Caller& caller, const absl::Status& why);  // counts and logs it
   absl::Status check_private(const tls::Origin& origin) const;        // enough for a password
@@ -65,15 +66,15 @@ class Guard {
 
   const Options& options() const { return options_; }
   const Catalog& catalog() const { return catalog_; }
-  LiveRoster& roster() { return roster_; }
+  UserCache& user_cache() { return user_cache_; }
   PasswordChecks& passwords() { return passwords_; }
   Audit& audit() { return audit_; }
 
  private:
-  void admit_now(const tls::Origin& origin, std::string_view authorization, const Need& need,
-                 const Done& done);
+  void admit_now(const tls::Origin& origin, std::string_view authorization,
+                 const Permission& permission, const Done& done);
   void conclude(const Caller& claimed, PasswordChecks::Verdict verdict, const Done& done);
-  void look(const Roster& roster);
+  void look(const UserSnapshot& users);
 
   const Options options_;
   const Catalog catalog_;
@@ -84,9 +85,9 @@ class Guard {
   std::atomic<std::uint64_t> limited_{0};
   std::atomic<std::uint64_t> anonymous_{0};
   log::Lasting gaps_;
-  std::optional<bool> told_required_;  // in the log; by the roster's thread
+  std::optional<bool> told_required_;  // in the log; by the thread of the user cache
   PasswordChecks passwords_;
-  LiveRoster roster_;
+  UserCache user_cache_;
 };
 
 std::string host_of(const tls::Origin& origin);

@@ -1,4 +1,4 @@
-#include "node/service/auth/guard.h"
+#include "node/service/auth/authorizer.h"
 
 #include <utility>
 
@@ -28,10 +28,10 @@ const std::shared_ptr<const Account>& account_of_nodes() {
   return account;
 }
 
-absl::Status users_unknown(const Roster& roster) {
+absl::Status users_unknown(const UserSnapshot& users) {
   return absl::UnavailableError(absl::StrCat(
       "this node cannot know the users yet, and lets nobody in; ask another one. Of the catalog: ",
-      roster.why_unknown));
+      users.why_unknown));
 }
 
 absl::Status wrong_login() { return absl::UnauthenticatedError("wrong name or password"); }
@@ -43,14 +43,16 @@ v1::Failure wait_for(std::uint64_t ms, const std::string& why) {
   return failure;
 }
 
-std::string what_is_denied(const Need& need) {
-  if (need.kind == Need::Kind::kAdmin)
-    return absl::StrCat(std::string(need.subject), ": only an admin may");
-  const std::string keys = need.kind == Need::Kind::kKey ? "the key " + in_quotes(need.key)
-                           : need.key.empty()            ? "all keys"
-                                              : "all keys that begin with " + in_quotes(need.key);
-  return absl::StrCat(need.writes ? "write " : "read ", keys, " in bucket ",
-                      in_quotes(need.subject), ": an admin grants permissions with `kv user set`");
+std::string what_is_denied(const Permission& permission) {
+  if (permission.kind == Permission::Kind::kAdmin)
+    return absl::StrCat(std::string(permission.subject), ": only an admin may");
+  const std::string keys =
+      permission.kind == Permission::Kind::kKey ? "the key " + in_quotes(permission.key)
+      : permission.key.empty()                  ? "all keys"
+                               : "all keys that begin with " + in_quotes(permission.key);
+  return absl::StrCat(permission.writes ? "write " : "read ", keys, " in bucket ",
+                      in_quotes(permission.subject),
+                      ": an admin grants permissions with `kv user set`");
 }
 
 }  // namespace
@@ -64,40 +66,46 @@ v1::Failure too_many_logins() {
   return wait_for(kWaitMs, kTooManyPasswords);
 }
 
-Guard::Guard(const Shards& shards, const Ring& ring, NodeIndex self, Options options)
+Authorizer::Authorizer(const Shards& shards, const Ring& ring, NodeIndex self, Options options)
     : options_(std::move(options)),
       catalog_(shards, ring),
-      roster_(catalog_, self, [this](const Roster& roster) { look(roster); }) {}
+      user_cache_(catalog_, self, [this](const UserSnapshot& users) { look(users); }) {}
 
-void Guard::stop() {
+void Authorizer::stop() {
   passwords_.stop();
-  roster_.stop();
+  user_cache_.stop();
 }
 
-void Guard::admit(const tls::Origin& origin, std::string_view authorization, const Need& need,
-                  const Done& done) {
-  if (need.kind == Need::Kind::kStatus ? roster_.is_current() : is_ready())
-    return admit_now(origin, authorization, need, done);
-  const bool waits = roster_.after_reading(
-      [=, this, header = std::string(authorization)] { admit_now(origin, header, need, done); });
+void Authorizer::admit(const tls::Origin& origin, std::string_view authorization,
+                       const Permission& permission, const Done& done) {
+  if (permission.kind == Permission::Kind::kStatus ? user_cache_.is_current() : is_ready())
+    return admit_now(origin, authorization, permission, done);
+  const bool waits = user_cache_.after_reading([=, this, header = std::string(authorization)] {
+    admit_now(origin, header, permission, done);
+  });
   if (!waits) done({}, not_applied(queue_full()));
 }
 
-void Guard::admit_now(const tls::Origin& origin, std::string_view authorization, const Need& need,
-                      const Done& done) {
-  if (need.kind == Need::Kind::kStatus && !roster_.is_known()) return done({}, {});
-  const auto check = [this, need, done](const Caller& caller, const v1::Failure& login) {
+void Authorizer::admit_now(const tls::Origin& origin, std::string_view authorization,
+                           const Permission& permission, const Done& done) {
+  if (permission.kind == Permission::Kind::kStatus && !user_cache_.is_known()) return done({}, {});
+  const absl::Status is_private =
+      permission.sends_password ? check_private(origin) : absl::OkStatus();
+  const auto check = [this, permission, done, is_private](const Caller& caller,
+                                                          const v1::Failure& login) {
     if (login.code() != 0) return done(caller, login);
-    const v1::Failure right = check_right(caller, need);
+    const v1::Failure right = check_permission(caller, permission);
+    if (right.code() != 0) return done(caller, right);
+    if (!is_private.ok()) return done(caller, refuse(caller, is_private));
     // An admin can always lift its own limit.
-    const bool is_free = need.kind == Need::Kind::kAdmin && caller.account != nullptr;
-    if (right.code() != 0 || is_free) return done(caller, right);
-    done(caller, check_rate(caller, need.requests));
+    if (permission.kind == Permission::Kind::kAdmin && caller.account != nullptr)
+      return done(caller, {});
+    done(caller, check_rate(caller, permission.requests));
   };
   // Other schemes are meant for a proxy on the way, and so is this one where nothing speaks of users.
   constexpr absl::string_view kBasic = "Basic ";
   const absl::string_view header(authorization.data(), authorization.size());
-  if (!absl::StartsWithIgnoreCase(header, kBasic) || (roster_.is_empty() && !expects_users())) {
+  if (!absl::StartsWithIgnoreCase(header, kBasic) || (user_cache_.is_empty() && !expects_users())) {
     const auto caller = without_password(origin);
     if (!caller.ok()) return done({}, refuse({.host = host_of(origin)}, caller.status()));
     return check(*caller, {});
@@ -113,29 +121,29 @@ void Guard::admit_now(const tls::Origin& origin, std::string_view authorization,
   log_in(origin, both.substr(0, colon), both.substr(colon + 1), check);
 }
 
-void Guard::admit_again(const Caller& caller, const Need& need, const Done& done) {
+void Authorizer::admit_again(const Caller& caller, const Permission& permission, const Done& done) {
   const auto check = [=, this] {
     const auto now = renewed(caller);
-    done(caller, now.ok() ? check_right(*now, need) : refuse(caller, now.status()));
+    done(caller, now.ok() ? check_permission(*now, permission) : refuse(caller, now.status()));
   };
-  if (roster_.is_current() || !roster_.after_reading(check)) check();
+  if (user_cache_.is_current() || !user_cache_.after_reading(check)) check();
 }
 
-absl::Status Guard::check_private(const tls::Origin& origin) const {
+absl::Status Authorizer::check_private(const tls::Origin& origin) const {
   if (origin.is_tls || origin.is_loopback || options_.plain_passwords()) return absl::OkStatus();
   return absl::UnauthenticatedError(
       "a password from another machine is taken only over TLS: use that, or set plain_passwords = "
       "true under [tls] at the nodes");
 }
 
-void Guard::log_in(const tls::Origin& origin, const std::string& name, const std::string& password,
-                   const Done& done) {
-  const auto roster = roster_.get();
-  const Caller claimed{roster->find(name), host_of(origin)};
-  if (!roster->is_known) return done({}, not_applied(users_unknown(*roster)));
+void Authorizer::log_in(const tls::Origin& origin, const std::string& name,
+                        const std::string& password, const Done& done) {
+  const auto users = user_cache_.get();
+  const Caller claimed{users->find(name), host_of(origin)};
+  if (!users->is_known) return done({}, not_applied(users_unknown(*users)));
   if (const absl::Status is_private = check_private(origin); !is_private.ok())
     return done({}, refuse(claimed, is_private));
-  if (roster->accounts.empty())
+  if (users->accounts.empty())
     return done({}, refuse(claimed, absl::UnauthenticatedError(
                                         "this cluster has no users: leave name and password out")));
   if (password.size() > kMaxPasswordBytes) return done({}, refuse(claimed, wrong_login()));
@@ -151,7 +159,8 @@ void Guard::log_in(const tls::Origin& origin, const std::string& name, const std
 }
 
 // A name that is no user's stays out of the log: it may be a password.
-void Guard::conclude(const Caller& claimed, PasswordChecks::Verdict verdict, const Done& done) {
+void Authorizer::conclude(const Caller& claimed, PasswordChecks::Verdict verdict,
+                          const Done& done) {
   if (verdict == PasswordChecks::Verdict::kWrong) return done({}, refuse(claimed, wrong_login()));
   if (verdict == PasswordChecks::Verdict::kBusy) {
     ++logins_put_off_;
@@ -162,33 +171,33 @@ void Guard::conclude(const Caller& claimed, PasswordChecks::Verdict verdict, con
   done(claimed, {});
 }
 
-absl::StatusOr<Caller> Guard::without_password(const tls::Origin& origin) {
+absl::StatusOr<Caller> Authorizer::without_password(const tls::Origin& origin) {
   const std::string& name = origin.common_name;
-  const auto roster = roster_.get();
-  Caller caller{name == tls::kNodeName ? account_of_nodes() : roster->find(name), host_of(origin)};
+  const auto users = user_cache_.get();
+  Caller caller{name == tls::kNodeName ? account_of_nodes() : users->find(name), host_of(origin)};
   if (caller.account != nullptr) {
     caller.by_certificate = true;
     audit_.logged_in(name, caller.host, true);
     return caller;
   }
-  if (!name.empty() && (roster->is_login_required || roster->removed.contains(name)))
+  if (!name.empty() && (users->is_login_required || users->removed.contains(name)))
     return absl::UnauthenticatedError(
         absl::StrCat("the certificate is for ", in_quotes(name),
                      ", and there is no such user: an admin adds one with `kv user add`"));
   return renewed(std::move(caller));
 }
 
-absl::StatusOr<Caller> Guard::renewed(Caller caller) const {
+absl::StatusOr<Caller> Authorizer::renewed(Caller caller) const {
   if (caller.account == account_of_nodes()) return caller;
-  const auto roster = roster_.get();
-  if (!roster->is_known && expects_users()) return users_unknown(*roster);
+  const auto users = user_cache_.get();
+  if (!users->is_known && expects_users()) return users_unknown(*users);
   if (caller.account == nullptr) {
-    if (!roster->is_login_required) return caller;
+    if (!users->is_login_required) return caller;
     return absl::UnauthenticatedError(
         "authentication is required: give a user's name and password, or its certificate");
   }
   const v1::User& was = caller.account->user;
-  auto now = roster->find(was.name());
+  auto now = users->find(was.name());
   if (now == nullptr ||
       (!caller.by_certificate && now->user.password_hash() != was.password_hash()))
     return absl::UnauthenticatedError(
@@ -197,19 +206,20 @@ absl::StatusOr<Caller> Guard::renewed(Caller caller) const {
   return caller;
 }
 
-v1::Failure Guard::check_right(const Caller& caller, const Need& need) {
-  if (caller.may_do_all() || need.kind == Need::Kind::kStatus || need.kind == Need::Kind::kAnyUser)
+v1::Failure Authorizer::check_permission(const Caller& caller, const Permission& permission) {
+  if (caller.may_do_all() || permission.kind == Permission::Kind::kStatus ||
+      permission.kind == Permission::Kind::kAnyUser)
     return {};
   const v1::User& user = caller.account->user;
-  if (need.kind != Need::Kind::kAdmin &&
-      permits(user.permissions(), need.subject, need.key, need.writes))
+  if (permission.kind != Permission::Kind::kAdmin &&
+      permits(user.permissions(), permission.subject, permission.key, permission.writes))
     return {};
   return refuse(caller, absl::PermissionDeniedError(
-                            absl::StrCat(user.name(), " may not ", what_is_denied(need))));
+                            absl::StrCat(user.name(), " may not ", what_is_denied(permission))));
 }
 
-v1::Failure Guard::check_rate(const Caller& caller, std::uint32_t requests) {
-  if (caller.account == nullptr && !roster_.is_empty()) anonymous_ += requests;
+v1::Failure Authorizer::check_rate(const Caller& caller, std::uint32_t requests) {
+  if (caller.account == nullptr && !user_cache_.is_empty()) anonymous_ += requests;
   if (caller.account == nullptr || caller.account->rate == nullptr || requests == 0) return {};
   const std::uint64_t wait_ms = caller.account->rate->take(requests, monotonic_now());
   if (wait_ms == 0) return {};
@@ -221,17 +231,17 @@ v1::Failure Guard::check_rate(const Caller& caller, std::uint32_t requests) {
   return wait_for(wait_ms, why);
 }
 
-v1::Failure Guard::refuse(const Caller& caller, const absl::Status& why) {
+v1::Failure Authorizer::refuse(const Caller& caller, const absl::Status& why) {
   if (absl::IsUnauthenticated(why)) ++logins_refused_;
   if (absl::IsPermissionDenied(why)) ++denied_;
   audit_.refused(caller.who(), std::string(why.message()));
   return not_applied(why);
 }
 
-void Guard::fill(v1::StatusResponse* status) const {
-  const auto roster = roster_.get();
-  status->set_users(roster->accounts.size());
-  status->set_login_required(roster->is_login_required);
+void Authorizer::fill(v1::StatusResponse* status) const {
+  const auto users = user_cache_.get();
+  status->set_users(users->accounts.size());
+  status->set_login_required(users->is_login_required);
   status->set_users_unknown(refuses_everybody());
   v1::StatusResponse::Access& counters = *status->mutable_access();
   counters.set_passwords_hashed(passwords_.hashed());
@@ -243,16 +253,16 @@ void Guard::fill(v1::StatusResponse* status) const {
 }
 
 // Tells the operator who gets in.
-void Guard::look(const Roster& roster) {
-  options_.on_look(!roster.is_known && expects_users());
+void Authorizer::look(const UserSnapshot& users) {
+  options_.on_look(!users.is_known && expects_users());
   audit_.tick(monotonic_now());
-  if (!roster.is_known) return;
-  if (std::exchange(told_required_, roster.is_login_required) != roster.is_login_required)
-    log::info(roster.is_login_required
+  if (!users.is_known) return;
+  if (std::exchange(told_required_, users.is_login_required) != users.is_login_required)
+    log::info(users.is_login_required
                   ? "clients must authenticate"
                   : "no authentication is required: open to everybody who reaches " +
                         options_.address);
-  if (!roster.is_login_required) return;
+  if (!users.is_login_required) return;
   if (const std::string older = options_.older_member(); !older.empty())
     gaps_.met("older", older +
                            " runs a version that knows no users, and lets everybody in: "

@@ -8,16 +8,16 @@
 #include "node/api/peer/session.h"
 #include "node/ring/ring.h"
 #include "node/runtime/config/config.h"
+#include "node/server.h"
 #include "node/storage/engine.h"
 
 namespace kv {
 
-struct Beginning {
+struct Bootstrap {
   std::string cluster;
   Ring ring;
-  bool is_configured =
-      false;               // by this node's file alone: it has not been told of any other version
-  PeerIdentity told_by{};  // if it has just been told
+  bool is_configured = false;  // the ring is from this node's file, not from a later version
+  PeerIdentity told_by{};      // if it has just been told
 };
 
 absl::StatusOr<Ring> make_ring(const Config& config);
@@ -25,13 +25,14 @@ absl::StatusOr<Ring> make_ring(const Config& config);
 // As its disk says. With an empty one: as others say, if they know of a later version than the file, or of none with this node in it; else
 // as the file says. `join`: peer address of a member to ask, instead of the file; empty: none. What others said is kept on the disk.
 // `told_by`: a member that has said it already, so that nobody is asked. Blocks, and opens connections to others.
-absl::StatusOr<Beginning> find_cluster(storage::Engine& engine, const Config& config,
+absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
                                        const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup);
 
-// Another member, if the node would ask none of them when it starts with an empty directory; else null.
-const Member* member_to_name(const Config& config, const std::string& self, const Ring& ring);
+// A member that the node's options should name. Null: with an empty directory the node would find
+// its cluster, or would not start.
+const Member* member_to_name(const ServerOptions& options, const Ring& ring);
 
 // Moves the data of a node that has served alone to DIR.alone, or DIR/alone for a mount point, and returns where it is.
 absl::StatusOr<std::string> put_away_own_data(const std::string& data_dir);

@@ -1,4 +1,4 @@
-#include "node/service/auth/guard.h"
+#include "node/service/auth/authorizer.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -131,75 +131,77 @@ TEST(Audit, CountsTheRefusalsThatItLeavesOut) {
 }
 
 struct GuardedNode {
-  explicit GuardedNode(const Guard::Options& options, std::size_t nodes = 1)
-      : shards(nodes), guard(shards.shards(), shards.ring(), NodeIndex{0}, options) {}
+  explicit GuardedNode(const Authorizer::Options& options, std::size_t nodes = 1)
+      : shards(nodes), authorizer(shards.shards(), shards.ring(), NodeIndex{0}, options) {}
 
   // `login`: "name:password", or empty.
   Code admit(const tls::Origin& origin, const std::string& login,
-             Need::Kind kind = Need::Kind::kAnyUser) {
+             Permission::Kind kind = Permission::Kind::kAnyUser) {
     const auto code = std::make_shared<std::promise<int>>();
     auto answered = code->get_future();
-    guard.admit(origin, login.empty() ? "" : "Basic " + absl::Base64Escape(login), {kind},
-                [code](const Caller&, const v1::Failure& why) { code->set_value(why.code()); });
+    authorizer.admit(
+        origin, login.empty() ? "" : "Basic " + absl::Base64Escape(login), {kind},
+        [code](const Caller&, const v1::Failure& why) { code->set_value(why.code()); });
     return static_cast<Code>(answered.get());
   }
-  Code set(const v1::SetUserRequest& request) { return as_admin(guard, set_user, request); }
+  Code set(const v1::SetUserRequest& request) { return as_admin(authorizer, set_user, request); }
 
   ShardsInMemory shards;
-  Guard guard;
+  Authorizer authorizer;
 };
 
-TEST(Guard, TakesPasswordsWhereNobodyListensAndCertificatesOfUsers) {
+TEST(Authorizer, TakesPasswordsWhereNobodyListensAndCertificatesOfUsers) {
   std::atomic<bool> plain{false};
   GuardedNode node({.has_tls = true, .plain_passwords = [&] { return plain.load(); }});
   EXPECT_EQ(node.admit({.is_tls = true}, "ada:secret"), Code::kUnauthenticated) << "no users";
   ASSERT_EQ(node.set(user_with("ada", "")), Code::kOk);
-  EXPECT_EQ(node.admit({}, "", Need::Kind::kAdmin), Code::kOk);
+  EXPECT_EQ(node.admit({}, "", Permission::Kind::kAdmin), Code::kOk);
   EXPECT_EQ(node.admit({.common_name = "bo"}, ""), Code::kOk);
-  ASSERT_EQ(require_login(node.guard), Code::kOk);
+  ASSERT_EQ(require_login(node.authorizer), Code::kOk);
   EXPECT_EQ(node.admit({}, ""), Code::kUnauthenticated);
   EXPECT_EQ(node.admit({.common_name = "bo"}, ""), Code::kUnauthenticated);
-  EXPECT_EQ(node.admit({.common_name = "ada"}, "", Need::Kind::kAdmin), Code::kPermissionDenied);
-  EXPECT_EQ(node.admit({.common_name = "node"}, "", Need::Kind::kAdmin), Code::kOk);
+  EXPECT_EQ(node.admit({.common_name = "ada"}, "", Permission::Kind::kAdmin),
+            Code::kPermissionDenied);
+  EXPECT_EQ(node.admit({.common_name = "node"}, "", Permission::Kind::kAdmin), Code::kOk);
   EXPECT_EQ(node.admit({.is_tls = true}, "ada:secret"), Code::kOk);
   EXPECT_EQ(node.admit({.is_loopback = true}, "ada:secret"), Code::kOk);
   EXPECT_EQ(node.admit({}, "ada:secret"), Code::kUnauthenticated);
   plain = true;
   EXPECT_EQ(node.admit({}, "ada:secret"), Code::kOk);
-  EXPECT_EQ(node.guard.passwords().hashed(), 1U);
+  EXPECT_EQ(node.authorizer.passwords().hashed(), 1U);
   for (const char* wrong : {"ada:", "bo:secret", "node:", "ada"})
     EXPECT_EQ(node.admit({}, wrong), Code::kUnauthenticated) << wrong;
-  EXPECT_EQ(node.guard.passwords().hashed(), 4U) << "a wrong name costs as much";
+  EXPECT_EQ(node.authorizer.passwords().hashed(), 4U) << "a wrong name costs as much";
 }
 
-TEST(Guard, WhoIsRemovedIsNotTakenForAClientWithoutALogin) {
+TEST(Authorizer, WhoIsRemovedIsNotTakenForAClientWithoutALogin) {
   GuardedNode node({});
   EXPECT_EQ(node.admit({}, "of:a-proxy"), Code::kOk);
   ASSERT_EQ(node.set(user_with("ada", "")), Code::kOk);
-  ASSERT_EQ(remove_named(node.guard, "ada"), Code::kOk);
+  ASSERT_EQ(remove_named(node.authorizer, "ada"), Code::kOk);
   EXPECT_EQ(node.admit({.common_name = "ada"}, ""), Code::kUnauthenticated);
   EXPECT_EQ(node.admit({.is_tls = true}, "ada:secret"), Code::kUnauthenticated);
-  EXPECT_FALSE(node.guard.is_open());
+  EXPECT_FALSE(node.authorizer.is_open());
 }
 
-TEST(Guard, AnEmptyNodeRefusesUntilItKnowsUnlessItsSettingsRuleLoginsOut) {
+TEST(Authorizer, AnEmptyNodeRefusesUntilItKnowsUnlessItsSettingsRuleLoginsOut) {
   GuardedNode secured({.has_tls = true}, 3);
   EXPECT_EQ(secured.admit({}, ""), Code::kUnavailable);
   EXPECT_EQ(secured.admit({.is_tls = true}, "ada:secret"), Code::kUnavailable);
-  EXPECT_EQ(secured.admit({}, "", Need::Kind::kStatus), Code::kOk);
+  EXPECT_EQ(secured.admit({}, "", Permission::Kind::kStatus), Code::kOk);
   secured.shards.set_all_peers_up();
   EXPECT_EQ(secured.admit({}, ""), Code::kOk);
 
   GuardedNode open({}, 3);
   EXPECT_EQ(open.admit({}, ""), Code::kOk);
-  EXPECT_EQ(require_login(open.guard), Code::kFailedPrecondition);
+  EXPECT_EQ(require_login(open.authorizer), Code::kFailedPrecondition);
 }
 
 TEST(UserAdmin, BadRequestsChangeNothingAndTheLastAdminStays) {
   GuardedNode node({.plain_passwords = [] { return true; }});
   ASSERT_EQ(node.set(user_with("root", "admin")), Code::kOk);
-  ASSERT_EQ(require_login(node.guard), Code::kOk);
-  const std::uint64_t changes = node.guard.catalog().changes();
+  ASSERT_EQ(require_login(node.authorizer), Code::kOk);
+  const std::uint64_t changes = node.authorizer.catalog().changes();
   for (const char* name : {"", "node", "a:b", "a/b"})
     EXPECT_EQ(node.set(user_with(name, "")), Code::kInvalidArgument) << name;
   EXPECT_EQ(node.set(user_with("ada", "r=no!")), Code::kInvalidArgument);
@@ -213,15 +215,16 @@ TEST(UserAdmin, BadRequestsChangeNothingAndTheLastAdminStays) {
   root.set_mode(v1::SetUserRequest::ADD);
   EXPECT_EQ(node.set(root), Code::kAlreadyExists);
   EXPECT_EQ(node.set(user_with("root", "w=*")), Code::kFailedPrecondition);
-  EXPECT_EQ(remove_named(node.guard, "root"), Code::kFailedPrecondition);
-  EXPECT_EQ(remove_named(node.guard, "ada"), Code::kNotFound);
-  const auto without_login = [](Guard& guard, const Caller&, const auto&... rest) {
-    set_user(guard, {}, rest...);
+  EXPECT_EQ(remove_named(node.authorizer, "root"), Code::kFailedPrecondition);
+  EXPECT_EQ(remove_named(node.authorizer, "ada"), Code::kNotFound);
+  const auto without_login = [](Authorizer& authorizer, const Caller&, const auto&... rest) {
+    set_user(authorizer, {}, rest...);
   };
-  EXPECT_EQ(as_admin(node.guard, without_login, user_with("bo", "admin")), Code::kUnauthenticated);
-  EXPECT_EQ(node.guard.catalog().changes(), changes);
+  EXPECT_EQ(as_admin(node.authorizer, without_login, user_with("bo", "admin")),
+            Code::kUnauthenticated);
+  EXPECT_EQ(node.authorizer.catalog().changes(), changes);
   ASSERT_EQ(node.set(user_with("next", "admin")), Code::kOk);
-  EXPECT_EQ(remove_named(node.guard, "root"), Code::kOk);
+  EXPECT_EQ(remove_named(node.authorizer, "root"), Code::kOk);
 }
 
 TEST(UserAdmin, BesideAnOlderNodeRightsCanBeTakenButNoUsersMade) {
@@ -230,7 +233,7 @@ TEST(UserAdmin, BesideAnOlderNodeRightsCanBeTakenButNoUsersMade) {
   ASSERT_EQ(node.set(user_with("ada", "w=*")), Code::kOk);
   is_mixed = true;
   EXPECT_EQ(node.set(user_with("bo", "")), Code::kFailedPrecondition);
-  EXPECT_EQ(require_login(node.guard), Code::kFailedPrecondition);
+  EXPECT_EQ(require_login(node.authorizer), Code::kFailedPrecondition);
   EXPECT_EQ(node.set(user_with("ada", "")), Code::kOk);
 }
 

@@ -1,4 +1,4 @@
-#include "node/service/auth/roster.h"
+#include "node/service/auth/user_cache.h"
 
 #include <chrono>
 #include <future>
@@ -16,10 +16,10 @@ constexpr std::int64_t kReadMs = 200;
 constexpr std::size_t kMostWaitingForUsers = 20'000;
 
 // What a user has spent of its rate stays spent.
-Roster roster_of(const Records& records, const Roster& before) {
-  Roster roster{.is_known = true,
-                .is_login_required = records.is_login_required(),
-                .removed = records.removed()};
+UserSnapshot snapshot_of(const Records& records, const UserSnapshot& before) {
+  UserSnapshot users{.is_known = true,
+                     .is_login_required = records.is_login_required(),
+                     .removed = records.removed()};
   for (const auto& [name, user] : records.users()) {
     Account account{user};
     const std::uint32_t per_s = user.permissions().requests_per_s();
@@ -28,42 +28,42 @@ Roster roster_of(const Records& records, const Roster& before) {
       account.rate = old->rate;
     else if (per_s > 0)
       account.rate = std::make_shared<Rate>(per_s);
-    roster.accounts.emplace(name, std::make_shared<Account>(std::move(account)));
+    users.accounts.emplace(name, std::make_shared<Account>(std::move(account)));
   }
-  return roster;
+  return users;
 }
 
 }  // namespace
 
-LiveRoster::LiveRoster(const Catalog& catalog, NodeIndex self,
-                       std::function<void(const Roster&)> on_look)
+UserCache::UserCache(const Catalog& catalog, NodeIndex self,
+                     std::function<void(const UserSnapshot&)> on_look)
     : catalog_(catalog), self_(self), on_look_(std::move(on_look)), thread_([this] { work(); }) {}
 
-void LiveRoster::stop() {
+void UserCache::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     is_stopped_ = true;
   }
   wake_.notify_one();
   if (thread_.joinable()) thread_.join();
 }
 
-std::shared_ptr<const Roster> LiveRoster::get() const {
-  const std::lock_guard lock(mutex_);
-  return roster_;
+std::shared_ptr<const UserSnapshot> UserCache::get() const {
+  const MutexLock lock(mutex_);
+  return users_;
 }
 
-bool LiveRoster::after_reading(std::function<void()> then) {
-  const std::lock_guard lock(mutex_);
+bool UserCache::after_reading(std::function<void()> then) {
+  const MutexLock lock(mutex_);
   if (is_stopped_ || waiting_.size() >= kMostWaitingForUsers) return false;
   waiting_.push_back(std::move(then));
   wake_.notify_one();
   return true;
 }
 
-void LiveRoster::work() {
+void UserCache::work() {
   bool is_own = false;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (!is_stopped_ || !waiting_.empty()) {
     auto waiting = std::exchange(waiting_, {});
     lock.unlock();
@@ -72,12 +72,15 @@ void LiveRoster::work() {
     waiting.clear();
     on_look_(*get());
     lock.lock();
-    wake_.wait_for(lock, kLookEvery, [this] { return is_stopped_ || !waiting_.empty(); });
+    wake_.wait_for(lock.native(), kLookEvery, [this] {
+      mutex_.assert_held();
+      return is_stopped_ || !waiting_.empty();
+    });
   }
 }
 
 // A full queue must not keep a change from counting, least of all a limit. It empties, since new requests wait for this.
-ClientReadReply LiveRoster::ask() const {
+ClientReadReply UserCache::ask() const {
   constexpr int kMostTries = 2000;
   for (int tries = 1;; ++tries) {
     const auto answer = std::make_shared<std::promise<ClientReadReply>>();
@@ -91,17 +94,17 @@ ClientReadReply LiveRoster::ask() const {
 }
 
 // Whether this node's own copy has answered. If none has, what was known goes on to count, as on a node that is cut off.
-bool LiveRoster::read() {
+bool UserCache::read() {
   const std::uint64_t changes = catalog_.changes();
   const ClientReadReply reply = ask();
   const bool is_read = reply.code == absl::StatusCode::kOk;
   if (is_read || !is_known_) {
-    auto next = std::make_shared<const Roster>(is_read ? roster_of(Records(reply.items), *get())
-                                                       : Roster{.why_unknown = reply.message});
-    const std::lock_guard lock(mutex_);
-    roster_.swap(next);
-    is_empty_ =
-        roster_->accounts.empty() && roster_->removed.empty() && !roster_->is_login_required;
+    auto next =
+        std::make_shared<const UserSnapshot>(is_read ? snapshot_of(Records(reply.items), *get())
+                                                     : UserSnapshot{.why_unknown = reply.message});
+    const MutexLock lock(mutex_);
+    users_.swap(next);
+    is_empty_ = users_->accounts.empty() && users_->removed.empty() && !users_->is_login_required;
     is_known_ = is_read;
     ++version_;
   }

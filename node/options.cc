@@ -1,0 +1,124 @@
+#include "node/options.h"
+
+#include <algorithm>
+#include <memory>
+#include <random>
+#include <set>
+#include <thread>
+
+#include "node/api/resp/calls.h"
+#include "node/base/check.h"
+#include "node/bootstrap.h"
+#include "node/runtime/lua51/redis_script.h"
+#include "node/runtime/rocksdb/damaged_directory.h"
+#include "node/runtime/rocksdb/machine_memory.h"
+#include "node/storage/collections.h"
+
+namespace kv {
+namespace {
+
+constexpr std::int64_t kScrubRestMs = 3600 * 1000;  // between two passes through everything
+
+std::uint64_t cache_bytes(const Config& config) {
+  const std::uint64_t given = config.storage.block_cache_bytes;
+  return given > 0 ? given : storage::default_cache_bytes();
+}
+
+// An object is found here at a fraction of what it costs in a block; blocks serve scans as well.
+std::uint64_t object_cache_bytes(const Config& config) { return cache_bytes(config) / 4; }
+
+// The partitions of the single-partition Redis databases.
+std::set<Partition> partitions_of_databases(const Ring& ring) {
+  std::set<Partition> partitions;
+  for (int i = 0; i < kRedisDatabases; ++i) {
+    storage::Bucket database{PolicyKind::kRedis, redis_database(i)};
+    database.is_whole = true;
+    const std::string key = storage::leaves_under(database, "k", {}).from;
+    partitions.insert(ring.partition_of(storage::placement_of(key), 0));
+  }
+  return partitions;
+}
+
+const ConfigNode& entry_of(const Config& config, const std::string& id) {
+  return *std::find_if(config.nodes.begin(), config.nodes.end(),
+                       [&](const ConfigNode& node) { return node.id == id; });
+}
+
+// What the file has and the cluster may still lack.
+std::shared_ptr<const Topology> topology_in(const Config& config) {
+  auto ring = make_ring(config);
+  KV_CHECK(ring.ok(), "checked when the node started");
+  auto topology = std::make_shared<Topology>(ring->topology());
+  for (Member& member : topology->members) {
+    member.client_address = entry_of(config, member.id).client;
+    member.peer_address = entry_of(config, member.id).peer;
+  }
+  return topology;
+}
+
+}  // namespace
+
+const ConfigNode& own_entry(const ServerOptions& options) {
+  return entry_of(options.config, options.node);
+}
+
+// By default a quarter of the cores. Half of a request's work is done outside its shard, and nodes
+// may share a machine: with three on two cores, two shards each are up to a fifth slower than one.
+std::uint32_t shard_count(const Config& config, const Ring& ring) {
+  if (config.server.shards > 0) return std::min(config.server.shards, ring.partitions());
+  return std::min(std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U), ring.partitions());
+}
+
+std::uint64_t block_cache_bytes(const Config& config) {
+  return cache_bytes(config) - object_cache_bytes(config);
+}
+
+Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard) {
+  const Config& config = node.config;
+  const std::uint32_t shards = shard_count(config, ring);
+  Shard::Options options;
+  options.core.shard = shard;
+  options.core.shards = shards;
+  options.core.object_cache_bytes = object_cache_bytes(config) / shards;
+  options.core.orders.bytes =
+      std::max<std::uint64_t>(options.core.orders.bytes, cache_bytes(config) / 4 / shards);
+  options.core.max_clock_skew_ms = config.clock.max_skew_ms;
+  options.core.sync_interval_ms = config.storage.sync_interval_ms;
+  const std::int64_t heartbeat_ms = config.replication.heartbeat_interval_ms;
+  options.core.standstill_ms = std::min(
+      options.core.standstill_ms,
+      std::max(config.replication.failure_timeout_ms - 2 * heartbeat_ms, heartbeat_ms * 3 / 2));
+  options.core.max_pending = config.limits.max_pending_requests;
+  options.core.max_log_entries = config.limits.max_dot_log_entries;
+  options.core.replication.probe_interval_ms = config.replication.probe_interval_ms;
+  options.core.replication.max_in_flight_bytes = config.limits.max_replication_in_flight_bytes;
+  options.core.scrub.bytes_per_s =
+      static_cast<std::int64_t>(config.replication.scrub_bytes_per_s / shards);
+  options.core.scrub.rest_ms = kScrubRestMs;
+  options.core.replication.page.bytes = config.replication.page_bytes;
+  options.max_queued_requests = config.limits.max_pending_requests;
+  options.max_queued_bytes = config.limits.max_pending_bytes;
+  options.seed = random_bits();
+  options.core.run_script = scripts::run_redis_script;
+  options.core.of_databases = partitions_of_databases(ring);
+  options.core.votes = true;
+  options.core.recalls = true;
+  options.core.put_aside = storage::put_aside(node.data_dir);
+  if (shard == 0 && node.join.empty()) options.core.configured = topology_in(config);
+  return options;
+}
+
+std::vector<std::string> strict_database_names(const Config& config) {
+  std::vector<std::string> names;
+  names.reserve(config.server.strict_databases.size());
+  for (const std::uint32_t number : config.server.strict_databases)
+    names.push_back(redis_database(static_cast<int>(number)));
+  return names;
+}
+
+std::uint64_t random_bits() {
+  std::random_device device;
+  return std::uint64_t{device()} << 32 | device();
+}
+
+}  // namespace kv

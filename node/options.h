@@ -1,0 +1,27 @@
+// What a node's configuration means for its parts.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/ring/ring.h"
+#include "node/runtime/config/config.h"
+#include "node/runtime/shard/shard.h"
+#include "node/server.h"
+
+namespace kv {
+
+const ConfigNode& own_entry(const ServerOptions& options);  // it has been checked to be there
+
+std::uint32_t shard_count(const Config& config, const Ring& ring);
+std::uint64_t block_cache_bytes(const Config& config);
+
+// All but the callbacks.
+Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard);
+
+std::vector<std::string> strict_database_names(const Config& config);
+
+std::uint64_t random_bits();
+
+}  // namespace kv

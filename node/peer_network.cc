@@ -1,0 +1,190 @@
+#include "node/peer_network.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/api/grpc/peer/session.h"
+#include "node/api/peer/limits.h"
+#include "node/core/identity.h"
+#include "node/messages/frames.h"
+#include "node/messages/message_codec.h"
+#include "node/options.h"
+#include "node/ring/topology_codec.h"
+#include "node/runtime/log/log.h"
+#include "node/runtime/rocksdb/machine_memory.h"
+#include "node/runtime/rocksdb/rocksdb_engine.h"
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+AddressBook::ById addresses_in(const Config& config) {
+  AddressBook::ById all;
+  for (const ConfigNode& node : config.nodes) all[node.id] = {node.client, node.peer};
+  return all;
+}
+
+}  // namespace
+
+PeerNetwork::PeerNetwork(const ServerOptions& options, const PeerIdentity& identity,
+                         const PeerIdentity& told_by, const LiveRing& rings, const Shards& shards,
+                         tls::Setup& setup, const Handlers& handlers)
+    : options_(options),
+      cluster_(identity.cluster),
+      rings_(rings),
+      self_(*rings.latest().find(options.node)),
+      shards_(shards),
+      tls_(setup),
+      addresses_(addresses_in(options.config), rings.latest()),
+      links_(
+          identity, rings.shown(),
+          [this](const std::string& id) { return addresses_.peer_to_try(id); },
+          LivenessOptions{options.config.replication.heartbeat_interval_ms,
+                          options.config.replication.failure_timeout_ms},
+          link_handlers(handlers.on_link_change), open_over_grpc, &setup),
+      gate_(identity, rings.shown()),
+      older_peers_(gate_, std::bind_front(&PeerNetwork::receive, this)),
+      overview_service_(handlers.collect_overview),
+      listener_(gate_,
+                {std::bind_front(&PeerNetwork::receive, this),
+                 [this](int socket) { grpc_listener_.accept(socket); },
+                 std::bind_front(&PeerNetwork::handle_hello, this)},
+                &setup) {
+  if (!told_by.node.empty()) addresses_.note(told_by);
+}
+
+PeerLinks::Handlers PeerNetwork::link_handlers(const std::function<void()>& on_change) {
+  PeerLinks::Handlers handlers;
+  handlers.on_up = [this, on_change](NodeIndex peer) {
+    for (const auto& shard : shards_.all()) shard->post(PeerUp{peer});
+    on_change();
+  };
+  handlers.on_down = [this, on_change](NodeIndex peer) {
+    for (const auto& shard : shards_.all()) shard->post(PeerDown{peer});
+    on_change();
+  };
+  handlers.on_wall = [this](NodeIndex peer, const WallBounds& wall) {
+    for (const auto& shard : shards_.all()) shard->post(WallHeard{peer, wall});
+  };
+  handlers.on_hello = [this](const PeerIdentity& peer) { handle_hello(peer); };
+  return handlers;
+}
+
+absl::Status PeerNetwork::start() {
+  const absl::Status serving =
+      grpc_listener_.start({"", "", kMaxFrameBytes, false}, {&older_peers_, &overview_service_});
+  if (!serving.ok()) return serving;
+  const ConfigNode& own = own_entry(options_);
+  const absl::Status listening = listener_.start(
+      own.listen_peer.empty() ? own.peer : own.listen_peer, storage::lowest_client_socket());
+  if (!listening.ok()) return listening;
+  links_.start();
+  return absl::OkStatus();
+}
+
+void PeerNetwork::stop() {
+  links_.stop();
+  listener_.stop();
+  grpc_listener_.stop(0);
+}
+
+void PeerNetwork::follow_ring() {
+  links_.follow_ring();
+  gate_.follow_ring();
+}
+
+void PeerNetwork::send(NodeIndex to, const std::string& frames) {
+  if (to != self_) return links_.send(to, frames);
+  std::string_view left(frames);
+  while (const std::optional<Frame> frame = take_frame(left)) receive(self_, frame->bytes);
+}
+
+void PeerNetwork::receive(NodeIndex from, std::string_view bytes) {
+  auto message = decode_message(bytes);
+  if (!message.ok()) {
+    refused_messages_.met(ring().node_id(from),
+                          absl::StrCat("messages of ", ring().node_id(from),
+                                       " are rejected: ", std::string(message.status().message())));
+    return;
+  }
+  if (message->partition.value >= ring().all_partitions()) return;
+  Shard& shard = shards_.of(message->partition);
+  shard.post(FromPeer{from, *std::move(message)}, bytes.size());
+}
+
+// Some node answers, or wants to be let in.
+void PeerNetwork::handle_hello(const PeerIdentity& peer) {
+  if (peer.cluster != cluster_ || peer.node == options_.node) return;
+  if (peer.protocol >= kTopologyProtocol) addresses_.note(peer);
+  const Ring now(ring());  // one version
+  const bool may_be_news = peer.version > now.version() || now.topology().members.size() == 1;
+  if (!may_be_news || peer.topology.empty()) return;
+  const auto topology = decode_topology(peer.topology);
+  if (!topology.ok()) return;
+  const Kinship kind = kinship(now.topology(), *topology, options_.node);
+  if (kind == Kinship::kLater) shards_.all().front()->post(TopologyHeard{peer.topology});
+  if (kind != Kinship::kTrueCluster || is_found_.exchange(true)) return;
+  // With that setting this node has not begun alone by accident: the other may be left over from a
+  // cluster that was given up.
+  if (options_.config.storage.expect_data)
+    return log::error(
+        absl::StrCat(peer.node, " is of another cluster with this name, of which ", options_.node,
+                     " was a member. Nothing is merged. Stop ", peer.node,
+                     ", or start this node with an empty directory to rejoin that cluster"));
+  found_by_ = peer;
+  options_.on_found();
+}
+
+std::string PeerNetwork::redis_address_of(const std::string& id) const {
+  for (const ConfigNode& node : options_.config.nodes) {
+    if (node.id != (id.empty() ? options_.node : id) || node.redis.empty()) continue;
+    const std::string port = node.redis.substr(node.redis.rfind(':'));
+    const std::string host = node.redis.substr(0, node.redis.size() - port.size());
+    if (host != "0.0.0.0" && host != "[::]") return node.redis;
+    const std::string peer = addresses_.of(node.id).peer;
+    return peer.substr(0, peer.rfind(':')) + port;
+  }
+  return "";
+}
+
+std::vector<StatusReport::Link> PeerNetwork::links() const {
+  std::vector<StatusReport::Link> all;
+  for (const LinkStatus& link : links_.status()) {
+    all.push_back({link.alive, link.is_tls, link.unreachable_ms});
+    if (link.wall.has_value()) all.back().clock_skew_ms = offset_ms(*link.wall, kv::now());
+  }
+  return all;
+}
+
+LinkStatus PeerNetwork::link_to(const std::string& id) const {
+  const auto node = ring().find(id);
+  const std::vector<LinkStatus> all = links_.status();
+  return node.has_value() && node->value < all.size() ? all[node->value] : LinkStatus();
+}
+
+std::vector<ClusterView::Peer> PeerNetwork::peers() const {
+  const std::vector<LinkStatus> all = links_.status();
+  const Ring now(ring());  // one version
+  std::vector<ClusterView::Peer> others;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (i != self_.value && now.is_member(NodeIndex{static_cast<std::uint16_t>(i)}))
+      others.push_back({now.nodes()[i].id, all[i].alive});
+  return others;
+}
+
+std::string PeerNetwork::member_before(std::uint32_t protocol) const {
+  const std::vector<LinkStatus> all = links_.status();
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (i != self_.value && all[i].alive && all[i].protocol < protocol) return ring().nodes()[i].id;
+  return "";
+}
+
+void PeerNetwork::ask_for_overview(const std::string& id,
+                                   std::function<void(ClusterView::Answer)> done) const {
+  const bool is_plain = !link_to(id).is_tls && tls_.connections().takes_plain(tls::Port::kPeer);
+  const auto certificates = tls_.certificates();
+  ask_overview(addresses_.of(id).peer, is_plain ? nullptr : &certificates->files(),
+               std::move(done));
+}
+
+}  // namespace kv

@@ -1,0 +1,130 @@
+#include "node/service/overview/status_report.h"
+
+#include <unistd.h>
+
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <utility>
+
+#include "cmake/version.h"
+#include "node/runtime/shard/clock.h"
+#include "node/service/gather.h"
+#include "node/service/status.h"
+
+namespace kv {
+namespace {
+
+std::uint64_t resident_bytes() {
+  std::ifstream file("/proc/self/statm");
+  std::uint64_t total = 0;
+  std::uint64_t resident = 0;
+  file >> total >> resident;
+  return resident * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+std::uint64_t free_bytes(const std::string& folder) {
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(folder, error);
+  return error ? 0 : space.available;
+}
+
+std::uint64_t cpu_ms() {
+  return static_cast<std::uint64_t>(std::clock()) / (CLOCKS_PER_SEC / 1000);
+}
+
+void describe_tls(tls::Setup& setup, v1::StatusResponse* out) {
+  const tls::Connections::Counts counts = setup.connections().count();
+  for (const tls::Port port : tls::kPorts) {
+    auto* open = out->add_connections();
+    open->set_port(tls::name_of(port));
+    open->set_plain(counts.at({port, false}));
+    open->set_tls(counts.at({port, true}));
+  }
+  if (!setup.has_certificates()) return;
+  out->set_tls(true);
+  out->set_tls_required(tls::name_of(setup.connections().required()));
+  out->set_certificate_expires_ms(setup.certificates()->ends_ms() - wall_now().ms);
+}
+
+}  // namespace
+
+void StatusReport::collect(const std::function<void(MakeStatus)>& done) const {
+  using Statuses = std::vector<CoreStatus>;
+  const auto gather = std::make_shared<Gather<Statuses>>(
+      parts_.shards.all().size(), [this, done](Statuses all, const v1::Failure&) {
+        done([this, statuses = std::move(all)] { return make(statuses); });
+      });
+  for (const auto& shard : parts_.shards.all())
+    shard->inspect([gather](const CoreStatus& status) {
+      gather->add([&](Statuses& all) { all.push_back(status); });
+    });
+}
+
+v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) const {
+  v1::StatusResponse out;
+  out.set_cluster(parts_.cluster);
+  out.set_id(parts_.id);
+  out.set_version(program_version());
+  out.set_commit(program_commit());
+  out.set_incarnation(parts_.incarnation);
+  out.set_uptime_ms(static_cast<std::uint64_t>(elapsed_us(parts_.started, monotonic_now()) / 1000));
+  const Ring now(parts_.ring);  // one version
+  out.set_partitions_total(now.held_partitions());
+  out.set_n(now.n());
+  out.set_cluster_version(now.version());
+  out.set_partitions_moving(now.topology().moves.size());
+  out.set_cannot_rejoin(parts_.can_rejoin(now) ? 0 : 1);
+  out.set_disk_bytes(parts_.engine.disk_bytes());
+  out.set_disk_free_bytes(free_bytes(parts_.data_dir));
+  out.set_memory_bytes(resident_bytes());
+  out.set_cpu_ms(cpu_ms());
+  parts_.authorizer.fill(&out);
+  describe_tls(parts_.tls, &out);
+  const CoreStatus core = sum_of(statuses);
+  to_proto(core, &out);
+  to_proto(parts_.operations.merge_counters(), out.mutable_merges());
+  to_proto(parts_.meter, out.mutable_requests());
+  for (const std::uint64_t count : parts_.operations.batched())
+    out.mutable_requests()->add_batched(count);
+  if (parts_.redis_commands) out.mutable_requests()->add_redis(parts_.redis_commands());
+  add_members(now, core, out);
+  return out;
+}
+
+void StatusReport::add_members(const Ring& now, const CoreStatus& core,
+                               v1::StatusResponse& out) const {
+  const std::vector<Link> all_links = links();
+  for (std::size_t i = 0; i < all_links.size(); ++i) {
+    const Member* const known = now.member(NodeIndex{static_cast<std::uint16_t>(i)});
+    if (known == nullptr) continue;
+    auto* member = out.add_members();
+    member->set_id(known->id);
+    member->set_client_address(parts_.client_address_of(known->id));
+    member->set_zone(known->zone);
+    if (known->id == parts_.id) continue;
+    auto* peer = out.add_peers();
+    peer->set_id(known->id);
+    peer->set_alive(all_links[i].is_alive);
+    peer->set_tls(all_links[i].is_tls);
+    peer->set_unreachable_ms(static_cast<std::uint64_t>(all_links[i].unreachable_ms));
+    if (all_links[i].clock_skew_ms.has_value())
+      peer->set_clock_skew_ms(*all_links[i].clock_skew_ms);
+    if (i < core.peers.size()) to_proto(core.peers[i], peer);
+  }
+}
+
+v1::Activity StatusReport::activity() const {
+  v1::StatusResponse::Requests requests;
+  to_proto(parts_.meter, &requests);
+  v1::Activity out;
+  out.mutable_reads()->Swap(requests.mutable_reads());
+  out.mutable_writes()->Swap(requests.mutable_writes());
+  for (const std::uint64_t count : parts_.operations.batched()) out.add_batched(count);
+  if (parts_.redis_latencies)
+    for (const std::uint64_t count : parts_.redis_latencies()) out.add_redis(count);
+  return out;
+}
+
+}  // namespace kv

@@ -1,0 +1,50 @@
+// One watch, for any transport. A message is fetched from the hub only when the transport asks for
+// it, and each is admitted.
+//
+// One call at a time, but for cancel(). start() and next() call `deliver` once, on any thread; the
+// stream lives until then.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "node/service/admission.h"
+#include "node/service/watch_hub.h"
+
+namespace kv {
+
+class WatchStream {
+ public:
+  // A failure with code 0 means that the message is there. Any other ends the stream.
+  using Deliver = std::function<void(v1::WatchResponse, const v1::Failure&)>;
+
+  // `admission` and `watching` outlive it.
+  WatchStream(const Admission& admission, const Watching& watching, v1::WatchRequest request,
+              Deliver deliver);
+  ~WatchStream() { watching_.hub.close(id_); }
+
+  void start(const ClientCall& call);
+  bool has_next() const { return true; }
+  void next();
+  void cancel();  // the client is gone: what the stream waits for fails with CANCELLED
+
+ private:
+  void find_bucket();
+  void open(const storage::Bucket& bucket);
+  absl::StatusOr<storage::KeyRange> range_in(const storage::Bucket& bucket) const;
+  void add_partitions(std::uint32_t bucket_n, v1::WatchResponse& first) const;
+  void admit(absl::StatusOr<v1::WatchResponse> message);
+  void deliver(const v1::Failure& failure);
+
+  const Watching& watching_;
+  const v1::WatchRequest request_;
+  const Deliver deliver_;
+  StreamAdmission admission_;
+  const std::uint64_t id_;
+  const std::shared_ptr<std::atomic<bool>> gone_ = std::make_shared<std::atomic<bool>>(false);
+  v1::WatchResponse message_;  // while it is admitted
+};
+
+}  // namespace kv
