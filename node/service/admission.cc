@@ -175,6 +175,7 @@ v1::Failure Admission::check_operation(const auth::Caller& caller,
                                        const v1::BatchRequest::Operation& operation) const {
   if (operation.kind_case() == v1::BatchRequest::Operation::KIND_NOT_SET) return {};
   return visit_operation(operation, [&](const auto& request) {
+    if (const absl::Status known = check_enums(request); !known.ok()) return not_applied(known);
     if (caller.may_do_all()) return v1::Failure();
     return authorizer_->check_permission(caller, rule_for(request).permission);
   });
@@ -219,6 +220,7 @@ void Admission::admit_to_page(const tls::Origin& origin, const std::string& auth
 }
 
 void StreamAdmission::begin(const ClientCall& call, const Then& then) {
+  if (!known_enums_.ok()) return then(not_applied(known_enums_));
   if (authorizer_ == nullptr) return then({});
   authorizer_->admit(call.origin(), call.authorization(), permission_,
                      [this, then](const auth::Caller& caller, const v1::Failure& failure) {

@@ -154,7 +154,8 @@ class StreamAdmission {
   template <typename Request>
   StreamAdmission(const Admission& admission, const Request& request)
       : authorizer_(admission.authorizer()),
-        permission_(rule_for(request).permission) {}
+        permission_(rule_for(request).permission),
+        known_enums_(check_enums(request)) {}
 
   void begin(const ClientCall& call, const Then& then);
   void resume(const Then& then) const;
@@ -162,6 +163,7 @@ class StreamAdmission {
  private:
   auth::Authorizer* const authorizer_;
   const auth::Permission permission_;
+  const absl::Status known_enums_;
   auth::Caller caller_;
 };
 
@@ -169,6 +171,8 @@ template <typename Request, typename Response, typename Start>
 void Admission::run(const Request& request, UnaryCall<Response>& call, const Start& start) const {
   const AdmissionRule rule = rule_for(request);
   call.metered_ = metered(rule);
+  if (const absl::Status known = check_enums(request); !known.ok())
+    return call.finish({}, not_applied(known));
   if (!rule.waits_after_pause || standstill_ == nullptr ||
       !standstill_->is_just_over(call.metered_.began))
     return admit(rule, call, start);

@@ -14,6 +14,15 @@ std::optional<storage::Leaf> leaf_in_collection(const std::string& storage_key) 
   return storage::leaf_of(storage_key);
 }
 
+absl::Status unknown_value(const char* field, int value,
+                           const google::protobuf::EnumDescriptor& known) {
+  std::string names;
+  for (int i = 1; i < known.value_count(); ++i)  // the first is "unspecified"
+    absl::StrAppend(&names, known.value(i)->name(), ", ");
+  return absl::InvalidArgumentError(absl::StrCat("this node knows no ", field, " ", value, ": use ",
+                                                 names, "or upgrade the node"));
+}
+
 }  // namespace
 
 absl::Status queue_full() {
@@ -53,6 +62,21 @@ v1::Failure to_failure(const WriteResult& result, const std::string& token,
 
 v1::Failure to_failure(const ClientReadReply& reply) {
   return not_applied(absl::Status(reply.code, reply.message));
+}
+
+absl::Status check_known(v1::Level level) {
+  if (v1::Level_IsValid(level)) return absl::OkStatus();
+  return unknown_value("consistency level", level, *v1::Level_descriptor());
+}
+
+absl::Status check_known(v1::Durability durability) {
+  if (v1::Durability_IsValid(durability)) return absl::OkStatus();
+  return unknown_value("durability", durability, *v1::Durability_descriptor());
+}
+
+absl::Status check_known(v1::Condition condition) {
+  if (v1::Condition_IsValid(condition)) return absl::OkStatus();
+  return unknown_value("condition", condition, *v1::Condition_descriptor());
 }
 
 Level to_level(v1::Level level) {

@@ -20,6 +20,23 @@ v1::Failure to_failure(const ClientReadReply& reply);
 // OUT_OF_RANGE for a value whose end has passed.
 absl::Status check_not_expired(std::int64_t expires_ms, std::int64_t now_ms);
 
+// INVALID_ARGUMENT for a value that this node does not know, as a later client may send. To take
+// the default instead would give that client less than it has asked for.
+absl::Status check_known(v1::Level level);
+absl::Status check_known(v1::Durability durability);
+absl::Status check_known(v1::Condition condition);
+
+// check_known() for each of these fields that the request has.
+template <typename Request>
+absl::Status check_enums(const Request& request) {
+  absl::Status known;
+  if constexpr (requires { request.level(); }) known.Update(check_known(request.level()));
+  if constexpr (requires { request.durability(); }) known.Update(check_known(request.durability()));
+  if constexpr (requires { request.condition(); }) known.Update(check_known(request.condition()));
+  return known;
+}
+
+// For values that have passed check_known(). An unspecified one gives the default.
 Level to_level(v1::Level level);
 Durability to_durability(v1::Durability durability);
 Condition to_condition(v1::Condition condition);

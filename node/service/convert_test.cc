@@ -37,16 +37,14 @@ TEST(Convert, AFailedReadHasChangedNothing) {
   EXPECT_EQ(failure.outcome(), v1::Failure::NOT_APPLIED);
 }
 
-TEST(Convert, WhatANewerClientMayAskForIsTheDefault) {
+TEST(Convert, WhatIsUnspecifiedIsTheDefault) {
   EXPECT_EQ(to_level(v1::LEVEL_ONE), Level::kOne);
   EXPECT_EQ(to_level(v1::LEVEL_QUORUM), Level::kQuorum);
   EXPECT_EQ(to_level(v1::LEVEL_ALL), Level::kAll);
   EXPECT_EQ(to_level(v1::LEVEL_UNSPECIFIED), Level::kQuorum);
-  EXPECT_EQ(to_level(static_cast<v1::Level>(77)), Level::kQuorum);
   EXPECT_EQ(to_durability(v1::DURABILITY_DISK), Durability::kDisk);
   EXPECT_EQ(to_durability(v1::DURABILITY_OS), Durability::kOs);
   EXPECT_EQ(to_durability(v1::DURABILITY_UNSPECIFIED), Durability::kOs);
-  EXPECT_EQ(to_durability(static_cast<v1::Durability>(77)), Durability::kOs);
 }
 
 TEST(Convert, AReadNamesTheDotOfADeleteWithoutAValue) {

@@ -253,10 +253,10 @@ TEST(KeyValueService, TheLongestDeadlineIsTaken) {
   EXPECT_TRUE(service.put(put_of("k", "v"), kMaxDeadlineMs + 99).first.ok());
 }
 
-TEST(KeyValueService, TooFewReplicasAreNamedAndAnUnknownLevelIsQuorum) {
+TEST(KeyValueService, TooFewReplicasAreNamedAndAnUnspecifiedLevelIsQuorum) {
   ServiceInProcess service(3);
   v1::PutRequest put = put_of("k", "v");
-  for (const int level : {0, 2, 77}) {
+  for (const int level : {0, 2}) {
     put.set_level(static_cast<v1::Level>(level));
     expect_refused(service.put(put).first, grpc::StatusCode::UNAVAILABLE,
                    "QUORUM needs 2 of the key's 3 replicas");
@@ -265,6 +265,46 @@ TEST(KeyValueService, TooFewReplicasAreNamedAndAnUnknownLevelIsQuorum) {
   expect_refused(service.put(put).first, grpc::StatusCode::UNAVAILABLE,
                  "ALL needs 3 of the key's 3 replicas");
   expect_refused(service.get(get_of("k")).first, grpc::StatusCode::UNAVAILABLE, "QUORUM needs 2");
+}
+
+template <typename Request>
+Request at_unknown_level(Request request) {
+  request.set_level(static_cast<v1::Level>(77));
+  return request;
+}
+
+TEST(KeyValueService, AnUnknownLevelDurabilityOrConditionIsRejected) {
+  ServiceInProcess service;
+  const std::string level =
+      "knows no consistency level 77: use LEVEL_ONE, LEVEL_QUORUM, LEVEL_ALL, or upgrade the node";
+  expect_invalid(service.put(at_unknown_level(put_of("k", "v"))).first, level);
+  expect_invalid(service.get(at_unknown_level(get_of("k"))).first, level);
+  expect_invalid(service.del(at_unknown_level(delete_of("k"))).first, level);
+  expect_invalid(service.update(at_unknown_level(v1::UpdateRequest())).first, level);
+  expect_invalid(service.scan(at_unknown_level(v1::ScanRequest())).first, level);
+  grpc::ClientContext context;
+  v1::ListBucketsResponse buckets;
+  expect_invalid(
+      service.admin().ListBuckets(&context, at_unknown_level(v1::ListBucketsRequest()), &buckets),
+      level);
+
+  v1::PutRequest durable = put_of("k", "v");
+  durable.set_durability(static_cast<v1::Durability>(3));
+  expect_invalid(service.put(durable).first, "knows no durability 3: use DURABILITY_OS");
+  v1::PutRequest conditional = put_of("k", "v");
+  conditional.set_condition(static_cast<v1::Condition>(-1));
+  expect_invalid(service.put(conditional).first, "knows no condition -1: use IF_ABSENT");
+
+  v1::BatchRequest batch;
+  *batch.add_operations()->mutable_put() = at_unknown_level(put_of("k", "v"));
+  *batch.add_operations()->mutable_put() = put_of("other", "v");
+  *batch.add_operations()->mutable_put() = durable;
+  const v1::BatchResponse answers = service.batch(batch).second;
+  ASSERT_EQ(answers.results_size(), 3);
+  EXPECT_THAT(answers.results(0).failure().message(), HasSubstr(level));
+  EXPECT_EQ(answers.results(1).write().acks(), 1U);
+  EXPECT_THAT(answers.results(2).failure().message(), HasSubstr("knows no durability 3"));
+  EXPECT_THAT(service.get(get_of("k")).second.values(), IsEmpty());
 }
 
 // ---- Overload ---------------------------------------------------------------------------------------------------------
