@@ -196,19 +196,27 @@ ClusterHealth health_of(const ClusterFacts& cluster) { return Report(cluster).ta
 std::string advice_on_votes(const ClusterFacts& cluster) {
   Names silent;
   Names waiting;
-  for (const Node& node : cluster.nodes)
-    if (is_silent(node) || node.strict_waiting > 0)
+  bool hits_keys = false;
+  for (const Node& node : cluster.nodes) {
+    if (is_silent(node) || node.strict_waiting > 0 || node.is_membership_waiting)
       (is_silent(node) ? silent : waiting).push_back(node.name);
+    hits_keys |= !is_silent(node) && node.strict_waiting > 0;
+  }
   if (silent.empty() || waiting.empty()) return "";
   const std::string until = listed(waiting) + " cannot vote until " + listed(silent) +
                             (silent.size() == 1 ? " is back" : " are back");
   const std::string effect = ", so reads and writes of strict keys may fail";
   // Giving a node up is a change of the members, about which those that wait may not vote either.
   const std::size_t voters = std::min(cluster.nodes.size(), kMostVoters);
-  if (2 * (silent.size() + waiting.size()) < voters) return until + " or given up" + effect;
-  if (silent.size() > 1) return until + effect + ", and so may a change of the members";
-  return until + effect + ", and so may a plan to remove " + silent.front() + ": if the disk of " +
-         silent.front() + " is lost, start it with an empty data directory";
+  // With a majority that votes, a recovery of the vote about the members ends by itself.
+  if (2 * (silent.size() + waiting.size()) < voters)
+    return hits_keys ? until + " or given up" + effect : "";
+  const auto may_fail = [&](const std::string& what) {
+    return until + (hits_keys ? effect + ", and so may " + what : ", so " + what + " may fail");
+  };
+  if (silent.size() > 1) return may_fail("a change of the members");
+  return may_fail("a plan to remove " + silent.front()) + ": if the disk of " + silent.front() +
+         " is lost, start it with an empty data directory";
 }
 
 const char* name_of(Severity severity) {

@@ -23,7 +23,8 @@ struct ClusterFacts {
     std::uint64_t replicas_filling =
         0;                    // began empty or were discarded; also those that a plan moves here
     std::uint64_t lacks = 0;  // writes that another node has and this one is not known to have
-    std::uint64_t strict_waiting = 0;  // replicas that do not vote on strict keys yet
+    std::uint64_t strict_waiting = 0;    // replicas that do not vote on strict keys yet
+    bool is_membership_waiting = false;  // it does not vote on changes of the members yet
   };
 
   std::vector<Node> nodes{};   // all members

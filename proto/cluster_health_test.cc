@@ -99,6 +99,16 @@ TEST(ClusterHealth, AdvisesToGiveANodeUpOnlyWhileAMajorityCanVoteOnThat) {
             "and so may a change of the members");
 }
 
+TEST(ClusterHealth, NamesWhoDoesNotVoteAboutTheMembersWhileNoMajorityDoes) {
+  ClusterFacts cluster = cluster_of(5);
+  cluster.nodes[0].is_membership_waiting = true;
+  cluster.nodes[3].is_reachable = false;
+  EXPECT_EQ(advice_on_votes(cluster), "");
+  cluster.nodes[4].is_reachable = false;
+  EXPECT_EQ(advice_on_votes(cluster),
+            "n1 cannot vote until n4 and n5 are back, so a change of the members may fail");
+}
+
 TEST(ClusterHealth, AChangeOfMembersIsNoTrouble) {
   ClusterFacts cluster = cluster_of(4);
   cluster.nodes[3].replicas_filling = 12;

@@ -173,14 +173,6 @@ void grow_to_three(DirectCluster& cluster, Result* committed = nullptr) {
   await_done(cluster, "n1");
 }
 
-void await_votes(const DirectCluster& cluster) {
-  for (const Node& node : cluster.nodes())
-    EXPECT_TRUE(eventually([&] {
-      Json status = cluster.status_of(node.id);
-      return status["strict_waiting"] == 0 && status["peers"].size() + 1 == cluster.nodes().size();
-    })) << node.id;
-}
-
 TEST(Growth, AMemberThatWouldNotFindItsClusterAgainIsNamedUntilTheAdviceIsFollowed) {
   DirectCluster cluster({.nodes = 1});
   EXPECT_THAT(cluster.at("n1")({"status"}).err, Not(HasSubstr("expect_data")));
@@ -215,7 +207,7 @@ TEST(Growth, WhatTheFirstNodeTookAloneAfterTheLossOfItsDiskIsNotMerged) {
   DirectCluster cluster({.nodes = 1});
   ASSERT_EQ(cluster.at("n1")({"bucket", "create", "ids", "--policy", "strict"}).code, 0);
   grow_to_three(cluster);
-  await_votes(cluster);
+  cluster.await_votes();
   ASSERT_EQ(cluster.at("n2")({"put", "key", "of the cluster", "--level", "all"}).code, 0);
   ASSERT_EQ(cluster.at("n2")({"--bucket", "ids", "put", "invoice", "1000"}).code, 0);
 
@@ -228,7 +220,7 @@ TEST(Growth, WhatTheFirstNodeTookAloneAfterTheLossOfItsDiskIsNotMerged) {
   ASSERT_EQ(n1({"bucket", "create", "other", "--policy", "lww"}).code, 0);
   ASSERT_EQ(n1({"--bucket", "ids", "put", "invoice", "1"}).code, 0);
   for (const char* id : {"n2", "n3"}) cluster.start(id);
-  await_votes(cluster);
+  cluster.await_votes();
   ASSERT_EQ(cluster.at("n2")({"converged", "--wait", "--timeout", "30s"}).code, 0);
 
   for (const Node& node : cluster.nodes()) {
@@ -286,19 +278,17 @@ TEST(Growth, WithANodeDeadAndAnotherCopiedTheAdviceOfKvStatusBringsStrictKeysBac
     return planned.err.find("cannot vote") != std::string::npos;
   })) << planned;
   EXPECT_THAT(planned.err, advises);
+  EXPECT_EQ(planned.code, 6) << "the proposal goes on: " << planned;
+  EXPECT_EQ(cluster.status_of("n2")["membership_waiting"], 1);
+  const Result stop =
+      n1({"cluster", "safe-to-stop", "n1", "--level", "one", "--timeout", "2s", "-o", "json"});
+  EXPECT_EQ(stop.code, 9) << stop;
+  EXPECT_THAT(stop.out, HasSubstr(R"("membership_waiting":["n2"])"));
 
   std::filesystem::remove_all(cluster.folder("n3") + "/data");
   cluster.start("n3");
-  await_votes(cluster);
+  cluster.await_votes();
   EXPECT_EQ(n1({"--bucket", "ids", "get", "k"}).out, "7");
-  // n2 votes about the members a moment later than about keys. Only a plan without n3 shows that it does.
-  ASSERT_TRUE(eventually([&] {
-    cluster.pause("n3");
-    planned = n1({"cluster", "plan", "--remove", "n3", "--timeout", "1s"});
-    cluster.resume("n3");
-    await_votes(cluster);
-    return planned.code == 0;
-  })) << planned;
   // Now it can be removed, too.
   cluster.kill("n3");
   cluster.await_unheard("n1", "n3");

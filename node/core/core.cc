@@ -702,6 +702,8 @@ CoreStatus Core::status(Now now) const {
   for (const auto& [peer, debt] : debts_)
     status.peers[peer.value].debt_age_ms = elapsed_us(debt.since, now.mono) / 1000;
   status.replicas_discarded = discarded_;
+  if (membership_.has_value() && ring_.is_member(neighbours_.self) && !remembers_votes())
+    status.membership_waiting = 1;
   status.redis_homes = commands_.homes();
   status.reads = reads_.counters();
   status.scrub = scrub_.counters();

@@ -135,6 +135,8 @@ TEST(Membership, AVoterInRecoveryAsksAPeerAsSoonAsItConnects) {
     ASSERT_TRUE(cluster.start(1));
     cluster.run_for(20'000);
     ASSERT_FALSE(cluster.remembers_votes(1));
+    EXPECT_EQ(cluster.status(1).membership_waiting, 1U);
+    EXPECT_EQ(cluster.status(0).membership_waiting, 0U);
     ASSERT_TRUE(cluster.start(2));
     EXPECT_TRUE(cluster.run_until([&] { return cluster.remembers_votes(1); }, 400)) << seed;
   }

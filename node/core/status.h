@@ -24,7 +24,8 @@ struct PeerStatus : PeerCounters {
 #define KV_CORE_COUNTERS(X)                                                            \
   X(partitions) X(keys) X(markers) X(dot_log_entries) X(max_dot_log_entries)           \
   X(replicas_unfit) X(replicas_filling) X(replicas_discarded)                          \
-  X(pending_requests) X(queued_requests) X(queued_bytes) X(redis_homes) X(strict_waiting)
+  X(pending_requests) X(queued_requests) X(queued_bytes) X(redis_homes)                \
+  X(strict_waiting) X(membership_waiting)
 // clang-format on
 KV_COUNTERS(CoreCounters, KV_CORE_COUNTERS);  // what is queued is counted by whoever has the queue
 struct CoreStatus : CoreCounters {

@@ -220,9 +220,12 @@ void ClusterControl::change(const v1::ClusterChange& request, Instant deadline,
                                      " runs a program that knows nothing of changes to the "
                                      "cluster: upgrade it first"))));
   const auto answer = [this, done](const ClientChangeReply& reply) {
-    if (reply.code != absl::StatusCode::kOk)
-      return done({}, not_applied(absl::Status(reply.code, reply.message)));
-    done(look(), {});
+    if (reply.code == absl::StatusCode::kOk) return done(look(), {});
+    v1::Failure failure = not_applied(absl::Status(reply.code, reply.message));
+    // A proposal outlives its request.
+    if (reply.code == absl::StatusCode::kDeadlineExceeded)
+      failure.set_outcome(v1::Failure::UNKNOWN);
+    done({}, failure);
   };
   if (!shards_.all().front()->submit(*std::move(change), answer))
     done({}, not_applied(absl::ResourceExhaustedError("the node is overloaded, or stops")));

@@ -244,9 +244,15 @@ class ClusterCommand : public ClientCommand {
     const auto advice = client.safe_to_stop(node_, options.level, options.timeout);
     if (!advice.ok()) return report(advice.failure(), false, options.output, console);
     if (options.output == OutputFormat::kJson)
-      console.out << to_line(Json{{"safe", advice->is_safe}, {"partitions", advice->partitions}});
+      console.out << to_line(Json{{"safe", advice->is_safe},
+                                  {"partitions", advice->partitions},
+                                  {"membership_waiting", advice->membership_waiting}});
     else if (advice->is_safe)
       console.err << node_ << " can be stopped: enough others have all that it has\n";
+    else if (advice->partitions == 0)
+      console.err << "kv: " << absl::StrJoin(advice->membership_waiting, " and ")
+                  << " cannot vote on changes of the members yet, and may need " << node_
+                  << " to recover: see `kv status`\n";
     else
       console.err << "kv: without " << node_ << " there would be too few replicas of "
                   << advice->partitions << " partitions\n";
@@ -275,9 +281,11 @@ CommandEntry cluster_command() {
                 if the lost nodes may have held a majority of a key's replicas,
                 and then asks on a terminal
   abort         back to how it was, as long as no new replica is read from
-  safe-to-stop  exit code 0 if enough other nodes have all that NODE has, and
-                clients at --level would not miss it; 9 if not within --timeout
+  safe-to-stop  exit code 0 if enough other nodes have all that NODE has, clients
+                at --level would not miss it, and the others can vote on changes
+                of the members; 9 if not within --timeout
 
+Exit code 6: no majority has agreed in time, and the change may still be made.
 All nodes keep serving meanwhile. docs/operating.md shows how to grow a cluster,
 shrink it and replace a node.
 

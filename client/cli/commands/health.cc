@@ -74,6 +74,7 @@ ClusterFacts facts_of(const std::vector<NodeStatus>& nodes) {
       node.replicas_filling = report.replicas_filling;
       node.replicas_damaged = report.replicas_unfit - report.replicas_filling;
       node.strict_waiting = reported(report, "strict_waiting");
+      node.is_membership_waiting = reported(report, "membership_waiting") > 0;
       if (report.n > 0) facts.replicas = report.n;
       facts.partitions_moving = std::max(facts.partitions_moving, report.partitions_moving);
       facts.keys_different += report.scrub.different;

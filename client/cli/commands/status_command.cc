@@ -185,6 +185,8 @@ With -o json one object: nodes[], each with
   cluster_version, partitions_moving
                        of the cluster's nodes (see kv cluster), and partitions
                        that are on their way to other replicas
+  membership_waiting   1 while it cannot vote on changes of the members, because
+                       it started empty or from a copy
   cannot_rejoin        1 if its configuration names no other member, and it has
                        neither --join nor expect_data
   redis_homes          partitions of Redis data for which it is the primary

@@ -55,7 +55,8 @@ struct ClusterPlan {
 
 struct StopAdvice {
   bool is_safe = false;
-  std::uint64_t partitions = 0;  // that clients would miss
+  std::uint64_t partitions = 0;                   // that clients would miss
+  std::vector<std::string> membership_waiting{};  // other nodes that do not vote on members yet
 };
 
 }  // namespace kv::client

@@ -2,6 +2,7 @@
 #include <absl/strings/str_cat.h>
 
 #include <algorithm>
+#include <map>
 #include <thread>
 
 #include "client/src/messages.h"
@@ -86,6 +87,38 @@ Result<v1::ClusterMember> ask_new(const Cluster& cluster, const ClusterPlan::Add
   return answer.response->self();
 }
 
+// By id, the nodes other than `stopping` that do not vote about the members yet.
+std::map<std::string, Node> in_recovery(const std::vector<NodeStatus>& nodes,
+                                        const std::string& stopping, const Cluster& cluster) {
+  const auto says_so = [](const NodeReport::Number& number) {
+    return number.name == "membership_waiting" && number.value > 0;
+  };
+  std::map<std::string, Node> found;
+  for (const NodeStatus& node : nodes)
+    if (node.id != stopping && node.report.has_value() &&
+        std::ranges::any_of(node.report->numbers, says_so))
+      found.try_emplace(node.id, node.address, cluster.identity());
+  return found;
+}
+
+// Forgets those that vote by now, and returns the ids of the rest.
+std::vector<std::string> still_in_recovery(std::map<std::string, Node>& nodes,
+                                           Clock::time_point deadline) {
+  std::vector<std::string> ids;
+  for (auto it = nodes.begin(); it != nodes.end();) {
+    const auto answer = ask_node<v1::StatusResponse>(
+        it->second, share_of(deadline, 2),
+        [](Node::Stubs& stubs, grpc::ClientContext& context, v1::StatusResponse& response) {
+          return stubs.admin->Status(&context, v1::StatusRequest(), &response);
+        });
+    if (answer.response.has_value() && answer.response->membership_waiting() == 0)
+      it = nodes.erase(it);
+    else
+      ids.push_back(it++->first);
+  }
+  return ids;
+}
+
 }  // namespace
 
 Result<ClusterState> Client::cluster(std::chrono::milliseconds timeout) {
@@ -156,8 +189,11 @@ Result<StopAdvice> Client::safe_to_stop(const std::string& id, Level level,
   Node node(found->address, cluster_->identity());
   v1::SafeToStopRequest request;
   request.set_level(to_message(level));
+  // They may need this node's answer to recover, and without it there may be no voting majority.
+  std::map<std::string, Node> recovering = in_recovery(nodes, id, *cluster_);
   std::optional<StopAdvice> advice;
   while (true) {
+    const std::vector<std::string> waiting = still_in_recovery(recovering, deadline);
     const auto answer = ask_node<v1::SafeToStopResponse>(
         node, share_of(deadline, 1),
         [&](Node::Stubs& stubs, grpc::ClientContext& context, v1::SafeToStopResponse& response) {
@@ -166,7 +202,8 @@ Result<StopAdvice> Client::safe_to_stop(const std::string& id, Level level,
     if (answer.refusal.has_value()) return *answer.refusal;
     const bool is_over = Clock::now() + kAskAgain >= deadline;
     if (answer.response.has_value())
-      advice = StopAdvice{answer.response->is_safe(), answer.response->partitions()};
+      advice = StopAdvice{answer.response->is_safe() && waiting.empty(),
+                          answer.response->partitions(), waiting};
     else if (!is_over || !advice.has_value())  // the last question may have had no time left
       return no_answer_of(id, found->address, answer.failure);
     if (is_over || advice->is_safe) return *advice;

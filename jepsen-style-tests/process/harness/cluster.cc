@@ -16,6 +16,19 @@ std::string last_lines(const std::string& text, std::size_t count) {
   return start == std::string::npos || start == 0 ? text : text.substr(start + 1);
 }
 
+bool hears_all(const Json& node) {
+  if (node.at("state") != "alive") return false;
+  const Json& peers = node.at("peers");
+  return std::all_of(peers.begin(), peers.end(),
+                     [](const Json& peer) { return peer.at("alive") == true; });
+}
+
+bool owes_nothing(const Json& node) {
+  const Json& peers = node.at("peers");
+  return std::all_of(peers.begin(), peers.end(),
+                     [](const Json& peer) { return peer.at("debt_dots") == 0; });
+}
+
 }  // namespace
 
 Cluster::Cluster(const ClusterOptions& options) {
@@ -85,24 +98,35 @@ void Cluster::await_answer(const std::string& id) const {
                              last_lines(log(id), 20));
 }
 
-// One look at all nodes. The endpoints name every node, so the answer has them all.
-bool Cluster::all_status(bool nothing_owed) const {
-  const Result result = kv()({"-o", "json", "status", "--timeout", "5s"});
-  if (result.code != 0) return false;
-  const Json status = Json::parse(result.out);
-  for (const Json& node : status.at("nodes")) {
-    if (node.at("state") != "alive") return false;
-    for (const Json& peer : node.at("peers")) {
-      if (peer.at("alive") != true) return false;
-      if (nothing_owed && peer.at("debt_dots") != 0) return false;
-    }
-  }
-  return true;
+// Until all nodes hear each other and their statuses, taken in one look, are as `holds` wants them.
+// The endpoints name every node, so the answer has them all.
+void Cluster::await_all(const std::function<bool(const Json&)>& holds,
+                        const std::string& otherwise) const {
+  Result result;
+  const bool came_true = eventually([&] {
+    result = kv()({"-o", "json", "status", "--timeout", "5s"});
+    if (result.code != 0) return false;
+    const Json all = Json::parse(result.out).at("nodes");
+    return std::all_of(all.begin(), all.end(), hears_all) && holds(all);
+  });
+  if (!came_true) throw std::runtime_error(otherwise + ": " + kv()({"status"}).out + result.out);
 }
 
 void Cluster::await_connected() const {
-  if (!eventually([&] { return all_status(false); }))
-    throw std::runtime_error("the nodes do not all hear each other: " + kv()({"status"}).out);
+  await_all([](const Json&) { return true; }, "the nodes do not all hear each other");
+}
+
+void Cluster::await_votes() const {
+  await_all(
+      [](const Json& all) {
+        return std::all_of(all.begin(), all.end(), [&](const Json& node) {
+          return node.value("strict_waiting", 0) == 0 && node.value("membership_waiting", 0) == 0 &&
+                 node.value("replicas_filling", 0) == 0 &&
+                 node.value("cluster_version", 0) == all.front().value("cluster_version", 0) &&
+                 node.at("peers").size() + 1 == all.size();
+        });
+      },
+      "the nodes do not all vote");
 }
 
 void Cluster::await_unheard(const std::string& id, const std::string& other) const {
@@ -117,8 +141,8 @@ void Cluster::await_unheard(const std::string& id, const std::string& other) con
 }
 
 void Cluster::await_nothing_owed() const {
-  if (!eventually([&] { return all_status(true); }))
-    throw std::runtime_error("the nodes still owe each other: " + kv()({"status"}).out);
+  await_all([](const Json& all) { return std::all_of(all.begin(), all.end(), owes_nothing); },
+            "the nodes still owe each other");
 }
 
 Records Cluster::held_by(const std::string& id) const {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -75,6 +76,9 @@ class Cluster {
 
   void await_answer(const std::string& id) const;
   void await_connected() const;  // every node answers and hears every other
+  // And all show one version of the cluster, and vote about its members and about strict keys.
+  // A node that began empty or from a copy does so only a while after it has connected.
+  void await_votes() const;
   // Until the node has noticed that it does not hear the other.
   void await_unheard(const std::string& id, const std::string& other) const;
   void await_nothing_owed() const;  // and no node knows of a write that another lacks
@@ -88,7 +92,7 @@ class Cluster {
   void show_logs_if_failed() const;
 
  private:
-  bool all_status(bool nothing_owed) const;
+  void await_all(const std::function<bool(const Json&)>& holds, const std::string& otherwise) const;
 
   TempDir dir_;
   std::vector<Node> nodes_;

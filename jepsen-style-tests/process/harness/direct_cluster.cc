@@ -35,11 +35,7 @@ DirectCluster::DirectCluster(const ClusterOptions& options)
     if (own_clocks_) set_clock(node.id, 0);
     processes_[node.id] = std::make_unique<Process>(command(node.id));
   }
-  await_connected();
-  // Until a node that began empty has asked the others for its votes, strict keys may be refused.
-  for (const Node& node : nodes())
-    if (!eventually([&] { return status_of(node.id)["strict_waiting"] == 0; }))
-      throw std::runtime_error(node.id + " may not vote yet: " + kv()({"status"}).out);
+  await_votes();
 }
 
 DirectCluster::~DirectCluster() { show_logs_if_failed(); }

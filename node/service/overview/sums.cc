@@ -87,6 +87,7 @@ ClusterFacts::Node facts_of(const v1::ClusterOverview::Node& node,
   facts.clock_skew_ms = status.clock_skew_ms();
   facts.is_skewed = status.skewed();
   facts.strict_waiting = status.strict_waiting();
+  facts.is_membership_waiting = status.membership_waiting() > 0;
   facts.replicas_filling = status.replicas_filling();
   facts.replicas_damaged =
       status.replicas_unfit() - std::min(status.replicas_unfit(), status.replicas_filling());
