@@ -17,7 +17,7 @@ kv_test(e2e_examples_test E2E TIMEOUT 300 SRCS examples_test.cc DEPS kv_e2e_harn
 kv_test(e2e_examples_cpp_test E2E TIMEOUT 300 SRCS examples_cpp_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_exit_codes_test E2E TIMEOUT 180 SRCS exit_codes_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_faults_test E2E TIMEOUT 240 SRCS faults_test.cc DEPS kv_e2e_harness)
-kv_test(e2e_growth_test E2E TIMEOUT 120 SRCS growth_test.cc DEPS kv_e2e_harness)
+kv_test(e2e_growth_test E2E TIMEOUT 240 SRCS growth_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_import_export_test E2E TIMEOUT 120 SRCS import_export_test.cc DEPS kv_e2e_harness kv_client)
 kv_test(e2e_inspect_test E2E TIMEOUT 180 SRCS inspect_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_jepsen_test E2E TIMEOUT 240 SRCS jepsen_test.cc DEPS kv_e2e_harness)

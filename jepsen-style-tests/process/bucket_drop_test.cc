@@ -24,6 +24,7 @@ TEST(BucketDrop, TheNameIsFreeOnceEveryNodeHasConfirmed) {
     const Json status = cluster.status_of("n1");
     return !status.is_null() && status.at("peers").at(1).at("unreachable_ms") > 0;
   }));
+  cluster.await_unheard("n2", "n3");
   const Result dropped = cluster.at("n1")({"bucket", "drop", "carts"});
   EXPECT_EQ(dropped.code, 0) << dropped;
   EXPECT_THAT(dropped.err, AllOf(HasSubstr("dropped carts and its 1 keys"),

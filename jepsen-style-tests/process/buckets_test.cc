@@ -54,6 +54,7 @@ TEST_F(BucketsOfAll, AreKnownToEveryNodeAtOnceAndAfterARestart) {
     EXPECT_THAT(cluster_->at(node.id)({"bucket", "ls"}).out, HasSubstr("siblings\tsiblings\t-\n"));
   cluster_->stop("n2");
   cluster_->start("n2");
+  cluster_->await_connected();
   const Result shown = cluster_->at("n2")({"bucket", "show", "counter"});
   EXPECT_EQ(shown.out, "counter\tcounter\t-\n") << shown;
   EXPECT_EQ(cluster_->at("n3")({"bucket", "create", "counter", "--policy", "counter"}).code, 0);
@@ -127,6 +128,7 @@ TEST_F(BucketsOfAll, ValuesExpireOnEveryNodeAndBringNothingOlderBack) {
   const Kv& kv = cluster_->at("n1");
   ASSERT_EQ(kv({"bucket", "create", "sessions", "--policy", "lww", "--ttl", "1h"}).code, 0);
   ASSERT_EQ(kv({"--bucket", "sessions", "put", "k", "old"}).code, 0);
+  settle();
   const auto explained = [&] {
     return kv.json({"--bucket", "sessions", "explain", "k"}).at("replicas").at(0).at("versions");
   };
@@ -189,6 +191,7 @@ TEST_F(BucketsOfAll, ACartIsMergedByAFunctionOfItsBucket) {
   for (const Node& node : cluster_->nodes())
     EXPECT_THAT(values(node.id, "baskets"), ElementsAre(R"({"apples":1,"figs":1,"pears":2})"))
         << node.id;
+  cluster_->await_connected();
   EXPECT_EQ(put("n2", "baskets", "[]"), 2) << "no cart";
   const std::string token =
       cluster_->at("n2")({"--bucket", "baskets", "get", "k", "--token-only"}).out;
@@ -226,6 +229,7 @@ TEST_F(BucketsOfAll, AMapsFieldsOfTwoSidesAreBothThere) {
     return cluster_->at(id)(all);
   };
   ASSERT_EQ(cluster_->at("n1")({"bucket", "create", "profiles", "--policy", "map"}).code, 0);
+  settle();
   cluster_->while_apart(
       "n3",
       [&] {

@@ -223,6 +223,7 @@ TEST_F(Commands, JsonHasTheFieldsOfTheContract) {
   EXPECT_THAT(put.at("token").get<std::string>(), MatchesRegex("[-_A-Za-z0-9]+"));
   EXPECT_THAT(put.at("coordinator").get<std::string>(), MatchesRegex("n[123]"));
 
+  cluster().await_nothing_owed();
   const Json get = kv().json({"get", "json", "--level", "all"});
   EXPECT_THAT(names_of(get),
               testing::UnorderedElementsAre("key", "values", "token", "replicas", "agreed"));

@@ -247,6 +247,7 @@ TEST(Faults, DamagedTablesAreRebuiltFromTheOtherReplicas) {
   cluster.await_same_everywhere();
   damage(objects_of_stopped(cluster, "n2"));
   cluster.start("n2");
+  cluster.await_connected();
   EXPECT_EQ(difference(records, cluster.held_by("n2")), "") << "others answer for what it lost";
   // Should RocksDB have met the damage while the node was starting, all of its directory was put aside.
   ASSERT_TRUE(eventually([&] {

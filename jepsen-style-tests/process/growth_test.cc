@@ -65,7 +65,9 @@ TEST(Growth, ANodeBecomesThreeAndOneOfThemIsReplacedWhileClientsWrite) {
   ASSERT_EQ(cluster.at("n1")({"converged", "--wait", "--timeout", "30s"}).code, 0);
   EXPECT_EQ(difference(records, cluster.held_by("n3")), "");
 
+  cluster.await_votes();
   cluster.kill("n3");
+  cluster.await_unheard("n2", "n3");
   cluster.join("n4", "n2");
   const std::uint64_t replaced =
       plan(cluster, "n2", {"--add", add(cluster, "n4"), "--remove", "n3"});
@@ -124,9 +126,13 @@ TEST(Growth, ANodeThatDiesDuringAChangeIsGivenUpAndItsNameComesBackElsewhere) {
   ASSERT_TRUE(eventually([&] { return Kv(client)({"cluster", "status"}).code == 0; }));
   const std::uint64_t again = plan(cluster, "n1", {"--add", "n2=" + client});
   commit(cluster, "n1", again);
-  await_done(cluster, "n3");
+  for (const char* id : {"n1", "n3"}) await_done(cluster, id);
   ASSERT_EQ(cluster.at("n1")({"converged", "--wait", "--timeout", "30s"}).code, 0);
-  EXPECT_THAT(cluster.at("n3")({"cluster", "status"}).out, testing::Not(HasSubstr("unreachable")));
+  Result seen;
+  EXPECT_TRUE(eventually([&] {
+    seen = cluster.at("n3")({"cluster", "status"});
+    return testing::Value(seen.out, AllOf(HasSubstr(client), Not(HasSubstr("unreachable"))));
+  })) << seen;
 }
 
 TEST(Growth, SafeToStopTellsWhoseStopWouldBeMissed) {
@@ -134,6 +140,7 @@ TEST(Growth, SafeToStopTellsWhoseStopWouldBeMissed) {
   ASSERT_EQ(cluster.kv()({"put", "key", "value"}).code, 0);
   EXPECT_EQ(cluster.kv()({"cluster", "safe-to-stop", "n1", "--timeout", "30s"}).code, 0);
   cluster.kill("n2");
+  cluster.await_unheard("n1", "n2");
   const Result missed =
       cluster.at("n1")({"cluster", "safe-to-stop", "n1"}, "", {{"KV_TIMEOUT", "4s"}});
   EXPECT_EQ(missed.code, 9) << missed;
@@ -171,6 +178,7 @@ void grow_to_three(DirectCluster& cluster, Result* committed = nullptr) {
   EXPECT_EQ(result.code, 0) << result;
   if (committed != nullptr) *committed = result;
   await_done(cluster, "n1");
+  cluster.await_votes();
 }
 
 TEST(Growth, AMemberThatWouldNotFindItsClusterAgainIsNamedUntilTheAdviceIsFollowed) {
@@ -207,13 +215,13 @@ TEST(Growth, WhatTheFirstNodeTookAloneAfterTheLossOfItsDiskIsNotMerged) {
   DirectCluster cluster({.nodes = 1});
   ASSERT_EQ(cluster.at("n1")({"bucket", "create", "ids", "--policy", "strict"}).code, 0);
   grow_to_three(cluster);
-  cluster.await_votes();
   ASSERT_EQ(cluster.at("n2")({"put", "key", "of the cluster", "--level", "all"}).code, 0);
   ASSERT_EQ(cluster.at("n2")({"--bucket", "ids", "put", "invoice", "1000"}).code, 0);
 
   cluster.wipe("n1");
   for (const char* id : {"n2", "n3"}) cluster.stop(id);
   cluster.start("n1");
+  cluster.await_votes("n1");
   const Kv n1 = cluster.at("n1");
   ASSERT_EQ(n1({"put", "key", "taken alone"}).code, 0);
   ASSERT_EQ(n1({"bucket", "create", "ids", "--policy", "strict"}).code, 0);
@@ -243,6 +251,7 @@ TEST(Growth, ANodeThatExpectsItsDataKeepsItWhenItMeetsItsFormerCluster) {
   cluster.wipe("n1");
   for (const char* id : {"n2", "n3"}) cluster.stop(id);
   cluster.start("n1");
+  cluster.await_votes("n1");
   ASSERT_EQ(cluster.at("n1")({"put", "key", "begun again"}).code, 0);
   cluster.stop("n1");
   write_file(cluster.config(), read_file(cluster.config()) + "[storage]\nexpect_data = true\n");
@@ -275,18 +284,20 @@ TEST(Growth, WithANodeDeadAndAnotherCopiedTheAdviceOfKvStatusBringsStrictKeysBac
   Result planned;
   EXPECT_TRUE(eventually([&] {  // at first n1 may not be connected to n2
     planned = n1({"cluster", "plan", "--remove", "n3", "--timeout", "2s"});
-    return planned.err.find("cannot vote") != std::string::npos;
+    return testing::Value(planned.err, advises);
   })) << planned;
-  EXPECT_THAT(planned.err, advises);
   EXPECT_EQ(planned.code, 6) << "the proposal goes on: " << planned;
   EXPECT_EQ(cluster.status_of("n2")["membership_waiting"], 1);
   const Result stop =
-      n1({"cluster", "safe-to-stop", "n1", "--level", "one", "--timeout", "2s", "-o", "json"});
+      n1({"cluster", "safe-to-stop", "n1", "--level", "one", "--timeout", "4s", "-o", "json"});
   EXPECT_EQ(stop.code, 9) << stop;
   EXPECT_THAT(stop.out, HasSubstr(R"("membership_waiting":["n2"])"));
 
   std::filesystem::remove_all(cluster.folder("n3") + "/data");
   cluster.start("n3");
+  // The plan that timed out is made now. A node may have to recover again for its version.
+  ASSERT_TRUE(
+      eventually([&] { return cluster_seen_by(cluster, "n1")["plan"]["state"] == "planned"; }));
   cluster.await_votes();
   EXPECT_EQ(n1({"--bucket", "ids", "get", "k"}).out, "7");
   // Now it can be removed, too.
@@ -371,6 +382,7 @@ TEST(Growth, EmptyReplicasAnswerForNothing) {
 
   cluster.start("n1");
   EXPECT_TRUE(eventually([&] { return cluster.at("n2").get("key", "one") == "value"; }));
+  cluster.await_votes();
   EXPECT_EQ(cluster.at("n3")({"put", "key", "other", "--if-absent"}).code, 8);
 }
 

@@ -272,10 +272,12 @@ TEST(Backup, AHyperLogLogKeepsBothSidesOfAPartition) {
 // An export that stands still between the lists `active` and `waiting`, since nobody reads its output, until finish().
 class HeldExport {
  public:
-  HeldExport(const Cluster& cluster, const std::string& id) : go_(cluster.dir() / "go") {
+  HeldExport(const Cluster& cluster, const std::string& id, const std::string& timeout)
+      : go_(cluster.dir() / "go") {
     Records pages = make_records("page-", 200, 200'000);
     EXPECT_EQ(cluster.kv()({"--bucket", "redis0", "import", "-"}, to_tsv(pages)).code, 0);
-    Command command = cluster.at(id).command({"--bucket", "redis0", "export", "--timeout", "3s"});
+    Command command =
+        cluster.at(id).command({"--bucket", "redis0", "export", "--timeout", timeout});
     command.argv.insert(command.argv.begin(),
                         {"/bin/bash", "-o", "pipefail", "-c",
                          "\"$@\" | { read -r line; echo \"$line\"; "
@@ -299,7 +301,7 @@ TEST(Backup, AJobThatMovesDuringTheExportIsInOneList) {
   const DirectCluster cluster({.nodes = 3, .settings = kPatient, .with_redis = true});
   redis(cluster, "RPUSH active job1");
   redis(cluster, "RPUSH waiting job2 job3");
-  HeldExport held(cluster, "n2");
+  HeldExport held(cluster, "n2", "20s");
   ASSERT_EQ(redis(cluster, "LMOVE waiting active LEFT RIGHT", "n3"), "job2\n");
   cluster.await_nothing_owed();
   const Result backup = held.finish();
@@ -310,7 +312,7 @@ TEST(Backup, AJobThatMovesDuringTheExportIsInOneList) {
 TEST(Backup, AnExportFailsWhenItsSnapshotIsLost) {
   DirectCluster cluster({.nodes = 1, .with_redis = true});
   redis(cluster, "RPUSH waiting job1");
-  HeldExport held(cluster, "n1");
+  HeldExport held(cluster, "n1", "3s");
   cluster.kill("n1");
   cluster.start("n1");
   const Result backup = held.finish();
@@ -329,6 +331,7 @@ TEST(Backup, FencesGrowAfterARestoreIntoAClusterWhoseClocksAreBehind) {
   from.stop("n1");
   from.set_clock("n1", 3600);
   from.start("n1");
+  from.await_votes();
   ASSERT_EQ(from.kv()({"bucket", "create", "locks", "--policy", "strict"}).code, 0);
   fence(from, {"put", "held", "v"});
   fence(from, {"put", "deleted", "v"});

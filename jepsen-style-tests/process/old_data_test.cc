@@ -152,7 +152,7 @@ TEST_P(OldDataSince020, HasRedisKeysOfEveryType) {
 TEST_P(OldDataSince020, HasStrictKeys) {
   start_days_later(0);
   const Kv kv = cluster_.kv();
-  ASSERT_TRUE(eventually([&] { return cluster_.status_of("n1")["strict_waiting"] == 0; }));
+  cluster_.await_votes("n1");
   EXPECT_EQ(kv({"--bucket", "strict", "put", "seat", "Bo", "--if-absent"}).code, 8);
   EXPECT_EQ(in("strict", "seat"), "Ada");
   EXPECT_EQ(kv({"--bucket", "strict", "put", "freed", "Cy", "--if-absent"}).code, 0);

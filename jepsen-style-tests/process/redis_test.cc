@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
@@ -39,11 +40,23 @@ class RedisClients : public testing::Test {
     return all;
   }
 
-  static const Node* home() {
+  static const Node* named_primary() {
     const Result address = cli("n1", {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any"});
     for (const Node& node : cluster().nodes())
       if (address.out.find("\n" + port(node.id) + "\n") != std::string::npos) return &node;
     return nullptr;
+  }
+
+  // The one that n1 names, once it is the only node that says so of itself. Null: there is none.
+  static const Node* await_primary() {
+    const Node* named = nullptr;
+    const bool all_agree = eventually([&] {
+      named = named_primary();
+      return named != nullptr && std::ranges::all_of(cluster().nodes(), [&](const Node& node) {
+               return cluster().status_of(node.id)["redis_homes"] == (&node == named ? 1 : 0);
+             });
+    });
+    return all_agree ? named : nullptr;
   }
 
   // The program on each node's address.
@@ -262,10 +275,8 @@ for thread in threads:
   Process workers(command);
   ASSERT_TRUE(eventually([&] { return workers.out() == "waiting\n"; })) << workers.err();
   for (int job = 0; job < 3; ++job) {
-    const Node* const of_home = home();
+    const Node* const of_home = await_primary();
     ASSERT_NE(of_home, nullptr);
-    for (const Node& node : cluster().nodes())
-      EXPECT_EQ(cluster().status_of(node.id).at("redis_homes"), &node == of_home ? 1 : 0);
     cluster().kill(of_home->id);
     const std::string other = of_home->id == "n1" ? "n2" : "n1";
     const std::string name = "job" + std::to_string(job);
@@ -284,7 +295,7 @@ for thread in threads:
 
 // As with Redis, when another server takes over. What came before the command is answered, and nothing after it.
 TEST_F(RedisClients, AConnectionEndsWhenNobodyKnowsWhatHasBecomeOfItsCommand) {
-  const Node* const of_home = home();
+  const Node* const of_home = named_primary();
   ASSERT_NE(of_home, nullptr);
   const std::string other = of_home->id == "n1" ? "n2" : "n1";
   cluster().pause(of_home->id);

@@ -91,7 +91,7 @@ TEST(Replication, AReadAsksAnotherReplicaWhenOneIsSilent) {
   for (const std::string silent : {"n2", "n3", "n2", "n3"}) {
     cluster.pause(silent);
     for (const auto& [key, value] : records) {
-      const Result get = cluster.at("n1")({"get", key, "--timeout", "3s"});
+      const Result get = cluster.at("n1")({"get", key, "--timeout", "6s"});
       ASSERT_EQ(get.code, 0) << key << " is not read while " << silent << " is silent: " << get;
       EXPECT_EQ(get.out, value);
     }

@@ -43,6 +43,7 @@ void expect_everywhere(const Cluster& cluster, const std::string& key,
 void create_buckets(const Cluster& cluster) {
   for (const std::string policy : {"counter", "map"})
     ASSERT_EQ(cluster.at("n1")({"bucket", "create", policy, "--policy", policy}).code, 0);
+  settle(cluster);  // a node that is alone serves only the buckets that it knows
 }
 
 TEST(RequestIds, SentAgainToAnyNodeAreOneWrite) {
@@ -163,6 +164,7 @@ std::unique_ptr<ScriptCluster> Requests::cluster_;
 TEST_F(Requests, SentAgainAfterARestartAreOneWrite) {
   const Result first = add(*cluster_, "n1", "restarted", "r1", "all");
   cluster_->kill("n1");
+  for (const char* id : {"n2", "n3"}) cluster_->await_unheard(id, "n1");
   const Result elsewhere = add(*cluster_, "n2", "restarted", "r1");
   EXPECT_EQ(dot_of(elsewhere), dot_of(first)) << elsewhere;
   cluster_->start("n1");

@@ -60,6 +60,7 @@ TEST_F(Script, ASecondUpChangesNothingAndDownLeavesNoProcessButTheData) {
   EXPECT_EQ(cluster_.kv().get("key"), "value");
 
   EXPECT_EQ(cluster_.script({"up", "--fresh"}).code, 0);
+  cluster_.await_votes();
   EXPECT_EQ(cluster_.kv().get("key"), "<absent>");
 }
 

@@ -47,6 +47,7 @@ TEST(Skew, ANodeWhoseClockIsOffHasAnotherOrderItsWritesOrRefusesThem) {
   EXPECT_EQ(cluster.at("n1").get("k"), "through another");
   EXPECT_EQ(n3.json({"--bucket", "carts", "put", "k", "v"}).at("coordinator"), "n3")
       << "siblings are ordered by no clock";
+  ASSERT_TRUE(eventually([&] { return n3.get("k", "one") == "through another"; }));
 
   // With nobody to forward to it refuses, and says what to do; a client goes to another node.
   cluster.stop("n1");

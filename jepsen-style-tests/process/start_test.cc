@@ -465,6 +465,7 @@ TEST(Shapes, TwoShardsDoWhatOneDoes) {
   cluster.kill("n1");
   cluster.start("n1");
   EXPECT_EQ(difference(records, cluster.held_by("n1")), "");
+  cluster.await_connected();
   EXPECT_EQ(cluster.at("n1")({"put", "sharded-00000", "again", "--level", "all"}).code, 0);
   EXPECT_EQ(cluster.at("n3").get("sharded-00000", "one"), "again");
 }

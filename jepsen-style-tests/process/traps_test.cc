@@ -41,7 +41,7 @@ TEST(Traps, ADotIsNotUsedAgainAfterAWipe) {
   ASSERT_THAT(dots, SizeIs(25));
   cluster.wipe("n1");
   cluster.start("n1");
-  cluster.await_connected();
+  cluster.await_votes();
   for (int i = 0; i < 25; ++i)
     EXPECT_TRUE(dots.insert(put()).second) << "a dot was given before the wipe";
   cluster.await_same_everywhere();

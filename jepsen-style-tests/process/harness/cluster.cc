@@ -23,7 +23,16 @@ bool hears_all(const Json& node) {
                      [](const Json& peer) { return peer.at("alive") == true; });
 }
 
+bool is_filled(const Json& node) { return node.value("replicas_filling", 0) == 0; }
+
+bool votes(const Json& node) {
+  return is_filled(node) && node.value("strict_waiting", 0) == 0 &&
+         node.value("membership_waiting", 0) == 0;
+}
+
+// The others may not know yet that a node which is being filled has lost its writes.
 bool owes_nothing(const Json& node) {
+  if (!is_filled(node)) return false;
   const Json& peers = node.at("peers");
   return std::all_of(peers.begin(), peers.end(),
                      [](const Json& peer) { return peer.at("debt_dots") == 0; });
@@ -120,13 +129,20 @@ void Cluster::await_votes() const {
   await_all(
       [](const Json& all) {
         return std::all_of(all.begin(), all.end(), [&](const Json& node) {
-          return node.value("strict_waiting", 0) == 0 && node.value("membership_waiting", 0) == 0 &&
-                 node.value("replicas_filling", 0) == 0 &&
-                 node.value("cluster_version", 0) == all.front().value("cluster_version", 0) &&
-                 node.at("peers").size() + 1 == all.size();
+          return votes(node) && node.at("peers").size() + 1 == all.size() &&
+                 node.value("cluster_version", 0) == all.front().value("cluster_version", 0);
         });
       },
       "the nodes do not all vote");
+}
+
+void Cluster::await_votes(const std::string& id) const {
+  const auto is_voting = [&] {
+    const Json status = status_of(id);
+    return !status.is_null() && votes(status);
+  };
+  if (!eventually(is_voting))
+    throw std::runtime_error(id + " does not vote: " + status_of(id).dump());
 }
 
 void Cluster::await_unheard(const std::string& id, const std::string& other) const {
@@ -152,6 +168,8 @@ Records Cluster::held_by(const std::string& id) const {
 }
 
 void Cluster::await_same_everywhere() const {
+  await_all([](const Json& all) { return std::all_of(all.begin(), all.end(), is_filled); },
+            "the nodes are not all filled");
   std::string different;
   const bool same = eventually([&] {
     const Records first = held_by(nodes_.front().id);

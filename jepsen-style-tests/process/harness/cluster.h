@@ -79,11 +79,13 @@ class Cluster {
   // And all show one version of the cluster, and vote about its members and about strict keys.
   // A node that began empty or from a copy does so only a while after it has connected.
   void await_votes() const;
+  void await_votes(const std::string& id) const;  // this node, whatever the others do
   // Until the node has noticed that it does not hear the other.
   void await_unheard(const std::string& id, const std::string& other) const;
   void await_nothing_owed() const;  // and no node knows of a write that another lacks
   // What the node itself holds, by kv export at level one. Right where every node holds every key.
   Records held_by(const std::string& id) const;
+  // Of connected nodes that are filled: until then others would answer for them.
   void await_same_everywhere() const;
 
  protected:
@@ -163,7 +165,7 @@ class ScriptCluster : public Cluster {
     if (!cut) swap_sides(id);
     on_node();
     if (cut)
-      must({"heal"});
+      heal(id);
     else
       start_others(id);
   }
@@ -173,6 +175,7 @@ class ScriptCluster : public Cluster {
  private:
   void must(const Arguments& arguments) const;
   bool isolate(const std::string& id) const;
+  void heal(const std::string& id) const;
   void swap_sides(const std::string& id);
   void start_others(const std::string& id);
 

@@ -55,6 +55,16 @@ bool ScriptCluster::isolate(const std::string& id) const {
   return false;
 }
 
+// A connection that outlives the cut looks healthy, and may still time out after it.
+void ScriptCluster::heal(const std::string& id) const {
+  for (const Node& node : nodes()) {
+    if (node.id == id) continue;
+    await_unheard(node.id, id);
+    await_unheard(id, node.id);
+  }
+  must({"heal"});
+}
+
 void ScriptCluster::swap_sides(const std::string& id) {
   for (const Node& node : nodes())
     if (node.id != id) stop(node.id);

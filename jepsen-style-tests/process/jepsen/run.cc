@@ -90,6 +90,7 @@ class Run {
   static constexpr std::uint32_t kReplicas = 3;
 
   void await_ready();
+  void await_recovered();
   void make_buckets();
   void prepare();
   void connect(const client::Credentials& credentials);
@@ -157,6 +158,7 @@ void Run::prepare() {
   connect(crowd_.is_secure ? security_->stranger() : client::Credentials());
   for (const std::string& node : nodes_.names()) nodes_.start(node);
   await_ready();
+  await_recovered();
   make_buckets();
   if (crowd_.is_secure) {
     security_->add_users();
@@ -245,6 +247,22 @@ void Run::await_ready() {
   });
   if (!ready)
     throw std::runtime_error("the nodes are not ready: " + problem + "; logs are in " +
+                             folder_.string());
+}
+
+// Each node of the new cluster is in sync and votes about the members: no fault hits one before.
+void Run::await_recovered() {
+  const auto waits = [](const client::NodeReport::Number& number) {
+    return number.name == "membership_waiting" && number.value > 0;
+  };
+  const auto has_recovered = [&](const client::NodeStatus& node) {
+    return node.report.has_value() && node.report->replicas_filling == 0 &&
+           std::ranges::none_of(node.report->numbers, waits);
+  };
+  if (!e2e::eventually([&] {
+        return std::ranges::all_of(client_->status(std::chrono::seconds(5)), has_recovered);
+      }))
+    throw std::runtime_error("the nodes of a new cluster do not recover; logs are in " +
                              folder_.string());
 }
 

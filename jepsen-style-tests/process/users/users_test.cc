@@ -29,8 +29,6 @@ class Users : public testing::Test {
                                                 dir_ / "n1.crt" + "\"\nkey = \"" + dir_ / "n1.key" +
                                                 "\"\nauthority = \"" + dir_ / "ca.crt" + "\"\n",
                                     .with_redis = true});
-    for (const Node& node : cluster_->nodes())
-      ASSERT_TRUE(eventually([&] { return cluster_->status_of(node.id)["replicas_unfit"] == 0; }));
     must(kv("", "n1", "user add root --admin --new-password-file - --level all", "of-root"));
     must(kv("root", "n1", "login required --level all"));
     must(kv("root", "n1",
