@@ -113,14 +113,11 @@ std::int64_t cpu_ms(pid_t pid) {
 
 TEST(Replication, AnIdleNodeUsesNoProcessor) {
   const DirectCluster cluster({.nodes = 1});
-  const auto uptime_ms = [&] {
-    return cluster.status_of("n1").at("uptime_ms").get<std::int64_t>();
-  };
-  const pid_t pid = cluster.process("n1").pid();
-  const std::int64_t started = uptime_ms();
-  const std::int64_t used_before = cpu_ms(pid);
-  ASSERT_TRUE(eventually([&] { return uptime_ms() >= started + 1500; }));
-  EXPECT_LT(cpu_ms(pid) - used_before, 300) << "ms of CPU in 1500 ms without a request";
+  Process& node = cluster.process("n1");
+  const std::int64_t used_before = cpu_ms(node.pid());
+  ASSERT_FALSE(node.wait(std::chrono::milliseconds(1500)).has_value());
+  // On a busy machine even a node that spins gets only a small part of a core.
+  EXPECT_LT(cpu_ms(node.pid()) - used_before, 100) << "ms of CPU in 1500 ms without a request";
 }
 
 }  // namespace

@@ -470,8 +470,8 @@ void Core::decide_sync(Step& step) {
     next_sync_ = kNever;
     return;
   }
-  if (KV_PLANTED(kDebtNeverSynced) && !sync_wanted_) return;
   sync_wanted_ |= votes;
+  if (KV_PLANTED(kDebtNeverSynced) && !sync_wanted_) return;
   if (sync_wanted_ && sync_under_way_) KV_MARK(kSyncShared);
   if (next_sync_ == kNever) next_sync_ = after_ms(step.now.mono, options_.sync_interval_ms);
   if (sync_under_way_ || (!sync_wanted_ && next_sync_ > step.now.mono)) return;
