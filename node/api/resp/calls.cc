@@ -15,7 +15,6 @@
 #include "node/redis/grant.h"
 #include "node/redis/names.h"
 #include "node/redis/parts.h"
-#include "node/redis/sequence.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/convert.h"
 #include "node/service/submit_command.h"
@@ -398,7 +397,7 @@ void RedisCalls::have_scripts(const std::vector<std::string>& sha1s, AllDone don
   run_all(kept_scripts(), std::move(commands), std::move(done));
 }
 
-void RedisCalls::forget_scripts(Done done) const { clear(kept_scripts(), std::move(done)); }
+void RedisCalls::forget_scripts(Done done) const { clear(kept_scripts()).start(std::move(done)); }
 
 // ---- Several commands -----------------------------------------------------------------------------------------------
 
@@ -419,6 +418,21 @@ void RedisCalls::run_all(const storage::Bucket& database, std::vector<Args> comm
   group->commands = std::move(commands);
   group->done = std::move(done);
   run_next(group);
+}
+
+Task<RedisReply> RedisCalls::reply_to(storage::Bucket database, Args args) const {
+  return Task<RedisReply>(
+      [this, database = std::move(database), args = std::move(args)](Done done) mutable {
+        run(database, std::move(args), std::move(done));
+      });
+}
+
+Task<std::vector<RedisReply>> RedisCalls::replies_to(storage::Bucket database,
+                                                     std::vector<Args> commands) const {
+  return Task<std::vector<RedisReply>>(
+      [this, database = std::move(database), commands = std::move(commands)](AllDone done) mutable {
+        run_all(database, std::move(commands), std::move(done));
+      });
 }
 
 // What has begun goes on without its client: it may have to put something back. What it reads may be written elsewhere.
@@ -459,156 +473,119 @@ void RedisCalls::run_next(const std::shared_ptr<Group>& group) const {
   }
 }
 
-void RedisCalls::list_keys(const storage::Bucket& database, Cursors::Position from,
-                           std::size_t count, PageDone done) const {
-  const Partition partition =
-      database.is_whole
-          ? partition_of(database, "")
-          : Partition{static_cast<std::uint16_t>(ring_.first_partition(0).value + from.partition)};
-  submit(
-      database, make(partition, database, {kListKeys, from.after, std::to_string(count)}, level_),
-      [=, this](RedisReply reply) {
-        if (reply.is_error()) return done({}, std::move(reply));
-        KeyPage page;
-        for (std::size_t i = 1; i + 1 < reply.items.size(); i += 2)
-          page.keys.push_back({std::move(reply.items[i].text), std::move(reply.items[i + 1].text)});
-        const bool is_partition_done = reply.items.at(0).text.empty();
-        page.next = is_partition_done
-                        ? Cursors::Position{from.partition + 1, ""}
-                        : Cursors::Position{from.partition, std::move(reply.items[0].text)};
-        page.has_more = page.next.partition < partitions(database);
-        if (!is_partition_done || !page.has_more || page.keys.size() >= count)
-          return done(std::move(page), {});
-        const std::size_t left = count - page.keys.size();  // before they are moved
-        list_keys(database, page.next, left,
-                  [done, keys = std::move(page.keys)](KeyPage more, RedisReply error) mutable {
-                    keys.insert(keys.end(), std::make_move_iterator(more.keys.begin()),
-                                std::make_move_iterator(more.keys.end()));
-                    more.keys = std::move(keys);
-                    done(std::move(more), std::move(error));
+// ---- All keys -----------------------------------------------------------------------------------
+
+Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursors::Position from,
+                                                std::size_t count) const {
+  KeyPage page{.next = std::move(from)};
+  do {
+    const auto number =
+        static_cast<std::uint16_t>(ring_.first_partition(0).value + page.next.partition);
+    const Partition partition = database.is_whole ? partition_of(database, "") : Partition{number};
+    const Args args{kListKeys, page.next.after, std::to_string(count - page.keys.size())};
+    Task<RedisReply> listing([&](Done done) {
+      submit(database, make(partition, database, args, level_), std::move(done));
+    });
+    RedisReply reply = co_await listing;
+    if (reply.is_error()) co_return KeyPage{.error = std::move(reply)};
+    for (std::size_t i = 1; i + 1 < reply.items.size(); i += 2)
+      page.keys.push_back({std::move(reply.items[i].text), std::move(reply.items[i + 1].text)});
+    page.next.after = std::move(reply.items.at(0).text);
+    if (!page.next.after.empty()) break;  // the partition has more
+    page.has_more = ++page.next.partition < partitions(database);
+  } while (page.has_more && page.keys.size() < count);
+  co_return page;
+}
+
+Task<RedisCalls::KeyPage> RedisCalls::page_after(const storage::Bucket& database,
+                                                 const KeyPage& last) const {
+  if (!is_stopping_) return list_keys(database, last.next, kKeysAtOnce);
+  return Task<KeyPage>([](const Task<KeyPage>::Done& done) { done({.error = stopping()}); });
+}
+
+Task<RedisCalls::Databases> RedisCalls::list_databases() const {
+  return Task<Databases>([this](const Task<Databases>::Done& done) {
+    buckets_.list(deadline(),
+                  [done](std::vector<storage::Bucket> buckets, const v1::Failure& failure) {
+                    if (failure.code() != 0) return done({.error = unavailable(failure)});
+                    std::erase_if(buckets, std::not_fn(is_database));
+                    done({std::move(buckets)});
                   });
-      });
-}
-
-void RedisCalls::each_page(const storage::Bucket& database, Visit visit, Done done) const {
-  // Calls itself for the next page.
-  const auto ask = std::make_shared<std::function<void(Cursors::Position)>>();
-  *ask = [=, this, weak = std::weak_ptr(ask)](Cursors::Position from) {
-    const auto self = weak.lock();
-    list_keys(database, std::move(from), kKeysAtOnce,
-              [this, self, visit, done](KeyPage page, RedisReply error) {
-                if (error.is_error()) return done(std::move(error));
-                const bool has_more = page.has_more;
-                const Cursors::Position next = page.next;
-                visit(std::move(page), [this, self, done, has_more, next](RedisReply failed) {
-                  if (failed.is_error() || !has_more) return done(std::move(failed));
-                  if (is_stopping_) return done(stopping());
-                  (*self)(next);
-                });
-              });
-  };
-  (*ask)({});
-}
-
-void RedisCalls::each_database(
-    std::function<void(const storage::Bucket&, const Done&)> work,
-    std::function<void(const std::vector<Args>& names, const std::vector<RedisReply>&)> done,
-    std::function<void(RedisReply)> failed) const {
-  buckets_.list(
-      deadline(), [=](const std::vector<storage::Bucket>& buckets, const v1::Failure& failure) {
-        if (failure.code() != 0) return failed(unavailable(failure));
-        std::vector<Args> names;
-        std::map<std::string, storage::Bucket> by_name;
-        for (const storage::Bucket& bucket : buckets)
-          if (is_database(bucket)) {
-            names.push_back({bucket.name});
-            by_name.emplace(bucket.name, bucket);
-          }
-        redis::one_by_one(
-            names,
-            [work, by_name](const Args& name, const Done& worked) {
-              work(by_name.at(name.front()), worked);
-            },
-            [done, names](const std::vector<RedisReply>& replies) { done(names, replies); });
-      });
-}
-
-void RedisCalls::count_all(std::function<void(std::string, RedisReply)> done) const {
-  const auto keys = std::make_shared<std::map<int, std::size_t>>();  // by the database's number
-  each_database(
-      [this, keys](const storage::Bucket& database, const Done& counted) {
-        std::size_t& count = (*keys)[number_of_database(database.name).value_or(0)];
-        each_page(
-            database,
-            [&count](const KeyPage& page, const Done& go_on) {
-              count += page.keys.size();
-              go_on({});
-            },
-            counted);
-      },
-      [keys, done](const std::vector<Args>&, const std::vector<RedisReply>& replies) {
-        for (const RedisReply& reply : replies)
-          if (reply.is_error()) return done("", reply);
-        std::string lines;
-        for (const auto& [number, count] : *keys)
-          if (count > 0) absl::StrAppend(&lines, "db", number, ":keys=", count, "\r\n");
-        done(std::move(lines), {});
-      },
-      [done](RedisReply error) { done("", std::move(error)); });
-}
-
-// Only a home of an older version cannot do it by itself.
-void RedisCalls::clear(const storage::Bucket& database, Done done) const {
-  if (!database.is_whole || is_strict(database)) return clear_by_pages(database, std::move(done));
-  run(database, {redis::kFlush, ""}, [this, database, done = std::move(done)](RedisReply reply) {
-    const bool is_older = reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
-    is_older ? clear_by_pages(database, done) : done(std::move(reply));
   });
 }
 
-void RedisCalls::clear_by_pages(const storage::Bucket& database, Done done) const {
-  const auto cleared = std::make_shared<std::int64_t>(0);  // keys
-  each_page(
-      database,
-      [this, database, cleared](KeyPage page, const Done& go_on) {
-        std::vector<Args> commands;
-        commands.reserve(page.keys.size());
-        for (Found& key : page.keys) commands.push_back({"DEL", std::move(key.name)});
-        run_all(database, std::move(commands), [cleared, go_on](std::vector<RedisReply> replies) {
-          const auto is_error = [](const RedisReply& reply) { return reply.is_error(); };
-          const auto failed = std::find_if(replies.begin(), replies.end(), is_error);
-          *cleared += std::count_if(replies.begin(), replies.end(), std::not_fn(is_error));
-          if (failed == replies.end()) return go_on({});
-          go_on(*cleared == 0 ? redis::error_of_parts(replies) : *failed);
-        });
-      },
-      [database, cleared, done](RedisReply error) {
-        if (!error.is_error()) return done(RedisReply::ok());
-        done(*cleared == 0
-                 ? std::move(error)
-                 : redis::error_after(absl::StrCat(*cleared, " keys of ", database.name,
-                                                   " were deleted, and others are still there"),
-                                      error));
-      });
+Task<RedisReply> RedisCalls::count_keys(storage::Bucket database) const {
+  std::int64_t count = 0;
+  for (KeyPage page; page.has_more;) {
+    page = co_await page_after(database, page);
+    if (page.error.is_error()) co_return page.error;
+    count += static_cast<std::int64_t>(page.keys.size());
+  }
+  co_return RedisReply::of(count);
 }
 
-void RedisCalls::clear_all(Done done) const {
-  each_database(
-      [this](const storage::Bucket& database, const Done& cleared) { clear(database, cleared); },
-      [done](const std::vector<Args>& names, const std::vector<RedisReply>& replies) {
-        std::string emptied;
-        const RedisReply* error = nullptr;
-        for (std::size_t i = 0; i < replies.size(); ++i)
-          if (!replies[i].is_error())
-            absl::StrAppend(&emptied, emptied.empty() ? "" : ", ", names[i].front());
-          else if (error == nullptr)
-            error = &replies[i];
-        if (error == nullptr) return done(RedisReply::ok());
-        done(emptied.empty() ? *error
-                             : redis::error_after(
-                                   absl::StrCat("emptied: ", emptied, ", and no others"), *error));
-      },
-      done);
+Task<RedisReply> RedisCalls::count_all() const {
+  const Databases databases = co_await list_databases();
+  if (databases.error.is_error()) co_return databases.error;
+  std::map<int, std::int64_t> counts;  // by the database's number
+  for (const storage::Bucket& database : databases.all) {
+    const RedisReply count = co_await count_keys(database);
+    if (count.is_error()) co_return count;
+    if (count.number > 0) counts[number_of_database(database.name).value()] = count.number;
+  }
+  std::string lines;
+  for (const auto& [number, keys] : counts)
+    absl::StrAppend(&lines, "db", number, ":keys=", keys, "\r\n");
+  co_return RedisReply::of(std::move(lines));
+}
+
+Task<RedisReply> RedisCalls::clear(storage::Bucket database) const {
+  if (database.is_whole && !is_strict(database)) {
+    const Args flush{redis::kFlush, ""};
+    const RedisReply reply = co_await reply_to(database, flush);
+    // A primary of an older version does not know that command.
+    if (!reply.is_error() || failure_of(reply) != RedisFailure::kInPieces) co_return reply;
+  }
+  co_return co_await clear_by_pages(database);
+}
+
+Task<RedisReply> RedisCalls::clear_by_pages(storage::Bucket database) const {
+  std::int64_t deleted = 0;
+  const auto partial = [&](const RedisReply& error) {
+    return redis::error_after(absl::StrCat(deleted, " keys of ", database.name,
+                                           " were deleted, and others are still there"),
+                              error);
+  };
+  for (KeyPage page; page.has_more;) {
+    page = co_await page_after(database, page);
+    if (page.error.is_error()) co_return deleted == 0 ? page.error : partial(page.error);
+    std::vector<Args> deletes;
+    deletes.reserve(page.keys.size());
+    for (Found& key : page.keys) deletes.push_back({"DEL", std::move(key.name)});
+    const std::vector<RedisReply> replies = co_await replies_to(database, std::move(deletes));
+    deleted += std::ranges::count(replies, false, &RedisReply::is_error);
+    if (const auto error = std::ranges::find_if(replies, &RedisReply::is_error);
+        error != replies.end())
+      co_return deleted == 0 ? redis::error_of_parts(replies) : partial(*error);
+  }
+  co_return RedisReply::ok();
+}
+
+Task<RedisReply> RedisCalls::clear_all() const {
+  const Databases databases = co_await list_databases();
+  if (databases.error.is_error()) co_return databases.error;
+  std::string emptied;
+  RedisReply first_error;
+  for (const storage::Bucket& database : databases.all) {
+    const RedisReply reply = co_await clear(database);
+    if (!reply.is_error())
+      absl::StrAppend(&emptied, emptied.empty() ? "" : ", ", database.name);
+    else if (first_error.is_null())
+      first_error = reply;
+  }
+  if (first_error.is_null()) co_return RedisReply::ok();
+  if (emptied.empty()) co_return first_error;
+  co_return redis::error_after(absl::StrCat("emptied: ", emptied, ", and no others"), first_error);
 }
 
 }  // namespace kv

@@ -21,6 +21,7 @@
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shards.h"
 #include "node/service/buckets.h"
+#include "node/service/task.h"
 
 namespace kv {
 
@@ -89,6 +90,11 @@ class RedisCalls {
   // way that they would share.
   void run_all(const storage::Bucket& database, std::vector<Args> commands, AllDone done) const;
 
+  // run() and run_all(), to be awaited. Not for single-key commands of clients: a task allocates.
+  Task<RedisReply> reply_to(storage::Bucket database, Args args) const;
+  Task<std::vector<RedisReply>> replies_to(storage::Bucket database,
+                                           std::vector<Args> commands) const;
+
   redis::Runner runner(const storage::Bucket& database) const;
 
   Partition partition_of(const storage::Bucket& database, const std::string& key) const;
@@ -122,26 +128,26 @@ class RedisCalls {
     std::string type;
   };
   struct KeyPage {
-    std::vector<Found> keys;
-    bool has_more = false;
+    std::vector<Found> keys{};
+    bool has_more = true;
     Cursors::Position next{};
+    RedisReply error{};  // or null
   };
-  using PageDone = std::function<void(KeyPage, RedisReply error)>;
 
-  // Keys from a position on, of one partition after another, until so many have been looked at. An error, or null.
-  void list_keys(const storage::Bucket& database, Cursors::Position from, std::size_t count,
-                 PageDone done) const;
-  // All keys, page by page; `visit` calls its argument to go on, or with an error to end. At the end `done` gets null, or an error.
-  using Visit = std::function<void(KeyPage, Done go_on)>;
-  void each_page(const storage::Bucket& database, Visit visit, Done done) const;
+  // Keys from a position on, of one partition after another, until `count` have been looked at.
+  Task<KeyPage> list_keys(storage::Bucket database, Cursors::Position from,
+                          std::size_t count) const;
+  // For a loop over all keys, which begins with an empty page. An error if the node is stopping.
+  Task<KeyPage> page_after(const storage::Bucket& database, const KeyPage& last) const;
   std::uint32_t partitions(const storage::Bucket& database) const {
     return database.is_whole ? 1 : ring_.partitions();
   }
 
-  // How many keys each database has, a line for each.
-  void count_all(std::function<void(std::string lines, RedisReply error)> done) const;
-  void clear(const storage::Bucket& database, Done done) const;  // every key
-  void clear_all(Done done) const;                               // every database
+  // Each of these may end with an error.
+  Task<RedisReply> count_keys(storage::Bucket database) const;
+  Task<RedisReply> count_all() const;  // a text, with a line for each database that has keys
+  Task<RedisReply> clear(storage::Bucket database) const;
+  Task<RedisReply> clear_all() const;
 
  private:
   struct Group;
@@ -159,17 +165,17 @@ class RedisCalls {
   void count_written(const storage::Bucket& database, Instant until,
                      const std::function<void(ClientCommand&, const Clock& dots)>& ask,
                      Done done) const;
-  void clear_by_pages(const storage::Bucket& database, Done done) const;
+  Task<RedisReply> clear_by_pages(storage::Bucket database) const;
   RedisReply check_rights(ClientCommand& command) const;  // an error, or null
   // As kListKeys answers it.
   void list_strict(const storage::Bucket& database, const ClientCommand& command,
                    const Done& done) const;
   void run_for_scripts(const Args& args, Done done) const;
-  // One after another. `failed`: they could not be listed.
-  void each_database(
-      std::function<void(const storage::Bucket&, const Done&)> work,
-      std::function<void(const std::vector<Args>& names, const std::vector<RedisReply>&)> done,
-      std::function<void(RedisReply)> failed) const;
+  struct Databases {
+    std::vector<storage::Bucket> all{};
+    RedisReply error{};  // or null
+  };
+  Task<Databases> list_databases() const;
   Clock seen(Partition partition) const;
   void note(Partition partition, const storage::Bucket& database, Dot wrote,
             bool is_elsewhere) const;

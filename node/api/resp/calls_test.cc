@@ -53,8 +53,8 @@ TEST(RedisCalls, AFullNodeRejectsNothingThatAConnectionWaitsFor) {
         [&](const Done& done) { calls.count_confirmed(database, until, done); },
         [&](const Done& done) { calls.count_on_disk(database, until, done); },
         [&](const Done& done) {
-          calls.list_keys(database, {}, 10, [done](const RedisCalls::KeyPage&, RedisReply error) {
-            done(std::move(error));
+          calls.list_keys(database, {}, 10).start([done](const RedisCalls::KeyPage& page) {
+            done(page.error);
           });
         }};
     for (const auto& call : all)

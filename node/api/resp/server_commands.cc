@@ -124,9 +124,9 @@ void RedisSession::info(const Args& args, const Done& done) {
       absl::StrAppend(&text, text.empty() ? "" : "\r\n", "# ", name, "\r\n", lines);
   if (!is_asked_for("keyspace")) return done(verbatim(std::move(text)));
   // All keys are counted for it, so it has to be asked for by its name.
-  calls_.count_all([text, done](const std::string& lines, RedisReply error) {
-    if (error.is_error()) return done(std::move(error));
-    done(verbatim(absl::StrCat(text, text.empty() ? "" : "\r\n", "# Keyspace\r\n", lines)));
+  calls_.count_all().start([text, done](RedisReply lines) {
+    if (lines.is_error()) return done(std::move(lines));
+    done(verbatim(absl::StrCat(text, text.empty() ? "" : "\r\n", "# Keyspace\r\n", lines.text)));
   });
 }
 

@@ -14,7 +14,7 @@
 #include "node/redis/exec.h"
 #include "node/redis/executor/strict_commands.h"
 #include "node/redis/scripts.h"
-#include "node/redis/sequence.h"
+#include "node/strict/commands.h"
 
 namespace kv {
 namespace {
@@ -468,89 +468,69 @@ bool RedisSession::is_about_strict(const std::vector<Args>& queued,
 
 void RedisSession::exec(const Args&, const Done& done) {
   if (!queued_.has_value()) return done(RedisReply::error("ERR EXEC without MULTI"));
-  const std::vector<Args> queued = *std::exchange(queued_, std::nullopt);
-  if (is_queue_broken_) {
-    watched_.clear();
+  std::vector<Args> queued = *std::exchange(queued_, std::nullopt);
+  std::vector<Watched> watched = std::exchange(watched_, {});
+  if (is_queue_broken_)
     return done(RedisReply::error("EXECABORT Transaction discarded because of previous errors."));
+  // The kind of database tells whether the keys are in one partition.
+  with_database(done,
+                [this, queued = std::move(queued), watched = std::move(watched), done]() mutable {
+                  run_transaction(std::move(queued), std::move(watched)).start(done);
+                });
+}
+
+// As one command at one replica if that is possible; else command by command, without isolation.
+Task<RedisReply> RedisSession::run_transaction(std::vector<Args> queued,
+                                               std::vector<Watched> watched) {
+  for (const Watched& each : watched)
+    if (is_replaced(each.database, database())) co_return redis::no_array();
+  std::optional<Transaction> together = as_one(queued, watched);
+  if (!together.has_value() && is_about_strict(queued, watched)) co_return one_key_only();
+  if (together.has_value()) {
+    RedisReply all = co_await calls_.reply_to(database(), std::move(together->command));
+    if (all.is_null()) co_return redis::no_array();
+    if (!all.is_error())
+      for (const std::size_t i : together->rest) {
+        RedisReply reply = co_await run_queued(std::move(queued[i]));
+        all.items.insert(all.items.begin() + static_cast<std::ptrdiff_t>(i), std::move(reply));
+      }
+    if (!is_too_large(all)) co_return all;
   }
-  const std::vector<Watched> watched = std::exchange(watched_, {});
-  // Which database it is tells whether the keys are in one partition.
-  with_database(done, [this, queued, watched, done] {
-    for (const Watched& each : watched)
-      if (is_replaced(each.database, database())) return done(redis::no_array());
-    const auto in_pieces = [this, queued, watched, done] {
-      check_watched(watched, [this, queued, done](RedisReply changed) {
-        if (changed.is_null()) return done(redis::no_array());
-        if (changed.is_error()) return done(std::move(changed));
-        run_queued(queued, [done](std::vector<RedisReply> answers) {
-          done(RedisReply::list(Kind::kArray, std::move(answers)));
-        });
-      });
-    };
-    const std::optional<Transaction> together = as_one(queued, watched);
-    if (!together.has_value())
-      return is_about_strict(queued, watched) ? done(one_key_only()) : in_pieces();
-    run_whole(queued, *together, [in_pieces, done](RedisReply reply) {
-      is_too_large(reply) ? in_pieces() : done(std::move(reply));
+  for (const Watched& each : watched) {
+    const RedisReply digest = co_await current_digest(each);
+    if (digest.is_error()) co_return digest;
+    if (digest.text != each.digest) co_return redis::no_array();
+  }
+  std::vector<RedisReply> replies;
+  replies.reserve(queued.size());
+  for (Args& args : queued) {
+    RedisReply reply = co_await run_queued(std::move(args));
+    replies.push_back(std::move(reply));
+  }
+  co_return RedisReply::list(Kind::kArray, std::move(replies));
+}
+
+Task<RedisReply> RedisSession::run_queued(Args args) {
+  return Task<RedisReply>([this, args = std::move(args)](const Done& done) mutable {
+    if (access_.is_stopping) return done(RedisCalls::stopping());
+    is_executing_ = true;
+    run(std::move(args), [this, done](RedisReply reply) {
+      is_executing_ = false;
+      done(std::move(reply));
     });
   });
 }
 
-void RedisSession::run_whole(const std::vector<Args>& queued, const Transaction& transaction,
-                             const Done& done) {
-  calls_.run(database(), transaction.command,
-             [this, queued, rest = transaction.rest, done](RedisReply reply) {
-               if (reply.is_null()) return done(redis::no_array());
-               if (reply.is_error() || rest.empty()) return done(std::move(reply));
-               std::vector<Args> others;
-               others.reserve(rest.size());
-               for (const std::size_t i : rest) others.push_back(queued[i]);
-               run_queued(others, [rest, done, reply](std::vector<RedisReply> answers) {
-                 RedisReply all = reply;
-                 for (std::size_t i = 0; i < rest.size(); ++i)
-                   all.items.insert(all.items.begin() + static_cast<std::ptrdiff_t>(rest[i]),
-                                    std::move(answers[i]));
-                 done(std::move(all));
-               });
-             });
-}
-
-void RedisSession::run_queued(const std::vector<Args>& queued, const RedisCalls::AllDone& done) {
-  is_executing_ = true;
-  redis::one_by_one(
-      queued,
-      [this](const Args& args, const Done& answered) {
-        access_.is_stopping ? answered(RedisCalls::stopping()) : run(args, answered);
-      },
-      [this, done](std::vector<RedisReply> answers) {
-        is_executing_ = false;
-        done(std::move(answers));
-      });
-}
-
-// OK; or null if one of the keys has changed.
-void RedisSession::check_watched(const std::vector<Watched>& watched, const Done& done) const {
-  std::vector<Args> places;  // in `watched`
-  places.reserve(watched.size());
-  for (std::size_t i = 0; i < watched.size(); ++i) places.push_back({std::to_string(i)});
-  redis::one_by_one(
-      std::move(places),
-      [this, watched](const Args& place, const Done& answered) {
-        const Watched& each = watched[std::stoul(place[0])];
-        calls_.open(each.database.name,
-                    [this, each, answered](const storage::Bucket& now, bool, RedisReply error) {
-                      if (error.is_error() || is_replaced(each.database, now))
-                        return answered(std::move(error));
-                      calls_.run(each.database, {redis::kDigest, each.key}, answered);
-                    });
-      },
-      [watched, done](std::vector<RedisReply> replies) {
-        for (std::size_t i = 0; i < replies.size(); ++i) {
-          if (replies[i].is_error()) return done(std::move(replies[i]));
-          if (replies[i].text != watched[i].digest) return done({});
-        }
-        done(RedisReply::ok());
-      });
+// Null if the key's database has been replaced.
+Task<RedisReply> RedisSession::current_digest(Watched watched) const {
+  return Task<RedisReply>([this, watched = std::move(watched)](const Done& done) {
+    calls_.open(watched.database.name,
+                [this, watched, done](const storage::Bucket& now, bool, RedisReply error) {
+                  if (error.is_error() || is_replaced(watched.database, now))
+                    return done(std::move(error));
+                  calls_.run(watched.database, {redis::kDigest, watched.key}, done);
+                });
+  });
 }
 
 }  // namespace kv

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "node/api/resp/calls.h"
@@ -60,6 +61,13 @@ struct RedisAccess {
   CommandCounts counts{redis::command_names()};
   std::atomic<bool> is_stopping{false};  // what has many parts ends before it is done
   std::atomic<Instant> warned_of_http{Instant{}};
+
+  // `after`, to be awaited.
+  Task<std::monostate> delay(std::chrono::milliseconds time) const {
+    return Task<std::monostate>([this, time](const Task<std::monostate>::Done& done) {
+      after(time, [done] { done({}); });
+    });
+  }
 };
 
 class RedisSession {
@@ -152,11 +160,11 @@ class RedisSession {
   std::optional<Transaction> as_one(const std::vector<Args>& queued,
                                     const std::vector<Watched>& watched_keys) const;
   std::optional<Args> as_part(const Args& queued) const;
-  void run_whole(const std::vector<Args>& queued, const Transaction& transaction, const Done& done);
-  void run_queued(const std::vector<Args>& queued, const RedisCalls::AllDone& done);
+  Task<RedisReply> run_transaction(std::vector<Args> queued, std::vector<Watched> watched);
+  Task<RedisReply> run_queued(Args args);
   bool is_about_strict(const std::vector<Args>& queued, const std::vector<Watched>& watched) const;
   static bool needs_several_keys(const redis::Command& command);
-  void check_watched(const std::vector<Watched>& watched, const Done& done) const;
+  Task<RedisReply> current_digest(Watched watched) const;
 
   static RedisReply no_answer() { return RedisReply::list(RedisReply::Kind::kSequence, {}); }
 
@@ -194,7 +202,6 @@ class RedisSession {
   void unsubscribe(const Args& args, const Done& done);
   void publish(const Args& args, const Done& done);
   void pubsub(const Args& args, const Done& done);
-  void count_subscribers(const Args& args, std::vector<RedisReply> items, const Done& done);
   void unsubscribe_all();
   RedisReply subscription(const std::string& command, RedisReply name) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(subscribing_);

@@ -1,6 +1,6 @@
 // Commands about all keys of a database.
 #include <algorithm>
-#include <memory>
+#include <array>
 #include <utility>
 
 #include "absl/hash/hash.h"
@@ -14,6 +14,33 @@ namespace kv {
 namespace {
 
 using Kind = RedisReply::Kind;
+using KeyPage = RedisCalls::KeyPage;
+
+Task<RedisReply> matching_keys(const RedisCalls& calls, storage::Bucket database,
+                               std::string pattern) {
+  std::vector<RedisReply> names;
+  for (KeyPage page; page.has_more;) {
+    page = co_await calls.page_after(database, page);
+    if (page.error.is_error()) co_return page.error;
+    for (RedisCalls::Found& key : page.keys)
+      if (redis::matches(pattern, key.name)) names.push_back(RedisReply::of(std::move(key.name)));
+  }
+  co_return RedisReply::list(Kind::kArray, std::move(names));
+}
+
+// One of the first keys from a random partition on; if there is none, from the first partition on.
+Task<RedisReply> random_key(const RedisCalls& calls, storage::Bucket database,
+                            std::uint64_t random) {
+  constexpr std::size_t kAmong = 100;
+  const auto chosen = static_cast<std::uint32_t>((random >> 32) % calls.partitions(database));
+  const std::array<Cursors::Position, 2> starts{{{chosen, ""}, {0, ""}}};
+  for (const Cursors::Position& start : starts) {
+    const KeyPage page = co_await calls.list_keys(database, start, kAmong);
+    if (page.error.is_error()) co_return page.error;
+    if (!page.keys.empty()) co_return RedisReply::of(page.keys[random % page.keys.size()].name);
+  }
+  co_return RedisReply();
+}
 
 }  // namespace
 
@@ -29,10 +56,9 @@ void RedisSession::scan(const Args& args, const Done& done) {
     return done(RedisReply::error(
         "ERR this node does not know the cursor: begin again with SCAN 0, at one node"));
   constexpr std::int64_t kMost = 10'000;
-  calls_.list_keys(
-      database(), *from, static_cast<std::size_t>(std::min(words.count, kMost)),
-      [this, done, words](RedisCalls::KeyPage page, RedisReply error) {
-        if (error.is_error()) return done(std::move(error));
+  calls_.list_keys(database(), *from, static_cast<std::size_t>(std::min(words.count, kMost)))
+      .start([this, done, words](KeyPage page) {
+        if (page.error.is_error()) return done(std::move(page.error));
         std::vector<RedisReply> names;
         for (RedisCalls::Found& key : page.keys)
           if ((!words.pattern.has_value() || redis::matches(*words.pattern, key.name)) &&
@@ -45,62 +71,30 @@ void RedisSession::scan(const Args& args, const Done& done) {
 }
 
 void RedisSession::keys(const Args& args, const Done& done) {
-  const auto names = std::make_shared<std::vector<RedisReply>>();
-  calls_.each_page(
-      database(),
-      [names, pattern = args[1]](RedisCalls::KeyPage page, const RedisCalls::Done& go_on) {
-        for (RedisCalls::Found& key : page.keys)
-          if (redis::matches(pattern, key.name)) names->push_back(RedisReply::of(key.name));
-        go_on({});
-      },
-      [names, done](RedisReply error) {
-        done(error.is_error() ? std::move(error)
-                              : RedisReply::list(Kind::kArray, std::move(*names)));
-      });
+  matching_keys(calls_, database(), args[1]).start(done);
 }
 
-// One of the first keys of some partition, or of those behind it; else of the first that has any.
 void RedisSession::randomkey(const Args&, const Done& done) {
-  constexpr std::size_t kAmong = 100;
   const std::uint64_t random = absl::HashOf(access_.commands.load(), monotonic_now().us, id_);
-  const auto pick = [done, random](const RedisCalls::KeyPage& page, RedisReply error) {
-    if (error.is_error() || page.keys.empty()) return done(std::move(error));
-    done(RedisReply::of(page.keys[random % page.keys.size()].name));
-  };
-  const auto partition = static_cast<std::uint32_t>((random >> 32) % calls_.partitions(database()));
-  calls_.list_keys(
-      database(), {partition, ""}, kAmong,
-      [this, pick, database = database()](const RedisCalls::KeyPage& page, RedisReply error) {
-        if (error.is_error() || !page.keys.empty()) return pick(page, std::move(error));
-        calls_.list_keys(database, {}, kAmong, pick);
-      });
+  random_key(calls_, database(), random).start(done);
 }
 
 void RedisSession::dbsize(const Args&, const Done& done) {
-  const auto count = std::make_shared<std::int64_t>(0);
-  calls_.each_page(
-      database(),
-      [count](const RedisCalls::KeyPage& page, const RedisCalls::Done& go_on) {
-        *count += static_cast<std::int64_t>(page.keys.size());
-        go_on({});
-      },
-      [count, done](RedisReply error) {
-        done(error.is_error() ? std::move(error) : RedisReply::of(*count));
-      });
+  calls_.count_keys(database()).start(done);
 }
 
 void RedisSession::flushdb(const Args& args, const Done& done) {
   if (args.size() > 2 ||
       (args.size() == 2 && !redis::is_word(args[1], "SYNC") && !redis::is_word(args[1], "ASYNC")))
     return done(redis::syntax_error());
-  calls_.clear(database(), done);
+  calls_.clear(database()).start(done);
 }
 
 void RedisSession::flushall(const Args& args, const Done& done) {
   if (args.size() > 2 ||
       (args.size() == 2 && !redis::is_word(args[1], "SYNC") && !redis::is_word(args[1], "ASYNC")))
     return done(redis::syntax_error());
-  calls_.clear_all(done);
+  calls_.clear_all().start(done);
 }
 
 }  // namespace kv

@@ -14,6 +14,19 @@ using Kind = RedisReply::Kind;
 
 RedisReply number(std::size_t n) { return RedisReply::of(static_cast<std::int64_t>(n)); }
 
+// PUBSUB NUMSUB channel ...
+Task<RedisReply> count_subscribers(Subscribers& subscribers, redis::Args args) {
+  std::vector<RedisReply> items;
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    Task<std::size_t> counting(
+        [&](const Subscribers::Done& done) { subscribers.count(args[i], done); });
+    const std::size_t count = co_await counting;
+    items.push_back(RedisReply::of(args[i]));
+    items.push_back(number(count));
+  }
+  co_return RedisReply::list(Kind::kArray, std::move(items));
+}
+
 }  // namespace
 
 // Each name has an answer of its own.
@@ -96,18 +109,7 @@ void RedisSession::pubsub(const Args& args, const Done& done) {
     return done(RedisReply::list(Kind::kArray, std::move(items)));
   }
   if (what != "NUMSUB") return done(no_such_subcommand(args, {"CHANNELS", "NUMPAT", "NUMSUB"}));
-  count_subscribers(args, std::move(items), done);
-}
-
-void RedisSession::count_subscribers(const Args& args, std::vector<RedisReply> items,
-                                     const Done& done) {
-  const std::size_t at = 2 + items.size() / 2;
-  if (at >= args.size()) return done(RedisReply::list(Kind::kArray, std::move(items)));
-  items.push_back(RedisReply::of(args[at]));
-  access_.subscribers.count(args[at], [this, args, items, done](std::size_t count) mutable {
-    items.push_back(number(count));
-    count_subscribers(args, std::move(items), done);
-  });
+  count_subscribers(access_.subscribers, args).start(done);
 }
 
 }  // namespace kv

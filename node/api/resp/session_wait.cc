@@ -1,6 +1,5 @@
 // WAIT: until other replicas have what the client has written. WAITAOF: until it is on disks.
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "node/api/resp/session.h"
@@ -44,6 +43,30 @@ RedisReply read_wanted(const redis::Args& args, WaitsFor& wanted) {
   return {};
 }
 
+// Asks again and again, after a pause that grows.
+Task<RedisReply> await_replicas(const RedisAccess& access, const RedisCalls& calls,
+                                const std::function<bool()>& is_connected, storage::Bucket database,
+                                WaitsFor wanted, Instant until) {
+  constexpr std::int64_t kAtLeastMs = 100;  // for the answer to travel
+  constexpr std::int64_t kAtMostMs = 2000;
+  for (int pause_ms = 1;; pause_ms = std::min(2 * pause_ms, 50)) {
+    const Instant now = monotonic_now();
+    const Instant deadline = std::clamp(until, after_ms(now, kAtLeastMs), after_ms(now, kAtMostMs));
+    Task<RedisReply> counting([&](const RedisCalls::Done& done) {
+      wanted.is_on_disk ? calls.count_on_disk(database, deadline, done)
+                        : calls.count_confirmed(database, deadline, done);
+    });
+    RedisReply found = co_await counting;
+    if (found.is_error() && wanted.is_on_disk && failure_of(found) == RedisFailure::kTooFew)
+      co_return found;
+    if (found.is_error()) found = wanted.nothing();
+    if (wanted.is_met_by(found) || monotonic_now() >= until || !is_connected() ||
+        access.is_stopping)
+      co_return found;
+    co_await access.delay(std::chrono::milliseconds(pause_ms));
+  }
+}
+
 }  // namespace
 
 void RedisSession::wait(const Args& args, const Done& done) {
@@ -54,31 +77,7 @@ void RedisSession::wait(const Args& args, const Done& done) {
                         : wanted.ms == 0
                             ? kNever
                             : after_ms(monotonic_now(), std::min(wanted.ms, kLongestMs));
-  // Asks again, after a pause that grows.
-  const auto ask = std::make_shared<std::function<void(int)>>();
-  *ask = [this, done, until, wanted, database = database(),
-          weak = std::weak_ptr(ask)](int pause_ms) {
-    const auto self = weak.lock();
-    constexpr std::int64_t kAtLeastMs = 100;  // for the answer to travel
-    constexpr std::int64_t kAtMostMs = 2000;
-    const Instant now = monotonic_now();
-    const Instant answered = std::clamp(until, after_ms(now, kAtLeastMs), after_ms(now, kAtMostMs));
-    const auto look = [this, done, until, wanted, self, pause_ms](RedisReply found) {
-      if (found.is_error() && wanted.is_on_disk && failure_of(found) == RedisFailure::kTooFew)
-        return done(std::move(found));
-      if (found.is_error()) found = wanted.nothing();
-      if (wanted.is_met_by(found) || monotonic_now() >= until || !link_.is_connected() ||
-          access_.is_stopping)
-        return done(std::move(found));
-      access_.after(std::chrono::milliseconds(pause_ms),
-                    [self, pause_ms] { (*self)(std::min(2 * pause_ms, 50)); });
-    };
-    if (wanted.is_on_disk)
-      calls_.count_on_disk(database, answered, look);
-    else
-      calls_.count_confirmed(database, answered, look);
-  };
-  (*ask)(1);
+  await_replicas(access_, calls_, link_.is_connected, database(), wanted, until).start(done);
 }
 
 }  // namespace kv
