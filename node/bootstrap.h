@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "node/api/peer/session.h"
+#include "node/api/peer/link.h"
 #include "node/ring/ring.h"
 #include "node/runtime/config/config.h"
 #include "node/server.h"

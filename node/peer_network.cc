@@ -181,7 +181,7 @@ std::string PeerNetwork::member_before(std::uint32_t protocol) const {
 
 void PeerNetwork::ask_for_overview(const std::string& id,
                                    std::function<void(ClusterView::Answer)> done) const {
-  const bool is_plain = !link_to(id).is_tls && tls_.connections().takes_plain(tls::Port::kPeer);
+  const bool is_plain = !link_to(id).is_tls && tls_.connections().accepts_plain(tls::Port::kPeer);
   const auto certificates = tls_.certificates();
   ask_overview(addresses_.of(id).peer, is_plain ? nullptr : &certificates->files(),
                std::move(done));

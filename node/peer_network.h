@@ -19,7 +19,7 @@
 #include "node/api/peer/listener.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/shard/live_ring.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/runtime/tls/setup.h"
 #include "node/server.h"
 #include "node/service/overview/status_report.h"

@@ -6,7 +6,7 @@
 #include "node/api/grpc/listener/listener.h"
 #include "node/api/http/monitoring.h"
 #include "node/base/mutex.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/runtime/tls/setup.h"
 
 namespace kv {

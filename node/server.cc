@@ -28,12 +28,12 @@
 #include "node/runtime/log/log.h"
 #include "node/runtime/rocksdb/machine_memory.h"
 #include "node/runtime/shard/clock.h"
-#include "node/runtime/shard/standstill.h"
+#include "node/runtime/shard/pause_detector.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/admission.h"
 #include "node/service/overview/overview_report.h"
 #include "node/service/overview/status_report.h"
 #include "node/service/strict_databases.h"
-#include "node/service/submit_command.h"
 #include "node/ticker.h"
 
 namespace kv {
@@ -88,7 +88,7 @@ struct Server::Impl {
 
   // Later ones use earlier ones.
   const std::unique_ptr<tls::Setup> tls_setup = std::make_unique<tls::Setup>();
-  Standstill standstill;
+  PauseDetector pause_detector;
   RequestMeter request_meter;
   Ticker ticker;
   StrictDatabases strict_databases;
@@ -136,7 +136,7 @@ void Server::Impl::admit_to_page(const tls::Origin& origin, const std::string& a
                                  const std::function<void(absl::Status)>& done) const {
   if (monitoring.stage() == Monitoring::Stage::kStarting)
     return done(
-        tls_setup->has_certificates() || tls_setup->takes_plain_passwords()
+        tls_setup->has_certificates() || tls_setup->accepts_plain_passwords()
             ? absl::UnavailableError("The node is starting, and does not know the users yet.")
             : absl::OkStatus());
   admission->admit_to_page(origin, authorization, done);
@@ -213,16 +213,16 @@ absl::Status Server::Impl::start_peers() {
 void Server::Impl::start_authorizer() {
   auth::Authorizer::Options node;
   node.has_tls = tls_setup->has_certificates();
-  node.plain_passwords = [this] { return tls_setup->takes_plain_passwords(); };
-  node.takes_plain_peers = [this] {
-    return tls_setup->connections().takes_plain(tls::Port::kPeer);
+  node.plain_passwords = [this] { return tls_setup->accepts_plain_passwords(); };
+  node.accepts_plain_peers = [this] {
+    return tls_setup->connections().accepts_plain(tls::Port::kPeer);
   };
   node.older_member = [this] { return member_before(kUsersProtocol); };
   node.address = own().client;
   readiness->set_lacks_users(node.has_tls || node.plain_passwords());  // until it has read them
   node.on_look = [this](bool refuses) { readiness->set_lacks_users(refuses); };
   authorizer = std::make_unique<auth::Authorizer>(*shards, ring(), self, std::move(node));
-  admission = std::make_unique<Admission>(request_meter, authorizer.get(), &standstill);
+  admission = std::make_unique<Admission>(request_meter, authorizer.get(), &pause_detector);
 }
 
 void Server::Impl::make_services() {
@@ -314,7 +314,7 @@ absl::Status Server::Impl::start_redis() {
   redis.address_of = [this](const std::string& id) { return network->redis_address_of(id); };
   redis.max_commands = options.config.limits.max_pending_requests / 2;
   redis.max_held_bytes = options.config.limits.max_pending_bytes;
-  redis.stood_still = [this] { return standstill.is_just_over(monotonic_now()); };
+  redis.was_paused = [this] { return pause_detector.is_just_over(monotonic_now()); };
   if (const std::string& path = options.config.server.redis_password_file; !path.empty()) {
     absl::StatusOr<std::string> password = read_password(path);
     if (!password.ok()) return password.status();
@@ -358,7 +358,7 @@ void Server::Impl::handle_topology(const std::string& document) {
   KV_CHECK(topology.ok(), "the first shard has read it");
   const bool was_member = ring().is_member(self);
   const Plan::State was = ring().topology().plan.state;
-  const auto next = rings->take(*topology);
+  const auto next = rings->accept(*topology);
   if (next == nullptr) return;
   for (const auto& shard : shards->all()) shard->post(NewTopology{next});
   readiness->publish();

@@ -1,5 +1,6 @@
-// The rows of the command table (command_table.h) that a client's connection handles: the member of RedisSession, then name, arity,
-// flags, permission and keys. They are here because scripts ask the table too.
+// The rows of the command table (command_table.h) that a client's connection handles: the member of
+// RedisClient, then name, arity, flags, permission and keys. They are here because scripts ask the
+// table too.
 #pragma once
 
 // clang-format off

@@ -14,8 +14,8 @@
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/kv.pb.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/pause_detector.h"
 #include "node/runtime/shard/shard.h"
-#include "node/runtime/shard/standstill.h"
 #include "node/service/auth/authorizer.h"
 #include "node/service/convert.h"
 #include "node/service/operations.h"
@@ -70,7 +70,7 @@ struct AdmissionRule {
   auth::Permission permission;
   std::optional<RequestKind> metered_as{};
   v1::Level level = v1::LEVEL_UNSPECIFIED;  // under which it is metered
-  bool waits_after_pause = false;           // see Standstill
+  bool waits_after_pause = false;           // see PauseDetector
   bool ignores_deadline = false;
 };
 
@@ -109,10 +109,10 @@ absl::StatusOr<Instant> deadline_of(const ClientCall& call);
 class Admission {
  public:
   // All outlive it. Without `authorizer` there are no users, and everybody may do everything.
-  // Without `standstill` no request waits after a process pause.
+  // Without `pause_detector` no request waits after a process pause.
   explicit Admission(RequestMeter& meter, auth::Authorizer* authorizer = nullptr,
-                     const Standstill* standstill = nullptr)
-      : meter_(meter), authorizer_(authorizer), standstill_(standstill) {}
+                     const PauseDetector* pause_detector = nullptr)
+      : meter_(meter), authorizer_(authorizer), pause_detector_(pause_detector) {}
 
   // Rejects the call, or calls `start(caller, deadline, done)` and answers with what `done` gets.
   // `start` is copied. What it submits to an idle shard is executed on this thread.
@@ -141,7 +141,7 @@ class Admission {
 
   RequestMeter& meter_;
   auth::Authorizer* const authorizer_;
-  const Standstill* const standstill_;
+  const PauseDetector* const pause_detector_;
 };
 
 // A stream is admitted again before each message, since permissions may be revoked while it lasts.
@@ -173,10 +173,10 @@ void Admission::run(const Request& request, UnaryCall<Response>& call, const Sta
   call.metered_ = metered(rule);
   if (const absl::Status known = check_enums(request); !known.ok())
     return call.finish({}, not_applied(known));
-  if (!rule.waits_after_pause || standstill_ == nullptr ||
-      !standstill_->is_just_over(call.metered_.began))
+  if (!rule.waits_after_pause || pause_detector_ == nullptr ||
+      !pause_detector_->is_just_over(call.metered_.began))
     return admit(rule, call, start);
-  call.wait(Standstill::kWaitMs, [this, rule, &call, start](bool is_cancelled) {
+  call.wait(PauseDetector::kWaitMs, [this, rule, &call, start](bool is_cancelled) {
     if (!is_cancelled) return admit(rule, call, start);
     call.finish({}, not_applied(absl::CancelledError("the client had given the request up")));
   });

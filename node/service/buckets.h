@@ -25,7 +25,7 @@
 #include "kv/v1/kv.pb.h"
 #include "node/base/mutex.h"
 #include "node/ring/ring.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/merge/merging.h"
 #include "node/service/task.h"
 #include "node/storage/keys.h"

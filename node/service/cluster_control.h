@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "kv/v1/admin.pb.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/inspection.h"
 
 namespace kv {

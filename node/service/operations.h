@@ -16,7 +16,7 @@
 #include "node/causality/session_codec.h"
 #include "node/coordinator/scan.h"
 #include "node/ring/ring.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/buckets.h"
 #include "node/service/merge/merging.h"
 #include "node/service/snapshot.h"

@@ -9,9 +9,9 @@
 #include "node/redis/names.h"
 #include "node/ring/quorum.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/convert.h"
 #include "node/service/operations.h"
-#include "node/service/submit_command.h"
 #include "node/storage/collections.h"
 
 namespace kv {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "node/base/mutex.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/operations.h"
 
 namespace kv {

@@ -31,7 +31,7 @@ Length length_of(std::size_t length) {
   return out;
 }
 
-std::size_t take_length(std::string_view& in) {
+std::size_t pop_length(std::string_view& in) {
   std::size_t length = 0;
   for (std::size_t i = kLengthBytes; i-- > 0;)
     length = length << 8 | static_cast<unsigned char>(in[i]);
@@ -39,8 +39,8 @@ std::size_t take_length(std::string_view& in) {
   return length;
 }
 
-std::string_view take_bytes(std::string_view& in) {
-  const std::size_t length = take_length(in);
+std::string_view pop_bytes(std::string_view& in) {
+  const std::size_t length = pop_length(in);
   const std::string_view bytes = in.substr(0, length);
   in.remove_prefix(length);
   return bytes;
@@ -78,7 +78,7 @@ std::size_t replay(std::string_view log, Change change) {
   std::string_view rest = log;
   while (rest.size() >= kLengthBytes) {
     std::string_view ahead = rest;
-    const std::size_t length = take_length(ahead);
+    const std::size_t length = pop_length(ahead);
     if (length > ahead.size()) break;
     const auto body = unseal(ahead.substr(0, length));
     if (!body.ok()) break;
@@ -86,8 +86,8 @@ std::size_t replay(std::string_view log, Change change) {
       const auto family = static_cast<Family>(left[0]);
       const Do what{left[1]};
       left.remove_prefix(2);
-      const std::string_view key = take_bytes(left);
-      const std::string_view value = take_bytes(left);
+      const std::string_view key = pop_bytes(left);
+      const std::string_view value = pop_bytes(left);
       change(family, what, key, value);
     }
     rest = ahead.substr(length);

@@ -97,12 +97,12 @@ struct HttpServer::Impl::Connection : std::enable_shared_from_this<Connection> {
     if (!incoming.empty()) incoming.erase(0, request->put(asio::buffer(incoming), found));
     if (found != http::error::need_more) return handle_request(found);
     if (incoming.size() > kMaxHeaderBytes) return handle_request(http::error::header_limit);
-    if (begun.filter != nullptr && begun.filter->is_over()) return close();
+    if (begun.tls_stream != nullptr && begun.tls_stream->is_over()) return close();
     socket.async_read_some(asio::buffer(piece),
                            [me = shared_from_this()](const error_code& error, std::size_t bytes) {
                              if (error || !me->is_open) return me->close();
-                             if (me->begun.filter != nullptr)
-                               me->begun.filter->open({me->piece.data(), bytes}, me->incoming);
+                             if (me->begun.tls_stream != nullptr)
+                               me->begun.tls_stream->open({me->piece.data(), bytes}, me->incoming);
                              else
                                me->incoming.append(me->piece.data(), bytes);
                              me->parse();
@@ -166,7 +166,7 @@ struct HttpServer::Impl::Connection : std::enable_shared_from_this<Connection> {
     std::ostringstream text;
     text << response;
     outgoing = std::move(text).str();
-    if (begun.filter != nullptr) outgoing = begun.filter->seal(outgoing);
+    if (begun.tls_stream != nullptr) outgoing = begun.tls_stream->seal(outgoing);
     asio::async_write(socket, asio::buffer(outgoing),
                       [me = shared_from_this()](const error_code& error, std::size_t) {
                         if (!me->is_open) return;
@@ -180,8 +180,8 @@ struct HttpServer::Impl::Connection : std::enable_shared_from_this<Connection> {
   void close() {
     if (!std::exchange(is_open, false)) return;
     timer.cancel();
-    if (begun.filter != nullptr && outgoing.empty())
-      begun.filter->say_goodbye(socket.native_handle());
+    if (begun.tls_stream != nullptr && outgoing.empty())
+      begun.tls_stream->say_goodbye(socket.native_handle());
     error_code ignored;
     socket.shutdown(tcp::socket::shutdown_both, ignored);
     socket.close(ignored);

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "node/api/peer/session.h"
+#include "node/api/peer/link.h"
 #include "node/base/mutex.h"
 #include "node/ring/ring.h"
 

@@ -24,8 +24,8 @@ constexpr std::size_t kSealBytes = 64 * 1024;  // at once
 }  // namespace
 
 Connection::Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms,
-                       std::unique_ptr<tls::Filter> filter)
-    : socket_(std::move(socket)), filter_(std::move(filter)) {
+                       std::unique_ptr<tls::Stream> tls_stream)
+    : socket_(std::move(socket)), tls_stream_(std::move(tls_stream)) {
   boost::system::error_code ignored;
   socket_.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
   socket_.set_option(boost::asio::socket_base::keep_alive(true), ignored);
@@ -49,28 +49,28 @@ void Connection::read() {
       [me = shared_from_this()](const boost::system::error_code& error, std::size_t bytes) {
         if (me->is_closed_) return;
         if (error) return me->end(error.message());
-        me->take(bytes);
+        me->handle_read(bytes);
         if (!me->is_closed_) me->read();
       });
 }
 
 // So many have been read, behind filled_.
-void Connection::take(std::size_t bytes) {
+void Connection::handle_read(std::size_t bytes) {
   std::string why_over;
-  if (filter_ != nullptr) {
+  if (tls_stream_ != nullptr) {
     const MutexLock lock(mutex_);
     opened_.clear();
-    filter_->open({incoming_.data() + filled_, bytes}, opened_);
+    tls_stream_->open({incoming_.data() + filled_, bytes}, opened_);
     bytes = opened_.size();
     incoming_.replace(filled_, bytes, opened_);
-    why_over = filter_->why_over();
+    why_over = tls_stream_->why_over();
   }
   filled_ += bytes;
-  take_frames();
+  handle_frames();
   if (!why_over.empty()) end(why_over);
 }
 
-void Connection::take_frames() {
+void Connection::handle_frames() {
   std::string_view left(incoming_.data(), filled_);
   frames_.clear();
   while (const std::optional<Frame> frame = take_frame(left)) frames_.push_back(*frame);
@@ -114,14 +114,14 @@ void Connection::send(std::string_view frames, bool is_first) {
 // Removes from `bytes` what the kernel has taken. False: the connection is broken, which the next
 // read reports.
 bool Connection::write(std::string_view& bytes) {
-  if (filter_ == nullptr) return write_raw(bytes);
+  if (tls_stream_ == nullptr) return write_raw(bytes);
   while (!bytes.empty()) {
     if (sealed_.empty()) {  // only now, because nothing gets past what is sealed
       sealed_from_ = std::min(bytes.size(), kSealBytes);
-      sealed_ = filter_->seal(bytes.substr(0, sealed_from_));
+      sealed_ = tls_stream_->seal(bytes.substr(0, sealed_from_));
     }
     std::string_view left = sealed_;
-    if (filter_->is_over() || !write_raw(left)) return false;
+    if (tls_stream_->is_over() || !write_raw(left)) return false;
     sealed_.erase(0, sealed_.size() - left.size());
     if (!sealed_.empty()) break;
     bytes.remove_prefix(sealed_from_);

@@ -19,7 +19,7 @@
 
 #include "node/base/mutex.h"
 #include "node/messages/frames.h"
-#include "node/runtime/tls/filter.h"
+#include "node/runtime/tls/stream.h"
 
 namespace kv {
 
@@ -34,10 +34,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::function<void(std::string_view bytes)> on_foreign = [](std::string_view) {};
   };
 
-  // `socket` is connected. It breaks by itself once the other side has acknowledged nothing for `silence_ms` of what it was
-  // sent; 0: as long as TCP goes on trying. `filter`: has shaken hands; none: the connection is plain.
+  // `socket` is connected. It breaks by itself once the other side has acknowledged nothing for
+  // `silence_ms` of what it was sent; 0: as long as TCP goes on trying.
+  // `tls_stream`: has shaken hands; null: the connection is plain.
   Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms,
-             std::unique_ptr<tls::Filter> filter = nullptr);
+             std::unique_ptr<tls::Stream> tls_stream = nullptr);
 
   void start(Handlers handlers);
 
@@ -47,8 +48,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
  private:
   void read();
-  void take(std::size_t bytes);
-  void take_frames();
+  void handle_read(std::size_t bytes);
+  void handle_frames();
   void write_when_possible();
   bool write_waiting() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void send(std::string_view frames, bool is_first);
@@ -72,7 +73,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t written_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_begun_ ABSL_GUARDED_BY(mutex_) = false;  // a part of the first has been written
   std::size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  const std::unique_ptr<tls::Filter> filter_ ABSL_PT_GUARDED_BY(mutex_);
+  const std::unique_ptr<tls::Stream> tls_stream_ ABSL_PT_GUARDED_BY(mutex_);
   // What the kernel has yet to take of the next sealed_from_ bytes that wait.
   std::string sealed_ ABSL_GUARDED_BY(mutex_);
   std::size_t sealed_from_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -121,7 +121,7 @@ TEST(ConnectionWithTls, WhatIsSentFirstOvertakesOnlyWhatIsNotSealed) {
     return [&](absl::StatusOr<tls::Begun> begun) {
       if (begun.ok())
         ends.push_back(
-            std::make_shared<Connection>(std::move(socket), 0, std::move(begun->filter)));
+            std::make_shared<Connection>(std::move(socket), 0, std::move(begun->tls_stream)));
     };
   };
   tls::call(calling, setup, keep(calling));

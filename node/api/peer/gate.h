@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "node/api/peer/session.h"
+#include "node/api/peer/link.h"
 #include "node/base/mutex.h"
 #include "node/ring/ring.h"
 #include "node/runtime/log/lasting.h"

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "node/api/peer/tcp_session.h"
+#include "node/api/peer/link.h"
 
 namespace kv {
 
@@ -18,19 +18,19 @@ absl::StatusOr<PeerIdentity> ask_who_is_there(const std::string& address, const 
   std::optional<PeerIdentity> found;
   std::string why;
   bool is_older = false;
-  std::shared_ptr<PeerSession> session;
-  PeerSession::Handlers handlers;
+  std::shared_ptr<PeerLink> link;
+  PeerLink::Handlers handlers;
   handlers.on_hello = [&](const PeerIdentity& peer) { found = peer; };
-  handlers.on_accepted = [&] { session->close(); };
+  handlers.on_accepted = [&] { link->close(); };
   handlers.on_heartbeat = [](std::uint64_t, WallMs) {};
   handlers.on_older = [&] { is_older = true; };
   handlers.on_closed = [&](const std::string& reason) {
     why = reason;
     timer.cancel();
   };
-  session = open_over_tcp(io, &setup)(address, "", self, timeout_ms, std::move(handlers));
+  link = open_over_tcp(io, &setup)(address, "", self, timeout_ms, std::move(handlers));
   timer.async_wait([&](const boost::system::error_code& error) {
-    if (!error) session->close();
+    if (!error) link->close();
   });
   io.run();
   if (found.has_value() && !found->topology.empty()) return *std::move(found);

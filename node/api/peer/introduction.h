@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "node/api/peer/session.h"
+#include "node/api/peer/link.h"
 
 namespace kv {
 

@@ -17,7 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/peer/gate.h"
 #include "node/api/peer/limits.h"
-#include "node/api/peer/tcp_session.h"
+#include "node/api/peer/link.h"
 #include "node/base/mutex.h"
 #include "node/base/rng.h"
 #include "node/runtime/log/log.h"
@@ -28,8 +28,8 @@ namespace kv {
 namespace asio = boost::asio;
 
 struct PeerLinks::Impl {
-  struct Link {
-    Link(NodeIndex n, std::string i, asio::io_context& io, const LivenessOptions& options)
+  struct Peer {
+    Peer(NodeIndex n, std::string i, asio::io_context& io, const LivenessOptions& options)
         : node(n), id(std::move(i)), liveness(options), timer(io) {}
 
     const NodeIndex node;
@@ -38,7 +38,7 @@ struct PeerLinks::Impl {
     bool is_wanted = false;  // it is a member
     Liveness liveness;
     asio::steady_timer timer;  // the liveness machine's, or until the next attempt
-    std::uint64_t session_number = 0;
+    std::uint64_t link_number = 0;
     std::set<std::string>
         reasons;  // why attempts have failed since the last connection: each is logged once
     std::uint64_t known_version = std::numeric_limits<std::uint64_t>::max();  // as it said last
@@ -49,9 +49,8 @@ struct PeerLinks::Impl {
     std::atomic<bool> has_tls{false};        // likewise
 
     Mutex mutex;
-    std::shared_ptr<PeerSession> session ABSL_GUARDED_BY(mutex);  // set while messages may be sent
-    std::shared_ptr<PeerSession> opening
-        ABSL_GUARDED_BY(mutex);  // the current one, accepted or not
+    std::shared_ptr<PeerLink> link ABSL_GUARDED_BY(mutex);     // set while messages may be sent
+    std::shared_ptr<PeerLink> opening ABSL_GUARDED_BY(mutex);  // the current one, accepted or not
     LinkStatus status ABSL_GUARDED_BY(mutex);
     Instant lost_at ABSL_GUARDED_BY(mutex) = monotonic_now();  // counts while it is not alive
     // Frames that wait for the next connection, and until when. The peer may have reached this
@@ -65,16 +64,16 @@ struct PeerLinks::Impl {
       if (early.empty()) early_until = after_ms(at, kEarlyMs);
       if (early.size() + frames.size() <= kMaxEarlyBytes) early += frames;
     }
-    std::string take_early() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    std::string pop_early() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
       if (early_until < monotonic_now()) early.clear();
       return std::exchange(early, "");
     }
   };
 
-  using Links = std::vector<std::shared_ptr<Link>>;  // by NodeIndex; none at this node's own place
+  using Peers = std::vector<std::shared_ptr<Peer>>;  // by NodeIndex; none at this node's own place
 
   Impl(const PeerIdentity& s, const Ring& r, AddressOf a, const LivenessOptions& o, Handlers h,
-       PeerSession::Open older, tls::Setup* setup)
+       PeerLink::Open older, tls::Setup* setup)
       : self(s),
         ring(r),
         address_of(std::move(a)),
@@ -84,14 +83,14 @@ struct PeerLinks::Impl {
         open_tcp(open_over_tcp(io, setup)),
         rng(s.incarnation) {}
 
-  const Links& links() const { return *now.load(std::memory_order_acquire); }
-  void add_links();
+  const Peers& peers() const { return *now.load(std::memory_order_acquire); }
+  void add_peers();
   void follow_ring();
-  void open(Link& link);
-  void act(Link& link, const LivenessActions& actions);
-  void closed(Link& link, std::uint64_t session, const std::string& reason);
-  void retry(Link& link);
-  void arm(Link& link, Instant at);
+  void open(Peer& peer);
+  void act(Peer& peer, const LivenessActions& actions);
+  void closed(Peer& peer, std::uint64_t number, const std::string& reason);
+  void retry(Peer& peer);
+  void arm(Peer& peer, Instant at);
 
   const PeerIdentity self;
   const Ring& ring;
@@ -99,174 +98,174 @@ struct PeerLinks::Impl {
   const LivenessOptions options;
   const Handlers handlers;
   asio::io_context io;
-  const PeerSession::Open open_older;
-  const PeerSession::Open open_tcp;
+  const PeerLink::Open open_older;
+  const PeerLink::Open open_tcp;
   std::optional<asio::executor_work_guard<asio::io_context::executor_type>> work;
   std::thread thread;
-  std::deque<Links> kept;  // the latest last: whoever sends may still look at an earlier one
-  std::atomic<const Links*> now;
+  std::deque<Peers> kept;  // the latest last: whoever sends may still look at an earlier one
+  std::atomic<const Peers*> now;
   Rng rng;
   bool is_stopping = false;  // on the links' thread
 
   Mutex open_mutex;
   std::condition_variable all_closed;
-  std::size_t open_sessions ABSL_GUARDED_BY(open_mutex) = 0;
+  std::size_t open_links ABSL_GUARDED_BY(open_mutex) = 0;
 };
 
-void PeerLinks::Impl::add_links() {
-  Links all = kept.empty() ? Links() : kept.back();
+void PeerLinks::Impl::add_peers() {
+  Peers all = kept.empty() ? Peers() : kept.back();
   const std::vector<RingNode>& nodes = ring.nodes();
   if (!kept.empty() && all.size() == nodes.size()) return;
   for (std::size_t i = all.size(); i < nodes.size(); ++i)
     all.push_back(nodes[i].id == self.node
                       ? nullptr
-                      : std::make_shared<Link>(NodeIndex{static_cast<std::uint16_t>(i)},
+                      : std::make_shared<Peer>(NodeIndex{static_cast<std::uint16_t>(i)},
                                                nodes[i].id, io, options));
   now = &kept.emplace_back(std::move(all));
 }
 
 void PeerLinks::Impl::follow_ring() {
   if (is_stopping) return;
-  add_links();
+  add_peers();
   const std::optional<NodeIndex> here = ring.find(self.node);
   const std::set<NodeIndex> near =
       here.has_value() ? ring.neighbours(*here) : std::set<NodeIndex>();
-  for (const std::shared_ptr<Link>& link : links()) {
-    if (link == nullptr) continue;
-    link->liveness.set_distant(!near.contains(link->node));
-    if (link->is_wanted == ring.is_member(link->node)) continue;
-    link->is_wanted = !link->is_wanted;
-    link->timer.cancel();
-    if (link->is_wanted && link->is_closed) open(*link);
-    const MutexLock lock(link->mutex);
-    if (!link->is_wanted && link->opening != nullptr) link->opening->close();
+  for (const std::shared_ptr<Peer>& peer : peers()) {
+    if (peer == nullptr) continue;
+    peer->liveness.set_distant(!near.contains(peer->node));
+    if (peer->is_wanted == ring.is_member(peer->node)) continue;
+    peer->is_wanted = !peer->is_wanted;
+    peer->timer.cancel();
+    if (peer->is_wanted && peer->is_closed) open(*peer);
+    const MutexLock lock(peer->mutex);
+    if (!peer->is_wanted && peer->opening != nullptr) peer->opening->close();
   }
 }
 
-void PeerLinks::Impl::open(Link& link) {
-  if (is_stopping || !link.is_wanted) return;
-  link.address = address_of(link.id);
-  const std::uint64_t number = ++link.session_number;
-  link.is_closed = false;
+void PeerLinks::Impl::open(Peer& peer) {
+  if (is_stopping || !peer.is_wanted) return;
+  peer.address = address_of(peer.id);
+  const std::uint64_t number = ++peer.link_number;
+  peer.is_closed = false;
   {
     const MutexLock lock(open_mutex);
-    ++open_sessions;
+    ++open_links;
   }
-  PeerSession::Handlers callbacks;
-  callbacks.on_accepted = [this, &link, number] {
-    asio::post(io, [this, &link, number] {
-      if (number == link.session_number && !link.is_closed)
-        act(link, link.liveness.on_connected(monotonic_now(), number));
+  PeerLink::Handlers callbacks;
+  callbacks.on_accepted = [this, &peer, number] {
+    asio::post(io, [this, &peer, number] {
+      if (number == peer.link_number && !peer.is_closed)
+        act(peer, peer.liveness.on_connected(monotonic_now(), number));
     });
   };
-  callbacks.on_heartbeat = [this, &link, number](std::uint64_t sent_us, WallMs peer_wall) {
-    asio::post(io, [this, &link, number, sent_us, peer_wall, at = monotonic_now()] {
-      act(link, link.liveness.on_heartbeat_reply(at, number, sent_us, peer_wall));
-      const std::optional<WallBounds> wall = link.liveness.wall();
-      if (wall.has_value() && handlers.on_wall) handlers.on_wall(link.node, *wall);
+  callbacks.on_heartbeat = [this, &peer, number](std::uint64_t sent_us, WallMs peer_wall) {
+    asio::post(io, [this, &peer, number, sent_us, peer_wall, at = monotonic_now()] {
+      act(peer, peer.liveness.on_heartbeat_reply(at, number, sent_us, peer_wall));
+      const std::optional<WallBounds> wall = peer.liveness.wall();
+      if (wall.has_value() && handlers.on_wall) handlers.on_wall(peer.node, *wall);
     });
   };
-  callbacks.on_closed = [this, &link, number](const std::string& reason) {
-    asio::post(io, [this, &link, number, reason] { closed(link, number, reason); });
+  callbacks.on_closed = [this, &peer, number](const std::string& reason) {
+    asio::post(io, [this, &peer, number, reason] { closed(peer, number, reason); });
     const MutexLock lock(open_mutex);
-    --open_sessions;
+    --open_links;
     all_closed.notify_all();
   };
-  callbacks.on_older = [this, &link, number] {
-    asio::post(io, [&link, number] { link.is_older |= number == link.session_number; });
+  callbacks.on_older = [this, &peer, number] {
+    asio::post(io, [&peer, number] { peer.is_older |= number == peer.link_number; });
   };
-  callbacks.on_hello = [this, &link](const PeerIdentity& peer) {
-    link.known_version = peer.version;
-    link.protocol = peer.protocol;
-    link.has_tls = peer.has_tls;
-    handlers.on_hello(peer);
+  callbacks.on_hello = [this, &peer](const PeerIdentity& hello) {
+    peer.known_version = hello.version;
+    peer.protocol = hello.protocol;
+    peer.has_tls = hello.has_tls;
+    handlers.on_hello(hello);
   };
   // An older peer may have been upgraded when its connection breaks: the next attempt finds out.
-  link.speaks_grpc = std::exchange(link.is_older, false);
-  const PeerSession::Open& open = link.speaks_grpc ? open_older : open_tcp;
-  auto session = open(link.address, link.id, introduced(self, ring, link.known_version),
-                      options.failure_timeout_ms, std::move(callbacks));
-  link.timer.expires_after(std::chrono::milliseconds(options.failure_timeout_ms));
-  link.timer.async_wait([session](const boost::system::error_code& error) {
-    if (!error) session->close();  // nobody said hello
+  peer.speaks_grpc = std::exchange(peer.is_older, false);
+  const PeerLink::Open& open = peer.speaks_grpc ? open_older : open_tcp;
+  auto link = open(peer.address, peer.id, introduced(self, ring, peer.known_version),
+                   options.failure_timeout_ms, std::move(callbacks));
+  peer.timer.expires_after(std::chrono::milliseconds(options.failure_timeout_ms));
+  peer.timer.async_wait([link](const boost::system::error_code& error) {
+    if (!error) link->close();  // nobody said hello
   });
-  const MutexLock lock(link.mutex);
-  link.opening = std::move(session);
+  const MutexLock lock(peer.mutex);
+  peer.opening = std::move(link);
 }
 
-void PeerLinks::Impl::act(Link& link, const LivenessActions& actions) {
-  std::shared_ptr<PeerSession> current;
+void PeerLinks::Impl::act(Peer& peer, const LivenessActions& actions) {
+  std::shared_ptr<PeerLink> current;
   std::string early;
   {
-    const MutexLock lock(link.mutex);
-    current = link.opening;
+    const MutexLock lock(peer.mutex);
+    current = peer.opening;
   }
   // Before any message on a new connection: the peer answers it again and again while it reads what comes behind.
   if (actions.send_heartbeat_sent_us.has_value() && current != nullptr)
     current->send_heartbeat(*actions.send_heartbeat_sent_us);
   {
-    const MutexLock lock(link.mutex);
-    if (actions.became_not_alive) link.session.reset();
-    if (actions.became_not_alive) link.lost_at = monotonic_now();
-    if (actions.became_alive) link.session = link.opening;
-    if (actions.became_alive) early = link.take_early();
-    link.status = {link.liveness.alive(), link.liveness.wall(),
-                   link.speaks_grpc ? 0 : link.protocol.load()};
-    link.status.is_tls = link.status.alive && self.has_tls && link.has_tls && !link.speaks_grpc;
+    const MutexLock lock(peer.mutex);
+    if (actions.became_not_alive) peer.link.reset();
+    if (actions.became_not_alive) peer.lost_at = monotonic_now();
+    if (actions.became_alive) peer.link = peer.opening;
+    if (actions.became_alive) early = peer.pop_early();
+    peer.status = {peer.liveness.alive(), peer.liveness.wall(),
+                   peer.speaks_grpc ? 0 : peer.protocol.load()};
+    peer.status.is_tls = peer.status.alive && self.has_tls && peer.has_tls && !peer.speaks_grpc;
   }
   if (!early.empty() && current != nullptr) current->send(early);
   if (actions.became_not_alive) {
-    log::warn(absl::StrCat("lost ", link.id));
-    handlers.on_down(link.node);
+    log::warn(absl::StrCat("lost ", peer.id));
+    handlers.on_down(peer.node);
   }
   if (actions.reset_connection && current != nullptr) current->close();
   if (actions.became_alive) {
-    log::info(absl::StrCat("connected to ", link.id, " at ", link.address));
-    link.reasons.clear();
-    handlers.on_up(link.node);
+    log::info(absl::StrCat("connected to ", peer.id, " at ", peer.address));
+    peer.reasons.clear();
+    handlers.on_up(peer.node);
   }
-  if (!link.is_closed) arm(link, actions.wake_at);
+  if (!peer.is_closed) arm(peer, actions.wake_at);
 }
 
-void PeerLinks::Impl::closed(Link& link, std::uint64_t session, const std::string& reason) {
-  if (session != link.session_number) return;
-  link.is_closed = true;
-  act(link, link.liveness.on_disconnected(monotonic_now(), session));
+void PeerLinks::Impl::closed(Peer& peer, std::uint64_t number, const std::string& reason) {
+  if (number != peer.link_number) return;
+  peer.is_closed = true;
+  act(peer, peer.liveness.on_disconnected(monotonic_now(), number));
   {
-    const MutexLock lock(link.mutex);
-    link.opening.reset();
+    const MutexLock lock(peer.mutex);
+    peer.opening.reset();
   }
-  if (link.is_older) return open(link);
+  if (peer.is_older) return open(peer);
   const std::string what =
-      absl::StrCat("no connection to ", link.id, " at ", link.address, ": ", reason);
-  if (!is_stopping && link.is_wanted && link.reasons.insert(what).second) log::warn(what);
-  retry(link);
+      absl::StrCat("no connection to ", peer.id, " at ", peer.address, ": ", reason);
+  if (!is_stopping && peer.is_wanted && peer.reasons.insert(what).second) log::warn(what);
+  retry(peer);
 }
 
-void PeerLinks::Impl::retry(Link& link) {
-  if (is_stopping || !link.is_wanted) return;
+void PeerLinks::Impl::retry(Peer& peer) {
+  if (is_stopping || !peer.is_wanted) return;
   const std::int64_t pause_ms = kReconnectMs + rng.between(0, kReconnectMs);
-  link.timer.expires_after(std::chrono::milliseconds(pause_ms));
-  link.timer.async_wait([this, &link](const boost::system::error_code& error) {
-    if (!error) open(link);
+  peer.timer.expires_after(std::chrono::milliseconds(pause_ms));
+  peer.timer.async_wait([this, &peer](const boost::system::error_code& error) {
+    if (!error) open(peer);
   });
 }
 
-void PeerLinks::Impl::arm(Link& link, Instant at) {
+void PeerLinks::Impl::arm(Peer& peer, Instant at) {
   if (at == kNever || is_stopping) return;
   const std::int64_t wait_us = std::max<std::int64_t>(elapsed_us(monotonic_now(), at), 0);
-  link.timer.expires_after(std::chrono::microseconds(wait_us));
-  link.timer.async_wait([this, &link](const boost::system::error_code& error) {
-    if (!error) act(link, link.liveness.tick(monotonic_now()));
+  peer.timer.expires_after(std::chrono::microseconds(wait_us));
+  peer.timer.async_wait([this, &peer](const boost::system::error_code& error) {
+    if (!error) act(peer, peer.liveness.tick(monotonic_now()));
   });
 }
 
 PeerLinks::PeerLinks(const PeerIdentity& self, const Ring& ring, AddressOf address_of,
-                     const LivenessOptions& liveness, Handlers handlers,
-                     PeerSession::Open open_older, tls::Setup* setup)
+                     const LivenessOptions& liveness, Handlers handlers, PeerLink::Open open_older,
+                     tls::Setup* setup)
     : impl_(std::make_unique<Impl>(self, ring, std::move(address_of), liveness, std::move(handlers),
                                    std::move(open_older), setup)) {
-  impl_->add_links();
+  impl_->add_peers();
 }
 
 PeerLinks::~PeerLinks() { stop(); }
@@ -283,14 +282,14 @@ void PeerLinks::follow_ring() {
 
 void PeerLinks::stop() {
   if (!impl_->thread.joinable()) return;
-  std::promise<void> stopping;  // from then on no session is opened
+  std::promise<void> stopping;  // from then on no link is opened
   asio::post(impl_->io, [impl = impl_.get(), &stopping] {
     impl->is_stopping = true;
-    for (const auto& link : impl->links()) {
-      if (link == nullptr) continue;
-      link->timer.cancel();
-      const MutexLock lock(link->mutex);
-      if (link->opening != nullptr) link->opening->close();
+    for (const auto& peer : impl->peers()) {
+      if (peer == nullptr) continue;
+      peer->timer.cancel();
+      const MutexLock lock(peer->mutex);
+      if (peer->opening != nullptr) peer->opening->close();
     }
     impl->work.reset();
     stopping.set_value();
@@ -298,35 +297,35 @@ void PeerLinks::stop() {
   stopping.get_future().wait();
   {
     MutexLock lock(impl_->open_mutex);
-    while (impl_->open_sessions > 0) impl_->all_closed.wait(lock.native());
+    while (impl_->open_links > 0) impl_->all_closed.wait(lock.native());
   }
   impl_->thread.join();
 }
 
 void PeerLinks::send(NodeIndex to, const std::string& frames) {
-  const Impl::Links& links = impl_->links();
-  if (to.value >= links.size()) return;
-  std::shared_ptr<PeerSession> session;
+  const Impl::Peers& peers = impl_->peers();
+  if (to.value >= peers.size()) return;
+  std::shared_ptr<PeerLink> link;
   {
-    Impl::Link& link = *links[to.value];
-    const MutexLock lock(link.mutex);
-    session = link.session;
-    if (session == nullptr) link.keep(frames);
+    Impl::Peer& peer = *peers[to.value];
+    const MutexLock lock(peer.mutex);
+    link = peer.link;
+    if (link == nullptr) peer.keep(frames);
   }
-  if (session != nullptr) session->send(frames);
+  if (link != nullptr) link->send(frames);
 }
 
 std::vector<LinkStatus> PeerLinks::status() const {
   std::vector<LinkStatus> all;
-  for (const auto& link : impl_->links()) {
-    if (link == nullptr) {
+  for (const auto& peer : impl_->peers()) {
+    if (peer == nullptr) {
       all.push_back({true, own_wall(now())});
       continue;
     }
-    const MutexLock lock(link->mutex);
-    all.push_back(link->status);
-    if (!link->status.alive)
-      all.back().unreachable_ms = elapsed_us(link->lost_at, monotonic_now()) / 1000;
+    const MutexLock lock(peer->mutex);
+    all.push_back(peer->status);
+    if (!peer->status.alive)
+      all.back().unreachable_ms = elapsed_us(peer->lost_at, monotonic_now()) / 1000;
   }
   return all;
 }

@@ -1,6 +1,6 @@
 // The outgoing side: one link to every other node, kept up for as long as that is a member.
 //
-// A link opens a session, watches it (node/membership/liveness.h), and opens the next one when it breaks or falls silent.
+// Each link is watched (node/membership/liveness.h), and replaced when it breaks or falls silent.
 // Thread-safe. Handlers are called on the links' own thread.
 #pragma once
 
@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "node/api/peer/session.h"
+#include "node/api/peer/link.h"
 #include "node/membership/liveness.h"
 #include "node/ring/ring.h"
 
@@ -39,7 +39,7 @@ class PeerLinks {
   // `address_of`: asked before every attempt. `ring`: as all shards show it; outlives it. `open_older`: for peers that speak gRPC
   // only. `setup`: as for open_over_tcp.
   PeerLinks(const PeerIdentity& self, const Ring& ring, AddressOf address_of,
-            const LivenessOptions& liveness, Handlers handlers, PeerSession::Open open_older,
+            const LivenessOptions& liveness, Handlers handlers, PeerLink::Open open_older,
             tls::Setup* setup = nullptr);
   ~PeerLinks();  // closes them all
 

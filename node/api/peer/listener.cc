@@ -49,7 +49,7 @@ struct PeerListener::Impl {
   struct Incoming;
 
   void accept();
-  void take(tcp::socket socket);
+  void handle_accepted(tcp::socket socket);
 
   PeerGate& gate;
   tls::Setup* const setup;
@@ -116,16 +116,16 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
                  : refusal_frame("the node there requires TLS: this one needs the section [tls]"),
         [me = shared_from_this(), is_http2](absl::StatusOr<tls::Begun> begun) {
           if (begun.ok() && me->socket.is_open() && me->listener.acceptor.is_open())
-            return me->serve(std::move(begun->filter), is_http2);
+            return me->serve(std::move(begun->tls_stream), is_http2);
           me->stop_waiting();
         });
   }
 
-  void serve(std::unique_ptr<tls::Filter> filter, bool is_plain_http2) {
-    if (filter != nullptr && filter->is_http2()) {
+  void serve(std::unique_ptr<tls::Stream> tls_stream, bool is_plain_http2) {
+    if (tls_stream != nullptr && tls_stream->is_http2()) {
       stop_waiting();
-      if (const int plain = tls::relay(std::move(socket), std::move(filter)); plain >= 0)
-        listener.handlers.take_older(plain);
+      if (const int plain = tls::relay(std::move(socket), std::move(tls_stream)); plain >= 0)
+        listener.handlers.accept_older(plain);
       return;
     }
     if (is_plain_http2) {
@@ -136,9 +136,9 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
       if (!is_low) stop_waiting();
       const int given =
           is_low ? ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0) : socket.release();
-      return given >= 0 ? listener.handlers.take_older(given) : send_away();
+      return given >= 0 ? listener.handlers.accept_older(given) : send_away();
     }
-    connection = std::make_shared<Connection>(std::move(socket), 0, std::move(filter));
+    connection = std::make_shared<Connection>(std::move(socket), 0, std::move(tls_stream));
     listener.open.insert(connection);
     connection->start(
         {[me = shared_from_this()](const std::vector<Frame>& frames) { me->hear(frames); },
@@ -213,7 +213,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   Instant answered{};
 };
 
-void PeerListener::Impl::take(tcp::socket socket) {
+void PeerListener::Impl::handle_accepted(tcp::socket socket) {
   const bool is_low = !move_up(socket, lowest_socket);
   while (strangers.size() >= (is_low ? kFewStrangers : kMostStrangers))
     if (const auto oldest = strangers.extract(strangers.begin()).mapped().lock())
@@ -225,7 +225,7 @@ void PeerListener::Impl::accept() {
   acceptor.async_accept([this](const boost::system::error_code& error, tcp::socket socket) {
     if (!acceptor.is_open()) return;
     if (!error) {
-      take(std::move(socket));
+      handle_accepted(std::move(socket));
       return accept();
     }
     retry.expires_after(kAcceptAgain);  // out of descriptors, most likely: some will be free again

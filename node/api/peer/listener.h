@@ -22,7 +22,7 @@ class PeerListener {
     // A message of a peer, in order for each; on the listener's thread. The bytes die with the call.
     std::function<void(NodeIndex from, std::string_view message)> receive;
     // The descriptor of a connection that speaks HTTP/2; the callee closes it.
-    std::function<void(int socket)> take_older;
+    std::function<void(int socket)> accept_older;
     // Who wants to be let in, before that is decided.
     std::function<void(const PeerIdentity&)> on_hello = [](const PeerIdentity&) {};
   };

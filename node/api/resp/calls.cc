@@ -16,8 +16,8 @@
 #include "node/redis/names.h"
 #include "node/redis/parts.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/convert.h"
-#include "node/service/submit_command.h"
 #include "node/storage/collections.h"
 
 namespace kv {

@@ -19,7 +19,7 @@
 #include "node/base/mutex.h"
 #include "node/redis/multi_key/several.h"
 #include "node/ring/ring.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/buckets.h"
 #include "node/service/task.h"
 

@@ -57,7 +57,7 @@ class RedisClientList {
   Clients all() const;                                        // ascending
   std::uint64_t connections() const { return connections_; }  // since the start
 
-  // Until then nobody's commands are carried out, or only reads.
+  // Until then nobody's commands are executed, or only reads.
   void pause(Instant until, bool only_writes);
   bool is_paused() const;
   bool pauses_only_writes() const { return only_writes_; }

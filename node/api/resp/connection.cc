@@ -30,7 +30,7 @@ constexpr std::size_t kMostCommands = 1000;  // of one group
 constexpr std::size_t kCommandsAtOnce =
     128;  // so much is started before the size of the answers is looked at
 constexpr std::size_t kMostPushedBytes = 32 * 1024 * 1024;
-constexpr std::chrono::milliseconds kLookForRoomAfter{10};
+constexpr std::chrono::milliseconds kCheckBudgetAfter{10};
 constexpr std::chrono::seconds kStuckAfter{5};
 constexpr std::size_t kWriteBytes = 1024 * 1024;  // of answers, after which those to come wait
 
@@ -91,7 +91,7 @@ void RedisConnection::start(tls::Setup* setup) {
 
 // Who calls back later asks whether the connection is still there.
 void RedisConnection::serve(tls::Begun begun) {
-  filter_ = std::move(begun.filter);
+  tls_stream_ = std::move(begun.tls_stream);
   boost::system::error_code ignored;
   const std::weak_ptr<RedisConnection> weak = weak_from_this();
   const auto info = std::make_shared<RedisClientInfo>(
@@ -99,20 +99,20 @@ void RedisConnection::serve(tls::Begun begun) {
       [weak] {
         if (const auto me = weak.lock(); me != nullptr) me->close();
       });
-  session_.emplace(access_, id_,
-                   RedisSession::Link{[weak] {
-                                        const auto me = weak.lock();
-                                        return me != nullptr && me->is_connected();
-                                      },
-                                      [weak](RedisReply message) {
-                                        const auto me = weak.lock();
-                                        if (me == nullptr) return;
-                                        boost::asio::post(me->socket_.get_executor(),
-                                                          [me, message = std::move(message)] {
-                                                            me->push(message);
-                                                          });
-                                      },
-                                      info, std::move(begun.origin)});
+  client_.emplace(access_, id_,
+                  RedisClient::Transport{[weak] {
+                                           const auto me = weak.lock();
+                                           return me != nullptr && me->is_connected();
+                                         },
+                                         [weak](RedisReply message) {
+                                           const auto me = weak.lock();
+                                           if (me == nullptr) return;
+                                           boost::asio::post(me->socket_.get_executor(),
+                                                             [me, message = std::move(message)] {
+                                                               me->push(message);
+                                                             });
+                                         },
+                                         info, std::move(begun.origin)});
   wait();
 }
 
@@ -127,7 +127,7 @@ bool RedisConnection::is_connected() const {
 }
 
 void RedisConnection::hold(std::size_t bytes) {
-  access_.room.change(id_, std::exchange(held_, bytes), bytes);
+  access_.input_budget.change(id_, std::exchange(held_, bytes), bytes);
 }
 
 // For more input, with nothing under way.
@@ -137,9 +137,9 @@ void RedisConnection::wait() {
     ahead_bytes_ -= ahead_.front().size();
     incoming_ += ahead_.front();
     ahead_.pop_front();
-    return boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->go_on(); });
+    return boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->resume(); });
   }
-  if (has_sent_all_ || (filter_ != nullptr && filter_->is_over())) return end();
+  if (has_sent_all_ || (tls_stream_ != nullptr && tls_stream_->is_over())) return end();
   wants_input_ = true;
   listen();
 }
@@ -148,9 +148,9 @@ void RedisConnection::listen() {
   if (is_ended_ || is_listening_ || has_sent_all_ || (!wants_input_ && writing_.empty())) return;
   if (is_far_ahead()) return;
   is_listening_ = true;
-  if (!access_.room.has_more_for(id_, held_)) {
+  if (!access_.input_budget.has_more_for(id_, held_)) {
     const auto timer =
-        std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kLookForRoomAfter);
+        std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kCheckBudgetAfter);
     return timer->async_wait([timer, me = shared_from_this()](const boost::system::error_code&) {
       me->is_listening_ = false;
       me->has_moved_ = true;  // it is not to blame
@@ -165,16 +165,17 @@ void RedisConnection::listen() {
 }
 
 bool RedisConnection::is_far_ahead() const {
-  return ahead_bytes_ >= (session_->is_known() ? access_.room.most_unread() : kReadBytes);
+  return ahead_bytes_ >= (client_->is_known() ? access_.input_budget.most_unread() : kReadBytes);
 }
 
-// While a write waits. A client that reads nothing would wait for ever once no more is read ahead, and may take the room of others.
+// While a write waits. A client that reads nothing would wait for ever once no more is read ahead,
+// and may use up the input budget of all.
 void RedisConnection::end_if_stuck() {
   has_moved_ = false;
   stuck_timer_.expires_after(kStuckAfter);
   stuck_timer_.async_wait([me = shared_from_this()](const boost::system::error_code& cancelled) {
     if (cancelled || me->is_ended_ || me->writing_.empty()) return;
-    const bool is_in_the_way = me->ahead_bytes_ > kReadBytes && me->access_.room.is_full();
+    const bool is_in_the_way = me->ahead_bytes_ > kReadBytes && me->access_.input_budget.is_full();
     if (me->has_moved_ || (!me->is_far_ahead() && !is_in_the_way)) return me->end_if_stuck();
     log::warn(absl::StrCat("closed the connection of Redis client ", me->id_, ": it has sent ",
                            me->ahead_bytes_ >> 20,
@@ -196,7 +197,7 @@ void RedisConnection::read() {
   const std::size_t before = into.size();
   if (!open({buffer.data(), static_cast<std::size_t>(bytes)}, into)) return end();
   hold(held_ + into.size() - before);
-  if (std::exchange(wants_input_, false)) return go_on();
+  if (std::exchange(wants_input_, false)) return resume();
   ahead_bytes_ += into.size();
   has_moved_ = true;
   listen();
@@ -204,8 +205,8 @@ void RedisConnection::read() {
 
 // False: the client speaks TLS where there is none, and each side would wait for the other.
 bool RedisConnection::open(std::string_view come, std::string& into) {
-  if (filter_ != nullptr) {
-    filter_->open(come, into);
+  if (tls_stream_ != nullptr) {
+    tls_stream_->open(come, into);
     return true;
   }
   if (std::exchange(has_spoken_, true) || !come.starts_with(tls::kFirstByte)) {
@@ -221,9 +222,9 @@ bool RedisConnection::open(std::string_view come, std::string& into) {
 void RedisConnection::parse() {
   std::string_view left = incoming_;
   const bool is_known =
-      session_->is_known();  // what comes behind AUTH is looked at after its answer
+      client_->is_known();  // what comes behind AUTH is looked at after its answer
   while (commands_.size() < (is_known ? kMostCommands : 1)) {
-    auto taken = parser_.take(left, is_known);
+    auto taken = parser_.pop_command(left, is_known);
     if (!taken.ok()) {
       encode_resp(RedisReply::error(std::string(taken.status().message())), 2, last_words_);
       ends_after_these_ = true;
@@ -243,7 +244,7 @@ void RedisConnection::parse() {
 }
 
 // With nothing under way: takes what has come, or waits for more.
-void RedisConnection::go_on() {
+void RedisConnection::resume() {
   if (is_ended_) return;
   if (next_ == commands_.size()) {
     commands_.clear();
@@ -260,10 +261,10 @@ void RedisConnection::go_on() {
 
 void RedisConnection::start_some() {
   while (!is_ended_) {
-    // What would be taken for a client that has gone while its command waited would be lost. And while this process stood still, a
-    // client may have sent the same to another node, and more since.
+    // What would be popped for a client that has gone while its command waited would be lost.
+    // And during a process pause a client may have sent the same to another node, and more since.
     const bool may_have_gone =
-        std::exchange(has_waited_, false) || (access_.stood_still && access_.stood_still());
+        std::exchange(has_waited_, false) || (access_.was_paused && access_.was_paused());
     if (may_have_gone && !is_connected()) return end();
     under_way_ = 1;  // this loop
     // A node that is busy slows its clients down, so that it need not reject what they send.
@@ -271,22 +272,22 @@ void RedisConnection::start_some() {
     const std::size_t end = std::min(next_ + (is_busy ? 1 : kCommandsAtOnce), commands_.size());
     while (next_ < end) {
       // In this order: an answer is noted as lost before it stops being under way.
-      if ((under_way_ > 1 && session_->must_wait(commands_[next_])) || is_last()) break;
+      if ((under_way_ > 1 && client_->must_wait(commands_[next_])) || is_last()) break;
       const std::size_t command = next_++;
       ++under_way_;
       ++access_.under_way;
-      const bool is_alone = session_->must_wait(commands_[command]);
-      const auto counted = RedisSession::counted(commands_[command]);
+      const bool is_alone = client_->must_wait(commands_[command]);
+      const auto counted = RedisClient::counted(commands_[command]);
       has_waited_ |= counted.has_value() && counted->waits;
       const Instant begun = monotonic_now();
-      session_->execute(
-          std::move(commands_[command]), begun,
-          [me = shared_from_this(), command, counted, begun](const RedisReply& reply) {
-            if (counted.has_value())
-              me->samples_[command] = CommandCounts::sample(
-                  counted->number, counted->waits ? 0 : elapsed_us(begun, monotonic_now()), reply);
-            me->answered(command, reply);
-          });
+      client_->execute(std::move(commands_[command]), begun,
+                       [me = shared_from_this(), command, counted, begun](const RedisReply& reply) {
+                         if (counted.has_value())
+                           me->samples_[command] = CommandCounts::sample(
+                               counted->number,
+                               counted->waits ? 0 : elapsed_us(begun, monotonic_now()), reply);
+                         me->answered(command, reply);
+                       });
       if (is_alone) break;
     }
     // Who brings it to 0 goes on: this loop, or the last answer.
@@ -301,10 +302,10 @@ bool RedisConnection::is_to_write() {
   for (std::size_t i = first_; i < next_; ++i) bytes += answers_[i].size();
   // What has been answered does not wait with a command that waits itself: a job that was taken would be lost with its client.
   return next_ == commands_.size() || bytes > kWriteBytes || is_last() ||
-         (bytes > 0 && RedisSession::may_block(commands_[next_]));
+         (bytes > 0 && RedisClient::may_block(commands_[next_]));
 }
 
-bool RedisConnection::is_last() const { return session_->is_over() || lost_ != kNone; }
+bool RedisConnection::is_last() const { return client_->is_over() || lost_ != kNone; }
 
 // Programs know what to do when a connection ends: Redis ends it when another server takes over. They do not with an error that
 // Redis does not have.
@@ -316,7 +317,7 @@ void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
     while (command < first && !lost_.compare_exchange_weak(first, command)) {
     }
   }
-  encode_resp(reply, session_->protocol(), answers_[command]);
+  encode_resp(reply, client_->protocol(), answers_[command]);
   if (--under_way_ > 0) return;
   boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
     if (!me->is_ended_) me->is_to_write() ? me->write() : me->start_some();
@@ -330,21 +331,21 @@ void RedisConnection::write() {
     outgoing_ += std::exchange(answers_[first_], {});
   const bool ends = is_last() || (next_ == commands_.size() && ends_after_these_);
   if (ends && lost_ == kNone) outgoing_ += last_words_;
-  after_write_ = [this, ends] { ends ? end() : go_on(); };
+  after_write_ = [this, ends] { ends ? end() : resume(); };
   flush();
 }
 
 // Who subscribes and does not read is disconnected, as Redis does it.
 void RedisConnection::push(const RedisReply& message) {
   if (is_ended_) return;
-  encode_resp(message, session_->protocol(), outgoing_);
+  encode_resp(message, client_->protocol(), outgoing_);
   outgoing_.size() > kMostPushedBytes ? end() : flush();
 }
 
 void RedisConnection::flush() {
   if (!writing_.empty() || is_ended_) return;
   if (!outgoing_.empty()) {
-    if (filter_ != nullptr) outgoing_ = filter_->seal(outgoing_);
+    if (tls_stream_ != nullptr) outgoing_ = tls_stream_->seal(outgoing_);
     // Mostly the kernel takes it all.
     const ssize_t sent = send(socket_.native_handle(), outgoing_.data(), outgoing_.size(),
                               MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -375,8 +376,8 @@ void RedisConnection::flush() {
 
 void RedisConnection::end() {
   if (is_ended_.exchange(true)) return;
-  if (session_.has_value()) session_->end();
-  if (filter_ != nullptr && writing_.empty()) filter_->say_goodbye(descriptor_);
+  if (client_.has_value()) client_->end();
+  if (tls_stream_ != nullptr && writing_.empty()) tls_stream_->say_goodbye(descriptor_);
   hold(0);
   boost::system::error_code ignored;
   socket_.close(ignored);

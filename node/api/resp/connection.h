@@ -1,9 +1,10 @@
 // One Redis client: what it sends, in; the answers, out, in the same order.
 //
-// All commands that one read has brought are handed over together, share a commit, and are answered by one write. Nothing more is executed
-// before that write has been taken, so a client that reads slowly holds no more than one group of answers. What it sends meanwhile is read
-// ahead, for it may read nothing until it has sent everything. A connection that is idle has no
-// buffer. All clients together hold no more than there is room for (room.h).
+// All commands that one read has brought are handed over together, share a commit, and are answered
+// by one write. Nothing more is executed before that write has been taken, so a client that reads
+// slowly holds no more than one group of answers. What it sends meanwhile is read ahead, for it may
+// read nothing until it has sent everything. An idle connection has no buffer, and all connections
+// share one budget (input_budget.h).
 // After the end nothing begins: a command that was under way is finished, and those that came behind it are dropped.
 // Runs on the executor of its socket, one handler at a time.
 #pragma once
@@ -20,8 +21,8 @@
 #include <string_view>
 #include <vector>
 
+#include "node/api/resp/client.h"
 #include "node/api/resp/resp.h"
-#include "node/api/resp/session.h"
 #include "node/runtime/tls/handshake.h"
 
 namespace kv {
@@ -37,7 +38,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   void close();  // from any thread
 
  private:
-  using Args = RedisSession::Args;
+  using Args = RedisClient::Args;
   static constexpr std::size_t kNone = std::numeric_limits<std::size_t>::max();
 
   void serve(tls::Begun begun);
@@ -50,7 +51,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   void read();
   bool open(std::string_view come, std::string& into);
   void parse();
-  void go_on();
+  void resume();
   void start_some();
   bool is_to_write();
   bool is_last() const;  // what is under way: then the connection ends
@@ -65,8 +66,8 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   const int descriptor_;  // of the socket, for other threads
   RedisAccess& access_;
   const std::uint64_t id_;
-  std::optional<RedisSession> session_;  // from serve() on
-  std::unique_ptr<tls::Filter> filter_;  // none: it is plain
+  std::optional<RedisClient> client_;        // from serve() on
+  std::unique_ptr<tls::Stream> tls_stream_;  // none: it is plain
   bool has_spoken_ = false;
   const std::function<void()> on_end_;
   RespParser parser_;
@@ -74,7 +75,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   std::list<std::string> ahead_;  // what was read behind that
   std::size_t ahead_bytes_ = 0;
   bool wants_input_ = false;   // nothing is under way
-  bool is_listening_ = false;  // for the socket, or for room
+  bool is_listening_ = false;  // for the socket, or for the input budget
   bool has_sent_all_ = false;  // as was found by reading ahead
   bool has_moved_ = false;     // some bytes, in either direction
   boost::asio::steady_timer stuck_timer_{socket_.get_executor()};
@@ -90,8 +91,8 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   std::vector<CommandCounts::Sample> samples_;  // likewise
   std::atomic<std::size_t> under_way_{0};
   std::atomic<std::size_t> lost_{kNone};  // the first of which nobody knows what has become of it
-  bool has_waited_ =
-      false;  // a command that may wait has been carried out since the last look at the client
+  // A command that may block has been executed since the last look at the client.
+  bool has_waited_ = false;
   bool ends_after_these_ = false;  // what has come behind them is no command
   std::string last_words_;         // then
   std::atomic<bool> is_ended_{false};

@@ -18,9 +18,9 @@ using testing::StartsWith;
 
 TEST_F(RedisServerTest, AJobIsNotGivenToAClientThatHasGoneWithSomethingUnread) {
   start();
-  RedisClient other = connect();
+  SocketClient other = connect();
   {
-    RedisClient gone = connect();
+    SocketClient gone = connect();
     begin(gone, "BLPOP jobs 0\r\n");
     gone.send("QUIT\r\n");
     gone.close();
@@ -32,9 +32,9 @@ TEST_F(RedisServerTest, AJobIsNotGivenToAClientThatHasGoneWithSomethingUnread) {
 
 TEST_F(RedisServerTest, AJobIsNotGivenToAClientWhoseConnectionWasReset) {
   start();
-  RedisClient other = connect();
+  SocketClient other = connect();
   {
-    RedisClient gone = connect();
+    SocketClient gone = connect();
     begin(gone, "BLPOP jobs 0\r\n");
     gone.end_by_reset();
   }
@@ -45,12 +45,12 @@ TEST_F(RedisServerTest, AJobIsNotGivenToAClientWhoseConnectionWasReset) {
 
 TEST_F(RedisServerTest, WhatIsTakenWhileTheClientGoesIsPutBackWhereItWas) {
   start();
-  RedisClient other = connect();
+  SocketClient other = connect();
   other.ask("RPUSH jobs 1 2 3|ZADD ranks 1 a 2 b");
   for (const char* command : {"BLPOP jobs 0", "BRPOP jobs 0", "BLMPOP 0 1 jobs LEFT COUNT 2",
                               "BLMPOP 0 1 jobs RIGHT COUNT 2", "BZPOPMIN ranks 0",
                               "BZPOPMAX ranks 0", "BZMPOP 0 1 ranks MIN COUNT 2"}) {
-    RedisClient gone = connect();
+    SocketClient gone = connect();
     node_.engine().commits().hold();
     gone.send(absl::StrCat(command, "\r\n"));
     node_.engine().commits().await_waiting();
@@ -64,17 +64,17 @@ TEST_F(RedisServerTest, WhatIsTakenWhileTheClientGoesIsPutBackWhereItWas) {
 }
 
 // What lay in the socket meanwhile may be old: its client may have gone to another node with it.
-TEST_F(RedisServerTest, AfterAStandstillNothingBeginsForWhoHasGone) {
-  std::atomic<bool> stood_still = false;
-  start({.stood_still = [&] { return stood_still.load(); }});
+TEST_F(RedisServerTest, AfterAProcessPauseNothingBeginsForWhoHasGone) {
+  std::atomic<bool> was_paused = false;
+  start({.was_paused = [&] { return was_paused.load(); }});
   for (const char* key : {"served", "old"}) {
-    RedisClient gone = connect();
+    SocketClient gone = connect();
     node_.engine().commits().hold();
     gone.send("SET first 1\r\n");
     node_.engine().commits().await_waiting();
     gone.send(absl::StrCat("SET ", key, " 1\r\n"));
     gone.end_sending();
-    stood_still = std::string_view(key) == "old";
+    was_paused = std::string_view(key) == "old";
     node_.engine().commits().open();
     gone.read_to_end();
   }
@@ -83,7 +83,7 @@ TEST_F(RedisServerTest, AfterAStandstillNothingBeginsForWhoHasGone) {
 
 TEST_F(RedisServerTest, ASilentClientIsAskedWhetherItIsThereAsRedisDoesIt) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.ask("PING");
   int found = 0;
   for (int fd = 0; fd < 1024; ++fd) {  // the server's end is in this process
@@ -109,16 +109,16 @@ TEST_F(RedisServerTest, ASilentClientIsAskedWhetherItIsThereAsRedisDoesIt) {
 
 // ---- Who is no Redis client ------------------------------------------------------------------------------------------
 
-TEST_F(RedisServerTest, WhatAWebPageSendsIsNotCarriedOut) {
+TEST_F(RedisServerTest, WhatAWebPageSendsIsNotExecuted) {
   start();
-  RedisClient other = connect();
-  RedisClient post = connect();
+  SocketClient other = connect();
+  SocketClient post = connect();
   post.send("POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 9\r\n\r\nSET k v\r\n");
   EXPECT_EQ(post.read_to_end(), "");
-  RedisClient put = connect();
+  SocketClient put = connect();
   put.send("PUT / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 9\r\n\r\nSET k v\r\n");
   EXPECT_THAT(put.read_to_end(), StartsWith("-ERR unknown command 'PUT'"));
-  RedisClient as_list = connect();
+  SocketClient as_list = connect();
   as_list.send("*1\r\n$4\r\npost\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n");
   EXPECT_EQ(as_list.read_to_end(), "");
   EXPECT_EQ(other.ask("EXISTS k"), ":0|");
@@ -128,14 +128,14 @@ TEST_F(RedisServerTest, WhatAWebPageSendsIsNotCarriedOut) {
 
 TEST_F(RedisServerTest, AfterTheEndOfAConnectionNothingBegins) {
   start();
-  RedisClient other = connect();
-  RedisClient client = connect();
+  SocketClient other = connect();
+  SocketClient client = connect();
   begin(client, "BLPOP none 0\r\nSUBSCRIBE news\r\nSET k v\r\n");
   server_.stop();
   EXPECT_EQ(pubsub_.deliver("news", "hello"), 0U);
   RedisServer next(node_.shards(), node_.ring(), node_.operations().buckets(), pubsub_);
   ASSERT_TRUE(next.start({.address = "127.0.0.1:0"}).ok());
-  EXPECT_EQ(RedisClient(next.port()).ask("EXISTS k"), ":0|");
+  EXPECT_EQ(SocketClient(next.port()).ask("EXISTS k"), ":0|");
 }
 
 // However many keys there are, only those whose turn it is are still deleted.
@@ -143,7 +143,7 @@ TEST_F(RedisServerTest, WhatHasManyPartsDoesNotKeepTheServerFromStopping) {
   start({.threads = 2});
   make_spread();
   const int port = server_.port();
-  RedisClient client = connect();
+  SocketClient client = connect();
   for (int i = 0; i < 60; ++i) {
     std::string some = "MSET";
     for (int k = 0; k < 50; ++k) absl::StrAppend(&some, " k", i, ":", k, " v");
@@ -154,14 +154,14 @@ TEST_F(RedisServerTest, WhatHasManyPartsDoesNotKeepTheServerFromStopping) {
   node_.engine().commits().await_waiting();
   std::thread stopping([&] { server_.stop(); });
   try {
-    while (true) RedisClient late(port);
+    while (true) SocketClient late(port);
   } catch (const boost::system::system_error&) {  // nobody listens any more
   }
   node_.engine().commits().open();
   stopping.join();
   RedisServer next(node_.shards(), node_.ring(), node_.operations().buckets(), pubsub_);
   ASSERT_TRUE(next.start({.address = "127.0.0.1:0"}).ok());
-  EXPECT_NE(RedisClient(next.port()).ask("DBSIZE"), ":0|");
+  EXPECT_NE(SocketClient(next.port()).ask("DBSIZE"), ":0|");
 }
 
 TEST_F(RedisServerTest, StopsWhileClientsConnect) {
@@ -171,10 +171,10 @@ TEST_F(RedisServerTest, StopsWhileClientsConnect) {
     const int port = server.port();
     std::atomic<bool> is_over{false};
     std::thread clients([&] {
-      std::vector<std::unique_ptr<RedisClient>> connected;
+      std::vector<std::unique_ptr<SocketClient>> connected;
       while (!is_over && connected.size() < 100) {
         try {
-          connected.push_back(std::make_unique<RedisClient>(port));
+          connected.push_back(std::make_unique<SocketClient>(port));
         } catch (const boost::system::system_error&) {
           break;  // nobody listens any more
         }

@@ -27,9 +27,9 @@ TEST_F(NewDatabase, IsNoticedByReadersAndWatchers) {
   for (const char* kind : {"whole", "spread", "strict"}) {
     SCOPED_TRACE(kind);
     const std::string select = absl::StrCat("SELECT ", ++number, "|");
-    RedisClient reader = connect();
-    RedisClient watcher = connect();
-    RedisClient elsewhere = connect();
+    SocketClient reader = connect();
+    SocketClient watcher = connect();
+    SocketClient elsewhere = connect();
     EXPECT_EQ(reader.ask(select + "GET k"), "+OK|$-1|");
     EXPECT_EQ(watcher.ask(select + "WATCH k"), "+OK|+OK|");
     EXPECT_EQ(elsewhere.ask(select + "WATCH k|SELECT 0"), "+OK|+OK|+OK|");
@@ -47,9 +47,9 @@ TEST_F(NewDatabase, IsNoticedByBlockedClients) {
   for (const std::string kind : {"whole", "spread", "strict"}) {
     SCOPED_TRACE(kind);
     const std::string select = absl::StrCat("SELECT ", ++number, "|");
-    RedisClient popper = connect();
-    RedisClient reader = connect();
-    RedisClient writer = connect();
+    SocketClient popper = connect();
+    SocketClient reader = connect();
+    SocketClient writer = connect();
     popper.start(select + "BLPOP jobs 20");
     reader.start(select + "XREAD BLOCK 20000 STREAMS events 0");
     while (writer.ask("INFO").find("blocked_clients:2|") == std::string::npos)
@@ -70,7 +70,7 @@ TEST_F(NewDatabase, DoesNotChangeTheKindOfTheOneThatIsSelectedAfterIt) {
 
 TEST_F(NewDatabase, CanStillBeMadeStrictAfterCommandsThatStoredNothing) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("DEL lock|EXPIRE lock 5|LPOP jobs"), ":0|:0|$-1|");
   create(0, "strict");
   EXPECT_EQ(client.ask("SET lock mine NX"), "+OK|");
@@ -79,7 +79,7 @@ TEST_F(NewDatabase, CanStillBeMadeStrictAfterCommandsThatStoredNothing) {
 
 TEST_F(NewDatabase, IsFlushedByAClientThatHadFoundItMissing) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("SELECT 1|DEL k|SELECT 0"), "+OK|:0|+OK|");
   EXPECT_EQ(connect().ask("SELECT 1|SET k v"), "+OK|+OK|");
   EXPECT_EQ(client.ask("FLUSHALL|SELECT 1|GET k"), "+OK|+OK|$-1|");
@@ -89,7 +89,7 @@ TEST_F(NewDatabase, IsStrictIfTheConfigurationSaysSo) {
   RedisServer::Options options;
   options.strict_databases.set(1).set(2).set(4);
   start(options);
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("SELECT 1|GET lock|SET lock mine NX"), "+OK|$-1|+OK|");
   EXPECT_THAT(client.ask("RPUSH list x"), HasSubstr("a strict database holds only strings"));
   create(2, "whole");

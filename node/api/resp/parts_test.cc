@@ -1,4 +1,5 @@
-// Commands that are carried out in parts, for each key by itself: what they answer is true of all parts.
+// Commands that are executed in parts, for each key by itself: what they answer is true of all
+// parts.
 #include <string>
 #include <vector>
 
@@ -31,7 +32,7 @@ std::string command(const std::string& words) {
   return absl::StrCat("*", count, "\r\n", bytes);
 }
 
-std::string ask(RedisClient& client, const std::string& words) {
+std::string ask(SocketClient& client, const std::string& words) {
   client.send(command(words));
   return client.ask("");
 }
@@ -73,7 +74,7 @@ class WithScripts : public RedisServerTest {
 
 TEST_F(QueueOfOnePart, ACommandTakesMoreKeysThanTheQueueOfAShard) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(ask(client, "MSET" + keys(2500, "v")), "+OK|");
   EXPECT_EQ(ask(client, "EXISTS" + keys(2500)), ":2500|");
   EXPECT_EQ(ask(client, "DEL" + keys(1500)), ":1500|");
@@ -82,7 +83,7 @@ TEST_F(QueueOfOnePart, ACommandTakesMoreKeysThanTheQueueOfAShard) {
 
 TEST_F(QueueOfOnePart, AFlushLeavesNothing) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   for (int i = 0; i < 3; ++i) {
     std::string some;
     for (int k = 0; k < 1000; ++k) absl::StrAppend(&some, " k", i, ":", k, " v");
@@ -92,7 +93,7 @@ TEST_F(QueueOfOnePart, AFlushLeavesNothing) {
 }
 
 // Of what a client hears up to that key: events and keys.
-std::string events(RedisClient& client, const std::string& last_key) {
+std::string events(SocketClient& client, const std::string& last_key) {
   std::string all;
   const std::vector<std::string> lines = absl::StrSplit(client.hear(last_key), '|');
   for (const std::string& line : lines) {
@@ -109,8 +110,8 @@ std::string events(RedisClient& client, const std::string& last_key) {
 
 TEST_F(WithScripts, WhoListensHearsWhatHappensToKeys) {
   start();
-  RedisClient reader = connect();
-  RedisClient writer = connect();
+  SocketClient reader = connect();
+  SocketClient writer = connect();
   reader.ask("HELLO 3|PSUBSCRIBE __keyevent@0__:*");
   writer.ask("SET k v EX 100|INCR n|SADD s m|SADD s m|RENAME s t|LPUSH l x|LMOVE l m LEFT LEFT");
   ask(writer, "EVAL redis.call('HSET',KEYS[1],'f','v') 1 h");
@@ -132,7 +133,7 @@ TEST_F(WithScripts, WhoListensHearsWhatHappensToKeys) {
 
 TEST_F(WithScripts, WhatOnlyReadsMayNotWrite) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.ask("SET k v");
   EXPECT_EQ(ask(client, "EVAL_RO return(redis.call('GET',KEYS[1])) 1 k"), "$1|v|");
   EXPECT_THAT(ask(client, "EVAL_RO redis.call('DEL',KEYS[1]) 1 k"),
@@ -140,9 +141,9 @@ TEST_F(WithScripts, WhatOnlyReadsMayNotWrite) {
   EXPECT_EQ(client.ask("GET k"), "$1|v|");
 }
 
-TEST_F(WithScripts, WhatNamesSeveralKeysIsCarriedOutAsAWhole) {
+TEST_F(WithScripts, AMultiKeyCommandIsExecutedAsAWhole) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   // Names that a script makes up, commands about several keys in it, and what they have written so far.
   EXPECT_EQ(ask(client,
                 "EVAL redis.call('MSET',KEYS[1]..':a',1,KEYS[1]..':b',2);return{redis.call("
@@ -162,7 +163,7 @@ TEST_F(WithScripts, WhatNamesSeveralKeysIsCarriedOutAsAWhole) {
 
 TEST_F(WithScripts, AScriptSendsWhatClientsMaySend) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(ask(client,
                 "EVAL redis.call('MSET','a',1,'ab',2,'c',3);return{redis.call('DBSIZE'),"
                 "redis.call('KEYS','a*'),redis.call('SCAN',0,'MATCH','c'),"
@@ -184,8 +185,8 @@ TEST_F(WithScripts, AScriptSendsWhatClientsMaySend) {
 
 TEST_F(WithScripts, WhatAScriptPublishesIsSent) {
   start();
-  RedisClient client = connect();
-  RedisClient other = connect();
+  SocketClient client = connect();
+  SocketClient other = connect();
   EXPECT_EQ(other.ask("HELLO 3|SUBSCRIBE news").find("-ERR"), std::string::npos);
   const std::string script = "EVAL redis.call('PUBLISH','news',KEYS[1]) 1 first";
   EXPECT_EQ(ask(client, script), "$-1|");
@@ -197,8 +198,8 @@ TEST_F(WithScripts, AScriptThatWasLoadedAtOneNodeIsKnownAtAll) {
   start();
   RedisServer other{node_.shards(), node_.ring(), node_.operations().buckets(), pubsub_};
   ASSERT_TRUE(other.start({.address = "127.0.0.1:0"}).ok());
-  RedisClient here = connect();
-  RedisClient there(other.port());
+  SocketClient here = connect();
+  SocketClient there(other.port());
   constexpr char kSha1[] = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
   const std::string call = absl::StrCat("EVALSHA ", kSha1, " 0");
   const std::string exists = absl::StrCat("SCRIPT EXISTS ", kSha1, " x");
@@ -227,7 +228,7 @@ struct SmallSteps : RedisServerTest {
 
 TEST_F(SmallSteps, LargeKeysAreMovedAndPutTogetherPieceByPiece) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(ask(client, "SADD s" + keys(100)), ":100|");
   EXPECT_EQ(ask(client, "HSET h" + keys(100, "v")), ":100|");
   EXPECT_EQ(client.ask("RENAME h i|HLEN i|EXISTS h|COPY i j|HLEN j|SADD t a:1 b"),
@@ -240,8 +241,8 @@ TEST_F(SmallQueue, PipelinesAreSlowedDownAndNotRejected) {
   start({.max_commands = 5});
   std::string pipeline;
   for (int i = 0; i < 500; ++i) pipeline += "INCR n|";
-  RedisClient first = connect();
-  RedisClient second = connect();
+  SocketClient first = connect();
+  SocketClient second = connect();
   first.start(pipeline + "GET other");
   second.start(pipeline + "GET other");
   EXPECT_EQ((first.answer() + second.answer()).find("TRYAGAIN"), std::string::npos);
@@ -250,7 +251,7 @@ TEST_F(SmallQueue, PipelinesAreSlowedDownAndNotRejected) {
 
 TEST_F(RedisServerTest, APipelineMayBeSentWholeBeforeAnythingIsRead) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   const std::string page(200'000, 'x');
   ASSERT_EQ(ask(client, "SET page " + page), "+OK|");
   std::string pipeline;
@@ -263,7 +264,7 @@ TEST_F(RedisServerTest, APipelineMayBeSentWholeBeforeAnythingIsRead) {
 
 TEST_F(RedisServerTest, AClientThatNeverReadsIsDisconnectedAtTheLimit) {
   start({.max_held_bytes = 1 << 20});
-  RedisClient client = connect();
+  SocketClient client = connect();
   const std::string echo = command("ECHO " + std::string(200'000, 'x'));
   const auto send_much = [&] {
     for (int i = 0; i < 1000; ++i) client.send(echo);
@@ -274,7 +275,7 @@ TEST_F(RedisServerTest, AClientThatNeverReadsIsDisconnectedAtTheLimit) {
 
 TEST_F(RedisServerTest, AClientWaitsForTheDisk) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("SET k v|WAITAOF 1 0 0|WAITAOF 1 1 20"), "+OK|*2|:1|:0|*2|:1|:0|");
   EXPECT_THAT(client.ask("WAITAOF 2 0 0"), StartsWith("-ERR value is out of range"));
   node_.engine().syncs().hold();
@@ -284,8 +285,8 @@ TEST_F(RedisServerTest, AClientWaitsForTheDisk) {
 
 TEST_F(RedisServerTest, WithDurabilityDiskAWriteIsAnsweredAfterTheSync) {
   start({.durability = Durability::kDisk});
-  RedisClient client = connect();
-  RedisClient other = connect();
+  SocketClient client = connect();
+  SocketClient other = connect();
   EXPECT_EQ(client.ask("SET k v"), "+OK|");
   node_.engine().syncs().hold();
   client.start("SET k w");
@@ -297,7 +298,7 @@ TEST_F(RedisServerTest, WithDurabilityDiskAWriteIsAnsweredAfterTheSync) {
 
 TEST_F(RedisServerTest, TheSettingsSayThatWritesAreLogged) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("CONFIG SET appendonly yes|CONFIG SET appendonly no|CONFIG GET append*"),
             "+OK|+OK|*4|$11|appendfsync|$8|everysec|$10|appendonly|$3|yes|");
   EXPECT_THAT(client.ask("CONFIG SET appendfsync always"), testing::StartsWith("-ERR"));
@@ -311,7 +312,7 @@ TEST_F(RedisServerTest, TheSettingsSayThatEachWriteIsSynced) {
 
 TEST_F(SmallSteps, LargeStreamsAreReadPieceByPiece) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   for (int i = 1; i <= 40; ++i) client.ask(absl::StrCat("XADD s ", i, " f v"));
   EXPECT_THAT(client.ask("XREAD STREAMS s 5"), StartsWith("*1|*2|$1|s|*35|*2|$3|6-0|"));
   EXPECT_EQ(client.ask("XGROUP CREATE s g 0"), "+OK|");
@@ -324,7 +325,7 @@ TEST_F(SmallSteps, LargeStreamsAreReadPieceByPiece) {
 TEST_F(WithScripts, AScriptUsesOnePartitionOfASpreadDatabase) {
   start();
   make_spread();
-  RedisClient client = connect();
+  SocketClient client = connect();
   const std::string script = "EVAL for\ti=1,20\tdo\tredis.call('SET','k'..i,1)\tend 1 k";
   EXPECT_THAT(ask(client, script), StartsWith("-CROSSSLOT"));
   EXPECT_THAT(ask(client, "EVAL redis.call('MSET','{k}a',1,'{k}b',2) 1 {k}"),
@@ -334,7 +335,7 @@ TEST_F(WithScripts, AScriptUsesOnePartitionOfASpreadDatabase) {
 
 TEST_F(RedisServerTest, BadInputAmongManyKeysChangesNothing) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   const std::string too_long(5 * 1024 * 1024, 'v');
   EXPECT_THAT(ask(client, "MSET a 1 b " + too_long), StartsWith("-ERR value of 5242880 bytes"));
   EXPECT_EQ(client.ask("EXISTS a b"), ":0|");
@@ -343,7 +344,7 @@ TEST_F(RedisServerTest, BadInputAmongManyKeysChangesNothing) {
 TEST_F(SmallQueue, WhatWasDoneForSomeOfTheKeysIsSaid) {
   start();
   make_spread();
-  RedisClient client = connect();
+  SocketClient client = connect();
   const std::string answer = ask(client, "MSET" + keys(100, "v"));
   ASSERT_THAT(answer, MatchesRegex("-PARTIAL .*"));
   const std::string exist = client.ask("DBSIZE");

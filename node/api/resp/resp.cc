@@ -11,6 +11,8 @@
 namespace kv {
 namespace {
 
+using Kind = RedisReply::Kind;
+
 constexpr std::string_view kLineEnd = "\r\n";
 
 absl::Status protocol_error(const std::string& what) {
@@ -18,7 +20,7 @@ absl::Status protocol_error(const std::string& what) {
 }
 
 // The line at the front, without its end; none: it is not whole yet.
-std::optional<std::string_view> take_line(std::string_view& bytes) {
+std::optional<std::string_view> pop_line(std::string_view& bytes) {
   const std::size_t end = bytes.find('\n');
   if (end == std::string_view::npos) return std::nullopt;
   std::string_view line = bytes.substr(0, end);
@@ -76,12 +78,12 @@ void append_text(std::string& out, std::string_view text) {
 
 }  // namespace
 
-absl::StatusOr<std::optional<std::vector<std::string>>> RespParser::take(std::string_view& bytes,
-                                                                         bool is_known) {
+absl::StatusOr<std::optional<std::vector<std::string>>> RespParser::pop_command(
+    std::string_view& bytes, bool is_known) {
   using Result = std::optional<std::vector<std::string>>;
   if (missing_ == 0) {
     std::string_view rest = bytes;
-    const auto line = take_line(rest);
+    const auto line = pop_line(rest);
     if (!line.has_value() && bytes.size() > kMaxLineBytes)
       return protocol_error("too big inline request");
     if (!line.has_value()) return Result();
@@ -103,7 +105,7 @@ absl::StatusOr<std::optional<std::vector<std::string>>> RespParser::take(std::st
   }
   while (missing_ > 0) {
     std::string_view rest = bytes;
-    const auto line = take_line(rest);
+    const auto line = pop_line(rest);
     if (!line.has_value() && bytes.size() > kMaxLineBytes)
       return protocol_error("too big bulk count string");
     if (!line.has_value()) return Result();
@@ -127,7 +129,6 @@ absl::StatusOr<std::optional<std::vector<std::string>>> RespParser::take(std::st
 }
 
 void encode_resp(const RedisReply& reply, int version, std::string& out) {
-  using Kind = RedisReply::Kind;
   const auto begin = [&](char kind, std::size_t size) {
     out += kind;
     absl::StrAppend(&out, size, "\r\n");

@@ -24,8 +24,8 @@ class RespParser {
 
   // Takes off the front of `bytes` what it has read. None: the command goes on in what is still to come; an empty one: a blank line,
   // which needs no answer. An error, in the words of Redis, is the end of the connection: what follows cannot be told apart.
-  absl::StatusOr<std::optional<std::vector<std::string>>> take(std::string_view& bytes,
-                                                               bool is_known = true);
+  absl::StatusOr<std::optional<std::vector<std::string>>> pop_command(std::string_view& bytes,
+                                                                      bool is_known = true);
 
   bool is_idle() const { return missing_ == 0; }
   std::size_t bytes() const { return missing_ == 0 ? 0 : size_; }  // of the arguments that it holds

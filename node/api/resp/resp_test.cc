@@ -18,7 +18,7 @@ std::vector<Args> parse(const std::string& bytes, std::size_t at_once) {
     waiting += bytes.substr(i, at_once);
     std::string_view left = waiting;
     while (true) {
-      const auto taken = parser.take(left);
+      const auto taken = parser.pop_command(left);
       EXPECT_TRUE(taken.ok()) << taken.status();
       if (!taken.ok() || !taken->has_value()) break;
       commands.push_back(**taken);
@@ -31,7 +31,7 @@ std::vector<Args> parse(const std::string& bytes, std::size_t at_once) {
 std::string error_of(std::string_view bytes) {
   RespParser parser;
   while (true) {
-    const auto taken = parser.take(bytes);
+    const auto taken = parser.pop_command(bytes);
     if (!taken.ok()) return std::string(taken.status().message());
     if (!taken->has_value()) return "none yet";
   }
@@ -65,7 +65,7 @@ TEST(Resp, WhatIsNoCommandEndsWithTheWordsOfRedis) {
 TEST(Resp, WhoHasNotGivenThePasswordSendsOnlyShortCommands) {
   const auto error = [](std::string_view bytes) {
     RespParser parser;
-    return std::string(parser.take(bytes, false).status().message());
+    return std::string(parser.pop_command(bytes, false).status().message());
   };
   EXPECT_EQ(error("*3\r\n$4\r\nAUTH\r\n$7\r\ndefault\r\n$6\r\nsecret\r\n"), "");
   EXPECT_EQ(error("*11\r\n"), "ERR Protocol error: unauthenticated multibulk length");

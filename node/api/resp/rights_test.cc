@@ -97,7 +97,7 @@ class RedisRights : public RedisServerTest {
   }
   // On a connection of their own.
   std::string once(const std::string& lines) {
-    RedisClient client = connect();
+    SocketClient client = connect();
     client.send(absl::StrReplaceAll(lines + "|QUIT|", {{"|", "\r\n"}}));
     const std::string all = absl::StrReplaceAll(client.read_to_end(), {{"\r\n", "|"}});
     return all.substr(0, all.size() - 4);
@@ -227,11 +227,11 @@ TEST_F(RedisRights, ATransactionWithOneRefusedCommandDoesNothing) {
 TEST_F(RedisRights, WhatIsTakenAwayReachesOpenConnections) {
   start_guarded();
   set("ada", "w=redis0");
-  RedisClient idle = connect();
-  RedisClient queued = connect();
-  RedisClient blocked = connect();
-  RedisClient subscribed = connect();
-  for (RedisClient* client : {&idle, &queued, &blocked, &subscribed})
+  SocketClient idle = connect();
+  SocketClient queued = connect();
+  SocketClient blocked = connect();
+  SocketClient subscribed = connect();
+  for (SocketClient* client : {&idle, &queued, &blocked, &subscribed})
     ASSERT_EQ(client->ask("AUTH ada secret|GET k"), "+OK|$-1|");
   queued.send("MULTI\r\nSET k 1\r\n");
   queued.hear("+QUEUED");
@@ -339,7 +339,7 @@ TEST_F(RedisRights, AUserOfAnotherDatabaseMayAskForTheMaster) {
 TEST_F(RedisRights, APatternBringsNoEventsOfOtherDatabases) {
   start_guarded();
   set("ada", "r=redis0");
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.send("AUTH ada secret\r\nPSUBSCRIBE *\r\n");
   client.hear(":1");
   once("CONFIG SET notify-keyspace-events KEA|SELECT 1|SET hidden 1|SELECT 0|SET shown 1");
@@ -352,7 +352,7 @@ TEST_F(RedisRights, ThePasswordOfTheFileCountsUntilThereIsAUserDefault) {
   EXPECT_THAT(once("GET k"), StartsWith("-NOAUTH"));
   ASSERT_EQ(require_login(guard_), absl::StatusCode::kOk);
   EXPECT_THAT(once("HELLO 3 AUTH ada secret|ACL WHOAMI"), testing::EndsWith("$3|ada|"));
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_THAT(client.ask("AUTH of-file|ACL LIST"),
               AllOf(HasSubstr("|user ada on ~a\\** %R~b* resetchannels +@all -@admin|"),
                     HasSubstr("|user default on ~* &* +@all|")));

@@ -54,7 +54,7 @@ struct RedisServer::Impl {
 
   void serve();
   void accept();
-  void take(tcp::socket socket);
+  void handle_accepted(tcp::socket socket);
 
   RedisAccess access;
   Options options;
@@ -73,7 +73,7 @@ struct RedisServer::Impl {
   std::map<std::uint64_t, std::weak_ptr<RedisConnection>> open ABSL_GUARDED_BY(mutex);
 };
 
-// What all clients have sent by now is carried out together, and shares a commit.
+// What all clients have sent by now is executed together, and shares a commit.
 void RedisServer::Impl::serve() {
   constexpr int kMostAtOnce = 256;
   for (bool is_open = true; is_open;) {
@@ -88,7 +88,7 @@ void RedisServer::Impl::accept() {
                         [this](const boost::system::error_code& error, tcp::socket socket) {
                           if (!acceptor.is_open()) return;
                           if (!error) {
-                            take(std::move(socket));
+                            handle_accepted(std::move(socket));
                             return accept();
                           }
                           // Out of descriptors, most likely: some will be free again.
@@ -99,7 +99,7 @@ void RedisServer::Impl::accept() {
                         });
 }
 
-void RedisServer::Impl::take(tcp::socket socket) {
+void RedisServer::Impl::handle_accepted(tcp::socket socket) {
   const bool is_full = access.clients >= options.max_clients;
   if (is_full || !move_up(socket, options.lowest_socket)) {
     refused.met("", is_full ? absl::StrCat("new clients are rejected: ", options.max_clients,
@@ -156,8 +156,8 @@ absl::Status RedisServer::start(Options options) {
   impl_->access.durability = options.durability;
   impl_->access.is_member = options.is_member;
   impl_->access.address_of = options.address_of;
-  impl_->access.room.set_limit(options.max_held_bytes);
-  impl_->access.stood_still = options.stood_still;
+  impl_->access.input_budget.set_limit(options.max_held_bytes);
+  impl_->access.was_paused = options.was_paused;
   impl_->access.started = monotonic_now();
   const std::size_t threads = options.threads;
   impl_->options = std::move(options);

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 
 namespace kv {
 
@@ -18,7 +18,7 @@ class Setup;
 class RedisServer {
  public:
   struct Options {
-    std::size_t max_held_bytes = 64 << 20;  // of commands, together; see room.h
+    std::size_t max_held_bytes = 64 << 20;  // of commands, together; see input_budget.h
     std::string address{};                  // "host:port"
     std::string netns{};  // listens in this network namespace; empty: in that of the process
     std::string password{};
@@ -27,8 +27,8 @@ class RedisServer {
     Durability durability = Durability::kOs;  // of a write, before it is acknowledged
     std::function<bool()> is_member{};        // of the cluster; none: it always is
     std::function<std::string(const std::string& node)> address_of{};  // as in RedisAccess
-    // Whether this process stood still until a moment ago; none: it never does.
-    std::function<bool()> stood_still{};
+    // Whether this process was paused until a moment ago; none: it never is.
+    std::function<bool()> was_paused{};
     DatabaseSet strict_databases{};
     std::size_t max_clients = 10'000;
     std::size_t max_commands = 5'000;  // as in RedisAccess

@@ -11,8 +11,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "node/api/resp/client.h"
 #include "node/api/resp/resp.h"
-#include "node/api/resp/session.h"
 #include "node/redis/commands.h"
 #include "node/redis/glob.h"
 #include "node/redis/scripts.h"
@@ -79,7 +79,7 @@ std::string cpu_section() {
 
 }  // namespace
 
-std::string RedisSession::server_section() const {
+std::string RedisClient::server_section() const {
   const std::int64_t uptime_s = elapsed_us(access_.started, monotonic_now()) / 1'000'000;
   return absl::StrCat(
       "redis_version:", redis::kVersion, "\r\ndunlin_version:", access_.version,
@@ -89,7 +89,7 @@ std::string RedisSession::server_section() const {
       "\r\nuptime_in_seconds:", uptime_s, "\r\nuptime_in_days:", uptime_s / 86'400, "\r\n");
 }
 
-void RedisSession::info(const Args& args, const Done& done) {
+void RedisClient::info(const Args& args, const Done& done) {
   const std::vector<std::pair<std::string, std::string>> sections = {
       {"Server", server_section()},
       {"Clients", absl::StrCat("connected_clients:", access_.clients.load(),
@@ -131,7 +131,7 @@ void RedisSession::info(const Args& args, const Done& done) {
 }
 
 // Which keyspace events this node's clients get. Of anything else only what is so already can be set.
-RedisReply RedisSession::set_config(const Args& args) const {
+RedisReply RedisClient::set_config(const Args& args) const {
   const auto refused = [&](std::size_t at, const std::string& why) {
     return RedisReply::error(absl::StrCat("ERR CONFIG SET failed (possibly related to argument '",
                                           args[at], "') - ", why));
@@ -159,8 +159,8 @@ RedisReply RedisSession::set_config(const Args& args) const {
   return RedisReply::ok();
 }
 
-RedisReply RedisSession::no_such_subcommand(const Args& args,
-                                            std::initializer_list<std::string_view> known) {
+RedisReply RedisClient::no_such_subcommand(const Args& args,
+                                           std::initializer_list<std::string_view> known) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   const std::string command = absl::AsciiStrToLower(args[0]);
   if (what == "HELP" && args.size() == 2) {
@@ -177,7 +177,7 @@ RedisReply RedisSession::no_such_subcommand(const Args& args,
                                         "'. Try ", absl::AsciiStrToUpper(command), " HELP."));
 }
 
-void RedisSession::config(const Args& args, const Done& done) {
+void RedisClient::config(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "GET" && args.size() > 2) {
     std::vector<RedisReply> found;
@@ -204,13 +204,13 @@ void RedisSession::config(const Args& args, const Done& done) {
 }
 
 // Libraries of functions cannot be loaded, so there are none.
-void RedisSession::function(const Args& args, const Done& done) {
+void RedisClient::function(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "FLUSH" && args.size() <= 3) return done(RedisReply::ok());
   if (what == "LIST") return done(RedisReply::list(Kind::kArray, {}));
   done(no_such_subcommand(args, {"FLUSH", "LIST"}));
 }
 
-void RedisSession::time(const Args&, const Done& done) { done(redis::time_reply(wall_now())); }
+void RedisClient::time(const Args&, const Done& done) { done(redis::time_reply(wall_now())); }
 
 }  // namespace kv

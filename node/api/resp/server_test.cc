@@ -19,7 +19,7 @@ using testing::StartsWith;
 
 TEST_F(RedisServerTest, CommandsThatComeTogetherAreAnsweredInTheirOrder) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("SET k 1|INCR k|GET k|APPEND k x|GET k|INCR k|nonsense a b|GET k"),
             "+OK|:2|$1|2|:2|$2|2x|-ERR value is not an integer or out of range|"
             "-ERR unknown command 'nonsense', with args beginning with: 'a' 'b' |$2|2x|");
@@ -34,7 +34,7 @@ TEST_F(RedisServerTest, CommandsThatComeTogetherAreAnsweredInTheirOrder) {
 
 TEST_F(RedisServerTest, ADatabaseIsABucketOfItsOwn) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("SET k zero|SELECT 1|GET k|SET k one|SELECT 0|GET k|SELECT 16"),
             "+OK|+OK|$-1|+OK|+OK|$4|zero|-ERR DB index is out of range|");
   EXPECT_EQ(client.ask("FLUSHDB|DBSIZE|SELECT 1|DBSIZE|FLUSHALL|DBSIZE"), "+OK|:0|+OK|:1|+OK|:0|");
@@ -42,20 +42,20 @@ TEST_F(RedisServerTest, ADatabaseIsABucketOfItsOwn) {
 
 TEST_F(RedisServerTest, ANameSaysTheLevel) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(
       client.ask("CLIENT SETNAME app@host|CLIENT LEVEL|CLIENT SETNAME app@quorum|CLIENT LEVEL|"
                  "CLIENT GETNAME"),
       "+OK|$3|ONE|+OK|$6|QUORUM|$10|app@quorum|");
-  RedisClient other = connect();
+  SocketClient other = connect();
   EXPECT_THAT(other.ask("HELLO 3 SETNAME app@ALL|CLIENT LEVEL"), testing::EndsWith("|$3|ALL|"));
 }
 
 TEST_F(RedisServerTest, WhoReadsAStreamWaitsForNews) {
   start();
-  RedisClient reader = connect();
-  RedisClient consumer = connect();
-  RedisClient writer = connect();
+  SocketClient reader = connect();
+  SocketClient consumer = connect();
+  SocketClient writer = connect();
   EXPECT_EQ(writer.ask("XGROUP CREATE s g $ MKSTREAM"), "+OK|");
   begin(reader, "XREAD BLOCK 0 STREAMS s 0\r\n");
   begin(consumer, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >\r\n");
@@ -70,11 +70,11 @@ TEST_F(RedisServerTest, WhoReadsAStreamWaitsForNews) {
 
 TEST_F(RedisServerTest, ConsumersOfAGroupAreServedInTheOrderInWhichTheyCame) {
   start();
-  RedisClient writer = connect();
+  SocketClient writer = connect();
   EXPECT_EQ(writer.ask("XGROUP CREATE s g $ MKSTREAM"), "+OK|");
-  RedisClient first = connect();
-  RedisClient second = connect();
-  RedisClient third = connect();
+  SocketClient first = connect();
+  SocketClient second = connect();
+  SocketClient third = connect();
   begin(first, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >\r\n");
   begin(second, "XREADGROUP GROUP g c BLOCK 60 STREAMS s >\r\n");
   begin(third, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >\r\n");
@@ -87,7 +87,7 @@ TEST_F(RedisServerTest, ConsumersOfAGroupAreServedInTheOrderInWhichTheyCame) {
 
 TEST_F(RedisServerTest, SaysWhereTheKeysOfACommandAre) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(
       client.ask("COMMAND INFO XADD XREAD XINFO"),
       "*3|*6|$4|xadd|:-5|*1|+write|:1|:1|:1|*6|$5|xread|:-4|*2|+readonly|+movablekeys|:0|:0|:0|"
@@ -96,9 +96,9 @@ TEST_F(RedisServerTest, SaysWhereTheKeysOfACommandAre) {
     EXPECT_THAT(client.ask("COMMAND INFO " + name), testing::HasSubstr("|+write|")) << name;
 }
 
-TEST_F(RedisServerTest, SeveralKeysAtOnce) {
+TEST_F(RedisServerTest, MultiKeyCommands) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("MSET a 1 b 2|SADD s x y|MGET a s b c|EXISTS a a c|DEL a b c"),
             "+OK|:2|*4|$1|1|$-1|$1|2|$-1|:2|:2|");
   EXPECT_EQ(client.ask("SADD t y z|SINTER s t|SUNION s t|SDIFF s t|SUNIONSTORE u s t|SCARD u|"
@@ -108,7 +108,7 @@ TEST_F(RedisServerTest, SeveralKeysAtOnce) {
 
 TEST_F(RedisServerTest, AScanNamesEveryKeyOnce) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   for (int i = 0; i < 100; ++i) client.ask(absl::StrCat("SET key:", i, " v"));
   client.ask("SADD other m");
   std::set<std::string> found;
@@ -133,7 +133,7 @@ TEST_F(RedisServerTest, TheHomeIsTheMasterThatSentinelsAreAskedFor) {
     return node.empty() ? "[::1]:1" : "10.0.0.7:6379";
   };
   start(std::move(options));
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("SENTINEL GET-MASTER-ADDR-BY-NAME any|SENTINEL SENTINELS any"),
             "*2|$8|10.0.0.7|$4|6379|*0|");
   const std::string masters = client.ask("SENTINEL MASTERS");
@@ -151,7 +151,7 @@ TEST_F(RedisServerTest, ANodeThatKnowsNoAddressOfTheHomeIsTheMasterItself) {
 
 TEST_F(RedisServerTest, ATransactionIsAnsweredAsAWhole) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("MULTI|SET k 5|INCR k|GET k|EXEC|GET k"),
             "+OK|+QUEUED|+QUEUED|+QUEUED|*3|+OK|:6|$1|6|$1|6|");
   EXPECT_EQ(client.ask("MULTI|SET k|EXEC|EXEC|MULTI|SET k 7|DISCARD|GET k"),
@@ -162,8 +162,8 @@ TEST_F(RedisServerTest, ATransactionIsAnsweredAsAWhole) {
 
 TEST_F(RedisServerTest, ATransactionEndsWithoutEffectIfAWatchedKeyHasChanged) {
   start();
-  RedisClient client = connect();
-  RedisClient other = connect();
+  SocketClient client = connect();
+  SocketClient other = connect();
   EXPECT_EQ(client.ask("SET k 1|WATCH k|MULTI|SET k 2|EXEC"), "+OK|+OK|+OK|+QUEUED|*1|+OK|");
   client.ask("WATCH k");
   other.ask("SET k 2");  // to the same value
@@ -180,7 +180,7 @@ TEST_F(RedisServerTest, ATransactionEndsWithoutEffectIfAWatchedKeyHasChanged) {
 
 TEST_F(RedisServerTest, ElementsMoveFromKeyToKey) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(
       client.ask("RPUSH a 1 2 3|RPOPLPUSH a b|LMOVE a b LEFT RIGHT|LRANGE a 0 -1|LRANGE b 0 -1"),
       ":3|$1|3|$1|1|*1|$1|2|*2|$1|3|$1|1|");
@@ -201,8 +201,8 @@ TEST_F(RedisServerTest, ElementsMoveFromKeyToKey) {
 
 TEST_F(RedisServerTest, AClientWaitsForAnElement) {
   start();
-  RedisClient waiting = connect();
-  RedisClient other = connect();
+  SocketClient waiting = connect();
+  SocketClient other = connect();
   waiting.start("BLPOP a b 30");
   other.ask("RPUSH b x");
   EXPECT_EQ(waiting.answer(), "*2|$1|b|$1|x|");
@@ -218,8 +218,8 @@ TEST_F(RedisServerTest, AClientWaitsForAnElement) {
 
 TEST_F(RedisServerTest, MessagesReachThoseWhoHaveSubscribed) {
   start();
-  RedisClient reader = connect();
-  RedisClient writer = connect();
+  SocketClient reader = connect();
+  SocketClient writer = connect();
   EXPECT_EQ(reader.ask("HELLO 3|SUBSCRIBE news|PSUBSCRIBE n*").substr(0, 2), "%7");
   EXPECT_EQ(writer.ask("PUBLISH news hello|PUBLISH other x|PUBSUB NUMSUB news|PUBSUB NUMPAT"),
             ":2|:0|*2|$4|news|:1|:1|");
@@ -231,7 +231,7 @@ TEST_F(RedisServerTest, MessagesReachThoseWhoHaveSubscribed) {
 
 TEST_F(RedisServerTest, SortedSetsPutTogether) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("ZADD a 1 x 2 y|ZADD b 10 y 20 z|ZUNIONSTORE u 2 a b WEIGHTS 2 1|"
                        "ZRANGE u 0 -1 WITHSCORES|ZINTER 2 a b WITHSCORES|ZDIFF 2 a b|"
                        "ZINTERCARD 2 a b LIMIT 1|ZRANGESTORE r a 1 1|ZRANGE r 0 -1"),
@@ -240,7 +240,7 @@ TEST_F(RedisServerTest, SortedSetsPutTogether) {
 
 TEST_F(RedisServerTest, ScriptsAreKnownByTheirDigest) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(
       client.ask("EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0|SCRIPT LOAD \"return 1\"|"
                  "SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db x"),
@@ -251,7 +251,7 @@ TEST_F(RedisServerTest, ScriptsAreKnownByTheirDigest) {
 
 TEST_F(RedisServerTest, WhatClientsSendOnConnecting) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_THAT(client.ask("HELLO 3|CLIENT SETINFO LIB-NAME x|CLIENT MAINT_NOTIFICATIONS ON"),
               testing::AllOf(StartsWith("%7|$6|server|$5|redis|$7|version|$5|7.0.0|$5|proto|:3|"),
                              HasSubstr("|+OK|-ERR unknown subcommand")));
@@ -264,8 +264,8 @@ TEST_F(RedisServerTest, WhatClientsSendOnConnecting) {
 
 TEST_F(RedisServerTest, ClientsSeeEachOther) {
   start();
-  RedisClient client = connect();
-  RedisClient other = connect();
+  SocketClient client = connect();
+  SocketClient other = connect();
   other.ask("HELLO 3");
   EXPECT_EQ(other.ask("SELECT 3|CLIENT SETNAME worker|CLIENT SETINFO LIB-NAME lib|SUBSCRIBE news"),
             "+OK|+OK|+OK|>3|$9|subscribe|$4|news|:1|");
@@ -287,8 +287,8 @@ TEST_F(RedisServerTest, ClientsSeeEachOther) {
 
 TEST_F(RedisServerTest, ClientsWaitWhileTheyArePaused) {
   start();
-  RedisClient client = connect();
-  RedisClient other = connect();
+  SocketClient client = connect();
+  SocketClient other = connect();
   const Instant start = monotonic_now();
   EXPECT_EQ(other.ask("SET k 1|CLIENT PAUSE 100 WRITE|GET k"), "+OK|+OK|$1|1|");
   EXPECT_EQ(client.ask("INCR k|GET k"), ":2|$1|2|");
@@ -302,8 +302,8 @@ TEST_F(RedisServerTest, ClientsWaitWhileTheyArePaused) {
 
 TEST_F(RedisServerTest, APauseOfWritesHoldsMoveButNotXread) {
   start();
-  RedisClient client = connect();
-  RedisClient other = connect();
+  SocketClient client = connect();
+  SocketClient other = connect();
   EXPECT_EQ(other.ask("SET k 1|CLIENT PAUSE 3600000 WRITE|XREAD STREAMS s 0"), "+OK|+OK|*-1|");
   client.send("MOVE k 1\r\n");
   for (int i = 0; i < 200; ++i) ASSERT_EQ(other.ask("EXISTS k"), ":1|");
@@ -313,7 +313,7 @@ TEST_F(RedisServerTest, APauseOfWritesHoldsMoveButNotXread) {
 
 TEST_F(RedisServerTest, HowKeysAreKept) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.ask("SET n 12|SET s word|RPUSH l a|SADD i 1 2|SADD m a|HSET h f value|ZADD z 1 a");
   EXPECT_EQ(client.ask("OBJECT ENCODING n|OBJECT ENCODING s|OBJECT ENCODING l|OBJECT ENCODING i|"
                        "OBJECT ENCODING m|OBJECT ENCODING h|OBJECT ENCODING z|OBJECT ENCODING x"),
@@ -326,7 +326,7 @@ TEST_F(RedisServerTest, HowKeysAreKept) {
 
 TEST_F(RedisServerTest, WhatProgramsReadAboutTheServer) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_THAT(
       client.ask("INFO"),
       testing::AllOf(HasSubstr("|arch_bits:64|"), HasSubstr("|role:master|"),
@@ -348,7 +348,7 @@ TEST_F(RedisServerTest, WhatProgramsReadAboutTheServer) {
 
 TEST_F(RedisServerTest, CommandsAreDescribed) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("COMMAND INFO mset sort none"),
             "*3|*6|$4|mset|:-3|*1|+write|:1|:-1|:2|*6|$4|sort|:-2|*2|+write|+movablekeys|:1|:1|:1|"
             "$-1|");
@@ -363,7 +363,7 @@ TEST_F(RedisServerTest, CommandsAreDescribed) {
 
 TEST_F(RedisServerTest, AnswersCanBeLeftOut) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.send(
       "CLIENT REPLY SKIP\r\nSET k 1\r\nGET k\r\nCLIENT REPLY OFF\r\nINCR k\r\nnonsense\r\n");
   EXPECT_EQ(client.ask("CLIENT REPLY ON|GET k"), "$1|1|+OK|$1|2|");
@@ -371,7 +371,7 @@ TEST_F(RedisServerTest, AnswersCanBeLeftOut) {
 
 TEST_F(RedisServerTest, CommandsAreCounted) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.ask("LPUSH l a|GET l|get k|GET|nonsense");
   EXPECT_THAT(client.ask("INFO commandstats"),
               testing::AllOf(
@@ -383,7 +383,7 @@ TEST_F(RedisServerTest, CommandsAreCounted) {
 
 TEST_F(RedisServerTest, ErrorsAreCounted) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.ask("LPUSH l a|GET l|nonsense|GET");
   EXPECT_EQ(client.ask("INFO errorstats"),
             "$66|# Errorstats|errorstat_ERR:count=2|errorstat_WRONGTYPE:count=1||");
@@ -392,7 +392,7 @@ TEST_F(RedisServerTest, ErrorsAreCounted) {
 
 TEST_F(RedisServerTest, ADatabaseGivesAKeyToAnother) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("SET k 1 EX 100|MOVE k 1|EXISTS k|MOVE k 1|MOVE k 0|SELECT 1|TTL k|GET k"),
             "+OK|:1|:0|:0|-ERR source and destination objects are the same|+OK|:100|$1|1|");
   EXPECT_EQ(client.ask("WAIT 0 0|WAIT 1 20"), ":0|:0|");
@@ -400,9 +400,9 @@ TEST_F(RedisServerTest, ADatabaseGivesAKeyToAnother) {
 
 TEST_F(RedisServerTest, APasswordIsAskedFor) {
   start({.password = "secret"});
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("AUTH secret"), "+OK|");
-  RedisClient other = connect();
+  SocketClient other = connect();
   other.send("GET k\r\nAUTH wrong\r\nAUTH default secret\r\nGET k\r\nQUIT\r\n");
   EXPECT_EQ(other.read_to_end(),
             "-NOAUTH Authentication required.\r\n"
@@ -412,7 +412,7 @@ TEST_F(RedisServerTest, APasswordIsAskedFor) {
 
 TEST_F(RedisServerTest, AClientWithAPasswordMayConnectWhereNoneIsAskedFor) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("AUTH default any|AUTH other any"),
             "+OK|-WRONGPASS invalid username-password pair or user is disabled.|");
   EXPECT_THAT(client.ask("AUTH any"), StartsWith("-ERR AUTH <password> called without any"));
@@ -423,10 +423,10 @@ TEST_F(RedisServerTest, ALongCommandIsTakenOnlyFromWhoHasGivenThePassword) {
   start({.password = "secret"});
   const std::string value(20'000, 'x');
   const std::string set = absl::StrCat("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$20000\r\n", value, "\r\n");
-  RedisClient stranger = connect();
+  SocketClient stranger = connect();
   stranger.send(set);
   EXPECT_EQ(stranger.read_to_end(), "-ERR Protocol error: unauthenticated bulk length\r\n");
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.send("AUTH secret\r\n" + set + "STRLEN k\r\nQUIT\r\n");
   EXPECT_EQ(client.read_to_end(), "+OK\r\n+OK\r\n:20000\r\n+OK\r\n");
 }
@@ -444,8 +444,8 @@ TEST_F(RedisServerTest, ClientsWithLargeCommandsTakeTurns) {
   value.resize(40'000'000, 'x');  // more than the buffers of a connection
   const std::string set =
       absl::StrCat("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$40000000\r\n", value, "\r\n");
-  RedisClient first = connect();
-  RedisClient second = connect();
+  SocketClient first = connect();
+  SocketClient second = connect();
   first.send(set.substr(0, 25'000'000));  // has been read, but for what the buffers hold
   std::atomic<bool> is_sent = false;
   std::thread sending([&] {
@@ -462,7 +462,7 @@ TEST_F(RedisServerTest, ClientsWithLargeCommandsTakeTurns) {
 
 TEST_F(RedisServerTest, WhatIsNoCommandEndsTheConnectionAfterTheAnswersBeforeIt) {
   start();
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.send("SET k v\r\n*1\r\nGET\r\nGET k\r\n");
   EXPECT_EQ(client.read_to_end(), "+OK\r\n-ERR Protocol error: expected '$', got 'G'\r\n");
 }
@@ -470,7 +470,7 @@ TEST_F(RedisServerTest, WhatIsNoCommandEndsTheConnectionAfterTheAnswersBeforeIt)
 TEST_F(RedisServerTest, ANodeThatHasLeftTheClusterIsNotReady) {
   std::atomic<bool> is_member = true;
   start({.is_member = [&] { return is_member.load(); }});
-  RedisClient client = connect();
+  SocketClient client = connect();
   EXPECT_EQ(client.ask("PING"), "+PONG|");
   is_member = false;
   client.send("PING\r\nQUIT\r\n");
@@ -480,7 +480,7 @@ TEST_F(RedisServerTest, ANodeThatHasLeftTheClusterIsNotReady) {
 
 TEST_F(RedisServerTest, ClientsBeyondTheLimitAreToldSo) {
   start({.max_clients = 1});
-  RedisClient client = connect();
+  SocketClient client = connect();
   client.ask("PING");
   EXPECT_EQ(connect().read_to_end(), "-ERR max number of clients reached\r\n");
 }

@@ -93,7 +93,7 @@ ConfigReader::ConfigReader(const TomlValue& root, std::string filename,
   sections_.push_back(root_);
 }
 
-const TomlMember* ConfigReader::take(const Section& section, const std::string& key) {
+const TomlMember* ConfigReader::consume(const Section& section, const std::string& key) {
   std::vector<std::string>& known = known_[section.name];
   if (std::find(known.begin(), known.end(), key) == known.end()) known.emplace_back(key);
   return section.table == nullptr ? nullptr : section.table->find(key);
@@ -102,7 +102,7 @@ const TomlMember* ConfigReader::take(const Section& section, const std::string& 
 ConfigReader::Section ConfigReader::section(const std::string& name) {
   known_[name];
   Section section{name, nullptr, 1};
-  const TomlMember* member = take(root_, name);
+  const TomlMember* member = consume(root_, name);
   if (member == nullptr) return section;
   if (member->value.kind == TomlValue::Kind::kTable) {
     section.table = &member->value;
@@ -116,7 +116,7 @@ ConfigReader::Section ConfigReader::section(const std::string& name) {
 
 std::vector<ConfigReader::Section> ConfigReader::sections(const std::string& name) {
   known_[name];
-  const TomlMember* member = take(root_, name);
+  const TomlMember* member = consume(root_, name);
   std::vector<Section> found;
   if (member == nullptr) return found;
   const std::string expected =
@@ -146,7 +146,7 @@ void ConfigReader::refuse(const Section& section, const TomlMember& member,
 
 void ConfigReader::read(const Section& section, const std::string& key, const rule::Text& rule,
                         std::string& out) {
-  const TomlMember* member = take(section, key);
+  const TomlMember* member = consume(section, key);
   if (member == nullptr) {
     if (!rule.is_required || section.is_partial) return;
     const std::string where =
@@ -161,7 +161,7 @@ void ConfigReader::read(const Section& section, const std::string& key, const ru
 
 std::optional<std::int64_t> ConfigReader::integer(const Section& section, const std::string& key,
                                                   const rule::Number& rule) {
-  const TomlMember* member = take(section, key);
+  const TomlMember* member = consume(section, key);
   if (member == nullptr) return std::nullopt;
   const TomlValue& value = member->value;
   if (value.kind == TomlValue::Kind::kInteger && value.integer >= rule.min &&
@@ -173,7 +173,7 @@ std::optional<std::int64_t> ConfigReader::integer(const Section& section, const 
 
 void ConfigReader::read(const Section& section, const std::string& key, const rule::Numbers& rule,
                         std::set<std::uint32_t>& out) {
-  const TomlMember* member = take(section, key);
+  const TomlMember* member = consume(section, key);
   if (member == nullptr) return;
   std::set<std::uint32_t> found;
   bool is_good = member->value.kind == TomlValue::Kind::kArray;
@@ -191,7 +191,7 @@ void ConfigReader::read(const Section& section, const std::string& key, const ru
 
 void ConfigReader::read(const Section& section, const std::string& key, const rule::Bytes& rule,
                         std::size_t& out) {
-  const TomlMember* member = take(section, key);
+  const TomlMember* member = consume(section, key);
   if (member == nullptr) return;
   std::optional<std::uint64_t> bytes;
   if (member->value.kind == TomlValue::Kind::kString) bytes = parse_size(member->value.text);
@@ -206,7 +206,7 @@ void ConfigReader::read(const Section& section, const std::string& key, const ru
 
 void ConfigReader::read(const Section& section, const std::string& key, const rule::Flag& /*rule*/,
                         bool& out) {
-  const TomlMember* member = take(section, key);
+  const TomlMember* member = consume(section, key);
   if (member == nullptr) return;
   if (member->value.kind != TomlValue::Kind::kBoolean)
     return refuse(section, *member, "true or false");

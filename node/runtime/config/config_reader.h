@@ -57,7 +57,7 @@ class ConfigReader {
   template <typename Enum>
   void read(const Section& section, const std::string& key, const rule::Choice<Enum>& rule,
             Enum& out) {
-    const TomlMember* member = take(section, key);
+    const TomlMember* member = consume(section, key);
     if (member == nullptr) return;
     for (const auto& [name, value] : rule)
       if (member->value.kind == TomlValue::Kind::kString && member->value.text == name) {
@@ -85,7 +85,7 @@ class ConfigReader {
     std::string message;
   };
 
-  const TomlMember* take(const Section& section, const std::string& key);
+  const TomlMember* consume(const Section& section, const std::string& key);
   void refuse(const Section& section, const TomlMember& member, const std::string& expected);
   std::optional<std::int64_t> integer(const Section& section, const std::string& key,
                                       const rule::Number& rule);

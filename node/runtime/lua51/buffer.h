@@ -39,7 +39,7 @@ class Buffer {
     const std::size_t size = text_.size() + more;
     if (size > kMaxBlockBytes) luaL_error(lua_, "not enough memory");
     const std::size_t room = std::clamp(2 * size, kLeast, kMaxBlockBytes);
-    State::of(lua_).take(room - taken_);
+    State::of(lua_).charge_memory(room - taken_);
     taken_ = room;
     text_.reserve(room);
   }

@@ -145,7 +145,7 @@ class Unpacker {
   void push() {
     State::of(lua_).charge(1);
     if (lua_checkstack(lua_, 4) == 0) luaL_error(lua_, "too many nested data structures");
-    const auto kind = static_cast<unsigned>(take_bits(1));
+    const auto kind = static_cast<unsigned>(pop_bits(1));
     if (kind < 0x80 || kind >= 0xE0) return lua_pushnumber(lua_, static_cast<std::int8_t>(kind));
     if (kind < 0x90) return push_map(kind & 0xF);
     if (kind < 0xA0) return push_array(kind & 0xF);
@@ -157,51 +157,51 @@ class Unpacker {
       case 0xC3:
         return lua_pushboolean(lua_, static_cast<int>(kind & 1));
       case 0xCA:
-        return lua_pushnumber(lua_, std::bit_cast<float>(static_cast<std::uint32_t>(take_bits(4))));
+        return lua_pushnumber(lua_, std::bit_cast<float>(static_cast<std::uint32_t>(pop_bits(4))));
       case 0xCB:
-        return lua_pushnumber(lua_, std::bit_cast<double>(take_bits(8)));
+        return lua_pushnumber(lua_, std::bit_cast<double>(pop_bits(8)));
       case 0xCC:
       case 0xCD:
       case 0xCE:
       case 0xCF:
-        return lua_pushnumber(lua_, static_cast<double>(take_bits(1 << (kind - 0xCC))));
+        return lua_pushnumber(lua_, static_cast<double>(pop_bits(1 << (kind - 0xCC))));
       case 0xD0:
-        return lua_pushnumber(lua_, static_cast<std::int8_t>(take_bits(1)));
+        return lua_pushnumber(lua_, static_cast<std::int8_t>(pop_bits(1)));
       case 0xD1:
-        return lua_pushnumber(lua_, static_cast<std::int16_t>(take_bits(2)));
+        return lua_pushnumber(lua_, static_cast<std::int16_t>(pop_bits(2)));
       case 0xD2:
-        return lua_pushnumber(lua_, static_cast<std::int32_t>(take_bits(4)));
+        return lua_pushnumber(lua_, static_cast<std::int32_t>(pop_bits(4)));
       case 0xD3:
-        return lua_pushnumber(lua_, static_cast<double>(static_cast<std::int64_t>(take_bits(8))));
+        return lua_pushnumber(lua_, static_cast<double>(static_cast<std::int64_t>(pop_bits(8))));
       case 0xD9:
       case 0xDA:
       case 0xDB:
-        return push_text(take_bits(1 << (kind - 0xD9)));
+        return push_text(pop_bits(1 << (kind - 0xD9)));
       case 0xDC:
       case 0xDD:
-        return push_array(take_bits(2 << (kind - 0xDC)));
+        return push_array(pop_bits(2 << (kind - 0xDC)));
       case 0xDE:
       case 0xDF:
-        return push_map(take_bits(2 << (kind - 0xDE)));
+        return push_map(pop_bits(2 << (kind - 0xDE)));
       default:
         luaL_error(lua_, "Bad data format in input.");
     }
   }
 
  private:
-  std::string_view take(std::size_t size) {
+  std::string_view pop(std::size_t size) {
     if (size > text_.size() - at_) luaL_error(lua_, "Missing bytes in input.");
     at_ += size;
     return text_.substr(at_ - size, size);
   }
-  std::uint64_t take_bits(std::size_t bytes) {
+  std::uint64_t pop_bits(std::size_t bytes) {
     std::uint64_t bits = 0;
-    for (const char c : take(bytes)) bits = bits << 8 | static_cast<unsigned char>(c);
+    for (const char c : pop(bytes)) bits = bits << 8 | static_cast<unsigned char>(c);
     return bits;
   }
 
   void push_text(std::size_t size) {
-    const std::string_view text = take(size);
+    const std::string_view text = pop(size);
     lua_pushlstring(lua_, text.data(), text.size());
   }
   void push_array(std::uint64_t count) {

@@ -116,7 +116,7 @@ std::int64_t whole(double number) {
 
 // Of an answer, which is in memory until the script has ended.
 std::string taken_text(lua_State* lua) {
-  State::of(lua).take(lua_objlen(lua, -1));
+  State::of(lua).charge_memory(lua_objlen(lua, -1));
   return text_at(lua, -1);
 }
 
@@ -199,7 +199,7 @@ RedisReply run_command(lua_State* lua) {
     bytes += sizeof(std::string) + (lua_type(lua, i) == LUA_TSTRING ? lua_objlen(lua, i) : 0);
   }
   State& state = State::of(lua);
-  state.take(bytes);
+  state.charge_memory(bytes);
   redis::Args args;
   args.reserve(static_cast<std::size_t>(count));
   for (int i = 1; i <= count; ++i)
@@ -336,7 +336,7 @@ std::string text_at(lua_State* lua, int index) {
 
 RedisReply reply_at_top(lua_State* lua, int protocol, int depth) {
   constexpr int kMostDepth = 64;  // more does not fit into a message between nodes
-  State::of(lua).take(sizeof(RedisReply));
+  State::of(lua).charge_memory(sizeof(RedisReply));
   if (depth > kMostDepth || lua_checkstack(lua, 4) == 0)
     return RedisReply::error("ERR reached lua stack limit");
   switch (lua_type(lua, -1)) {

@@ -104,7 +104,7 @@ void State::end(const char* why) {
   luaL_error(running_, "%s", why);
 }
 
-void State::take(std::size_t bytes) {
+void State::charge_memory(std::size_t bytes) {
   charge_bytes(bytes);
   if (used_ > kMaxMemoryBytes || bytes > kMaxMemoryBytes - used_)
     luaL_error(running_, "not enough memory");

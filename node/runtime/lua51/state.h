@@ -39,7 +39,7 @@ class State {
   void end(const char* why);
 
   // Memory that is not Lua's, and that the script makes this node use: counted before it is. An error if it is too much.
-  void take(std::size_t bytes);
+  void charge_memory(std::size_t bytes);
   void give_back(std::size_t bytes) { used_ -= bytes; }
 
   // While a coroutine runs, errors are raised in it, and it is stopped in time. An error if too many have been resumed by each other: they

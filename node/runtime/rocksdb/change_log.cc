@@ -115,19 +115,19 @@ class LogReader final : public ChangeReader {
     if (it_ != nullptr) it_->Next();
     if (it_ != nullptr && it_->Valid()) {
       const rocksdb::BatchResult batch = it_->GetBatch();
-      if (batch.sequence == next_) return take(batch, out);
+      if (batch.sequence == next_) return handle_batch(batch, out);
     }
     // It has read to the end of the files that it knew of, and there are others by now; or one has just been moved.
     it_.reset();
     rocksdb::BatchResult batch;
     const auto found = open_log(db_, next_, data_dir_, it_, batch);
-    if (found.ok() && *found == Found::kBatch) return take(batch, out);
+    if (found.ok() && *found == Found::kBatch) return handle_batch(batch, out);
     it_.reset();
     return found.ok() ? absl::StatusOr<bool>(false) : found.status();
   }
 
  private:
-  absl::StatusOr<bool> take(const rocksdb::BatchResult& batch, CommittedChange& out) {
+  absl::StatusOr<bool> handle_batch(const rocksdb::BatchResult& batch, CommittedChange& out) {
     out.at = next_;
     out.next = next_ + batch.writeBatchPtr->Count();
     out.objects.clear();

@@ -112,7 +112,7 @@ std::string known_damage(const std::string& data_dir) {
 bool has_data(const std::string& data_dir) { return is_there(data_dir + kCurrent); }
 
 absl::StatusOr<std::string> move_aside(const std::string& data_dir) {
-  const auto lock = DirectoryLock::take(data_dir);
+  const auto lock = DirectoryLock::acquire(data_dir);
   if (!lock.ok()) return lock.status();
   const auto kept = first_free(names_beside(data_dir));
   if (!kept.ok()) return kept;

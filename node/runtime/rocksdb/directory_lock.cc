@@ -6,7 +6,7 @@
 
 namespace kv::storage {
 
-absl::StatusOr<std::unique_ptr<DirectoryLock>> DirectoryLock::take(const std::string& data_dir) {
+absl::StatusOr<std::unique_ptr<DirectoryLock>> DirectoryLock::acquire(const std::string& data_dir) {
   rocksdb::FileLock* lock = nullptr;
   const rocksdb::Status status = rocksdb::Env::Default()->LockFile(data_dir + "/LOCK", &lock);
   if (!status.ok()) return from_failed_open(status, data_dir);

@@ -16,7 +16,7 @@ namespace kv::storage {
 class DirectoryLock {
  public:
   // FAILED_PRECONDITION: in use; the text says by whom. The directory exists.
-  static absl::StatusOr<std::unique_ptr<DirectoryLock>> take(const std::string& data_dir);
+  static absl::StatusOr<std::unique_ptr<DirectoryLock>> acquire(const std::string& data_dir);
   ~DirectoryLock();
   DirectoryLock(const DirectoryLock&) = delete;
   DirectoryLock& operator=(const DirectoryLock&) = delete;

@@ -32,7 +32,7 @@ absl::Status DiskReserve::refusal(std::uint64_t free) const {
       "runs resumes by itself"));
 }
 
-absl::Status DiskReserve::room() const {
+absl::Status DiskReserve::check_free_space() const {
   if (reserve_bytes_ == 0) return absl::OkStatus();
   const std::uint64_t free = free_bytes();
   return free < reserve_bytes_ ? refusal(free) : absl::OkStatus();

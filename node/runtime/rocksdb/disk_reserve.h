@@ -1,8 +1,8 @@
 // Keeps some space free on a nearly full file system. Thread-safe.
 //
-// A log that runs into the end of the disk in the middle of a batch can only be repaired by a restart, and RocksDB needs space to
-// free space. So new data is refused while there is still room for what was accepted before, and for deletes; the last quarter of
-// the reserve is RocksDB's alone.
+// A log that runs into the end of the disk in the middle of a batch can only be repaired by a
+// restart, and RocksDB needs space to free space. So new data is refused while there is still space
+// for what was accepted before, and for deletes; the last quarter of the reserve is RocksDB's own.
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,7 @@ class DiskReserve {
   DiskReserve(std::string dir, std::uint64_t reserve_bytes);
 
   // RESOURCE_EXHAUSTED while less than the reserve is free.
-  absl::Status room() const;
+  absl::Status check_free_space() const;
 
   // Before writing `bytes`: RESOURCE_EXHAUSTED if that would leave less than a quarter of the reserve.
   absl::Status admit(std::uint64_t bytes);

@@ -21,20 +21,20 @@ TEST(DiskReserve, NoticesWhatAnotherProgramWrites) {
   const std::uint64_t reserved = available() - kStep;
   DiskReserve reserve(dir.path(), reserved);
   ASSERT_TRUE(reserve.admit(0).ok());
-  ASSERT_TRUE(reserve.room().ok());
+  ASSERT_TRUE(reserve.check_free_space().ok());
 
   const int file = ::open((dir.path() / "other").c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
   off_t size = 0;
   bool has_noticed = false;
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
   while (!has_noticed && std::chrono::steady_clock::now() < end) {
-    // Yet other programs may give room back meanwhile.
+    // Yet other programs may free space meanwhile.
     if (available() >= reserved) {
       size += kStep;
       EXPECT_EQ(::posix_fallocate(file, 0, size), 0);
     }
     std::this_thread::yield();
-    has_noticed = !reserve.room().ok();
+    has_noticed = !reserve.check_free_space().ok();
   }
   ::close(file);
   EXPECT_TRUE(has_noticed);

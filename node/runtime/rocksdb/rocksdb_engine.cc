@@ -94,7 +94,7 @@ Change end_of_run(Change from, Change end) {
 
 // What no process uses. Decided under the lock, so that a second start leaves the first one alone.
 absl::Status prepare(const std::string& data_dir) {
-  const auto lock = DirectoryLock::take(data_dir);
+  const auto lock = DirectoryLock::acquire(data_dir);
   if (!lock.ok()) return lock.status();
   if (const std::string damage = known_damage(data_dir); !damage.empty())
     return absl::DataLossError(absl::StrCat(data_dir, ": corrupt: ", damage));
@@ -112,7 +112,7 @@ struct RocksdbEngine::Impl {
   ~Impl() { close(); }
 
   rocksdb::Status open(const RocksdbOptions& options, LogHoles holes);
-  void make_room();
+  void reclaim_space();
   void close();
 
   // `moment`: null for now.
@@ -156,7 +156,7 @@ struct RocksdbEngine::Impl {
   std::optional<ChangeLogTrimmer> trimmer;
   mutable Mutex mutex;
   absl::Status failure ABSL_GUARDED_BY(mutex);  // the first one
-  std::uint64_t flushed_at = 0;                 // position when room was made last; of that thread
+  std::uint64_t flushed_at = 0;                 // position at the last reclaim_space()
   std::unique_ptr<SpaceMaker> space_maker{};    // while open; goes first: its thread uses the rest
 };
 
@@ -169,7 +169,8 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   // RocksDB takes space ahead for its log and its manifest, which must not come out of the reserve.
   const std::uint64_t ahead = options.write_buffer_bytes + options.write_buffer_bytes / 10 +
                               database.max_manifest_file_size;
-  database.allow_fallocate = DiskReserve(data_dir, options.reserve_bytes + ahead).room().ok();
+  database.allow_fallocate =
+      DiskReserve(data_dir, options.reserve_bytes + ahead).check_free_space().ok();
   rocksdb::DB* opened = nullptr;
   const auto status =
       rocksdb::DB::Open(database, data_dir, column_families(options), &handles, &opened);
@@ -178,12 +179,12 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   trimmer.emplace(*db, data_dir, change_log_bytes);
   trimmer->remove_stale();
   trimmer->trim();
-  space_maker = std::make_unique<SpaceMaker>([this] { make_room(); });
+  space_maker = std::make_unique<SpaceMaker>([this] { reclaim_space(); });
   return status;
 }
 
 // What was deleted takes its space until RocksDB has written the deletes out and compacted, which otherwise waits for more writes.
-void RocksdbEngine::Impl::make_room() {
+void RocksdbEngine::Impl::reclaim_space() {
   if (db->GetLatestSequenceNumber() != flushed_at) {
     const rocksdb::Status flushed = db->Flush(rocksdb::FlushOptions(), handles);
     if (flushed.ok()) flushed_at = db->GetLatestSequenceNumber();
@@ -421,12 +422,12 @@ std::uint64_t RocksdbEngine::disk_bytes() const {
 }
 
 absl::Status RocksdbEngine::room() const {
-  absl::Status room = impl_->reserve.room();
-  if (!room.ok()) impl_->space_maker->want();
-  return room;
+  absl::Status space = impl_->reserve.check_free_space();
+  if (!space.ok()) impl_->space_maker->want();
+  return space;
 }
 
-void RocksdbEngine::make_room() { impl_->make_room(); }
+void RocksdbEngine::reclaim_space() { impl_->reclaim_space(); }
 
 const std::string& RocksdbEngine::recovery_note() const { return impl_->recovery_note; }
 

@@ -81,11 +81,11 @@ class RocksdbEngine final : public Engine {
 
   std::uint64_t disk_bytes() const override;  // everything in the directory
 
-  // Less than the reserve is free. make_room() is then called, on a thread of its own.
+  // Less than the reserve is free. reclaim_space() is then called, on a thread of its own.
   absl::Status room() const override;
 
   // Gives the file system back what was deleted, and the log that is kept for changes(). Not while another thread does.
-  void make_room();
+  void reclaim_space();
 
   // What was dropped while opening; empty in the ordinary case. To be logged as a warning.
   const std::string& recovery_note() const;

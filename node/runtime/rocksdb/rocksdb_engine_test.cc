@@ -327,7 +327,7 @@ TEST_F(RocksdbEngineTest, ASampleTellsAboutHowMuchThereIs) {
   for (const char* where : {"memory", "tables"}) {
     EXPECT_EQ(estimate(2 * kObjects), kObjects) << where;
     EXPECT_NEAR(estimate(1000), kObjects, kObjects / 2.0) << where;
-    engine->make_room();  // writes the tables
+    engine->reclaim_space();  // writes the tables
   }
 }
 
@@ -546,7 +546,7 @@ void expect_no_space_ahead(const std::filesystem::path& folder) {
   }
 }
 
-TEST_F(RocksdbEngineTest, WhatMakesRoomIsTakenInTheReserve) {
+TEST_F(RocksdbEngineTest, WhatFreesSpaceIsTakenInTheReserve) {
   RocksdbOptions options = options_for(root_.path() / "d");
   const auto free = std::filesystem::space(root_.path()).available;
   options.reserve_bytes = free * 2;
@@ -582,7 +582,7 @@ TEST_F(RocksdbEngineTest, WhatWasDeletedNeedNotWaitToBeGivenBack) {
   for (int i = 0; i < kMebibytes; ++i) deletes.erase(Family::kObjects, std::to_string(i));
   ASSERT_TRUE(engine->commit(deletes).ok());
   ASSERT_GT(engine->disk_bytes(), std::uint64_t{kMebibytes} << 20);
-  engine->make_room();
+  engine->reclaim_space();
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (engine->disk_bytes() > 4 << 20 && std::chrono::steady_clock::now() < end)
     std::this_thread::yield();

@@ -5,8 +5,8 @@
 
 namespace kv::storage {
 
-SpaceMaker::SpaceMaker(std::function<void()> make_room)
-    : make_room_(std::move(make_room)), thread_([this] { run(); }) {}
+SpaceMaker::SpaceMaker(std::function<void()> reclaim_space)
+    : reclaim_space_(std::move(reclaim_space)), thread_([this] { run(); }) {}
 
 SpaceMaker::~SpaceMaker() {
   {
@@ -29,7 +29,7 @@ void SpaceMaker::run() {
     while (!is_wanted_ && !is_stopping_) changed_.wait(lock.native());
     if (is_stopping_) return;
     lock.unlock();
-    make_room_();
+    reclaim_space_();
     lock.lock();
     changed_.wait_for(lock.native(), kPause, [this] {
       mutex_.assert_held();

@@ -1,4 +1,5 @@
-// Makes room on a full disk, on a thread of its own that sleeps while there is enough. Thread-safe.
+// Reclaims space on a full disk, on a thread of its own that sleeps while there is enough.
+// Thread-safe.
 #pragma once
 
 #include <condition_variable>
@@ -11,8 +12,8 @@ namespace kv::storage {
 
 class SpaceMaker {
  public:
-  // `make_room` is called on that thread, some seconds apart, as long as somebody wants it.
-  explicit SpaceMaker(std::function<void()> make_room);
+  // `reclaim_space` is called on that thread, some seconds apart, as long as somebody wants it.
+  explicit SpaceMaker(std::function<void()> reclaim_space);
   ~SpaceMaker();
   SpaceMaker(const SpaceMaker&) = delete;
   SpaceMaker& operator=(const SpaceMaker&) = delete;
@@ -22,7 +23,7 @@ class SpaceMaker {
  private:
   void run();
 
-  const std::function<void()> make_room_;
+  const std::function<void()> reclaim_space_;
   Mutex mutex_;
   std::condition_variable changed_;
   bool is_wanted_ ABSL_GUARDED_BY(mutex_) = false;

@@ -5,7 +5,7 @@
 
 namespace kv {
 
-std::shared_ptr<const Ring> LiveRing::take(const Topology& later) {
+std::shared_ptr<const Ring> LiveRing::accept(const Topology& later) {
   const MutexLock lock(mutex_);
   if (later.version <= latest_.version()) return nullptr;
   latest_.take(later);

@@ -23,7 +23,7 @@ class LiveRing {
   const Ring& shown() const { return shown_; }  // by every shard
 
   // What the shards are to be told. Null: there is nothing new in it.
-  std::shared_ptr<const Ring> take(const Topology& later);
+  std::shared_ptr<const Ring> accept(const Topology& later);
 
   // A shard shows that version. True: shown() has changed.
   bool on_shown(std::uint32_t shard, std::uint64_t version);

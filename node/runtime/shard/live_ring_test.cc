@@ -15,11 +15,11 @@ Topology with(const Topology& now, const std::string& id) {
 
 TEST(LiveRingTest, PeersAreMetByWhatEveryShardShows) {
   LiveRing live(two_nodes(), 2);
-  const auto second = live.take(with(live.latest().topology(), "n3"));
+  const auto second = live.accept(with(live.latest().topology(), "n3"));
   ASSERT_NE(second, nullptr);
   EXPECT_EQ(second->version(), 2);
   EXPECT_EQ(live.latest().version(), 2);
-  EXPECT_EQ(live.take(live.latest().topology()), nullptr) << "it has been told";
+  EXPECT_EQ(live.accept(live.latest().topology()), nullptr) << "it has been told";
   EXPECT_FALSE(live.on_shown(0, 2));
   EXPECT_EQ(live.shown().version(), 1);
   EXPECT_TRUE(live.on_shown(1, 2));
@@ -29,8 +29,8 @@ TEST(LiveRingTest, PeersAreMetByWhatEveryShardShows) {
 
 TEST(LiveRingTest, AShardMaySkipVersions) {
   LiveRing live(two_nodes(), 2);
-  live.take(with(live.latest().topology(), "n3"));
-  live.take(with(live.latest().topology(), "n4"));
+  live.accept(with(live.latest().topology(), "n3"));
+  live.accept(with(live.latest().topology(), "n4"));
   EXPECT_FALSE(live.on_shown(0, 3));
   EXPECT_TRUE(live.on_shown(1, 2));
   EXPECT_EQ(live.shown().version(), 2);

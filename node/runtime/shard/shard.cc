@@ -158,14 +158,14 @@ struct Shard::Impl {
   void wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void help();
   void run();
-  void carry_out_queue(int rounds) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
-  void carry_out_groups();
-  void take_backlog(Now at);
-  void look_for_room(Now at);
+  void execute_queue(int rounds) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void execute_groups();
+  void handle_backlog(Now at);
+  void check_free_space(Now at);
 
-  void take(Queued& item, Now at);
-  void take_request(Asked& asked, Now at);
-  void carry_out(Effects& effects);
+  void handle(Queued& item, Now at);
+  void handle_request(Asked& asked, Now at);
+  void execute(Effects& effects);
   bool changes_catalog(const storage::WriteBatch& batch) const;
   void start_over(const absl::Status& why);
   void answer(ClientReply& reply);
@@ -195,24 +195,24 @@ struct Shard::Impl {
   std::atomic<std::size_t> held_bytes{0};  // of all requests that have no answer yet
   bool accepting ABSL_GUARDED_BY(mutex) = false;
   bool is_stopping ABSL_GUARDED_BY(mutex) = false;
-  bool is_busy ABSL_GUARDED_BY(mutex) = false;             // some thread carries the queue out
+  bool is_busy ABSL_GUARDED_BY(mutex) = false;             // some thread executes the queue
   bool is_woken ABSL_GUARDED_BY(mutex) = false;            // the shard's thread is to do so
   Instant wake_at ABSL_GUARDED_BY(mutex);                  // when the core wants its next step
   Instant sleeping_until ABSL_GUARDED_BY(mutex) = kNever;  // the shard's thread
 
   std::atomic<std::uint64_t> catalog_changes{0};
 
-  // Of the thread that carries the queue out.
+  // Of the thread that executes the queue.
   std::vector<Queued> taken;
-  std::deque<Queued> backlog;     // taken from bulk_queue
-  bool is_short_of_room = false;  // as the core was told
+  std::deque<Queued> backlog;  // taken from bulk_queue
+  bool is_disk_low = false;    // as the core was told
   Instant log_failed_commit_from{};
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
   std::uint64_t shown = 0;        // version of the topology
   std::vector<bool> up;           // peers, to tell a new core
   std::uint64_t next_id = 1;
-  std::uint64_t group_first_id = 1;  // requests from here on are of the group being carried out
+  std::uint64_t group_first_id = 1;  // requests from here on are of the group being executed
   std::map<std::uint64_t, UnderWay> under_way;
   std::uint64_t anti_entropy_bytes_sent = 0;
   std::uint64_t anti_entropy_bytes_received = 0;
@@ -266,7 +266,7 @@ void Shard::Impl::wake() {
 void Shard::Impl::help() {
   const MutexLock lock(mutex);
   if (is_busy || is_stopping || !has_queued()) return;
-  if (!is_much()) return carry_out_queue(kRoundsForOthers);
+  if (!is_much()) return execute_queue(kRoundsForOthers);
   is_woken = true;
   changed.notify_one();
 }
@@ -278,7 +278,7 @@ void Shard::Impl::run() {
     const Instant at = monotonic_now();
     const bool is_due = wake_at <= at;
     if (!is_busy && (is_woken || is_stopping || is_due)) {
-      carry_out_queue(INT_MAX);
+      execute_queue(INT_MAX);
       if (is_stopping) return;
       continue;
     }
@@ -292,11 +292,11 @@ void Shard::Impl::run() {
   }
 }
 
-// ---- Carrying out, on one thread at a time --------------------------------------------------------------------------------
+// ---- Executing, on one thread at a time ---------------------------------------------------------
 
 // Runs until nothing is queued; after `rounds` the shard's own thread continues.
 // Precondition: no thread is busy.
-void Shard::Impl::carry_out_queue(int rounds) {
+void Shard::Impl::execute_queue(int rounds) {
   is_busy = true;
   is_woken = false;
   do {
@@ -307,7 +307,7 @@ void Shard::Impl::carry_out_queue(int rounds) {
       bulk_load = {};
     }
     mutex.unlock();
-    carry_out_groups();
+    execute_groups();
     mutex.lock();
   } while (has_queued() && --rounds > 0 && (rounds > kRoundsForOthers || !is_much()));
   is_busy = false;
@@ -315,7 +315,7 @@ void Shard::Impl::carry_out_queue(int rounds) {
   if (is_woken || is_stopping || wake_at < sleeping_until) changed.notify_one();
 }
 
-void Shard::Impl::carry_out_groups() {
+void Shard::Impl::execute_groups() {
   std::size_t last = 0;
   do {
     const std::size_t first = last;
@@ -327,42 +327,42 @@ void Shard::Impl::carry_out_groups() {
     // Before the first step of the group: what the core says now has been committed.
     for (std::size_t i = first; i < last; ++i)
       if (const auto* look = std::get_if<Look>(&taken[i])) look->callback(*core);
-    look_for_room(at);
-    for (std::size_t i = first; i < last; ++i) take(taken[i], at);
-    take_backlog(at);
-    carry_out(core->flush(now()));
+    check_free_space(at);
+    for (std::size_t i = first; i < last; ++i) handle(taken[i], at);
+    handle_backlog(at);
+    execute(core->flush(now()));
   } while (last < taken.size());
   taken.clear();
 }
 
-void Shard::Impl::take_backlog(Now at) {
+void Shard::Impl::handle_backlog(Now at) {
   if (backlog.empty()) return;
   const Instant began = monotonic_now();
   const std::int64_t limit_us = std::max(kBulkStepUs, kBulkShare * elapsed_us(at.mono, began));
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < kMaxGroup && bytes < kMaxGroupBytes && !backlog.empty(); ++i) {
     bytes += bytes_of(backlog.front());
-    take(backlog.front(), at);
+    handle(backlog.front(), at);
     backlog.pop_front();
     if (elapsed_us(began, monotonic_now()) >= limit_us) return;
   }
 }
 
-// Tells the core when there is hardly any, and when there is again.
-void Shard::Impl::look_for_room(Now at) {
-  const absl::Status room = engine.room();
-  if (is_short_of_room != room.ok()) return;
-  is_short_of_room = !room.ok();
-  if (room.ok())
+// Tells the core when free disk space runs low, and when there is enough again.
+void Shard::Impl::check_free_space(Now at) {
+  const absl::Status space = engine.room();
+  if (is_disk_low != space.ok()) return;
+  is_disk_low = !space.ok();
+  if (space.ok())
     log::info("there is room on the disk again");
   else
-    log::error(std::string(room.message()));
-  core->step(RoomChanged{std::string(room.message())}, at);
+    log::error(std::string(space.message()));
+  core->step(RoomChanged{std::string(space.message())}, at);
 }
 
-void Shard::Impl::take(Queued& item, Now at) {
+void Shard::Impl::handle(Queued& item, Now at) {
   if (auto* asked = std::get_if<Asked>(&item)) {
-    take_request(*asked, at);
+    handle_request(*asked, at);
   } else if (auto* received = std::get_if<Received>(&item)) {
     if (is_anti_entropy(received->message.message)) anti_entropy_bytes_received += received->bytes;
     core->step(std::move(received->message), at);
@@ -392,7 +392,7 @@ void Shard::Impl::take(Queued& item, Now at) {
   }
 }
 
-void Shard::Impl::take_request(Asked& asked, Now at) {
+void Shard::Impl::handle_request(Asked& asked, Now at) {
   const std::uint64_t id = next_id++;
   UnderWay& started = under_way[id];
   started.answer = std::move(asked.answer);
@@ -417,7 +417,7 @@ void Shard::Impl::follow_ring() {
   options.on_shown(shown);
 }
 
-void Shard::Impl::carry_out(Effects& effects) {
+void Shard::Impl::execute(Effects& effects) {
   follow_ring();
   if (!effects.batch.empty()) {
     const absl::Status committed = engine.commit(effects.batch);
@@ -540,11 +540,12 @@ void Shard::Impl::start_over(const absl::Status& why) {
   if (!recovered.ok()) die(recovered);
   for (std::size_t i = 0; i < up.size(); ++i)
     if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, now());
-  const absl::Status room = engine.room();
-  is_short_of_room = !room.ok();
-  if (is_short_of_room)
-    core->step(RoomChanged{std::string(room.message()), after_ms(monotonic_now(), kFullMs)}, now());
-  for (Asked& read : reads) take_request(read, now());
+  const absl::Status space = engine.room();
+  is_disk_low = !space.ok();
+  if (is_disk_low)
+    core->step(RoomChanged{std::string(space.message()), after_ms(monotonic_now(), kFullMs)},
+               now());
+  for (Asked& read : reads) handle_request(read, now());
   wake_up_at(monotonic_now());
 }
 

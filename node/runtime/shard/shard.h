@@ -1,19 +1,20 @@
-// Runs one core: one queue in, and the effects carried out in their order.
+// Runs one core: one queue in, and the effects executed in their order.
 //
 // Whatever has been queued while the last group was committed makes up the next group, and shares one commit: group commit
 // without a timer or a lock on the data.
 //
-// One thread at a time carries the queue out. It is the thread that brought the work, where a Turn says so and the shard is
-// idle: a request is then answered without waking another thread. Else it is the shard's own, which also keeps the times and
-// takes over when the work does not end. Syncs run on a thread of their own, so that only requests that wait for the disk wait
-// for it.
+// One thread at a time executes the queue. It is the thread that brought the work, where a Turn
+// says so and the shard is idle: a request is then answered without waking another thread. Else it
+// is the shard's own, which also keeps the times and takes over when the work does not end. Syncs
+// run on a thread of their own, so that only requests that wait for the disk wait for it.
 //
 // What comes in bulk (batches, scans, pages of anti-entropy, writes that nobody waits for any more) takes turns with all the rest:
 // a step of about a millisecond, or as much time as the rest needs. So a single request waits for little else.
 //
-// While hardly any disk space is left, the core takes only what makes room. A disk that is full all the same makes the commit fail
-// with nothing changed: the core, which has gone ahead, is read anew from the engine. The writes of that group are answered "not
-// applied" and earlier ones under way "outcome unknown"; reads begin again. Any other failure of a commit or a sync ends the
+// While hardly any disk space is left, the core takes only what frees space. A disk that is full
+// all the same makes the commit fail with nothing changed: the core, which has gone ahead, is read
+// anew from the engine. The writes of that group are answered "not applied" and earlier ones under
+// way "outcome unknown"; reads begin again. Any other failure of a commit or a sync ends the
 // process.
 //
 // Thread-safe, but for start() and stop().
@@ -22,9 +23,11 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/core/core.h"
+#include "node/messages/redis_failure.h"
 
 namespace kv {
 
@@ -52,8 +55,8 @@ class Shard {
   using OnChange = std::function<void(const ClientChangeReply&)>;
   using Send = std::function<void(NodeIndex to, const std::string& frames)>;
 
-  // While a Turn lives on a thread, what this thread queues waits for its end. Then this thread carries it out, unless another
-  // is at it.
+  // While a Turn lives on a thread, what this thread queues waits for its end. Then this thread
+  // executes it, unless another is at it.
   class Turn {
    public:
     Turn();
@@ -69,7 +72,7 @@ class Shard {
     std::vector<Impl*> shards_;  // that this thread has queued something at
   };
 
-  // While one lives on a thread, the requests that this thread submits are carried out as bulk.
+  // While one lives on a thread, the requests that this thread submits are executed as bulk.
   class Bulk {
    public:
     Bulk();
@@ -89,7 +92,7 @@ class Shard {
 
   absl::Status recover(bool keep_actors, bool is_same_disk = true);  // before start(); see Core
   void start();
-  void stop();  // what is queued is carried out first; then nothing more
+  void stop();  // what is queued is executed first; then nothing more
 
   // Requests; their ids are set here. Each gets one answer, unless false is returned: the queue is full or the shard has
   // stopped.
@@ -120,5 +123,26 @@ class Shard {
  private:
   std::unique_ptr<Impl> impl_;
 };
+
+// All shards of the node, and which of them owns a partition. Thread-safe.
+class Shards {
+ public:
+  explicit Shards(std::vector<std::unique_ptr<Shard>> shards) : shards_(std::move(shards)) {}
+
+  Shard& of(Partition partition) const { return *shards_[partition.value % shards_.size()]; }
+  const std::vector<std::unique_ptr<Shard>>& all() const { return shards_; }
+
+ private:
+  std::vector<std::unique_ptr<Shard>> shards_;
+};
+
+// Hands a ClientCommand or a ClientControl to the shard of its partition, or answers that the queue
+// is full. `done` is called once, on any thread. Thread-safe.
+template <typename Request>
+void submit_command(const Shards& shards, Request request, Shard::OnCommand done) {
+  Shard& shard = shards.of(request.partition);
+  if (!shard.submit(std::move(request), done))
+    done({0, unavailable("the node's request queue is full")});
+}
 
 }  // namespace kv

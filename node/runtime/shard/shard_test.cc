@@ -133,7 +133,8 @@ class ShardTest : public testing::Test {
     }
   }
 
-  // Returns once everything that was queued before has been carried out, messages and answers included.
+  // Returns once everything that was queued before has been executed, messages and answers
+  // included.
   void settle() {
     status();  // taken; what is queued from now on is of a later group
     status();
@@ -226,7 +227,7 @@ TEST_F(ShardTest, WhatIsQueuedDuringACommitSharesTheNextOnes) {
 }
 
 // Unless the shard's own thread happens to be busy, which it is for moments only.
-TEST_F(ShardTest, WhatATurnBringsIsCarriedOutByItsThreadAsOneGroup) {
+TEST_F(ShardTest, WhatATurnBringsIsExecutedByItsThreadAsOneGroup) {
   const std::thread::id here = std::this_thread::get_id();
   Shard::Options options;
   std::atomic<int> commits_here = 0;
@@ -468,10 +469,10 @@ TEST_F(ShardTest, AReadUnderWayBeginsAgainWhenTheDiskIsFull) {
   EXPECT_THAT(reply.items.at(0).versions, testing::IsEmpty()) << "nothing of it was written";
 }
 
-TEST_F(ShardTest, ANearlyFullDiskTakesWhatMakesRoom) {
+TEST_F(ShardTest, ANearlyFullDiskTakesWhatFreesSpace) {
   start(2);
   ASSERT_EQ(await(submit(write_of("k"))).outcome, Outcome::kApplied);
-  engine_.set_room(false);
+  engine_.set_free_space(false);
   const WriteResult refused = await(submit(write_of("more")));
   EXPECT_EQ(refused.outcome, Outcome::kNotApplied);
   EXPECT_EQ(refused.code, absl::StatusCode::kResourceExhausted);
@@ -486,14 +487,14 @@ TEST_F(ShardTest, ANearlyFullDiskTakesWhatMakesRoom) {
   ClientWrite deletion = write_of("k");
   deletion.value.reset();
   EXPECT_EQ(await(submit(deletion)).outcome, Outcome::kApplied);
-  engine_.set_room(true);
+  engine_.set_free_space(true);
   EXPECT_EQ(await(submit(write_of("more"))).outcome, Outcome::kApplied);
 }
 
 TEST_F(ShardTest, AReadAtAFullDiskDoesWithoutItsRepair) {
   start(2);
   settle();
-  engine_.set_room(false);
+  engine_.set_free_space(false);
   set_full(true);
   auto read = get("missed", Level::kQuorum);
   settle();
@@ -511,7 +512,7 @@ TEST_F(ShardTest, AReadAtAFullDiskDoesWithoutItsRepair) {
 TEST_F(ShardTest, AfterACommitHasFailedPeersCauseNoMoreOfThem) {
   start(2);
   ASSERT_EQ(await(submit(write_of("k"))).outcome, Outcome::kApplied);
-  engine_.set_room(false);
+  engine_.set_free_space(false);
   set_full(true);
   ClientWrite deletion = write_of("k");
   deletion.value.reset();
@@ -527,10 +528,10 @@ TEST_F(ShardTest, AfterACommitHasFailedPeersCauseNoMoreOfThem) {
   EXPECT_EQ(engine_.commits().arrived(), commits);
   EXPECT_THAT(sent<StrictAnswer>(kPeer),
               testing::ElementsAre(testing::Field(&StrictAnswer::round, 3U)))
-      << "a look needs no room";
+      << "a look needs no disk space";
 }
 
-// Its peer is silent, so it needs a ballot, for which there is no room.
+// Its peer is silent, so it needs a ballot, for which the disk has no space.
 TEST_F(ShardTest, AReadThatMakesCommitsFailIsGivenUpAndLoggedOnce) {
   start(2);
   settle();
@@ -569,7 +570,7 @@ TEST_F(ShardTest, AFullDiskMayMeetASyncThatIsUnderWay) {
 
 // ---- The end ----------------------------------------------------------------------------------------------------------
 
-TEST_F(ShardTest, StoppingCarriesOutWhatIsQueuedAndTakesNoMore) {
+TEST_F(ShardTest, StoppingExecutesWhatIsQueuedAndTakesNoMore) {
   start(1, patient_options());
   settle();
   engine_.commits().hold();

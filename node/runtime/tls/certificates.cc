@@ -68,7 +68,7 @@ absl::Status use_identity(const Files& files, SSL_CTX* context) {
   for (std::size_t i = 1; i < chain->size(); ++i)
     is_taken = is_taken && SSL_CTX_add1_chain_cert(context, (*chain)[i].get()) == 1;
   return is_taken ? absl::OkStatus()
-                  : unfit(files.certificate, "cannot be used: " + take_openssl_error());
+                  : unfit(files.certificate, "cannot be used: " + pop_openssl_error());
 }
 
 absl::Status use_authority(const File& file, SSL_CTX* context) {
@@ -78,7 +78,7 @@ absl::Status use_authority(const File& file, SSL_CTX* context) {
        *all)  // clients are told the names, so that browsers offer no other certificates
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), each.get()) != 1 ||
         SSL_CTX_add_client_CA(context, each.get()) != 1)
-      return unfit(file, "cannot be used: " + take_openssl_error());
+      return unfit(file, "cannot be used: " + pop_openssl_error());
   return absl::OkStatus();
 }
 
@@ -173,7 +173,7 @@ absl::StatusOr<std::shared_ptr<const Certificates>> Certificates::make(Files fil
   const auto made = std::make_shared<Certificates>();
   made->context_.reset(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   if (made->context_ == nullptr)
-    return absl::InternalError("OpenSSL does not start: " + take_openssl_error());
+    return absl::InternalError("OpenSSL does not start: " + pop_openssl_error());
   set_manners(made->context());
   absl::Status used = use_identity(files, made->context());
   used.Update(use_authority(files.authority, made->context()));
@@ -198,7 +198,7 @@ std::string common_name_in(const X509* certificate) {
   return name;
 }
 
-std::string take_openssl_error() {
+std::string pop_openssl_error() {
   const char* reason = ERR_reason_error_string(ERR_peek_error());
   ERR_clear_error();
   return reason == nullptr ? "" : reason;

@@ -47,6 +47,6 @@ class Certificates {
 std::string common_name_in(const x509_st* certificate);  // empty: it has none, or is null
 
 // Why OpenSSL has just failed on this thread; empty: it does not say.
-std::string take_openssl_error();
+std::string pop_openssl_error();
 
 }  // namespace kv::tls

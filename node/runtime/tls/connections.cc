@@ -53,7 +53,7 @@ bool Connections::admit(int socket, Port port, bool is_tls) {
   return true;
 }
 
-bool Connections::takes_plain(Port port) const { return allows(required(), {port, false}); }
+bool Connections::accepts_plain(Port port) const { return allows(required(), {port, false}); }
 
 void Connections::require(TlsRequired required) {
   const MutexLock lock(mutex_);

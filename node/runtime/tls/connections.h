@@ -27,7 +27,7 @@ class Connections {
 
   // False: it is plain, and must not be.
   bool admit(int socket, Port port, bool is_tls);
-  bool takes_plain(Port port) const;
+  bool accepts_plain(Port port) const;
 
   // To their owners, connections that may not stay look as if the other side had closed them.
   void require(TlsRequired required);

@@ -54,7 +54,7 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
     is_calling_ = is_calling;
     boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
       me->limit_time();
-      me->is_calling_ ? me->begin(Filter::Role::kCallsNode) : me->look();
+      me->is_calling_ ? me->begin(Stream::Role::kCallsNode) : me->look();
     });
   }
 
@@ -67,9 +67,9 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
   }
 
   void on_time_over() {
-    if (begun_.filter != nullptr) return refuse("it has not completed the handshake in time");
+    if (begun_.tls_stream != nullptr) return refuse("it has not completed the handshake in time");
     // Pools of Redis clients connect long before their first command.
-    if (port_ == Port::kRedis && setup_.connections().takes_plain(port_)) return limit_time();
+    if (port_ == Port::kRedis && setup_.connections().accepts_plain(port_)) return limit_time();
     finish(absl::DeadlineExceededError("it says nothing"));
   }
 
@@ -87,31 +87,31 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
     if (seen <= 0) return finish(absl::CancelledError("closed"));
     begun_.origin.is_tls = begins_tls({first.data(), static_cast<std::size_t>(seen)}, port_);
     if (!begun_.origin.is_tls || port_ == Port::kClient) return admit();
-    begin(port_ == Port::kPeer ? Filter::Role::kServesNode : Filter::Role::kServesClient);
+    begin(port_ == Port::kPeer ? Stream::Role::kServesNode : Stream::Role::kServesClient);
   }
 
-  void begin(Filter::Role role) {
+  void begin(Stream::Role role) {
     boost::system::error_code ignored;
     socket_.set_option(tcp::no_delay(true), ignored);
     begun_.origin.is_tls = true;
-    begun_.filter = std::make_unique<Filter>(*setup_.certificates(), role);
+    begun_.tls_stream = std::make_unique<Stream>(*setup_.certificates(), role);
     limit_time();
     shake();
   }
 
   void shake() {
     if (!socket_.is_open()) return finish(absl::CancelledError("closed"));
-    switch (begun_.filter->shake_hands(socket_.native_handle())) {
-      case Filter::Step::kWantsToRead:
+    switch (begun_.tls_stream->shake_hands(socket_.native_handle())) {
+      case Stream::Step::kWantsToRead:
         return wait(tcp::socket::wait_read, &Handshake::shake);
-      case Filter::Step::kWantsToWrite:
+      case Stream::Step::kWantsToWrite:
         return wait(tcp::socket::wait_write, &Handshake::shake);
-      case Filter::Step::kDone:
+      case Stream::Step::kDone:
         acknowledge_now(socket_.native_handle());
-        begun_.origin.common_name = begun_.filter->common_name();
+        begun_.origin.common_name = begun_.tls_stream->common_name();
         return admit();
-      case Filter::Step::kFailed:
-        if (begun_.filter->has_heard_tls()) return refuse(begun_.filter->why_over());
+      case Stream::Step::kFailed:
+        if (begun_.tls_stream->has_heard_tls()) return refuse(begun_.tls_stream->why_over());
         return finish(absl::UnimplementedError("it does not answer with TLS"));
     }
   }

@@ -12,8 +12,8 @@
 
 #include "absl/status/statusor.h"
 #include "node/runtime/tls/connections.h"
-#include "node/runtime/tls/filter.h"
 #include "node/runtime/tls/origin.h"
+#include "node/runtime/tls/stream.h"
 
 namespace kv::tls {
 
@@ -23,8 +23,8 @@ constexpr std::chrono::milliseconds kHandshakeTime{10'000};
 
 struct Begun {
   Origin origin{};
-  std::unique_ptr<Filter>
-      filter{};  // none if it is plain, and at the client port, where gRPC shakes hands
+  // Null if the connection is plain, and at the client port, where gRPC shakes hands.
+  std::unique_ptr<Stream> tls_stream{};
 };
 using OnBegun = std::function<void(absl::StatusOr<Begun>)>;
 

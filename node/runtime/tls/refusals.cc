@@ -64,7 +64,7 @@ void on_freed(void* connection, void* noted, CRYPTO_EX_DATA*, int, long, void*) 
 
 std::string why_failed(const SSL* ssl) {
   const int code = ERR_GET_REASON(ERR_peek_error());
-  const std::string reason = take_openssl_error();
+  const std::string reason = pop_openssl_error();
   const long verdict = SSL_get_verify_result(ssl);
   if (verdict == X509_V_ERR_APPLICATION_VERIFICATION)
     return "its certificate is not that of a node, whose common name is \"node\"";

@@ -27,7 +27,7 @@ class Setup {
 
   bool has_certificates() const { return has_certificates_; }
   std::shared_ptr<const Certificates> certificates() const;  // for the next connection
-  bool takes_plain_passwords() const { return plain_passwords_; }
+  bool accepts_plain_passwords() const { return plain_passwords_; }
   Connections& connections() { return connections_; }
 
  private:

@@ -267,7 +267,7 @@ void Authorizer::look(const UserSnapshot& users) {
     gaps_.met("older", older +
                            " runs a version that knows no users, and lets everybody in: "
                            "upgrade it");
-  if (options_.takes_plain_peers())
+  if (options_.accepts_plain_peers())
     gaps_.met("peers",
               "authentication is required, but anyone who reaches the peer port counts as a node, "
               "and can read and write everything: set required = \"nodes\" in [tls]");

@@ -25,7 +25,7 @@ class Authorizer {
     std::function<bool()> plain_passwords = [] { return false; };
     // A connected node whose version knows no users; empty: there is none.
     std::function<std::string()> older_member = [] { return std::string(); };
-    std::function<bool()> takes_plain_peers = [] { return false; };
+    std::function<bool()> accepts_plain_peers = [] { return false; };
     std::string address{};  // for clients, as the log names it
     std::function<void(bool refuses_everybody)> on_look = [](bool) {};  // often, until stop()
   };

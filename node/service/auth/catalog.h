@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "node/ring/ring.h"
-#include "node/runtime/shard/shards.h"
+#include "node/runtime/shard/shard.h"
 #include "node/service/auth/records.h"
 
 namespace kv::auth {

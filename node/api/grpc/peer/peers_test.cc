@@ -27,9 +27,9 @@
 #include "node/api/grpc/peer/service.h"
 #include "node/api/peer/control.h"
 #include "node/api/peer/limits.h"
+#include "node/api/peer/link.h"
 #include "node/api/peer/links.h"
 #include "node/api/peer/listener.h"
-#include "node/api/peer/tcp_session.h"
 #include "node/messages/frames.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
@@ -80,7 +80,7 @@ class Loop {
     work_.reset();
     thread_.join();
   }
-  PeerSession::Open open_over_tcp() { return kv::open_over_tcp(io_); }
+  PeerLink::Open open_over_tcp() { return kv::open_over_tcp(io_); }
 
  private:
   boost::asio::io_context io_;
@@ -145,9 +145,9 @@ struct Observed {
 
   Notes<std::string> events;  // "accepted", "heartbeat N", "closed"
   Notes<std::string> reasons;
-  std::shared_ptr<PeerSession> session;
+  std::shared_ptr<PeerLink> session;
 
-  void open(const PeerSession::Open& open, const std::string& address, const std::string& peer,
+  void open(const PeerLink::Open& open, const std::string& address, const std::string& peer,
             const PeerIdentity& self) {
     session = open(address, peer, self, 30'000,
                    {[this] { events.add("accepted"); },
@@ -186,18 +186,18 @@ class PeerPortTest : public testing::Test {
 
 enum class Over : std::uint8_t { kTcp, kGrpc };
 
-class PeerSessionTest : public PeerPortTest, public testing::WithParamInterface<Over> {
+class PeerLinkTest : public PeerPortTest, public testing::WithParamInterface<Over> {
  protected:
   Loop loop_;
-  const PeerSession::Open open_ =
-      GetParam() == Over::kTcp ? loop_.open_over_tcp() : PeerSession::Open(open_over_grpc);
+  const PeerLink::Open open_ =
+      GetParam() == Over::kTcp ? loop_.open_over_tcp() : PeerLink::Open(open_over_grpc);
 };
-INSTANTIATE_TEST_SUITE_P(, PeerSessionTest, testing::Values(Over::kTcp, Over::kGrpc),
+INSTANTIATE_TEST_SUITE_P(, PeerLinkTest, testing::Values(Over::kTcp, Over::kGrpc),
                          [](const auto& over) {
                            return over.param == Over::kTcp ? "Tcp" : "Grpc";
                          });
 
-TEST_P(PeerSessionTest, MessagesArriveInOrderFromWhoSentThem) {
+TEST_P(PeerLinkTest, MessagesArriveInOrderFromWhoSentThem) {
   Observed n2;
   n2.open(open_, server_.address(), "n1", identity("n2"));
   ASSERT_THAT(n2.events.await(1), ElementsAre("accepted"));
@@ -212,7 +212,7 @@ TEST_P(PeerSessionTest, MessagesArriveInOrderFromWhoSentThem) {
   EXPECT_THAT(n2.events.await(2), ElementsAre("accepted", "closed"));
 }
 
-TEST_P(PeerSessionTest, HeartbeatsComeBackWithTheTimeOverThere) {
+TEST_P(PeerLinkTest, HeartbeatsComeBackWithTheTimeOverThere) {
   Observed n2;
   n2.open(open_, server_.address(), "n1", identity("n2"));
   ASSERT_THAT(n2.events.await(1), ElementsAre("accepted"));
@@ -222,7 +222,7 @@ TEST_P(PeerSessionTest, HeartbeatsComeBackWithTheTimeOverThere) {
   EXPECT_THAT(n2.events.await(3), ElementsAre("accepted", "heartbeat 41", "heartbeat 42"));
 }
 
-TEST_P(PeerSessionTest, StrangersAreRefusedWithTheReason) {
+TEST_P(PeerLinkTest, StrangersAreRefusedWithTheReason) {
   PeerIdentity other_cluster = identity("n2");
   other_cluster.cluster = "d";
   PeerIdentity other_ring = identity("n2");
@@ -244,7 +244,7 @@ TEST_P(PeerSessionTest, StrangersAreRefusedWithTheReason) {
 }
 
 // It goes on trying, several times a second.
-TEST_P(PeerSessionTest, ARefusalIsLoggedOnceAndSoIsItsEnd) {
+TEST_P(PeerLinkTest, ARefusalIsLoggedOnceAndSoIsItsEnd) {
   const std::string file = testing::TempDir() + "kv_refusals_" + std::to_string(getpid()) + ".log";
   ASSERT_TRUE(log::init({.node = "n1", .file = file}).ok());
   PeerIdentity of_another_ring = identity("n2");
@@ -269,14 +269,14 @@ TEST_P(PeerSessionTest, ARefusalIsLoggedOnceAndSoIsItsEnd) {
                           HasSubstr("peer n2 is no longer rejected")));
 }
 
-TEST_P(PeerSessionTest, WhoeverAnswersInsteadOfThePeerIsRefused) {
+TEST_P(PeerLinkTest, WhoeverAnswersInsteadOfThePeerIsRefused) {
   Observed session;
   session.open(open_, server_.address(), "n3", identity("n2"));
   EXPECT_THAT(session.reasons.await(1), ElementsAre("node \"n1\" answers there, not n3"));
   EXPECT_THAT(session.events.await(1), ElementsAre("closed"));
 }
 
-TEST_P(PeerSessionTest, ALaterStreamOfAPeerCutsTheEarlierOne) {
+TEST_P(PeerLinkTest, ALaterStreamOfAPeerCutsTheEarlierOne) {
   Observed before;
   before.open(open_, server_.address(), "n1", identity("n2", 1));
   Observed other;
@@ -295,7 +295,7 @@ TEST_P(PeerSessionTest, ALaterStreamOfAPeerCutsTheEarlierOne) {
                                             testing::Pair(NodeIndex{2}, "of another node")));
 }
 
-TEST_P(PeerSessionTest, APeerThatCannotBeReachedIsAReason) {
+TEST_P(PeerLinkTest, APeerThatCannotBeReachedIsAReason) {
   Observed session;
   std::string gone;
   {
@@ -309,7 +309,7 @@ TEST_P(PeerSessionTest, APeerThatCannotBeReachedIsAReason) {
   session.session->close();
 }
 
-TEST_P(PeerSessionTest, MessagesOfAnySizeArriveWhole) {
+TEST_P(PeerLinkTest, MessagesOfAnySizeArriveWhole) {
   Observed n2;
   n2.open(open_, server_.address(), "n1", identity("n2"));
   ASSERT_THAT(n2.events.await(1), ElementsAre("accepted"));
@@ -349,7 +349,7 @@ class PlayedPeer final : public v1::Peer::Service {
   const bool reads_;
 };
 
-TEST(PeerSessionOverGrpc, FramesAreFilledAndBounded) {
+TEST(PeerLinkOverGrpc, FramesAreFilledAndBounded) {
   PlayedPeer peer(true);
   const LocalServer server(&peer);
   Observed n2;
@@ -396,7 +396,7 @@ TEST(PeerSessionOverGrpc, FramesAreFilledAndBounded) {
   EXPECT_GT(fullest, kFrameBytes - some.size()) << "what waits shares frames";
 }
 
-TEST(PeerSessionOverGrpc, APeerThatTakesNothingIsGivenUpBeforeMemoryIsFull) {
+TEST(PeerLinkOverGrpc, APeerThatTakesNothingIsGivenUpBeforeMemoryIsFull) {
   PlayedPeer peer(false);
   const LocalServer server(&peer);
   Observed n2;
@@ -445,7 +445,7 @@ class Silent {
   std::thread thread_;
 };
 
-TEST(PeerSessionOverTcp, APeerThatTakesNothingIsGivenUpBeforeMemoryIsFull) {
+TEST(PeerLinkOverTcp, APeerThatTakesNothingIsGivenUpBeforeMemoryIsFull) {
   Loop loop;
   const Silent peer(hello_frame({"c", "n1", 1, 1}));
   Observed n2;
@@ -460,7 +460,7 @@ TEST(PeerSessionOverTcp, APeerThatTakesNothingIsGivenUpBeforeMemoryIsFull) {
   EXPECT_THAT(n2.reasons.await(1), ElementsAre("it takes too little of what it is sent"));
 }
 
-TEST(PeerSessionOverTcp, WhatIsNoNodeIsNamed) {
+TEST(PeerLinkOverTcp, WhatIsNoNodeIsNamed) {
   Loop loop;
   const Silent web("HTTP/1.1 400 Bad Request\r\n\r\n");
   Observed n2;

@@ -41,7 +41,7 @@ bool is_about_topology(std::string_view message) {
           parsed.has_move_report());
 }
 
-class OpenSession final : public PeerSession,
+class OpenSession final : public PeerLink,
                           public grpc::ClientBidiReactor<v1::PeerFrame, v1::PeerFrame> {
  public:
   OpenSession(const std::string& address, std::string peer_id, std::int64_t silence_ms,
@@ -169,9 +169,9 @@ class OpenSession final : public PeerSession,
 
 }  // namespace
 
-std::shared_ptr<PeerSession> open_over_grpc(const std::string& address, const std::string& peer_id,
-                                            const PeerIdentity& self, std::int64_t silence_ms,
-                                            PeerSession::Handlers handlers) {
+std::shared_ptr<PeerLink> open_over_grpc(const std::string& address, const std::string& peer_id,
+                                         const PeerIdentity& self, std::int64_t silence_ms,
+                                         PeerLink::Handlers handlers) {
   auto session = std::make_shared<OpenSession>(address, peer_id, silence_ms, std::move(handlers));
   session->start(self, session);
   return session;

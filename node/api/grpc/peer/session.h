@@ -2,13 +2,13 @@
 // the one before is written.
 #pragma once
 
-#include "node/api/peer/session.h"
+#include "node/api/peer/link.h"
 
 namespace kv {
 
 // Handlers are called on gRPC's threads.
-std::shared_ptr<PeerSession> open_over_grpc(const std::string& address, const std::string& peer_id,
-                                            const PeerIdentity& self, std::int64_t silence_ms,
-                                            PeerSession::Handlers handlers);
+std::shared_ptr<PeerLink> open_over_grpc(const std::string& address, const std::string& peer_id,
+                                         const PeerIdentity& self, std::int64_t silence_ms,
+                                         PeerLink::Handlers handlers);
 
 }  // namespace kv

@@ -24,9 +24,9 @@
 
 namespace kv {
 
-class RedisClient {
+class SocketClient {
  public:
-  explicit RedisClient(int port) : socket_(io_) {
+  explicit SocketClient(int port) : socket_(io_) {
     socket_.connect({boost::asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(port)});
   }
 
@@ -102,17 +102,17 @@ class RedisServerTest : public testing::Test {
         [&](const storage::Bucket&, const v1::Failure& why) { made.set_value(why.code()); });
     ASSERT_EQ(made.get_future().get(), 0);
   }
-  RedisClient connect() { return RedisClient(server_.port()); }
+  SocketClient connect() { return SocketClient(server_.port()); }
 
   // Returns once the server has begun with a command of these.
-  void begin(RedisClient& client, const std::string& commands) {
+  void begin(SocketClient& client, const std::string& commands) {
     const std::uint64_t before = server_.commands();
     client.send(commands);
     while (server_.commands() == before) std::this_thread::yield();
   }
 
   // Returns once so many are connected, the one that asks included.
-  static void await_clients(RedisClient& client, int count) {
+  static void await_clients(SocketClient& client, int count) {
     const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(30);
     while (client.ask("INFO").find(absl::StrCat("connected_clients:", count, "|")) ==
            std::string::npos) {

@@ -94,9 +94,9 @@ class GatedEngine final : public Engine {
   }
   std::uint64_t disk_bytes() const override { return memory_.disk_bytes(); }
   absl::Status room() const override {
-    return has_room_ ? absl::OkStatus() : absl::ResourceExhaustedError("disk nearly full");
+    return has_free_space_ ? absl::OkStatus() : absl::ResourceExhaustedError("disk nearly full");
   }
-  void set_room(bool has_room) { has_room_ = has_room; }
+  void set_free_space(bool has_free_space) { has_free_space_ = has_free_space; }
 
   Gate& commits() { return commits_; }
   Gate& syncs() { return syncs_; }
@@ -104,7 +104,7 @@ class GatedEngine final : public Engine {
 
  private:
   MemoryEngine memory_;
-  std::atomic<bool> has_room_ = true;
+  std::atomic<bool> has_free_space_ = true;
   Gate commits_;
   Gate syncs_;
 };

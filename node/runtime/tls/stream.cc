@@ -1,4 +1,4 @@
-#include "node/runtime/tls/filter.h"
+#include "node/runtime/tls/stream.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -31,7 +31,7 @@ int demand_node(int is_valid, X509_STORE_CTX* check) {
 }  // namespace
 
 // What OpenSSL reads and writes. Its own buffers in memory would copy once more, and stay as large as they ever were.
-struct Filter::Wire {
+struct Stream::Wire {
   static Wire& of(BIO* bio) {
     BIO_clear_retry_flags(bio);
     return *static_cast<Wire*>(BIO_get_data(bio));
@@ -82,7 +82,7 @@ struct Filter::Wire {
   std::string out;
 };
 
-Filter::Filter(const Certificates& certificates, Role role)
+Stream::Stream(const Certificates& certificates, Role role)
     : wire_(std::make_unique<Wire>()), ssl_(SSL_new(certificates.context())) {
   BIO* bio = BIO_new(Wire::method());
   if (ssl_ == nullptr || bio == nullptr) throw std::bad_alloc();
@@ -96,9 +96,9 @@ Filter::Filter(const Certificates& certificates, Role role)
   role == Role::kCallsNode ? SSL_set_connect_state(ssl_) : SSL_set_accept_state(ssl_);
 }
 
-Filter::~Filter() { SSL_free(ssl_); }
+Stream::~Stream() { SSL_free(ssl_); }
 
-Filter::Step Filter::shake_hands(int socket) {
+Stream::Step Stream::shake_hands(int socket) {
   ERR_clear_error();
   wire_->socket = socket;
   const int error = SSL_get_error(ssl_, SSL_do_handshake(ssl_));
@@ -110,20 +110,20 @@ Filter::Step Filter::shake_hands(int socket) {
   return Step::kFailed;
 }
 
-bool Filter::has_heard_tls() const {
+bool Stream::has_heard_tls() const {
   return wire_->first == kFirstByte || wire_->first == kAlertByte;
 }
 
-std::string Filter::common_name() const { return common_name_in(SSL_get0_peer_certificate(ssl_)); }
+std::string Stream::common_name() const { return common_name_in(SSL_get0_peer_certificate(ssl_)); }
 
-bool Filter::is_http2() const {
+bool Stream::is_http2() const {
   const unsigned char* name = nullptr;
   unsigned size = 0;
   SSL_get0_alpn_selected(ssl_, &name, &size);
   return size > 0;  // no other is ever chosen
 }
 
-void Filter::open(std::string_view sealed, std::string& plain) {
+void Stream::open(std::string_view sealed, std::string& plain) {
   std::array<char, kRecordBytes> record;  // NOLINT(cppcoreguidelines-pro-type-member-init)
   if (ERR_peek_error() != 0) ERR_clear_error();
   wire_->in = sealed;
@@ -140,7 +140,7 @@ void Filter::open(std::string_view sealed, std::string& plain) {
   if (wire_->out.size() > kRecordBytes) why_over_ = "it asks for one handshake after another";
 }
 
-std::string Filter::seal(std::string_view plain) {
+std::string Stream::seal(std::string_view plain) {
   wire_->out.reserve(wire_->out.size() + plain.size() +
                      (plain.size() / kRecordBytes + 1) * kBytesAroundRecord);
   std::size_t taken = 0;
@@ -148,7 +148,7 @@ std::string Filter::seal(std::string_view plain) {
   return std::exchange(wire_->out, {});
 }
 
-void Filter::say_goodbye(int socket) {
+void Stream::say_goodbye(int socket) {
   if (SSL_is_init_finished(ssl_) == 1 && SSL_shutdown(ssl_) < 0) ERR_clear_error();
   ::send(socket, wire_->out.data(), wire_->out.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
   wire_->out.clear();

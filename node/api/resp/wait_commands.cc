@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 #include "node/messages/redis_failure.h"
 #include "node/runtime/shard/clock.h"
 
@@ -69,7 +69,7 @@ Task<RedisReply> await_replicas(const RedisAccess& access, const RedisCalls& cal
 
 }  // namespace
 
-void RedisSession::wait(const Args& args, const Done& done) {
+void RedisClient::wait(const Args& args, const Done& done) {
   WaitsFor wanted;
   if (RedisReply error = read_wanted(args, wanted); error.is_error()) return done(std::move(error));
   constexpr std::int64_t kLongestMs = std::int64_t{1} << 40;
@@ -77,7 +77,7 @@ void RedisSession::wait(const Args& args, const Done& done) {
                         : wanted.ms == 0
                             ? kNever
                             : after_ms(monotonic_now(), std::min(wanted.ms, kLongestMs));
-  await_replicas(access_, calls_, link_.is_connected, database(), wanted, until).start(done);
+  await_replicas(access_, calls_, transport_.is_connected, database(), wanted, until).start(done);
 }
 
 }  // namespace kv

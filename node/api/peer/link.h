@@ -4,7 +4,7 @@
 // behind is caught up faster by anti-entropy.
 //
 // Thread-safe. Handlers are called one at a time and in order: on_accepted at most once, on_heartbeat any number of times,
-// on_closed exactly once and last. The session keeps itself alive until then.
+// on_closed exactly once and last. The link keeps itself alive until then.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,10 @@
 #include <string>
 
 #include "node/base/time.h"
+
+namespace boost::asio {
+class io_context;
+}
 
 namespace kv {
 
@@ -43,7 +47,7 @@ struct PeerIdentity {
   bool has_tls = false;  // two nodes that have it use it
 };
 
-class PeerSession {
+class PeerLink {
  public:
   struct Handlers {
     std::function<void()> on_accepted;
@@ -56,16 +60,21 @@ class PeerSession {
 
   // Connects at once. `peer_id`: who should answer at `address`; anyone else is refused. Empty: whoever does. `silence_ms`: the connection breaks,
   // whether or not anybody closes it, once the peer's kernel has acknowledged nothing for so long of what it was sent.
-  using Open = std::function<std::shared_ptr<PeerSession>(
+  using Open = std::function<std::shared_ptr<PeerLink>(
       const std::string& address, const std::string& peer_id, const PeerIdentity& self,
       std::int64_t silence_ms, Handlers handlers)>;
 
-  virtual ~PeerSession() = default;
+  virtual ~PeerLink() = default;
 
   // Frames: node/messages/frames.h. Lost before on_accepted.
   virtual void send(const std::string& frames) = 0;
   virtual void send_heartbeat(std::uint64_t sent_us) = 0;
   virtual void close() = 0;  // on_closed follows
 };
+
+// Links over TCP; proto/kv/v1/peer.proto says what travels on them. Handlers are called on the
+// thread of `io`, which outlives the link, as `setup` does. If `setup` has certificates, the link
+// has TLS; it is plain only if the peer has none, and nothing is required.
+PeerLink::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup = nullptr);
 
 }  // namespace kv

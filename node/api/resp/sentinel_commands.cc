@@ -5,7 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/api/peer/address.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 #include "node/base/limits.h"
 #include "node/redis/grant.h"
 
@@ -23,7 +23,7 @@ RedisReply described(const std::string& name, const HostPort& address) {
 
 }  // namespace
 
-void RedisSession::sentinel(const Args& args, const Done& done) {
+void RedisClient::sentinel(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "SENTINELS" || what == "SLAVES" || what == "REPLICAS")
     return done(RedisReply::list(Kind::kArray, {}));

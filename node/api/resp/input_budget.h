@@ -1,6 +1,6 @@
-// How much of what Redis clients have sent is held at once, until it has been answered. Who finds no room is not read from until there is
-// some; its bytes wait on its own machine. One client may always go on, or all could wait for each other in the midst of their commands.
-// Thread-safe.
+// Bounds the bytes that Redis clients have sent and that are not answered yet. A client is not read
+// from while the budget is used up; its bytes wait on its own machine. One client may always
+// continue, or all could wait for each other in the midst of their commands. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -9,7 +9,7 @@
 
 namespace kv {
 
-class RedisRoom {
+class InputBudget {
  public:
   void set_limit(std::size_t bytes) { limit_ = bytes; }
   bool is_full() const { return held_ > limit_; }

@@ -14,16 +14,16 @@ class Certificates;
 
 constexpr char kFirstByte = 0x16;  // of every connection with TLS
 
-class Filter {
+class Stream {
  public:
   // A node must show a node's certificate. A client may show one of the authority, or none.
   enum class Role : std::uint8_t { kCallsNode, kServesNode, kServesClient };
   enum class Step : std::uint8_t { kWantsToRead, kWantsToWrite, kDone, kFailed };
 
-  Filter(const Certificates& certificates, Role role);
-  ~Filter();
-  Filter(const Filter&) = delete;
-  Filter& operator=(const Filter&) = delete;
+  Stream(const Certificates& certificates, Role role);
+  ~Stream();
+  Stream(const Stream&) = delete;
+  Stream& operator=(const Stream&) = delete;
 
   // Goes on with the handshake, without blocking. Only this uses the socket, and it takes nothing that comes behind.
   Step shake_hands(int socket);

@@ -1,4 +1,4 @@
-#include "node/runtime/shard/standstill.h"
+#include "node/runtime/shard/pause_detector.h"
 
 #include <chrono>
 
@@ -8,16 +8,16 @@ namespace kv {
 namespace {
 
 constexpr std::int64_t kLookEveryMs = 100;
-// A busy machine lets a thread wait, too. Taking that for a standstill costs a wait, no more.
-constexpr std::int64_t kStandstillUs = 300'000;
+// A busy machine lets a thread wait, too. Taking that for a pause costs a wait, no more.
+constexpr std::int64_t kPauseUs = 300'000;
 // Until what lay in the sockets has been read.
 constexpr std::int64_t kReadUs = 1'000'000;
 
 }  // namespace
 
-Standstill::Standstill() : looked_at_us_(monotonic_now().us), thread_([this] { look(); }) {}
+PauseDetector::PauseDetector() : looked_at_us_(monotonic_now().us), thread_([this] { look(); }) {}
 
-Standstill::~Standstill() {
+PauseDetector::~PauseDetector() {
   {
     const MutexLock lock(mutex_);
     is_ending_ = true;
@@ -26,7 +26,7 @@ Standstill::~Standstill() {
   thread_.join();
 }
 
-void Standstill::look() {
+void PauseDetector::look() {
   MutexLock lock(mutex_);
   const auto is_ending = [this] {
     mutex_.assert_held();
@@ -34,15 +34,15 @@ void Standstill::look() {
   };
   while (!ends_.wait_for(lock.native(), std::chrono::milliseconds(kLookEveryMs), is_ending)) {
     const Instant now = monotonic_now();
-    if (now.us - looked_at_us_.load() > kStandstillUs) over_at_us_ = now.us;
+    if (now.us - looked_at_us_.load() > kPauseUs) over_at_us_ = now.us;
     looked_at_us_ = now.us;
   }
 }
 
-bool Standstill::is_just_over(Instant now) const {
-  const bool stands_still = now.us - looked_at_us_ > kStandstillUs;  // first: it is written last
+bool PauseDetector::is_just_over(Instant now) const {
+  const bool is_paused = now.us - looked_at_us_ > kPauseUs;  // first: it is written last
   const std::int64_t over_at_us = over_at_us_;
-  return stands_still || (over_at_us > 0 && now.us - over_at_us < kReadUs);
+  return is_paused || (over_at_us > 0 && now.us - over_at_us < kReadUs);
 }
 
 }  // namespace kv

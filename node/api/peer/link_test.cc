@@ -1,4 +1,4 @@
-#include "node/api/peer/tcp_session.h"
+#include "node/api/peer/link.h"
 
 #include <dlfcn.h>
 #include <gmock/gmock.h>
@@ -41,16 +41,16 @@ namespace {
 
 using boost::asio::ip::tcp;
 
-TEST(TcpSession, APeerWhoseNameNobodyAnswersForKeepsNoOtherAway) {
+TEST(TcpLink, APeerWhoseNameNobodyAnswersForKeepsNoOtherAway) {
   boost::asio::io_context io;
   tcp::acceptor acceptor(io, {boost::asio::ip::address_v4::loopback(), 0});
   std::string silent_because;
-  PeerSession::Handlers of_silent;
+  PeerLink::Handlers of_silent;
   of_silent.on_closed = [&](const std::string& reason) { silent_because = reason; };
   const auto silent = open_over_tcp(io)("silent.invalid:1", "n2", {}, 0, std::move(of_silent));
-  std::shared_ptr<PeerSession> other;
+  std::shared_ptr<PeerLink> other;
   const std::function<void()> connect = [&] {  // again, where the machine is slow
-    PeerSession::Handlers of_other;
+    PeerLink::Handlers of_other;
     of_other.on_closed = [&](const std::string&) {
       if (!answered().HasBeenNotified()) connect();
     };

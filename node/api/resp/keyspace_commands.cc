@@ -5,7 +5,7 @@
 
 #include "absl/hash/hash.h"
 #include "absl/strings/ascii.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 #include "node/redis/glob.h"
 #include "node/redis/pick.h"
 #include "node/runtime/shard/clock.h"
@@ -44,7 +44,7 @@ Task<RedisReply> random_key(const RedisCalls& calls, storage::Bucket database,
 
 }  // namespace
 
-void RedisSession::scan(const Args& args, const Done& done) {
+void RedisClient::scan(const Args& args, const Done& done) {
   redis::ScanWords words;
   const auto cursor = redis::to_number(args[1]);
   if (!cursor.has_value() || *cursor < 0) return done(RedisReply::error("ERR invalid cursor"));
@@ -70,27 +70,27 @@ void RedisSession::scan(const Args& args, const Done& done) {
       });
 }
 
-void RedisSession::keys(const Args& args, const Done& done) {
+void RedisClient::keys(const Args& args, const Done& done) {
   matching_keys(calls_, database(), args[1]).start(done);
 }
 
-void RedisSession::randomkey(const Args&, const Done& done) {
+void RedisClient::randomkey(const Args&, const Done& done) {
   const std::uint64_t random = absl::HashOf(access_.commands.load(), monotonic_now().us, id_);
   random_key(calls_, database(), random).start(done);
 }
 
-void RedisSession::dbsize(const Args&, const Done& done) {
+void RedisClient::dbsize(const Args&, const Done& done) {
   calls_.count_keys(database()).start(done);
 }
 
-void RedisSession::flushdb(const Args& args, const Done& done) {
+void RedisClient::flushdb(const Args& args, const Done& done) {
   if (args.size() > 2 ||
       (args.size() == 2 && !redis::is_word(args[1], "SYNC") && !redis::is_word(args[1], "ASYNC")))
     return done(redis::syntax_error());
   calls_.clear(database()).start(done);
 }
 
-void RedisSession::flushall(const Args& args, const Done& done) {
+void RedisClient::flushall(const Args& args, const Done& done) {
   if (args.size() > 2 ||
       (args.size() == 2 && !redis::is_word(args[1], "SYNC") && !redis::is_word(args[1], "ASYNC")))
     return done(redis::syntax_error());

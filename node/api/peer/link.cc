@@ -1,4 +1,4 @@
-#include "node/api/peer/tcp_session.h"
+#include "node/api/peer/link.h"
 
 #include <boost/asio/connect.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -27,10 +27,10 @@ constexpr const char* kLacksTls =
 // How a server of HTTP/2 begins, before it has heard anything: with a frame of its settings (RFC 9113, 4.1 and 6.5).
 bool is_http2(std::string_view bytes) { return bytes.size() >= 4 && bytes[3] == 4; }
 
-class TcpSession final : public PeerSession, public std::enable_shared_from_this<TcpSession> {
+class TcpLink final : public PeerLink, public std::enable_shared_from_this<TcpLink> {
  public:
-  TcpSession(boost::asio::io_context& io, tls::Setup* setup, std::string peer_id, PeerIdentity self,
-             std::int64_t silence_ms, Handlers handlers)
+  TcpLink(boost::asio::io_context& io, tls::Setup* setup, std::string peer_id, PeerIdentity self,
+          std::int64_t silence_ms, Handlers handlers)
       : io_(io),
         setup_(setup),
         socket_(io),
@@ -88,10 +88,10 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
   void shake_hands() {
     tls::call(socket_, *setup_, [me = shared_from_this()](absl::StatusOr<tls::Begun> begun) {
       if (me->is_closing_) return me->finish("closed");
-      if (begun.ok()) return me->greet(std::move(begun->filter));
+      if (begun.ok()) return me->greet(std::move(begun->tls_stream));
       if (!absl::IsUnimplemented(begun.status()))
         return me->finish(std::string(begun.status().message()));
-      if (!me->setup_->connections().takes_plain(tls::Port::kPeer)) return me->finish(kLacksTls);
+      if (!me->setup_->connections().accepts_plain(tls::Port::kPeer)) return me->finish(kLacksTls);
       me->connect(false);
     });
   }
@@ -103,9 +103,9 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
     greet(nullptr);
   }
 
-  void greet(std::unique_ptr<tls::Filter> filter) {
+  void greet(std::unique_ptr<tls::Stream> tls_stream) {
     const auto connection =
-        std::make_shared<Connection>(std::move(socket_), silence_ms_, std::move(filter));
+        std::make_shared<Connection>(std::move(socket_), silence_ms_, std::move(tls_stream));
     connection->start({[me = shared_from_this()](const std::vector<Frame>& frames) {
                          for (const Frame& frame : frames) me->hear(frame);
                        },
@@ -172,7 +172,7 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
   bool is_plain_ = true;
   bool is_closing_ = false;
   bool is_accepted_ = false;
-  std::string why_;  // this side ends the session
+  std::string why_;  // this side ends the link
 
   Mutex mutex_;
   std::shared_ptr<Connection> connection_ ABSL_GUARDED_BY(mutex_);  // while there is one
@@ -180,14 +180,14 @@ class TcpSession final : public PeerSession, public std::enable_shared_from_this
 
 }  // namespace
 
-PeerSession::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup) {
+PeerLink::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup) {
   return
       [&io, setup](const std::string& address, const std::string& peer_id, const PeerIdentity& self,
-                   std::int64_t silence_ms, PeerSession::Handlers handlers) {
-        auto session =
-            std::make_shared<TcpSession>(io, setup, peer_id, self, silence_ms, std::move(handlers));
-        session->start(address);
-        return session;
+                   std::int64_t silence_ms, PeerLink::Handlers handlers) {
+        auto link =
+            std::make_shared<TcpLink>(io, setup, peer_id, self, silence_ms, std::move(handlers));
+        link->start(address);
+        return link;
       };
 }
 

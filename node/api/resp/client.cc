@@ -1,4 +1,4 @@
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 
 #include <algorithm>
 #include <memory>
@@ -21,7 +21,7 @@ namespace {
 
 using Kind = RedisReply::Kind;
 
-RedisReply unknown_command(const RedisSession::Args& args) {
+RedisReply unknown_command(const RedisClient::Args& args) {
   std::string text = absl::StrCat("ERR unknown command '", args[0].substr(0, 128),
                                   "', with args beginning with: ");
   for (std::size_t i = 1; i < args.size() && text.size() < 256; ++i)
@@ -29,7 +29,7 @@ RedisReply unknown_command(const RedisSession::Args& args) {
   return RedisReply::error(std::move(text));
 }
 
-// To be sent to the node that executes it, or for an older one: each part of it has to be carried out by itself.
+// Too large to be forwarded, or for an older node: each part has to be executed by itself.
 bool is_too_large(const RedisReply& reply) {
   return reply.is_error() && failure_of(reply) == RedisFailure::kInPieces;
 }
@@ -49,18 +49,18 @@ const redis::Command& row_of(std::string_view name) {
   return *command;
 }
 
-bool may_name_database(const RedisSession::Args& args) {
+bool may_name_database(const RedisClient::Args& args) {
   return args[0] == "COPY" && args.size() > 4;
 }
 
 }  // namespace
 
-RedisSession::Handler RedisSession::handler_of(const redis::Command& command) {
+RedisClient::Handler RedisClient::handler_of(const redis::Command& command) {
   if (command.run_multi_key != nullptr)
-    return command.has(redis::kBlocking) ? &RedisSession::block : &RedisSession::several;
+    return command.has(redis::kBlocking) ? &RedisClient::block : &RedisClient::multi_key;
   static const std::vector<Handler> handlers = [] {
     std::vector<Handler> by_number(redis::command_names().size());
-#define KV_BIND(handler, name, ...) by_number.at(row_of(name).number) = &RedisSession::handler;
+#define KV_BIND(handler, name, ...) by_number.at(row_of(name).number) = &RedisClient::handler;
     KV_REDIS_CONNECTION_COMMANDS(KV_BIND)
 #undef KV_BIND
     return by_number;
@@ -68,18 +68,18 @@ RedisSession::Handler RedisSession::handler_of(const redis::Command& command) {
   return handlers[command.number];
 }
 
-bool RedisSession::may_block(const Args& args) {
+bool RedisClient::may_block(const Args& args) {
   const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
   return command != nullptr && command->has(redis::kBlocking);
 }
 
-std::optional<RedisSession::Counted> RedisSession::counted(const Args& args) {
+std::optional<RedisClient::Counted> RedisClient::counted(const Args& args) {
   const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
   if (command == nullptr) return std::nullopt;
   return Counted{command->number, command->has(redis::kBlocking)};
 }
 
-bool RedisSession::must_wait(const Args& args) {
+bool RedisClient::must_wait(const Args& args) {
   if (is_put_off_ || access_.client_list.is_paused()) return true;
   are_users_stale_ = access_.guard != nullptr && !access_.guard->is_ready();
   if (are_users_stale_) return true;
@@ -89,7 +89,7 @@ bool RedisSession::must_wait(const Args& args) {
   return is_strict_ || !is_open();
 }
 
-void RedisSession::execute(Args args, Instant now, Done done) {
+void RedisClient::execute(Args args, Instant now, Done done) {
   if (wait_for_users(args, done) || put_off(args, done)) return;
   if (const bool is_skipped = std::exchange(skips_next_, false); is_skipped || is_silent_)
     done = [this, is_skipped, done](RedisReply reply) {
@@ -128,7 +128,7 @@ void RedisSession::execute(Args args, Instant now, Done done) {
   run(std::move(args), done);
 }
 
-void RedisSession::run(Args args, const Done& done) {
+void RedisClient::run(Args args, const Done& done) {
   const redis::Command* row = &row_of(args[0]);
   const bool is_about_key = row->is_single_key(args.size());
   if (!is_about_key)  // else it has no parts, and the check where its key is used is all
@@ -139,7 +139,7 @@ void RedisSession::run(Args args, const Done& done) {
     return calls_.run(database(), std::move(args), done);
   with_database(done, [this, args = std::move(args), done, row, is_about_key] {
     // A transaction gets here piece by piece, if it has selected the database itself.
-    if (is_strict_ && (is_executing_ || (!is_about_key && needs_several_keys(*row))))
+    if (is_strict_ && (is_executing_ || (!is_about_key && needs_multi_key_atomicity(*row))))
       done(one_key_only());
     else if (is_about_key)
       calls_.run(database(), args, done);
@@ -149,24 +149,24 @@ void RedisSession::run(Args args, const Done& done) {
 }
 
 // At the same moment: others lose nothing if they go through their keys one by one.
-bool RedisSession::needs_several_keys(const redis::Command& command) {
+bool RedisClient::needs_multi_key_atomicity(const redis::Command& command) {
   return command.run_multi_key != nullptr ? !command.has(redis::kPerKey)
-                                          : handler_of(command) == &RedisSession::move;
+                                          : handler_of(command) == &RedisClient::move;
 }
 
-std::uint64_t RedisSession::opening() const {
+std::uint64_t RedisClient::opening() const {
   const std::uint64_t changes = access_.nodes.buckets.catalog_changes();
   return (1 + changes) * kRedisDatabases + static_cast<std::uint64_t>(database_);
 }
 
-storage::Bucket RedisSession::database() const {
+storage::Bucket RedisClient::database() const {
   storage::Bucket database{is_strict_ ? PolicyKind::kStrict : PolicyKind::kRedis,
                            redis_database(database_)};
   database.is_whole = is_whole_;
   return database;
 }
 
-void RedisSession::with_database(const Done& done, std::function<void()> then) {
+void RedisClient::with_database(const Done& done, std::function<void()> then) {
   if (is_open()) return then();
   calls_.open(redis_database(database_),
               [this, done, opening = opening(), then = std::move(then)](
@@ -179,8 +179,9 @@ void RedisSession::with_database(const Done& done, std::function<void()> then) {
               });
 }
 
-// In a whole database one replica carries it out, unless it cannot be sent there. Else each part of it goes to a replica of its key.
-void RedisSession::several(const Args& args, const Done& done) {
+// In a single-partition database one replica executes the command, unless it cannot be sent there.
+// Else each part goes to a replica of its key.
+void RedisClient::multi_key(const Args& args, const Done& done) {
   if (may_name_database(args)) return copy(args, done);
   const storage::Bucket database = this->database();
   const auto in_pieces = [this, database, args, done] {
@@ -193,7 +194,7 @@ void RedisSession::several(const Args& args, const Done& done) {
 }
 
 // COPY ... DB number
-void RedisSession::copy(const Args& args, const Done& done) {
+void RedisClient::copy(const Args& args, const Done& done) {
   redis::CopyWords words;
   if (RedisReply error = redis::read_copy_words(args, words); error.is_error())
     return done(std::move(error));
@@ -202,7 +203,7 @@ void RedisSession::copy(const Args& args, const Done& done) {
   if (number == database_) {
     Args plain(args.begin(), args.begin() + 3);
     if (words.replaces) plain.emplace_back("REPLACE");
-    return several(plain, done);
+    return multi_key(plain, done);
   }
   calls_.open(redis_database(static_cast<int>(number)),
               [this, args, done, replaces = words.replaces, from = calls_.runner(database())](
@@ -214,7 +215,7 @@ void RedisSession::copy(const Args& args, const Done& done) {
 }
 
 // MOVE key number: there first, so that it is in both if a node fails in between.
-void RedisSession::move(const Args& args, const Done& done) {
+void RedisClient::move(const Args& args, const Done& done) {
   const auto number = redis::to_number(args[2]);
   if (!number.has_value()) return done(redis::not_a_number());
   if (*number < 0 || *number >= kRedisDatabases) return done(no_such_database());
@@ -232,7 +233,7 @@ void RedisSession::move(const Args& args, const Done& done) {
 
 // ---- About the connection -----------------------------------------------------------------------------------------------
 
-void RedisSession::ping(const Args& args, const Done& done) {
+void RedisClient::ping(const Args& args, const Done& done) {
   if (args.size() > 2) return done(redis::wrong_number_of_arguments(args[0]));
   // Load balancers ask so whether clients should come here.
   if (access_.is_member && !access_.is_member())
@@ -244,9 +245,9 @@ void RedisSession::ping(const Args& args, const Done& done) {
   done(args.size() == 1 ? RedisReply{Kind::kStatus, "PONG"} : RedisReply::of(args[1]));
 }
 
-void RedisSession::echo(const Args& args, const Done& done) { done(RedisReply::of(args[1])); }
+void RedisClient::echo(const Args& args, const Done& done) { done(RedisReply::of(args[1])); }
 
-void RedisSession::hello(const Args& args, const Done& done) {
+void RedisClient::hello(const Args& args, const Done& done) {
   int protocol = protocol_;
   std::string name = name_;
   std::size_t user_at = 0;
@@ -278,7 +279,7 @@ void RedisSession::hello(const Args& args, const Done& done) {
   });
 }
 
-RedisReply RedisSession::greet(int protocol, std::string name) {
+RedisReply RedisClient::greet(int protocol, std::string name) {
   if (!is_known())
     return RedisReply::error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
@@ -296,7 +297,7 @@ RedisReply RedisSession::greet(int protocol, std::string name) {
        RedisReply::of("modules"), RedisReply::list(Kind::kArray, {})});
 }
 
-void RedisSession::select(const Args& args, const Done& done) {
+void RedisClient::select(const Args& args, const Done& done) {
   const auto database = redis::to_number(args[1]);
   if (!database.has_value()) return done(redis::not_a_number());
   if (*database < 0 || *database >= kRedisDatabases) return done(no_such_database());
@@ -305,7 +306,7 @@ void RedisSession::select(const Args& args, const Done& done) {
   done(RedisReply::ok());
 }
 
-void RedisSession::client(const Args& args, const Done& done) {
+void RedisClient::client(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "ID" && args.size() == 2) return done(RedisReply::of(static_cast<std::int64_t>(id_)));
   if (what == "GETNAME" && args.size() == 2)
@@ -323,7 +324,7 @@ void RedisSession::client(const Args& args, const Done& done) {
 }
 
 // A name is sent with each new connection of a program: one that ends with "@quorum" says at which level it works.
-void RedisSession::set_name(std::string name) {
+void RedisClient::set_name(std::string name) {
   for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll})
     if (absl::EndsWithIgnoreCase(name, absl::StrCat("@", to_string(level))))
       calls_.set_level(level);
@@ -331,7 +332,7 @@ void RedisSession::set_name(std::string name) {
 }
 
 // Not of Redis: CLIENT LEVEL [ONE | QUORUM | ALL].
-RedisReply RedisSession::level(const Args& args) {
+RedisReply RedisClient::level(const Args& args) {
   if (args.size() == 2) return RedisReply::of(std::string(to_string(calls_.level())));
   for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll})
     if (redis::is_word(args[2], to_string(level))) {
@@ -343,7 +344,7 @@ RedisReply RedisSession::level(const Args& args) {
 }
 
 // CLIENT REPLY ON | OFF | SKIP; the last is about the next command, too.
-RedisReply RedisSession::set_replies(const Args& args) {
+RedisReply RedisClient::set_replies(const Args& args) {
   const bool skips = redis::is_word(args[2], "SKIP");
   const bool is_off = redis::is_word(args[2], "OFF");
   if (!skips && !is_off && !redis::is_word(args[2], "ON")) return redis::syntax_error();
@@ -352,12 +353,12 @@ RedisReply RedisSession::set_replies(const Args& args) {
   return skips || is_off ? no_answer() : RedisReply::ok();
 }
 
-void RedisSession::read_only(const Args& args, const Done& done) {
+void RedisClient::read_only(const Args& args, const Done& done) {
   calls_.set_may_be_stale(args[0] == "READONLY");
   done(RedisReply::ok());
 }
 
-void RedisSession::reset(const Args&, const Done& done) {
+void RedisClient::reset(const Args&, const Done& done) {
   is_silent_ = false;
   unsubscribe_all();
   calls_.set_level(access_.level);
@@ -373,28 +374,28 @@ void RedisSession::reset(const Args&, const Done& done) {
   done({Kind::kStatus, "RESET"});
 }
 
-void RedisSession::quit(const Args&, const Done& done) {
+void RedisClient::quit(const Args&, const Done& done) {
   is_over_ = true;
   done(RedisReply::ok());
 }
 
 // ---- Transactions ---------------------------------------------------------------------------------------------------------
 
-void RedisSession::multi(const Args&, const Done& done) {
+void RedisClient::multi(const Args&, const Done& done) {
   if (queued_.has_value()) return done(RedisReply::error("ERR MULTI calls can not be nested"));
   queued_.emplace();
   is_queue_broken_ = false;
   done(RedisReply::ok());
 }
 
-void RedisSession::discard(const Args&, const Done& done) {
+void RedisClient::discard(const Args&, const Done& done) {
   if (!queued_.has_value()) return done(RedisReply::error("ERR DISCARD without MULTI"));
   queued_.reset();
   watched_.clear();
   done(RedisReply::ok());
 }
 
-void RedisSession::watch(const Args& args, const Done& done) {
+void RedisClient::watch(const Args& args, const Done& done) {
   std::vector<Args> digests;
   for (std::size_t i = 1; i < args.size(); ++i) digests.push_back({redis::kDigest, args[i]});
   calls_.run_all(database(), std::move(digests),
@@ -407,16 +408,16 @@ void RedisSession::watch(const Args& args, const Done& done) {
                  });
 }
 
-void RedisSession::unwatch(const Args&, const Done& done) {
+void RedisClient::unwatch(const Args&, const Done& done) {
   watched_.clear();
   done(RedisReply::ok());
 }
 
 // What its replica gets of a queued command; none: it is not about keys that are named.
-std::optional<RedisSession::Args> RedisSession::as_part(const Args& queued) const {
+std::optional<RedisClient::Args> RedisClient::as_part(const Args& queued) const {
   const redis::Command& row = row_of(queued[0]);
   if (row.is_single_key(queued.size())) return queued;
-  if (handler_of(row) == &RedisSession::eval) {
+  if (handler_of(row) == &RedisClient::eval) {
     Args command;
     return read_script(queued, command).is_error() ? std::nullopt : std::optional(command);
   }
@@ -426,7 +427,7 @@ std::optional<RedisSession::Args> RedisSession::as_part(const Args& queued) cons
 }
 
 // None: not all of it is about keys of one partition.
-std::optional<RedisSession::Transaction> RedisSession::as_one(
+std::optional<RedisClient::Transaction> RedisClient::as_one(
     const std::vector<Args>& queued, const std::vector<Watched>& watched_keys) const {
   const storage::Bucket database = this->database();
   redis::Exec exec;
@@ -435,8 +436,8 @@ std::optional<RedisSession::Transaction> RedisSession::as_one(
     const redis::Command& row = row_of(queued[i][0]);
     if (std::optional<Args> part = as_part(queued[i]); part.has_value())
       exec.commands.push_back(*std::move(part));
-    else if (handler_of(row) == &RedisSession::select ||
-             (row.has(redis::kUsesDatabase) && handler_of(row) != &RedisSession::eval))
+    else if (handler_of(row) == &RedisClient::select ||
+             (row.has(redis::kUsesDatabase) && handler_of(row) != &RedisClient::eval))
       return std::nullopt;
     else
       rest.push_back(i);
@@ -455,9 +456,9 @@ std::optional<RedisSession::Transaction> RedisSession::as_one(
   return Transaction{redis::encode(exec), std::move(rest)};
 }
 
-// Such a transaction is never carried out in pieces.
-bool RedisSession::is_about_strict(const std::vector<Args>& queued,
-                                   const std::vector<Watched>& watched) const {
+// Such a transaction is never executed in pieces.
+bool RedisClient::is_about_strict(const std::vector<Args>& queued,
+                                  const std::vector<Watched>& watched) const {
   const auto is_strict = [](const Watched& each) {
     return each.database.policy == PolicyKind::kStrict;
   };
@@ -466,7 +467,7 @@ bool RedisSession::is_about_strict(const std::vector<Args>& queued,
          std::any_of(queued.begin(), queued.end(), uses_keys);
 }
 
-void RedisSession::exec(const Args&, const Done& done) {
+void RedisClient::exec(const Args&, const Done& done) {
   if (!queued_.has_value()) return done(RedisReply::error("ERR EXEC without MULTI"));
   std::vector<Args> queued = *std::exchange(queued_, std::nullopt);
   std::vector<Watched> watched = std::exchange(watched_, {});
@@ -480,8 +481,8 @@ void RedisSession::exec(const Args&, const Done& done) {
 }
 
 // As one command at one replica if that is possible; else command by command, without isolation.
-Task<RedisReply> RedisSession::run_transaction(std::vector<Args> queued,
-                                               std::vector<Watched> watched) {
+Task<RedisReply> RedisClient::run_transaction(std::vector<Args> queued,
+                                              std::vector<Watched> watched) {
   for (const Watched& each : watched)
     if (is_replaced(each.database, database())) co_return redis::no_array();
   std::optional<Transaction> together = as_one(queued, watched);
@@ -510,7 +511,7 @@ Task<RedisReply> RedisSession::run_transaction(std::vector<Args> queued,
   co_return RedisReply::list(Kind::kArray, std::move(replies));
 }
 
-Task<RedisReply> RedisSession::run_queued(Args args) {
+Task<RedisReply> RedisClient::run_queued(Args args) {
   return Task<RedisReply>([this, args = std::move(args)](const Done& done) mutable {
     if (access_.is_stopping) return done(RedisCalls::stopping());
     is_executing_ = true;
@@ -522,7 +523,7 @@ Task<RedisReply> RedisSession::run_queued(Args args) {
 }
 
 // Null if the key's database has been replaced.
-Task<RedisReply> RedisSession::current_digest(Watched watched) const {
+Task<RedisReply> RedisClient::current_digest(Watched watched) const {
   return Task<RedisReply>([this, watched = std::move(watched)](const Done& done) {
     calls_.open(watched.database.name,
                 [this, watched, done](const storage::Bucket& now, bool, RedisReply error) {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 
 namespace kv {
 namespace {
@@ -45,7 +45,7 @@ std::int64_t bytes_of_key(const std::string& name, const KeySample& key) {
 }
 
 // The commands that give its size, and some of it.
-std::vector<RedisSession::Args> sampling(const std::string& type, const std::string& key) {
+std::vector<RedisClient::Args> sampling(const std::string& type, const std::string& key) {
   const std::string count = std::to_string(kSampled);
   if (type == "string") return {{"STRLEN", key}, {"GETRANGE", key, "0", "63"}};
   if (type == "list") return {{"LLEN", key}, {"LRANGE", key, "0", std::to_string(kSampled - 1)}};
@@ -89,7 +89,7 @@ void sample_key(const redis::Runner& runner, const std::string& key, const UseSa
 
 }  // namespace
 
-void RedisSession::object(const Args& args, const Done& done) {
+void RedisClient::object(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (args.size() != 3 ||
       (what != "ENCODING" && what != "IDLETIME" && what != "REFCOUNT" && what != "FREQ"))
@@ -112,7 +112,7 @@ void RedisSession::object(const Args& args, const Done& done) {
   });
 }
 
-void RedisSession::memory(const Args& args, const Done& done) {
+void RedisClient::memory(const Args& args, const Done& done) {
   if (!redis::is_word(args[1], "USAGE") || args.size() < 3)
     return done(no_such_subcommand(args, {"USAGE"}));
   const bool has_samples = args.size() == 5 && redis::is_word(args[3], "SAMPLES");

@@ -1,5 +1,5 @@
-// What one client has said of itself, and what becomes of its commands: those about one key go to the replica that carries them out
-// (node/redis/commands.h); the others are here.
+// The state of one client connection, and what becomes of its commands. Single-key commands go to
+// the replica that executes them (node/redis/commands.h); the others are members of RedisClient.
 #pragma once
 
 #include <atomic>
@@ -18,10 +18,10 @@
 #include "node/api/resp/client_list.h"
 #include "node/api/resp/command_counts.h"
 #include "node/api/resp/error_counts.h"
+#include "node/api/resp/input_budget.h"
 #include "node/api/resp/login.h"
 #include "node/api/resp/pubsub.h"
 #include "node/api/resp/queues.h"
-#include "node/api/resp/room.h"
 #include "node/api/resp/script_cache.h"
 #include "node/api/resp/subscribers.h"
 #include "node/base/mutex.h"
@@ -30,7 +30,7 @@
 
 namespace kv {
 
-// What the sessions of a node share. Thread-safe.
+// What the client connections of a node share. Thread-safe.
 struct RedisAccess {
   RedisCalls::Nodes nodes;
   PubSub& pubsub;
@@ -38,14 +38,14 @@ struct RedisAccess {
   ScriptCache scripts{};
   Cursors cursors{};
   Queues queues{};  // of consumers, by their group
-  RedisRoom room{};
+  InputBudget input_budget{};
   auth::Authorizer* guard = nullptr;  // null: there are no users
   std::string password{};             // of redis_password_file; empty: none
   std::string version{};              // of the node
   Level level = Level::kOne;          // of clients that choose none
   Durability durability = Durability::kOs;
-  std::function<bool()> stood_still{};  // just now; none: it never did
-  std::function<bool()> is_member{};    // of the cluster: else the node serves no keys
+  std::function<bool()> was_paused{};  // the process, just now; none: never
+  std::function<bool()> is_member{};   // of the cluster: else the node serves no keys
   // Where a node listens for Redis clients, "host:port", by its name; "": this one. Empty: it is not known.
   std::function<std::string(const std::string& node)> address_of{};
   std::function<void(std::chrono::milliseconds, std::function<void()>)> after{};  // calls back then
@@ -70,12 +70,12 @@ struct RedisAccess {
   }
 };
 
-class RedisSession {
+class RedisClient {
  public:
   using Args = RedisCalls::Args;
   using Done = RedisCalls::Done;
 
-  struct Link {
+  struct Transport {
     std::function<bool()>
         is_connected;   // whether the client is still there, as far as that can be told
     PubSub::Push push;  // sends what is no answer; from any thread
@@ -84,15 +84,15 @@ class RedisSession {
   };
 
   // `access` outlives it.
-  RedisSession(RedisAccess& access, std::uint64_t id, Link link)
+  RedisClient(RedisAccess& access, std::uint64_t id, Transport transport)
       : access_(access),
-        login_(std::make_shared<RedisLogin>(access.guard, access.password, link.origin)),
+        login_(std::make_shared<RedisLogin>(access.guard, access.password, transport.origin)),
         calls_(access.nodes, access.level, access.is_stopping, login_.get()),
         id_(id),
-        link_(std::move(link)),
-        info_(link_.info) {
+        transport_(std::move(transport)),
+        info_(transport_.info) {
     calls_.set_durability(access.durability);
-    calls_.set_connection(id, link_.is_connected);
+    calls_.set_connection(id, transport_.is_connected);
     info_->user = [login = login_] { return login->name(); };
     access_.client_list.add(info_);
   }
@@ -118,7 +118,7 @@ class RedisSession {
   bool is_over() const { return is_over_; }  // once its last answer has been written
 
  private:
-  using Handler = void (RedisSession::*)(const Args& args, const Done& done);
+  using Handler = void (RedisClient::*)(const Args& args, const Done& done);
   struct Watched {
     storage::Bucket database;
     std::string key;
@@ -134,7 +134,7 @@ class RedisSession {
   std::uint64_t opening() const;
   storage::Bucket database() const;  // as with_database() found it last
 
-  // About the connection (session.cc).
+  // About the connection (client.cc).
   void ping(const Args& args, const Done& done);
   void echo(const Args& args, const Done& done);
   void hello(const Args& args, const Done& done);
@@ -153,7 +153,7 @@ class RedisSession {
   void watch(const Args& args, const Done& done);
   void unwatch(const Args& args, const Done& done);
   struct Transaction {
-    Args command;  // carries out what is about keys, as a whole
+    Args command;  // executes what is about keys, as a whole
     std::vector<std::size_t>
         rest{};  // the others of what was queued: they are answered here, afterwards
   };
@@ -163,12 +163,12 @@ class RedisSession {
   Task<RedisReply> run_transaction(std::vector<Args> queued, std::vector<Watched> watched);
   Task<RedisReply> run_queued(Args args);
   bool is_about_strict(const std::vector<Args>& queued, const std::vector<Watched>& watched) const;
-  static bool needs_several_keys(const redis::Command& command);
+  static bool needs_multi_key_atomicity(const redis::Command& command);
   Task<RedisReply> current_digest(Watched watched) const;
 
   static RedisReply no_answer() { return RedisReply::list(RedisReply::Kind::kSequence, {}); }
 
-  // About users (session_users.cc). Each check returns what a refused command is answered, or null.
+  // About users (user_commands.cc). Each check returns what a refused command is answered, or null.
   bool wait_for_users(const Args& args, const Done& done);
   RedisReply check_known(const std::string& command);
   RedisReply check_rate(const Args& args);
@@ -177,7 +177,7 @@ class RedisSession {
   void auth(const Args& args, const Done& done);
   void acl(const Args& args, const Done& done);
 
-  // About the clients (session_clients.cc).
+  // About the clients (client_commands.cc).
   void other_clients(const std::string& what, const Args& args, const Done& done);
   static RedisReply check_client_name(const std::string& name);  // an error, or null
   RedisReply set_client_library(const Args& args);
@@ -188,7 +188,7 @@ class RedisSession {
   void show_state();  // to those who list the clients
   void show_command(const std::string& name, Instant now);
 
-  // Scripts (session_scripts.cc).
+  // Scripts (script_commands.cc).
   void eval(const Args& args, const Done& done);
   RedisReply read_script(const Args& args, Args& command) const;  // an error, or null
   // Once this node knows the script that an EVALSHA names, if any does.
@@ -197,7 +197,7 @@ class RedisSession {
   void script(const Args& args, const Done& done);
   void sentinel(const Args& args, const Done& done);
 
-  // Messages (session_pubsub.cc).
+  // Messages (pubsub_commands.cc).
   void subscribe(const Args& args, const Done& done);
   void unsubscribe(const Args& args, const Done& done);
   void publish(const Args& args, const Done& done);
@@ -208,7 +208,7 @@ class RedisSession {
   void note_subscriptions() ABSL_EXCLUSIVE_LOCKS_REQUIRED(subscribing_);  // after each change
 
   // About the server (server_commands.cc).
-  void command(const Args& args, const Done& done);  // session_commands.cc
+  void command(const Args& args, const Done& done);  // introspection_commands.cc
   void function(const Args& args, const Done& done);
   void info(const Args& args, const Done& done);
   std::string server_section() const;
@@ -219,19 +219,18 @@ class RedisSession {
   static RedisReply no_such_subcommand(const Args& args,
                                        std::initializer_list<std::string_view> known);
 
-  // About how keys are kept (session_objects.cc).
+  // About how keys are kept (object_commands.cc).
   void object(const Args& args, const Done& done);
   void memory(const Args& args, const Done& done);
 
-  // About several keys: node/redis/multi_key/several.h.
-  void several(const Args& args, const Done& done);
+  // Multi-key commands: node/redis/multi_key/several.h.
+  void multi_key(const Args& args, const Done& done);
   void copy(const Args& args, const Done& done);
   void move(const Args& args, const Done& done);
-  void block(const Args& args,
-             const Done& done);  // those that wait for something to take (session_blocked.cc)
-  void wait(const Args& args, const Done& done);  // for other replicas, or for disks
+  void block(const Args& args, const Done& done);  // BLPOP and the like (blocking_commands.cc)
+  void wait(const Args& args, const Done& done);   // for other replicas, or for disks
 
-  // About all keys (session_keyspace.cc).
+  // About all keys (keyspace_commands.cc).
   void scan(const Args& args, const Done& done);
   void keys(const Args& args, const Done& done);
   void randomkey(const Args& args, const Done& done);
@@ -243,7 +242,7 @@ class RedisSession {
   const std::shared_ptr<RedisLogin> login_;
   RedisCalls calls_;
   const std::uint64_t id_;
-  const Link link_;
+  const Transport transport_;
   const std::shared_ptr<RedisClientInfo> info_;
   std::atomic<bool> is_put_off_{false};  // the last command, by CLIENT PAUSE
   std::string name_;

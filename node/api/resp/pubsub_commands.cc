@@ -3,7 +3,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 #include "node/redis/arguments.h"
 #include "node/redis/glob.h"
 
@@ -30,7 +30,7 @@ Task<RedisReply> count_subscribers(Subscribers& subscribers, redis::Args args) {
 }  // namespace
 
 // Each name has an answer of its own.
-void RedisSession::subscribe(const Args& args, const Done& done) {
+void RedisClient::subscribe(const Args& args, const Done& done) {
   const bool by_pattern = args[0].starts_with('P');
   std::vector<RedisReply> replies;
   const MutexLock lock(subscribing_);
@@ -46,7 +46,7 @@ void RedisSession::subscribe(const Args& args, const Done& done) {
   done(RedisReply::list(Kind::kSequence, std::move(replies)));
 }
 
-void RedisSession::unsubscribe(const Args& args, const Done& done) {
+void RedisClient::unsubscribe(const Args& args, const Done& done) {
   const bool by_pattern = args[0].starts_with('P');
   const MutexLock lock(subscribing_);
   auto& names = by_pattern ? patterns_ : channels_;
@@ -62,26 +62,26 @@ void RedisSession::unsubscribe(const Args& args, const Done& done) {
   done(RedisReply::list(Kind::kSequence, std::move(replies)));
 }
 
-RedisReply RedisSession::subscription(const std::string& command, RedisReply name) const {
+RedisReply RedisClient::subscription(const std::string& command, RedisReply name) const {
   return RedisReply::list(Kind::kPush,
                           {RedisReply::of(absl::AsciiStrToLower(command)), std::move(name),
                            number(channels_.size() + patterns_.size())});
 }
 
-void RedisSession::note_subscriptions() {
+void RedisClient::note_subscriptions() {
   is_subscribed_ = !channels_.empty() || !patterns_.empty();
   const MutexLock lock(info_->mutex);
   info_->channels = channels_.size();
   info_->patterns = patterns_.size();
 }
 
-void RedisSession::end() {
+void RedisClient::end() {
   is_ended_ = true;
   access_.client_list.remove(id_);
   unsubscribe_all();
 }
 
-void RedisSession::unsubscribe_all() {
+void RedisClient::unsubscribe_all() {
   const MutexLock lock(subscribing_);
   for (const std::string& name : channels_) access_.pubsub.unsubscribe(id_, false, name);
   for (const std::string& name : patterns_) access_.pubsub.unsubscribe(id_, true, name);
@@ -91,14 +91,14 @@ void RedisSession::unsubscribe_all() {
 }
 
 // To the clients of this node, which are counted, and to the other nodes, which hand it to theirs.
-void RedisSession::publish(const Args& args, const Done& done) {
+void RedisClient::publish(const Args& args, const Done& done) {
   if (PubSub::is_of_nodes(args[1])) return done(number(0));
   calls_.publish(args[1], args[2], [](const RedisReply&) {});
   done(number(access_.pubsub.deliver(args[1], args[2])));
 }
 
 // What this node knows, but for NUMSUB: by that programs tell how many of their kind there are.
-void RedisSession::pubsub(const Args& args, const Done& done) {
+void RedisClient::pubsub(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   std::vector<RedisReply> items;
   if (what == "NUMPAT" && args.size() == 2) return done(number(access_.pubsub.patterns()));

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/strict_commands.h"
 #include "node/runtime/shard/clock.h"
@@ -102,12 +102,12 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
   // Most often there is something at once. `was_fit`: so the keys have been found just now.
   void start(bool was_fit) {
     blocked_.attempt([me = shared_from_this(), was_fit](RedisReply reply) {
-      const bool goes_on =
+      const bool must_wait =
           reply.is_null() || me->may_try_again(reply) || (was_fit && is_wrong_type(reply));
-      if (!goes_on) return me->done_(std::move(reply));
-      if (me->queue_.empty()) return me->go_on();
+      if (!must_wait) return me->done_(std::move(reply));
+      if (me->queue_.empty()) return me->resume();
       me->blocked_.access.queues.join(me->queue_, me.get(), [me] {
-        if (!me->has_turn_.exchange(true)) me->blocked_.access.after({}, [me] { me->go_on(); });
+        if (!me->has_turn_.exchange(true)) me->blocked_.access.after({}, [me] { me->resume(); });
       });
       me->wait_for_turn();
     });
@@ -127,7 +127,7 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
                           [me = shared_from_this()] { me->wait_for_turn(); });
   }
 
-  void go_on() {
+  void resume() {
     if (blocked_.is_over()) return finish({});
     const Instant until = blocked_.next_look();
     // The first change and the answer that there is nothing: the second of them goes on.
@@ -139,7 +139,7 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
           [me = shared_from_this(), has_changed, has_met](const RedisReply& reply) {
             if (has_changed->exchange(true)) return;
             me->is_known_ = !reply.is_null();
-            if (has_met->exchange(true)) me->go_on_soon();
+            if (has_met->exchange(true)) me->resume_soon();
           });
     look(has_met);
   }
@@ -151,7 +151,7 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
       if (reply.is_error() && me->is_group_) return me->explain(std::move(reply));
       // XREAD keeps waiting while another type has the key.
       if (!reply.is_null() && !is_wrong_type(reply)) return me->finish(std::move(reply));
-      if (has_met->exchange(true)) me->go_on_soon();
+      if (has_met->exchange(true)) me->resume_soon();
     });
   }
 
@@ -182,10 +182,10 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
   }
 
   // A node without a replica of the stream does not hear of changes.
-  void go_on_soon() {
+  void resume_soon() {
     constexpr std::chrono::milliseconds kPause(50);
-    if (is_known_) return go_on();
-    blocked_.access.after(kPause, [me = shared_from_this()] { me->go_on(); });
+    if (is_known_) return resume();
+    blocked_.access.after(kPause, [me = shared_from_this()] { me->resume(); });
   }
 
   const Blocked blocked_;
@@ -198,12 +198,12 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
 
 }  // namespace
 
-void RedisSession::block(const Args& args, const Done& done) {
-  if (is_executing_) return several(args, done);  // nothing waits in a transaction
+void RedisClient::block(const Args& args, const Done& done) {
+  if (is_executing_) return multi_key(args, done);  // nothing waits in a transaction
   redis::Waiting waiting;
   if (RedisReply error = redis::read_waiting(args, waiting); error.is_error())
     return done(std::move(error));
-  if (!waiting.waits) return several(args, done);
+  if (!waiting.waits) return multi_key(args, done);
   const Instant until =
       waiting.seconds == 0
           ? kNever
@@ -222,20 +222,20 @@ void RedisSession::block(const Args& args, const Done& done) {
       with_database(
           tried, [this, attempt, tried] { is_strict_ ? tried(one_key_only()) : attempt(tried); });
     };
-    return Blocked{access_, calls_, link_.is_connected, database(), keys, until, in_database};
+    return Blocked{access_, calls_, transport_.is_connected, database(), keys, until, in_database};
   };
   if (!waiting.again.empty())
     return redis::name_last_ids(
         calls_.runner(database()), waiting,
         [this, answer, waiting, blocked](const Args& again, RedisReply error) {
           if (error.is_error()) return answer(std::move(error));
-          const auto read = [this, again](const Done& tried) { several(again, tried); };
+          const auto read = [this, again](const Done& tried) { multi_key(again, tried); };
           std::make_shared<BlockedReader>(blocked(waiting.keys, read), waiting, answer)
               ->start(again != waiting.again);
         });
   const auto pop = [this, waiting](const Done& tried) {
-    if (!waiting.move.empty()) return several(waiting.move, tried);
-    redis::take_any(calls_.runner(database()), waiting, link_.is_connected, tried);
+    if (!waiting.move.empty()) return multi_key(waiting.move, tried);
+    redis::take_any(calls_.runner(database()), waiting, transport_.is_connected, tried);
   };
   pop_when_ready(blocked(waiting.keys, pop), !waiting.move.empty()).start(answer);
 }

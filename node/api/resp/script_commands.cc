@@ -3,13 +3,13 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 #include "node/redis/scripts.h"
 #include "node/runtime/lua51/redis_script.h"
 
 namespace kv {
 
-void RedisSession::eval(const Args& args, const Done& done) {
+void RedisClient::eval(const Args& args, const Done& done) {
   with_script(args, [this, args, done] {
     Args command;
     if (RedisReply error = read_script(args, command); error.is_error())
@@ -18,7 +18,7 @@ void RedisSession::eval(const Args& args, const Done& done) {
   });
 }
 
-void RedisSession::with_script(const Args& args, const std::function<void()>& then) {
+void RedisClient::with_script(const Args& args, const std::function<void()>& then) {
   constexpr std::size_t kDigits = 40;
   if (!args[0].starts_with("EVALSHA") || args[1].size() != kDigits || access_.scripts.find(args[1]))
     return then();
@@ -29,7 +29,7 @@ void RedisSession::with_script(const Args& args, const std::function<void()>& th
 }
 
 // EVAL, EVALSHA or what only reads, as a replica gets it.
-RedisReply RedisSession::read_script(const Args& args, Args& command) const {
+RedisReply RedisClient::read_script(const Args& args, Args& command) const {
   const auto count = redis::to_number(args[2]);
   if (!count.has_value()) return redis::not_a_number();
   if (*count < 0) return RedisReply::error("ERR Number of keys can't be negative");
@@ -49,7 +49,7 @@ RedisReply RedisSession::read_script(const Args& args, Args& command) const {
   return {};
 }
 
-void RedisSession::script(const Args& args, const Done& done) {
+void RedisClient::script(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   const bool is_load = what == "LOAD";
   if (is_load ? args.size() != 3 : what == "EXISTS" && args.size() < 3)
@@ -76,7 +76,7 @@ void RedisSession::script(const Args& args, const Done& done) {
   done(no_such_subcommand(args, {"EXISTS", "FLUSH", "KILL", "LOAD"}));
 }
 
-void RedisSession::script_exists(const Args& args, const Done& done) {
+void RedisClient::script_exists(const Args& args, const Done& done) {
   std::vector<std::string> sha1s;
   for (std::size_t i = 2; i < args.size(); ++i) sha1s.push_back(absl::AsciiStrToLower(args[i]));
   calls_.have_scripts(sha1s, [this, sha1s, done](std::vector<RedisReply> replies) {

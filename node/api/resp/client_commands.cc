@@ -4,15 +4,15 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/client.h"
 #include "node/api/resp/resp.h"
-#include "node/api/resp/session.h"
 #include "node/redis/command_table.h"
 #include "node/runtime/shard/clock.h"
 
 namespace kv {
 namespace {
 
-using Args = RedisSession::Args;
+using Args = RedisClient::Args;
 
 // Which clients CLIENT LIST and CLIENT KILL are about; what is empty says nothing.
 struct ClientFilter {
@@ -72,14 +72,14 @@ bool is_client_name(const std::string& name) {
 
 }  // namespace
 
-RedisReply RedisSession::check_client_name(const std::string& name) {
+RedisReply RedisClient::check_client_name(const std::string& name) {
   return is_client_name(name)
              ? RedisReply{}
              : RedisReply::error(
                    "ERR Client names cannot contain spaces, newlines or special characters.");
 }
 
-RedisReply RedisSession::set_client_library(const Args& args) {
+RedisReply RedisClient::set_client_library(const Args& args) {
   const bool is_name = redis::is_word(args[2], "LIB-NAME");
   if (!is_name && !redis::is_word(args[2], "LIB-VER"))
     return RedisReply::error(absl::StrCat("ERR Unrecognized option '", args[2], "'"));
@@ -92,7 +92,7 @@ RedisReply RedisSession::set_client_library(const Args& args) {
   return RedisReply::ok();
 }
 
-RedisReply RedisSession::list_clients(const Args& args) const {
+RedisReply RedisClient::list_clients(const Args& args) const {
   ClientFilter filter;
   if (args.size() == 4 && redis::is_word(args[2], "TYPE")) {
     if (RedisReply error = read_client_filter(args[2], args[3], filter); error.is_error())
@@ -112,7 +112,7 @@ RedisReply RedisSession::list_clients(const Args& args) const {
 }
 
 // CLIENT KILL address, or words with values. Who ends itself gets its answer before that.
-RedisReply RedisSession::kill_clients(const Args& args) {
+RedisReply RedisClient::kill_clients(const Args& args) {
   const bool is_short = args.size() == 3;
   ClientFilter filter;
   if (is_short) {
@@ -140,7 +140,7 @@ RedisReply RedisSession::kill_clients(const Args& args) {
   return killed > 0 ? RedisReply::ok() : RedisReply::error("ERR No such client");
 }
 
-RedisReply RedisSession::pause_clients(const Args& args) {
+RedisReply RedisClient::pause_clients(const Args& args) {
   const auto ms = redis::to_number(args[2]);
   if (!ms.has_value() || *ms > kLongestPauseMs)
     return RedisReply::error("ERR timeout is not an integer or out of range");
@@ -153,7 +153,7 @@ RedisReply RedisSession::pause_clients(const Args& args) {
 }
 
 // Whether the command has to wait for the end of CLIENT PAUSE; it then begins later.
-bool RedisSession::put_off(const Args& args, const Done& done) {
+bool RedisClient::put_off(const Args& args, const Done& done) {
   is_put_off_ = false;
   if (!access_.client_list.is_paused()) return false;
   Args command = args;
@@ -169,21 +169,21 @@ bool RedisSession::put_off(const Args& args, const Done& done) {
   return true;
 }
 
-void RedisSession::show_state() {
+void RedisClient::show_state() {
   const MutexLock lock(info_->mutex);
   info_->name = name_;
   info_->database = database_;
   info_->protocol = protocol_;
 }
 
-void RedisSession::show_command(const std::string& name, Instant now) {
+void RedisClient::show_command(const std::string& name, Instant now) {
   const MutexLock lock(info_->mutex);
   info_->command = name;
   info_->active = now;
   info_->queued = queued_.has_value() ? static_cast<std::int64_t>(queued_->size()) : -1;
 }
 
-void RedisSession::other_clients(const std::string& what, const Args& args, const Done& done) {
+void RedisClient::other_clients(const std::string& what, const Args& args, const Done& done) {
   const std::size_t size = args.size();
   if (what == "SETINFO" && size == 4) return done(set_client_library(args));
   if (what == "LIST") return done(list_clients(args));

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "node/api/resp/session.h"
+#include "node/api/resp/client.h"
 #include "node/redis/command_table.h"
 
 namespace kv {
@@ -11,7 +11,7 @@ namespace {
 
 using Kind = RedisReply::Kind;
 
-RedisReply keys_of_command(RedisSession::Args args) {
+RedisReply keys_of_command(RedisClient::Args args) {
   args[0] = absl::AsciiStrToUpper(args[0]);
   const redis::Command* command = redis::find_command(args[0]);
   if (command == nullptr) return RedisReply::error("ERR Invalid command specified");
@@ -40,7 +40,7 @@ RedisReply describe_command(std::string_view name) {
 
 }  // namespace
 
-void RedisSession::command(const Args& args, const Done& done) {
+void RedisClient::command(const Args& args, const Done& done) {
   const std::vector<std::string_view>& names = redis::command_names();
   const std::string what = args.size() > 1 ? absl::AsciiStrToUpper(args[1]) : "";
   if (what == "COUNT") return done(RedisReply::of(static_cast<std::int64_t>(names.size())));

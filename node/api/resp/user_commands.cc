@@ -1,12 +1,12 @@
-// AUTH and ACL, and what a command has to pass before it is carried out or queued.
+// AUTH and ACL, and what a command has to pass before it is executed or queued.
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "node/api/resp/client.h"
 #include "node/api/resp/needs.h"
-#include "node/api/resp/session.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/auth/permissions.h"
 
@@ -31,13 +31,13 @@ std::string acl_line(const v1::User& user, const std::string& database) {
 }  // namespace
 
 // Whether the command begins later, when the node has read the users again.
-bool RedisSession::wait_for_users(const Args& args, const Done& done) {
+bool RedisClient::wait_for_users(const Args& args, const Done& done) {
   if (!std::exchange(are_users_stale_, false)) return false;
   return access_.guard->user_cache().after_reading(
       [this, args, done] { is_ended_ ? done({}) : execute(args, monotonic_now(), done); });
 }
 
-RedisReply RedisSession::check_known(const std::string& command) {
+RedisReply RedisClient::check_known(const std::string& command) {
   if (login_->is_known()) return {};
   const bool logs_in = command == "AUTH" || command == "HELLO";
   const bool is_loading = access_.guard != nullptr && access_.guard->refuses_everybody();
@@ -51,7 +51,7 @@ RedisReply RedisSession::check_known(const std::string& command) {
 }
 
 // A transaction counts as a whole, at its end: or one that is longer than the rate would never pass.
-RedisReply RedisSession::check_rate(const Args& args) {
+RedisReply RedisClient::check_rate(const Args& args) {
   if (login_->is_free()) return {};
   if (!queued_.has_value() || args[0] != "EXEC") return login_->check_rate(requests_in(args));
   std::size_t requests = 0;
@@ -64,7 +64,7 @@ RedisReply RedisSession::check_rate(const Args& args) {
   return error;
 }
 
-RedisReply RedisSession::check_to_queue(const Args& args) {
+RedisReply RedisClient::check_to_queue(const Args& args) {
   if (queued_->empty()) queued_database_ = database_;
   const std::int64_t selected = args[0] == "SELECT" ? redis::to_number(args[1]).value_or(-1) : -1;
   if (selected >= 0 && selected < kRedisDatabases) queued_database_ = static_cast<int>(selected);
@@ -75,16 +75,18 @@ RedisReply RedisSession::check_to_queue(const Args& args) {
 }
 
 // Who has lost the right to subscribe is disconnected, so that it does not take silence for the absence of messages.
-PubSub::Push RedisSession::push_if_permitted() const {
-  return [login = login_, link = link_, own = redis_database(database_)](RedisReply message) {
-    if (login->is_free()) return link.push(std::move(message));
-    if (login->check({auth::Permission::Kind::kPrefix, own}).is_error()) return link.info->close();
+PubSub::Push RedisClient::push_if_permitted() const {
+  return [login = login_, transport = transport_,
+          own = redis_database(database_)](RedisReply message) {
+    if (login->is_free()) return transport.push(std::move(message));
+    if (login->check({auth::Permission::Kind::kPrefix, own}).is_error())
+      return transport.info->close();
     const std::string other = database_of_events(message.items.at(message.items.size() - 2).text);
-    if (other.empty() || login->may_read_all(other)) link.push(std::move(message));
+    if (other.empty() || login->may_read_all(other)) transport.push(std::move(message));
   };
 }
 
-void RedisSession::auth(const Args& args, const Done& done) {
+void RedisClient::auth(const Args& args, const Done& done) {
   if (args.size() > 3) return done(redis::syntax_error());
   if (args.size() == 2 && !login_->has_default_password())
     return done(RedisReply::error(
@@ -95,7 +97,7 @@ void RedisSession::auth(const Args& args, const Done& done) {
       [done](RedisReply error) { done(error.is_error() ? std::move(error) : RedisReply::ok()); });
 }
 
-void RedisSession::acl(const Args& args, const Done& done) {
+void RedisClient::acl(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "WHOAMI" && args.size() == 2) return done(RedisReply::of(login_->name()));
   if (what == "SETUSER" || what == "DELUSER")
