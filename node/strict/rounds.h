@@ -1,7 +1,7 @@
 // The coordinator's part in the votes about strict keys: Paxos for each key, without a log (Rystsov: "CASPaxos", 2018).
 //
 // A key has one round at a time, for all operations that wait for it. A round *looks* if they would change nothing. Otherwise, or if no
-// majority has voted for what it sees, it *asks* for promises, and then has the replicas *take* the next version.
+// majority has voted for what it sees, it *prepares*, which asks for promises, and then has the replicas *accept* the next version.
 // docs/design/strict-keys.md has the rules. Not thread-safe: one shard owns it.
 #pragma once
 
