@@ -32,7 +32,7 @@ std::set<Partition> partitions_of_databases(const Ring& ring) {
   std::set<Partition> partitions;
   for (int i = 0; i < kRedisDatabases; ++i) {
     storage::Bucket database{PolicyKind::kRedis, redis_database(i)};
-    database.is_whole = true;
+    database.is_single_partition = true;
     const std::string key = storage::leaves_under(database, "k", {}).from;
     partitions.insert(ring.partition_of(storage::placement_of(key), 0));
   }
@@ -85,8 +85,8 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;
   options.core.sync_interval_ms = config.storage.sync_interval_ms;
   const std::int64_t heartbeat_ms = config.replication.heartbeat_interval_ms;
-  options.core.standstill_ms = std::min(
-      options.core.standstill_ms,
+  options.core.process_pause_ms = std::min(
+      options.core.process_pause_ms,
       std::max(config.replication.failure_timeout_ms - 2 * heartbeat_ms, heartbeat_ms * 3 / 2));
   options.core.max_pending = config.limits.max_pending_requests;
   options.core.max_log_entries = config.limits.max_dot_log_entries;

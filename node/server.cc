@@ -307,7 +307,7 @@ absl::Status Server::Impl::start_redis() {
   for (const std::uint32_t number : options.config.server.strict_databases)
     redis.strict_databases.set(number);
   redis.lowest_socket = storage::lowest_client_socket();
-  redis.guard = authorizer.get();
+  redis.authorizer = authorizer.get();
   redis.tls = tls_setup.get();
   redis.threads = shards->all().size();
   redis.is_member = [this] { return ring().is_member(self); };

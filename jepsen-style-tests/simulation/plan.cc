@@ -374,7 +374,7 @@ Plan make_plan(std::uint64_t seed) {
   const Weights weights = make_weights(rng);
   plan.redis = seed % 100 >= 92 && seed % 100 < 98;  // some, so that all others keep their meaning
   if (plan.redis) {
-    plan.cluster.redis_is_whole = seed % 100 >= 95;
+    plan.cluster.redis_is_single_partition = seed % 100 >= 95;
     plan.policies = {""};
     plan.max_ttl_ms = 0;
     plan.sessions = plan.history = false;
@@ -398,7 +398,7 @@ std::string describe(const Plan& plan) {
       plan.sessions ? " clients with sessions, " : " clients, ",
       plan.watchers ? absl::StrCat("watchers of ", c.kept_changes, " commits, ") : "",
       plan.history ? "their history judged, " : "", plan.redis ? "of Redis, " : "",
-      c.redis_is_whole ? "all keys in one partition, " : "",
+      c.redis_is_single_partition ? "all keys in one partition, " : "",
       plan.one_server ? "judged as one server, " : "",
       plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",
       plan.reforms ? absl::StrCat(c.members, " members at first, ") : "", plan.chaos_ms,

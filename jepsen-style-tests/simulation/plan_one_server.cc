@@ -13,7 +13,7 @@ ClusterOptions make_one_server_cluster(std::uint64_t seed) {
   const std::uint64_t nodes = 3 + rng.below(3);
   options.shards.assign(nodes, static_cast<std::uint32_t>(1 + rng.below(2)));
   if (nodes == 5 && rng.below(2) == 0) options.n = 5;
-  options.redis_is_whole = true;
+  options.redis_is_single_partition = true;
   if (rng.below(3) == 0) options.max_turn_delay_us = rng.between(100, 5'000);
   CoreOptions& core = options.core;
   if (rng.below(2) == 0) core.orders.leaves_at_once = 1 + rng.below(rng.below(2) == 0 ? 3 : 12);

@@ -57,8 +57,8 @@ Level level_of(const Words& words) {
 // As `hold` names it.
 const char* kind_of(const Message& message) {
   const auto& body = message.body;
-  if (std::holds_alternative<StrictAsk>(body)) return "asks";
-  if (std::holds_alternative<StrictTake>(body)) return "takes";
+  if (std::holds_alternative<StrictPrepare>(body)) return "asks";
+  if (std::holds_alternative<StrictAccept>(body)) return "takes";
   if (std::holds_alternative<StrictAnswer>(body)) return "answers";
   if (std::holds_alternative<CommandReply>(body)) return "replies";
   return is_anti_entropy(message) ? "pages" : "others";
@@ -129,7 +129,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "log") options.core.max_log_entries = value;
     if (option == "page") options.core.replication.page.bytes = value;
     if (option == "large") options.core.orders.leaves_at_once = value;
-    if (option == "whole") options.redis_is_whole = true;
+    if (option == "whole") options.redis_is_single_partition = true;
     if (option == "strict") options.core.recalls = true;
     if (option == "window") options.core.requests.window_ms = value;
     if (option == "upkeep") options.core.maintenance_interval_ms = value;

@@ -105,12 +105,12 @@
   X(kLargeWritten, "a command that changes very much did so in parts")                           \
   X(kLargeEnded, "a large key was deleted by one write")                                         \
   X(kCommandFetched, "what a command waited for was fetched from another replica")               \
-  X(kReadAfterClock, "a replica served reads in the state that the home had named")              \
-  X(kReadSentHome, "a replica that was not in that state left reads to the home")                \
+  X(kReadAfterClock, "a replica served reads in the state that the primary had named")           \
+  X(kReadSentToPrimary, "a replica that was not in that state left reads to the primary")        \
   X(kCommandConfirmed, "a command waited for other replicas to have its writes")                 \
-  X(kHomeBegins, "a node became the home of a partition")                                        \
-  X(kHomeHandsOver, "a home handed over")                                                        \
-  X(kHomesMet, "of two homes one gave way")                                                      \
+  X(kPrimaryBegins, "a node became the primary of a partition")                                  \
+  X(kPrimaryHandsOver, "a primary handed over")                                                  \
+  X(kPrimariesMet, "of two primaries one gave way")                                              \
   X(kMessageEarly, "a message waited for the version of the topology that its sender knew")      \
   X(kMoveAdvanced, "partitions went on to the next phase of their move")                         \
   X(kReplicaAdded, "a partition came to a node that is a member already")                        \
@@ -306,10 +306,10 @@
   X(kStrictUnsynced, "a vote is told before it is on the disk")                                 \
   X(kStrictRequestForgotten, "a strict key does not know a request again")                      \
   X(kStrictFenceByClock, "a fence is the time of the coordinator's clock")                      \
-  X(kHomeAsksNobody, "a node becomes the home of a partition without asking the others")        \
-  X(kHomeLacksNews, "a home begins before it has what the one before had")                      \
-  X(kReadSkipsPrimary, "a replica serves reads without all that the home had")                  \
-  X(kReadAheadOfClock, "a replica serves reads with a part of what the home wrote later")       \
+  X(kPrimaryAsksNobody, "a node becomes the primary of a partition without asking the others")  \
+  X(kPrimaryLacksNews, "a primary begins before it has what the one before had")                \
+  X(kReadSkipsPrimary, "a replica serves reads without all that the primary had")               \
+  X(kReadAheadOfClock, "a replica serves reads with a part of what the primary wrote later")    \
   X(kPrimaryNotAwaited, "a write that the primary does not answer soon is executed locally")    \
   X(kPipelineOvertakes, "the commands of a connection overtake each other")                     \
   X(kPartsHoldNothing, "other commands come between the parts of one")                          \

@@ -1,5 +1,5 @@
-// Elects the primary of a partition: the node that executes its read-modify-write commands, and in a
-// single-partition database all writes.
+// Elects the primary of a partition: the node that executes its read-modify-write commands, and in
+// a single-partition database all writes.
 //
 // There is one at a time while the replicas reach each other. It changes only when it has gone or
 // hands over. A candidate asks all replicas that it reaches. Each reports its clock, and objects if
@@ -24,35 +24,38 @@
 
 namespace kv {
 
-class Homes {
+class Election {
  public:
   // All outlive it.
-  Homes(const Neighbours& neighbours, const Replicas& replicas, Router& router)
+  Election(const Neighbours& neighbours, const Replicas& replicas, Router& router)
       : neighbours_(neighbours), replicas_(replicas), router_(router) {}
 
-  // Who is to carry a command of the partition out, as far as this node knows. If there is none, and this node is the next, it begins to ask
-  // the others. None: nobody can. `can_be_here`: this node's replica takes writes.
-  // `sender`: of a command that another node has sent on; it is not the home.
+  // Who is to execute a command of the partition, as far as this node knows. If there is none, and
+  // this node is the next, it begins to ask the others. None: nobody can. `can_be_here`: this
+  // node's replica takes writes. `sender`: of a command that another node has forwarded; it is not
+  // the primary.
   std::optional<NodeIndex> of(Step& step, Partition partition, bool can_be_here,
                               std::optional<NodeIndex> sender = {});
 
-  // This node is the home, or about to be: then commands have to wait.
+  // This node is the primary, or about to be: then commands have to wait.
   bool is_here(Partition partition) const;
   bool must_wait(Partition partition);
-  // The home, if it has begun and can be reached.
+  // The primary, if it has begun and can be reached.
   std::optional<NodeIndex> known(Partition partition) const;
-  // This node has just started or stood still, and a replica that it does not reach may yet connect.
+  // This node has just started or was paused, and a replica that it does not reach may yet connect.
   bool may_meet_more(Partition partition, Now now) const;
   bool may_follow(NodeIndex peer) const {
-    return !leaving_.contains(peer) && !short_.contains(peer);
+    return !leaving_.contains(peer) && !low_on_disk_.contains(peer);
   }
   std::size_t count_here() const;  // partitions
 
-  // This node stood still: before it goes on as a home, the others say whether they have another one by now.
+  // This node was paused: before it goes on as a primary, the others say whether they have another
+  // one by now.
   void ask_again(Step& step);
 
-  // This node has hardly any disk space, or has some again. Until then it is a home only if no other node has more.
-  void note_room(Step& step, bool is_short);
+  // This node has hardly any disk space, or has some again. Until then it is a primary only if no
+  // other node has more.
+  void note_disk_space(Step& step, bool is_low);
 
   // Hands over everything, and says what that was: the node is about to stop.
   std::vector<Partition> leave(Step& step);
@@ -60,7 +63,7 @@ class Homes {
 
   struct Here {  // this node's replica
     bool takes_writes = false;
-    bool is_writing_parts = false;  // of a command: no other home may begin before the last
+    bool is_writing_parts = false;  // of a command: no other primary may begin before the last
   };
   void on_message(Step& step, NodeIndex from, Partition partition, const ElectionMessage& message,
                   Here here);
@@ -74,66 +77,66 @@ class Homes {
   Instant next_deadline() const;
 
  private:
-  struct Place {
-    std::int64_t rank = 0;            // of the last home that is known of: the greater one goes on
-    std::optional<NodeIndex> home{};  // none: it is not known, or has handed over
-    bool has_begun = true;            // that one, or it still asks
-    // Who says that it reaches the home where this node does not.
+  struct State {
+    std::int64_t term = 0;  // of the last primary that is known of: the greater one goes on
+    std::optional<NodeIndex> primary{};  // none: it is not known, or has handed over
+    bool has_begun = true;               // that one, or it still asks
+    // Who says that it reaches the primary where this node does not.
     std::optional<NodeIndex> through{};
     Instant through_until{};
-    // While this node asks whether it may be the home, or the only one.
+    // While this node asks whether it may be the primary, or the only one.
     bool is_asking = false;
-    bool is_home = false;  // it was one before it asked
-    std::uint64_t question = 0;
+    bool is_primary = false;  // it was one before it asked
+    std::uint64_t round = 0;
     std::set<NodeIndex> unanswered{};
     std::size_t agreed = 0;
     Instant asked_at{};
-    bool is_named = false;               // by one that was far behind: it names no other in turn
-    std::set<NodeIndex> able{};          // those that have agreed, and could be the home themselves
+    bool is_named = false;       // by one that was far behind: it names no other in turn
+    std::set<NodeIndex> able{};  // those that have agreed, and could be the primary themselves
     std::map<NodeIndex, Clock> needs{};  // what others had, until it is here
   };
 
   NodeIndex self() const { return neighbours_.self; }
   void say(Step& step, const std::vector<NodeIndex>& to, Partition partition, election::Body body);
-  void ask(Step& step, Partition partition, Place& place, std::optional<NodeIndex> other = {});
-  void repeat(Step& step, Partition partition, Place& place);
-  bool lacks_some(Partition partition, Place& place) const;
-  std::optional<NodeIndex> far_ahead(Partition partition, const Place& place) const;
-  void begin(Step& step, Partition partition, Place& place);
-  void follow(Partition partition, Place& place, NodeIndex home, std::int64_t rank,
+  void ask(Step& step, Partition partition, State& state, std::optional<NodeIndex> other = {});
+  void repeat(Step& step, Partition partition, State& state);
+  bool lacks_some(Partition partition, State& state) const;
+  std::optional<NodeIndex> far_ahead(Partition partition, const State& state) const;
+  void begin(Step& step, Partition partition, State& state);
+  void follow(Partition partition, State& state, NodeIndex primary, std::int64_t term,
               bool has_begun = true);
   std::optional<NodeIndex> next(Step& step, Partition partition, bool can_be_here,
-                                std::optional<NodeIndex> sender, bool may_be_short) const;
+                                std::optional<NodeIndex> sender, bool may_be_low) const;
   election::Resignation resignation(std::optional<NodeIndex> successor = {}) const;
-  void give_room(Step& step);
-  void hand_over(Step& step, Partition partition, Place& place, std::optional<NodeIndex> to = {});
-  bool gives_way(const Place& place, NodeIndex other, std::int64_t rank) const;
-  void on_announcement(Step& step, NodeIndex from, Partition partition, Place& place,
+  void hand_over_for_space(Step& step);
+  void hand_over(Step& step, Partition partition, State& state, std::optional<NodeIndex> to = {});
+  bool gives_way(const State& state, NodeIndex other, std::int64_t term) const;
+  void on_announcement(Step& step, NodeIndex from, Partition partition, State& state,
                        std::int64_t term);
-  void on_candidacy(Step& step, NodeIndex from, Partition partition, Place& place,
+  void on_candidacy(Step& step, NodeIndex from, Partition partition, State& state,
                     const election::Candidacy& candidacy, Here here);
-  void on_consent(Step& step, NodeIndex from, Partition partition, Place& place,
+  void on_consent(Step& step, NodeIndex from, Partition partition, State& state,
                   const election::Consent& consent, const Clock& has);
-  void on_objection(Step& step, NodeIndex from, Partition partition, Place& place,
+  void on_objection(Step& step, NodeIndex from, Partition partition, State& state,
                     const election::Objection& objection);
-  void on_resignation(Step& step, NodeIndex from, Partition partition, Place& place,
+  void on_resignation(Step& step, NodeIndex from, Partition partition, State& state,
                       const election::Resignation& resigned, Here here);
   void answer_for(Step& step, NodeIndex peer);
 
   const Neighbours& neighbours_;
   const Replicas& replicas_;
   Router& router_;
-  std::map<Partition, Place> places_;
-  std::set<Partition> asking_;   // or waiting for what others had
-  std::set<NodeIndex> met_;      // since the start, or found to be down before a standstill
-  std::set<NodeIndex> leaving_;  // have said that they are about to stop
-  std::set<NodeIndex> short_;    // have said that they are short of disk space
+  std::map<Partition, State> states_;
+  std::set<Partition> asking_;       // or waiting for what others had
+  std::set<NodeIndex> met_;          // since the start, or found to be down before a process pause
+  std::set<NodeIndex> leaving_;      // have said that they are about to stop
+  std::set<NodeIndex> low_on_disk_;  // have said that they are short of disk space
   std::set<NodeIndex> older_;
   Instant meets_until_ = kNever;  // set in the first turn
   Instant alone_from_{};          // till then a broken connection may be made again
-  std::uint64_t last_question_ = 0;
+  std::uint64_t last_round_ = 0;
   bool has_left_ = false;
-  bool is_short_ = false;         // this node, of disk space
+  bool is_low_on_disk_ = false;   // this node
   std::set<std::uint64_t> sent_;  // messages that may still be answered
 };
 

@@ -9,7 +9,8 @@
 
 namespace kv {
 
-// One replica's object for a key (empty when it holds none) with its replica clock from the same moment.
+// One replica's object for a key (empty when it holds none) with its replica clock from the same
+// moment.
 struct ReplicaObject {
   const Object* object;
   const Clock* clock;
@@ -19,7 +20,7 @@ struct ReplicaObject {
 struct Joined {
   Object object;  // resolved
   Clock context;  // everything the answering replicas know of this key: their contexts and clocks
-  Hlc hlc;        // the greatest time that they know of, also of markers that are gone
+  Hlc hlc;        // the greatest time that they know of, also of tombstones that are gone
   bool agreed = true;  // on the values; a marker, what has expired and nothing at all mean the same
 };
 

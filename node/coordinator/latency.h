@@ -1,9 +1,10 @@
-// How long nodes take to answer a read, measured by whoever asks: whom to ask first, and how long to wait before a spare one
-// is asked (a *hedge*: Dean, Barroso, "The Tail at Scale", 2013).
+// How long nodes take to answer a read, measured by whoever asks: whom to ask first, and how long
+// to wait before a spare one is asked (a *hedge*: Dean, Barroso, "The Tail at Scale", 2013).
 //
-// A node's figure is that of its latest answers, and is forgotten when there was none for a while: a node that was slow is so
-// tried again. Hedges have a budget, a share of the reads, so that a cluster which is slow because it is overloaded is not
-// asked for twice as much; without budget a read waits as long as it is told to at most.
+// A node's figure is that of its latest answers, and is forgotten when there was none for a while:
+// a node that was slow is so tried again. Hedges have a budget, a share of the reads, so that a
+// cluster which is slow because it is overloaded is not asked for twice as much; without budget a
+// read waits as long as it is told to at most.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -22,8 +23,8 @@ class Latencies {
   // It took so long to answer; or it has not answered for so long.
   void note(NodeIndex node, std::int64_t us, Instant now);
 
-  // Sorts by what is typical of each, the fastest first; those of whom nothing is known lately come before all others, for
-  // only who is asked can be known. Otherwise the order stays.
+  // Sorts by what is typical of each, the fastest first; those of whom nothing is known lately come
+  // before all others, for only who is asked can be known. Otherwise the order stays.
   void sort(std::vector<NodeIndex>& nodes, Instant now) const;
 
   // The time that 95 % of the node's latest answers took; 0 while too few are known.

@@ -15,17 +15,18 @@
 namespace kv {
 namespace {
 
-// Of the time that is left: most of it must remain for the write itself. A replica that takes longer is as good as cut off, and
-// then what it may know is found out later.
-constexpr std::int64_t kInquiryShare = 4;
-constexpr std::int64_t kMaxInquiryUs = 250'000;
+// Of the time that is left: most of it must remain for the write itself. A replica that takes
+// longer is as good as cut off, and then what it may know is found out later.
+constexpr std::int64_t kQueryShare = 4;
+constexpr std::int64_t kMaxQueryUs = 250'000;
 
 // For an exchange with another replica: a round trip or two.
 constexpr std::int64_t kCatchUpUs = 5'000;
 
 }  // namespace
 
-// Answers the write if it has been made, as far as the replica here knows; or says why it cannot be known.
+// Answers the write if it has been made, as far as the replica here knows; or says why it cannot be
+// known.
 bool Writes::answer_known(Step& step, const Task& write) {
   if (KV_PLANTED(kRequestIgnored)) return false;
   if (!write.request.has_value()) return false;
@@ -79,9 +80,9 @@ void Writes::execute(Step& step, Task write) {
     const auto deciding = neighbours_.still_deciding(replicas_.at(write.partition));
     if (deciding.has_value()) {
       KV_MARK(kDecisionHandedOver);
-      Inquiry inquiry{std::move(write), {}, {}};
-      inquiry.ahead = deciding;
-      waits_for_later(step, inquiry);
+      PreWriteQuery pre_write{std::move(write), {}, {}};
+      pre_write.ahead = deciding;
+      waits_for_later(step, pre_write);
       return;
     }
   }
@@ -102,13 +103,13 @@ void Writes::execute(Step& step, Task write) {
   const std::uint64_t number = query.request = router_.next_number();
   const std::int64_t left_us = elapsed_us(step.now.mono, write.deadline);
   const Instant until =
-      after_us(step.now.mono, std::clamp<std::int64_t>(left_us / kInquiryShare, 0, kMaxInquiryUs));
+      after_us(step.now.mono, std::clamp<std::int64_t>(left_us / kQueryShare, 0, kMaxQueryUs));
   for (const NodeIndex node : others) step.effects.send(node, write.partition, query);
   // A majority has seen what a majority has acknowledged. That is all that a condition needs.
   const std::size_t majority = Quorum(neighbours_.ring, write.partition, Level::kQuorum).needed();
   const bool needs_all = query.id.has_value() || needs_floor || others.size() + 1 < majority;
   const std::size_t spared = needs_all ? 0 : others.size() + 1 - majority;
-  inquiries_.add(number, {std::move(write), std::move(others), until, spared, needs_floor});
+  pre_writes_.add(number, {std::move(write), std::move(others), until, spared, needs_floor});
 }
 
 void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
@@ -135,15 +136,15 @@ void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
 }
 
 void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
-  const auto it = inquiries_.find(answer.request);
-  if (it == inquiries_.end()) return;
+  const auto it = pre_writes_.find(answer.request);
+  if (it == pre_writes_.end()) return;
   const ClientWrite& asked = it->second.write;
   if (asked.condition != Condition::kAlways &&
       !replicas_.at(asked.partition).clock().covers(answer.versions))
     it->second.ahead = from;
   if (it->second.needs_floor) it->second.write.after = std::max(asked.after, answer.after);
   if (!answer.known) return note_unknown(step, it, from);
-  Task write = inquiries_.pop(it).write;
+  Task write = pre_writes_.pop(it).write;
   if (answer_known(step, write)) return;  // it has come here meanwhile
   KV_MARK(kRequestElsewhere);
   write.known_at = from;
@@ -151,40 +152,41 @@ void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answ
 }
 
 // `at` does not know the request, or cannot be asked any more.
-void Writes::note_unknown(Step& step, InquiryAt it, NodeIndex at) {
+void Writes::note_unknown(Step& step, PreWriteAt it, NodeIndex at) {
   std::erase(it->second.silent, at);
-  if (it->second.silent.size() <= it->second.spared) write_unknown(step, inquiries_.pop(it));
+  if (it->second.silent.size() <= it->second.spared) write_unknown(step, pre_writes_.pop(it));
 }
 
-// Another replica has a write of the key that is not here, and that the condition may be about: it is fetched, and all are asked
-// again.
-bool Writes::waits_for_later(Step& step, Inquiry& inquiry) {
-  if (!inquiry.ahead.has_value()) return false;
+// Another replica has a write of the key that is not here, and that the condition may be about: it
+// is fetched, and all are asked again.
+bool Writes::waits_for_later(Step& step, PreWriteQuery& pre_write) {
+  if (!pre_write.ahead.has_value()) return false;
   const Instant again = after_us(step.now.mono, kCatchUpUs);
-  if (inquiry.write.deadline <= again) {
-    reject(step, inquiry.write, absl::StatusCode::kUnavailable,
-           absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
-                        " lacks a write of the key that ", neighbours_.ring.node_id(*inquiry.ahead),
-                        " has, and did not get it in time to decide the condition"));
+  if (pre_write.write.deadline <= again) {
+    reject(
+        step, pre_write.write, absl::StatusCode::kUnavailable,
+        absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
+                     " lacks a write of the key that ", neighbours_.ring.node_id(*pre_write.ahead),
+                     " has, and did not get it in time to decide the condition"));
     return true;
   }
   KV_MARK(kConditionBehind);
-  step.outbox.exchanges.emplace_back(inquiry.write.partition,
-                                     *std::exchange(inquiry.ahead, std::nullopt));
+  step.outbox.exchanges.emplace_back(pre_write.write.partition,
+                                     *std::exchange(pre_write.ahead, std::nullopt));
   const std::uint64_t number = router_.next_number();
-  inquiry.silent = {neighbours_.self};  // nobody else ends this
-  inquiry.spared = 0;
-  inquiry.deadline = again;
-  inquiry.is_waiting = true;
-  inquiries_.add(number, std::move(inquiry));
+  pre_write.silent = {neighbours_.self};  // nobody else ends this
+  pre_write.spared = 0;
+  pre_write.deadline = again;
+  pre_write.is_waiting = true;
+  pre_writes_.add(number, std::move(pre_write));
   return true;
 }
 
 // Nobody knows the request. What held when the inquiry began may have changed.
-void Writes::write_unknown(Step& step, Inquiry inquiry) {
-  if (inquiry.is_waiting) return execute(step, std::move(inquiry.write));
-  if (waits_for_later(step, inquiry)) return;
-  Task& write = inquiry.write;
+void Writes::write_unknown(Step& step, PreWriteQuery pre_write) {
+  if (pre_write.is_waiting) return execute(step, std::move(pre_write.write));
+  if (waits_for_later(step, pre_write)) return;
+  Task& write = pre_write.write;
   if (answer_known(step, write) || !reaches_enough(step, write)) return;
   if (is_skewed_for(step.now, write.key)) return reject_skewed(step, write);
   write_here(step, std::move(write));

@@ -1,16 +1,20 @@
-// Read repair: what a read that found replicas differing does for those that are behind. It is never in the way of the answer,
-// and nothing depends on it: anti-entropy would bring the same, a moment later.
+// Read repair: what a read that found replicas differing does for those that are behind. It is
+// never in the way of the answer, and nothing depends on it: anti-entropy would bring the same, a
+// moment later.
 //
-// In a bucket of an ordered policy the version that won is sent to each replica asked that has not processed it, and taken
-// like the delta of its write. That is right without knowing what the write superseded, for all of that is earlier in the
-// policy's order; and only the dot that names the version is marked as processed, whatever else the replicas knew.
+// In a bucket of an ordered policy the version that won is sent to each replica asked that has not
+// processed it, and taken like the delta of its write. That is right without knowing what the write
+// superseded, for all of that is earlier in the policy's order; and only the dot that names the
+// version is marked as processed, whatever else the replicas knew.
 //
-// In all other buckets what has gone from an object cannot be told without the dots of the writes that removed it, which
-// nothing in the object names: if those were lost, two replicas with equal clocks would differ for good. There the exchange of
-// the partition is started at once instead (where this node holds a replica of it), which brings both.
+// In all other buckets what has gone from an object cannot be told without the dots of the writes
+// that removed it, which nothing in the object names: if those were lost, two replicas with equal
+// clocks would differ for good. There the exchange of the partition is started at once instead
+// (where this node holds a replica of it), which brings both.
 //
-// A read sends at most one version to each replica asked. A scan repairs nothing. What is sent has a budget of bytes a second,
-// since a key that is written all the time is nowhere up to date for long, and its deltas are under way.
+// A read sends at most one version to each replica asked. A scan repairs nothing. What is sent has
+// a budget of bytes a second, since a key that is written all the time is nowhere up to date for
+// long, and its deltas are under way.
 // Not thread-safe: one shard owns it.
 #pragma once
 

@@ -204,7 +204,8 @@ bool Reads::is_served(const Pending& pending) {
   return !pending.session.has_value() || covers(objects_of(pending), *pending.session);
 }
 
-// Enough replicas have answered, perhaps: that is all, unless they lack what the client's session has seen.
+// Enough replicas have answered, perhaps: that is all, unless they lack what the client's session
+// has seen.
 void Reads::go_on(Step& step, Iterator it) {
   Pending& pending = it->second;
   if (!pending.quorum.suffices()) return;
@@ -233,7 +234,8 @@ void Reads::wait_on(Step& step, std::uint64_t request, Pending& pending) {
   set_wake(request, pending, hedges ? after_us(step.now.mono, hedge_us) : spare_at);
 }
 
-// The longest that those who are waited for take as a rule; 0 where that is not known, or nobody else could be asked.
+// The longest that those who are waited for take as a rule; 0 where that is not known, or nobody
+// else could be asked.
 std::int64_t Reads::hedge_after_us(const Pending& pending, Instant now) const {
   constexpr std::int64_t kLeastUs = 1000;
   if (pending.is_scan || pending.candidates.empty()) return 0;
@@ -246,7 +248,8 @@ std::int64_t Reads::hedge_after_us(const Pending& pending, Instant now) const {
   return longest;
 }
 
-// Before its time, as a hedge, only while the budget lasts. What is waited for in vain counts as slow, as far as it is known.
+// Before its time, as a hedge, only while the budget lasts. What is waited for in vain counts as
+// slow, as far as it is known.
 bool Reads::may_ask_spare(Step& step, std::uint64_t request, Pending& pending) {
   const Instant spare_at = std::exchange(pending.spare_at, kNever);
   if (spare_at == kNever) {
@@ -306,7 +309,8 @@ void Reads::ask_here(Step& step, Pending& pending) {
   pending.answers.push_back(std::move(answer));
 }
 
-// Whoever has not answered; or everybody, if those who have lack something that they may have got meanwhile.
+// Whoever has not answered; or everybody, if those who have lack something that they may have got
+// meanwhile.
 void Reads::ask_again(Step& step, std::uint64_t request, Pending& pending) {
   if (!pending.quorum.suffices()) {
     KV_MARK(kReadAskedAgain);

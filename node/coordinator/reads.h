@@ -1,14 +1,17 @@
 // Reads in flight: ask R replicas, join what they hold, answer.
 //
-// A get reads one key, a scan a stretch of one partition's keys; both are the same join over the same messages. The answer
-// is the newest by causality and then by policy, never the most common. A replica that does not answer in time is
-// joined by a spare one: at the latest after a fixed time, and sooner (a hedge, latency.h) when it has been waited for longer
-// than 95 % of its recent answers took. Of several replicas the fastest are asked first; this node if it is one. When none is left all that are waited for are asked again, ever less often until the deadline, for
-// what was lost may have been the question or the answer.
+// A get reads one key, a scan a stretch of one partition's keys; both are the same join over the
+// same messages. The answer is the newest by causality and then by policy, never the most common. A
+// replica that does not answer in time is joined by a spare one: at the latest after a fixed time,
+// and sooner (a hedge, latency.h) when it has been waited for longer than 95 % of its recent
+// answers took. Of several replicas the fastest are asked first; this node if it is one. When none
+// is left all that are waited for are asked again, ever less often until the deadline, for what was
+// lost may have been the question or the answer.
 //
-// A get with a session (session.h) needs more: the replicas that answer must, together, have processed what the session has
-// seen. As long as they have not, all others are asked, then all again, until the deadline; the answer is then "stale"
-// (UNAVAILABLE). When all replicas have answered and none can ever, that is told at once (FAILED_PRECONDITION).
+// A get with a session (session.h) needs more: the replicas that answer must, together, have
+// processed what the session has seen. As long as they have not, all others are asked, then all
+// again, until the deadline; the answer is then "stale" (UNAVAILABLE). When all replicas have
+// answered and none can ever, that is told at once (FAILED_PRECONDITION).
 //
 // A scan that takes a snapshot asks in the same way, for no keys, and goes on in snapshot_reads.h.
 // Every request gets exactly one reply. Not thread-safe: one shard owns it.
@@ -104,8 +107,8 @@ class Reads {
   };
   using Iterator = std::map<std::uint64_t, Pending>::iterator;
 
-  // The partition's replicas that can be asked, the best first. That of this node only while it is fit: others do not answer
-  // otherwise.
+  // The partition's replicas that can be asked, the best first. That of this node only while it is
+  // fit: others do not answer otherwise.
   std::vector<NodeIndex> askable(Partition partition, Instant now) const;
   // That of this node, if it answers reads when it is fit; or null.
   const Replica* replica_here(Partition partition) const;

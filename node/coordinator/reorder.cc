@@ -1,8 +1,9 @@
 // Who has a write, and whether it is the latest there.
 //
-// "Outdone" is a write that another version beats by time alone. If that one was acknowledged by a majority before this write began,
-// the clocks were wrong about which came later: so the write gets a new dot with a time after the other's. Each replica can ask for
-// that once: what it gets after it has seen this write does not come before it.
+// "Superseded" is a write that another version beats by time alone. If that one was acknowledged by
+// a majority before this write began, the clocks were wrong about which came later: so the write
+// gets a new dot with a time after the other's. Each replica can ask for that once: what it gets
+// after it has seen this write does not come before it.
 #include <algorithm>
 
 #include "node/base/simulation.h"
@@ -21,7 +22,7 @@ const Version* latest_of(const Object& object) {
 }  // namespace
 
 // A condition has been decided on the versions of a majority. At ONE nobody else is asked.
-bool Writes::may_be_outdone(const ClientWrite& write) {
+bool Writes::may_be_superseded(const ClientWrite& write) {
   if (KV_PLANTED(kOutdoneByClock)) return false;
   const Policy& policy = storage::policy_of(write.key);
   const bool has_time = write.value.has_value() || policy.is_ordered();
@@ -50,24 +51,25 @@ void Writes::on_confirmed(Step& step, NodeIndex node, Partition partition, const
 }
 
 void Writes::on_acknowledged(Step& step, NodeIndex node, Partition partition, const Ack& ack) {
-  Clock outdone;
-  const std::size_t doubts = doubts_.size();
+  Clock superseded;
+  const std::size_t reorders = reorders_.size();
   // The latest first: once that has been ordered again, those that it replaced need not be.
   for (auto lost = ack.lost.rbegin(); lost != ack.lost.rend(); ++lost)
-    if (!is_in_order(step, {node, partition, *lost, ack.durable})) outdone.add(lost->dot);
-  bool is_unsure = doubts_.size() > doubts;
+    if (!is_in_order(step, {node, partition, *lost, ack.durable})) superseded.add(lost->dot);
+  bool is_unsure = reorders_.size() > reorders;
   confirm(step, node, partition, ack.dots, ack.durable, [&](Dot dot, const Pending& pending) {
     if (!pending.again.has_value()) return true;
     is_unsure |= ack.is_repeated;
-    return !ack.is_repeated && !outdone.contains(dot);
+    return !ack.is_repeated && !superseded.contains(dot);
   });
-  settle_doubts(step, node, partition, ack.dots);
+  settle_reorders(step, node, partition, ack.dots);
   if (is_unsure) step.outbox.exchanges.emplace_back(partition, node);
 }
 
-// An exchange does not say what lost. But once all is here that the other replica held, the two agree on what is the latest.
+// An exchange does not say what lost. But once all is here that the other replica held, the two
+// agree on what is the latest.
 void Writes::on_exchanged(Step& step, NodeIndex node, const Replica& here, const Clock& stated) {
-  settle_doubts(step, node, here.partition(), stated);
+  settle_reorders(step, node, here.partition(), stated);
   const auto stands = [&](Dot dot, const Pending& pending) {
     if (!pending.again.has_value()) return true;
     if (!stated.contains(dot) || !here.clock().covers(stated)) return false;
@@ -83,48 +85,49 @@ void Writes::on_exchanged(Step& step, NodeIndex node, const Replica& here, const
 }
 
 // `held`: what the replica at `node` is known to have, at least.
-void Writes::settle_doubts(Step& step, NodeIndex node, Partition partition, const Clock& held) {
-  if (doubts_.empty()) return;
-  std::vector<Doubt> settled;
-  std::erase_if(doubts_, [&](const Doubt& doubt) {
-    const bool is_settled =
-        doubt.node == node && doubt.partition == partition && held.contains(doubt.replaced_by);
-    if (is_settled) settled.push_back(doubt);
+void Writes::settle_reorders(Step& step, NodeIndex node, Partition partition, const Clock& held) {
+  if (reorders_.empty()) return;
+  std::vector<PendingReorder> settled;
+  std::erase_if(reorders_, [&](const PendingReorder& reorder) {
+    const bool is_settled = reorder.node == node && reorder.partition == partition &&
+                            held.contains(reorder.replaced_by);
+    if (is_settled) settled.push_back(reorder);
     return is_settled;
   });
-  for (const Doubt& doubt : settled)
-    if (doubt.is_in_order || is_in_order(step, doubt))
-      confirm(step, node, partition, Clock{doubt.lost.dot}, doubt.durable,
+  for (const PendingReorder& reorder : settled)
+    if (reorder.is_in_order || is_in_order(step, reorder))
+      confirm(step, node, partition, Clock{reorder.lost.dot}, reorder.durable,
               [](Dot, const Pending&) { return true; });
 }
 
-// False: it would have to be ordered again, which is in doubt or cannot be done here now. If it has been, it is under another dot.
-bool Writes::is_in_order(Step& step, Doubt doubt) {
-  const Ack::Lost& lost = doubt.lost;
+// False: it would have to be ordered again, which is in doubt or cannot be done here now. If it has
+// been, it is under another dot.
+bool Writes::is_in_order(Step& step, PendingReorder reorder) {
+  const Ack::Lost& lost = reorder.lost;
   auto it = pending_.lower_bound({lost.dot, 0});
   while (it != pending_.end() && it->first.first == lost.dot && !it->second.again.has_value()) ++it;
   if (it == pending_.end() || it->first.first != lost.dot) return true;
-  Pending& outdone = it->second;
-  if (std::find(outdone.outdone_at.begin(), outdone.outdone_at.end(), doubt.node) !=
-      outdone.outdone_at.end())
+  Pending& superseded = it->second;
+  if (std::find(superseded.superseded_at.begin(), superseded.superseded_at.end(), reorder.node) !=
+      superseded.superseded_at.end())
     return true;
-  // This node may have stood still, and the client may have written something else since.
-  if (outdone.deadline <= step.now.mono) return false;
-  const auto here = replicas_.find(doubt.partition);
+  // This node may have been paused, and the client may have written something else since.
+  if (superseded.deadline <= step.now.mono) return false;
+  const auto here = replicas_.find(reorder.partition);
   if (here == replicas_.end() || here->second.is_damaged()) return false;
-  const auto object = here->second.read(step.tx.view, outdone.again->key);
+  const auto object = here->second.read(step.tx.view, superseded.again->key);
   const Version* const latest = object.ok() ? latest_of(*object) : nullptr;
-  if (latest == nullptr || is_skewed_for(step.now, outdone.again->key)) return false;
+  if (latest == nullptr || is_skewed_for(step.now, superseded.again->key)) return false;
   const bool is_replaced =
       !dots_of(*object).contains(lost.dot) && !here->second.has_lost_to(lost.dot, latest->dot);
-  if (is_replaced && doubt.replaced_by != latest->dot) {
+  if (is_replaced && reorder.replaced_by != latest->dot) {
     KV_MARK(kOrderWaits);
-    doubt.replaced_by = latest->dot;
-    doubt.is_in_order = is_earlier({lost.to, lost.hlc, {}, {}}, *latest);
-    doubts_.push_back(doubt);
+    reorder.replaced_by = latest->dot;
+    reorder.is_in_order = is_earlier({lost.to, lost.hlc, {}, {}}, *latest);
+    reorders_.push_back(reorder);
     return false;
   }
-  ClientWrite again = *outdone.again;
+  ClientWrite again = *superseded.again;
   Token seen = again.token.value_or(Token{dots_of(*object), Hlc{}});
   if (!again.token.has_value()) seen.context.add(lost.to);
   seen.context.add(lost.dot);
@@ -137,7 +140,7 @@ bool Writes::is_in_order(Step& step, Doubt doubt) {
   Pending pending = pending_.pop(it);
   pending.hlc = made->hlc;
   pending.quorum = own_quorum(*pending.again);
-  pending.outdone_at.push_back(doubt.node);
+  pending.superseded_at.push_back(reorder.node);
   wait_for(step, std::move(pending), made->dot);
   return true;
 }

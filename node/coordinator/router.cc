@@ -103,7 +103,8 @@ void Router::on_peer_down(Step& step, NodeIndex peer) {
   }
 }
 
-// A probe finds an answer that was lost with a connection of which only the peer knows that it broke.
+// A probe finds an answer that was lost with a connection of which only the peer knows that it
+// broke.
 void Router::expire(Step& step) {
   const Instant now = step.now.mono;
   const Instant resumed_at = this->resumed_at(now);

@@ -1,5 +1,6 @@
-// Ordered scans. Keys are spread over partitions by hash, so a page in key order is a merge of one chunk per partition.
-// Nothing is kept between pages: a page is asked for by where it starts. Pure; thread-safe.
+// Ordered scans. Keys are spread over partitions by hash, so a page in key order is a merge of one
+// chunk per partition. Nothing is kept between pages: a page is asked for by where it starts. Pure;
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -22,8 +23,9 @@ struct ScanAnswer {
 // What a scan shows of a Redis string that several nodes have set concurrently; null: the latest.
 using MergeStrings = std::string (*)(std::string latest, const std::vector<Version>& concurrent);
 
-// Joins them key by key into `reply`'s items, more and last. Keys beyond the end of the shortest cut answer are left for
-// the next page, since that replica has not told about them. Keys without a value at `now` are left out.
+// Joins them key by key into `reply`'s items, more and last. Keys beyond the end of the shortest
+// cut answer are left for the next page, since that replica has not told about them. Keys without a
+// value at `now` are left out.
 void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply,
                MergeStrings merge = nullptr);
 
@@ -33,12 +35,13 @@ struct ScanPage {
   std::string last;  // with more: the next page starts after this key
 };
 
-// One page from one chunk per partition, at most `max_items` and about `max_bytes` (but at least one item if there is one).
+// One page from one chunk per partition, at most `max_items` and about `max_bytes` (but at least
+// one item if there is one).
 ScanPage merge_chunks(std::vector<ClientReadReply> chunks, std::size_t max_items,
                       std::size_t max_bytes);
 
-// How much to ask of each partition for a page: its share and half as much again, so that the page is nearly filled before
-// the first chunk ends.
+// How much to ask of each partition for a page: its share and half as much again, so that the page
+// is nearly filled before the first chunk ends.
 std::uint32_t chunk_bytes(std::size_t page_bytes, std::uint32_t partitions);
 
 // The range of storage keys that a client's scan means. Its arguments are checked before.

@@ -53,7 +53,7 @@ void SnapshotReads::ask(Step& step, Iterator it) {
   const ClientScan& scan = pending.scan;
   // No other replica stands in for a primary: it may have half of a command.
   if (scan.use == SnapshotUse::kTakeAtPrimary) {
-    const std::optional<NodeIndex> primary = held_.source().find_home(step, scan.partition);
+    const std::optional<NodeIndex> primary = held_.source().find_primary(step, scan.partition);
     pending.scan.holder = primary.value_or(neighbours_.self);
     if (!primary.has_value())
       return fail(step, it, absl::StatusCode::kUnavailable,

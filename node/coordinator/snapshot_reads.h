@@ -1,9 +1,10 @@
 // Scans that show a partition as of one moment.
 //
-// To take a snapshot, as many replicas as the level needs say what they have (reads.h). Then one replica, the *holder*, takes it as soon as
-// it has all of that (snapshots.h). So it has every write that was acknowledged before, and is a state that one replica really had, which
-// a join of several need not be. All later reads go to the holder, from any node. If it has lost the snapshot they fail; no other
-// replica stands in.
+// To take a snapshot, as many replicas as the level needs say what they have (reads.h). Then one
+// replica, the *holder*, takes it as soon as it has all of that (snapshots.h). So it has every
+// write that was acknowledged before, and is a state that one replica really had, which a join of
+// several need not be. All later reads go to the holder, from any node. If it has lost the snapshot
+// they fail; no other replica stands in.
 //
 // Every request gets exactly one reply. Not thread-safe: one shard owns it.
 #pragma once

@@ -44,7 +44,7 @@ ScanChunkReply Snapshots::take(Step& step, NodeIndex from, Partition partition,
                                const ScanChunkRequest& request) {
   // The last primary may still be writing the parts of a command.
   if (source_.engine == nullptr || (request.use == SnapshotUse::kTakeAtPrimary &&
-                                    !source_.is_settled_home(step, partition, from)))
+                                    !source_.is_settled_primary(step, partition, from)))
     return in_state(request, SnapshotState::kNotYet);
   const auto here = replicas_.find(partition);
   if (here == replicas_.end() || !here->second.is_fit())
@@ -85,7 +85,8 @@ bool Snapshots::make_room(Partition partition, Instant now) {
   return true;
 }
 
-// A replica that leaves or is discarded is erased by range, which takes the data from under its snapshots. Its successor has another actor.
+// A replica that leaves or is discarded is erased by range, which takes the data from under its
+// snapshots. Its successor has another actor.
 bool Snapshots::is_lost(const Held& held, Instant now) const {
   const auto here = replicas_.find(held.replica.partition());
   return here == replicas_.end() || here->second.actor() != held.replica.actor() ||

@@ -1,7 +1,9 @@
-// The snapshots that this node's replicas hold: each is one replica as it was at one moment, for a scan that takes many requests.
+// The snapshots that this node's replicas hold: each is one replica as it was at one moment, for a
+// scan that takes many requests.
 //
-// Their number and their lifetime are bounded (node/base/limits.h), and none outlives the process. Each has a random number, so a
-// snapshot that is gone is never mistaken for a later one: whoever reads it is told that it is lost.
+// Their number and their lifetime are bounded (node/base/limits.h), and none outlives the process.
+// Each has a random number, so a snapshot that is gone is never mistaken for a later one: whoever
+// reads it is told that it is lost.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -25,8 +27,8 @@ class Snapshots {
     // Whether a command has written a part of what it writes, and goes on in a later turn.
     std::function<bool(Partition)> is_writing_parts{};
     // As in Commands.
-    std::function<std::optional<NodeIndex>(Step&, Partition)> find_home{};
-    std::function<bool(Step&, Partition, NodeIndex asker)> is_settled_home{};
+    std::function<std::optional<NodeIndex>(Step&, Partition)> find_primary{};
+    std::function<bool(Step&, Partition, NodeIndex asker)> is_settled_primary{};
   };
 
   Snapshots(const Replicas& replicas, Source source, std::uint64_t seed)

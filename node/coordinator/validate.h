@@ -1,5 +1,5 @@
-// What is refused before anything happens: every limit of a client's request, each error naming what, how large and the
-// limit. INVALID_ARGUMENT. Pure; thread-safe.
+// What is refused before anything happens: every limit of a client's request, each error naming
+// what, how large and the limit. INVALID_ARGUMENT. Pure; thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,8 @@ absl::StatusOr<std::string> checked_leaf(const storage::Bucket& bucket, std::str
 absl::StatusOr<storage::KeyRange> checked_leaves(const storage::Bucket& bucket,
                                                  std::string_view key, const storage::Path& path);
 
-// The storage keys that a watch means: of one key, of a set or map all that it holds; or of all that begin with a prefix.
+// The storage keys that a watch means: of one key, of a set or map all that it holds; or of all
+// that begin with a prefix.
 absl::StatusOr<storage::KeyRange> checked_watch(const storage::Bucket& bucket,
                                                 std::string_view key);
 absl::StatusOr<storage::KeyRange> checked_watch_of_prefix(const storage::Bucket& bucket,
@@ -44,8 +45,8 @@ absl::StatusOr<std::optional<Token>> checked_token(std::string_view bytes,
 
 std::string make_token(const Token& token, std::string_view storage_key);
 
-// What a write hands back: the token it was sent plus its own dot, and nothing else. More would let the client overwrite
-// values that it has never read.
+// What a write hands back: the token it was sent plus its own dot, and nothing else. More would let
+// the client overwrite values that it has never read.
 std::string token_after_write(std::optional<Token> sent, Dot dot, Hlc hlc,
                               std::string_view storage_key);
 

@@ -12,7 +12,8 @@
 namespace kv {
 namespace {
 
-// A client's delete of a counter is to remove what its token has seen, and nothing else. A sum can only be removed as a whole.
+// A client's delete of a counter is to remove what its token has seen, and nothing else. A sum can
+// only be removed as a whole.
 absl::Status check_counter_delete(const Replica& replica, const storage::View& view,
                                   const KeyWrite& write) {
   if (write.value.has_value() || !write.token.has_value() || !storage::policy_of(write.key).adds())
@@ -38,12 +39,13 @@ Writes::Writes(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc, 
 
 void Writes::start(Step& step, ClientWrite asked) {
   Task write{std::move(asked)};
-  // Two replicas that have not heard of each other's writes would admit one each. At ONE nobody else is asked.
+  // Two replicas that have not heard of each other's writes would admit one each. At ONE nobody
+  // else is asked.
   bool must_be_first = write.value.has_value() && write.level != Level::kOne &&
                        storage::policy_of(write.key).first_wins();
   if (KV_PLANTED(kFirstAnywhere)) must_be_first = false;
   if (must_be_first) write.condition = Condition::kAbsent;
-  if (is_over(step, write) || !has_room(step, write) || answer_known(step, write)) return;
+  if (is_over(step, write) || !has_capacity(step, write) || answer_known(step, write)) return;
   if (reaches_enough(step, write)) router_.route(step, *this, std::move(write));
 }
 
@@ -51,9 +53,9 @@ bool Writes::is_skewed_for(Now now, const std::string& key) const {
   return storage::policy_of(key).is_ordered() && neighbours_.clocks.is_off(now);
 }
 
-// Who can be asked to, the best first: this node, for nobody is nearer, unless all nodes must choose the same; then those whose
-// clocks look right from here. One that is catching up comes after them, and one whose clock is off issues no dot in an ordered
-// bucket.
+// Who can be asked to, the best first: this node, for nobody is nearer, unless all nodes must
+// choose the same; then those whose clocks look right from here. One that is catching up comes
+// after them, and one whose clock is off issues no dot in an ordered bucket.
 Candidates Writes::candidates(const Step& step, const Task& write) const {
   const Now now = step.now;
   const Partition partition = write.partition;
@@ -118,14 +120,14 @@ void Writes::reject_skewed(Step& step, const Task& write) {
                       "; set its clock, or write through another node"));
 }
 
-bool Writes::has_room(Step& step, const Task& write) {
-  if (!shortage_.empty() && write.value.has_value() && replicas_.contains(write.partition) &&
+bool Writes::has_capacity(Step& step, const Task& write) {
+  if (!low_disk_.empty() && write.value.has_value() && replicas_.contains(write.partition) &&
       write.partition != neighbours_.ring.catalog()) {
-    // Another replica may have room.
+    // Another replica may have disk space.
     const bool forwarded = write.route.from.has_value();
     reject(step, write,
            forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kResourceExhausted,
-           absl::StrCat("the node could not write: ", shortage_));
+           absl::StrCat("the node could not write: ", low_disk_));
     return false;
   }
   if (KV_PLANTED(kPendingUnbounded)) return true;
@@ -151,11 +153,13 @@ bool Writes::reaches_enough(Step& step, const Task& write) {
   return false;
 }
 
-// Its client has given it up, and may have written more since, elsewhere: made now it would be the latest.
+// Its client has given it up, and may have written more since, elsewhere: made now it would be the
+// latest.
 bool Writes::is_over(Step& step, const Task& write) {
   if (KV_PLANTED(kWritesTooLate) || step.now.mono < write.deadline) return false;
   KV_MARK(kWriteTooLate);
-  // By a clock that was set since the sender looked, it may only seem so: then another replica takes it.
+  // By a clock that was set since the sender looked, it may only seem so: then another replica
+  // takes it.
   const bool forwarded = write.route.from.has_value();
   reject(step, write,
          forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kDeadlineExceeded,
@@ -183,7 +187,7 @@ void Writes::write_here(Step& step, Task write) {
                      " writes with a request id, the limit; try again later, or without"));
   }
   std::optional<ClientWrite> again;
-  if (may_be_outdone(write)) again = write;
+  if (may_be_superseded(write)) again = write;
   const auto made = issue(step, write);
   if (is_refusal(made.status().code()))
     return reject(step, write, made.status().code(), std::string(made.status().message()));
@@ -222,7 +226,8 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
   return made;
 }
 
-// Effects are carried out in order: by the time anybody hears of what was written here, the commit has been made.
+// Effects are executed in order: by the time anybody hears of what was written here, the commit has
+// been made.
 Quorum Writes::own_quorum(const ClientWrite& write) const {
   Quorum quorum(neighbours_.ring, write.partition, write.level, write.durability);
   if (KV_PLANTED(kDurableAtOnce)) quorum.acknowledge(neighbours_.self, Durability::kDisk);
@@ -273,7 +278,8 @@ void Writes::on_forward_request(Step& step, NodeIndex from, Partition partition,
   }
   if (arrival->is_stale)
     return reject(step, write, absl::StatusCode::kUnavailable, absl::StrCat(self, " stalled"));
-  if (!has_room(step, write) || answer_known(step, write) || !reaches_enough(step, write)) return;
+  if (!has_capacity(step, write) || answer_known(step, write) || !reaches_enough(step, write))
+    return;
   if (is_skewed_for(step.now, write.key)) return reject_skewed(step, write);
   if (!is_over(step, write)) execute(step, std::move(write));
 }
@@ -316,20 +322,21 @@ void Writes::fail(Step& step, const Task& write, Outcome outcome) {
 }
 
 void Writes::on_new_ring(Step& step, const std::set<Partition>& changed) {
-  std::erase_if(doubts_, [&](const Doubt& doubt) { return changed.contains(doubt.partition); });
+  std::erase_if(reorders_,
+                [&](const PendingReorder& reorder) { return changed.contains(reorder.partition); });
   for (auto it = pending_.begin(); it != pending_.end();) it = settle(step, it);
   std::vector<std::uint64_t> moved;
-  for (const auto& [number, inquiry] : inquiries_)
-    if (changed.contains(inquiry.write.partition)) moved.push_back(number);
+  for (const auto& [number, pre_write] : pre_writes_)
+    if (changed.contains(pre_write.write.partition)) moved.push_back(number);
   for (const std::uint64_t number : moved) {
-    Task write = inquiries_.pop(inquiries_.find(number)).write;
+    Task write = pre_writes_.pop(pre_writes_.find(number)).write;
     if (!answer_known(step, write)) router_.route(step, *this, std::move(write));
   }
 }
 
 void Writes::on_peer_down(Step& step, NodeIndex peer) {
-  std::erase_if(doubts_, [&](const Doubt& doubt) { return doubt.node == peer; });
-  for (auto it = inquiries_.begin(); it != inquiries_.end();) {
+  std::erase_if(reorders_, [&](const PendingReorder& reorder) { return reorder.node == peer; });
+  for (auto it = pre_writes_.begin(); it != pre_writes_.end();) {
     const auto next = std::next(it);
     note_unknown(step, it, peer);
     it = next;
@@ -338,10 +345,10 @@ void Writes::on_peer_down(Step& step, NodeIndex peer) {
 
 void Writes::expire(Step& step) {
   const Instant now = step.now.mono;
-  for (auto it = inquiries_.first_due(now); it != inquiries_.end();
-       it = inquiries_.first_due(now)) {
+  for (auto it = pre_writes_.first_due(now); it != pre_writes_.end();
+       it = pre_writes_.first_due(now)) {
     KV_MARK(kRequestUnanswered);
-    write_unknown(step, inquiries_.pop(it));
+    write_unknown(step, pre_writes_.pop(it));
   }
   for (auto it = pending_.first_due(now); it != pending_.end(); it = pending_.first_due(now)) {
     const Dot dot = it->first.first;

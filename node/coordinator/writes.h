@@ -8,8 +8,8 @@
 // decides all conditions of a key while nothing is wrong. A node whose wall clock is off
 // (node/membership/skew_guard.h) issues no dot in a bucket of an ordered policy.
 //
-// pre_write_query.cc has what the coordinator asks other replicas first; reorder.cc keeps clocks from
-// deciding which of two successive writes is later. Not thread-safe: one shard owns it.
+// pre_write_query.cc has what the coordinator asks other replicas first; reorder.cc keeps clocks
+// from deciding which of two successive writes is later. Not thread-safe: one shard owns it.
 #pragma once
 
 #include <algorithm>
@@ -47,11 +47,13 @@ class Writes {
   void on_write_query(Step& step, NodeIndex from, Partition partition, const WriteQuery& query);
   void on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answer);
 
-  // `node` has these dots of the partition: in memory or page cache, or (durable) on its disk. May repeat.
+  // `node` has these dots of the partition: in memory or page cache, or (durable) on its disk. May
+  // repeat.
   void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
                     bool durable);
   void on_acknowledged(Step& step, NodeIndex node, Partition partition, const Ack& ack);
-  // What `node` is known to have after an exchange. `stated`: all that it said it held, or nothing if it did not say.
+  // What `node` is known to have after an exchange. `stated`: all that it said it held, or nothing
+  // if it did not say.
   void on_exchanged(Step& step, NodeIndex node, const Replica& here, const Clock& stated);
 
   void on_peer_down(Step& step, NodeIndex peer);
@@ -59,14 +61,14 @@ class Writes {
   void on_new_ring(Step& step, const std::set<Partition>& changed);
   void expire(Step& step);  // answers what is past its deadline
   Instant next_deadline() const {
-    return std::min(pending_.next_deadline(), inquiries_.next_deadline());
+    return std::min(pending_.next_deadline(), pre_writes_.next_deadline());
   }
   std::size_t pending() const {
-    return pending_.size() + inquiries_.size() + router_.forwarded(kKind);
+    return pending_.size() + pre_writes_.size() + router_.forwarded(kKind);
   }
 
-  // Why only writes that make room are taken; empty: all are.
-  void set_shortage(std::string why) { shortage_ = std::move(why); }
+  // Why only writes that free disk space are taken; empty: all are.
+  void set_low_disk(std::string why) { low_disk_ = std::move(why); }
 
   // For the router (Routable).
   static constexpr RouteKind kKind = RouteKind::kWrite;
@@ -92,14 +94,15 @@ class Writes {
     Hlc hlc;
     Quorum quorum;
     Instant deadline;
-    // The write itself, where it may have to be ordered again; and the replicas that have made it so.
+    // The write itself, where it may have to be ordered again; and the replicas that have made it
+    // so.
     std::optional<ClientWrite> again{};
-    std::vector<NodeIndex> outdone_at{};
+    std::vector<NodeIndex> superseded_at{};
   };
 
-  // A write that lost at `node`. If something else has replaced it here, that may be ordered again itself. So it is in doubt until
-  // `node` has what replaced it, too.
-  struct Doubt {
+  // A write that lost at `node`. If something else has replaced it here, that may be ordered again
+  // itself. So it is in doubt until `node` has what replaced it, too.
+  struct PendingReorder {
     NodeIndex node;
     Partition partition;
     Ack::Lost lost;
@@ -113,7 +116,7 @@ class Writes {
   using PendingAt = DeadlineMap<PendingKey, Pending>::Iterator;
 
   // A write that the others are asked about first: which of them have not answered yet.
-  struct Inquiry {
+  struct PreWriteQuery {
     Task write;
     std::vector<NodeIndex> silent;
     Instant deadline;
@@ -123,25 +126,26 @@ class Writes {
     bool is_waiting = false;           // for that write
   };
 
-  using InquiryAt = DeadlineMap<std::uint64_t, Inquiry>::Iterator;
+  using PreWriteAt = DeadlineMap<std::uint64_t, PreWriteQuery>::Iterator;
 
   // The replica here that may coordinate, or null.
   const Replica* coordinator_here(Partition partition) const;
   // If these three say that the write cannot go on, they have answered it.
-  bool has_room(Step& step, const Task& write);
+  bool has_capacity(Step& step, const Task& write);
   bool reaches_enough(Step& step, const Task& write);
   bool is_over(Step& step, const Task& write);
   void write_here(Step& step, Task write);
-  // Issues the next dot for the write, whose value it takes, and has it pushed. Not ok: nothing has changed.
+  // Issues the next dot for the write, whose value it takes, and has it pushed. Not ok: nothing has
+  // changed.
   absl::StatusOr<Version> issue(Step& step, ClientWrite& write);
   Quorum own_quorum(const ClientWrite& write) const;
   void wait_for(Step& step, Pending pending, Dot dot);
   PendingAt settle(Step& step, PendingAt it);
 
   // reorder.cc
-  static bool may_be_outdone(const ClientWrite& write);
-  bool is_in_order(Step& step, Doubt doubt);
-  void settle_doubts(Step& step, NodeIndex node, Partition partition, const Clock& held);
+  static bool may_be_superseded(const ClientWrite& write);
+  bool is_in_order(Step& step, PendingReorder reorder);
+  void settle_reorders(Step& step, NodeIndex node, Partition partition, const Clock& held);
   // `counts`: whether that is a confirmation of this write.
   using Counts = absl::FunctionRef<bool(Dot dot, const Pending& pending)>;
   void confirm(Step& step, NodeIndex node, Partition partition, const Clock& dots, bool durable,
@@ -150,9 +154,9 @@ class Writes {
   // pre_write_query.cc
   bool answer_known(Step& step, const Task& write);
   void resume(Step& step, const Task& write, const storage::RequestRecord& made);
-  void note_unknown(Step& step, InquiryAt it, NodeIndex at);
-  void write_unknown(Step& step, Inquiry inquiry);
-  bool waits_for_later(Step& step, Inquiry& inquiry);
+  void note_unknown(Step& step, PreWriteAt it, NodeIndex at);
+  void write_unknown(Step& step, PreWriteQuery pre_write);
+  bool waits_for_later(Step& step, PreWriteQuery& pre_write);
 
   bool is_skewed_for(Now now, const std::string& key) const;
   bool is_damaged_here(Partition partition) const;
@@ -171,10 +175,10 @@ class Writes {
   std::uint64_t next_pending_ = 0;
 
   DeadlineMap<PendingKey, Pending> pending_;
-  std::vector<Doubt> doubts_;
-  DeadlineMap<std::uint64_t, Inquiry> inquiries_;
+  std::vector<PendingReorder> reorders_;
+  DeadlineMap<std::uint64_t, PreWriteQuery> pre_writes_;
 
-  std::string shortage_;
+  std::string low_disk_;
 };
 
 }  // namespace kv

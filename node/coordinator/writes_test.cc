@@ -218,7 +218,7 @@ TEST_F(WritesAtAReplica, AKeyThatCannotBeReadIsNotWritten) {
 
 TEST_F(WritesAtAReplica, NothingIsWrittenOnceTheTimeIsOver) {
   const ClientWrite late = any_write(node, Level::kOne, Durability::kOs, 300);
-  node.pass_ms(300);  // the node stood still between the request's arrival and its turn
+  node.pass_ms(300);  // the node was paused between the request's arrival and its turn
   const Effects effects = start(late);
   const WriteResult result = answer(effects).value();
   EXPECT_EQ(result.outcome, Outcome::kNotApplied);
@@ -326,7 +326,7 @@ TEST_F(WritesThatAreOutdone, WhoReplacedItIsOrderedAgainForBoth) {
 TEST_F(WritesThatAreOutdone, NotOnceTheirClientsTimeIsOver) {
   start(any_write(node, Level::kQuorum, Durability::kOs, 300));
   const Version first = pushed();
-  node.pass_ms(300);  // it stood still, and its client has written something else since
+  node.pass_ms(300);  // it was paused, and its client has written something else since
   outdone_at(1, first.dot, hlc_from_wall(WallMs{first.hlc.wall_ms() + 100}));
   EXPECT_TRUE(node.take_pushes().empty());
 }

@@ -175,7 +175,7 @@ TEST(RedisNode, WhatExpiresIsDeletedAsFastAsItWasWritten) {
     cluster.run_for(1);
   }
   const std::size_t stored =
-      cluster.objects(0, cluster.home_of_redis("k")).size() / 2;  // a value and its time
+      cluster.objects(0, cluster.partition_of_redis("k")).size() / 2;  // a value and its time
   // What is alive, and what has expired since upkeep looked for the last time.
   EXPECT_LT(stored, kPerMs * (200 + 300));
 }

@@ -14,8 +14,9 @@
 namespace kv {
 namespace {
 
-// Upkeep goes on for as long as something is to be forgotten, in turns between the steps. A turn looks at several times as many entries as
-// the steps before it have changed, so that it keeps pace with them and takes about as long; at least, and at most, at so many.
+// Upkeep goes on for as long as something is to be forgotten, in turns between the steps. A turn
+// looks at several times as many entries as the steps before it have changed, so that it keeps pace
+// with them and takes about as long; at least, and at most, at so many.
 constexpr std::size_t kUpkeepPerChange = 3;
 constexpr std::size_t kLeastUpkeep = 2000;
 constexpr std::size_t kMostUpkeep = 8000;
@@ -25,7 +26,8 @@ constexpr std::uint64_t kManyServed = 50;  // between two upkeeps: what can wait
 // So long after damage was found here, another replica that has found some, too, has told of it.
 constexpr std::int64_t kDamageToldMs = 500;
 
-// A version of the topology that waits for partitions to be erased is tried again so soon. While the disk fails, that goes on.
+// A version of the topology that waits for partitions to be erased is tried again so soon. While
+// the disk fails, that goes on.
 constexpr std::int64_t kErasedUs = 5'000;
 
 // What a damaged replica still takes notice of: what others have, and what they ask for.
@@ -55,15 +57,17 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       hlc_(options.max_clock_skew_ms),
       neighbours_(ring_, self, options.max_clock_skew_ms),
       cache_(options.object_cache_bytes),
-      router_(neighbours_, rng_.next(), options.max_remembered, options.standstill_ms),
+      router_(neighbours_, rng_.next(), options.max_remembered, options.process_pause_ms),
       writes_(neighbours_, replicas_, hlc_, router_, options.max_pending, options.requests),
       reads_(
           neighbours_, replicas_, options.max_pending, options.spare_read_after_ms, rng_.next(),
           options.repair_bytes_per_s,
           {&engine, [this](Partition partition) { return commands_.is_writing_parts(partition); },
-           [this](Step& step, Partition partition) { return commands_.find_home(step, partition); },
+           [this](Step& step, Partition partition) {
+             return commands_.find_primary(step, partition);
+           },
            [this](Step& step, Partition partition, NodeIndex asker) {
-             return commands_.is_settled_home(step, partition, asker);
+             return commands_.is_settled_primary(step, partition, asker);
            }},
           redis::merged_string),
       commands_(neighbours_, replicas_, hlc_, news_.leaves, router_, options.max_pending,
@@ -85,7 +89,8 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   bool is_empty = true;
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {
     const Partition partition{static_cast<std::uint16_t>(p)};
-    // A node that was given up as lost is still named where its partitions have not arrived elsewhere.
+    // A node that was given up as lost is still named where its partitions have not arrived
+    // elsewhere.
     const bool holds =
         ring_.is_member(neighbours_.self) && ring_.is_holder(partition, neighbours_.self);
     if (!holds && ring_.version() == 1) continue;
@@ -198,7 +203,7 @@ void Core::forget_votes(Replica& replica) const {
 
 void Core::exchange_wanted(Step& step) {
   for (auto& [partition, repair] : std::exchange(step.outbox.repairs, {}))
-    if (const Message own{partition, std::move(repair)}; has_room_for(own, step.now.mono))
+    if (const Message own{partition, std::move(repair)}; has_space_for(own, step.now.mono))
       on_repair(step, partition, std::get<Repair>(own.body));
   for (const auto& [partition, node] : std::exchange(step.outbox.exchanges, {}))
     replication_->exchange(step, node, partition);
@@ -224,24 +229,24 @@ void Core::handle(Step& step, FromPeer& event) {
   if (is_topology_message(step, event) || is_early(event)) return;
   if (held_.hold(event.from, event.message, step.now.mono)) return;
   if (!held_.empty() && std::holds_alternative<Delta>(event.message.body))
-    take_held(step, event.from);
+    handle_held(step, event.from);
   take(step, event.from, event.message);
 }
 
-void Core::take_held(Step& step, NodeIndex from) {
+void Core::handle_held(Step& step, NodeIndex from) {
   for (Message& message : held_.take(from)) take(step, from, message);
 }
 
 // What is left out comes again by anti-entropy, or with the next round of votes.
-bool Core::has_room_for(const Message& message, Instant now) const {
-  if (!is_short_of_room_) return true;
+bool Core::has_space_for(const Message& message, Instant now) const {
+  if (!is_low_on_disk_) return true;
   const auto* delta = std::get_if<Delta>(&message.body);
   const bool is_repair = std::holds_alternative<SyncPage>(message.body) ||
                          std::holds_alternative<Repair>(message.body);
   if (now < full_until_) {
-    if (const auto* ask = std::get_if<StrictAsk>(&message.body)) return ask->ballot == Hlc{};
-    return delta == nullptr && !is_repair && !std::holds_alternative<StrictTake>(message.body) &&
-           !std::holds_alternative<RecallReply>(message.body);
+    if (const auto* ask = std::get_if<StrictPrepare>(&message.body)) return ask->ballot == Hlc{};
+    return delta == nullptr && !is_repair && !std::holds_alternative<StrictAccept>(message.body) &&
+           !std::holds_alternative<RecoveryReply>(message.body);
   }
   // The catalog is small, and a right that was taken away has to count here too.
   if (message.partition == ring_.catalog()) return true;
@@ -249,7 +254,7 @@ bool Core::has_room_for(const Message& message, Instant now) const {
 }
 
 void Core::take(Step& step, NodeIndex from, Message& message) {
-  if (!has_room_for(message, step.now.mono)) return;
+  if (!has_space_for(message, step.now.mono)) return;
   if (handle_for_coordinator(step, from, message)) return;
   const auto it = replicas_.find(message.partition);
   // It talks about a partition that is not ours to share, or not any more.
@@ -371,7 +376,7 @@ void Core::handle(Step& step, PeerUp& event) {
 
 void Core::handle(Step& step, PeerDown& event) {
   KV_CHECK(event.peer != neighbours_.self, "a node is always connected to itself");
-  take_held(step, event.peer);
+  handle_held(step, event.peer);
   neighbours_.up[event.peer.value] = false;
   neighbours_.clocks.lose(event.peer, step.now);
   if (ring_.version() > 1 && ring_.topology().members.size() < 3) neighbours_.clocks.acquit();
@@ -419,7 +424,7 @@ void Core::confirm_here(Step& step, const FlatMap<Partition, Clock>& clocks) {
 
 Effects& Core::flush(Now now) {
   Step step = step_at(now);
-  for (const NodeIndex from : held_.late(now.mono)) take_held(step, from);
+  for (const NodeIndex from : held_.late(now.mono)) handle_held(step, from);
   router_.expire(step);
   writes_.expire(step);
   reads_.expire(step);
@@ -532,7 +537,8 @@ void Core::keep_up(Step& step) {
   next_keep_up_ = after_us(step.now.mono, kUpkeepPauseUs);
 }
 
-// What need not be done at every step: forgets what nobody needs any more, and notes who lacks something.
+// What need not be done at every step: forgets what nobody needs any more, and notes who lacks
+// something.
 bool Core::maintain(Step& step) {
   if (next_maintenance_ == kNever)
     next_maintenance_ = after_ms(step.now.mono, options_.maintenance_interval_ms);
@@ -595,7 +601,8 @@ bool Core::may_discard(Step& step, const Replica& replica) const {
   return false;
 }
 
-// Everything that the group has changed of them was changed before the damage was found, in an earlier group.
+// Everything that the group has changed of them was changed before the damage was found, in an
+// earlier group.
 void Core::discard_damaged(Step& step) {
   std::vector<Partition> backed;
   for (const auto& [partition, since] : damaged_since_)
@@ -632,7 +639,8 @@ bool Core::is_backed(const HeldClock& held, Level level) const {
 }
 
 std::vector<ReplicaClocks> Core::clocks() const {
-  // What a damaged one has processed cannot all be read any more: it equals none, and no other damaged one either.
+  // What a damaged one has processed cannot all be read any more: it equals none, and no other
+  // damaged one either.
   const std::uint64_t unlike_others = Clock{
       {Actor{std::numeric_limits<std::uint64_t>::max()},
        neighbours_.self.value + 1ULL}}.digest();
@@ -704,7 +712,7 @@ CoreStatus Core::status(Now now) const {
   status.replicas_discarded = discarded_;
   if (membership_.has_value() && ring_.is_member(neighbours_.self) && !remembers_votes())
     status.membership_waiting = 1;
-  status.redis_homes = commands_.homes();
+  status.redis_homes = commands_.primaries();
   status.reads = reads_.counters();
   status.scrub = scrub_.counters();
   status.strict = strict_.counters();

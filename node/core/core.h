@@ -1,11 +1,14 @@
-// The core of one shard: every replica, request and exchange of the partitions that the shard owns, with no I/O.
+// The core of one shard: every replica, request and exchange of the partitions that the shard owns,
+// with no I/O.
 //
-// Whoever runs it (the node, a simulator, a test) feeds events one at a time with step(), ends a group of them with flush(),
-// and carries out the effects in their order (node/messages/effects.h). The core reads no clock, starts no thread, and
-// draws randomness only from the generator that it was given, so the same events give the same effects.
+// Whoever runs it (the node, a simulator, a test) feeds events one at a time with step(), ends a
+// group of them with flush(), and executes the effects in their order (node/messages/effects.h).
+// The core reads no clock, starts no thread, and draws randomness only from the generator that it
+// was given, so the same events give the same effects.
 //
-// A partition p belongs to the shard p % shards. Messages and requests are routed by their partition, so shards share
-// nothing. Not thread-safe; the engine outlives the core, and only this core changes its partitions' keys.
+// A partition p belongs to the shard p % shards. Messages and requests are routed by their
+// partition, so shards share nothing. Not thread-safe; the engine outlives the core, and only this
+// core changes its partitions' keys.
 #pragma once
 
 #include <cstdint>
@@ -42,12 +45,13 @@ struct CoreOptions {
   std::int64_t repair_bytes_per_s = Reads::kRepairBytesPerS;  // sent by reads to replicas behind
   std::size_t max_pending = 10'000;         // requests under way, reads and writes each
   std::uint64_t max_log_entries = 250'000;  // of a partition's dot log (Replica::cut_log)
-  // Partitions that may have all keys of a database: the log of each may be as large as those of all partitions together.
+  // Partitions that may have all keys of a database: the log of each may be as large as those of
+  // all partitions together.
   std::set<Partition> of_databases{};
   RequestLimits requests;
   // Forwarded requests, against repetition.
   std::size_t max_remembered = Router::kRemembered;
-  std::int64_t standstill_ms = Router::kPauseMs;
+  std::int64_t process_pause_ms = Router::kPauseMs;
   std::size_t object_cache_bytes = 0;  // of what has been read or written lately
   redis::Orders::Limits orders;        // large keys of Redis clients
   ReplicationOptions replication;
@@ -55,9 +59,11 @@ struct CoreOptions {
   redis::RunScript run_script;             // none: scripts are refused
   redis::WantsKeyEvents wants_key_events;  // none: nobody listens
   bool votes = false;  // about the topology, if it is the first shard; else that never changes
-  // Replicas that begin empty ask the others before they vote about strict keys (node/strict/recall.h); else there must be none.
+  // Replicas that begin empty ask the others before they vote about strict keys
+  // (node/strict/acceptor_recovery.h); else there must be none.
   bool recalls = false;
-  // The first version of the topology by this node's configuration, which may know more nodes by now; or null.
+  // The first version of the topology by this node's configuration, which may know more nodes by
+  // now; or null.
   std::shared_ptr<const Topology> configured;
   // Where the data is that this node had until it was damaged, for people; empty: it has lost none.
   std::string put_aside{};
@@ -78,8 +84,8 @@ struct WallHeard {
   NodeIndex peer;
   WallBounds wall;  // its wall clock, as a heartbeat has just told
 };
-struct RoomChanged {
-  std::string shortage;  // why there is hardly any disk space; empty: there is enough
+struct DiskSpaceChanged {
+  std::string low_disk;  // why there is hardly any disk space; empty: there is enough
   Instant full_until{};  // a commit has failed for it: so long there is none at all
 };
 struct NewTopology {
@@ -92,10 +98,11 @@ struct TopologyHeard {
 struct Synced {};  // the sync that the last effects with `sync` asked for has succeeded
 struct Tick {};    // time has passed
 using Event = std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientControl,
-                           ClientChange, FromPeer, PeerUp, PeerDown, WallHeard, RoomChanged,
+                           ClientChange, FromPeer, PeerUp, PeerDown, WallHeard, DiskSpaceChanged,
                            NewTopology, TopologyHeard, Synced, Tick>;
 
-// How much is held now of what has a limit among the options, for whoever watches that it keeps within.
+// How much is held now of what has a limit among the options, for whoever watches that it keeps
+// within.
 struct Held {
   std::size_t writes = 0;        // max_pending
   std::size_t reads = 0;         // max_pending
@@ -105,7 +112,8 @@ struct Held {
   std::size_t exchanges = 0;  // with one peer: replication.max_sessions_per_peer, and the catalog
 };
 
-// A replica here, by digests of its clock: equal digests mean that the same writes have been processed.
+// A replica here, by digests of its clock: equal digests mean that the same writes have been
+// processed.
 struct ReplicaClocks {
   Partition partition;
   std::uint64_t applied = 0;
@@ -126,21 +134,23 @@ struct HeldDot {
 
 class Core {
  public:
-  // `keep_actors`: nothing that this node has ever issued can have been lost (identity.h); otherwise every
-  // replica takes a new actor, because a dot must never name two writes. `ring`: as it is now; what it shows later is an event
-  // of its own (NewTopology). `engine` outlives the core.
+  // `keep_actors`: nothing that this node has ever issued can have been lost (identity.h);
+  // otherwise every replica takes a new actor, because a dot must never name two writes. `ring`: as
+  // it is now; what it shows later is an event of its own (NewTopology). `engine` outlives the
+  // core.
   Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage::Engine& engine,
        Rng rng);
 
-  // Syncs the engine and reads the replicas' records; call once, before the first step. New actors are on disk when it
-  // returns. DATA_LOSS when a record is damaged. `is_same_disk`: it is the one that this node had, in its latest state.
+  // Syncs the engine and reads the replicas' records; call once, before the first step. New actors
+  // are on disk when it returns. DATA_LOSS when a record is damaged. `is_same_disk`: it is the one
+  // that this node had, in its latest state.
   absl::Status recover(bool keep_actors, bool is_same_disk = true);
 
   // Takes an event. Effects accumulate until the next flush().
   void step(Event&& event, Now now);
 
-  // Ends a group of steps: the effects of all of them, to be carried out before the next step, which clears them. Whoever
-  // carries them out may move them away.
+  // Ends a group of steps: the effects of all of them, to be executed before the next step, which
+  // clears them. Whoever executes them may move them away.
   Effects& flush(Now now);
 
   CoreStatus status(Now now) const;
@@ -150,7 +160,8 @@ class Core {
   std::optional<HeldDot> find(Dot dot) const;
   std::vector<HeldClock> held_clocks() const;
 
-  // Whether, without this node, enough replicas of the partition for that level can be reached that have all this.
+  // Whether, without this node, enough replicas of the partition for that level can be reached that
+  // have all this.
   bool is_backed(const HeldClock& held, Level level) const;
   // NOT_FOUND: no replica of the partition is here.
   absl::StatusOr<Object> object(Partition partition, const std::string& key) const;
@@ -189,17 +200,17 @@ class Core {
   void handle(Step& step, ClientControl& control) { commands_.start(step, std::move(control)); }
   void handle(Step& step, FromPeer& event);
   void take(Step& step, NodeIndex from, Message& message);
-  void take_held(Step& step, NodeIndex from);
-  bool has_room_for(const Message& message, Instant now) const;
+  void handle_held(Step& step, NodeIndex from);
+  bool has_space_for(const Message& message, Instant now) const;
   void handle(Step& step, PeerUp& event);
   void handle(Step& step, PeerDown& event);
   void handle(Step& step, WallHeard& event);
-  void handle(Step&, RoomChanged& event) {
-    is_short_of_room_ = !event.shortage.empty();
+  void handle(Step&, DiskSpaceChanged& event) {
+    is_low_on_disk_ = !event.low_disk.empty();
     full_until_ = event.full_until;
-    commands_.set_shortage(event.shortage);
-    strict_.set_shortage(event.shortage, event.full_until);
-    writes_.set_shortage(std::move(event.shortage));
+    commands_.set_low_disk(event.low_disk);
+    strict_.set_low_disk(event.low_disk, event.full_until);
+    writes_.set_low_disk(std::move(event.low_disk));
   }
   void handle(Step& step, ClientChange& change) {
     if (membership_.has_value()) membership_->start(step, std::move(change));
@@ -272,15 +283,16 @@ class Core {
   std::vector<FromPeer> early_;             // of peers that know a later version
   HeldWrites held_;
   std::vector<Event> ahead_;  // requests about partitions that only the next version has
-  // Peers that were told that there is a later version; at this node's own place, when it asked for one.
+  // Peers that were told that there is a later version; at this node's own place, when it asked for
+  // one.
   std::map<NodeIndex, Instant> told_at_;
 
   Effects effects_;
-  std::size_t replies_seen_ = 0;   // of those, by pass_queries_on()
-  std::uint64_t served_ = 0;       // requests of clients, or for them, since the last upkeep
-  bool is_short_of_room_ = false;  // on the disk
+  std::size_t replies_seen_ = 0;  // of those, by pass_queries_on()
+  std::uint64_t served_ = 0;      // requests of clients, or for them, since the last upkeep
+  bool is_low_on_disk_ = false;   // on the disk
   Instant full_until_{};
-  bool is_flushed_ = true;             // what is in effects_ has been carried out
+  bool is_flushed_ = true;             // what is in effects_ has been executed
   std::set<Partition> unsynced_;       // changed since the last sync began
   FlatMap<Partition, Clock> syncing_;  // what the sync under way makes durable
   bool sync_under_way_ = false;

@@ -105,7 +105,7 @@ class OneCore : public testing::Test {
 TEST_F(OneCore, UpkeepWaitsWhileCommitsWouldFail) {
   write(Level::kOne);
   settle();
-  step(RoomChanged{"full", after_ms(now_, 5000)});
+  step(DiskSpaceChanged{"full", after_ms(now_, 5000)});
   const std::uint64_t all = stored().clock.digest();
   for (const NodeIndex peer : {kPeer, kOther}) hear(peer, Probe{all, all});
   pass_ms(4000);
@@ -118,7 +118,7 @@ TEST_F(OneCore, UpkeepWaitsWhileCommitsWouldFail) {
 
 TEST_F(OneCore, AReadRepairsOnlyTheCatalogOfANodeThatIsShortOfRoom) {
   connect_all();
-  step(RoomChanged{"nearly full"});
+  step(DiskSpaceChanged{"nearly full"});
   const auto is_repaired = [&](Partition partition) {
     const ClientGet get{++requests_, partition, kKey, Level::kQuorum, after_ms(now_, 1000)};
     for (const Envelope& envelope : step(get).messages)

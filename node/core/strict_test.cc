@@ -277,7 +277,7 @@ TEST_F(StrictTest, ALargeValueOnASlowLineIsProposedOnce) {
   cluster_.run_for(10'000);
   const auto coordinator = cluster_.ring().replicas(Partition{0}).front().value;
   const auto is_proposal = [](const Message& message) {
-    return std::holds_alternative<StrictTake>(message.body);
+    return std::holds_alternative<StrictAccept>(message.body);
   };
   const std::size_t others[] = {(coordinator + 1U) % 3, (coordinator + 2U) % 3};
   for (const std::size_t other : others) cluster_.hold(coordinator, other, is_proposal);
@@ -302,9 +302,9 @@ TEST_F(StrictTest, WithoutAMajorityTheRefusalWaitsForNothing) {
 }
 
 TEST_F(StrictTest, FullDisksRefuseValuesAndTakeDeletes) {
-  cluster_.set_shortage(cluster_.ring().replicas(Partition{0}).front().value, "full");
+  cluster_.set_low_disk(cluster_.ring().replicas(Partition{0}).front().value, "full");
   EXPECT_EQ(cluster_.write_now(0, kLock, "a").outcome, Outcome::kApplied);
-  for (std::size_t node = 0; node < 3; ++node) cluster_.set_shortage(node, "full");
+  for (std::size_t node = 0; node < 3; ++node) cluster_.set_low_disk(node, "full");
   EXPECT_EQ(cluster_.write_now(0, kLock, "b").outcome, Outcome::kNotApplied);
   EXPECT_EQ(ask({"GET", kLock}), "\"a\"");
   EXPECT_EQ(ask({"DEL", kLock}), "1");
@@ -316,7 +316,7 @@ TEST_F(StrictTest, AReadAtAFullDiskWritesNothingThere) {
   cluster_.isolate(full);
   cluster_.run_for(5000);
   ASSERT_EQ(cluster_.write_now(replicas[1].value, kLock, "a").outcome, Outcome::kApplied);
-  cluster_.set_shortage(full, "full", 60'000);
+  cluster_.set_low_disk(full, "full", 60'000);
   cluster_.heal_all();
   cluster_.run_for(5000);
   const std::uint64_t position = cluster_.engine(full).position();
@@ -330,7 +330,7 @@ TEST_F(StrictTest, AReadAtAFullDiskWritesNothingThere) {
 TEST_F(StrictTest, ANewDiskThatIsFullRecallsItsVotesLater) {
   cluster_.crash(0, Disk::kWiped);
   cluster_.restart(0, false);
-  cluster_.set_shortage(0, "full", 5000);
+  cluster_.set_low_disk(0, "full", 5000);
   cluster_.run_for(4000);
   EXPECT_EQ(cluster_.status(0).strict_waiting, 1U) << "each answer would make a commit fail";
   cluster_.run_for(4000);

@@ -13,7 +13,7 @@ namespace {
 using Words = std::vector<std::string>;
 
 // Options, in this order.
-constexpr char kInWhole[] = "in a whole database";
+constexpr char kSinglePartition[] = "in a whole database";
 constexpr char kToDisk[] = "to the disk";
 constexpr char kWithGrant[] = "with a grant";  // the grant
 constexpr char kPiece[] = "piece";             // the previous piece; "more" or "last"
@@ -91,7 +91,7 @@ void decode_options(CommandRequest& request) {
     if (is_next) at += count;
     return is_next;
   };
-  request.is_whole = skips(kInWhole, 1);
+  request.is_single_partition = skips(kSinglePartition, 1);
   if (skips(kToDisk, 1)) request.durability = Durability::kDisk;
   if (at + 1 < words.size() && !words[at + 1].empty() && skips(kWithGrant, 2))
     request.grant = std::move(words[at - 1]);
@@ -107,7 +107,7 @@ RedisFailure failure_by_word(std::string_view text) {
   return text.starts_with("TRYAGAIN ")     ? RedisFailure::kRefused
          : text.starts_with("NOREPLICAS ") ? RedisFailure::kTooFew
          : text.starts_with("TIMEOUT ")    ? RedisFailure::kLost
-         : text.starts_with("MISCONF ")    ? RedisFailure::kNoRoom
+         : text.starts_with("MISCONF ")    ? RedisFailure::kNoSpace
          : text.starts_with("WRONGTYPE ")  ? RedisFailure::kWrongType
                                            : RedisFailure::kAnswer;
 }
@@ -135,8 +135,8 @@ CommandRequest as_command(const ProgressQuery& message) {
 
 void encode_options(const CommandRequest& request,
                     absl::FunctionRef<void(const std::string&)> add) {
-  static const std::string in_whole = kInWhole;  // most commands have it
-  if (request.is_whole) add(in_whole);
+  static const std::string in_whole = kSinglePartition;  // most commands have it
+  if (request.is_single_partition) add(in_whole);
   if (request.durability == Durability::kDisk) add(kToDisk);
   if (!request.grant.empty()) {
     add(kWithGrant);
@@ -173,7 +173,7 @@ RedisReply decode_older_error(RedisReply error, std::string_view command, const 
     return absl::StrCat("TRYAGAIN ", node, " runs an older version, which ", what,
                         ": upgrade it; nothing was changed");
   };
-  if (knows_not(kInWhole))
+  if (knows_not(kSinglePartition))
     return failed(RedisFailure::kRefused, upgrade("does not know such databases"));
   if (knows_not(kToDisk) || knows_not(kCountOnDiskCommand))
     return failed(RedisFailure::kTooFew, upgrade("does not wait for the disk"));

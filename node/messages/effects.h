@@ -1,8 +1,10 @@
-// What the core wants done after a step, in the order in which it must be done; a message may be to the node itself:
+// What the core wants done after a step, in the order in which it must be done; a message may be to
+// the node itself:
 //   1. commit `batch`; if that fails, nothing of the rest may happen and the process must end;
 //   2. if `sync`, start a sync of everything committed so far, and feed back Synced when it has succeeded;
 //   3. send `messages`; 4. answer `replies`; 5. step again at `wake_at` at the latest.
-// There is one place that orders them (whoever runs the core), so nobody can acknowledge before the commit.
+// There is one place that orders them (whoever runs the core), so nobody can acknowledge before the
+// commit.
 #pragma once
 
 #include <string>

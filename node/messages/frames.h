@@ -1,5 +1,6 @@
-// Encoded messages one after another, as they travel between nodes: each behind its length, 4 bytes, the least significant
-// first. Lengths with the highest bit set are for what the transport itself has to say.
+// Encoded messages one after another, as they travel between nodes: each behind its length, 4
+// bytes, the least significant first. Lengths with the highest bit set are for what the transport
+// itself has to say.
 #pragma once
 
 #include <cstddef>

@@ -37,7 +37,8 @@ struct Delta {
 
 // The sender has applied these dots, or (durable) has them on disk.
 struct Ack {
-  // A write that came as a delta and was outdone, by time alone, by a version that had not seen it.
+  // A write that came as a delta and was superseded, by time alone, by a version that had not seen
+  // it.
   struct Lost {
     Dot dot;
     Dot to;
@@ -74,11 +75,13 @@ struct ReadReply {
   bool operator==(const ReadReply&) const = default;
 };
 
-// A version that the receiver had not processed when a read asked it; from whoever coordinated that. Of ordered policies only.
+// A version that the receiver had not processed when a read asked it; from whoever coordinated
+// that. Of ordered policies only.
 struct Repair {
   std::string key;
   Version version;
-  // What the replicas that held it have processed: an earlier version that is among it was superseded, or its loss has been noted.
+  // What the replicas that held it have processed: an earlier version that is among it was
+  // superseded, or its loss has been noted.
   Clock known{};
   bool operator==(const Repair&) const = default;
 };
@@ -94,15 +97,16 @@ struct WriteResult {
   bool operator==(const WriteResult&) const = default;
 };
 
-// What must hold of the key at the replica that coordinates a write, or the write is refused. It detects conflicts that have
-// arrived there, and prevents none elsewhere.
+// What must hold of the key at the replica that coordinates a write, or the write is refused. It
+// detects conflicts that have arrived there, and prevents none elsewhere.
 enum class Condition : std::uint8_t {
   kAlways = 1,
   kAbsent = 2,   // it has no value
   kCurrent = 3,  // it has no version that the token has not seen
 };
 
-// What is to be written under one key: from whoever asks for it, over the node that coordinates it, to the replica.
+// What is to be written under one key: from whoever asks for it, over the node that coordinates it,
+// to the replica.
 struct KeyWrite {
   std::string key{};
   std::optional<std::string> value{};  // none: a delete
@@ -153,7 +157,7 @@ struct WriteQuery {
 struct WriteAnswer {
   std::uint64_t request = 0;
   bool known = false;
-  Hlc after{};       // of the key's versions, and of the markers that were dropped
+  Hlc after{};       // of the key's versions, and of the tombstones that were dropped
   Clock versions{};  // dots of the key's versions
   bool operator==(const WriteAnswer&) const = default;
 };
@@ -200,7 +204,8 @@ struct ScanChunkReply {
   bool operator==(const ScanChunkReply&) const = default;
 };
 
-// "This is what I hold": starts an exchange when it differs from what the receiver holds or remembers.
+// "This is what I hold": starts an exchange when it differs from what the receiver holds or
+// remembers.
 struct Probe {
   std::uint64_t applied = 0;           // digest of the replica clock
   std::uint64_t durable = 0;           // digest of its durable part
@@ -279,13 +284,13 @@ struct CommandRequest : RequestHeader {
   std::vector<std::string> args{};
   Level level = Level::kOne;  // as in ClientCommand, like the next five
   Clock after{};
-  bool is_whole = false;
+  bool is_single_partition = false;
   std::string grant{};
   bool is_patient = false;
   Durability durability = Durability::kOs;
-  bool needs_home = false;    // a read, too: see ClientCommand::may_be_stale
-  bool is_passed_on = false;  // by a node that the client did not ask
-  std::uint64_t follows = 0;  // the request after which it is to be executed; 0: none
+  bool needs_primary = false;  // a read, too: see ClientCommand::may_be_stale
+  bool is_passed_on = false;   // by a node that the client did not ask
+  std::uint64_t follows = 0;   // the request after which it is to be executed; 0: none
   std::optional<Piece> piece{};
   bool operator==(const CommandRequest&) const = default;
 };
@@ -321,7 +326,8 @@ struct CommandReply {
   bool operator==(const CommandReply&) const = default;
 };
 
-// A proposal in the vote about a version of the topology (node/core/voting.h): asks for a promise, or for a vote for the document.
+// A proposal in the vote about a version of the topology (node/core/voting.h): asks for a promise,
+// or for a vote for the document.
 struct VoteRequest {
   std::uint64_t version = 0;
   Ballot ballot;
@@ -338,13 +344,14 @@ struct VoteReply {
   Ballot promised;      // the greatest that the sender has heard of
   Ballot accepted;
   std::string document{};  // that was accepted; in answer to a question for a promise
-  // By place among the voters: the ballot with which one that lost its disk asked what it may have said. Its earlier answers do not
-  // count. Those behind the last have lost none.
+  // By place among the voters: the ballot with which one that lost its disk asked what it may have
+  // said. Its earlier answers do not count. Those behind the last have lost none.
   std::vector<Ballot> lives{};
   bool operator==(const VoteReply&) const = default;
 };
 
-// A version of the topology (node/ring/topology_codec.h). Empty: whichever of the two is behind, by the messages' versions, is to be told.
+// A version of the topology (node/ring/topology_codec.h). Empty: whichever of the two is behind, by
+// the messages' versions, is to be told.
 struct TopologyNews {
   std::string document;
   bool operator==(const TopologyNews&) const = default;
@@ -356,7 +363,8 @@ struct MoveReport {
     Partition partition;
     std::uint64_t since = 0;  // Move::since, as the sender knows it
     bool is_fit = false;
-    // Places in the topology: what these nodes held after they had heard of that version is on the sender's disk.
+    // Places in the topology: what these nodes held after they had heard of that version is on the
+    // sender's disk.
     std::vector<std::uint16_t> covered{};
     bool operator==(const Entry&) const = default;
   };
@@ -364,29 +372,29 @@ struct MoveReport {
   bool operator==(const MoveReport&) const = default;
 };
 
-// ---- Strict keys (docs/design/strict-keys.md) -------------------------------------------------------------------------
+// ---- Strict keys (docs/design/strict-keys.md) ---------------------------------------------------
 
 // "What do you hold of this key? And promise to refuse all ballots before this one."
-struct StrictAsk {
+struct StrictPrepare {
   std::uint64_t round = 0;  // comes back with the answer
   std::string key;
   Hlc ballot;  // 0: it only looks, and wants no promise
   Hlc has;     // the time of the sender's version: only a later one is to be sent
-  bool operator==(const StrictAsk&) const = default;
+  bool operator==(const StrictPrepare&) const = default;
 };
 
 // "Vote for this version." Its time is the ballot.
-struct StrictTake {
+struct StrictAccept {
   std::uint64_t round = 0;
   std::string key;
   Version version;
-  bool operator==(const StrictTake&) const = default;
+  bool operator==(const StrictAccept&) const = default;
 };
 
 enum class StrictVerdict : std::uint8_t {
   kGranted = 1,
-  kOutdone = 2,  // by a later ballot
-  kUnable = 3,   // the replica may not vote, or has no room
+  kSuperseded = 2,  // by a later ballot
+  kUnable = 3,      // the replica may not vote, or has no disk space
 };
 
 struct StrictAnswer {
@@ -400,16 +408,16 @@ struct StrictAnswer {
 };
 
 // "I have lost my disk: count on nothing that I have said."
-struct RecallRequest {
+struct RecoveryRequest {
   std::uint64_t request = 0;
-  bool operator==(const RecallRequest&) const = default;
+  bool operator==(const RecoveryRequest&) const = default;
 };
 
-struct RecallReply {
+struct RecoveryReply {
   std::uint64_t request = 0;
   Hlc latest;   // as in StrictAnswer
   Clock clock;  // the replica clock
-  bool operator==(const RecallReply&) const = default;
+  bool operator==(const RecoveryReply&) const = default;
 };
 
 // What a client wants of a strict key.
@@ -424,9 +432,9 @@ struct StrictOperation {
 };
 
 struct StrictResult {
-  WriteResult write;               // of the other kinds: whether it was carried out, or why not
-  std::optional<Version> shown{};  // to a get
-  RedisReply reply{};              // to a command
+  WriteResult write;                    // of the other kinds: whether it was executed, or why not
+  std::optional<Version> shown{};       // to a get
+  RedisReply reply{};                   // to a command
   std::vector<std::string> replicas{};  // of a get: ids of those that agreed
   bool operator==(const StrictResult&) const = default;
 };
@@ -448,10 +456,11 @@ struct Message {
   std::variant<Delta, Ack, ReadRequest, ReadReply, ForwardRequest, ForwardReply, ScanChunkRequest,
                ScanChunkReply, Probe, SyncRequest, SyncPage, Repair, WriteQuery, WriteAnswer,
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
-               TopologyNews, MoveReport, StrictAsk, StrictTake, StrictAnswer, RecallRequest,
-               RecallReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage>
+               TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
+               RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage>
       body;
-  // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there first (Core::is_early).
+  // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
+  // first (Core::is_early).
   std::uint64_t version = 1;
   bool operator==(const Message&) const = default;
 };

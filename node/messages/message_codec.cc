@@ -19,7 +19,7 @@ namespace {
 
 using Record = v1::PeerMessage;
 
-// ---- encoding -------------------------------------------------------------------------------------------------------
+// ---- encoding -----------------------------------------------------------------------------------
 
 void encode_item(const Item& item, Record::Item* out) {
   out->set_key(item.key);
@@ -276,7 +276,7 @@ void encode(const CommandRequest& request, Record& out) {
   record->set_until_ms(request.until.ms);
   record->set_passed_on(request.is_passed_on);
   record->set_follows(request.follows);
-  record->set_needs_home(request.needs_home);
+  record->set_needs_home(request.needs_primary);
   record->set_patient(request.is_patient);
 }
 
@@ -294,7 +294,7 @@ void encode(const CommandReply& reply, Record& out) {
   if (!reply.has.empty()) encode_clock(reply.has, record->mutable_has());
 }
 
-void encode(const StrictAsk& ask, Record& out) {
+void encode(const StrictPrepare& ask, Record& out) {
   auto* record = out.mutable_strict_ask();
   record->set_round(ask.round);
   record->set_key(ask.key);
@@ -302,7 +302,7 @@ void encode(const StrictAsk& ask, Record& out) {
   record->set_has(ask.has.bits);
 }
 
-void encode(const StrictTake& take, Record& out) {
+void encode(const StrictAccept& take, Record& out) {
   auto* record = out.mutable_strict_take();
   record->set_round(take.round);
   record->set_key(take.key);
@@ -320,11 +320,11 @@ void encode(const StrictAnswer& answer, Record& out) {
     storage::version_to_record(*answer.version, record->mutable_version());
 }
 
-void encode(const RecallRequest& request, Record& out) {
+void encode(const RecoveryRequest& request, Record& out) {
   out.mutable_recall_request()->set_request(request.request);
 }
 
-void encode(const RecallReply& reply, Record& out) {
+void encode(const RecoveryReply& reply, Record& out) {
   auto* record = out.mutable_recall_reply();
   record->set_request(reply.request);
   record->set_latest(reply.latest.bits);
@@ -356,8 +356,9 @@ void encode(const StrictReply& reply, Record& out) {
   for (const std::string& id : result.replicas) record->add_replicas(id);
 }
 
-// ---- decoding -------------------------------------------------------------------------------------------------------
-// One reader per message collects the first error, so that each decoder below reads as a list of its fields.
+// ---- decoding -----------------------------------------------------------------------------------
+// One reader per message collects the first error, so that each decoder below reads as a list of
+// its fields.
 
 class Reader {
  public:
@@ -603,7 +604,7 @@ decltype(Message::body) decode(Reader& in, const Record::CommandRequest& record)
                          in.clock(record.after())};
   request.is_passed_on = record.passed_on();
   request.follows = record.follows();
-  request.needs_home = record.needs_home();
+  request.needs_primary = record.needs_home();
   request.is_patient = record.patient();
   in.require(request.database.size() <= kMaxBucketBytes,
              "command: the database's name is too long");
@@ -651,12 +652,12 @@ std::string strict_key(Reader& in, const std::string& key) {
   return in.key(key);
 }
 
-StrictAsk decode(Reader& in, const Record::StrictAsk& record) {
+StrictPrepare decode(Reader& in, const Record::StrictAsk& record) {
   return {record.round(), strict_key(in, record.key()), in.hlc(record.ballot()),
           in.hlc(record.has())};
 }
 
-StrictTake decode(Reader& in, const Record::StrictTake& record) {
+StrictAccept decode(Reader& in, const Record::StrictTake& record) {
   return {record.round(), strict_key(in, record.key()), in.version(record.version())};
 }
 
@@ -667,7 +668,7 @@ StrictAnswer decode(Reader& in, const Record::StrictAnswer& record) {
   return answer;
 }
 
-RecallReply decode(Reader& in, const Record::RecallReply& record) {
+RecoveryReply decode(Reader& in, const Record::RecallReply& record) {
   return {record.request(), in.hlc(record.latest()), in.clock(record.clock())};
 }
 
@@ -754,7 +755,7 @@ void decode_body(Reader& in, const Record& record, Message& out) {
   else if (record.has_strict_reply())
     out.body = decode(in, record.strict_reply());
   else if (record.has_recall_request())
-    out.body = RecallRequest{record.recall_request().request()};
+    out.body = RecoveryRequest{record.recall_request().request()};
   else
     in.require(false, "message of a kind that this release does not know");
 }

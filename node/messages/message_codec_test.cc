@@ -247,16 +247,16 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 20:
       return TopologyNews{any_bytes()};
     case 22:
-      return StrictAsk{up_to(9), any_strict_key(), any_hlc(), any_hlc()};
+      return StrictPrepare{up_to(9), any_strict_key(), any_hlc(), any_hlc()};
     case 23:
-      return StrictTake{up_to(9), any_strict_key(), any_strict_version()};
+      return StrictAccept{up_to(9), any_strict_key(), any_strict_version()};
     case 24:
-      return StrictAnswer{up_to(9), StrictVerdict::kOutdone, any_hlc(), any_hlc(),
+      return StrictAnswer{up_to(9), StrictVerdict::kSuperseded, any_hlc(), any_hlc(),
                           coin(),   any_strict_version()};
     case 25:
-      return RecallRequest{up_to(9)};
+      return RecoveryRequest{up_to(9)};
     case 26:
-      return RecallReply{up_to(9), any_hlc(), any_clock()};
+      return RecoveryReply{up_to(9), any_hlc(), any_clock()};
     case 27:
       return any_strict_request();
     case 28:

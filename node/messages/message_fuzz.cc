@@ -1,5 +1,5 @@
-// Any bytes are a message or INVALID_ARGUMENT; what is accepted survives encoding and decoding, and is routed to the
-// partition that it names.
+// Any bytes are a message or INVALID_ARGUMENT; what is accepted survives encoding and decoding, and
+// is routed to the partition that it names.
 #include <cstdint>
 #include <string_view>
 

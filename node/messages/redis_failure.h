@@ -1,4 +1,5 @@
-// What an error means for its command. Programs decide by this, and never by the text, which may be a script's own.
+// What an error means for its command. Programs decide by this, and never by the text, which may be
+// a script's own.
 //
 // It travels as the number of the reply. A node that is too old to say it sends 0.
 #pragma once
@@ -14,15 +15,17 @@ namespace kv {
 enum class RedisFailure : std::uint8_t {
   kAnswer = 0,     // what the command itself answers, or the script: the same at any replica
   kWrongType = 1,  // likewise: the key holds another type
-  kNoRoom = 2,     // nothing was changed: the node takes only what makes room
+  kNoSpace = 2,    // nothing was changed: the node takes only what frees disk space
   kRefused = 3,    // nothing was changed; another replica may take it
   kTooFew = 4,     // nothing was changed: its level needs more replicas
-  kUnknown = 5,    // it, or a part of it, may have been carried out
-  // Between nodes: the answer takes longer, and follows. Who does not know that takes it for the answer.
+  kUnknown = 5,    // it, or a part of it, may have been executed
+  // Between nodes: the answer takes longer, and follows. Who does not know that takes it for the
+  // answer.
   kLonger = 6,
-  // Between nodes, of a command about several keys: nothing was changed, and it is too large to be sent to the node that executes it.
+  // Between nodes, of a multi-key command: nothing was changed, and it is too large to be sent to
+  // the node that executes it.
   kInPieces = 7,
-  // Whoever had it has gone or is silent, so nobody can say whether it was carried out.
+  // Whoever had it has gone or is silent, so nobody can say whether it was executed.
   kLost = 8,
 };
 
@@ -43,7 +46,7 @@ inline Outcome outcome_of(const RedisReply& reply) {
     case RedisFailure::kAnswer:
     case RedisFailure::kWrongType:
       return Outcome::kApplied;
-    case RedisFailure::kNoRoom:
+    case RedisFailure::kNoSpace:
     case RedisFailure::kRefused:
     case RedisFailure::kTooFew:
     case RedisFailure::kInPieces:

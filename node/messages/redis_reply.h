@@ -1,4 +1,5 @@
-// An answer to a command of a Redis client, as plain data: what the client reads depends on the version of the protocol that it speaks.
+// An answer to a command of a Redis client, as plain data: what the client reads depends on the
+// version of the protocol that it speaks.
 #pragma once
 
 #include <cstdint>

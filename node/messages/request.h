@@ -1,4 +1,5 @@
-// What clients ask of a shard, and what it answers. Requests arrive checked (node/coordinator/validate.h).
+// What clients ask of a shard, and what it answers. Requests arrive checked
+// (node/coordinator/validate.h).
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,8 @@
 
 namespace kv {
 
-// `id` is chosen by whoever asks, unique among its requests under way, and comes back with the reply.
+// `id` is chosen by whoever asks, unique among its requests under way, and comes back with the
+// reply.
 
 struct ClientWrite : KeyWrite {
   std::uint64_t id = 0;
@@ -34,7 +36,8 @@ struct ClientGet {
   std::optional<Clock> session{};
 };
 
-// The keys of one partition in [from, end); node/coordinator/scan.h makes an ordered scan of all of them from these.
+// The keys of one partition in [from, end); node/coordinator/scan.h makes an ordered scan of all of
+// them from these.
 struct ClientScan {
   std::uint64_t id = 0;
   Partition partition;
@@ -49,7 +52,8 @@ struct ClientScan {
   std::uint64_t snapshot = 0;         // its number there
 };
 
-// A command of a Redis client about one key, or about those of one partition; node/redis/commands.h carries it out.
+// A command of a Redis client about one key, or about those of one partition; node/redis/commands.h
+// executes it.
 struct ClientCommand {
   std::uint64_t id = 0;
   Partition partition;
@@ -58,19 +62,23 @@ struct ClientCommand {
   Instant deadline;
   // How many replicas must have what it writes before it is answered.
   Level level = Level::kOne;
-  Clock after{};           // dots of the partition that are to be there before it is carried out
-  bool is_whole = false;   // the database: storage::Bucket
-  std::string grant{};     // which keys it may use; empty: all
-  bool is_strict = false;  // the database is a bucket of policy strict
-  // Commands with the same one take effect in the order in which they came; 0: none. It hands over only so many as may be under way.
+  Clock after{};  // dots of the partition that are to be there before it is executed
+  bool is_single_partition = false;  // the database: storage::Bucket
+  std::string grant{};               // which keys it may use; empty: all
+  bool is_strict = false;            // the database is a bucket of policy strict
+  // Commands with the same one take effect in the order in which they came; 0: none. It hands over
+  // only so many as may be under way.
   std::uint64_t connection = 0;
-  bool may_be_stale = false;  // a read of a whole database need not see all that was acknowledged
+  bool may_be_stale =
+      false;  // a read of a single-partition database need not see all that was acknowledged
   Durability durability = Durability::kOs;
   bool is_patient = false;  // once it has begun, its answer is waited for however long that takes
-  // Whether its client is still there; asked if it begins after `wanted_until`. Valid until it is answered; null: it is.
+  // Whether its client is still there; asked if it begins after `wanted_until`. Valid until it is
+  // answered; null: it is.
   const std::function<bool()>* is_wanted = nullptr;
   Instant wanted_until{};
-  // Without a `connection`: its client waits for it before it hands over more, so a busy node need not reject it.
+  // Without a `connection`: its client waits for it before it hands over more, so a busy node need
+  // not reject it.
   bool is_paced = false;
   // The database does not exist. The command runs in an empty one that is never stored, and the
   // reply names a write if it made one there.
@@ -119,7 +127,7 @@ struct ClientWriteReply {
 // A key as a reader sees it: joined over the replicas asked, and resolved.
 struct ReadItem {
   std::string key;
-  std::vector<Version> versions;  // markers included
+  std::vector<Version> versions;  // tombstones included
   Token token;
 };
 

@@ -1,7 +1,7 @@
 kv_library(kv_redis SRCS all_keys.cc arguments.cc strings/bitmaps.cc command_table.cc dump.cc elements.cc exec.cc sorted_sets/geo.cc sorted_sets/geo_commands.cc glob.cc grant.cc hashes/hashes.cc strings/hyperloglog.cc strings/hyperloglogs.cc key.cc key_events.cc keys.cc keyspace.cc
                 strings/lcs.cc leaves.cc lists/lists.cc names.cc order.cc parts.cc pick.cc position.cc
-                rdb/packed.cc rdb/payload.cc rdb/reader.cc rdb/stream_codec.cc scan.cc sets/sets.cc multi_key/several.cc multi_key/several_moves.cc
-                multi_key/several_sorted.cc multi_key/several_streams.cc multi_key/several_strings_and_sets.cc sort.cc sorted_sets/sorted_sets.cc streams/stream.cc
+                rdb/packed.cc rdb/payload.cc rdb/reader.cc rdb/stream_codec.cc scan.cc sets/sets.cc multi_key/multi_key.cc multi_key/moves.cc
+                multi_key/sorted.cc multi_key/streams.cc multi_key/strings_and_sets.cc sort.cc sorted_sets/sorted_sets.cc streams/stream.cc
                 streams/stream_claims.cc streams/stream_group.cc streams/stream_groups.cc streams/stream_id.cc streams/stream_info.cc streams/stream_parts.cc streams/stream_whole.cc streams/streams.cc strings/strings.cc
            DEPS kv_replica PRIVATE_DEPS absl::str_format absl::strings)
 kv_library(kv_redis_executor SRCS executor/acknowledgements.cc executor/control.cc executor/dispatch.cc executor/executor.cc executor/lanes.cc

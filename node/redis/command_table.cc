@@ -7,7 +7,7 @@
 #include "node/base/check.h"
 #include "node/redis/connection_commands.h"
 #include "node/redis/exec.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
 
 namespace kv::redis {

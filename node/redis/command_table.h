@@ -16,7 +16,7 @@
 namespace kv::redis {
 
 struct Call;    // commands.h
-struct Runner;  // several.h
+struct Runner;  // multi_key.h
 
 using Flags = std::uint32_t;
 

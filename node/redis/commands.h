@@ -27,7 +27,7 @@ constexpr char kReserve[] =
 constexpr char kRemoveReserved[] = "remove reserved";  // by its position
 constexpr char kFreeReserved[] = "free reserved";
 constexpr char kReplaceList[] = "replace list";  // whatever is there, by these elements
-// What XREAD, XREADGROUP and XGROUP do with each of their keys (several_streams.cc).
+// What XREAD, XREADGROUP and XGROUP do with each of their keys (multi_key/streams.cc).
 constexpr char kReadStream[] = "read stream";          // after an id, so many; 0: all
 constexpr char kLastStreamId[] = "last stream id";     // that was ever given
 constexpr char kReadGroup[] = "read group";            // group, consumer, id, so many, NOACK or ""

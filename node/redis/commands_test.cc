@@ -392,7 +392,7 @@ TEST_F(Concurrent, ASetReplacesTheAdditionsThatItHasSeen) {
 }
 
 TEST_F(Concurrent, AResetTakesWhatItHasSeenAndNoMore) {
-  a_.bucket().is_whole = b_.bucket().is_whole = true;
+  a_.bucket().is_single_partition = b_.bucket().is_single_partition = true;
   for (const char* reset : {"DEL n", "SET n 0"}) {
     both("INCRBY n 10");
     run(reset, "INCRBY n 1");

@@ -76,8 +76,9 @@ Key::Key(const Replica& replica, const storage::View& view, WallMs now,
       name_(stored_key(name)),
       orders_(orders),
       at_once_(at_once) {
-  // With what a whole database puts in front.
-  check_size("key", name_.size(), kMaxKeyBytes - (database.is_whole ? storage::kWhole.size() : 0));
+  // With what a single-partition database puts in front.
+  check_size("key", name_.size(),
+             kMaxKeyBytes - (database.is_single_partition ? storage::kWhole.size() : 0));
 }
 
 void Key::check_size(const char* what, std::size_t bytes, std::size_t limit) {
@@ -449,8 +450,8 @@ absl::Status Key::apply(Replica& replica, Transaction& tx, HlcClock& hlc,
   return write_some(replica, tx, hlc, deltas, parts && may_take_parts_ ? writes_at_once() : kAll);
 }
 
-absl::Status Key::go_on(std::vector<Change> rest, Replica& replica, Transaction& tx, HlcClock& hlc,
-                        std::vector<Delta>& deltas) {
+absl::Status Key::resume(std::vector<Change> rest, Replica& replica, Transaction& tx, HlcClock& hlc,
+                         std::vector<Delta>& deltas) {
   changes_ = std::move(rest);
   return write_some(replica, tx, hlc, deltas, writes_at_once());
 }

@@ -145,13 +145,13 @@ class Key {
     std::string leaf;  // its storage key
     std::optional<std::string> value;
   };
-  // `deltas`: gets what the other replicas are to be sent. `parts`: of very many changes some are left over, to be made by go_on() in later
+  // `deltas`: gets what the other replicas are to be sent. `parts`: of very many changes some are left over, to be made by resume() in later
   // turns; until then nobody is to see the key.
   absl::Status apply(Replica& replica, Transaction& tx, HlcClock& hlc, std::vector<Delta>& deltas,
                      bool parts = false);
   std::vector<Change> take_rest() { return std::exchange(changes_, {}); }
-  absl::Status go_on(std::vector<Change> rest, Replica& replica, Transaction& tx, HlcClock& hlc,
-                     std::vector<Delta>& deltas);
+  absl::Status resume(std::vector<Change> rest, Replica& replica, Transaction& tx, HlcClock& hlc,
+                      std::vector<Delta>& deltas);
 
  private:
   std::string element_key(const std::string& position) const;

@@ -5,7 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv::redis::key_events {
 namespace {
@@ -28,7 +28,7 @@ std::string event_of(const Command* command) {
 std::string name_of(const Args& args, const Args& whole) {
   const std::string& command = args.front();
   // A key that is written as a whole: only the client's command says what for.
-  if (command == kFill && find_several(whole) != nullptr) return event_of(find_several(whole));
+  if (command == kFill && find_multi_key(whole) != nullptr) return event_of(find_multi_key(whole));
   if (command == kFill && args.at(2) == "list" && args.at(3) == kFromItself) return "sortstore";
   if (command == kChangeGroup) return "xgroup-" + absl::AsciiStrToLower(args.at(2));
   if (command == kRemoveReserved)

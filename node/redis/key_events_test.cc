@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "node/redis/commands.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv::redis::key_events {
 namespace {

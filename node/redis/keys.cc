@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "node/redis/commands.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/position.h"
 #include "node/redis/streams/stream_group.h"
 

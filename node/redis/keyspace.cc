@@ -11,9 +11,9 @@ absl::StatusOr<KeyPage> keys_after(const Replica& replica, const storage::View& 
                                    std::size_t count, Orders* orders) {
   const storage::KeyRange all = storage::keys_with_prefix(database, "");
   std::string from = after.empty() ? all.from : storage::leaves_under(database, after, {}).end;
-  // What a whole database of the same name has left behind when it was dropped.
+  // What a single-partition database of the same name has left behind when it was dropped.
   storage::Bucket whole = database;
-  whole.is_whole = true;
+  whole.is_single_partition = true;
   const storage::KeyRange others = storage::keys_with_prefix(whole, "");
   KeyPage page;
   // What was deleted or has expired is looked at, too.
@@ -21,7 +21,7 @@ absl::StatusOr<KeyPage> keys_after(const Replica& replica, const storage::View& 
     std::vector<Item> items;
     bool more = false;
     absl::Status read = replica.read_range(view, from, all.end, 1, 1, items, more);
-    const bool is_other = read.ok() && !database.is_whole && !items.empty() &&
+    const bool is_other = read.ok() && !database.is_single_partition && !items.empty() &&
                           items.front().key >= others.from && items.front().key < others.end;
     if (is_other) {
       items.clear();

@@ -13,9 +13,9 @@ namespace {
 
 Place named_place(char kind, std::string name) {
   std::string stored = stored_name(name);
-  const bool is_whole = stored == name;
+  const bool is_single_partition = stored == name;
   return {{field_of(kind), std::move(stored)},
-          is_whole ? std::nullopt : std::optional(std::move(name))};
+          is_single_partition ? std::nullopt : std::optional(std::move(name))};
 }
 
 }  // namespace

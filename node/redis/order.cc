@@ -73,10 +73,10 @@ const Order* Orders::current(const std::string& prefix, const Reader& reader, bo
   }
   Kept& kept = kept_.front();
   bytes_ -= is_new ? 0 : bytes_of(kept);
-  const bool is_whole = read(kept, reader, at_once);
+  const bool is_single_partition = read(kept, reader, at_once);
   bytes_ += bytes_of(kept);
   trim();
-  return is_whole ? &kept.order : nullptr;
+  return is_single_partition ? &kept.order : nullptr;
 }
 
 // What changes while it is read is read again at the end.

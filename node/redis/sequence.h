@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv::redis {
 
@@ -23,13 +23,13 @@ class Sequence : public std::enable_shared_from_this<Sequence> {
         is_last_(std::move(is_last)) {}
 
   // A loop, for answers that come at once would otherwise pile up calls.
-  void go_on() {
+  void resume() {
     while (answers_.size() < commands_.size() && !is_over_) {
       has_met_ = false;
       run_(commands_[answers_.size()], [me = shared_from_this()](RedisReply reply) {
         me->is_over_ = me->is_last_ != nullptr && me->is_last_(reply);
         me->answers_.push_back(std::move(reply));
-        if (me->has_met_.exchange(true)) me->go_on();
+        if (me->has_met_.exchange(true)) me->resume();
       });
       if (!has_met_.exchange(true)) return;  // the answer goes on
     }
@@ -52,7 +52,7 @@ inline void one_by_one(std::vector<Args> commands, Sequence::Run run, Runner::Al
                        Sequence::IsLast is_last = nullptr) {
   std::make_shared<Sequence>(std::move(commands), std::move(run), std::move(done),
                              std::move(is_last))
-      ->go_on();
+      ->resume();
 }
 
 }  // namespace kv::redis

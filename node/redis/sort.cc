@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "node/messages/redis_failure.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/position.h"
 
 namespace kv::redis {

@@ -1,7 +1,7 @@
 // SORT and LCS.
 #include <gtest/gtest.h>
 
-#include "node/redis/testing/several.h"
+#include "node/redis/testing/multi_key.h"
 
 namespace kv::redis {
 namespace {

@@ -43,7 +43,7 @@ std::optional<Definition> decode(const Version& version) {
                     bucket.merge(), bucket.n(), bucket.whole() != 0},
                    bucket.proposed()};
   const bool is_strict = *policy == PolicyKind::kLww && !bucket.merge().empty();
-  if (!found.bucket.is_whole && !is_strict) return found;
+  if (!found.bucket.is_single_partition && !is_strict) return found;
   if (is_strict) found.bucket.policy = PolicyKind::kStrict;
   found.bucket.merge.clear();
   found.proposed =
@@ -54,12 +54,12 @@ std::optional<Definition> decode(const Version& version) {
 std::string encode(const storage::Bucket& bucket, bool proposed) {
   v1::Bucket out = to_proto(bucket);
   const bool is_strict = bucket.policy == PolicyKind::kStrict;
-  out.set_proposed(proposed || bucket.is_whole || is_strict);
+  out.set_proposed(proposed || bucket.is_single_partition || is_strict);
   if (is_strict) {
     out.set_policy(std::string(policy(PolicyKind::kLww).name()));
     out.set_merge(proposed ? kProposedStrict : kMadeStrict);
   }
-  if (bucket.is_whole) {
+  if (bucket.is_single_partition) {
     out.set_whole(proposed ? kProposedSinglePartition : kMadeSinglePartition);
     out.set_merge(kNoOther);
   }
@@ -102,7 +102,7 @@ std::string in_words(const storage::Bucket& bucket) {
       bucket.ttl_ms > 0 ? absl::StrCat(" and a TTL of ", bucket.ttl_ms, " ms") : "",
       bucket.n > 0 ? absl::StrCat(" and ", bucket.n, " replicas") : "",
       bucket.policy != PolicyKind::kRedis ? ""
-      : bucket.is_whole                   ? " with all keys in one partition"
+      : bucket.is_single_partition        ? " with all keys in one partition"
                                           : " that is sharded over all partitions",
       bucket.merge.empty()
           ? ""
@@ -129,7 +129,7 @@ absl::Status needs_upgrade(const storage::Bucket& wanted, const std::string& old
 bool is_wanted(const storage::Bucket& wanted, const v1::Bucket& request,
                const storage::Bucket& found) {
   storage::Bucket either = wanted;
-  if (!request.spread()) either.is_whole = found.is_whole;
+  if (!request.spread()) either.is_single_partition = found.is_single_partition;
   return found == either;
 }
 
@@ -216,7 +216,7 @@ v1::Bucket to_proto(const storage::Bucket& bucket) {
   out.set_ttl_ms(static_cast<std::uint64_t>(bucket.ttl_ms));
   out.set_merge(bucket.merge);
   out.set_n(bucket.n);
-  out.set_spread(bucket.policy == PolicyKind::kRedis && !bucket.is_whole);
+  out.set_spread(bucket.policy == PolicyKind::kRedis && !bucket.is_single_partition);
   return out;
 }
 
@@ -292,7 +292,8 @@ absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const
                             : wanted->policy == PolicyKind::kStrict ? older_node_(Novelty::kStrict)
                                                                     : std::string();
   if (!older.empty()) return needs_upgrade(*wanted, older);
-  if (wanted->is_whole && !may_be_single_partition()) wanted->is_whole = false;
+  if (wanted->is_single_partition && !may_be_single_partition())
+    wanted->is_single_partition = false;
   return wanted;
 }
 
@@ -320,8 +321,8 @@ Task<Buckets::BucketResult> Buckets::find_or_make(v1::Bucket request, Instant de
   // A database of the other kind will do, if one is being made or was left half made.
   const bool is_either = bucket->policy == PolicyKind::kRedis && !request.spread();
   if (!is_either || !has_code(made.failure, absl::StatusCode::kAborted)) co_return made;
-  bucket->is_whole = !bucket->is_whole;
-  if (bucket->is_whole && !may_be_single_partition()) co_return made;
+  bucket->is_single_partition = !bucket->is_single_partition;
+  if (bucket->is_single_partition && !may_be_single_partition()) co_return made;
   co_return co_await make_or_join(*bucket, deadline);
 }
 

@@ -91,7 +91,7 @@ class Buckets {
 
   std::optional<Known> known(const std::string& name) const;
   void remember(const Known& found) const;
-  // Whether all connected nodes know single-partition databases (storage::Bucket::is_whole).
+  // Whether all connected nodes know single-partition databases (storage::Bucket::is_single_partition).
   bool may_be_single_partition() const { return older_node_(Novelty::kWhole).empty(); }
 
   Task<BucketResult> look_up(const std::string& name, Instant deadline) const;  // find(), to await

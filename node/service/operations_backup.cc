@@ -52,7 +52,7 @@ void Operations::take_snapshot(const v1::TakeSnapshotRequest& request, Instant d
                 [=, this](const storage::Bucket& bucket, const v1::Failure& unknown) {
                   if (unknown.code() != 0) return done({}, unknown);
                   std::optional<Partition> at_primary;
-                  if (bucket.is_whole && level != Level::kOne)
+                  if (bucket.is_single_partition && level != Level::kOne)
                     at_primary = to_command(bucket, {"EXISTS", "any key"}, v1::LEVEL_ONE, deadline,
                                             std::nullopt)
                                      .partition;

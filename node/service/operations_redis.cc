@@ -27,7 +27,7 @@ absl::StatusCode code_of(RedisFailure failure) {
     case RedisFailure::kTooFew:
     case RedisFailure::kInPieces:
       return absl::StatusCode::kUnavailable;
-    case RedisFailure::kNoRoom:
+    case RedisFailure::kNoSpace:
       return absl::StatusCode::kResourceExhausted;
     case RedisFailure::kWrongType:
       return absl::StatusCode::kFailedPrecondition;
@@ -79,7 +79,7 @@ ClientCommand Operations::to_command(const storage::Bucket& bucket, Command args
   const std::string all = storage::leaves_under(bucket, redis::stored_key(args.at(1)), {}).from;
   const Partition partition = ring_.partition_of(storage::placement_of(all), bucket.n);
   ClientCommand command{0, partition, bucket.name, std::move(args), deadline, to_level(level)};
-  command.is_whole = bucket.is_whole;
+  command.is_single_partition = bucket.is_single_partition;
   command.may_be_stale = command.level == Level::kOne;
   if (session.has_value())
     if (const auto needs = session->needs.find(partition); needs != session->needs.end())

@@ -58,7 +58,7 @@ std::optional<std::string_view> after_user_key(std::string_view storage_key,
 
 std::string start_of(const Bucket& bucket) {
   std::string out = storage_key(bucket, "");
-  return bucket.is_whole ? out.append(kWhole) : out;
+  return bucket.is_single_partition ? out.append(kWhole) : out;
 }
 
 // As its client knows it.
@@ -150,8 +150,8 @@ std::optional<PolicyKind> leaf_policy(std::string_view storage_key) {
 
 std::string collection_of(std::string_view storage_key) {
   std::string user_key;
-  const bool is_whole = after_user_key(storage_key, &user_key).has_value();
-  KV_CHECK(is_whole, "what is stored was checked");
+  const bool is_single_partition = after_user_key(storage_key, &user_key).has_value();
+  KV_CHECK(is_single_partition, "what is stored was checked");
   show(PolicyKind{storage_key.front()}, user_key);
   return user_key;
 }

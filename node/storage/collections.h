@@ -4,7 +4,7 @@
 //
 //   set  policy 't', bucket, 0, user key, 0 1, element
 //   map  policy 'm', bucket, 0, user key, 0 1, field, (0 1, field)..., 0 0, policy of the leaf, element (of a set leaf only)
-//   a database's key: the same with policy 'd' (database.h). In a whole database "{", 1, "}" comes before each user key
+//   a database's key: the same with policy 'd' (database.h). In a single-partition database "{", 1, "}" comes before each user key
 //
 // In a user key or field followed by a separator a zero byte stands as 0 255, so that byte order is the order of user keys and
 // paths, and everything below a path is one range.
@@ -67,11 +67,11 @@ KeyRange keys_of(const Bucket& bucket, std::string_view user_key);
 std::string_view collection_prefix(std::string_view storage_key);
 
 // What decides on the partition of a storage key: the same for all that a collection holds, and for all keys of a database that have the
-// same text in braces, as {user:1}:name and {user:1}:visits have. So all keys of a whole database are in one partition, also for nodes
+// same text in braces, as {user:1}:name and {user:1}:visits have. So all keys of a single-partition database are in one partition, also for nodes
 // that do not know that there are such.
 std::string placement_of(std::string_view storage_key);
 
-// What the names of keys begin with in whole databases, and thus in no others.
+// What the names of keys begin with in single-partition databases, and thus in no others.
 constexpr std::string_view kWhole("{\1}");
 
 }  // namespace kv::storage

@@ -84,7 +84,7 @@ RC_GTEST_PROP(Collections, AllOfACollectionIsPlacedTogether, ()) {
 
 Bucket whole(const std::string& name) {
   Bucket database{PolicyKind::kRedis, name};
-  database.is_whole = true;
+  database.is_single_partition = true;
   return database;
 }
 

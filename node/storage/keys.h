@@ -35,9 +35,9 @@ struct Bucket {
   std::string name;
   // Of values that are put without one of their own; 0: they do not expire.
   std::int64_t ttl_ms = 0;
-  std::string merge{};    // of policy custom: the source of its merge function
-  std::uint32_t n = 0;    // replicas of each of its keys; 0: as the cluster's
-  bool is_whole = false;  // of policy redis: all of its keys are in one partition
+  std::string merge{};               // of policy custom: the source of its merge function
+  std::uint32_t n = 0;               // replicas of each of its keys; 0: as the cluster's
+  bool is_single_partition = false;  // of policy redis: all of its keys are in one partition
   bool operator==(const Bucket&) const = default;
 };
 

@@ -47,7 +47,7 @@ void Draft::change(std::optional<std::string> value, WallMs expires) {
 }
 
 StrictResult Draft::get() const {
-  StrictResult result = carried_out();
+  StrictResult result = applied();
   if (value_.has_value())
     result.shown = Version{{}, fence(), value_, expires_, SharedLineage(Lineage{fence()})};
   return result;
@@ -66,7 +66,7 @@ std::optional<StrictResult> Draft::answer_repeated(const KeyWrite& write, bool m
       return refused(absl::StatusCode::kInvalidArgument,
                      "this request id was used for another write of the key");
     KV_MARK(kStrictRepeated);
-    StrictResult result = carried_out();
+    StrictResult result = applied();
     result.write.hlc = known.fence;
     if (write.adds) result.write.sum = known.sum;
     return result;
@@ -110,7 +110,7 @@ StrictResult Draft::add(const KeyWrite& write) {
     return refused(absl::StatusCode::kOutOfRange,
                    absl::StrCat(*before, " plus ", *amount, " is beyond 64 bits"));
   change(absl::StrCat(sum), value_.has_value() ? expires_ : expiry_of(write));
-  StrictResult result = carried_out();
+  StrictResult result = applied();
   result.write.sum = sum;
   return result;
 }
@@ -128,7 +128,7 @@ StrictResult Draft::write(const KeyWrite& write, bool is_first_attempt) {
   if (write.condition == Condition::kCurrent && !is_current(write))
     return refused(absl::StatusCode::kAborted,
                    "the key has changed since the token was read; read it again");
-  StrictResult result = write.adds ? add(write) : carried_out();
+  StrictResult result = write.adds ? add(write) : applied();
   if (result.write.outcome != Outcome::kApplied) return result;
   if (!write.adds) change(write.value, expiry_of(write));
   result.write.hlc = fence();

@@ -1,5 +1,5 @@
-// The next version of a strict key, while operations are carried out on it one after another. Their results count only once a majority has
-// voted for it. Pure.
+// The next version of a strict key, while operations are executed on it one after another. Their
+// results count only once a majority has voted for it. Pure.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,8 @@
 
 namespace kv::strict {
 
-// Ballots are multiples of this. The times between one and the next are the fences of the writes that share a proposal.
+// Ballots are multiples of this. The times between one and the next are the fences of the writes
+// that share a proposal.
 constexpr std::uint64_t kBallotStep = 128;
 constexpr std::size_t kMostInProposal =
     kBallotStep - 1;  // operations; an expiry may come before them

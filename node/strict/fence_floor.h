@@ -1,7 +1,9 @@
-// How the fences of a partition are raised above those of another cluster, when its backup is restored.
+// How the fences of a partition are raised above those of another cluster, when its backup is
+// restored.
 //
-// A key of a bucket that no client can name is deleted, with KeyWrite::after as the floor. Its coordinator proposes a ballot beyond that.
-// Each replica that votes for it refuses all earlier ballots from then on, for every key, and every later round needs one of those replicas.
+// A key of a bucket that no client can name is deleted, with KeyWrite::after as the floor. Its
+// coordinator proposes a ballot beyond that. Each replica that votes for it refuses all earlier
+// ballots from then on, for every key, and every later round needs one of those replicas.
 #pragma once
 
 #include <string_view>

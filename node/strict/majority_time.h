@@ -1,7 +1,9 @@
-// What time it is for a strict key: by the clocks of a majority of its replicas, as heartbeats tell them.
+// What time it is for a strict key: by the clocks of a majority of its replicas, as heartbeats tell
+// them.
 //
-// If only a minority of the clocks is wrong, by whatever amount, the true time is between `earliest` and `latest`. A time to live starts at
-// the latest and is over by the earliest, so it is never cut short. While all replicas are heard, both are the median.
+// If only a minority of the clocks is wrong, by whatever amount, the true time is between
+// `earliest` and `latest`. A time to live starts at the latest and is over by the earliest, so it
+// is never cut short. While all replicas are heard, both are the median.
 #pragma once
 
 #include <optional>

@@ -10,20 +10,23 @@ namespace {
 
 constexpr Instant kAtOnce{};
 
-// For answers; twice as long after each round that has failed, so that slow disks and lines get their time.
+// For answers; twice as long after each round that has failed, so that slow disks and lines get
+// their time.
 constexpr std::int64_t kPatienceMs = 500;
 constexpr int kMostDoublings = 4;
 // And longer for a large value, which would otherwise be sent again while it is still under way.
 constexpr std::size_t kSlowBytesPerMs = 4096;
 // For a replica that may be silent, where asking another one or asking again will do.
 constexpr std::int64_t kShortPatienceMs = 50;
-// Replicas that cannot vote are often about to. After so many rounds, about 0.1 s, that is not waited for any more.
+// Replicas that cannot vote are often about to. After so many rounds, about 0.1 s, that is not
+// waited for any more.
 constexpr int kTriesWithoutVoters = 7;
 
 // For the first heartbeat of a new connection.
 constexpr std::int64_t kClockPatienceMs = 10;
 
-// A round is carried out in one step, for which other clients wait, and keeps its answers until it ends.
+// A round is executed in one step, for which other clients wait, and keeps its answers until it
+// ends.
 constexpr std::size_t kMostRoundBytes = 4 << 20;
 constexpr std::size_t kScriptBytes = kMostRoundBytes / 8;  // what its time counts as
 
@@ -71,7 +74,8 @@ std::string Rounds::obstacle(Partition partition, Now now) const {
 
 bool Rounds::is_majority(const Key& key, const NodeSet& replicas) const {
   const Ring& ring = neighbours_.ring;
-  if (KV_PLANTED(kStrictMajority) && key.round.stage == Stage::kTaking) return replicas.count() > 0;
+  if (KV_PLANTED(kStrictMajority) && key.round.stage == Stage::kAccepting)
+    return replicas.count() > 0;
   if (KV_PLANTED(kStrictBoth))
     return 2 * replicas.count_of(ring.replicas(key.partition)) >
            ring.replicas(key.partition).size();
@@ -93,7 +97,7 @@ NodeSet Rounds::voters_of_newest(const Round& round) {
   return voters;
 }
 
-// ---- Time -----------------------------------------------------------------------------------------------------------
+// ---- Time ---------------------------------------------------------------------------------------
 
 void Rounds::add(Task task) {
   const auto [it, is_new] =
@@ -127,7 +131,7 @@ Instant Rounds::next_wake() const {
                   deadlines_.empty() ? kNever : deadlines_.begin()->first.first);
 }
 
-void Rounds::go_on(Step& step) {
+void Rounds::resume(Step& step) {
   while (!deadlines_.empty() && deadlines_.begin()->first.first <= step.now.mono) {
     const auto [deadline, key] = *deadlines_.begin();
     end_undecided(*key, deadline.second, absl::StatusCode::kDeadlineExceeded,
@@ -146,7 +150,7 @@ void Rounds::wake(Step& step, Key& key) {
   keys_.erase({key.partition, *key.name});
 }
 
-// ---- Questions ------------------------------------------------------------------------------------------------------
+// ---- Questions ----------------------------------------------------------------------------------
 
 void Rounds::begin(Step& step, Key& key) {
   if (const std::string why = obstacle(key.partition, step.now); !why.empty())
@@ -173,9 +177,10 @@ void Rounds::begin(Step& step, Key& key) {
       return give_up(key, absl::StrCat("a strict key needs a majority, and the disk of ",
                                        neighbours_.ring.node_id(neighbours_.self), " is full"));
   }
-  enter(step, key, looks ? Stage::kLooking : Stage::kAsking);
-  const StrictAsk own{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)};
-  if (!voter_.on_ask(step, neighbours_.self, replica, own)) return fail(step, key);
+  enter(step, key, looks ? Stage::kLooking : Stage::kPreparing);
+  const StrictPrepare own{round.number, *key.name, looks ? Hlc{} : round.ballot,
+                          time_of(round.newest)};
+  if (!voter_.on_prepare(step, neighbours_.self, replica, own)) return fail(step, key);
   send_ask(step, key, !looks);
 }
 
@@ -239,14 +244,14 @@ bool Rounds::send_ask(Step& step, Key& key, bool all) {
   const bool looks = round.stage == Stage::kLooking;
   step.effects.send(
       std::move(to), key.partition,
-      StrictAsk{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)},
+      StrictPrepare{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)},
       false);
   const bool has_spare = round.asked.count() < neighbours_.count_reachable(key.partition);
   if (looks) wake_at(key, after_ms(step.now.mono, has_spare ? kShortPatienceMs : kPatienceMs));
   return true;
 }
 
-// ---- Answers --------------------------------------------------------------------------------------------------------
+// ---- Answers ------------------------------------------------------------------------------------
 
 void Rounds::on_answer(Step& step, NodeIndex from, StrictAnswer answer) {
   const auto found = by_round_.find(answer.round);
@@ -256,7 +261,7 @@ void Rounds::on_answer(Step& step, NodeIndex from, StrictAnswer answer) {
   if (round.granted.has(from)) return;
   if (answer.verdict != StrictVerdict::kGranted) {
     round.refusing.add(from);
-    round.is_outdone |= answer.verdict == StrictVerdict::kOutdone;
+    round.is_superseded |= answer.verdict == StrictVerdict::kSuperseded;
     return judge(step, key);
   }
   round.granted.add(from);
@@ -277,13 +282,13 @@ void Rounds::judge(Step& step, Key& key) {
   const auto here = replicas_.find(key.partition);
   if (here == replicas_.end() || here->second.actor() != round.actor || !here->second.may_vote())
     return pause(key, kAtOnce);
-  if (round.stage != Stage::kTaking && neighbours_.clocks.is_off(step.now))
+  if (round.stage != Stage::kAccepting && neighbours_.clocks.is_off(step.now))
     return pause(key, kAtOnce);
   if (round.stage == Stage::kLooking) return judge_look(step, key);
   if (is_majority(key, round.granted))
-    return round.stage == Stage::kAsking ? propose(step, key) : decide(key, round.granted);
+    return round.stage == Stage::kPreparing ? propose(step, key) : decide(key, round.granted);
   if (!may_succeed(key)) return fail(step, key);
-  if (round.is_outdone)
+  if (round.is_superseded)
     wake_at(key, std::min(key.wake.first, after_ms(step.now.mono, kShortPatienceMs)));
 }
 
@@ -306,7 +311,8 @@ void Rounds::propose(Step& step, Key& key) {
   Replica& replica = replicas_.at(key.partition);
   auto held = replica.read(step.tx.view, *key.name);
   if (!held.ok()) return fail(step, key);
-  // What this replica has processed and does not hold was replaced, perhaps by a marker that is gone.
+  // What this replica has processed and does not hold was replaced, perhaps by a marker that is
+  // gone.
   if (greatest_hlc(*held) >= time_of(round.newest) || replica.clock().contains(round.newest->dot))
     round.newest = version_in(*std::move(held));
   if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
@@ -318,10 +324,10 @@ void Rounds::propose(Step& step, Key& key) {
     return decide(key, voters);
   if (next.changes() == 0) KV_MARK(kStrictProposedAgain);
   if (next.changes() > 1) KV_MARK(kStrictShared);
-  enter(step, key, Stage::kTaking, next.value());
-  StrictTake take{round.number, *key.name, std::move(next).finish(replica.next_dot())};
-  if (!voter_.on_take(step, neighbours_.self, replica, take)) {
-    round.is_outdone = voter_.latest(replica) >= round.ballot && !voter_.is_short_of_room();
+  enter(step, key, Stage::kAccepting, next.value());
+  StrictAccept take{round.number, *key.name, std::move(next).finish(replica.next_dot())};
+  if (!voter_.on_accept(step, neighbours_.self, replica, take)) {
+    round.is_superseded = voter_.latest(replica) >= round.ballot && !voter_.is_low_on_disk();
     return fail(step, key);
   }
   ++counters_.proposals;
@@ -347,14 +353,14 @@ Draft Rounds::draft(Step& step, Key& key) {
     if (++count > kMostInProposal || weight >= kMostRoundBytes)
       round.until = std::min(round.until, place);
     if (place >= round.until) break;
-    waiting.answer = carry_out(step, waiting, next, round.ballot);
+    waiting.answer = execute(step, waiting, next, round.ballot);
     weight += weight_of(commands_, waiting.task.operation, waiting.answer->result, next);
     if (has_expired && count == 1) commands_.tell_expired(*key.name, waiting.answer->published);
   }
   return next;
 }
 
-Rounds::Attempt Rounds::carry_out(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot) {
+Rounds::Attempt Rounds::execute(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot) {
   bool is_in_doubt = false;
   for (const Attempt& earlier : waiting.attempts) {
     const Draft::Fate fate = draft.fate_of(earlier.ballot);
@@ -385,7 +391,7 @@ Rounds::Attempt Rounds::carry_out(Step& step, const Waiting& waiting, Draft& dra
   return attempt;
 }
 
-// ---- Ends -----------------------------------------------------------------------------------------------------------
+// ---- Ends ---------------------------------------------------------------------------------------
 
 void Rounds::decide(Key& key, const NodeSet& voters) {
   const Ring& ring = neighbours_.ring;
@@ -414,7 +420,7 @@ void Rounds::fail(Step& step, Key& key) {
   if (key.round.stage == Stage::kLooking) return pause(key, kAtOnce);
   KV_MARK(kStrictRetried);
   ++counters_.retries;
-  if (++key.failures >= kTriesWithoutVoters && !key.round.is_outdone && !may_succeed(key))
+  if (++key.failures >= kTriesWithoutVoters && !key.round.is_superseded && !may_succeed(key))
     return give_up(key,
                    "a strict key needs a majority, and too few of its replicas can vote: they are "
                    "new, corrupt or short of disk space (`kv status`)");

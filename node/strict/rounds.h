@@ -1,7 +1,9 @@
-// The coordinator's part in the votes about strict keys: Paxos for each key, without a log (Rystsov: "CASPaxos", 2018).
+// The coordinator's part in the votes about strict keys: Paxos for each key, without a log
+// (Rystsov: "CASPaxos", 2018).
 //
-// A key has one round at a time, for all operations that wait for it. A round *looks* if they would change nothing. Otherwise, or if no
-// majority has voted for what it sees, it *prepares*, which asks for promises, and then has the replicas *accept* the next version.
+// A key has one round at a time, for all operations that wait for it. A round *looks* if they would
+// change nothing. Otherwise, or if no majority has voted for what it sees, it *prepares*, which
+// asks for promises, and then has the replicas *accept* the next version.
 // docs/design/strict-keys.md has the rules. Not thread-safe: one shard owns it.
 #pragma once
 
@@ -51,7 +53,7 @@ class Rounds {
   // Nothing counts that replicas have said so far. None: of any partition.
   void begin_again(std::optional<Partition> partition);
 
-  void go_on(Step& step);  // with what is due
+  void resume(Step& step);  // with what is due
   Instant next_wake() const;
 
   struct Ended {
@@ -79,7 +81,7 @@ class Rounds {
 
     bool may_be_made() const;
   };
-  enum class Stage : std::uint8_t { kPaused, kLooking, kAsking, kTaking };
+  enum class Stage : std::uint8_t { kPaused, kLooking, kPreparing, kAccepting };
   struct Round {
     Stage stage = Stage::kPaused;
     std::uint64_t number = 0;
@@ -91,7 +93,7 @@ class Rounds {
     NodeSet granted{};
     NodeSet refusing{};
     std::vector<std::pair<NodeIndex, Hlc>> votes{};
-    bool is_outdone = false;
+    bool is_superseded = false;
   };
   struct Key {
     Partition partition;
@@ -117,7 +119,7 @@ class Rounds {
   void judge_look(Step& step, Key& key);
   void propose(Step& step, Key& key);
   Draft draft(Step& step, Key& key);
-  Attempt carry_out(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot);
+  Attempt execute(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot);
   void decide(Key& key, const NodeSet& voters);
   void fail(Step& step, Key& key);
   void give_up(Key& key, const std::string& why);

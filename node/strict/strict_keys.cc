@@ -30,7 +30,7 @@ StrictKeys::StrictKeys(const Neighbours& neighbours, Replicas& replicas, Router&
       router_(router),
       commands_(commands),
       max_pending_(max_pending),
-      recall_(neighbours, replicas, voter_, router),
+      recovery_(neighbours, replicas, voter_, router),
       rounds_(neighbours, replicas, voter_, router, commands, rng, window_ms) {}
 
 bool StrictKeys::only_reads(const StrictOperation& operation) const {
@@ -38,12 +38,12 @@ bool StrictKeys::only_reads(const StrictOperation& operation) const {
          (operation.kind == OperationKind::kCommand && !commands_.writes(operation.args));
 }
 
-bool StrictKeys::takes_room(const StrictOperation& operation) const {
+bool StrictKeys::needs_space(const StrictOperation& operation) const {
   if (operation.kind != OperationKind::kCommand) return operation.write.value.has_value();
   return commands_.writes(operation.args) && !commands_.frees_space(operation.args);
 }
 
-// ---- What is asked for ----------------------------------------------------------------------------------------------
+// ---- What is asked for --------------------------------------------------------------------------
 
 void StrictKeys::start(Step& step, ClientWrite write) {
   Task task{.id = write.id, .partition = write.partition, .deadline = write.deadline};
@@ -112,7 +112,7 @@ void StrictKeys::admit(Step& step, Task task) {
   router_.route(step, *this, std::move(task));
 }
 
-// ---- Where ----------------------------------------------------------------------------------------------------------
+// ---- Where --------------------------------------------------------------------------------------
 
 // The same at every node, as long as they see the same.
 Candidates StrictKeys::candidates(const Step& step, const Task& task) const {
@@ -144,15 +144,15 @@ void StrictKeys::execute(Step& step, Task task) {
   std::string why;
   if (!neighbours_.ring.is_replica(task.partition, neighbours_.self))
     why = absl::StrCat("the key is not at ", neighbours_.ring.node_id(neighbours_.self));
-  else if (!shortage_.empty() && takes_room(task.operation))
-    why = absl::StrCat("the node could not write: ", shortage_);
+  else if (!low_disk_.empty() && needs_space(task.operation))
+    why = absl::StrCat("the node could not write: ", low_disk_);
   if (const KeyWrite& write = task.operation.write; why.empty() && strict::raises_floor(write.key))
     voter_.hear(replicas_.at(task.partition), strict::ballot_after(write.after));
   if (why.empty()) return rounds_.add(std::move(task));
   on_result(step, std::move(task), strict::refused(StatusCode::kUnavailable, std::move(why)));
 }
 
-// ---- What others say ------------------------------------------------------------------------------------------------
+// ---- What others say ----------------------------------------------------------------------------
 
 bool StrictKeys::handle(Step& step, NodeIndex from, Message& message) {
   auto& body = message.body;
@@ -161,10 +161,11 @@ bool StrictKeys::handle(Step& step, NodeIndex from, Message& message) {
   } else if (auto* reply = std::get_if<StrictReply>(&body)) {
     if (router_.on_reply<StrictKeys>(step.now, from, reply->request) != nullptr)
       on_result(step, router_.finish<StrictKeys>(reply->request), std::move(reply->result));
-  } else if (std::holds_alternative<StrictAsk>(body) || std::holds_alternative<StrictTake>(body) ||
+  } else if (std::holds_alternative<StrictPrepare>(body) ||
+             std::holds_alternative<StrictAccept>(body) ||
              std::holds_alternative<StrictAnswer>(body) ||
-             std::holds_alternative<RecallRequest>(body) ||
-             std::holds_alternative<RecallReply>(body)) {
+             std::holds_alternative<RecoveryRequest>(body) ||
+             std::holds_alternative<RecoveryReply>(body)) {
     handle_for_replica(step, from, message);
   } else {
     return false;
@@ -191,52 +192,53 @@ void StrictKeys::handle_for_replica(Step& step, NodeIndex from, Message& message
   const auto here = replicas_.find(message.partition);
   if (is_behind || here == replicas_.end() || !here->second.peers().contains(from)) return;
   Replica& replica = here->second;
-  if (const auto* ask = std::get_if<StrictAsk>(&message.body)) {
-    voter_.on_ask(step, from, replica, *ask);
-  } else if (const auto* take = std::get_if<StrictTake>(&message.body)) {
-    voter_.on_take(step, from, replica, *take);
+  if (const auto* ask = std::get_if<StrictPrepare>(&message.body)) {
+    voter_.on_prepare(step, from, replica, *ask);
+  } else if (const auto* take = std::get_if<StrictAccept>(&message.body)) {
+    voter_.on_accept(step, from, replica, *take);
   } else if (auto* said = std::get_if<StrictAnswer>(&message.body)) {
     voter_.hear(replica, said->latest);
     rounds_.on_answer(step, from, std::move(*said));
-  } else if (const auto* reply = std::get_if<RecallReply>(&message.body)) {
-    recall_.on_reply(step, from, replica, *reply);
+  } else if (const auto* reply = std::get_if<RecoveryReply>(&message.body)) {
+    recovery_.on_reply(step, from, replica, *reply);
   } else {
     rounds_.begin_again(message.partition);
     step.effects.send(from, message.partition,
-                      RecallReply{std::get<RecallRequest>(message.body).request,
-                                  voter_.latest(replica), replica.clock()});
+                      RecoveryReply{std::get<RecoveryRequest>(message.body).request,
+                                    voter_.latest(replica), replica.clock()});
   }
 }
 
 void StrictKeys::on_peer_up(NodeIndex peer) {
-  recall_.on_peer_up(peer);
-  is_recall_due_ = true;
+  recovery_.on_peer_up(peer);
+  is_recovery_due_ = true;
 }
 
 void StrictKeys::on_peer_down(Step& step, NodeIndex peer) { rounds_.on_peer_down(step, peer); }
 
 void StrictKeys::on_new_ring() {
-  is_recall_due_ = true;
+  is_recovery_due_ = true;
   if (KV_PLANTED(kStrictFence)) return;
   rounds_.begin_again(std::nullopt);
 }
 
-void StrictKeys::set_shortage(std::string why, Instant full_until) {
-  voter_.set_short_of_room(!why.empty(), full_until);
-  shortage_ = std::move(why);
+void StrictKeys::set_low_disk(std::string why, Instant full_until) {
+  voter_.set_low_on_disk(!why.empty(), full_until);
+  low_disk_ = std::move(why);
 }
 
-// ---- Going on -------------------------------------------------------------------------------------------------------
+// ---- Going on -----------------------------------------------------------------------------------
 
 void StrictKeys::maintain(Instant now) {
   voter_.forget_old(now);
-  is_recall_due_ = true;
+  is_recovery_due_ = true;
 }
 
 void StrictKeys::flush(Step& step) {
-  if (std::exchange(is_recall_due_, false) && !voter_.is_full(step.now.mono)) recall_.go_on(step);
-  for (bool goes_on = true; goes_on;) {
-    rounds_.go_on(step);
+  if (std::exchange(is_recovery_due_, false) && !voter_.is_full(step.now.mono))
+    recovery_.resume(step);
+  for (bool has_more = true; has_more;) {
+    rounds_.resume(step);
     std::vector<strict::Voter::Answer> answers = voter_.take_answers();
     for (auto& [to, partition, said] : answers)
       if (to == neighbours_.self)
@@ -251,7 +253,7 @@ void StrictKeys::flush(Step& step) {
       else
         retry(step, std::move(task));
     }
-    goes_on = !answers.empty() || !ended.empty();
+    has_more = !answers.empty() || !ended.empty();
   }
 }
 
@@ -261,7 +263,7 @@ StrictCounters StrictKeys::counters() const {
   return all;
 }
 
-// ---- Answers --------------------------------------------------------------------------------------------------------
+// ---- Answers ------------------------------------------------------------------------------------
 
 void StrictKeys::on_result(Step& step, Task task, StrictResult result) {
   const bool may_retry =

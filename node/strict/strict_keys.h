@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "node/strict/recall.h"
+#include "node/strict/acceptor_recovery.h"
 #include "node/strict/rounds.h"
 
 namespace kv {
@@ -34,7 +34,7 @@ class StrictKeys {
   void on_peer_up(NodeIndex peer);
   void on_peer_down(Step& step, NodeIndex peer);
   void on_new_ring();
-  void set_shortage(std::string why, Instant full_until);  // as in RoomChanged
+  void set_low_disk(std::string why, Instant full_until);  // as in DiskSpaceChanged
 
   bool awaits_sync() const { return voter_.awaits_sync(); }
   void on_sync_begun() { voter_.on_sync_begun(); }
@@ -61,7 +61,7 @@ class StrictKeys {
  private:
   void admit(Step& step, Task task);
   bool only_reads(const StrictOperation& operation) const;
-  bool takes_room(const StrictOperation& operation) const;
+  bool needs_space(const StrictOperation& operation) const;
   bool is_coordinator(const Step& step, const Task& task) const;
   void on_request(Step& step, NodeIndex from, Partition partition, StrictRequest& request);
   void handle_for_replica(Step& step, NodeIndex from, Message& message);
@@ -75,14 +75,14 @@ class StrictKeys {
   strict::Commands& commands_;
   const std::size_t max_pending_;
   strict::Voter voter_;
-  strict::Recall recall_;
+  strict::AcceptorRecovery recovery_;
   strict::Rounds rounds_;
 
-  std::string shortage_;
+  std::string low_disk_;
   std::size_t expiring_ = 0;
   std::size_t expiring_bytes_ = 0;
   std::uint64_t refused_ = 0;
-  bool is_recall_due_ = true;
+  bool is_recovery_due_ = true;
 };
 
 }  // namespace kv

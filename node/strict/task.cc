@@ -4,7 +4,7 @@
 
 namespace kv::strict {
 
-StrictResult carried_out() { return {{Outcome::kApplied, absl::StatusCode::kOk, "", {}, {}}}; }
+StrictResult applied() { return {{Outcome::kApplied, absl::StatusCode::kOk, "", {}, {}}}; }
 
 StrictResult refused(absl::StatusCode code, std::string why) {
   return {{Outcome::kNotApplied, code, std::move(why), {}, {}}};

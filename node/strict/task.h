@@ -20,13 +20,14 @@ struct Task {
   // Of a read that deletes an expired key, which nobody waits for: the size of the value.
   std::optional<std::size_t> expiring_bytes{};
 
-  // It is at a replica that does not coordinate the key, and goes to that one unless a look answers it.
+  // It is at a replica that does not coordinate the key, and goes to that one unless a look answers
+  // it.
   bool only_looks = false;
 };
 
 using Publications = std::vector<Publication>;
 
-StrictResult carried_out();
+StrictResult applied();
 StrictResult refused(absl::StatusCode code, std::string why);  // nothing was changed
 StrictResult unknown(std::string why);
 

@@ -12,7 +12,8 @@ namespace {
 
 // So far ahead ballots are reserved, and again when half of it is left.
 constexpr std::int64_t kReserveMs = 2'000;
-// A promise that no proposal has followed by then becomes one for all keys of the partition, and takes no memory.
+// A promise that no proposal has followed by then becomes one for all keys of the partition, and
+// takes no memory.
 constexpr std::int64_t kPromiseMs = 10'000;
 
 Hlc later_by(Hlc time, std::int64_t ms) { return hlc_from_wall(WallMs{time.wall_ms() + ms}); }
@@ -68,7 +69,7 @@ std::optional<Object> Voter::held_by(Step& step, NodeIndex from, const Replica& 
   return std::nullopt;
 }
 
-bool Voter::on_ask(Step& step, NodeIndex from, Replica& replica, const StrictAsk& ask) {
+bool Voter::on_prepare(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask) {
   std::optional<Object> object = held_by(step, from, replica, ask.round, ask.key);
   if (!object.has_value()) return false;
   const Hlc held = greatest_hlc(*object);
@@ -78,7 +79,7 @@ bool Voter::on_ask(Step& step, NodeIndex from, Replica& replica, const StrictAsk
     OfKey& known = keys[ask.key];
     // An equal one is refused, too: so no two proposals have the same ballot.
     if (ask.ballot <= std::max({known.promised, held, floor_of(replica)}))
-      return refuse(from, replica, ask.round, StrictVerdict::kOutdone);
+      return refuse(from, replica, ask.round, StrictVerdict::kSuperseded);
     known.promised = ask.ballot;
     if (KV_PLANTED(kStrictPromise)) known.promised = {};
     known.kept_until = after_ms(step.now.mono, kPromiseMs);
@@ -95,9 +96,9 @@ bool Voter::on_ask(Step& step, NodeIndex from, Replica& replica, const StrictAsk
   return true;
 }
 
-bool Voter::on_take(Step& step, NodeIndex from, Replica& replica, const StrictTake& take) {
+bool Voter::on_accept(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take) {
   const Version& version = take.version;
-  if (is_short_of_room_ && version.value.has_value())
+  if (is_low_on_disk_ && version.value.has_value())
     return refuse(from, replica, take.round, StrictVerdict::kUnable);
   std::optional<Object> object = held_by(step, from, replica, take.round, take.key);
   if (!object.has_value()) return false;
@@ -106,7 +107,7 @@ bool Voter::on_take(Step& step, NodeIndex from, Replica& replica, const StrictTa
   const bool is_replaced =
       !holds_it && (version.hlc <= greatest_hlc(*object) || replica.clock().contains(version.dot));
   if (version.hlc < known.promised || version.hlc <= floor_of(replica) || is_replaced)
-    return refuse(from, replica, take.round, StrictVerdict::kOutdone);
+    return refuse(from, replica, take.round, StrictVerdict::kSuperseded);
   hear(replica, version.hlc);
   if (raises_floor(take.key)) refuse_up_to(replica, Hlc{version.hlc.bits - 1});
   replica.vote(step.tx, take.key, *std::move(object), version);

@@ -1,8 +1,9 @@
 // A replica's part in the votes about strict keys: it promises, votes, and says what it holds.
 //
-// Votes are stored, and told only once they are on the disk. Promises are kept in memory. What the disk has instead is one *reserved* ballot
-// for each partition, a while ahead of all promises. After a restart the replica refuses everything up to that, which keeps every promise.
-// So a promise seldom waits for a sync.
+// Votes are stored, and told only once they are on the disk. Promises are kept in memory. What the
+// disk has instead is one *reserved* ballot for each partition, a while ahead of all promises.
+// After a restart the replica refuses everything up to that, which keeps every promise. So a
+// promise seldom waits for a sync.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -18,8 +19,8 @@ namespace kv::strict {
 class Voter {
  public:
   // False: it has refused.
-  bool on_ask(Step& step, NodeIndex from, Replica& replica, const StrictAsk& ask);
-  bool on_take(Step& step, NodeIndex from, Replica& replica, const StrictTake& take);
+  bool on_prepare(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask);
+  bool on_accept(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take);
 
   struct Answer {
     NodeIndex to;
@@ -34,12 +35,12 @@ class Voter {
   void hear(const Replica& replica, Hlc ballot);
   void refuse_up_to(Replica& replica, Hlc ballot);
 
-  void set_short_of_room(bool is_short, Instant full_until) {
-    is_short_of_room_ = is_short;
+  void set_low_on_disk(bool is_short, Instant full_until) {
+    is_low_on_disk_ = is_short;
     full_until_ = full_until;
   }
   bool is_full(Instant now) const { return now < full_until_; }  // not even a promise can be kept
-  bool is_short_of_room() const { return is_short_of_room_; }
+  bool is_low_on_disk() const { return is_low_on_disk_; }
 
   bool awaits_sync() const { return syncs_wanted_ > syncs_begun_; }
   void on_sync_begun() { ++syncs_begun_; }
@@ -78,7 +79,7 @@ class Voter {
   std::uint64_t syncs_wanted_ = 0;
   std::uint64_t syncs_begun_ = 0;
   std::uint64_t syncs_ended_ = 0;
-  bool is_short_of_room_ = false;
+  bool is_low_on_disk_ = false;
   Instant full_until_{};
 };
 

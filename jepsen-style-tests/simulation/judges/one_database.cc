@@ -167,7 +167,7 @@ void OneDatabase::await_answers() {
 // ---- What happens to the cluster --------------------------------------------------------------------------------------
 
 bool OneDatabase::has_only_copy(std::size_t node) const {
-  const Partition partition = cluster_.home_of_redis("");
+  const Partition partition = cluster_.partition_of_redis("");
   if (!cluster_.is_replica(node, partition)) return false;
   Clock elsewhere;
   for (const NodeIndex other : cluster_.ring().replicas(partition))

@@ -53,7 +53,7 @@ std::string RedisClients::ask(std::size_t node, Args args, const Action& action,
   Clock after;
   bool may_be_stale = false;
   if (const auto own = own_.find(action.client); own != own_.end() && own->second.key == args[1]) {
-    after = own->second.seen[cluster_.home_of_redis(args[1])];
+    after = own->second.seen[cluster_.partition_of_redis(args[1])];
     may_be_stale = own->second.is_readonly;
   }
   const std::uint64_t id = cluster_.command(node, args, action.amount, level, std::move(after),
@@ -149,7 +149,7 @@ std::string RedisClients::answered(const ClientCommandReply& reply) {
   const Asked& asked = found.mapped();
   const std::string& key = asked.args[1];
   if (!reply.reply.is_error() && reply.wrote.counter > 0) {
-    const Partition partition = cluster_.home_of_redis(key);
+    const Partition partition = cluster_.partition_of_redis(key);
     const auto acks =
         static_cast<std::uint32_t>(needed(asked.level, cluster_.ring().replicas(partition).size()));
     truth_.acknowledged(cluster_.stored_by_redis(key),
@@ -172,7 +172,8 @@ void RedisClients::answered_own(const Asked& asked, const ClientCommandReply& re
   if (own.key != asked.args[1]) return;  // of an earlier connection
   own.is_busy = false;
   if (reply.is_elsewhere && reply.wrote.counter > 0)
-    own.seen[cluster_.home_of_redis(own.key)].add_run({reply.wrote.actor, 1, reply.wrote.counter});
+    own.seen[cluster_.partition_of_redis(own.key)].add_run(
+        {reply.wrote.actor, 1, reply.wrote.counter});
   if (is_refused(reply.reply)) return;
   if (reply.reply.is_error()) {
     own = {};  // what it may have written can still come

@@ -132,7 +132,7 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
                                   Done done) const {
   const auto asked = std::make_shared<ClientCommand>(std::move(command));
   const auto send_to = [=, this](const storage::Bucket& found) {
-    if (found != database && redis::is_about_several(asked->args, true))
+    if (found != database && redis::is_multi_key(asked->args, true))
       return done(kv::unavailable("the database has just been created as another kind"));
     ClientCommand again = make(found, std::move(asked->args));  // with all of its time
     again.grant = asked->grant;
@@ -179,7 +179,7 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   if (redis::has_flag(args, redis::kPreauthorized)) return {};
   if (args[0] == kListKeys)
     return login_->check({auth::Permission::Kind::kPrefix, command.database});
-  if (!redis::is_about_several(args, command.is_whole))
+  if (!redis::is_multi_key(args, command.is_single_partition))
     return login_->check(
         {auth::Permission::Kind::kKey, command.database, args.at(1), is_write(args)});
   command.grant = login_->grant(command.database);
@@ -190,7 +190,7 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
 ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& database, Args args,
                                Level level) const {
   const Instant now = monotonic_now();
-  const bool is_patient = database.is_whole && !is_strict(database);
+  const bool is_patient = database.is_single_partition && !is_strict(database);
   return {.id = 0,
           .partition = partition,
           .database = database.name,
@@ -198,7 +198,7 @@ ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& datab
           .deadline = after_ms(now, is_patient ? kRedisPatienceMs : kDefaultDeadlineMs),
           .level = level,
           .after = seen(partition),
-          .is_whole = database.is_whole,
+          .is_single_partition = database.is_single_partition,
           .may_be_stale = may_be_stale_,
           .durability = durability_,
           .is_patient = is_patient,
@@ -481,7 +481,8 @@ Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursor
   do {
     const auto number =
         static_cast<std::uint16_t>(ring_.first_partition(0).value + page.next.partition);
-    const Partition partition = database.is_whole ? partition_of(database, "") : Partition{number};
+    const Partition partition =
+        database.is_single_partition ? partition_of(database, "") : Partition{number};
     const Args args{kListKeys, page.next.after, std::to_string(count - page.keys.size())};
     Task<RedisReply> listing([&](Done done) {
       submit(database, make(partition, database, args, level_), std::move(done));
@@ -540,7 +541,7 @@ Task<RedisReply> RedisCalls::count_all() const {
 }
 
 Task<RedisReply> RedisCalls::clear(storage::Bucket database) const {
-  if (database.is_whole && !is_strict(database)) {
+  if (database.is_single_partition && !is_strict(database)) {
     const Args flush{redis::kFlush, ""};
     const RedisReply reply = co_await reply_to(database, flush);
     // A primary of an older version does not know that command.

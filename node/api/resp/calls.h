@@ -17,7 +17,7 @@
 
 #include "node/api/resp/cursors.h"
 #include "node/base/mutex.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shard.h"
 #include "node/service/buckets.h"
@@ -140,7 +140,7 @@ class RedisCalls {
   // For a loop over all keys, which begins with an empty page. An error if the node is stopping.
   Task<KeyPage> page_after(const storage::Bucket& database, const KeyPage& last) const;
   std::uint32_t partitions(const storage::Bucket& database) const {
-    return database.is_whole ? 1 : ring_.partitions();
+    return database.is_single_partition ? 1 : ring_.partitions();
   }
 
   // Each of these may end with an error.

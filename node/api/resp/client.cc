@@ -39,7 +39,7 @@ RedisReply no_such_database() { return RedisReply::error("ERR DB index is out of
 // The database was created as another kind than the empty one in which a key was watched.
 bool is_replaced(const storage::Bucket& watched, const storage::Bucket& now) {
   return watched.name == now.name &&
-         (watched.policy != now.policy || watched.is_whole != now.is_whole);
+         (watched.policy != now.policy || watched.is_single_partition != now.is_single_partition);
 }
 
 // Of a command that execute() has accepted.
@@ -81,7 +81,7 @@ std::optional<RedisClient::Counted> RedisClient::counted(const Args& args) {
 
 bool RedisClient::must_wait(const Args& args) {
   if (is_put_off_ || access_.client_list.is_paused()) return true;
-  are_users_stale_ = access_.guard != nullptr && !access_.guard->is_ready();
+  are_users_stale_ = access_.authorizer != nullptr && !access_.authorizer->is_ready();
   if (are_users_stale_) return true;
   const redis::Command* row = redis::find_command(absl::AsciiStrToUpper(args[0]));
   if (row == nullptr || !row->is_single_key(args.size()) || queued_.has_value()) return true;
@@ -162,7 +162,7 @@ std::uint64_t RedisClient::opening() const {
 storage::Bucket RedisClient::database() const {
   storage::Bucket database{is_strict_ ? PolicyKind::kStrict : PolicyKind::kRedis,
                            redis_database(database_)};
-  database.is_whole = is_whole_;
+  database.is_single_partition = is_single_partition_;
   return database;
 }
 
@@ -172,7 +172,7 @@ void RedisClient::with_database(const Done& done, std::function<void()> then) {
               [this, done, opening = opening(), then = std::move(then)](
                   const storage::Bucket& database, bool exists, RedisReply error) {
                 if (error.is_error() || is_ended_) return done(std::move(error));
-                is_whole_ = database.is_whole;
+                is_single_partition_ = database.is_single_partition;
                 is_strict_ = database.policy == PolicyKind::kStrict;
                 opened_ = exists ? opening : 0;
                 then();
@@ -185,9 +185,9 @@ void RedisClient::multi_key(const Args& args, const Done& done) {
   if (may_name_database(args)) return copy(args, done);
   const storage::Bucket database = this->database();
   const auto in_pieces = [this, database, args, done] {
-    redis::find_several(args)->run_multi_key(calls_.runner(database), args, done);
+    redis::find_multi_key(args)->run_multi_key(calls_.runner(database), args, done);
   };
-  if (!database.is_whole) return in_pieces();
+  if (!database.is_single_partition) return in_pieces();
   calls_.run(database, args, [in_pieces, done](RedisReply reply) {
     is_too_large(reply) ? in_pieces() : done(std::move(reply));
   });
@@ -421,8 +421,8 @@ std::optional<RedisClient::Args> RedisClient::as_part(const Args& queued) const 
     Args command;
     return read_script(queued, command).is_error() ? std::nullopt : std::optional(command);
   }
-  const bool is_known =
-      is_whole_ && redis::find_several(queued) != nullptr && !may_name_database(queued);
+  const bool is_known = is_single_partition_ && redis::find_multi_key(queued) != nullptr &&
+                        !may_name_database(queued);
   return is_known ? std::optional(queued) : std::nullopt;
 }
 

@@ -39,10 +39,10 @@ struct RedisAccess {
   Cursors cursors{};
   Queues queues{};  // of consumers, by their group
   InputBudget input_budget{};
-  auth::Authorizer* guard = nullptr;  // null: there are no users
-  std::string password{};             // of redis_password_file; empty: none
-  std::string version{};              // of the node
-  Level level = Level::kOne;          // of clients that choose none
+  auth::Authorizer* authorizer = nullptr;  // null: there are no users
+  std::string password{};                  // of redis_password_file; empty: none
+  std::string version{};                   // of the node
+  Level level = Level::kOne;               // of clients that choose none
   Durability durability = Durability::kOs;
   std::function<bool()> was_paused{};  // the process, just now; none: never
   std::function<bool()> is_member{};   // of the cluster: else the node serves no keys
@@ -86,7 +86,7 @@ class RedisClient {
   // `access` outlives it.
   RedisClient(RedisAccess& access, std::uint64_t id, Transport transport)
       : access_(access),
-        login_(std::make_shared<RedisLogin>(access.guard, access.password, transport.origin)),
+        login_(std::make_shared<RedisLogin>(access.authorizer, access.password, transport.origin)),
         calls_(access.nodes, access.level, access.is_stopping, login_.get()),
         id_(id),
         transport_(std::move(transport)),
@@ -223,7 +223,7 @@ class RedisClient {
   void object(const Args& args, const Done& done);
   void memory(const Args& args, const Done& done);
 
-  // Multi-key commands: node/redis/multi_key/several.h.
+  // Multi-key commands: node/redis/multi_key/multi_key.h.
   void multi_key(const Args& args, const Done& done);
   void copy(const Args& args, const Done& done);
   void move(const Args& args, const Done& done);
@@ -252,14 +252,14 @@ class RedisClient {
   std::atomic<bool> is_silent_{false};  // CLIENT REPLY OFF
   bool skips_next_ = false;             // CLIENT REPLY SKIP
   int database_ = 0;
-  std::atomic<std::uint64_t> opened_{0};     // opening() of the database that was found last
-  std::atomic<bool> is_whole_{false};        // that database
-  std::atomic<bool> is_strict_{false};       // likewise
-  std::optional<std::vector<Args>> queued_;  // since MULTI
-  int queued_database_ = 0;                  // that will be selected at its end
-  bool is_queue_broken_ = false;             // it holds a command that cannot be
-  std::atomic<bool> is_executing_{false};    // what was queued
-  std::vector<Watched> watched_;             // by WATCH
+  std::atomic<std::uint64_t> opened_{0};          // opening() of the database that was found last
+  std::atomic<bool> is_single_partition_{false};  // that database
+  std::atomic<bool> is_strict_{false};            // likewise
+  std::optional<std::vector<Args>> queued_;       // since MULTI
+  int queued_database_ = 0;                       // that will be selected at its end
+  bool is_queue_broken_ = false;                  // it holds a command that cannot be
+  std::atomic<bool> is_executing_{false};         // what was queued
+  std::vector<Watched> watched_;                  // by WATCH
   std::atomic<bool> is_ended_{false};
   std::atomic<bool> is_subscribed_{false};  // every command asks, so this needs no lock
   Mutex subscribing_;

@@ -125,7 +125,8 @@ RedisReply RedisClient::kill_clients(const Args& args) {
     if (RedisReply error = read_client_filter(args[i], args[i + 1], filter); error.is_error())
       return error;
   if (!filter.user.empty() && filter.user != RedisLogin::kDefaultUser &&
-      (access_.guard == nullptr || access_.guard->user_cache().get()->find(filter.user) == nullptr))
+      (access_.authorizer == nullptr ||
+       access_.authorizer->user_cache().get()->find(filter.user) == nullptr))
     return no_user_named(filter.user);
   std::int64_t killed = 0;
   for (const auto& client : access_.client_list.all()) {

@@ -24,9 +24,9 @@ RedisReply error_of(const char* word, const v1::Failure& failure) {
 
 // Or had one: removing it must not give all rights to the password of the file.
 bool RedisLogin::has_default_user() const {
-  if (guard_ == nullptr) return false;
-  const auto roster = guard_->user_cache().get();
-  return roster->accounts.contains(kDefaultUser) || roster->removed.contains(kDefaultUser);
+  if (authorizer_ == nullptr) return false;
+  const auto users = authorizer_->user_cache().get();
+  return users->accounts.contains(kDefaultUser) || users->removed.contains(kDefaultUser);
 }
 
 bool RedisLogin::has_default_password() const { return !password_.empty() || has_default_user(); }
@@ -42,20 +42,20 @@ void RedisLogin::log_in(const std::string& name, const std::string& password,
       note_refused(absl::UnauthenticatedError("wrong password of the user default"));
       return done(wrong_password());
     }
-    if (guard_ != nullptr && !password_.empty())
-      guard_->audit().logged_in(name, auth::host_of(origin_), false);
+    if (authorizer_ != nullptr && !password_.empty())
+      authorizer_->audit().logged_in(name, auth::host_of(origin_), false);
     set_proof(proof);
     return done({});
   }
-  if (guard_ == nullptr || guard_->is_open()) return done(wrong_password());
-  guard_->log_in(origin_, name, password,
-                 [this, done](const auth::Caller& user, const v1::Failure& failure) {
-                   if (failure.code() == 0) set_proof({.user = user});
-                   if (failure.code() != static_cast<int>(absl::StatusCode::kUnauthenticated))
-                     return done(error_of("TRYAGAIN", failure));
-                   done(guard_->check_private(origin_).ok() ? wrong_password()
-                                                            : error_of("WRONGPASS", failure));
-                 });
+  if (authorizer_ == nullptr || authorizer_->is_open()) return done(wrong_password());
+  authorizer_->log_in(
+      origin_, name, password, [this, done](const auth::Caller& user, const v1::Failure& failure) {
+        if (failure.code() == 0) set_proof({.user = user});
+        if (failure.code() != static_cast<int>(absl::StatusCode::kUnauthenticated))
+          return done(error_of("TRYAGAIN", failure));
+        done(authorizer_->check_private(origin_).ok() ? wrong_password()
+                                                      : error_of("WRONGPASS", failure));
+      });
 }
 
 void RedisLogin::log_out() { set_proof({}); }
@@ -73,14 +73,14 @@ void RedisLogin::set_proof(Proof proof) {
 }
 
 absl::StatusOr<auth::Caller> RedisLogin::caller_by(const Proof& proof) const {
-  if (proof.user.has_value()) return guard_->renewed(*proof.user);
+  if (proof.user.has_value()) return authorizer_->renewed(*proof.user);
   absl::StatusOr<auth::Caller> found = auth::Caller{.host = auth::host_of(origin_)};
   // A node that does not know the users does not know whether one has taken the place of the file.
-  const bool is_blind = guard_ != nullptr && guard_->refuses_everybody();
+  const bool is_blind = authorizer_ != nullptr && authorizer_->refuses_everybody();
   if (proof.has_password_of_file && !is_blind && !has_default_user()) return found;
-  if (guard_ != nullptr) found = guard_->without_password(origin_);
+  if (authorizer_ != nullptr) found = authorizer_->without_password(origin_);
   if (!found.ok() || found->account != nullptr) return found;
-  if (password_.empty() && (guard_ == nullptr || origin_.is_loopback)) return found;
+  if (password_.empty() && (authorizer_ == nullptr || origin_.is_loopback)) return found;
   return absl::UnauthenticatedError("this port for Redis clients requires authentication");
 }
 
@@ -91,10 +91,10 @@ RedisLogin::Known RedisLogin::caller() const {
   caller_ = std::make_shared<absl::StatusOr<auth::Caller>>(caller_by(proof_));
   if (!caller_->ok()) return caller_;
   const auth::Caller& found = **caller_;
-  const bool is_counted =
-      found.account != nullptr
-          ? found.account->rate != nullptr
-          : guard_ != nullptr && !proof_.has_password_of_file && !guard_->user_cache().is_empty();
+  const bool is_counted = found.account != nullptr
+                              ? found.account->rate != nullptr
+                              : authorizer_ != nullptr && !proof_.has_password_of_file &&
+                                    !authorizer_->user_cache().is_empty();
   if (found.may_do_all() && !is_counted) free_at_ = now;
   return caller_;
 }
@@ -118,15 +118,16 @@ std::string RedisLogin::name() const {
 }
 
 void RedisLogin::note_refused(const absl::Status& why) const {
-  if (guard_ != nullptr) guard_->refuse({.host = auth::host_of(origin_)}, why);
+  if (authorizer_ != nullptr) authorizer_->refuse({.host = auth::host_of(origin_)}, why);
 }
 
 RedisReply RedisLogin::check(const auth::Permission& need) const {
   if (is_free()) return {};
   const Known known = caller();
   if (known->ok())
-    return guard_ == nullptr ? RedisReply{}
-                             : error_of("NOPERM", guard_->check_permission(**known, need));
+    return authorizer_ == nullptr
+               ? RedisReply{}
+               : error_of("NOPERM", authorizer_->check_permission(**known, need));
   note_refused(known->status());
   if (absl::IsUnavailable(known->status()))
     return RedisReply::error(absl::StrCat("LOADING ", known->status().message()));
@@ -144,8 +145,9 @@ RedisReply RedisLogin::check_command(const redis::Args& args, int database) cons
 
 RedisReply RedisLogin::check_rate(std::size_t requests) const {
   const Known known = caller();
-  if (guard_ == nullptr || !known->ok() || is_free()) return {};
-  return error_of("THROTTLED", guard_->check_rate(**known, static_cast<std::uint32_t>(requests)));
+  if (authorizer_ == nullptr || !known->ok() || is_free()) return {};
+  return error_of("THROTTLED",
+                  authorizer_->check_rate(**known, static_cast<std::uint32_t>(requests)));
 }
 
 RedisReply RedisLogin::check_uses(const std::string& database) const {
@@ -172,13 +174,13 @@ std::string RedisLogin::grant(const std::string& database) const {
 
 void RedisLogin::note_denied(const RedisReply& error) const {
   const Known known = caller();
-  if (guard_ != nullptr && known->ok())
-    guard_->refuse(**known, absl::PermissionDeniedError(error.text.substr(0, 256)));
+  if (authorizer_ != nullptr && known->ok())
+    authorizer_->refuse(**known, absl::PermissionDeniedError(error.text.substr(0, 256)));
 }
 
 void RedisLogin::note_made(const std::string& database) const {
   const Known known = caller();
-  if (guard_ != nullptr && known->ok())
+  if (authorizer_ != nullptr && known->ok())
     auth::Audit::changed((*known)->who(),
                          absl::StrCat("create bucket \"", database, "\" by its first write"), {});
 }

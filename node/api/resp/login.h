@@ -17,9 +17,9 @@ class RedisLogin {
  public:
   static constexpr char kDefaultUser[] = "default";
 
-  // Both outlive it. `guard`: null if there are no users. `password`: of redis_password_file, or empty.
-  RedisLogin(auth::Authorizer* guard, const std::string& password, tls::Origin origin)
-      : guard_(guard), password_(password), origin_(std::move(origin)) {}
+  // Both outlive it. `authorizer`: null if there are no users. `password`: of redis_password_file, or empty.
+  RedisLogin(auth::Authorizer* authorizer, const std::string& password, tls::Origin origin)
+      : authorizer_(authorizer), password_(password), origin_(std::move(origin)) {}
 
   // Calls back once, on any thread. If it fails, the client stays who it was.
   void log_in(const std::string& name, const std::string& password,
@@ -53,14 +53,16 @@ class RedisLogin {
     std::optional<auth::Caller> user{};
   };
 
-  std::uint64_t version() const { return guard_ == nullptr ? 1 : guard_->user_cache().version(); }
+  std::uint64_t version() const {
+    return authorizer_ == nullptr ? 1 : authorizer_->user_cache().version();
+  }
   bool has_default_user() const;
   Known caller() const;
   absl::StatusOr<auth::Caller> caller_by(const Proof& proof) const;
   void set_proof(Proof proof);
   void note_refused(const absl::Status& why) const;
 
-  auth::Authorizer* const guard_;
+  auth::Authorizer* const authorizer_;
   const std::string& password_;
   const tls::Origin origin_;
   mutable std::atomic<std::uint64_t> free_at_{0};  // a version of the users

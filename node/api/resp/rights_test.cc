@@ -88,11 +88,11 @@ class RedisRights : public RedisServerTest {
 
   void start_guarded(const std::string& password = "") {
     RedisServer::Options guarded{.password = password};
-    guarded.guard = &guard_;
+    guarded.authorizer = &authorizer_;
     start(guarded);
   }
   void set(const std::string& name, const std::string& rights) {
-    ASSERT_EQ(as_admin(guard_, auth::set_user, auth::user_with(name, rights)),
+    ASSERT_EQ(as_admin(authorizer_, auth::set_user, auth::user_with(name, rights)),
               absl::StatusCode::kOk);
   }
   // On a connection of their own.
@@ -135,7 +135,7 @@ class RedisRights : public RedisServerTest {
     }
   }
 
-  auth::Authorizer guard_{node_.shards(), node_.ring(), NodeIndex{0}, {.has_tls = true}};
+  auth::Authorizer authorizer_{node_.shards(), node_.ring(), NodeIndex{0}, {.has_tls = true}};
 
  private:
   void expect_refused(const std::string& command) {
@@ -161,7 +161,7 @@ class RedisRights : public RedisServerTest {
 
 TEST_F(RedisRights, EveryCommandHasAnEntryAndNeedsALogin) {
   start_guarded();
-  ASSERT_EQ(require_login(guard_), absl::StatusCode::kOk);
+  ASSERT_EQ(require_login(authorizer_), absl::StatusCode::kOk);
   std::string all = kAboutKeys;
   for (const auto& [rights, commands] : kAboutNoKey) absl::StrAppend(&all, ";", commands);
   std::set<std::string> names;
@@ -219,9 +219,9 @@ TEST_F(RedisRights, ATransactionWithOneRefusedCommandDoesNothing) {
   EXPECT_THAT(as_ada("MULTI|SET a 1|SET b 1|EXEC|EXISTS a"),
               AllOf(HasSubstr("-EXECABORT"), testing::EndsWith(":0|")));
   EXPECT_THAT(as_ada("MULTI|SET a 1|SELECT 1|SET b 1|EXEC"), testing::EndsWith("*3|+OK|+OK|+OK|"));
-  const std::uint64_t changes = guard_.catalog().changes();
+  const std::uint64_t changes = authorizer_.catalog().changes();
   EXPECT_THAT(as_ada("SELECT 2|GET a"), HasSubstr("-NOPERM"));
-  EXPECT_EQ(guard_.catalog().changes(), changes) << "no database is made";
+  EXPECT_EQ(authorizer_.catalog().changes(), changes) << "no database is made";
 }
 
 TEST_F(RedisRights, WhatIsTakenAwayReachesOpenConnections) {
@@ -249,15 +249,15 @@ TEST_F(RedisRights, WhatIsTakenAwayReachesOpenConnections) {
   // Although who has never logged in may do everything here.
   v1::SetUserRequest changed = auth::user_with("ada", "w=redis0");
   changed.set_password("new");
-  ASSERT_EQ(as_admin(guard_, auth::set_user, changed), absl::StatusCode::kOk);
+  ASSERT_EQ(as_admin(authorizer_, auth::set_user, changed), absl::StatusCode::kOk);
   queued.send("GET k\r\nQUIT\r\n");
   EXPECT_EQ(queued.read_to_end(), "-NOAUTH Authentication required.\r\n") << "libraries reconnect";
   EXPECT_EQ(idle.ask("AUTH ada new|GET k"), "+OK|$-1|");
-  ASSERT_EQ(remove_named(guard_, "ada"), absl::StatusCode::kOk);
+  ASSERT_EQ(remove_named(authorizer_, "ada"), absl::StatusCode::kOk);
   blocked.send("GET k\r\nQUIT\r\n");
   EXPECT_THAT(blocked.read_to_end(), testing::EndsWith("-NOAUTH Authentication required.\r\n"));
   EXPECT_EQ(idle.ask("RESET"), "+RESET|");
-  ASSERT_EQ(require_login(guard_), absl::StatusCode::kOk);
+  ASSERT_EQ(require_login(authorizer_), absl::StatusCode::kOk);
   idle.send("GET k\r\nQUIT\r\n");
   EXPECT_THAT(idle.read_to_end(), StartsWith("-NOAUTH"));
 }
@@ -265,7 +265,7 @@ TEST_F(RedisRights, WhatIsTakenAwayReachesOpenConnections) {
 TEST_F(RedisRights, NoReadCreatesADatabaseAndEachAnswersAsInAnEmptyOne) {
   start_guarded();
   once("SCRIPT LOAD \"return 1\"|SELECT 1|SET k v|DEL k");
-  const std::uint64_t changes = guard_.catalog().changes();
+  const std::uint64_t changes = authorizer_.catalog().changes();
   std::vector<std::string> reads = entries_in(
       "DBSIZE; KEYS *; SCAN 0; RANDOMKEY; WAIT 0 1; FLUSHDB; BLPOP l 0.01; BLMOVE l n LEFT LEFT "
       "0.01; BZPOPMIN z 0.01; XREADGROUP GROUP g c STREAMS x 0; WATCH k|MULTI|GET k|EXEC; "
@@ -275,12 +275,12 @@ TEST_F(RedisRights, NoReadCreatesADatabaseAndEachAnswersAsInAnEmptyOne) {
     if (entry.find(" >") == std::string::npos) reads.push_back(with_keys(entry));
   for (const std::string& read : reads) {
     EXPECT_EQ("+OK|" + once(read), once("SELECT 1|" + read)) << read;
-    ASSERT_EQ(guard_.catalog().changes(), changes) << read;
+    ASSERT_EQ(authorizer_.catalog().changes(), changes) << read;
   }
   once("SENTINEL MASTERS|INFO keyspace|FLUSHALL");
-  EXPECT_EQ(guard_.catalog().changes(), changes);
+  EXPECT_EQ(authorizer_.catalog().changes(), changes);
   EXPECT_EQ(once("MULTI|GET k|SET k v|EXEC"), "+OK|+QUEUED|+QUEUED|*2|$-1|+OK|");
-  EXPECT_GT(guard_.catalog().changes(), changes);
+  EXPECT_GT(authorizer_.catalog().changes(), changes);
 }
 
 TEST_F(RedisRights, OnlyACommandThatStoresSomethingCreatesADatabase) {
@@ -318,22 +318,22 @@ TEST_F(RedisRights, OnlyACommandThatStoresSomethingCreatesADatabase) {
 TEST_F(RedisRights, NoCommandOfAReaderCreatesADatabase) {
   start_guarded();
   set("ada", "r=redis0 w=redis1");
-  const std::uint64_t changes = guard_.catalog().changes();
+  const std::uint64_t changes = authorizer_.catalog().changes();
   for (const std::string& entry : entries_in(kAboutKeys)) {
     as_ada(with_keys(entry));
-    ASSERT_EQ(guard_.catalog().changes(), changes) << entry;
+    ASSERT_EQ(authorizer_.catalog().changes(), changes) << entry;
   }
   EXPECT_EQ(as_ada("EVAL return(redis.call(ARGV[1])) 0 DBSIZE"), ":0|");
   EXPECT_THAT(as_ada("SET k v"), StartsWith("-NOPERM"));
-  EXPECT_EQ(guard_.catalog().changes(), changes);
+  EXPECT_EQ(authorizer_.catalog().changes(), changes);
 }
 
 TEST_F(RedisRights, AUserOfAnotherDatabaseMayAskForTheMaster) {
   start_guarded();
   set("ada", "w=redis5");
-  const std::uint64_t changes = guard_.catalog().changes();
+  const std::uint64_t changes = authorizer_.catalog().changes();
   EXPECT_THAT(as_ada("SENTINEL MASTERS"), StartsWith("*"));
-  EXPECT_EQ(guard_.catalog().changes(), changes) << "no database is made";
+  EXPECT_EQ(authorizer_.catalog().changes(), changes) << "no database is made";
 }
 
 TEST_F(RedisRights, APatternBringsNoEventsOfOtherDatabases) {
@@ -350,7 +350,7 @@ TEST_F(RedisRights, ThePasswordOfTheFileCountsUntilThereIsAUserDefault) {
   start_guarded("of-file");
   set("ada", "w=redis0/a* r=*/b w=carts");
   EXPECT_THAT(once("GET k"), StartsWith("-NOAUTH"));
-  ASSERT_EQ(require_login(guard_), absl::StatusCode::kOk);
+  ASSERT_EQ(require_login(authorizer_), absl::StatusCode::kOk);
   EXPECT_THAT(once("HELLO 3 AUTH ada secret|ACL WHOAMI"), testing::EndsWith("$3|ada|"));
   SocketClient client = connect();
   EXPECT_THAT(client.ask("AUTH of-file|ACL LIST"),
@@ -362,7 +362,7 @@ TEST_F(RedisRights, ThePasswordOfTheFileCountsUntilThereIsAUserDefault) {
   EXPECT_EQ(client.read_to_end(), "-NOAUTH Authentication required.\r\n");
   EXPECT_THAT(once("AUTH of-file|AUTH secret|SET k 1"),
               testing::MatchesRegex("-WRONGPASS.*OK.-NOPERM.*"));
-  ASSERT_EQ(remove_named(guard_, "default"), absl::StatusCode::kOk);
+  ASSERT_EQ(remove_named(authorizer_, "default"), absl::StatusCode::kOk);
   EXPECT_THAT(once("AUTH of-file"), StartsWith("-WRONGPASS"));
 }
 
@@ -370,8 +370,8 @@ TEST_F(RedisRights, AnotherMachineNeedsALoginAlsoWhileThatIsOptional) {
   start_guarded();
   ASSERT_EQ(once("PING"), "+PONG|");
   const std::string no_password;
-  EXPECT_TRUE(RedisLogin(&guard_, no_password, {.is_loopback = true}).is_known());
-  EXPECT_FALSE(RedisLogin(&guard_, no_password, {.is_tls = true}).is_known());
+  EXPECT_TRUE(RedisLogin(&authorizer_, no_password, {.is_loopback = true}).is_known());
+  EXPECT_FALSE(RedisLogin(&authorizer_, no_password, {.is_tls = true}).is_known());
 }
 
 TEST_F(RedisRights, OverItsRateAUserIsToldHowLongToWait) {

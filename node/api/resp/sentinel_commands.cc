@@ -1,4 +1,4 @@
-// SENTINEL: clients that know Redis Sentinel ask for the address of "the master", and ask again when they have lost it. It is the home of
+// SENTINEL: clients that know Redis Sentinel ask for the address of "the master", and ask again when they have lost it. It is the primary of
 // their database, so none of their writes is passed on.
 #include <utility>
 
@@ -33,11 +33,11 @@ void RedisClient::sentinel(const Args& args, const Done& done) {
     return done(RedisReply::error(absl::StrCat("ERR unknown subcommand '", args[1],
                                                "' or wrong number of arguments for SENTINEL")));
   const std::string name = args.size() == 3 ? args[2] : "mymaster";
-  const auto answer = [this, is_address, is_one, name, done](const RedisReply& home) {
+  const auto answer = [this, is_address, is_one, name, done](const RedisReply& primary) {
     const auto address_of = [this](const std::string& node) {
       return split_address(access_.address_of ? access_.address_of(node) : "");
     };
-    auto address = address_of(home.is_error() ? "" : home.text);
+    auto address = address_of(primary.is_error() ? "" : primary.text);
     if (!address.has_value()) address = address_of("");  // any node takes any command
     if (!address.has_value())
       return done(is_address ? RedisReply{} : RedisReply::list(Kind::kArray, {}));
@@ -48,8 +48,8 @@ void RedisClient::sentinel(const Args& args, const Done& done) {
   // Clients select no database before they ask, and their user may have rights only in another one.
   if (login_->grant(redis_database(database_)) == redis::kGrantOfNothing) return answer({});
   with_database(done, [this, answer] {
-    // The home of a spread database is another one for each key.
-    if (!is_whole_) return answer({});
+    // The primary of a spread database is another one for each key.
+    if (!is_single_partition_) return answer({});
     calls_.find_primary(database(), answer);
   });
 }

@@ -137,7 +137,7 @@ absl::Status RedisServer::start(Options options) {
   tcp::acceptor& acceptor = impl_->acceptor;
   const absl::Status listening = listen_at(options.address, options.netns, acceptor);
   if (!listening.ok()) return listening;
-  const bool has_users = options.guard != nullptr && options.guard->expects_users();
+  const bool has_users = options.authorizer != nullptr && options.authorizer->expects_users();
   if (!acceptor.local_endpoint().address().is_loopback() && options.password.empty() &&
       !has_users) {
     acceptor.close();
@@ -148,7 +148,7 @@ absl::Status RedisServer::start(Options options) {
   }
   impl_->access.nodes.strict_databases = options.strict_databases;
   impl_->access.password = options.password;
-  impl_->access.guard = options.guard;
+  impl_->access.authorizer = options.authorizer;
   impl_->access.version = options.version;
   impl_->access.max_clients = options.max_clients;
   impl_->access.max_commands = options.max_commands;

@@ -34,8 +34,8 @@ class RedisServer {
     std::size_t max_commands = 5'000;  // as in RedisAccess
     int lowest_socket = 0;             // for clients; who gets none from there on is refused, too
     std::size_t threads = 1;
-    tls::Setup* tls = nullptr;          // outlives it
-    auth::Authorizer* guard = nullptr;  // likewise; none: there are no users
+    tls::Setup* tls = nullptr;               // outlives it
+    auth::Authorizer* authorizer = nullptr;  // likewise; none: there are no users
   };
 
   // All outlive it.

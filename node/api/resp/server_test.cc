@@ -127,7 +127,7 @@ TEST_F(RedisServerTest, AScanNamesEveryKeyOnce) {
             "-ERR this node does not know the cursor: begin again with SCAN 0, at one node|");
 }
 
-TEST_F(RedisServerTest, TheHomeIsTheMasterThatSentinelsAreAskedFor) {
+TEST_F(RedisServerTest, ThePrimaryIsTheMasterThatSentinelsAreAskedFor) {
   RedisServer::Options options;
   options.address_of = [](const std::string& node) {
     return node.empty() ? "[::1]:1" : "10.0.0.7:6379";
@@ -141,8 +141,8 @@ TEST_F(RedisServerTest, TheHomeIsTheMasterThatSentinelsAreAskedFor) {
   EXPECT_TRUE(client.ask("SENTINEL FAILOVER any").starts_with("-ERR unknown subcommand"));
 }
 
-// A home that has joined is in no file of the older nodes.
-TEST_F(RedisServerTest, ANodeThatKnowsNoAddressOfTheHomeIsTheMasterItself) {
+// A primary that has joined is in no file of the older nodes.
+TEST_F(RedisServerTest, ANodeThatKnowsNoAddressOfThePrimaryIsTheMasterItself) {
   RedisServer::Options options;
   options.address_of = [](const std::string& node) { return node.empty() ? "10.0.0.1:6379" : ""; };
   start(std::move(options));

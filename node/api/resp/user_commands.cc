@@ -33,14 +33,14 @@ std::string acl_line(const v1::User& user, const std::string& database) {
 // Whether the command begins later, when the node has read the users again.
 bool RedisClient::wait_for_users(const Args& args, const Done& done) {
   if (!std::exchange(are_users_stale_, false)) return false;
-  return access_.guard->user_cache().after_reading(
+  return access_.authorizer->user_cache().after_reading(
       [this, args, done] { is_ended_ ? done({}) : execute(args, monotonic_now(), done); });
 }
 
 RedisReply RedisClient::check_known(const std::string& command) {
   if (login_->is_known()) return {};
   const bool logs_in = command == "AUTH" || command == "HELLO";
-  const bool is_loading = access_.guard != nullptr && access_.guard->refuses_everybody();
+  const bool is_loading = access_.authorizer != nullptr && access_.authorizer->refuses_everybody();
   // In a transaction AUTH would be queued.
   if (!is_loading && !queued_.has_value() && redis::has_flag({command}, redis::kNoAuth)) return {};
   // The connection ends: later commands would count on a SELECT or MULTI that was refused, and libraries log in only when they connect.
@@ -104,14 +104,14 @@ void RedisClient::acl(const Args& args, const Done& done) {
     return done(RedisReply::error("ERR users belong to the whole cluster: use kv user"));
   if ((what != "LIST" && what != "USERS") || args.size() != 2)
     return done(no_such_subcommand(args, {"LIST", "USERS", "WHOAMI"}));
-  const auto roster = access_.guard != nullptr ? access_.guard->user_cache().get()
-                                               : std::make_shared<const auth::UserSnapshot>();
+  const auto users = access_.authorizer != nullptr ? access_.authorizer->user_cache().get()
+                                                   : std::make_shared<const auth::UserSnapshot>();
   std::map<std::string, std::string> lines;  // by name
-  if (access_.password.empty() ? !roster->is_login_required
-                               : !roster->removed.contains(RedisLogin::kDefaultUser))
+  if (access_.password.empty() ? !users->is_login_required
+                               : !users->removed.contains(RedisLogin::kDefaultUser))
     lines[RedisLogin::kDefaultUser] =
         absl::StrCat("user default on", access_.password.empty() ? " nopass" : "", " ~* &* +@all");
-  for (const auto& [name, account] : roster->accounts)
+  for (const auto& [name, account] : users->accounts)
     lines[name] = acl_line(account->user, redis_database(database_));
   std::vector<std::string> texts;
   texts.reserve(lines.size());

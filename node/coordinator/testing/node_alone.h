@@ -1,5 +1,5 @@
-// What a coordinator works on, for tests: one node's replica of partition 0 (if it holds one), its disk and its view of the
-// others, who exist only as far as the test speaks for them.
+// What a coordinator works on, for tests: one node's replica of partition 0 (if it holds one), its
+// disk and its view of the others, who exist only as far as the test speaks for them.
 // Not thread-safe.
 #pragma once
 
@@ -32,8 +32,8 @@ inline void append(Outbox&& outbox, Outbox& to) {
 
 class NodeAlone {
  public:
-  // A ring of `nodes` nodes and one partition with 3 replicas. This node is the `place`th of them: from 3 on it holds no
-  // replica.
+  // A ring of `nodes` nodes and one partition with 3 replicas. This node is the `place`th of them:
+  // from 3 on it holds no replica.
   explicit NodeAlone(std::size_t nodes = 3, std::size_t place = 0)
       : ring_(make_ring(nodes)), order_(order_of(ring_)), neighbours_(ring_, order_[place], 500) {
     for (const NodeIndex node : order_) neighbours_.up[node.value] = true;

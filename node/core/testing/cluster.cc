@@ -49,7 +49,7 @@ Rng stream(std::uint64_t seed, std::string_view name) {
 Cluster::Cluster(ClusterOptions options, Observer* observer)
     : options_(std::move(options)),
       ring_(make_ring(options_)),
-      homes_(ring_),
+      election_(ring_),
       observer_(observer),
       network_(stream(options_.seed, "network")),
       disks_(stream(options_.seed, "disks")),
@@ -284,13 +284,13 @@ std::uint64_t Cluster::scan(std::size_t node, ClientScan scan) {
   return id;
 }
 
-Partition Cluster::home_of_redis(const std::string& key) const {
+Partition Cluster::partition_of_redis(const std::string& key) const {
   return home_of(stored_by_redis(key));
 }
 
 std::string Cluster::stored_by_redis(const std::string& key) const {
   storage::Bucket database{PolicyKind::kRedis, "redis0"};
-  database.is_whole = options_.redis_is_whole;
+  database.is_single_partition = options_.redis_is_single_partition;
   return storage::leaves_under(database, key, {}).from;
 }
 
@@ -299,7 +299,7 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
                                const CommandOptions& options) {
   const std::uint64_t id = next_request_++;
   if (!nodes_[node].up) return id;
-  const Partition partition = home_of_redis(args.at(1));
+  const Partition partition = partition_of_redis(args.at(1));
   const std::size_t shard = partition.value % nodes_[node].shards.size();
   ClientCommand command{id,
                         partition,
@@ -308,7 +308,7 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
                         after_ms(now_, timeout_ms),
                         level,
                         std::move(after),
-                        options_.redis_is_whole};
+                        options_.redis_is_single_partition};
   command.connection = options.connection;
   command.may_be_stale = options.may_be_stale;
   command.durability = options.durability;
@@ -320,7 +320,7 @@ std::uint64_t Cluster::command(std::size_t node, std::vector<std::string> args,
 std::uint64_t Cluster::control(std::size_t node, const std::string& key, ClientControl::What what,
                                std::int64_t timeout_ms) {
   const std::uint64_t id = next_request_++;
-  const Partition partition = home_of_redis(key);
+  const Partition partition = partition_of_redis(key);
   if (nodes_[node].up)
     deliver(node, partition.value % nodes_[node].shards.size(),
             ClientControl{id, partition, after_ms(now_, timeout_ms), std::move(what)});

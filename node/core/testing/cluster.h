@@ -56,8 +56,8 @@ struct ClusterOptions {
   std::int64_t heartbeat_interval_ms = 250;
   // Peers that share no partition but the catalog are asked at every so many of them.
   std::uint32_t distant_heartbeats = 1;
-  std::size_t kept_changes = 1000;  // for watchers, by each engine
-  bool redis_is_whole = false;      // the database redis0: storage::Bucket
+  std::size_t kept_changes = 1000;         // for watchers, by each engine
+  bool redis_is_single_partition = false;  // the database redis0: storage::Bucket
 };
 
 struct WriteOptions {
@@ -163,8 +163,8 @@ class Cluster {
   ClientCommandReply answer_now(std::size_t node, std::vector<std::string> args, Level level,
                                 Clock after);
   ClientCommandReply answer_now(std::uint64_t id);
-  Partition home_of_redis(const std::string& key) const;
-  bool redis_is_whole() const { return options_.redis_is_whole; }
+  Partition partition_of_redis(const std::string& key) const;
+  bool redis_is_single_partition() const { return options_.redis_is_single_partition; }
   std::string stored_by_redis(const std::string& key) const;  // what its storage keys begin with
 
   const WriteResult* write_result(std::uint64_t id) const;  // null until answered
@@ -210,7 +210,7 @@ class Cluster {
   bool start(std::size_t node, Until until = Until::kUp);
   void stop(std::size_t node);  // an orderly stop: synced, and recorded as clean
   // Of disk space; "": none. For `full_ms` there is no space at all.
-  void set_shortage(std::size_t node, const std::string& why, std::int64_t full_ms = 0);
+  void set_low_disk(std::size_t node, const std::string& why, std::int64_t full_ms = 0);
   void pause(std::size_t node, std::int64_t ms);  // takes no turn for so long; its connections stay
 
   void backup(std::size_t node);  // remembers the disk as it is
@@ -411,7 +411,7 @@ class Cluster {
   Ring ring_;
   std::shared_ptr<const Ring> shown_;  // by the last node that got a later version
   std::string shown_document_;
-  const Ring homes_;  // by the configuration: where a key belongs never changes
+  const Ring election_;  // by the configuration: where a key belongs never changes
   Observer* const observer_;
   Rng network_;
   Rng disks_;

@@ -66,11 +66,11 @@ Place Cluster::place(const std::string& key) const {
 
 Partition Cluster::home_of(const std::string& storage_key) const {
   const std::string_view bucket = storage::bucket_of(storage_key);
-  if (bucket == kCatalog) return homes_.catalog();
-  const std::uint32_t n = bucket == kFew    ? *homes_.offered().begin()
-                          : bucket == kMany ? *homes_.offered().rbegin()
+  if (bucket == kCatalog) return election_.catalog();
+  const std::uint32_t n = bucket == kFew    ? *election_.offered().begin()
+                          : bucket == kMany ? *election_.offered().rbegin()
                                             : 0;
-  return homes_.partition_of(storage::placement_of(storage_key), n);
+  return election_.partition_of(storage::placement_of(storage_key), n);
 }
 
 bool Cluster::is_replica(std::size_t node, Partition partition) const {

@@ -241,12 +241,12 @@ Identity Cluster::identity(std::size_t node) const {
 
 // As in node/bootstrap.h: a node with an empty directory takes the latest version it hears of.
 void Cluster::ask_others(std::size_t node) {
-  const Ring* latest = &homes_;
+  const Ring* latest = &election_;
   for (std::size_t peer = 0; peer < nodes_.size(); ++peer)
     if (peer != node && nodes_[peer].up && !link(node, peer).is_cut &&
         version(peer) > latest->version())
       latest = &shown_by(peer);
-  if (latest == &homes_) return;
+  if (latest == &election_) return;
   storage::WriteBatch batch;
   batch.put(storage::Family::kMeta, storage::topology_key(), encode_topology(latest->topology()));
   storage::MemoryEngine& engine = *nodes_[node].engine;
@@ -287,7 +287,7 @@ void Cluster::make_cores(std::size_t node, bool keep_actors, bool is_same_disk) 
   Node& body = nodes_[node];
   const auto stored = stored_topology(*body.engine);
   if (!stored.ok()) return crash(node, Disk::kKept);
-  const Ring ring = stored->has_value() ? Ring(**stored, ids_of(ring_)) : homes_;
+  const Ring ring = stored->has_value() ? Ring(**stored, ids_of(ring_)) : election_;
   if (ring.version() > ring_.version()) ring_.take(ring.topology());
   for (std::uint32_t shard = 0; shard < options_.shards[node]; ++shard) {
     CoreOptions options = options_.core;
@@ -303,9 +303,9 @@ void Cluster::make_cores(std::size_t node, bool keep_actors, bool is_same_disk) 
   if (synced && observer_ != nullptr) observer_->on_synced(node);
 }
 
-void Cluster::set_shortage(std::size_t node, const std::string& why, std::int64_t full_ms) {
+void Cluster::set_low_disk(std::size_t node, const std::string& why, std::int64_t full_ms) {
   for (std::size_t shard = 0; shard < nodes_[node].shards.size(); ++shard)
-    deliver(node, shard, RoomChanged{why, after_ms(now_at(node).mono, full_ms)});
+    deliver(node, shard, DiskSpaceChanged{why, after_ms(now_at(node).mono, full_ms)});
 }
 
 void Cluster::pause(std::size_t node, std::int64_t ms) {

@@ -19,15 +19,15 @@ void answer_control(Step& step, std::uint64_t id, RedisReply reply) {
 }  // namespace
 
 void CommandExecutor::start(Step& step, ClientControl control) {
-  look_whether_awake(step);
+  notice_pause(step);
   if (auto* publication = std::get_if<Publication>(&control.what)) {
     const std::size_t nodes =
         publish_to_peers(step, neighbours_, router_, control.partition, std::move(*publication));
     answer_control(step, control.id, RedisReply::of(static_cast<std::int64_t>(nodes)));
   } else if (std::holds_alternative<ClientControl::FindPrimary>(control.what)) {
-    const auto home = find_home(step, control.partition);
+    const auto primary = find_primary(step, control.partition);
     answer_control(step, control.id,
-                   RedisReply::of(home.has_value() ? neighbours_.ring.node_id(*home) : ""));
+                   RedisReply::of(primary.has_value() ? neighbours_.ring.node_id(*primary) : ""));
   } else if (std::holds_alternative<ClientControl::HandOver>(control.what)) {
     leaving_.push_back(std::move(control));
   } else {
@@ -70,10 +70,10 @@ void CommandExecutor::publish_events(Step& step, Partition partition) {
   publish(step, neighbours_, router_, partition, runner_.take_published());
 }
 
-// By the node that has set the time. If that has gone, by the home, a while later.
+// By the node that has set the time. If that has gone, by the primary, a while later.
 void CommandExecutor::tell_expired(Step& step, const std::vector<ReplicaNews::Expired>& keys) {
   for (const ReplicaNews::Expired& key : keys) {
-    if (!key.is_own && !homes_.is_here(key.partition)) continue;
+    if (!key.is_own && !election_.is_here(key.partition)) continue;
     runner_.tell_expired(key.expiry);
     publish_events(step, key.partition);
   }
@@ -83,10 +83,10 @@ void CommandExecutor::tell_expired(Step& step, const std::vector<ReplicaNews::Ex
 
 // No other primary can begin before the last part of a command, so this one serves until then.
 void CommandExecutor::hand_over_when_ready(Step& step) {
-  if (leaving_.empty() || homes_.has_left()) return;
+  if (leaving_.empty() || election_.has_left()) return;
   if (has_any_begun() && after_ms(step.now.mono, kHandOverMs) < leaving_.front().deadline) return;
-  handed_over_ = homes_.leave(step);
-  go_on(step, false);
+  handed_over_ = election_.leave(step);
+  resume(step, false);
 }
 
 void CommandExecutor::answer_hand_over(Step& step) {
@@ -103,15 +103,15 @@ void CommandExecutor::answer_hand_over(Step& step) {
 }
 
 bool CommandExecutor::has_any_begun() const {
-  return std::ranges::any_of(holders_,
-                             [](const Late* holder) { return holder->task.progress.has_begun(); });
+  return std::ranges::any_of(
+      holders_, [](const Deferred* holder) { return holder->task.progress.has_begun(); });
 }
 
-// Some connected replica that could be the next home has them, or there is none.
+// Some connected replica that could be the next primary has them, or there is none.
 bool CommandExecutor::is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const {
   bool is_alone = true;
   for (const auto& [peer, known] : here.peers()) {
-    if (!neighbours_.is_up(peer) || !homes_.may_follow(peer)) continue;
+    if (!neighbours_.is_up(peer) || !election_.may_follow(peer)) continue;
     if (known.applied.covers(dots)) return true;
     is_alone &= !known.is_fit && !awaits_unfit;
   }
@@ -120,7 +120,7 @@ bool CommandExecutor::is_copied(const Replica& here, const Clock& dots, bool awa
 
 // Nothing is half done, and whoever follows this node can have all that it has written.
 bool CommandExecutor::has_handed_over() const {
-  if (!homes_.has_left() || !unconfirmed_.empty() || has_any_begun()) return false;
+  if (!election_.has_left() || !unconfirmed_.empty() || has_any_begun()) return false;
   return std::all_of(handed_over_.begin(), handed_over_.end(), [&](Partition partition) {
     const auto here = replicas_.find(partition);
     return here == replicas_.end() || is_copied(here->second, own_writes(here->second), true);

@@ -8,12 +8,13 @@
 #include "node/messages/command_codec.h"
 #include "node/redis/executor/executor.h"
 #include "node/redis/executor/traits.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv {
 namespace {
 
-// A command that is too large for one message is sent in pieces, one at a time: a link holds little.
+// A command that is too large for one message is sent in pieces, one at a time: a link holds
+// little.
 constexpr std::size_t kPieceBytes = 8 << 20;
 constexpr std::size_t kMostIncomplete = 4;
 
@@ -55,7 +56,7 @@ RedisReply too_few_know(const ClientReadReply& reply) {
                 absl::StrCat("NOREPLICAS ", reply.message, "; the command was not executed"));
 }
 
-// ---- Who can ----------------------------------------------------------------------------------------------------------
+// ---- Who can ------------------------------------------------------------------------------------
 
 bool CommandExecutor::may_read_here(Partition partition) const {
   const auto here = replicas_.find(partition);
@@ -73,15 +74,16 @@ bool CommandExecutor::may_run_here(const Step& step, const Task& task) const {
   return task.writes ? may_write_here(step, partition) : may_read_here(partition);
 }
 
-std::optional<NodeIndex> CommandExecutor::find_home(Step& step, Partition partition,
-                                                    std::optional<NodeIndex> sender) {
-  look_whether_awake(step);
-  return homes_.of(step, partition, may_write_here(step, partition), sender);
+std::optional<NodeIndex> CommandExecutor::find_primary(Step& step, Partition partition,
+                                                       std::optional<NodeIndex> sender) {
+  notice_pause(step);
+  return election_.of(step, partition, may_write_here(step, partition), sender);
 }
 
-bool CommandExecutor::is_settled_home(Step& step, Partition partition, NodeIndex asker) {
+bool CommandExecutor::is_settled_primary(Step& step, Partition partition, NodeIndex asker) {
   const auto sender = asker == neighbours_.self ? std::nullopt : std::optional(asker);
-  return find_home(step, partition, sender) == neighbours_.self && !homes_.must_wait(partition);
+  return find_primary(step, partition, sender) == neighbours_.self &&
+         !election_.must_wait(partition);
 }
 
 // For a command that needs no primary. A replica that is being filled does not know what there is,
@@ -107,7 +109,7 @@ std::string CommandExecutor::why_not_here(const Step& step, Partition partition)
   const std::string& self = neighbours_.ring.node_id(neighbours_.self);
   if (here->second.is_fit() && neighbours_.clocks.is_off(step.now))
     return absl::StrCat(neighbours_.clock_off(step.now), ", so it orders no writes");
-  if (homes_.has_left()) return absl::StrCat(self, " is stopping");
+  if (election_.has_left()) return absl::StrCat(self, " is stopping");
   return absl::StrCat("the replica at ", self, " has yet to catch up with the others");
 }
 
@@ -116,18 +118,18 @@ bool CommandExecutor::is_full(const Task& task) const {
   return pending() >= max_pending_ && task.connection == 0 && !task.is_paced;
 }
 
-// The others may have another home by now, and may have given up what they had sent here.
-void CommandExecutor::look_whether_awake(Step& step) {
-  const Instant woke_at = router_.resumed_at(step.now.mono);
-  if (std::exchange(woke_at_, woke_at) == woke_at) return;
-  homes_.ask_again(step);
-  reject_late(step, {}, "the node stalled");
+// The others may have another primary by now, and may have given up what they had sent here.
+void CommandExecutor::notice_pause(Step& step) {
+  const Instant resumed_at = router_.resumed_at(step.now.mono);
+  if (std::exchange(resumed_at_, resumed_at) == resumed_at) return;
+  election_.ask_again(step);
+  reject_deferred(step, {}, "the node stalled");
 }
 
-// ---- From a client ------------------------------------------------------------------------------------------------------
+// ---- From a client ------------------------------------------------------------------------------
 
 std::optional<ClientGet> CommandExecutor::start(Step& step, ClientCommand command) {
-  look_whether_awake(step);
+  notice_pause(step);
   if (command.is_trial) {
     try_in_empty(step, command);
     return std::nullopt;
@@ -186,11 +188,12 @@ void CommandExecutor::advance_lanes(Step& step) {
       });
 }
 
-// False: it has to wait, until `not_before` or for those that are away. True: it has been taken, or answered.
+// False: it has to wait, until `not_before` or for those that are away. True: it has been taken, or
+// answered.
 bool CommandExecutor::dispatch(Step& step, Task& task, const Way& way) {
   if (task.is_answered) return true;
   if (task.route.why.empty() || step.now.mono < task.deadline) {
-    if (task.needs_home) return go_home(step, task, way);
+    if (task.needs_primary) return go_to_primary(step, task, way);
     if (const auto node = router_.choose(task.route, candidates(step, task)); node.has_value())
       return go_to(step, task, *node, way);
   }
@@ -198,17 +201,18 @@ bool CommandExecutor::dispatch(Step& step, Task& task, const Way& way) {
   return true;
 }
 
-bool CommandExecutor::go_home(Step& step, Task& task, const Way& way) {
+bool CommandExecutor::go_to_primary(Step& step, Task& task, const Way& way) {
   const Partition partition = task.partition;
-  const std::optional<NodeIndex> home = homes_.of(step, partition, may_write_here(step, partition));
-  if (home.has_value()) {
-    if (*home == neighbours_.self || !may_join_group(step, task, *home) ||
+  const std::optional<NodeIndex> primary =
+      election_.of(step, partition, may_write_here(step, partition));
+  if (primary.has_value()) {
+    if (*primary == neighbours_.self || !may_join_group(step, task, *primary) ||
         way.kind == Way::Kind::kTo)
-      return go_to(step, task, *home, way);
+      return go_to(step, task, *primary, way);
     join_group(std::move(task));
     return true;
   }
-  if (homes_.may_meet_more(partition, step.now) && step.now.mono < task.deadline) {
+  if (election_.may_meet_more(partition, step.now) && step.now.mono < task.deadline) {
     task.route.not_before = std::min(after_us(step.now.mono, Router::kBackoffUs), task.deadline);
     return false;
   }
@@ -217,7 +221,7 @@ bool CommandExecutor::go_home(Step& step, Task& task, const Way& way) {
     return true;
   }
   // No node that can be reached takes writes, so there is no later state to be missed.
-  task.needs_home = false;
+  task.needs_primary = false;
   task.may_be_stale = true;
   return dispatch(step, task, way);
 }
@@ -244,7 +248,7 @@ void CommandExecutor::forward(Step& step, Task task, NodeIndex target, std::uint
   if (is_large && task.route.from.has_value())
     return answer(step, task, unavailable("another node is about to take such commands"));
   const auto fits = [](const std::string& arg) { return arg.size() <= kMaxSentBytes; };
-  if (is_large && !(command.is_whole && std::ranges::all_of(command.args, fits)))
+  if (is_large && !(command.is_single_partition && std::ranges::all_of(command.args, fits)))
     return answer(step, task, too_large(command));
   if (task.last_piece == 0) task.sent_args = 0;
   KV_MARK(kCommandForwarded);
@@ -254,26 +258,27 @@ void CommandExecutor::forward(Step& step, Task task, NodeIndex target, std::uint
       seems_harmless_twice(task)) {
     task.route.is_idempotent = true;
     task.route.is_probed = false;
-    task.needs_home = false;
+    task.needs_primary = false;
   }
   router_.send(step, *this, std::move(task), target);
 }
 
 CommandRequest CommandExecutor::message(Task& task, const RequestHeader& header) {
-  CommandRequest request{header,     task.database, {},         task.level,
-                         task.after, task.is_whole, task.grant, task.is_patient};
+  CommandRequest request{header,     task.database,  {},
+                         task.level, task.after,     task.is_single_partition,
+                         task.grant, task.is_patient};
   if (bytes_of(task.args) > kMaxSentBytes)
     fill_next_piece(task, request);
   else
     request.args = task.args;
   if (task.writes) request.durability = task.durability;
-  request.needs_home = !task.may_be_stale;
+  request.needs_primary = !task.may_be_stale;
   request.is_passed_on = task.route.from.has_value();
   request.follows = task.sent_after;
   // The target must have what has been written here: the client may have seen it. The primary of a
   // single-partition database has waited for it.
   if (const auto here = replicas_.find(task.partition);
-      here != replicas_.end() && (!task.is_whole || task.may_be_stale))
+      here != replicas_.end() && (!task.is_single_partition || task.may_be_stale))
     request.after.join(own_writes(here->second));
   task.last_piece = 0;  // unless this one is accepted
   if (!task.route.from.has_value())
@@ -281,23 +286,23 @@ CommandRequest CommandExecutor::message(Task& task, const RequestHeader& header)
   return request;
 }
 
-// ---- From another node ----------------------------------------------------------------------------------------------------
+// ---- From another node --------------------------------------------------------------------------
 
 void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partition,
                                   const ElectionMessage& message) {
   if (router_.is_repeat(from, message.request)) return;
-  look_whether_awake(step);
-  homes_.on_message(step, from, partition, message,
-                    {may_write_here(step, partition), is_writing_parts(partition)});
+  notice_pause(step);
+  election_.on_message(step, from, partition, message,
+                       {may_write_here(step, partition), is_writing_parts(partition)});
   lanes_.look_at_all();
-  go_on(step, false);
+  resume(step, false);
 }
 
 void CommandExecutor::on_request(Step& step, NodeIndex from, Partition partition,
                                  CommandRequest request) {
   const auto arrival = router_.accept(step.now, from, request);
   if (!arrival.has_value()) return;
-  look_whether_awake(step);
+  notice_pause(step);
   if (request.piece.has_value() && !put_together(step, from, partition, request)) return;
   Task task({.id = request.request,
              .partition = partition,
@@ -306,9 +311,9 @@ void CommandExecutor::on_request(Step& step, NodeIndex from, Partition partition
              .deadline = arrival->deadline,
              .level = request.level,
              .after = std::move(request.after),
-             .is_whole = request.is_whole,
+             .is_single_partition = request.is_single_partition,
              .grant = std::move(request.grant),
-             .may_be_stale = !request.needs_home,
+             .may_be_stale = !request.needs_primary,
              .durability = request.durability,
              .is_patient = request.is_patient},
             from);
@@ -342,7 +347,7 @@ bool CommandExecutor::put_together(Step& step, NodeIndex from, Partition partiti
 void CommandExecutor::on_progress_query(Step& step, NodeIndex from, Partition partition,
                                         const ProgressQuery& query) {
   if (router_.is_repeat(from, query.request)) return;
-  look_whether_awake(step);
+  notice_pause(step);
   if (!peer_commands_.is_open(from, query.about))
     send(step, from, partition,
          {query.about, failed(RedisFailure::kLost, "TIMEOUT the answer was lost on its way")});
@@ -351,14 +356,15 @@ void CommandExecutor::on_progress_query(Step& step, NodeIndex from, Partition pa
          {query.about, failed(RedisFailure::kLonger, "TIMEOUT it is under way")});
 }
 
-// ---- What comes back ------------------------------------------------------------------------------------------------------
+// ---- What comes back ----------------------------------------------------------------------------
 
 void CommandExecutor::on_reply(Step& step, NodeIndex from, CommandReply reply) {
-  look_whether_awake(step);
+  notice_pause(step);
   const std::uint64_t request = reply.request;
   const Task* const sent = router_.on_reply<CommandExecutor>(step.now, from, request);
   if (sent == nullptr) {
-    if (!on_clock(step, from, reply) && homes_.on_reply(step, from, request)) go_on(step, false);
+    if (!on_clock(step, from, reply) && election_.on_reply(step, from, request))
+      resume(step, false);
     return;
   }
   RedisFailure failure = RedisFailure::kAnswer;
@@ -389,9 +395,9 @@ void CommandExecutor::on_reply(Step& step, NodeIndex from, CommandReply reply) {
 
 Router::Retry CommandExecutor::retry_after_rejection(const Task& task) const {
   if (task.sent_after != 0) return Router::Retry::kAtOnce;
-  if (!task.needs_home) return Router::Retry::kElsewhere;
-  return homes_.known(task.partition) == task.route.at ? Router::Retry::kSameNode
-                                                       : Router::Retry::kSuccessor;
+  if (!task.needs_primary) return Router::Retry::kElsewhere;
+  return election_.known(task.partition) == task.route.at ? Router::Retry::kSameNode
+                                                          : Router::Retry::kSuccessor;
 }
 
 void CommandExecutor::on_result(Step& step, NodeIndex from, Task task, CommandReply reply) {
@@ -402,11 +408,11 @@ void CommandExecutor::on_result(Step& step, NodeIndex from, Task task, CommandRe
   } else if (!reply.reply.is_error() && task.sent_args > 0 && task.sent_args < task.args.size()) {
     task.last_piece = reply.request;
     lanes_.wait(std::move(task));
-  } else if (!reply.has.empty() && task.needs_home && may_read_here(task.partition)) {
+  } else if (!reply.has.empty() && task.needs_primary && may_read_here(task.partition)) {
     // The answer is too large to be sent. It is made here, from at least what the primary had.
     task.after.join(reply.has);
     task.may_be_stale = true;
-    task.needs_home = false;
+    task.needs_primary = false;
     task.must_be_sent = true;
     lanes_.wait(std::move(task));
   } else {
@@ -433,21 +439,21 @@ void CommandExecutor::fail(Step& step, Task task, Outcome outcome) {
 }
 
 void CommandExecutor::on_peer_up(Step& step, NodeIndex peer) {
-  look_whether_awake(step);
-  homes_.on_peer_up(step, peer);
+  notice_pause(step);
+  election_.on_peer_up(step, peer);
   lanes_.look_at_all();
-  go_on(step, false);
+  resume(step, false);
 }
 
 void CommandExecutor::on_peer_down(Step& step, NodeIndex peer) {
-  look_whether_awake(step);
-  homes_.on_peer_down(step, peer);
-  for (auto& [request, group] : asked_) group.is_spoiled |= group.home == peer;
-  reject_late(step, peer,
-              absl::StrCat("the connection to ", neighbours_.ring.node_id(peer), " broke"));
+  notice_pause(step);
+  election_.on_peer_down(step, peer);
+  for (auto& [request, group] : asked_) group.is_spoiled |= group.primary == peer;
+  reject_deferred(step, peer,
+                  absl::StrCat("the connection to ", neighbours_.ring.node_id(peer), " broke"));
   shorten_unreachable(step.now.mono);
   lanes_.look_at_all();
-  go_on(step, false);
+  resume(step, false);
 }
 
 }  // namespace kv

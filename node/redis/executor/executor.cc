@@ -10,12 +10,13 @@
 #include "node/messages/redis_failure.h"
 #include "node/redis/commands.h"
 #include "node/redis/executor/traits.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv {
 namespace {
 
-// How long what another replica has written may be on its way here, and how long the answer to being asked for it.
+// How long what another replica has written may be on its way here, and how long the answer to
+// being asked for it.
 constexpr std::int64_t kOnItsWayUs = 5'000;
 constexpr std::int64_t kAskAgainUs = 100'000;
 
@@ -35,67 +36,70 @@ CommandExecutor::CommandExecutor(const Neighbours& neighbours, Replicas& replica
       replicas_(replicas),
       max_pending_(max_pending),
       router_(router),
-      homes_(neighbours, replicas, router),
+      election_(neighbours, replicas, router),
       runner_(neighbours, replicas, hlc, leaves, rng, std::move(run_script), orders,
               std::move(wants_key_events)),
       leaves_(leaves) {}
 
-// ---- Waiting here -----------------------------------------------------------------------------------------------------
+// ---- Waiting here -------------------------------------------------------------------------------
 
 // A command of a client that may run here, or any of another node.
 void CommandExecutor::execute(Step& step, Task task) {
-  Late late{std::move(task), step.now.mono};
-  if (advance(step, late, true, true)) return;
+  Deferred deferred{std::move(task), step.now.mono};
+  if (advance(step, deferred, true, true)) return;
   KV_MARK(kCommandLate);
-  if (late.task.route.from.has_value() && is_full(late.task) && !late.task.progress.has_begun())
-    return answer(step, late.task, unavailable(kTooMany));
-  if (!late.task.route.from.has_value() && !late.task.is_answered)
-    lanes_.leave(late.task, {Way::Kind::kBusy});
-  late_.push_back(std::move(late));
-  note_late(late_.back());
+  if (deferred.task.route.from.has_value() && is_full(deferred.task) &&
+      !deferred.task.progress.has_begun())
+    return answer(step, deferred.task, unavailable(kTooMany));
+  if (!deferred.task.route.from.has_value() && !deferred.task.is_answered)
+    lanes_.leave(deferred.task, {Way::Kind::kBusy});
+  deferred_.push_back(std::move(deferred));
+  note_deferred(deferred_.back());
 }
 
 // `is_new_turn`: what is done in parts goes on.
-void CommandExecutor::go_on(Step& step, bool is_new_turn) {
-  late_wake_ = kNever;
-  const bool has_any = !late_.empty();
-  for (auto it = late_.begin(); it != late_.end();) {
+void CommandExecutor::resume(Step& step, bool is_new_turn) {
+  deferred_wake_ = kNever;
+  const bool has_any = !deferred_.empty();
+  for (auto it = deferred_.begin(); it != deferred_.end();) {
     const bool was_long = it->is_long;
     if (advance(step, *it, false, is_new_turn)) {
       if (was_long) {
         std::erase(holders_, &*it);
-        late_wake_ = after_us(step.now.mono, kGoOnUs);  // earlier ones may have waited for it
+        deferred_wake_ = after_us(step.now.mono, kGoOnUs);  // earlier ones may have waited for it
       }
-      it = late_.erase(it);
+      it = deferred_.erase(it);
       continue;
     }
-    if (it->is_long && !was_long) note_late(*it);
+    if (it->is_long && !was_long) note_deferred(*it);
     ++it;
   }
-  if (has_any) note_all_late();
+  if (has_any) note_all_deferred();
   advance_lanes(step);
 }
 
-void CommandExecutor::note_late(const Late& late) {
-  const ClientCommand& command = late.task;
-  if (late.is_long) holders_.push_back(&late);
+void CommandExecutor::note_deferred(const Deferred& deferred) {
+  const ClientCommand& command = deferred.task;
+  if (deferred.is_long) holders_.push_back(&deferred);
   if (!is_about_any(command)) return;
-  // Until it is the next of its connection it must hold nobody back: what it waits for may be among them.
-  const bool has_turn = late.is_long || !late.task.route.from.has_value() ||
-                        peer_commands_.turn_after(*late.task.route.from, late.task.follows) ==
-                            PeerCommands::Turn::kNow;
+  // Until it is the next of its connection it must hold nobody back: what it waits for may be among
+  // them.
+  const bool has_turn =
+      deferred.is_long || !deferred.task.route.from.has_value() ||
+      peer_commands_.turn_after(*deferred.task.route.from, deferred.task.follows) ==
+          PeerCommands::Turn::kNow;
   if (has_turn) groups_.emplace(command.partition, command.database);
 }
 
-void CommandExecutor::note_all_late() {
+void CommandExecutor::note_all_deferred() {
   holders_.clear();
   groups_.clear();
-  for (const Late& late : late_) note_late(late);
+  for (const Deferred& deferred : deferred_) note_deferred(deferred);
 }
 
 // True: it is not here any more. `is_new`: it has just been taken.
-bool CommandExecutor::advance(Step& step, Late& late, bool is_new, bool is_new_turn) {
-  Task& task = late.task;
+bool CommandExecutor::advance(Step& step, Deferred& deferred, bool is_new, bool is_new_turn) {
+  Task& task = deferred.task;
   const ClientCommand& command = task;
   if (task.progress.has_begun()) {
     const auto here = replicas_.find(command.partition);
@@ -107,51 +111,52 @@ bool CommandExecutor::advance(Step& step, Late& late, bool is_new, bool is_new_t
     }
     if (step.now.mono < task.progress.copy_until &&
         !is_copied(here->second, task.progress.to_be_copied, false))
-      return wait_on(step, late, Wait::kForCopy);
+      return wait_on(step, deferred, Wait::kForCopy);
   } else {
-    const auto turn = task.route.from.has_value() && !late.is_long
+    const auto turn = task.route.from.has_value() && !deferred.is_long
                           ? peer_commands_.turn_after(*task.route.from, task.follows)
                           : PeerCommands::Turn::kNow;
     if (turn == PeerCommands::Turn::kMissed) {
       reject(step, task, "an earlier command of the connection has to come first");
       return true;
     }
-    if (turn == PeerCommands::Turn::kLater) return wait_on(step, late, Wait::kForTurn);
+    if (turn == PeerCommands::Turn::kLater) return wait_on(step, deferred, Wait::kForTurn);
     if ((task.route.from.has_value() || !is_new) && !stays(step, task, is_new)) return true;
-    if (const Wait wait = why_wait(late); wait != Wait::kNo) return wait_on(step, late, wait);
+    if (const Wait wait = why_wait(deferred); wait != Wait::kNo)
+      return wait_on(step, deferred, wait);
   }
-  if (is_new_turn || !late.is_long) {
-    const bool is_overdue = after_ms(late.since, kPutOffMs) <= step.now.mono ||
+  if (is_new_turn || !deferred.is_long) {
+    const bool is_overdue = after_ms(deferred.since, kPutOffMs) <= step.now.mono ||
                             command.deadline <= after_ms(step.now.mono, kPutOffMs);
     const bool at_once = is_script_or_exec(command)
                              ? is_overdue
                              : !groups_.empty() &&
                                    groups_.contains({command.partition, command.database}) &&
                                    !is_about_any(command);
-    if (carry_out(step, task, at_once)) return true;
-    if (!std::exchange(late.is_long, true)) late.keys = keys_held_by(command);
+    if (run_turn(step, task, at_once)) return true;
+    if (!std::exchange(deferred.is_long, true)) deferred.keys = keys_held_by(command);
   }
-  return wait_on(step, late, Wait::kNo);
+  return wait_on(step, deferred, Wait::kNo);
 }
 
 // False: it has been passed on, rejected, or put back into its lane.
 bool CommandExecutor::stays(Step& step, Task& task, bool is_new) {
   const Partition partition = task.partition;
-  std::optional<NodeIndex> home;
-  if (task.needs_home)
-    home = homes_.of(step, partition, may_write_here(step, partition),
-                     is_new ? task.route.from : std::nullopt);
-  if (task.needs_home ? home == neighbours_.self : may_run_here(step, task)) return true;
+  std::optional<NodeIndex> primary;
+  if (task.needs_primary)
+    primary = election_.of(step, partition, may_write_here(step, partition),
+                           is_new ? task.route.from : std::nullopt);
+  if (task.needs_primary ? primary == neighbours_.self : may_run_here(step, task)) return true;
   // A node that is about to stop might not see the answer.
-  if (task.route.from.has_value() && home.has_value() && home != task.route.from &&
-      !task.is_passed_on && !homes_.has_left()) {
+  if (task.route.from.has_value() && primary.has_value() && primary != task.route.from &&
+      !task.is_passed_on && !election_.has_left()) {
     task.progress = {};
-    forward(step, std::move(task), *home, 0);
+    forward(step, std::move(task), *primary, 0);
     return false;
   }
   reject(step, task,
-         home.has_value() ? "another node is about to take such commands"
-                          : why_not_here(step, partition));
+         primary.has_value() ? "another node is about to take such commands"
+                             : why_not_here(step, partition));
   return false;
 }
 
@@ -164,9 +169,9 @@ void CommandExecutor::reject(Step& step, Task& task, const std::string& why) {
 }
 
 // What other nodes, or that one, have sent and may have given up.
-void CommandExecutor::reject_late(Step& step, std::optional<NodeIndex> sender,
-                                  const std::string& why) {
-  for (auto it = late_.begin(); it != late_.end();) {
+void CommandExecutor::reject_deferred(Step& step, std::optional<NodeIndex> sender,
+                                      const std::string& why) {
+  for (auto it = deferred_.begin(); it != deferred_.end();) {
     Task& task = it->task;
     if (!task.route.from.has_value() || (sender.has_value() && task.route.from != sender) ||
         task.progress.has_begun()) {
@@ -174,106 +179,109 @@ void CommandExecutor::reject_late(Step& step, std::optional<NodeIndex> sender,
       continue;
     }
     reject(step, task, why);
-    it = late_.erase(it);
+    it = deferred_.erase(it);
   }
-  note_all_late();
+  note_all_deferred();
 }
 
-CommandExecutor::Wait CommandExecutor::why_wait(const Late& late) {
-  const ClientCommand& command = late.task;
+CommandExecutor::Wait CommandExecutor::why_wait(const Deferred& deferred) {
+  const ClientCommand& command = deferred.task;
   const Replica& here = replicas_.at(command.partition);
-  if (late.task.needs_home &&
-      (neighbours_.still_deciding(here).has_value() || homes_.must_wait(command.partition)))
-    return Wait::kForHome;
+  if (deferred.task.needs_primary &&
+      (neighbours_.still_deciding(here).has_value() || election_.must_wait(command.partition)))
+    return Wait::kForPrimary;
   bool lacks = !here.clock().covers(command.after);
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
   if (lacks) return Wait::kForWrites;
-  return is_held_up(late) ? Wait::kForKey : Wait::kNo;
+  return is_held_up(deferred) ? Wait::kForKey : Wait::kNo;
 }
 
-// By another one that takes several turns. One that has done a part holds its keys against all, else only against those that come later.
-bool CommandExecutor::is_held_up(const Late& late) const {
+// By another one that takes several turns. One that has done a part holds its keys against all,
+// else only against those that come later.
+bool CommandExecutor::is_held_up(const Deferred& deferred) const {
   if (KV_PLANTED(kPartsHoldNothing)) return false;
-  const ClientCommand& command = late.task;
-  return std::any_of(holders_.begin(), holders_.end(), [&](const Late* holder) {
+  const ClientCommand& command = deferred.task;
+  return std::any_of(holders_.begin(), holders_.end(), [&](const Deferred* holder) {
     const ClientCommand& other = holder->task;
-    if (holder == &late || other.partition != command.partition ||
+    if (holder == &deferred || other.partition != command.partition ||
         other.database != command.database)
       return false;
     const bool has_part = holder->task.progress.has_part();
     if (is_about_any(command)) return has_part;
     if (has_part && is_about_any(other)) return true;
-    return (has_part || !late.is_long) && may_name(command, holder->keys);
+    return (has_part || !deferred.is_long) && may_name(command, holder->keys);
   });
 }
 
 bool CommandExecutor::is_writing_parts(Partition partition) const {
-  return std::any_of(holders_.begin(), holders_.end(), [&](const Late* holder) {
+  return std::any_of(holders_.begin(), holders_.end(), [&](const Deferred* holder) {
     return holder->task.partition == partition && holder->task.progress.has_begun();
   });
 }
 
 WallMs CommandExecutor::oldest_time(Partition partition, WallMs now) const {
-  for (const Late* holder : holders_)
+  for (const Deferred* holder : holders_)
     if (holder->task.partition == partition)
       now = std::min(now, holder->task.progress.wall.value_or(now));
   return now;
 }
 
-// Its client has gone; or it is a read that need not see everything, but lacks the client's own write, which the home has.
-bool CommandExecutor::ends_waiting(Step& step, Late& late, Wait wait) {
-  Task& task = late.task;
+// Its client has gone; or it is a read that need not see everything, but lacks the client's own
+// write, which the primary has.
+bool CommandExecutor::ends_waiting(Step& step, Deferred& deferred, Wait wait) {
+  Task& task = deferred.task;
   if (task.route.from.has_value()) return false;
-  if (late.look_at <= step.now.mono) {
-    late.look_at = after_us(step.now.mono, kAskAgainUs);
+  if (deferred.look_at <= step.now.mono) {
+    deferred.look_at = after_us(step.now.mono, kAskAgainUs);
     if (is_abandoned(task, step.now.mono)) {
       answer(step, task, abandoned());
       return true;
     }
   }
-  if (wait != Wait::kForWrites || step.now.mono < late.fetch_at || !task.is_patient ||
-      task.needs_home || task.must_be_sent)
+  if (wait != Wait::kForWrites || step.now.mono < deferred.fetch_at || !task.is_patient ||
+      task.needs_primary || task.must_be_sent)
     return false;
   task.may_be_stale = false;
-  task.needs_home = true;
+  task.needs_primary = true;
   task.must_be_sent = true;
   reject(step, task, "this replica lacks a write of the client");
   return true;
 }
 
-// True: its time is over, and it has been answered. A write that has not begun by its deadline is not made any more: its client may have
-// gone elsewhere.
-bool CommandExecutor::wait_on(Step& step, Late& late, Wait wait) {
-  Task& task = late.task;
+// True: its time is over, and it has been answered. A write that has not begun by its deadline is
+// not made any more: its client may have gone elsewhere.
+bool CommandExecutor::wait_on(Step& step, Deferred& deferred, Wait wait) {
+  Task& task = deferred.task;
   const ClientCommand& command = task;
   const Instant now = step.now.mono;
   const bool has_begun = task.progress.has_begun();
-  if (!has_begun && ends_waiting(step, late, wait)) return true;
+  if (!has_begun && ends_waiting(step, deferred, wait)) return true;
   const bool takes_long =
-      (late.is_long || wait == Wait::kForKey) && (task.is_tried || !task.writes);
+      (deferred.is_long || wait == Wait::kForKey) && (task.is_tried || !task.writes);
   Instant until = has_begun && command.is_patient ? kNever
                   : takes_long                    ? end_of_work(command)
                                                   : command.deadline;
-  late.lacks_since = wait == Wait::kForWrites ? std::min(late.lacks_since, now) : kNever;
-  // It may have been lost with the last home.
-  if (command.is_patient) until = std::min(until, after_ms(late.lacks_since, kDefaultDeadlineMs));
+  deferred.lacks_since = wait == Wait::kForWrites ? std::min(deferred.lacks_since, now) : kNever;
+  // It may have been lost with the last primary.
+  if (command.is_patient)
+    until = std::min(until, after_ms(deferred.lacks_since, kDefaultDeadlineMs));
   if (until > command.deadline) tell_longer(step, task);
   if (until <= now && !task.is_answered) {
-    answer(step, task, too_late(late, wait));
+    answer(step, task, too_late(deferred, wait));
     if (!has_begun) return true;
   }
   Instant next = after_us(now, wait == Wait::kNo        ? kGoOnUs
                                : wait == Wait::kForCopy ? kOnItsWayUs
                                                         : kAskAgainUs);
-  if (wait == Wait::kForWrites || wait == Wait::kForHome) {
-    if (late.fetch_at == kNever) late.fetch_at = after_us(now, kOnItsWayUs);
-    if (late.fetch_at <= now) {
+  if (wait == Wait::kForWrites || wait == Wait::kForPrimary) {
+    if (deferred.fetch_at == kNever) deferred.fetch_at = after_us(now, kOnItsWayUs);
+    if (deferred.fetch_at <= now) {
       fetch(step, command.partition);
-      late.fetch_at = after_us(now, kAskAgainUs);
+      deferred.fetch_at = after_us(now, kAskAgainUs);
     }
-    next = late.fetch_at;
+    next = deferred.fetch_at;
   }
-  late_wake_ = std::min({late_wake_, next, task.is_answered ? kNever : until});
+  deferred_wake_ = std::min({deferred_wake_, next, task.is_answered ? kNever : until});
   return false;
 }
 
@@ -289,7 +297,7 @@ void CommandExecutor::fetch(Step& step, Partition partition) {
   }
 }
 
-// The node that has sent it on would otherwise take it for lost.
+// The node that has forwarded it would otherwise take it for lost.
 void CommandExecutor::tell_longer(Step& step, Task& task) {
   constexpr std::int64_t kBeforeMs = 1000;
   if (!task.route.from.has_value() || task.has_told) return;
@@ -300,25 +308,25 @@ void CommandExecutor::tell_longer(Step& step, Task& task) {
         failed(RedisFailure::kLonger, "TIMEOUT the command takes longer, and may be executed")});
 }
 
-RedisReply CommandExecutor::too_late(const Late& late, Wait wait) const {
+RedisReply CommandExecutor::too_late(const Deferred& deferred, Wait wait) const {
   const std::string& self = neighbours_.ring.node_id(neighbours_.self);
-  if (late.task.progress.has_begun())
+  if (deferred.task.progress.has_begun())
     return failed(RedisFailure::kUnknown, "TIMEOUT the command takes longer, and will be executed");
   if (wait == Wait::kNo)
     return unavailable(absl::StrCat("the key is large, and ", self, " has not read it in time"));
-  if (wait == Wait::kForHome)
+  if (wait == Wait::kForPrimary)
     return unavailable(absl::StrCat(
         self, " is to be the primary, and has yet to hear what the other replicas have"));
   if (wait != Wait::kForWrites) return unavailable("commands that came earlier take long");
   RedisReply lacks = unavailable(
       absl::StrCat("the replica at ", self,
                    " lacks a write that this client has seen, and did not get it in time"));
-  // No other node is to be tried while this one is the home.
-  if (late.task.needs_home) lacks.number = static_cast<std::int64_t>(RedisFailure::kTooFew);
+  // No other node is to be tried while this one is the primary.
+  if (deferred.task.needs_primary) lacks.number = static_cast<std::int64_t>(RedisFailure::kTooFew);
   return lacks;
 }
 
-// ---- Executing --------------------------------------------------------------------------------------------------------
+// ---- Executing ----------------------------------------------------------------------------------
 
 // Why it is not begun, or null.
 RedisReply CommandExecutor::refuse(const Step& step, const Task& task) const {
@@ -333,7 +341,7 @@ RedisReply CommandExecutor::refuse(const Step& step, const Task& task) const {
 }
 
 // False: it goes on in a later turn. `at_once`: as for CommandRunner::run.
-bool CommandExecutor::carry_out(Step& step, Task& task, bool at_once) {
+bool CommandExecutor::run_turn(Step& step, Task& task, bool at_once) {
   const ClientCommand& command = task;
   const Partition partition = command.partition;
   if (!task.progress.has_begun()) {
@@ -382,7 +390,8 @@ void CommandExecutor::push(Step& step, Task& task, bool is_enough) {
   }
 }
 
-// It has been executed: the next one of its connection may be, and it is answered once its level is met.
+// It has been executed: the next one of its connection may be, and it is answered once its level is
+// met.
 void CommandExecutor::finish(Step& step, Task& task, RedisReply reply, bool is_enough) {
   const ClientCommand& command = task;
   const Partition partition = command.partition;
@@ -410,7 +419,7 @@ void CommandExecutor::finish(Step& step, Task& task, RedisReply reply, bool is_e
   const bool is_no_op = task.writes && task.dots.empty() && !reply.is_error();
   const bool removes_nothing = is_no_op && command.level != Level::kOne &&
                                reply.kind == RedisReply::Kind::kNumber &&
-                               makes_room(command.args.front());
+                               frees_disk_space(command.args.front());
   const bool relies = removes_nothing || (is_no_op && command.durability == Durability::kDisk);
   if (removes_nothing)
     task.dots = replica.clock();
@@ -438,23 +447,23 @@ RedisReply CommandExecutor::count_on_disk(Step& step, const ClientCommand& comma
 }
 
 void CommandExecutor::on_new_ring(Step& step) {
-  look_whether_awake(step);
-  homes_.on_new_ring(step);
+  notice_pause(step);
+  election_.on_new_ring(step);
   for (auto it = unconfirmed_.begin(); it != unconfirmed_.end();) answer_if_confirmed(step, it++);
   lanes_.look_at_all();
-  go_on(step, false);
+  resume(step, false);
 }
 
-// ---- Answers --------------------------------------------------------------------------------------------------------
+// ---- Answers ------------------------------------------------------------------------------------
 
 void CommandExecutor::expire(Step& step) {
   const Instant now = step.now.mono;
-  look_whether_awake(step);
-  homes_.note_room(step, runner_.is_short_of_room());
+  notice_pause(step);
+  election_.note_disk_space(step, runner_.is_low_on_disk());
   runner_.begin_turn();
-  homes_.tick(step);
+  election_.tick(step);
   serve_reads(step);
-  go_on(step, true);
+  resume(step, true);
   hand_over_when_ready(step);
   while (!gathering_.empty()) {
     ask_for_clocks(step);
@@ -468,8 +477,8 @@ void CommandExecutor::expire(Step& step) {
 }
 
 Instant CommandExecutor::next_deadline() const {
-  Instant next = std::min({waits_.next_deadline(), homes_.next_deadline(), lanes_.next_deadline(),
-                           unconfirmed_.next_deadline(), late_wake_});
+  Instant next = std::min({waits_.next_deadline(), election_.next_deadline(),
+                           lanes_.next_deadline(), unconfirmed_.next_deadline(), deferred_wake_});
   for (const auto& [request, group] : asked_) next = std::min(next, group.until);
   for (const ClientControl& leave : leaving_) next = std::min(next, leave.deadline);
   return next;

@@ -1,12 +1,13 @@
 // Redis commands in progress: which replica executes each, what that must have before, and who must
 // have its writes before the client is answered.
 //
-// A read-modify-write command, and in a single-partition database every write, waits for the primary
-// (node/coordinator/election.h), however slow that is. The router takes it there.
+// A read-modify-write command, and in a single-partition database every write, waits for the
+// primary (node/coordinator/election.h), however slow that is. The router takes it there.
 //
-// A read of a single-partition database sees all that was acknowledged before it (replica_reads.cc).
-// Other reads go to this node's replica, or to the next. A replica that lacks a write which the
-// client has seen gets it first. At QUORUM and ALL a query asks first what as many replicas know.
+// A read of a single-partition database sees all that was acknowledged before it
+// (replica_reads.cc). Other reads go to this node's replica, or to the next. A replica that lacks a
+// write which the client has seen gets it first. At QUORUM and ALL a query asks first what as many
+// replicas know.
 //
 // The commands of one connection take effect in their order (lanes.h, peer_commands.h). One that
 // takes several turns holds its keys. Every command gets exactly one reply.
@@ -44,7 +45,8 @@ class CommandExecutor {
                   redis::RunScript run_script = nullptr, const redis::Orders::Limits& orders = {},
                   redis::WantsKeyEvents wants_key_events = nullptr);
 
-  // Returns the query that the command's level needs. The command waits until on_query_reply() gets its answer.
+  // Returns the query that the command's level needs. The command waits until on_query_reply() gets
+  // its answer.
   std::optional<ClientGet> start(Step& step, ClientCommand command);
   bool is_queried(std::uint64_t id) const { return queries_.contains(id); }
   bool has_queries() const { return !queries_.empty(); }
@@ -63,12 +65,13 @@ class CommandExecutor {
   void on_peer_down(Step& step, NodeIndex peer);
   // The ring shows a later version.
   void on_new_ring(Step& step);
-  // To be called after each event: a replica may be in the state that reads wait for only until the next.
+  // To be called after each event: a replica may be in the state that reads wait for only until the
+  // next.
   void serve_reads(Step& step);
   void expire(Step& step);  // executes what had to wait, and answers what is past its deadline
   Instant next_deadline() const;
   std::size_t pending() const {
-    return lanes_.waiting() + router_.forwarded(kKind) + grouped_ + late_.size() +
+    return lanes_.waiting() + router_.forwarded(kKind) + grouped_ + deferred_.size() +
            unconfirmed_.size();
   }
   void wake(Step& step);        // those who wait for what has changed
@@ -79,16 +82,16 @@ class CommandExecutor {
 
   // A command has written a part of what it writes here, and goes on in a later turn.
   bool is_writing_parts(Partition partition) const;
-  std::optional<NodeIndex> find_home(Step& step, Partition partition,
-                                     std::optional<NodeIndex> sender = {});  // as Homes::of
-  // This node is the home, and has all that the last one wrote. If it is not, `asker` is told.
-  bool is_settled_home(Step& step, Partition partition, NodeIndex asker);
+  std::optional<NodeIndex> find_primary(Step& step, Partition partition,
+                                        std::optional<NodeIndex> sender = {});  // as Election::of
+  // This node is the primary, and has all that the last one wrote. If it is not, `asker` is told.
+  bool is_settled_primary(Step& step, Partition partition, NodeIndex asker);
 
   // Keys that had not expired by then may still be read by a command in parts.
   WallMs oldest_time(Partition partition, WallMs now) const;
 
-  std::size_t homes() const { return homes_.count_here(); }
-  void set_shortage(std::string why) { runner_.set_shortage(std::move(why)); }
+  std::size_t primaries() const { return election_.count_here(); }
+  void set_low_disk(std::string why) { runner_.set_low_disk(std::move(why)); }
 
   // For the router (Routable).
   static constexpr RouteKind kKind = RouteKind::kCommand;
@@ -106,16 +109,16 @@ class CommandExecutor {
   struct ReadGroup {
     Partition partition{};
     std::vector<Task> tasks{};
-    NodeIndex home{};
-    Instant until{};               // then the home serves them
-    std::optional<Clock> clock{};  // of the home
+    NodeIndex primary{};
+    Instant until{};               // then the primary serves them
+    std::optional<Clock> clock{};  // of the primary
     Actor actor{};                 // its own
     WallMs wall{};                 // and its time then
     bool is_spoiled = false;
   };
 
   // A command that is to be executed here, and has to wait or takes several turns.
-  struct Late {
+  struct Deferred {
     Task task;
     Instant since{};
     Instant lacks_since = kNever;  // what its client has seen
@@ -124,7 +127,7 @@ class CommandExecutor {
     bool is_long = false;          // it has what it needs, and goes on in every turn
     std::set<std::string> keys{};  // that it holds meanwhile
   };
-  enum class Wait : std::uint8_t { kNo, kForTurn, kForKey, kForHome, kForWrites, kForCopy };
+  enum class Wait : std::uint8_t { kNo, kForTurn, kForKey, kForPrimary, kForWrites, kForCopy };
 
   struct Unconfirmed {
     Task task;  // without its arguments
@@ -138,7 +141,7 @@ class CommandExecutor {
   using UnconfirmedKey = std::pair<Partition, std::uint64_t>;
   using UnconfirmedIterator = DeadlineMap<UnconfirmedKey, Unconfirmed>::Iterator;
 
-  // Where a command goes (redis/executor/dispatch.cc).
+  // Where a command goes (dispatch.cc).
   void try_in_empty(Step& step, const ClientCommand& command);
   bool may_read_here(Partition partition) const;
   bool may_write_here(const Step& step, Partition partition) const;
@@ -146,17 +149,17 @@ class CommandExecutor {
   std::string why_not_here(const Step& step, Partition partition) const;
   bool is_full(const Task& task) const;
   bool dispatch(Step& step, Task& task, const Way& way);
-  bool go_home(Step& step, Task& task, const Way& way);
+  bool go_to_primary(Step& step, Task& task, const Way& way);
   bool go_to(Step& step, Task& task, NodeIndex node, const Way& way);
   void forward(Step& step, Task task, NodeIndex target, std::uint64_t follows);
   void on_result(Step& step, NodeIndex from, Task task, CommandReply reply);
   Router::Retry retry_after_rejection(const Task& task) const;
   bool put_together(Step& step, NodeIndex from, Partition partition, CommandRequest& request);
   void advance_lanes(Step& step);
-  void look_whether_awake(Step& step);
+  void notice_pause(Step& step);
 
-  // Reads at a replica that is not the home (redis/executor/replica_reads.cc).
-  bool may_join_group(const Step& step, const Task& task, NodeIndex home) const;
+  // Reads at a replica that is not the primary (replica_reads.cc).
+  bool may_join_group(const Step& step, const Task& task, NodeIndex primary) const;
   void join_group(Task task);
   void ask_for_clocks(Step& step);
   bool on_clock(Step& step, NodeIndex from, CommandReply& reply);
@@ -164,7 +167,7 @@ class CommandExecutor {
   bool serve(Step& step, ReadGroup& group);
   void give_up(Step& step, ReadGroup& group);
 
-  // Waiting for other replicas (redis/executor/acknowledgements.cc).
+  // Waiting for other replicas (acknowledgements.cc).
   Quorum own_quorum(const ClientCommand& command) const;
   void await_quorum(Step& step, Task task, RedisReply reply, bool relies);
   void acknowledge(Step& step, UnconfirmedKey first, NodeIndex node, const Clock& dots,
@@ -174,22 +177,22 @@ class CommandExecutor {
   void expire_unconfirmed(Step& step);
 
   // Execution at this node (executor.cc).
-  void go_on(Step& step, bool is_new_turn);
-  bool advance(Step& step, Late& late, bool is_new, bool is_new_turn);
+  void resume(Step& step, bool is_new_turn);
+  bool advance(Step& step, Deferred& deferred, bool is_new, bool is_new_turn);
   bool stays(Step& step, Task& task, bool is_new);
   void reject(Step& step, Task& task, const std::string& why);
-  void reject_late(Step& step, std::optional<NodeIndex> sender, const std::string& why);
-  Wait why_wait(const Late& late);
-  bool is_held_up(const Late& late) const;
-  bool ends_waiting(Step& step, Late& late, Wait wait);
-  bool wait_on(Step& step, Late& late, Wait wait);
-  RedisReply too_late(const Late& late, Wait wait) const;
-  void note_late(const Late& late);
-  void note_all_late();
+  void reject_deferred(Step& step, std::optional<NodeIndex> sender, const std::string& why);
+  Wait why_wait(const Deferred& deferred);
+  bool is_held_up(const Deferred& deferred) const;
+  bool ends_waiting(Step& step, Deferred& deferred, Wait wait);
+  bool wait_on(Step& step, Deferred& deferred, Wait wait);
+  RedisReply too_late(const Deferred& deferred, Wait wait) const;
+  void note_deferred(const Deferred& deferred);
+  void note_all_deferred();
   void fetch(Step& step, Partition partition);
   RedisReply refuse(const Step& step, const Task& task) const;
   void tell_longer(Step& step, Task& task);
-  bool carry_out(Step& step, Task& task, bool at_once);
+  bool run_turn(Step& step, Task& task, bool at_once);
   void push(Step& step, Task& task, bool is_enough);
   void finish(Step& step, Task& task, RedisReply reply, bool is_enough);
   RedisReply count_on_disk(Step& step, const ClientCommand& command);
@@ -210,8 +213,8 @@ class CommandExecutor {
   Replicas& replicas_;
   const std::size_t max_pending_;
   Router& router_;
-  Instant woke_at_{};
-  Homes homes_;
+  Instant resumed_at_{};
+  Election election_;
   CommandRunner runner_;
 
   std::uint64_t last_number_ = 0;
@@ -222,7 +225,7 @@ class CommandExecutor {
   std::map<std::uint64_t, ReadGroup> asked_;  // by request
   std::size_t grouped_ = 0;                   // reads in both
   std::size_t with_clock_ = 0;                // groups in asked_
-  std::map<Partition, Instant> lags_until_;   // till then reads go to the home at once
+  std::map<Partition, Instant> lags_until_;   // till then reads go to the primary at once
 
   // Commands that come in pieces, by the request of the latest.
   struct Incomplete {
@@ -231,11 +234,12 @@ class CommandExecutor {
   };
   std::map<std::pair<NodeIndex, std::uint64_t>, Incomplete> incomplete_;
   PeerCommands peer_commands_;
-  std::list<Late> late_;              // in the order in which they came
-  std::vector<const Late*> holders_;  // those that are long
-  // Databases in which a command about any keys waits. Others do no parts there, or it would wait for ever.
+  std::list<Deferred> deferred_;          // in the order in which they came
+  std::vector<const Deferred*> holders_;  // those that are long
+  // Databases in which a command about any keys waits. Others do no parts there, or it would wait
+  // for ever.
   std::set<std::pair<Partition, std::string>> groups_;
-  Instant late_wake_ = kNever;
+  Instant deferred_wake_ = kNever;
 
   DeadlineMap<UnconfirmedKey, Unconfirmed> unconfirmed_;
   std::uint64_t next_unconfirmed_ = 0;

@@ -1,4 +1,4 @@
-// Where a command is carried out, and what a client is told when that node is lost. Virtual time; the other nodes are played.
+// Where a command is executed, and what a client is told when that node is lost. Virtual time; the other nodes are played.
 #include "node/redis/executor/executor.h"
 
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include "node/coordinator/testing/node_alone.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
 #include "node/redis/testing/say.h"
 #include "node/storage/collections.h"
@@ -40,7 +40,7 @@ class CommandsTest : public testing::Test {
   }
   Partition partition_of(const std::string& key) const {
     storage::Bucket database{PolicyKind::kRedis, database_};
-    database.is_whole = is_whole_;
+    database.is_single_partition = is_single_partition_;
     const std::string all = storage::leaves_under(database, key, {}).from;
     return ring_.partition_of(storage::placement_of(all), 0);
   }
@@ -49,12 +49,12 @@ class CommandsTest : public testing::Test {
   std::string start(const std::vector<std::string>& args) {
     return after_agreeing(with_step([&](Step& step) {
       ClientCommand command{1, partition_of(args[1]), database_, args, after_ms(now_.mono, 5000)};
-      if (!is_whole_) command.deadline = after_ms(now_.mono, 100);
-      command.is_whole = is_whole_;
+      if (!is_single_partition_) command.deadline = after_ms(now_.mono, 100);
+      command.is_single_partition = is_single_partition_;
       commands_.start(step, std::move(command));
     }));
   }
-  // The others let this node be the home of what it wants to be.
+  // The others let this node be the primary of what it wants to be.
   std::string after_agreeing(std::string answer) {
     const std::vector<Envelope> all = left_.messages;
     std::erase_if(left_.messages, [](const Envelope& sent) {
@@ -119,15 +119,15 @@ class CommandsTest : public testing::Test {
     return args;
   }
 
-  // From now on the commands are about a database in one partition, whose home is that node.
+  // From now on the commands are about a database in one partition, whose primary is that node.
   void use_whole_database_at(std::uint16_t node) {
-    is_whole_ = true;
+    is_single_partition_ = true;
     for (int i = 0; ring_.replicas(partition_of("k")).front() != NodeIndex{node}; ++i)
       database_ = "redis" + std::to_string(i);
   }
 
   std::string database_ = "redis0";
-  bool is_whole_ = false;
+  bool is_single_partition_ = false;
   const Ring ring_ = Ring::make({{"n1", ""}, {"n2", ""}, {"n3", ""}}, 8, 3).value();
   Neighbours neighbours_{ring_, NodeIndex{1}, 500};
   storage::MemoryEngine engine_;
@@ -215,7 +215,7 @@ TEST_F(CommandsTest, AnUnknownCommandIsNotSentAgain) {
             "TIMEOUT the connection to n1 broke; the command may have been executed");
 }
 
-TEST_F(CommandsTest, WhatAHomeRefusesGoesToTheNextOneOnceThereIsOne) {
+TEST_F(CommandsTest, WhatAPrimaryRefusesGoesToTheNextOneOnceThereIsOne) {
   const std::string key = key_decided_by(0);
   const Partition partition = partition_of(key);
   // An older node says it by the first word alone.
@@ -250,7 +250,7 @@ TEST_F(CommandsTest, ACommandOfAScriptHasAsManyArgumentsAsItTakes) {
 }
 
 TEST_F(CommandsTest, AScriptReadsNoMoreAtOnceThanItHasMemoryFor) {
-  is_whole_ = true;
+  is_single_partition_ = true;
   neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
   EXPECT_EQ(start({"SET", "a", std::string(4'000'000, 'x')}), "OK");
   std::vector<std::string> many{redis::kEval, "a", "MGET", "0"};
@@ -428,7 +428,7 @@ TEST_F(CommandsTest, ATransactionSeesNoPartsAndIsNotKeptWaitingByLaterOnes) {
 }
 
 TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
-  is_whole_ = true;
+  is_single_partition_ = true;
   neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
   EXPECT_EQ(start({"MSET", "a", "1", "b", "2"}), "OK");
   EXPECT_EQ(start({"RENAME", "a", "c"}), "OK");
@@ -447,7 +447,7 @@ TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
 }
 
 TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
-  is_whole_ = true;
+  is_single_partition_ = true;
   neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
   for (const char* id : {"1", "2"}) start({"XADD", "s", id, "f", "v"});
   EXPECT_EQ(start({"XREAD", "STREAMS", "s", "1"}), "[[\"s\" [[\"2-0\" [\"f\" \"v\"]]]]]");
@@ -462,7 +462,7 @@ TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
 }
 
 TEST_F(CommandsTest, AScriptReadsStreamsButDoesNotWait) {
-  is_whole_ = true;
+  is_single_partition_ = true;
   neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
   start({"XADD", "s", "1", "f", "v"});
   EXPECT_EQ(start({redis::kEval, "s", "XREAD", "0", "STREAMS", "s", "0"}),
@@ -471,7 +471,7 @@ TEST_F(CommandsTest, AScriptReadsStreamsButDoesNotWait) {
             "ERR xread command is not allowed with BLOCK option from scripts");
 }
 
-TEST_F(CommandsTest, AWriteWaitsForItsHomeAndIsNotMadeElsewhereOnceItWasSent) {
+TEST_F(CommandsTest, AWriteWaitsForItsPrimaryAndIsNotMadeElsewhereOnceItWasSent) {
   use_whole_database_at(0);
   EXPECT_EQ(start({"SET", "k", "v"}), "");
   EXPECT_EQ(sent().args, (std::vector<std::string>{"SET", "k", "v"}));
@@ -484,11 +484,11 @@ TEST_F(CommandsTest, AWriteWaitsForItsHomeAndIsNotMadeElsewhereOnceItWasSent) {
 }
 
 TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
-  is_whole_ = true;
+  is_single_partition_ = true;
   neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
   const std::function<bool()> is_there = [] { return false; };
   ClientCommand set{1, partition_of("k"), database_, {"SET", "k", "v"}, after_ms(now_.mono, 5000)};
-  set.is_whole = true;
+  set.is_single_partition = true;
   set.is_wanted = &is_there;
   set.wanted_until = after_ms(now_.mono, 1);
   EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, set); }), "OK");
@@ -498,10 +498,10 @@ TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
   EXPECT_EQ(left_.pushes.size(), 1U);
 }
 
-TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughTheHomeHasGone) {
+TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughThePrimaryHasGone) {
   use_whole_database_at(0);
   CommandRequest request{{7, 1000}, database_, {"XREAD", "STREAMS", "s", "0"}};
-  request.is_whole = true;
+  request.is_single_partition = true;
   const Partition partition = partition_of("s");
   with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, request); });
   EXPECT_EQ(sent().args, request.args);
@@ -512,7 +512,7 @@ TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughTheHomeHas
 }
 
 TEST_F(CommandsTest, NothingIsLostWhileALargeKeyGetsAnotherName) {
-  is_whole_ = true;
+  is_single_partition_ = true;
   neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
   start(many_members("large"));
   turns(60);
@@ -544,7 +544,7 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
 
 TEST_F(CommandsTest, OnAFullDiskOnlyDeletesAreTaken) {
   start({"SET", "k", "v"});
-  commands_.set_shortage("disk full");
+  commands_.set_low_disk("disk full");
   EXPECT_EQ(start({"SET", "k", "w"}), "MISCONF the node could not write: disk full");
   EXPECT_EQ(start({"GET", "k"}), "\"v\"");
   EXPECT_EQ(start({"DEL", "k"}), "1");

@@ -1,8 +1,9 @@
 // Keeps the commands of each client connection in their order, at the node where they come in.
 //
-// A lane is the commands of one connection about one partition. A command waits in its lane until it can leave without overtaking an earlier
-// one: when none is away any more, or when it goes the same way as those that are. One that is rejected elsewhere comes back to its place.
-// A command without a connection has a lane of its own.
+// A lane is the commands of one connection about one partition. A command waits in its lane until
+// it can leave without overtaking an earlier one: when none is away any more, or when it goes the
+// same way as those that are. One that is rejected elsewhere comes back to its place. A command
+// without a connection has a lane of its own.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -50,8 +51,9 @@ class CommandLanes {
   void look_at(const Key& key) { ready_.insert(key); }
   void look_at_all();
 
-  // Offers the first command of each lane in which something has changed, or whose time has come. `start` takes it and returns true, or
-  // leaves it waiting. `drop` gets those that can no longer be executed in their order.
+  // Offers the first command of each lane in which something has changed, or whose time has come.
+  // `start` takes it and returns true, or leaves it waiting. `drop` gets those that can no longer
+  // be executed in their order.
   template <typename Start, typename Drop>
   void advance(Instant now, Start start, Drop drop);
 
@@ -73,7 +75,8 @@ class CommandLanes {
   static void come_back(Lane& lane, CommandTask& task);
   static void offer(Lane& lane, CommandTask& task, Instant now);
 
-  // An idle lane stays for a moment: its connection may have handed over a command before it had the answer to the one before.
+  // An idle lane stays for a moment: its connection may have handed over a command before it had
+  // the answer to the one before.
   std::map<Key, Lane> lanes_;
   std::set<Key> ready_;
   std::set<std::pair<Instant, Key>> due_;

@@ -1,8 +1,9 @@
 // What has become of the commands that other nodes have sent here.
 //
-// A node sends the commands of one connection without waiting for answers, and each names the one that it follows. A command is executed only
-// after that one. If that was rejected, or has not arrived, it is rejected too, and their node sends both again. Forgetting is safe: it only
-// makes a command be sent again.
+// A node sends the commands of one connection without waiting for answers, and each names the one
+// that it follows. A command is executed only after that one. If that was rejected, or has not
+// arrived, it is rejected too, and their node sends both again. Forgetting is safe: it only makes a
+// command be sent again.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -26,7 +27,8 @@ class PeerCommands {
   bool is_open(NodeIndex from, std::uint64_t request) const {  // its answer is still to be sent
     return open_.contains({from, request});
   }
-  // `answer_bytes`: after a row of large answers the rest is rejected, so that a pipeline does not overrun the link between the nodes.
+  // `answer_bytes`: after a row of large answers the rest is rejected, so that a pipeline does not
+  // overrun the link between the nodes.
   void executed(NodeIndex from, std::uint64_t request, std::uint64_t follows,
                 std::size_t answer_bytes);
   void close(NodeIndex from, std::uint64_t request) { open_.erase({from, request}); }

@@ -1,38 +1,39 @@
-// Reads of a whole database at a replica that is not its home.
+// Reads of a single-partition database at a replica that is not its primary.
 //
-// The home's clock, asked for after the reads have come, names every write that was acknowledged before them. They are served at the moment
-// when this replica has all of it and no later write of the home: a later one may be a part of a command, or have overtaken another.
+// The primary's clock, asked for after the reads have come, names every write that was acknowledged
+// before them. They are served at the moment when this replica has all of it and no later write of
+// the primary: a later one may be a part of a command, or have overtaken another.
 #include <algorithm>
 
 #include "node/base/simulation.h"
 #include "node/redis/executor/executor.h"
 #include "node/redis/executor/traits.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv {
 namespace {
 
 constexpr std::int64_t kClockWithinMs = 1000;
-// What the home has sent before its clock is here by then, unless this replica lags.
+// What the primary has sent before its clock is here by then, unless this replica lags.
 constexpr std::int64_t kInStepUs = 5'000;
 constexpr std::int64_t kLagsMs = 50;
 
-bool has_later(const Clock& here, const Clock& home, Actor actor) {
-  const std::uint64_t last = home.base(actor);
+bool has_later(const Clock& here, const Clock& primary, Actor actor) {
+  const std::uint64_t last = primary.base(actor);
   return std::any_of(here.runs().begin(), here.runs().end(),
                      [&](const Clock::Run& run) { return run.actor == actor && run.last > last; });
 }
 
 }  // namespace
 
-bool CommandExecutor::may_join_group(const Step& step, const Task& task, NodeIndex home) const {
+bool CommandExecutor::may_join_group(const Step& step, const Task& task, NodeIndex primary) const {
   const Partition partition = task.partition;
-  if (task.writes || task.must_be_sent || !task.is_whole ||
+  if (task.writes || task.must_be_sent || !task.is_single_partition ||
       redis::has_flag(task.args, redis::kOnPrimary))
     return false;
   const auto lags = lags_until_.find(partition);
   return (lags == lags_until_.end() || lags->second <= step.now.mono) &&
-         homes_.known(partition) == home && may_read_here(partition);
+         election_.known(partition) == primary && may_read_here(partition);
 }
 
 void CommandExecutor::join_group(Task task) {
@@ -47,26 +48,26 @@ void CommandExecutor::join_group(Task task) {
 void CommandExecutor::ask_for_clocks(Step& step) {
   for (auto& [partition, group] : std::exchange(gathering_, {})) {
     for (const Task& task : group.tasks) lanes_.hold_back(task);
-    const std::optional<NodeIndex> home = homes_.known(partition);
-    if (!home.has_value() || *home == neighbours_.self) {
+    const std::optional<NodeIndex> primary = election_.known(partition);
+    if (!primary.has_value() || *primary == neighbours_.self) {
       give_up(step, group);
       continue;
     }
-    group.home = *home;
+    group.primary = *primary;
     group.until = after_ms(step.now.mono, kClockWithinMs);
     for (const Task& task : group.tasks) group.until = std::min(group.until, task.deadline);
     group.until = std::max(group.until, after_ms(step.now.mono, 1));
     const std::uint64_t request = router_.next_number();
     CommandRequest question{{request, kClockWithinMs}, "", {kReadClock, ""}};
-    question.is_whole = true;
-    question.needs_home = true;
+    question.is_single_partition = true;
+    question.needs_primary = true;
     question.is_passed_on = true;  // only the primary itself is to answer
-    step.effects.send(*home, partition, std::move(question));
+    step.effects.send(*primary, partition, std::move(question));
     asked_.emplace(request, std::move(group));
   }
 }
 
-// At the home. In the midst of a command its clock names no state that a client may see.
+// At the primary. In the midst of a command its clock names no state that a client may see.
 void CommandExecutor::tell_clock(Step& step, Task& task) {
   if (is_writing_parts(task.partition))
     return answer(step, task, unavailable("a command is executed in parts"));
@@ -79,7 +80,7 @@ bool CommandExecutor::on_clock(Step& step, NodeIndex from, CommandReply& reply) 
   const auto it = asked_.find(reply.request);
   if (it == asked_.end()) return false;
   ReadGroup& group = it->second;
-  if (group.home != from || group.clock.has_value()) return true;
+  if (group.primary != from || group.clock.has_value()) return true;
   group.is_spoiled |= reply.reply.is_error();
   group.clock = std::move(reply.has);
   group.actor = reply.wrote.actor;
@@ -96,7 +97,7 @@ void CommandExecutor::on_page(Partition partition) {
 
 void CommandExecutor::serve_reads(Step& step) {
   if (asked_.empty()) return;
-  if (with_clock_ > 0) look_whether_awake(step);
+  if (with_clock_ > 0) notice_pause(step);
   const std::size_t before = asked_.size();
   for (auto it = asked_.begin(); it != asked_.end();) {
     if (!serve(step, it->second)) {
@@ -114,7 +115,7 @@ bool CommandExecutor::serve(Step& step, ReadGroup& group) {
   const bool is_late = group.until <= step.now.mono;
   if (!group.clock.has_value() && !is_late && !group.is_spoiled) return false;
   bool can_serve = group.clock.has_value() && !group.is_spoiled && may_read_here(group.partition) &&
-                   homes_.known(group.partition) == group.home;
+                   election_.known(group.partition) == group.primary;
   if (can_serve) {
     const Clock& here = replicas_.at(group.partition).clock();
     bool is_ahead = has_later(here, *group.clock, group.actor);
@@ -135,7 +136,7 @@ bool CommandExecutor::serve(Step& step, ReadGroup& group) {
   for (Task& task : group.tasks) {
     // A read that takes several turns would see what comes in between.
     if (!lanes_.is_behind_waiting(task) &&
-        replicas_.at(group.partition).clock().covers(task.after) && carry_out(step, task, false))
+        replicas_.at(group.partition).clock().covers(task.after) && run_turn(step, task, false))
       continue;
     task.progress = {};
     task.must_be_sent = true;
@@ -146,7 +147,7 @@ bool CommandExecutor::serve(Step& step, ReadGroup& group) {
 }
 
 void CommandExecutor::give_up(Step& step, ReadGroup& group) {
-  KV_MARK(kReadSentHome);
+  KV_MARK(kReadSentToPrimary);
   lags_until_[group.partition] = after_ms(step.now.mono, kLagsMs);
   grouped_ -= group.tasks.size();
   for (Task& task : group.tasks) lanes_.wait(std::move(task));

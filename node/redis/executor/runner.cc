@@ -27,7 +27,7 @@ constexpr char kUnknownInScript[] = "ERR Unknown Redis command called from scrip
 
 }  // namespace
 
-// Commands that are carried out in one step. If one of them has to be put off, so are all.
+// Commands that are executed in one step. If one of them has to be put off, so are all.
 class CommandRunner::Together {
  public:
   struct Where {
@@ -87,9 +87,9 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
   KV_CHECK(replicas_.contains(partition), "only a replica of the partition carries a command out");
   client_command_ = &args;
   if (progress.steps != nullptr) return take_steps(step, partition, database, progress);
-  if (progress.has_begun()) return go_on(step, partition, database, args, progress);
+  if (progress.has_begun()) return resume(step, partition, database, args, progress);
   if (args.front() == kListKeys) return list_keys(step, replicas_.at(partition), database, args);
-  if (!redis::is_about_several(args, database.is_whole)) {
+  if (!redis::is_multi_key(args, database.is_single_partition)) {
     if (at_once && !progress.has_part()) return run_one(step, partition, database, args, true);
     return run_one(step, partition, database, args, false, &progress);
   }
@@ -113,7 +113,7 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
 std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, const std::string& name,
                                                        const Args& args) {
   storage::Bucket database{PolicyKind::kRedis, name};
-  database.is_whole = true;
+  database.is_single_partition = true;
   const Partition partition = neighbours_.ring.partition_of(
       storage::placement_of(storage::leaves_under(database, "any", {}).from), 0);
   ReplicaNews news;
@@ -148,12 +148,12 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
     if (error.is_error()) return error;
   }
   if (auto instead = intercepted(args); instead.has_value()) return instead;
-  // Or it would be stored as a key of a whole database is, and found as another one.
-  if (!database.is_whole && args.at(1).starts_with(storage::kWhole))
+  // Or it would be stored as a key of a single-partition database is, and found as another one.
+  if (!database.is_single_partition && args.at(1).starts_with(storage::kWhole))
     return RedisReply::error("ERR a key of a sharded database cannot begin with {\\x01}");
-  if (!shortage_.empty() && command->has(redis::kWrite) && !command->has(redis::kFreesSpace))
-    return failed(RedisFailure::kNoRoom,
-                  absl::StrCat("MISCONF the node could not write: ", shortage_));
+  if (!low_disk_.empty() && command->has(redis::kWrite) && !command->has(redis::kFreesSpace))
+    return failed(RedisFailure::kNoSpace,
+                  absl::StrCat("MISCONF the node could not write: ", low_disk_));
 
   const std::size_t written = deltas_.size();
   Replica& replica = replicas_.at(partition);
@@ -182,16 +182,17 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
   return std::nullopt;
 }
 
-std::optional<RedisReply> CommandRunner::go_on(Step& step, Partition partition,
-                                               const storage::Bucket& database, const Args& args,
-                                               Progress& progress) {
+std::optional<RedisReply> CommandRunner::resume(Step& step, Partition partition,
+                                                const storage::Bucket& database, const Args& args,
+                                                Progress& progress) {
   Replica& replica = replicas_.at(partition);
   redis::Key key(replica, step.tx.view, step.now.wall, database, args.at(1), &orders_);
   progress.is_done = true;
   // The rest goes with the key, unless that has a later time by now.
   const bool was_to_expire = progress.expires_ms > 0 && progress.expires_ms <= step.now.wall.ms;
   if (was_to_expire && key.expires_ms() <= step.now.wall.ms) return std::move(progress.reply);
-  const absl::Status applied = key.go_on(std::move(progress.rest), replica, step.tx, hlc_, deltas_);
+  const absl::Status applied =
+      key.resume(std::move(progress.rest), replica, step.tx, hlc_, deltas_);
   if (!applied.ok())
     return failed(RedisFailure::kUnknown,
                   absl::StrCat("PARTIAL a part of the command was executed, and no more: ",
@@ -235,15 +236,15 @@ bool CommandRunner::exists(Step& step, Partition partition, const storage::Bucke
 
 RedisReply CommandRunner::call(Together& together, Args command) {
   if (command.front() == redis::kEval) return evaluate(together, command);
-  const redis::Command* several = redis::find_several(command);
-  if (several != nullptr && together.at.database.is_whole)
-    return run_several(together, *several, command);
+  const redis::Command* several = redis::find_multi_key(command);
+  if (several != nullptr && together.at.database.is_single_partition)
+    return run_multi_key(together, *several, command);
   return together.run(command);
 }
 
 // Later commands see what earlier ones have written.
-RedisReply CommandRunner::run_several(Together& together, const redis::Command& command,
-                                      const Args& args, std::size_t most_bytes) {
+RedisReply CommandRunner::run_multi_key(Together& together, const redis::Command& command,
+                                        const Args& args, std::size_t most_bytes) {
   if (!redis::fits(command.arity, args.size()))
     return redis::wrong_number_of_arguments(args.front());
   // Or a script's RENAME would write one key, and then be refused the other.
@@ -305,7 +306,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
     published_.push_back({std::move(command[1]), std::move(command[2])});
     return RedisReply::of(0);  // it is sent once the script's writes are stored
   }
-  if (database.is_whole && redis::is_about_all(command)) {
+  if (database.is_single_partition && redis::is_about_all(command)) {
     if (RedisReply error = redis::check_grant(grant_, "", known->has(redis::kWrite));
         error.is_error())
       return error;
@@ -320,14 +321,14 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
                                           .run = [&](const Args& one) { return together.run(one); },
                                           .rng = rng_});
   }
-  const bool is_several = database.is_whole && known->is_multi_key(command.size());
+  const bool is_several = database.is_single_partition && known->is_multi_key(command.size());
   const bool is_here = !known->has(redis::kUsesDatabase);  // answered above if its arguments fit
   if (!is_several && known->run == nullptr && !is_here) return RedisReply::error(kUnknownInScript);
   if (is_here ||
       !redis::fits(is_several ? known->arity : known->single_key_arity(), command.size()))
     return RedisReply::error("ERR Wrong number of args calling Redis command from script");
   constexpr std::size_t kMostBytes = 64 * 1024 * 1024;  // a script has no more memory
-  if (is_several) return run_several(together, *known, command, kMostBytes);
+  if (is_several) return run_multi_key(together, *known, command, kMostBytes);
   const std::string key = redis::stored_key(command.at(1));
   const std::string all = storage::leaves_under(database, key, {}).from;
   if (neighbours_.ring.partition_of(storage::placement_of(all), 0) != together.at.partition)

@@ -1,4 +1,5 @@
-// Carries commands out at the replicas of this node (node/redis/commands.h): each in one step, unless it is very large.
+// Executes commands at the replicas of this node (node/redis/commands.h): each in one step, unless
+// it is very large.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -15,7 +16,7 @@
 #include "node/redis/executor/traits.h"
 #include "node/redis/key.h"
 #include "node/redis/key_events.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/order.h"
 #include "node/redis/scan.h"
 #include "node/redis/scripts.h"
@@ -48,7 +49,7 @@ class CommandRunner {
     RedisReply reply;                      // once that is done
     std::int64_t expires_ms = 0;           // the key, when it began
     bool is_done = false;                  // it took several turns to write
-    std::shared_ptr<Steps> steps{};        // of a command about several keys
+    std::shared_ptr<Steps> steps{};        // of a multi-key command
     std::optional<WallMs> wall{};          // at which those began: no key is to expire between two
     bool must_end = false;                 // those have changed something
     Clock to_be_copied{};                  // another replica is to have these before the next step
@@ -56,8 +57,9 @@ class CommandRunner {
     bool has_begun() const { return !rest.empty() || must_end; }
     bool has_part() const { return has_begun() || !gathered.fields.empty() || steps != nullptr; }
   };
-  // None: it takes longer, and is to be run again in a later turn, with the same `progress`. `at_once`: no first part is done; a command about
-  // several keys is then put off if it is large, and any other is executed whole.
+  // None: it takes longer, and is to be run again in a later turn, with the same `progress`.
+  // `at_once`: no first part is done; a command about several keys is then put off if it is large,
+  // and any other is executed whole.
   // Precondition: a replica of the partition is here.
   std::optional<RedisReply> run(Step& step, Partition partition, const storage::Bucket& database,
                                 const Args& args, Progress& progress, bool at_once = false);
@@ -71,11 +73,12 @@ class CommandRunner {
   bool exists(Step& step, Partition partition, const storage::Bucket& database,
               const std::string& key);
 
-  // Why only what makes room is taken; empty: everything is.
-  void set_shortage(std::string why) { shortage_ = std::move(why); }
-  bool is_short_of_room() const { return !shortage_.empty(); }
+  // Why only what frees disk space is taken; empty: everything is.
+  void set_low_disk(std::string why) { low_disk_ = std::move(why); }
+  bool is_low_on_disk() const { return !low_disk_.empty(); }
 
-  // It is asked before each command about one key or all keys, also in scripts, and may answer in its place.
+  // It is asked before each command about one key or all keys, also in scripts, and may answer in
+  // its place.
   using Intercept = std::function<std::optional<RedisReply>(const Args&)>;
   void intercept(Intercept intercept) { intercept_ = std::move(intercept); }
 
@@ -101,8 +104,8 @@ class CommandRunner {
   std::optional<RedisReply> run_one(Step& step, Partition partition,
                                     const storage::Bucket& database, const Args& args, bool at_once,
                                     Progress* progress = nullptr);
-  std::optional<RedisReply> go_on(Step& step, Partition partition, const storage::Bucket& database,
-                                  const Args& args, Progress& progress);
+  std::optional<RedisReply> resume(Step& step, Partition partition, const storage::Bucket& database,
+                                   const Args& args, Progress& progress);
   // Those who listen, of a command that has changed a key.
   void tell(Step& step, Partition partition, const storage::Bucket& database, const Args& args,
             const RedisReply& reply, redis::key_events::Wanted wanted);
@@ -114,8 +117,8 @@ class CommandRunner {
   std::optional<RedisReply> take_steps(Step& step, Partition partition,
                                        const storage::Bucket& database, Progress& progress);
   // An error, if what it reads of its keys is more than that.
-  RedisReply run_several(Together& together, const redis::Command& command, const Args& args,
-                         std::size_t most_bytes = SIZE_MAX);
+  RedisReply run_multi_key(Together& together, const redis::Command& command, const Args& args,
+                           std::size_t most_bytes = SIZE_MAX);
   RedisReply execute(Together& together, const Args& args);
   RedisReply evaluate(Together& together, const Args& args);
   RedisReply call(Together& together, Args command);
@@ -130,14 +133,13 @@ class CommandRunner {
   const redis::RunScript run_script_;
   redis::Orders orders_;
   redis::ScanCursors cursors_;
-  std::string shortage_;
+  std::string low_disk_;
   std::string grant_;
   Intercept intercept_;
   std::vector<Delta> deltas_;
   std::vector<Publication> published_;
   const redis::WantsKeyEvents wants_key_events_;
-  const Args* client_command_ =
-      nullptr;  // during run(): what is carried out is that, or a part of it
+  const Args* client_command_ = nullptr;  // during run(): what is executed is that, or a part of it
 };
 
 }  // namespace kv

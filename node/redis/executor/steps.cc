@@ -1,5 +1,6 @@
-// A command about several keys that is too large for one step: the commands that it is made of are executed one after another, over several
-// turns. Its keys are held meanwhile (commands.h), so that nothing comes in between.
+// A multi-key command that is too large for one step: the commands that it is made of are executed
+// one after another, over several turns. Its keys are held meanwhile (commands.h), so that nothing
+// comes in between.
 #include <algorithm>
 #include <deque>
 #include <utility>
@@ -11,7 +12,8 @@ namespace kv {
 
 namespace {
 
-// Replicas that take no writes, with full disks for instance, must not block the database. Nothing is acknowledged any earlier for it.
+// Replicas that take no writes, with full disks for instance, must not block the database. Nothing
+// is acknowledged any earlier for it.
 constexpr std::int64_t kCopyWaitMs = 10'000;
 
 std::uint64_t writes_of_others(const Replica& replica) {
@@ -91,7 +93,7 @@ void CommandRunner::begin_steps(const Args& args, Progress& progress) {
   Steps* const steps = progress.steps.get();
   steps->writes = is_write(args);
   if (args.front() == redis::kFlush) return steps->flush("", false);
-  const redis::Command& command = *redis::find_several(args);
+  const redis::Command& command = *redis::find_multi_key(args);
   if (!redis::fits(command.arity, args.size())) {
     steps->reply = redis::wrong_number_of_arguments(args.front());
     return;
@@ -100,7 +102,8 @@ void CommandRunner::begin_steps(const Args& args, Progress& progress) {
                         [steps](RedisReply reply) { steps->reply = std::move(reply); });
 }
 
-// Upkeep here spares what was alive when the command began (Commands::oldest_time). That of another node does not.
+// Upkeep here spares what was alive when the command began (Commands::oldest_time). That of another
+// node does not.
 bool CommandRunner::may_have_lost_keys(Step& step, Partition partition,
                                        const storage::Bucket& database, Progress& progress) {
   Steps& steps = *progress.steps;
@@ -134,7 +137,7 @@ std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partit
     std::optional<RedisReply> reply;
     if (steps.first.has_begun()) {
       // By the real time: what is added to a key that has expired might stay for ever.
-      reply = go_on(step, partition, database, args, steps.first);
+      reply = resume(step, partition, database, args, steps.first);
     } else {
       const WallMs wall = std::exchange(step.now.wall, *progress.wall);
       reply = args.front() == kListKeys
@@ -152,7 +155,8 @@ std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partit
     steps.left.pop_front();
     steps.first = {};
     done(*std::move(reply));
-    // RENAME deletes its source next. That one write could reach the next home without the many before it.
+    // RENAME deletes its source next. That one write could reach the next primary without the many
+    // before it.
     if (has_filled && !steps.reply.has_value()) {
       progress.to_be_copied = own_writes(replicas_.at(partition));
       progress.copy_until = after_ms(step.now.mono, kCopyWaitMs);

@@ -12,7 +12,7 @@ namespace kv {
 namespace {
 
 StrictResult answered(RedisReply reply) {
-  StrictResult result = strict::carried_out();
+  StrictResult result = strict::applied();
   result.reply = std::move(reply);
   return result;
 }
@@ -58,7 +58,7 @@ StrictResult StrictCommands::run(Instant mono, const StrictOperation& operation,
   const std::string& name = operation.args.at(1);
   storage::Bucket database{PolicyKind::kRedis,
                            std::string(storage::bucket_of(operation.write.key))};
-  database.is_whole = true;
+  database.is_single_partition = true;
   const Partition partition = neighbours_.ring.partition_of(
       storage::placement_of(storage::leaves_under(database, redis::stored_key(name), {}).from));
   ReplicaNews news;

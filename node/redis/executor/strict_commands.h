@@ -29,9 +29,11 @@ class StrictCommands final : public strict::Commands {
   absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const override;
   bool writes(const redis::Args& args) const override { return is_write(args); }
   bool is_compound(const redis::Args& args) const override {
-    return redis::is_about_several(args, false);
+    return redis::is_multi_key(args, false);
   }
-  bool frees_space(const redis::Args& args) const override { return makes_room(args.front()); }
+  bool frees_space(const redis::Args& args) const override {
+    return frees_disk_space(args.front());
+  }
   StrictResult run(Instant mono, const StrictOperation& operation, strict::Draft& draft,
                    strict::Publications& published) override;
   void tell_expired(const std::string& storage_key, strict::Publications& published) const override;

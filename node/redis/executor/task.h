@@ -19,11 +19,11 @@ struct CommandTask : ClientCommand {
       : ClientCommand(std::move(command)),
         route{.from = sender, .is_probed = true, .is_patient = is_patient},
         writes(is_write(args)),
-        needs_home(goes_home(*this)) {}
+        needs_primary(goes_to_primary(*this)) {}
 
   Route route;
   bool writes;
-  bool needs_home;
+  bool needs_primary;
 
   // Of one that a client has sent here (lanes.h).
   std::uint64_t number = 0;  // ascending, as they came
@@ -31,22 +31,23 @@ struct CommandTask : ClientCommand {
   bool is_away = false;      // from its lane, and not executed yet
   bool is_querying = false;  // its level wants to know first what other replicas have
   bool must_be_sent =
-      false;  // a read that this replica could not serve, or has left to the home once
+      false;  // a read that this replica could not serve, or has left to the primary once
   std::uint64_t sent_after = 0;  // the request that it follows at the node where it went
-  // If it is too large for one message: how much has been sent, and the request of the last piece that was taken.
+  // If it is too large for one message: how much has been sent, and the request of the last piece
+  // that was taken.
   std::size_t sent_args = 0;
   std::uint64_t last_piece = 0;
 
-  // Of one that another node has sent on (peer_commands.h).
+  // Of one that another node has forwarded (peer_commands.h).
   std::uint64_t follows = 0;
-  bool is_passed_on = false;  // by a node that was not its home: not once more
+  bool is_passed_on = false;  // by a node that was not the primary: not once more
 
   // Of its execution, which may take several turns.
   CommandRunner::Progress progress{};
   Clock dots{};           // of what it has written
   Dot wrote{};            // the latest
   bool is_tried = false;  // in time
-  bool has_told = false;  // the node that has sent it on that it takes longer
+  bool has_told = false;  // the node that has forwarded it that it takes longer
   bool is_answered = false;
 };
 

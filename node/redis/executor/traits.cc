@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "node/redis/exec.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
 
 namespace kv {
@@ -16,19 +16,19 @@ std::size_t bytes_of(const std::vector<std::string>& args) {
 
 storage::Bucket database_of(const ClientCommand& command) {
   storage::Bucket database{PolicyKind::kRedis, command.database};
-  database.is_whole = command.is_whole;
+  database.is_single_partition = command.is_single_partition;
   return database;
 }
 
 bool is_write(const std::vector<std::string>& args) { return redis::has_flag(args, redis::kWrite); }
 
-bool makes_room(const std::string& command) {
+bool frees_disk_space(const std::string& command) {
   const redis::Command* row = redis::find_command(command);
   return row != nullptr && row->has(redis::kFreesSpace);
 }
 
-bool goes_home(const ClientCommand& command) {
-  if (!command.is_whole) return redis::has_flag(command.args, redis::kOnPrimary);
+bool goes_to_primary(const ClientCommand& command) {
+  if (!command.is_single_partition) return redis::has_flag(command.args, redis::kOnPrimary);
   return !command.may_be_stale || redis::has_flag(command.args, redis::kOnPrimary | redis::kWrite);
 }
 
@@ -40,19 +40,19 @@ bool is_about_any(const ClientCommand& command) {
   return redis::has_flag(command.args, redis::kUndeclaredKeys);
 }
 
-bool is_about_several(const ClientCommand& command) {
-  return redis::is_about_several(command.args, command.is_whole);
+bool is_multi_key(const ClientCommand& command) {
+  return redis::is_multi_key(command.args, command.is_single_partition);
 }
 
 std::set<std::string> keys_held_by(const ClientCommand& command) {
-  if (is_script_or_exec(command) || !is_about_several(command)) return {command.args.at(1)};
+  if (is_script_or_exec(command) || !is_multi_key(command)) return {command.args.at(1)};
   const std::vector<std::string> keys = redis::keys_in(command.args);
   return {keys.begin(), keys.end()};
 }
 
 bool may_name(const ClientCommand& command, const std::set<std::string>& keys) {
   const auto first = command.args.begin() + 1;
-  const auto end = is_about_several(command) ? command.args.end() : first + 1;
+  const auto end = is_multi_key(command) ? command.args.end() : first + 1;
   return std::any_of(first, end, [&](const std::string& word) { return keys.contains(word); });
 }
 
@@ -71,7 +71,7 @@ Clock own_writes(const Replica& replica) {
 
 RedisFailure in_pieces_or(const ClientCommand& command, RedisFailure otherwise) {
   const bool is_possible =
-      !command.args.empty() && command.args.front() != redis::kEval && is_about_several(command);
+      !command.args.empty() && command.args.front() != redis::kEval && is_multi_key(command);
   return is_possible ? RedisFailure::kInPieces : otherwise;
 }
 

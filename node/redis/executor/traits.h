@@ -1,4 +1,4 @@
-// What a command is about, as far as it tells where and when it may be carried out. Pure.
+// What a command is about, as far as it tells where and when it may be executed. Pure.
 #pragma once
 
 #include <cstddef>
@@ -29,27 +29,28 @@ std::size_t bytes_of(const std::vector<std::string>& args);
 storage::Bucket database_of(const ClientCommand& command);
 
 bool is_write(const std::vector<std::string>& args);
-bool makes_room(const std::string& command);
+bool frees_disk_space(const std::string& command);
 
 // Whether the primary executes it for all, as long as that can be reached.
-bool goes_home(const ClientCommand& command);
+bool goes_to_primary(const ClientCommand& command);
 
 bool is_script_or_exec(const ClientCommand& command);
 // With keys that nobody can tell before.
 bool is_about_any(const ClientCommand& command);
-bool is_about_several(const ClientCommand& command);
+bool is_multi_key(const ClientCommand& command);
 // While it takes several turns.
 std::set<std::string> keys_held_by(const ClientCommand& command);
 bool may_name(const ClientCommand& command, const std::set<std::string>& keys);
 
-// It has waited long, and its client has gone meanwhile: that may have sent it again elsewhere, and more since.
+// It has waited long, and its client has gone meanwhile: that may have sent it again elsewhere, and
+// more since.
 bool is_abandoned(const ClientCommand& command, Instant now);
 RedisReply abandoned();  // nothing more of its connection is executed
 
 // All that this replica has written itself.
 Clock own_writes(const Replica& replica);
 
-// If whoever has sent it can carry out each part by itself.
+// If whoever has sent it can execute each part by itself.
 RedisFailure in_pieces_or(const ClientCommand& command, RedisFailure otherwise);
 
 // A command that takes long because its key is large may do so.

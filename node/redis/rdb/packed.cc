@@ -105,10 +105,11 @@ Texts read_entries(Reader& outer, const Head& head) {
       reader.take(static_cast<std::uint64_t>(bytes_behind(before - reader.left())));
     if (!outer.keep(texts.back().size())) return {};
   }
-  const bool is_whole = size == whole.size() && reader.byte() == kEnd && !reader.is_broken() &&
-                        (count == kManyItems || count == texts.size());
-  if (!is_whole) outer.give_up();
-  return is_whole ? texts : Texts{};
+  const bool is_single_partition = size == whole.size() && reader.byte() == kEnd &&
+                                   !reader.is_broken() &&
+                                   (count == kManyItems || count == texts.size());
+  if (!is_single_partition) outer.give_up();
+  return is_single_partition ? texts : Texts{};
 }
 
 }  // namespace

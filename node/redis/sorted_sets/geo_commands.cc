@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "node/redis/commands.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/sorted_sets/geo.h"
 
 namespace kv::redis {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "node/redis/testing/several.h"
+#include "node/redis/testing/multi_key.h"
 
 namespace kv::redis {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/testing/database.h"
 
 namespace kv::redis {
@@ -361,12 +361,12 @@ TEST(StreamGroups, AreGivenEachEntryWhateverIsSplit) {
     };
     run(0, {kChangeGroup, "s", "CREATE", "g", "$", "MKSTREAM"});
     bool is_split = false;
-    std::size_t home = 0;
+    std::size_t primary = 0;
     for (int i = 0; i < 60; ++i) {
       if (!is_split) heal();
       if (rng.below(8) == 0) is_split = !is_split;
-      if (rng.below(8) == 0) home = 1 - home;
-      const std::size_t side = is_split ? rng.below(2) : home;
+      if (rng.below(8) == 0) primary = 1 - primary;
+      const std::size_t side = is_split ? rng.below(2) : primary;
       if (!is_split) heal();
       const std::string value = std::to_string(i);
       for (Database& each : sides) each.set_wall(each.wall().ms + rng.below(2));
@@ -385,7 +385,7 @@ TEST(StreamGroups, AreGivenEachEntryWhateverIsSplit) {
                 added.size())
           << seed;
     }
-    while (read(home, "3")) {
+    while (read(primary, "3")) {
     }
     ASSERT_EQ(given, added) << seed;
   }

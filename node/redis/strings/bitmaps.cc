@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/redis/commands.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/parts.h"
 #include "node/redis/sequence.h"
 
@@ -118,8 +118,8 @@ std::int64_t count_bits(std::string_view text, BitRange range) {
 std::int64_t find_bit(std::string_view text, BitRange range, unsigned bit) {
   const char other = bit == 0 ? '\xff' : '\0';
   while (!range.is_empty()) {
-    const bool is_whole = range.first % 8 == 0 && range.last - range.first >= 7;
-    if (is_whole && text[static_cast<std::size_t>(range.first / 8)] == other) {
+    const bool is_single_partition = range.first % 8 == 0 && range.last - range.first >= 7;
+    if (is_single_partition && text[static_cast<std::size_t>(range.first / 8)] == other) {
       range.first += 8;
       continue;
     }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "node/redis/commands.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/sequence.h"
 #include "node/redis/strings/hyperloglog.h"
 

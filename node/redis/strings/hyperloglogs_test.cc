@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "node/redis/testing/several.h"
+#include "node/redis/testing/multi_key.h"
 
 namespace kv::redis {
 namespace {

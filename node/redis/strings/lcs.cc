@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv::redis {
 namespace {

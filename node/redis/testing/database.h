@@ -167,7 +167,7 @@ class Database {
       replica_.change([&](Transaction& tx) {
         Key key(*replica_.operator->(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
         const absl::Status done =
-            key.go_on(std::move(rest), *replica_.operator->(), tx, replica_.hlc(), deltas_);
+            key.resume(std::move(rest), *replica_.operator->(), tx, replica_.hlc(), deltas_);
         KV_CHECK(done.ok(), "a disk without faults");
         rest = key.take_rest();
         ++turns_;

@@ -357,7 +357,7 @@ void Shard::Impl::check_free_space(Now at) {
     log::info("there is room on the disk again");
   else
     log::error(std::string(space.message()));
-  core->step(RoomChanged{std::string(space.message())}, at);
+  core->step(DiskSpaceChanged{std::string(space.message())}, at);
 }
 
 void Shard::Impl::handle(Queued& item, Now at) {
@@ -520,7 +520,7 @@ void Shard::Impl::start_over(const absl::Status& why) {
     else if (auto* on_command = std::get_if<OnCommand>(&started.answer))
       (*on_command)(
           {id, id >= group_first_id
-                   ? failed(RedisFailure::kNoRoom,
+                   ? failed(RedisFailure::kNoSpace,
                             absl::StrCat("MISCONF ", text, "; nothing was changed"))
                    : failed(RedisFailure::kUnknown,
                             absl::StrCat("MISCONF ", text, "; it may have been executed"))});
@@ -543,7 +543,7 @@ void Shard::Impl::start_over(const absl::Status& why) {
   const absl::Status space = engine.room();
   is_disk_low = !space.ok();
   if (is_disk_low)
-    core->step(RoomChanged{std::string(space.message()), after_ms(monotonic_now(), kFullMs)},
+    core->step(DiskSpaceChanged{std::string(space.message()), after_ms(monotonic_now(), kFullMs)},
                now());
   for (Asked& read : reads) handle_request(read, now());
   wake_up_at(monotonic_now());

@@ -520,9 +520,9 @@ TEST_F(ShardTest, AfterACommitHasFailedPeersCauseNoMoreOfThem) {
   const std::uint64_t commits = engine_.commits().arrived();
   const Dot dot{Actor{9}, 1};
   shard_->post(FromPeer{kPeer, {kP, Delta{key_of("k"), {dot, Hlc{5}, {}, {}}, Clock{dot}}}}, 0);
-  shard_->post(FromPeer{kPeer, {kP, StrictAsk{1, key_of("k"), Hlc{5}, {}}}}, 0);
-  shard_->post(FromPeer{kPeer, {kP, StrictTake{2, key_of("k"), {dot, Hlc{5}, {}, {}}}}}, 0);
-  shard_->post(FromPeer{kPeer, {kP, StrictAsk{3, key_of("k"), {}, {}}}}, 0);
+  shard_->post(FromPeer{kPeer, {kP, StrictPrepare{1, key_of("k"), Hlc{5}, {}}}}, 0);
+  shard_->post(FromPeer{kPeer, {kP, StrictAccept{2, key_of("k"), {dot, Hlc{5}, {}, {}}}}}, 0);
+  shard_->post(FromPeer{kPeer, {kP, StrictPrepare{3, key_of("k"), {}, {}}}}, 0);
   EXPECT_EQ(value_of("k"), "v of k");
   settle();
   EXPECT_EQ(engine_.commits().arrived(), commits);

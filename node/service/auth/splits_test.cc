@@ -96,7 +96,7 @@ TEST(Splits, NodesThatAreShortOfDiskSpaceStillTakeRightsAway) {
   cluster.set(0, user_with("ada", "w=carts w=orders"));
   cluster.settle();
   cluster.isolate(2);  // this one learns of it by anti-entropy
-  for (std::size_t node = 0; node < 3; ++node) cluster.set_shortage(node, "disk full");
+  for (std::size_t node = 0; node < 3; ++node) cluster.set_low_disk(node, "disk full");
   cluster.set(0, user_with("ada", "w=carts"));
   cluster.settle();
   for (std::size_t node = 0; node < 3; ++node)

@@ -1,4 +1,4 @@
-// A whole database behaves like one server while its home is slow, hands over or is replaced, and while replicas lag.
+// A single-partition database behaves like one server while its primary is slow, hands over or is replaced, and while replicas lag.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -9,7 +9,7 @@
 #include "node/core/testing/cluster.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/testing/say.h"
 
 namespace kv {
@@ -24,13 +24,13 @@ class OneServer : public testing::Test, public sim::Observer {
     cluster_.run_for(3000);
     ask(0, "SET first 1");
     cluster_.run_for(100);
-    home_ = home_by(0);
-    for (const NodeIndex node : cluster_.ring().replicas(cluster_.home_of_redis("k")))
-      if (node.value != home_) others_.push_back(node.value);
+    primary_ = primary_by(0);
+    for (const NodeIndex node : cluster_.ring().replicas(cluster_.partition_of_redis("k")))
+      if (node.value != primary_) others_.push_back(node.value);
   }
   static sim::ClusterOptions options() {
     sim::ClusterOptions options;
-    options.redis_is_whole = true;
+    options.redis_is_single_partition = true;
     options.partitions = 1;
     options.core.orders.leaves_at_once = 16;
     options.core.replication.page.dots = 20;
@@ -70,7 +70,7 @@ class OneServer : public testing::Test, public sim::Observer {
   std::string ask(std::size_t node, const std::string& pipeline, Level level = Level::kOne) {
     return answers(send(node, pipeline, level));
   }
-  std::size_t home_by(std::size_t node) {
+  std::size_t primary_by(std::size_t node) {
     const std::uint64_t id = cluster_.control(node, "k", ClientControl::FindPrimary{});
     answers({id});
     return static_cast<std::size_t>(replies_.at(id).reply.text.back() - '1');
@@ -92,15 +92,15 @@ class OneServer : public testing::Test, public sim::Observer {
   std::map<std::uint64_t, ClientCommandReply> replies_;
   std::vector<std::size_t> commits_ = {0, 0, 0};  // of each node
   std::uint64_t connections_ = 0;
-  std::size_t home_ = 0;
+  std::size_t primary_ = 0;
   std::vector<std::size_t> others_;  // in the order in which they would follow it
   sim::Cluster cluster_;
 };
 
-TEST_F(OneServer, APipelineKeepsItsOrderWhileTheHomeIsSlow) {
+TEST_F(OneServer, APipelineKeepsItsOrderWhileThePrimaryIsSlow) {
   for (const Level level : {Level::kOne, Level::kQuorum})
     for (const std::int64_t pause_ms : {0, 300, 1400, 1900}) {
-      cluster_.pause(home_, pause_ms);
+      cluster_.pause(primary_, pause_ms);
       EXPECT_EQ(ask(others_[0], "SET k 5|GET k|INCR k|DEL k|GET k|HSET k f v|HLEN k|DEL k", level),
                 "OK|\"5\"|6|1|nil|1|1|1")
           << pause_ms;
@@ -116,7 +116,7 @@ TEST_F(OneServer, APipelineKeepsItsOrderWhenMessagesOvertakeEachOther) {
 }
 
 TEST_F(OneServer, AWriteDoesNotOvertakeAReadThatTakesLong) {
-  ask(home_, numbered("SADD large", 200));
+  ask(primary_, numbered("SADD large", 200));
   for (std::size_t node = 0; node < 3; ++node) {
     const Ids ids = send(node, "SET k v|SMEMBERS large|GET k|DEL k");
     answers(ids);
@@ -130,7 +130,7 @@ TEST_F(OneServer, AReadSeesWhatWasAcknowledgedAtAnotherNodeUnlessItMayBeStale) {
   const Ids served = send(lagging, "GET first");
   EXPECT_EQ(answers(served), "\"1\"");
   EXPECT_FALSE(replies_.at(served[0]).is_elsewhere) << "a replica that is in step serves it";
-  hold_writes(home_, lagging);
+  hold_writes(primary_, lagging);
   hold_writes(others_[0], lagging);
   EXPECT_EQ(ask(others_[0], "SET k v|DEL first"), "OK|1");
   EXPECT_EQ(ask(lagging, "GET k|GET first"), "\"v\"|nil");
@@ -141,7 +141,7 @@ TEST_F(OneServer, AReadSeesWhatWasAcknowledgedAtAnotherNodeUnlessItMayBeStale) {
 
 TEST_F(OneServer, ANodeThatReturnsShowsNothingOld) {
   for (const sim::Disk disk : {sim::Disk::kKept, sim::Disk::kUnsyncedLost})
-    for (const std::size_t away : {others_[0], home_}) {
+    for (const std::size_t away : {others_[0], primary_}) {
       const std::size_t stays = others_[1];
       EXPECT_EQ(ask(stays, "SET k old"), "OK");
       cluster_.run_for(1500);
@@ -154,13 +154,13 @@ TEST_F(OneServer, ANodeThatReturnsShowsNothingOld) {
     }
 }
 
-TEST_F(OneServer, AHomeThatStoodStillServesNoReadBeforeItHasAsked) {
-  EXPECT_EQ(ask(home_, "SET k old"), "OK");
-  cluster_.pause(home_, 5000);
-  cluster_.isolate(home_);
+TEST_F(OneServer, APrimaryThatWasPausedServesNoReadBeforeItHasAsked) {
+  EXPECT_EQ(ask(primary_, "SET k old"), "OK");
+  cluster_.pause(primary_, 5000);
+  cluster_.isolate(primary_);
   cluster_.run_for(3000);
   EXPECT_EQ(ask(others_[0], "SET k new"), "OK");
-  const Ids read = send(home_, "GET k");
+  const Ids read = send(primary_, "GET k");
   cluster_.run_for(2200);
   cluster_.heal_all();
   EXPECT_EQ(answers(read), "\"new\"");
@@ -173,12 +173,12 @@ TEST_F(OneServer, EachSideOfAPartitionServes) {
   EXPECT_EQ(ask(others_[1], "GET first|INCR b"), "\"1\"|1");
 }
 
-TEST_F(OneServer, TheNextHomeWaitsForWhatConnectedReplicasHoldHoweverLongItTakes) {
+TEST_F(OneServer, TheNextPrimaryWaitsForWhatConnectedReplicasHoldHoweverLongItTakes) {
   const std::size_t next = others_[0];
-  hold_writes(home_, next);
+  hold_writes(primary_, next);
   hold_writes(others_[1], next);
-  EXPECT_EQ(ask(home_, "INCRBY n 100", Level::kQuorum), "100");
-  cluster_.crash(home_, sim::Disk::kKept);
+  EXPECT_EQ(ask(primary_, "INCRBY n 100", Level::kQuorum), "100");
+  cluster_.crash(primary_, sim::Disk::kKept);
   cluster_.run_for(100);
   const Ids ids = send(others_[1], "INCR n");
   cluster_.run_for(8000);
@@ -187,12 +187,12 @@ TEST_F(OneServer, TheNextHomeWaitsForWhatConnectedReplicasHoldHoweverLongItTakes
   EXPECT_EQ(answers(ids), "101");
 }
 
-TEST_F(OneServer, TheNextHomeDoesNotWaitForAReplicaThatHasGone) {
+TEST_F(OneServer, TheNextPrimaryDoesNotWaitForAReplicaThatHasGone) {
   const std::size_t next = others_[0];
-  hold_writes(home_, next);
+  hold_writes(primary_, next);
   hold_writes(others_[1], next);
-  EXPECT_EQ(ask(home_, "SET k v", Level::kQuorum), "OK");
-  cluster_.crash(home_, sim::Disk::kKept);
+  EXPECT_EQ(ask(primary_, "SET k v", Level::kQuorum), "OK");
+  cluster_.crash(primary_, sim::Disk::kKept);
   cluster_.run_for(100);
   const Ids ids = send(next, "INCR n");
   cluster_.run_for(1000);
@@ -200,45 +200,46 @@ TEST_F(OneServer, TheNextHomeDoesNotWaitForAReplicaThatHasGone) {
   EXPECT_EQ(answers(ids), "1");
 }
 
-TEST_F(OneServer, TheNextHomeGetsFromAThirdReplicaWhatItAwaitedOfOneThatHasGone) {
+TEST_F(OneServer, TheNextPrimaryGetsFromAThirdReplicaWhatItAwaitedOfOneThatHasGone) {
   const std::size_t next = others_[0];
   const std::size_t third = others_[1];
-  hold_writes(home_, next);
-  hold_writes(home_, third);
+  hold_writes(primary_, next);
+  hold_writes(primary_, third);
   hold_writes(third, next);
-  EXPECT_EQ(ask(home_, "INCRBY n 100"), "100");
-  cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000);
+  EXPECT_EQ(ask(primary_, "INCRBY n 100"), "100");
+  cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(100);
   const Ids ids = send(next, "INCR n");
   cluster_.run_for(100);  // the third has said that it has nothing
-  ASSERT_EQ(home_by(third), next);
-  cluster_.unclog(home_, third);
+  ASSERT_EQ(primary_by(third), next);
+  cluster_.unclog(primary_, third);
   cluster_.run_for(500);
-  cluster_.crash(home_, sim::Disk::kKept);
+  cluster_.crash(primary_, sim::Disk::kKept);
   cluster_.run_for(1000);
   cluster_.unclog(third, next);
   EXPECT_EQ(answers(ids), "101");
 }
 
-TEST_F(OneServer, ANodeThatIsStillTakenForTheHomeSaysThatItIsNot) {
-  for (const std::size_t other : others_) cluster_.block(home_, other, true);
-  cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000);
+TEST_F(OneServer, ANodeThatIsStillTakenForThePrimarySaysThatItIsNot) {
+  for (const std::size_t other : others_) cluster_.block(primary_, other, true);
+  cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(20);
-  for (const std::size_t other : others_) cluster_.block(home_, other, false);
-  for (const std::size_t other : others_) ASSERT_EQ(home_by(other), home_);
+  for (const std::size_t other : others_) cluster_.block(primary_, other, false);
+  for (const std::size_t other : others_) ASSERT_EQ(primary_by(other), primary_);
   EXPECT_EQ(ask(others_[0], "INCR n"), "1");
-  EXPECT_NE(home_by(others_[1]), home_);
+  EXPECT_NE(primary_by(others_[1]), primary_);
 }
 
 TEST_F(OneServer, AReplicaThatIsFarBehindLeavesTheLeadToTheOneThatHasMost) {
   const std::size_t behind = others_[0];
-  hold_writes(home_, behind);
+  hold_writes(primary_, behind);
   hold_writes(others_[1], behind);
-  EXPECT_EQ(ask(home_, numbered("SADD many", 1100) + "|INCRBY n 100", Level::kQuorum), "1100|100");
-  cluster_.crash(home_, sim::Disk::kKept);
+  EXPECT_EQ(ask(primary_, numbered("SADD many", 1100) + "|INCRBY n 100", Level::kQuorum),
+            "1100|100");
+  cluster_.crash(primary_, sim::Disk::kKept);
   cluster_.run_for(100);
   EXPECT_EQ(ask(behind, "INCR n|GET n"), "101|\"101\"");
-  EXPECT_EQ(home_by(behind), others_[1]);
+  EXPECT_EQ(primary_by(behind), others_[1]);
 }
 
 TEST_F(OneServer, NoNodeShowsAPartOfACommand) {
@@ -249,8 +250,8 @@ TEST_F(OneServer, NoNodeShowsAPartOfACommand) {
       {numbered("MSET", 100, " v"), "EXISTS m0 m99"},
       {absl::StrCat(redis::kFlush, " "), "EXISTS live new m0 m99"}};
   for (const auto& [command, look] : commands) {
-    ask(home_, "DEL live|SADD live old|" + numbered("SADD new", 200));
-    const std::string before = ask(home_, look);
+    ask(primary_, "DEL live|SADD live old|" + numbered("SADD new", 200));
+    const std::string before = ask(primary_, look);
     const Ids ids = send(others_[0], command);
     Ids looks;
     for (int i = 0; i < 30; ++i) {
@@ -258,7 +259,7 @@ TEST_F(OneServer, NoNodeShowsAPartOfACommand) {
       cluster_.run_for(1);
     }
     EXPECT_FALSE(answers(ids).starts_with("T")) << command;
-    const std::string after = ask(home_, look);
+    const std::string after = ask(primary_, look);
     EXPECT_NE(before, after) << command;
     for (const std::uint64_t id : looks) {
       const std::string seen = answers({id});
@@ -268,33 +269,33 @@ TEST_F(OneServer, NoNodeShowsAPartOfACommand) {
 }
 
 TEST_F(OneServer, ATransactionDoesNotHoldBackTheLargeCommandsBeforeIt) {
-  ASSERT_EQ(ask(home_, numbered("SADD a", 100)), "100");
+  ASSERT_EQ(ask(primary_, numbered("SADD a", 100)), "100");
   const std::string exec = absl::StrJoin(redis::encode({{}, {{"DEL", "c"}}}), " ");
   const Ids ids = send(others_[0], "SUNIONSTORE b a|SUNIONSTORE c b|" + exec + "|EXISTS b c");
   EXPECT_EQ(answers({ids[0], ids[1], ids[3]}), "100|100|1");
 }
 
 TEST_F(OneServer, AKeyDoesNotExpireBetweenTheStepsOfACommand) {
-  ASSERT_EQ(ask(home_, numbered("SADD a", 600)), "600");
-  EXPECT_EQ(ask(home_, "PEXPIRE a 2|RENAME a b"), "1|OK");
+  ASSERT_EQ(ask(primary_, numbered("SADD a", 600)), "600");
+  EXPECT_EQ(ask(primary_, "PEXPIRE a 2|RENAME a b"), "1|OK");
   cluster_.run_for(10);
-  EXPECT_EQ(ask(home_, "EXISTS a b"), "0");
+  EXPECT_EQ(ask(primary_, "EXISTS a b"), "0");
 }
 
 TEST_F(OneServer, UpkeepTakesNothingFromACommandInParts) {
   for (const bool is_deleted_elsewhere : {false, true}) {
-    const std::string at = absl::StrCat(cluster_.wall(home_).ms + 500);
-    ask(home_, absl::StrCat(numbered("SADD a", 50), "|", numbered("SADD b", 50), "|PEXPIREAT a ",
-                            at, "|PEXPIREAT b ", at));
+    const std::string at = absl::StrCat(cluster_.wall(primary_).ms + 500);
+    ask(primary_, absl::StrCat(numbered("SADD a", 50), "|", numbered("SADD b", 50), "|PEXPIREAT a ",
+                               at, "|PEXPIREAT b ", at));
     // Whoever has set a time deletes the key.
     if (is_deleted_elsewhere)
-      answers({cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000)});
+      answers({cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000)});
     ASSERT_EQ(ask(others_[0], "EXISTS a b"), "2");
-    const std::size_t home = home_by(others_[0]);
-    ASSERT_EQ(home != home_, is_deleted_elsewhere);
-    const Ids ids = send(home, numbered("SDIFFSTORE difference a", 1500) + " b");
+    const std::size_t primary = primary_by(others_[0]);
+    ASSERT_EQ(primary != primary_, is_deleted_elsewhere);
+    const Ids ids = send(primary, numbered("SDIFFSTORE difference a", 1500) + " b");
     while (!replies_.contains(ids[0])) {
-      cluster_.pause(home, 20);
+      cluster_.pause(primary, 20);
       cluster_.run_for(20);
     }
     EXPECT_EQ(answers(ids), "0") << is_deleted_elsewhere;
@@ -330,51 +331,52 @@ TEST_F(OneServer, ACrashAtAnyStepOfACommandTakesNothingFromItsSources) {
       SCOPED_TRACE(absl::StrCat(each.command, ", step ", steps));
       ask(0, "DEL d s old|" + each.fill, Level::kAll);
       cluster_.run_for(1000);
-      const std::size_t home = home_by(0);
-      const std::size_t last = commits_[home] + steps;
-      const Ids ids = send(home, each.command);
+      const std::size_t primary = primary_by(0);
+      const std::size_t last = commits_[primary] + steps;
+      const Ids ids = send(primary, each.command);
       ASSERT_TRUE(cluster_.run_until(
-          [&] { return commits_[home] >= last || replies_.contains(ids[0]); }, 5000));
+          [&] { return commits_[primary] >= last || replies_.contains(ids[0]); }, 5000));
       is_done = replies_.count(ids[0]);
-      if (steps % 2 == 0) cluster_.pause(home, 10);  // what it has sent arrives
+      if (steps % 2 == 0) cluster_.pause(primary, 10);  // what it has sent arrives
       if (steps % 2 == 0) cluster_.run_for(5);
-      cluster_.crash(home, sim::Disk::kKept);
+      cluster_.crash(primary, sim::Disk::kKept);
       cluster_.run_for(100);
-      const std::string meanwhile = ask((home + 1) % 3, each.count);
+      const std::string meanwhile = ask((primary + 1) % 3, each.count);
       ASSERT_TRUE(each.needs_its_node || meanwhile == "30") << meanwhile;
-      cluster_.restart(home, true);
+      cluster_.restart(primary, true);
       cluster_.run_for(2000);
-      ASSERT_EQ(ask(home, each.count), "30");
+      ASSERT_EQ(ask(primary, each.count), "30");
     }
 }
 
 TEST_F(OneServer, ADestinationAmongTheSourcesIsReplaced) {
   for (const int size : {3, 100}) {
-    ask(home_, "DEL d|SADD s m1 new|" + numbered("SADD d", size) + "|EXPIRE d 100");
-    EXPECT_EQ(ask(home_, "SUNIONSTORE d s d|TTL d|SINTERSTORE d d s|SMEMBERS d"),
+    ask(primary_, "DEL d|SADD s m1 new|" + numbered("SADD d", size) + "|EXPIRE d 100");
+    EXPECT_EQ(ask(primary_, "SUNIONSTORE d s d|TTL d|SINTERSTORE d d s|SMEMBERS d"),
               absl::StrCat(size + 1, "|-1|2|[\"m1\" \"new\"]"));
-    ask(home_, numbered("SADD d", size) + "|ZUNIONSTORE d 1 d|ZINCRBY d 4 new");
-    EXPECT_EQ(ask(home_, "ZINTERSTORE d 2 d s|ZRANGE d 0 -1 WITHSCORES"),
+    ask(primary_, numbered("SADD d", size) + "|ZUNIONSTORE d 1 d|ZINCRBY d 4 new");
+    EXPECT_EQ(ask(primary_, "ZINTERSTORE d 2 d s|ZRANGE d 0 -1 WITHSCORES"),
               "2|[\"m1\" \"2\" \"new\" \"6\"]");
-    EXPECT_EQ(ask(home_, "SORT d ALPHA DESC STORE d|RPUSH d z|SORT d ALPHA STORE d|LRANGE d 0 -1"),
-              "2|3|3|[\"m1\" \"new\" \"z\"]");
+    EXPECT_EQ(
+        ask(primary_, "SORT d ALPHA DESC STORE d|RPUSH d z|SORT d ALPHA STORE d|LRANGE d 0 -1"),
+        "2|3|3|[\"m1\" \"new\" \"z\"]");
   }
 }
 
 // Writes that found the window full come later than those after them, by anti-entropy.
 TEST_F(OneServer, RenameKeepsItsSourceUntilAnotherReplicaHasTheDestination) {
-  ask(home_, numbered("SADD new", 100), Level::kAll);
+  ask(primary_, numbered("SADD new", 100), Level::kAll);
   const std::string live = cluster_.stored_by_redis("live");
   for (const std::size_t other : others_)
-    cluster_.hold(home_, other, [live](const Message& message) {
+    cluster_.hold(primary_, other, [live](const Message& message) {
       const auto* delta = std::get_if<Delta>(&message.body);
       return delta != nullptr ? delta->key.starts_with(live)
                               : std::holds_alternative<SyncPage>(message.body);
     });
-  send(home_, "RENAME new live");
+  send(primary_, "RENAME new live");
   cluster_.run_for(500);
-  EXPECT_EQ(ask(home_, "INCR unrelated"), "1");
-  cluster_.crash(home_, sim::Disk::kWiped);
+  EXPECT_EQ(ask(primary_, "INCR unrelated"), "1");
+  cluster_.crash(primary_, sim::Disk::kWiped);
   cluster_.run_for(100);
   EXPECT_EQ(ask(others_[0], "SCARD new"), "100");
   cluster_.crash(others_[1], sim::Disk::kKept);
@@ -382,19 +384,19 @@ TEST_F(OneServer, RenameKeepsItsSourceUntilAnotherReplicaHasTheDestination) {
 }
 
 TEST_F(OneServer, RenameEndsAlthoughNoOtherReplicaTakesWrites) {
-  ask(home_, numbered("SADD new", 100), Level::kAll);
+  ask(primary_, numbered("SADD new", 100), Level::kAll);
   for (const std::size_t other : others_)
-    cluster_.hold(home_, other, [](const Message& message) {
+    cluster_.hold(primary_, other, [](const Message& message) {
       return std::holds_alternative<Delta>(message.body) ||
              std::holds_alternative<SyncPage>(message.body);
     });
-  const Ids renamed = send(home_, "RENAME new live");
+  const Ids renamed = send(primary_, "RENAME new live");
   cluster_.run_for(11'000);
   EXPECT_EQ(answers(renamed), "OK");
-  EXPECT_EQ(ask(home_, "EXISTS new|SCARD live"), "0|100");
+  EXPECT_EQ(ask(primary_, "EXISTS new|SCARD live"), "0|100");
 }
 
-TEST_F(OneServer, ACommandTooLargeForOneMessageIsExecutedByTheHomeInItsOrder) {
+TEST_F(OneServer, ACommandTooLargeForOneMessageIsExecutedByThePrimaryInItsOrder) {
   const std::string value(kMaxSentBytes / 7, 'v');
   const std::string mset = numbered("MSET", 8, " " + value);
   const Ids ids = send(others_[0], "SET m0 before|" + mset + "|STRLEN m0|DEL m7");
@@ -407,44 +409,44 @@ TEST_F(OneServer, ACommandTooLargeForOneMessageIsExecutedByTheHomeInItsOrder) {
   for (const std::uint64_t id : looks) EXPECT_NE(answers({id}), "1");
 }
 
-TEST_F(OneServer, ACommandTooLargeForOneMessageFollowsAHomeThatStops) {
+TEST_F(OneServer, ACommandTooLargeForOneMessageFollowsAPrimaryThatStops) {
   const std::string key(kMaxSentBytes / 7, 'k');
-  cluster_.pause(home_, 100);
+  cluster_.pause(primary_, 100);
   const Ids ids = send(others_[1], numbered("SADD set", 8, key));
   cluster_.run_for(10);
-  answers({cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000)});
+  answers({cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000)});
   EXPECT_EQ(answers(ids), "8");
 }
 
-TEST_F(OneServer, AHomeThatStopsFinishesWhatItHasBegun) {
-  ask(home_, numbered("SADD new", 600));
+TEST_F(OneServer, APrimaryThatStopsFinishesWhatItHasBegun) {
+  ask(primary_, numbered("SADD new", 600));
   const Ids renamed = send(others_[1], "RENAME new live");
   ASSERT_TRUE(cluster_.run_until(
       [&] {
-        const auto all = cluster_.objects(home_, cluster_.home_of_redis("live"));
+        const auto all = cluster_.objects(primary_, cluster_.partition_of_redis("live"));
         const auto first = all.lower_bound(cluster_.stored_by_redis("live"));
         return first != all.end() && first->first.starts_with(cluster_.stored_by_redis("live"));
       },
       1000));
   ASSERT_FALSE(replies_.contains(renamed[0]));
-  const std::uint64_t left = cluster_.control(home_, "k", ClientControl::HandOver{}, 30'000);
+  const std::uint64_t left = cluster_.control(primary_, "k", ClientControl::HandOver{}, 30'000);
   cluster_.run_for(1);
   const Ids counted = send(others_[0], "SCARD live|EXISTS new");
   EXPECT_EQ(ask(others_[0], "INCR unrelated"), "1");
   EXPECT_FALSE(replies_.contains(renamed[0])) << "other keys do not wait for it";
   answers({left});
   cluster_.run_for(5);
-  cluster_.crash(home_, sim::Disk::kKept);
+  cluster_.crash(primary_, sim::Disk::kKept);
   EXPECT_EQ(answers(renamed), "OK");
   EXPECT_EQ(answers(counted), "600|0");
 }
 
 TEST_F(OneServer, AnAnswerThatWasLostEndsItsConnectionSoonAndAReadIsAskedAgain) {
-  cluster_.block(home_, others_[0], true);
+  cluster_.block(primary_, others_[0], true);
   const Ids write = send(others_[0], "INCR n");
   const Ids read = send(others_[0], "GET first");
   cluster_.run_for(1500);
-  cluster_.block(home_, others_[0], false);
+  cluster_.block(primary_, others_[0], false);
   cluster_.run_for(1500);
   EXPECT_TRUE(replies_.contains(write[0]));
   EXPECT_EQ(answers(write), "lost");
@@ -453,10 +455,10 @@ TEST_F(OneServer, AnAnswerThatWasLostEndsItsConnectionSoonAndAReadIsAskedAgain) 
 }
 
 TEST_F(OneServer, WhatFollowsACommandOfUnknownOutcomeIsNotExecuted) {
-  cluster_.pause(home_, 500);
+  cluster_.pause(primary_, 500);
   const Ids ids = send(others_[0], "INCR a|GET a", Level::kOne);
   cluster_.run_for(100);
-  cluster_.crash(home_, sim::Disk::kKept);
+  cluster_.crash(primary_, sim::Disk::kKept);
   EXPECT_EQ(answers(ids), "lost|lost");
   --connections_;
   EXPECT_TRUE(ask(others_[0], "INCR b").starts_with("TRYAGAIN"));

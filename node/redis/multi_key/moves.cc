@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "node/redis/exec.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/parts.h"
 #include "node/redis/sequence.h"
 

@@ -1,10 +1,14 @@
-// How a replica that has forgotten its promises and votes comes to vote again: one that began empty, or from a copy.
+// How a replica that has forgotten its promises and votes comes to vote again: one that began
+// empty, or from a copy.
 //
-// It asks every other holder of the partition. Only holders coordinate, so these are all who can count on something that it has said. Each
-// begins its rounds again, and names the greatest ballot that it has heard of, and its clock. The replica refuses ballots up to those,
-// which keeps every promise. And it waits until it has all that the clocks name, among which is whatever it has voted for.
+// It asks every other holder of the partition. Only holders coordinate, so these are all who can
+// count on something that it has said. Each begins its rounds again, and names the greatest ballot
+// that it has heard of, and its clock. The replica refuses ballots up to those, which keeps every
+// promise. And it waits until it has all that the clocks name, among which is whatever it has voted
+// for.
 //
-// It asks twice. Until the last holder has been asked once, a vote from before can still decide something that the first one's clock lacks.
+// It asks twice. Until the last holder has been asked once, a vote from before can still decide
+// something that the first one's clock lacks.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -17,15 +21,15 @@
 
 namespace kv::strict {
 
-class Recall {
+class AcceptorRecovery {
  public:
   // All outlive it.
-  Recall(const Neighbours& neighbours, Replicas& replicas, Voter& voter, Router& router)
+  AcceptorRecovery(const Neighbours& neighbours, Replicas& replicas, Voter& voter, Router& router)
       : neighbours_(neighbours), replicas_(replicas), voter_(voter), router_(router) {}
 
-  void on_reply(Step& step, NodeIndex from, Replica& replica, const RecallReply& reply);
+  void on_reply(Step& step, NodeIndex from, Replica& replica, const RecoveryReply& reply);
   void on_peer_up(NodeIndex peer);
-  void go_on(Step& step);
+  void resume(Step& step);
 
  private:
   struct Asked {
@@ -43,7 +47,7 @@ class Recall {
 
   Inquiry& inquiry_of(const Replica& replica);
   bool is_done(const Replica& replica);
-  void go_on(Step& step, Replica& replica);
+  void resume(Step& step, Replica& replica);
 
   const Neighbours& neighbours_;
   Replicas& replicas_;

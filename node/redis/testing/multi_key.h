@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/testing/database.h"
 
 namespace kv::redis {
 
 inline RedisReply run_any(Database& db, const Args& args) {
-  const Command* several = find_several(args);
+  const Command* several = find_multi_key(args);
   if (several == nullptr) return db.run(args);
   if (!fits(several->arity, args.size())) return wrong_number_of_arguments(args.front());
   const Runner runner{.run = [&](const Args& one, const Runner::Done& done) { done(db.run(one)); },

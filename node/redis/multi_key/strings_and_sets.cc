@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "node/messages/redis_failure.h"
-#include "node/redis/multi_key/several.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/parts.h"
 
 namespace kv::redis {

@@ -15,9 +15,9 @@ using redis::say;
 using sim::Cluster;
 
 // Clients at all nodes count and take locks all the time, and note what they are told.
-class Homes : public testing::Test, public sim::Observer {
+class Election : public testing::Test, public sim::Observer {
  protected:
-  explicit Homes(const sim::ClusterOptions& options = {}) : cluster_(options, this) {
+  explicit Election(const sim::ClusterOptions& options = {}) : cluster_(options, this) {
     cluster_.run_for(3000);
   }
 
@@ -80,26 +80,26 @@ class Homes : public testing::Test, public sim::Observer {
   Cluster cluster_;
 };
 
-TEST_F(Homes, NothingIsGivenTwiceWhileOneNodeAfterTheOtherRestarts) {
+TEST_F(Election, NothingIsGivenTwiceWhileOneNodeAfterTheOtherRestarts) {
   for (std::size_t node = 0; node < 3; ++node) {
     work_for(50);
     stop(node);
     work_for(100);
     start(node);
     work_for(700);
-    std::uint64_t homes = 0;
-    for (std::size_t each = 0; each < 3; ++each) homes += cluster_.status(each).redis_homes;
-    EXPECT_GE(homes, 1U);
-    EXPECT_LE(homes, cluster_.ring().partitions()) << "each has one";
+    std::uint64_t primaries = 0;
+    for (std::size_t each = 0; each < 3; ++each) primaries += cluster_.status(each).redis_homes;
+    EXPECT_GE(primaries, 1U);
+    EXPECT_LE(primaries, cluster_.ring().partitions()) << "each has one";
   }
   EXPECT_GT(given_.size(), 3000U);
   EXPECT_EQ(errors(), 0U) << errors_.begin()->first;
 }
 
 // One client writes one number after another, and notes the last one that was answered.
-class HomeThatStoodStill : public testing::Test, public sim::Observer {
+class PrimaryThatWasPaused : public testing::Test, public sim::Observer {
  protected:
-  HomeThatStoodStill() : cluster_({}, this) { cluster_.run_for(3000); }
+  PrimaryThatWasPaused() : cluster_({}, this) { cluster_.run_for(3000); }
 
   bool on_reply(const ClientReply& reply) override {
     const auto* command = std::get_if<ClientCommandReply>(&reply);
@@ -114,7 +114,7 @@ class HomeThatStoodStill : public testing::Test, public sim::Observer {
       cluster_.run_for(5);
     }
   }
-  std::size_t home() {
+  std::size_t primary() {
     const std::string name =
         cluster_.answer_now(cluster_.control(0, "k", ClientControl::FindPrimary{})).reply.text;
     return static_cast<std::size_t>(name.back() - '1');
@@ -125,33 +125,33 @@ class HomeThatStoodStill : public testing::Test, public sim::Observer {
   Cluster cluster_;
 };
 
-TEST_F(HomeThatStoodStill, IsNotAnIdleOne) {
+TEST_F(PrimaryThatWasPaused, IsNotAnIdleOne) {
   write_for(0, 50);
-  const std::size_t other = (home() + 1) % cluster_.size();
+  const std::size_t other = (primary() + 1) % cluster_.size();
   cluster_.run_for(20'000);
   const std::size_t before = last_;
   write_for(other, 5);
   EXPECT_EQ(last_, before + 1) << "it was answered at once";
 }
 
-// The others give it up, and another home goes on. What lies in its sockets then must not undo that.
-TEST_F(HomeThatStoodStill, UndoesNothing) {
+// The others give it up, and another primary goes on. What lies in its sockets then must not undo that.
+TEST_F(PrimaryThatWasPaused, UndoesNothing) {
   write_for(0, 50);
-  const std::size_t home = this->home();
-  const std::size_t other = (home + 1) % cluster_.size();
-  cluster_.pause(home, 2000);
+  const std::size_t primary = this->primary();
+  const std::size_t other = (primary + 1) % cluster_.size();
+  cluster_.pause(primary, 2000);
   write_for(other, 600);
-  cluster_.isolate(home);
+  cluster_.isolate(primary);
   write_for(other, 1300);
-  EXPECT_GT(last_, 150U) << "the next home has taken over";
+  EXPECT_GT(last_, 150U) << "the next primary has taken over";
   cluster_.run_for(200);  // it goes on, and carries out what it finds
   cluster_.heal_all();
   cluster_.run_for(3000);
-  EXPECT_EQ(say(cluster_.command_now(home, {"GET", "k"})), "\"" + std::to_string(last_) + "\"");
+  EXPECT_EQ(say(cluster_.command_now(primary, {"GET", "k"})), "\"" + std::to_string(last_) + "\"");
 }
 
-// A home without disk space takes deletes only. So another node takes over while there is one with more.
-class HomeWithoutRoom : public HomeThatStoodStill {
+// A primary without disk space takes deletes only. So another node takes over while there is one with more.
+class PrimaryWithoutSpace : public PrimaryThatWasPaused {
  protected:
   std::string ask(std::size_t node, std::vector<std::string> args) {
     const std::string answer = say(cluster_.command_now(node, std::move(args)));
@@ -160,26 +160,26 @@ class HomeWithoutRoom : public HomeThatStoodStill {
   }
 };
 
-TEST_F(HomeWithoutRoom, LetsAnotherTakeOver) {
+TEST_F(PrimaryWithoutSpace, LetsAnotherTakeOver) {
   EXPECT_EQ(ask(0, {"INCR", "n"}), "1");
-  const std::size_t first = home();
-  cluster_.set_shortage(first, "disk full");
+  const std::size_t first = primary();
+  cluster_.set_low_disk(first, "disk full");
   cluster_.run_for(1000);
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     EXPECT_EQ(ask(node, {"INCR", "n"}), std::to_string(2 + node));
-  EXPECT_NE(home(), first);
+  EXPECT_NE(primary(), first);
 
-  const std::size_t last = home();
-  cluster_.set_shortage(3 - first - last, "disk full");
+  const std::size_t last = primary();
+  cluster_.set_low_disk(3 - first - last, "disk full");
   cluster_.run_for(100);
-  cluster_.set_shortage(last, "disk full");
+  cluster_.set_low_disk(last, "disk full");
   cluster_.run_for(1000);
-  EXPECT_EQ(home(), last) << "nobody has more";
+  EXPECT_EQ(primary(), last) << "nobody has more";
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     EXPECT_EQ(ask(node, {"INCR", "n"}), "MISCONF the node could not write: disk full");
     EXPECT_EQ(ask(node, {"DEL", "n"}), node == 0 ? "1" : "0");
   }
-  cluster_.set_shortage(first, "");
+  cluster_.set_low_disk(first, "");
   cluster_.run_for(3000);  // it gets what it had refused meanwhile
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     EXPECT_EQ(ask(node, {"INCR", "n"}), std::to_string(1 + node));

@@ -1,4 +1,4 @@
-#include "node/strict/recall.h"
+#include "node/strict/acceptor_recovery.h"
 
 #include <algorithm>
 
@@ -11,8 +11,9 @@ constexpr std::int64_t kMostPatienceMs = 8'000;
 
 }  // namespace
 
-// Answers count only at one version of the topology: who has come since may have got more from one who has left.
-Recall::Inquiry& Recall::inquiry_of(const Replica& replica) {
+// Answers count only at one version of the topology: who has come since may have got more from one
+// who has left.
+AcceptorRecovery::Inquiry& AcceptorRecovery::inquiry_of(const Replica& replica) {
   Inquiry& inquiry = inquiries_[replica.partition()];
   if (inquiry.actor == replica.actor() && inquiry.version == neighbours_.ring.version())
     return inquiry;
@@ -21,7 +22,8 @@ Recall::Inquiry& Recall::inquiry_of(const Replica& replica) {
   return inquiry;
 }
 
-void Recall::on_reply(Step& step, NodeIndex from, Replica& replica, const RecallReply& reply) {
+void AcceptorRecovery::on_reply(Step& step, NodeIndex from, Replica& replica,
+                                const RecoveryReply& reply) {
   if (!replica.forgot()) return;
   Inquiry& inquiry = inquiry_of(replica);
   if (reply.request != inquiry.request) return;
@@ -29,16 +31,16 @@ void Recall::on_reply(Step& step, NodeIndex from, Replica& replica, const Recall
   std::optional<Clock>& clock = inquiry.peers.at(from).clock;
   if (!clock.has_value()) voter_.refuse_up_to(replica, reply.latest);
   clock = clock.has_value() ? clock->intersect(reply.clock) : reply.clock;
-  go_on(step, replica);
+  resume(step, replica);
 }
 
-void Recall::on_peer_up(NodeIndex peer) {
+void AcceptorRecovery::on_peer_up(NodeIndex peer) {
   for (auto& [partition, inquiry] : inquiries_)
     if (const auto asked = inquiry.peers.find(peer); asked != inquiry.peers.end())
       asked->second.again_at = {};
 }
 
-bool Recall::is_done(const Replica& replica) {
+bool AcceptorRecovery::is_done(const Replica& replica) {
   if (KV_PLANTED(kStrictRenew)) return true;
   Inquiry& inquiry = inquiry_of(replica);
   auto& peers = inquiry.peers;
@@ -54,13 +56,13 @@ bool Recall::is_done(const Replica& replica) {
   });
 }
 
-void Recall::go_on(Step& step) {
+void AcceptorRecovery::resume(Step& step) {
   std::erase_if(inquiries_, [&](const auto& entry) { return !replicas_.contains(entry.first); });
   for (auto& [partition, replica] : replicas_)
-    if (replica.forgot()) go_on(step, replica);
+    if (replica.forgot()) resume(step, replica);
 }
 
-void Recall::go_on(Step& step, Replica& replica) {
+void AcceptorRecovery::resume(Step& step, Replica& replica) {
   if (is_done(replica)) {
     if (!replica.clock().empty()) KV_MARK(kStrictRecalled);
     replica.set_forgot(false);
@@ -73,7 +75,7 @@ void Recall::go_on(Step& step, Replica& replica) {
     if (asked.again_at > step.now.mono || !neighbours_.is_up(peer)) continue;
     if (asked.clock.has_value() && (!replica.is_fit() || replica.clock().covers(*asked.clock)))
       continue;
-    step.effects.send(peer, replica.partition(), RecallRequest{inquiry.request});
+    step.effects.send(peer, replica.partition(), RecoveryRequest{inquiry.request});
     asked.again_at = after_ms(step.now.mono, asked.patience_ms);
     asked.patience_ms = std::min(2 * asked.patience_ms, kMostPatienceMs);
   }

@@ -1,7 +1,7 @@
 // The commands of Redis clients about several keys, and those that move something from one key to another. Each is made of commands about
 // one key (commands.h), whose answers tell it how to go on.
 //
-// In a whole database (storage::Bucket) one replica carries all of them out, and nothing comes in between. Else each is carried out at a replica of its key,
+// In a single-partition database (storage::Bucket) one replica carries all of them out, and nothing comes in between. Else each is carried out at a replica of its key,
 // and others may see some of it done.
 #pragma once
 
@@ -25,11 +25,11 @@ struct Runner {
   std::function<void(std::vector<Args> commands, AllDone done)> run_all;
 };
 
-// A command that only nodes send: deletes all keys of a whole database. Its argument says nothing.
+// A command that only nodes send: deletes all keys of a single-partition database. Its argument says nothing.
 constexpr char kFlush[] = "flush";
 
 // Null: it is about one key or none, as DEL is with one argument.
-const Command* find_several(const Args& args);
+const Command* find_multi_key(const Args& args);
 
 // DEL, EXISTS and the like: the sum of what the command answers for each key.
 void count_each(const Runner& runner, const Args& args, const Runner::Done& done);
@@ -38,7 +38,7 @@ void count_each(const Runner& runner, const Args& args, const Runner::Done& done
 bool waits(const Args& args);
 
 // Of a replica: whether it carries out several commands in one step.
-bool is_about_several(const Args& args, bool is_whole_database);
+bool is_multi_key(const Args& args, bool is_whole_database);
 
 // Of COPY, after the names of the keys.
 struct CopyWords {
