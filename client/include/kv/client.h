@@ -180,7 +180,7 @@ class Client {
   // The old replicas again. kFailedPrecondition: some new one has been read from.
   Result<ClusterState> abort_change(std::chrono::milliseconds timeout = kDefaultTimeout);
   // Whether clients at that level would not miss the node if it stopped now, and all other nodes
-  // that answer vote about the members. Waits for that until the timeout has passed.
+  // that answer at first vote about the members. Waits for that until the timeout has passed.
   Result<StopAdvice> safe_to_stop(const std::string& id, Level level = Level::kQuorum,
                                   std::chrono::milliseconds timeout = kDefaultTimeout);
 

@@ -312,6 +312,7 @@ void RedisCalls::find_primary(const storage::Bucket& database, Done done) const 
           std::move(done));
 }
 
+// The answer to a wait may come after the connection has gone, so it must not use this object.
 void RedisCalls::control(ClientControl request, Done done) const {
   submit_command(shards_, std::move(request), [done = std::move(done)](ClientCommandReply reply) {
     done(std::move(reply.reply));
