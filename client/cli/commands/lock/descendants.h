@@ -2,11 +2,10 @@
 
 #include <sys/types.h>
 
-#include <vector>
-
 namespace kv::cli {
 
-// The children of a process, theirs, and so on, as /proc shows them now; parents first.
-std::vector<pid_t> descendants_of(pid_t ancestor);
+// Signals the children of a process, theirs, and so on, as /proc shows them now; parents first.
+// False: it shows none. It allocates nothing, so the fork of a threaded process may call it.
+bool signal_descendants(pid_t ancestor, int number);
 
 }  // namespace kv::cli

@@ -124,9 +124,8 @@ class Guard {
   }
 
   void signal_all(int number) const {
-    std::vector<pid_t> all = descendants_of(::getpid());
-    if (all.empty() && command_ != 0) all.push_back(command_);  // there is no /proc
-    for (const pid_t pid : all) ::kill(pid, number);
+    if (!signal_descendants(::getpid(), number) && command_ != 0)
+      ::kill(command_, number);  // there is no /proc
   }
 
   // Never for long, since poll() does not count the time that the machine sleeps.

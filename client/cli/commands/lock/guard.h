@@ -3,6 +3,8 @@
 //
 // The command stays in the process group of kv, so the terminal, Ctrl-C and pipelines work as they would without a lock. The guard leaves
 // the session, and inherits every orphan below it: it finds also those that have made a session of their own.
+//
+// It is a fork of a threaded process, so it must not allocate: another thread may have held the lock.
 #pragma once
 
 #include <signal.h>
