@@ -231,7 +231,12 @@ void Membership::propose_asked(Step& step) {
   while (!asked_.empty() && !voting_.is_proposing()) {
     Asked& asked = asked_.front();
     if (asked.made.has_value()) return;  // and soon shown
-    const std::string missing = too_few_voters();
+    // A node that was just removed still has connections, but no voter will answer it.
+    const std::string missing =
+        ring().is_member(neighbours_.self)
+            ? too_few_voters()
+            : absl::StrCat(ring().node_id(neighbours_.self),
+                           " is not a member of the cluster: ask one that is");
     const auto next = made_by(asked.change, step.now.wall);
     if (next.ok() && missing.empty()) {
       asked.document = encode_topology(*next);
