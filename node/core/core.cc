@@ -36,6 +36,16 @@ bool helps_others(const Message& message) {
          std::holds_alternative<SyncRequest>(message.body);
 }
 
+// Of a replica that a removed node still has on its disk. Watchers tell by the actors whether commits may have been lost.
+void renew_stored_actor(Partition partition, std::string_view record, Rng& rng,
+                        storage::WriteBatch& batch) {
+  auto state = storage::decode_replica(record);
+  if (!state.ok()) return;
+  Replica replica(partition, *std::move(state), {});
+  replica.renew_actor(rng);
+  replica.flush(batch);
+}
+
 bool is_for_clients(const Event& event) {
   if (const auto* of_peer = std::get_if<FromPeer>(&event))
     return !is_anti_entropy(of_peer->message) &&
@@ -98,7 +108,10 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
     if (!bytes.ok()) return bytes.status();
     is_empty &= !bytes->has_value();
     if (!holds) {  // it has left, and the process died before that was on the disk
-      if (bytes->has_value() && ring_.is_member(neighbours_.self)) released_.insert(partition);
+      if (bytes->has_value() && ring_.is_member(neighbours_.self))
+        released_.insert(partition);
+      else if (bytes->has_value() && !keep_actors)
+        renew_stored_actor(partition, **bytes, rng_, renewed);
       continue;
     }
     storage::ReplicaState state;
