@@ -35,7 +35,7 @@ endpoints_of() {
   printf '%s' "${all:1}"
 }
 
-# redis_port_of N: where the first node of a cluster of N listens for Redis clients.
+# redis_port_of N: where the first node of a cluster of N listens for Redis clients. The others have the next ports.
 redis_port_of() { printf '%d' $((bench_port + 10 * $1 + 10)); }
 
 # Whether the nodes that are measured know Redis clients: those of earlier versions refuse the setting.
@@ -47,14 +47,13 @@ serves_redis() {
 # write_config N: settings have their defaults, but for what $bench_settings holds.
 bench_settings=''
 write_config() {
-  local i redis=''
-  if serves_redis; then redis="redis = \"127.0.0.1:$(redis_port_of "$1")\""; fi
+  local i has_redis=false
+  if serves_redis; then has_redis=true; fi
   printf 'cluster = "bench-%d"\n' "$1"
   for ((i = 1; i <= $1; i++)); do
     printf '[[node]]\nid = "n%d"\nclient = "127.0.0.1:%d"\npeer = "127.0.0.1:%d"\n' \
       "$i" $((bench_port + 10 * $1 + i)) $((bench_port + 10 * $1 + 5 + i))
-    printf '%s\n' "$redis"
-    redis=''
+    if $has_redis; then printf 'redis = "127.0.0.1:%d"\n' $(($(redis_port_of "$1") + i - 1)); fi
   done
   printf '%s\n' "$bench_settings"
 }

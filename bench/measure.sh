@@ -4,6 +4,7 @@
 
 # note WORK SYSTEM RATE OPERATIONS CPU_MS P50_US P99_US: one measurement. bench/report.jq makes the medians. Work is put, get or mixed, in
 # calls of their own; put16, get16: 16 operations in each call; put10k, get10k: values of 10 KB; connect: a get on a new connection.
+# In bench/beside.sh it is the name of a load, or job.
 note() {
   jq -cn '$ARGS.positional as $a | ($a[2:] | map(fromjson)) as [$rate, $operations, $cpu_ms, $p50, $p99]
     | {work: $a[0], system: $a[1], operations: $operations, ops_per_second: $rate, cpu_us: ($cpu_ms * 1000 / $operations), p50_us: $p50, p99_us: $p99}' \
@@ -12,6 +13,9 @@ note() {
 
 # note_figure WHAT NUMBER
 note_figure() { jq -cn --arg what "$1" --argjson figure "$2" '{work: "figure", system: $what, figure: $figure}' >>"$results"; }
+
+# note_version TEXT: of a peer, such as "Redis 7.0.15".
+note_version() { jq -cn --arg text "$1" '{work: "version", system: $text}' >>"$results"; }
 
 # note_commands NAME COMMAND...: how long a command takes that a shell script calls again and again.
 note_commands() {
@@ -41,6 +45,21 @@ end_servers() {
 
 # Until all replicas hold the same.
 await_equal() { "$kv" converged --wait --timeout 60s &>/dev/null || die "after 60 s the replicas still differ"; }
+
+# await_replicas SYSTEM PORT: the same for any system. The replicas of Redis and Kvrocks have the two ports after their primary's.
+await_replicas() {
+  local written replica
+  if [[ $1 == Dunlin* ]]; then
+    await_equal
+    return
+  fi
+  written=$(offset_of "$2" master)
+  for replica in $(($2 + 1)) $(($2 + 2)); do
+    await 60 has_applied "$replica" "$written" || die "after 60 s a replica of $1 still lags"
+  done
+}
+offset_of() { redis-cli -p "$1" info replication | tr -d '\r' | sed -n "s/^$2_repl_offset://p" | grep .; }
+has_applied() { (($(offset_of "$1" slave) >= $2)); }
 
 stop_cluster() { cluster_of "$1" down &>/dev/null || die "the cluster of $1 does not stop"; }
 
@@ -88,15 +107,17 @@ dunlin_round() {
   stop_cluster "$nodes"
 }
 
-# redis_run SYSTEM PORT WORK COMMAND OPERATIONS OPTION...: what redis-benchmark measures.
+# redis_run SYSTEM PORT WORK OPERATIONS ARGUMENT...: what redis-benchmark measures with these arguments.
 redis_run() {
-  local system=$1 port=$2 work=$3 command=$4 operations=$5 before rate p50 p99
-  shift 5
+  local system=$1 port=$2 work=$3 operations=$4 before printed rate p50 p99
+  shift 4
   before=$(used_ms)
+  printed=$(redis-benchmark -p "$port" -c "$callers" -d 100 -r 100000 -n "$operations" --csv "$@" 2>"$bench_folder/errors") ||
+    die "$system, $work: $(<"$bench_folder/errors")"
   # The last line: test, requests a second, then milliseconds: mean, least, p50, p95, p99, most.
-  read -r rate p50 p99 < <(redis-benchmark -p "$port" -c "$callers" -d 100 -r 100000 -n "$operations" -t "$command" --csv "$@" |
-    tr -d '"' | awk -F, 'END { print $2, $5 * 1000, $7 * 1000 }')
-  [[ $system != Dunlin* ]] || await_equal
+  read -r rate p50 p99 < <(tr -d '"' <<<"$printed" | awk -F, 'END { print $2, $5 * 1000, $7 * 1000 }')
+  await_replicas "$system" "$port"
+  sleep 0.3 # what the servers have put off counts too, and would slow down the next run
   note "$work" "$system" "$rate" "$operations" $(($(used_ms) - before)) "$p50" "$p99"
 }
 
@@ -104,17 +125,17 @@ redis_run() {
 redis_clients() {
   local port
   port=$(redis_port_of 3)
-  redis_run "$1" "$port" put set $((seconds * 12000))
-  redis_run "$1" "$port" get get $((seconds * 32000))
-  redis_run "$1" "$port" put16 set $((seconds * 26000)) -P 16
-  redis_run "$1" "$port" get16 get $((seconds * 90000)) -P 16
+  redis_run "$1" "$port" put $((seconds * 12000)) -t set
+  redis_run "$1" "$port" get $((seconds * 32000)) -t get
+  redis_run "$1" "$port" put16 $((seconds * 26000)) -t set -P 16
+  redis_run "$1" "$port" get16 $((seconds * 90000)) -t get -P 16
   large_values "$1" "$port"
 }
 
 # large_values SYSTEM PORT: of 10 KB, under a tenth of the keys.
 large_values() {
-  redis_run "$1" "$2" put10k set $((seconds * 8000)) -d 10000 -r 10000
-  redis_run "$1" "$2" get10k get $((seconds * 40000)) -d 10000 -r 10000
+  redis_run "$1" "$2" put10k $((seconds * 8000)) -t set -d 10000 -r 10000
+  redis_run "$1" "$2" get10k $((seconds * 40000)) -t get -d 10000 -r 10000
 }
 
 # idle_clients: what 10,000 connections of Redis clients take of a node's memory while nothing is asked.

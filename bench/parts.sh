@@ -1,4 +1,4 @@
-# The parts of scripts/bench: a function NAME_round for each. Sourced after lib.sh, measure.sh and peers.sh.
+# The parts of scripts/bench: a function NAME_round for each. Those beside Kvrocks are in beside.sh. Sourced after lib.sh, measure.sh and peers.sh.
 # shellcheck shell=bash disable=SC2154
 
 speed_round() {
@@ -6,7 +6,7 @@ speed_round() {
   dunlin_round 1
   floor_round
   if $peers; then
-    redis_round
+    redis_peer_round
     etcd_round
   fi
 }
@@ -20,6 +20,24 @@ fresh_cluster() {
   watch_cluster 3
   kv_bench get 1 "${few[@]}" >/dev/null
   settle 2>/dev/null
+}
+
+# Two rows of speed. Storing the records takes longer than a round, so the clusters serve all rounds.
+copies_round() {
+  local nodes system
+  for nodes in 3 1; do
+    system="Dunlin, $nodes nodes"
+    ((nodes > 1)) || system="Dunlin, 1 node"
+    KV_ENDPOINTS=$(endpoints_of "$nodes")
+    if ((round == 1)); then
+      cluster_of "$nodes" up >/dev/null
+      kv_bench get 0.1 >/dev/null
+      settle 2>/dev/null
+    fi
+    watch_cluster "$nodes"
+    loaded put "$system" one
+    ((round < rounds)) || stop_cluster "$nodes"
+  done
 }
 
 # start_others WHAT N: bench/other_clients.cc, until end_others, which sets `others_done` and `others_rate`.
@@ -73,9 +91,9 @@ both_protocols() {
   sleep 1
   end_others
   note connect "$grpc" "$others_rate" "$others_done" $(($(used_ms) - before)) null null
-  redis_run "$redis" "$port" put set $((seconds * 8000)) -r 10000 "$@"
-  redis_run "$redis" "$port" get get $((seconds * 16000)) -r 10000 "$@"
-  redis_run "$redis" "$port" connect get $((seconds * ($# > 0 ? 300 : 3000))) -c 8 -k 0 "$@" 2> >(grep -v 'WARNING: Keepalive' >&2)
+  redis_run "$redis" "$port" put $((seconds * 8000)) -t set -r 10000 "$@"
+  redis_run "$redis" "$port" get $((seconds * 16000)) -t get -r 10000 "$@"
+  redis_run "$redis" "$port" connect $((seconds * ($# > 0 ? 300 : 3000))) -t get -c 8 -k 0 "$@"
 }
 
 tls_round() {
@@ -148,6 +166,22 @@ strict_round() {
   etcd_put
   etcd_get
   ((round > 1)) || note_syncs etcd etcd_put
+  end_servers
+}
+
+# Two rows of strict, also with one cluster for all rounds.
+strict-puts_round() {
+  KV_ENDPOINTS=$(endpoints_of 3)
+  if ((round == 1)); then
+    cluster up >/dev/null
+    kv_bench get 0.1 --policy strict "${few[@]}" >/dev/null
+  fi
+  watch_cluster 3
+  loaded put "Dunlin, strict" quorum --policy strict "${few[@]}"
+  ((round < rounds)) || stop_cluster 3
+  $peers || return 0
+  start_etcd
+  etcd_put
   end_servers
 }
 

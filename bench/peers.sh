@@ -1,6 +1,8 @@
-# Redis with two replicas and etcd with three members, for scripts/bench: the programs, from Debian's packages, and a round of each.
+# What scripts/bench compares Dunlin with: Redis and Kvrocks with two replicas, and etcd with three members. How to get and start them.
 # Sourced after lib.sh and measure.sh.
 # shellcheck shell=bash disable=SC2154
+
+peer_cache=${XDG_CACHE_HOME:-$HOME/.cache}/dunlin
 
 # h2load sends gRPC calls: etcd's own packages have no load generator whose load could be compared.
 peer_programs=(redis-check-rdb redis-benchmark redis-cli etcd etcdctl h2load)
@@ -9,7 +11,7 @@ peer_packages=(redis-tools libjemalloc2 liblzf1 etcd-server etcd-client nghttp2-
 # find_peers: makes the programs callable. Those that are absent are unpacked into a cache and not installed, which needs no root and
 # starts no service. Fails, and says why, when it cannot be done.
 find_peers() {
-  local program cache=${XDG_CACHE_HOME:-$HOME/.cache}/dunlin/peers libraries
+  local program cache=$peer_cache/peers libraries
   for program in "${peer_programs[@]}"; do command -v "$program" >/dev/null || break; done
   command -v "$program" >/dev/null && return
   if [[ ! -e $cache/complete ]]; then
@@ -28,37 +30,105 @@ find_peers() {
   export PATH=$cache/usr/bin:$PATH LD_LIBRARY_PATH=${libraries[0]}
 }
 
+# find_kvrocks: the same for Kvrocks, which Debian does not have.
+find_kvrocks() {
+  local cache=$peer_cache/kvrocks
+  command -v kvrocks >/dev/null && return
+  if [[ ! -e $cache/complete ]]; then
+    command -v micromamba >/dev/null || {
+      say "Kvrocks is left out: neither kvrocks nor micromamba, which would fetch it from conda-forge, is installed."
+      return 1
+    }
+    say "Fetching Kvrocks from conda-forge"
+    rm -rf "$cache"
+    micromamba create --quiet --yes --prefix "$cache" --override-channels --channel conda-forge kvrocks=2.14 >&2 || {
+      say "Kvrocks is left out: micromamba could not fetch it."
+      return 1
+    }
+    touch "$cache/complete"
+  fi
+  PATH=$PATH:$cache/bin
+}
+
+# find_bullmq: the same for BullMQ, which node then finds by NODE_PATH.
+find_bullmq() {
+  local cache=$peer_cache/bullmq
+  node -e 'require.resolve("bullmq"), require.resolve("ioredis")' 2>/dev/null && return
+  if [[ ! -e $cache/complete ]]; then
+    command -v npm >/dev/null || {
+      say "BullMQ is left out: it needs Node.js 18 or later, and npm."
+      return 1
+    }
+    say "Fetching BullMQ from npm"
+    npm install --loglevel error --no-audit --no-fund --prefix "$cache" bullmq@6 ioredis@6 >&2 || {
+      say "BullMQ is left out: npm could not fetch it."
+      return 1
+    }
+    touch "$cache/complete"
+  fi
+  export NODE_PATH=$cache/node_modules
+}
+
 # --- Redis --------------------------------------------------------------------------------------------------------
+
+redis_port=$((bench_port + 51))
 
 # start_redis: the first takes the writes, the others follow it. The server is the program that checks databases under another name.
 start_redis() {
   local i port follow=()
   servers=()
   for i in 1 2 3; do
-    port=$((bench_port + 50 + i))
+    port=$((redis_port + i - 1))
     mkdir -p "$bench_folder/redis-$i"
     (exec -a redis-server redis-check-rdb --port "$port" --bind 127.0.0.1 --dir "$bench_folder/redis-$i" --save '' \
       --appendonly yes --appendfsync everysec --repl-diskless-sync-delay 0 "${follow[@]}" >"$bench_folder/redis-$i/log") &
     servers+=($!)
-    follow=(--replicaof 127.0.0.1 "$((bench_port + 51))")
+    follow=(--replicaof 127.0.0.1 "$redis_port")
   done
-  await 30 redis_follows || die "Redis does not start: $(tail -n 3 "$bench_folder"/redis-*/log)"
+  await 30 has_two_replicas "$redis_port" || die "Redis does not start: $(tail -n 3 "$bench_folder"/redis-*/log)"
 }
 
-redis_follows() {
-  [[ $(redis-cli -p $((bench_port + 51)) info replication 2>/dev/null) == *slave0:*state=online*slave1:*state=online* ]]
+# has_two_replicas PORT
+has_two_replicas() {
+  local replica
+  for replica in $(($1 + 1)) $(($1 + 2)); do
+    [[ $(redis-cli -p "$replica" info replication) == *master_link_status:up* ]] || return 1
+  done
 }
 
-redis_round() {
+redis_peer_round() {
   start_redis
   # About as many as take $seconds.
-  redis_run "Redis, 2 replicas" $((bench_port + 51)) put16 set $((seconds * 150000)) -P 16
-  redis_run "Redis, 2 replicas" $((bench_port + 51)) get16 get $((seconds * 400000)) -P 16
-  redis_run "Redis, 2 replicas" $((bench_port + 51)) put set $((seconds * 35000))
-  redis_run "Redis, 2 replicas" $((bench_port + 51)) get get $((seconds * 45000))
-  large_values "Redis, 2 replicas" $((bench_port + 51))
-  note_commands "redis-cli get" redis-cli -p $((bench_port + 51)) get key:000000000001
+  redis_run "Redis, 2 replicas" "$redis_port" put16 $((seconds * 150000)) -t set -P 16
+  redis_run "Redis, 2 replicas" "$redis_port" get16 $((seconds * 400000)) -t get -P 16
+  redis_run "Redis, 2 replicas" "$redis_port" put $((seconds * 35000)) -t set
+  redis_run "Redis, 2 replicas" "$redis_port" get $((seconds * 45000)) -t get
+  large_values "Redis, 2 replicas" "$redis_port"
+  note_commands "redis-cli get" redis-cli -p "$redis_port" get key:000000000001
   end_servers
+}
+
+# --- Kvrocks ------------------------------------------------------------------------------------------------------
+
+kvrocks_port=$((bench_port + 55))
+
+# start_kvrocks: a worker thread for each core. Other settings have their defaults, but for what $kvrocks_settings holds.
+kvrocks_settings=''
+start_kvrocks() {
+  local i folder primary=''
+  servers=()
+  for i in 1 2 3; do
+    folder=$bench_folder/kvrocks-$i
+    mkdir "$folder"
+    printf '%s\n' "bind 127.0.0.1" "port $((kvrocks_port + i - 1))" "dir $folder" "log-dir stdout" "workers $(nproc)" \
+      "$primary" "$kvrocks_settings" >"$folder/kvrocks.conf"
+    kvrocks -c "$folder/kvrocks.conf" &>"$folder/log" &
+    servers+=($!)
+    # A replica that finds no primary waits before it tries again.
+    await 30 redis-cli -p "$kvrocks_port" ping || break
+    primary="slaveof 127.0.0.1 $kvrocks_port"
+  done
+  await 30 has_two_replicas "$kvrocks_port" || die "Kvrocks does not start: $(tail -n 3 "$bench_folder"/kvrocks-*/log)"
 }
 
 # --- etcd ---------------------------------------------------------------------------------------------------------

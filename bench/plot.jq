@@ -1,10 +1,9 @@
-# A plot (SVG) from bench.json: `jq -r -f bench/plot.jq bench.json`. A group of bars for each kind of work, and in each group a scale of
+# A plot (SVG) from bench.json: `jq -r -L bench -f bench/plot.jq bench.json`. A group of bars for each kind of work, and in each group a scale of
 # its own; operations a second on the left, CPU time of the servers for each on the right.
-def escaped: gsub("&"; "&amp;") | gsub("<"; "&lt;");
-def thousands: tostring | [while(length > 0; .[:-3]) | .[-3:]] | reverse | join(",");
-def number: if . >= 1000 then round | thousands else . * 10 | round / 10 | tostring end;
+include "text";
+
+def short: if . >= 1000 then round | thousands else . * 10 | round / 10 | tostring end;
 def colour: if startswith("Dunlin") then "#1f77b4" elif endswith("alone") then "#b5b5b5" else "#e39a3b" end;
-def text($x; $y; $more): "<text x=\"\($x)\" y=\"\($y)\" \($more)>\(. | escaped)</text>";
 
 {width: 250, row: 20, labels: 205, left: 215, right: 555} as $at
 | {put: "Put", get: "Get", mixed: "Half puts, half gets", put16: "Puts, 16 in a call", get16: "Gets, 16 in a call",
@@ -22,7 +21,7 @@ def text($x; $y; $more): "<text x=\"\($x)\" y=\"\($y)\" \($more)>\(. | escaped)<
         | (.system | colour) as $colour
         | ([$at.width * $value / $most, 1] | max | round) as $length
         | "<rect x=\"\($x)\" y=\"\($y)\" width=\"\($length)\" height=\"15\" fill=\"\($colour)\"/>",
-          ("\($value | number)\($unit)" | text($x + $length + 5; $y + 13; ""))]
+          ("\($value | short)\($unit)" | text($x + $length + 5; $y + 13; ""))]
     | .y = $top + 24 + ($group.rows | length) * $at.row + 14)
 | "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"880\" height=\"\(.y)\" viewBox=\"0 0 880 \(.y)\" font-family=\"sans-serif\" font-size=\"12\">",
   "<rect width=\"100%\" height=\"100%\" fill=\"white\"/>",

@@ -19,15 +19,23 @@ def counted:
       | {work, system, (.what): ((.count - $idle[.what].count) / (.operations - $idle[.what].operations) | rounded)})
   | group_by(.system) | reverse | map(add);
 
+# Of the loads that Dunlin and Kvrocks have both run: the ratio of their rates.
+def beside_kvrocks:
+  . as $all
+  | [.[] | select(.system == "Dunlin") as $own | $all[] | select(.system == "Kvrocks" and .work == $own.work)
+     | {work, ratio: ($own.ops_per_second / .ops_per_second), dunlin: $own.ops_per_second, kvrocks: .ops_per_second}]
+  | if . == [] then {} else {beside_kvrocks: {loads: ., mean: (map(.ratio | log) | add / length | exp), worst: min_by(.ratio)}} end;
+
 counted as $counted
 | (map(select(.work != "count")) | measured + $counted) as $all
 | def of($work; $system): first($all[] | select(.work == $work and .system == $system)) // {};
   def ratio($a; $b): if $a == null or $b == null or $b == 0 then null else $a / $b | rounded end;
   def rates($work; $a; $b): ratio(of($work; $a).ops_per_second; of($work; $b).ops_per_second);
   "Dunlin, 3 nodes" as $three
-| $about + {
+| $about + ($all | beside_kvrocks) + {
     results: $all,
     ratios: [
+      {what: "CPU time of a BullMQ job, against Redis with 2 replicas", ratio: ratio(of("job"; "Dunlin").cpu_us; of("job"; "Redis").cpu_us)},
       {what: "CPU time of all nodes for a put with 3 copies, against 1 copy",
        ratio: ratio(of("put"; $three).cpu_us; of("put"; "Dunlin, 1 node").cpu_us)},
       {what: "puts on 3 nodes, against Redis with 2 replicas", ratio: ratio(of("put"; $three).ops_per_second; of("put"; "Redis, 2 replicas").ops_per_second)},

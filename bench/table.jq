@@ -1,15 +1,6 @@
-# Tables in Markdown from bench.json, their columns aligned: `jq -r -f bench/table.jq bench.json`.
+# Tables in Markdown from bench.json, their columns aligned: `jq -r -L bench -f bench/table.jq bench.json`.
 # With `--arg part PART --arg rows headline` only the rows for docs/figures.md; with `--arg rows others` the rest, for bench/README.md.
-def spaces($n): [range($n) | " "] | join("");
-def thousands: tostring | [while(length > 0; .[:-3]) | .[-3:]] | reverse | join(",");
-def number: if . == null then "" elif . >= 1000 then round | thousands else tostring end;
-def ms: if . == null then "" else . / 1000 | if . >= 10 then . * 10 | round / 10 else . * 100 | round / 100 end | "\(.) ms" end;
-
-# Rows of cells; the first is the heading.
-def table:
-  (transpose | map(map(length) | max)) as $widths
-  | def row: to_entries | map(.value + spaces($widths[.key] - (.value | length))) | "| " + join(" | ") + " |";
-    (.[0] | row), ($widths | map([range(.) | "-"] | join("")) | "| " + join(" | ") + " |"), (.[1:][] | row);
+include "text";
 
 def is_headline:
   if $ARGS.named.part == "speed" then

@@ -1,0 +1,296 @@
+// Usage: three_cores set|hset|job OPERATIONS DIRECTORY
+//
+// Three cores with RocksDB and the message codec, in one thread and in simulated time, so that each
+// run does the same work. Clients ask the primary, in groups of 32. `scripts/bench instructions`
+// counts what happens inside measured(): the operations, their replication and garbage collection.
+// Sockets, the Redis protocol and RocksDB's own threads are not in it.
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/calls.h"
+#include "node/base/check.h"
+#include "node/base/limits.h"
+#include "node/bootstrap.h"
+#include "node/core/core.h"
+#include "node/messages/message_codec.h"
+#include "node/options.h"
+#include "node/redis/scripts.h"
+#include "node/ring/topology_codec.h"
+#include "node/runtime/rocksdb/rocksdb_engine.h"
+#include "node/runtime/shard/live_ring.h"
+#include "node/storage/collections.h"
+
+// Callgrind finds it by this name.
+extern "C" void measured(const std::function<void()>& work) { work(); }
+
+namespace kv {
+namespace {
+
+using redis::Args;
+
+constexpr std::uint16_t kNodes = 3;
+constexpr std::size_t kGroup = 32;
+constexpr std::int64_t kGroupMs = 2;
+// Enough for a queue to drop its oldest finished jobs.
+constexpr std::size_t kWarmUpGroups = 4;
+// Enough to elect a primary, and for garbage collection to finish.
+constexpr std::int64_t kRestMs = 5000;
+constexpr std::int64_t kStartWallMs = 1'800'000'000'000;
+constexpr std::uint64_t kKeys = 100'000;
+
+void check(const absl::Status& status) { KV_CHECK(status.ok(), status.ToString().c_str()); }
+
+template <typename T>
+T checked(absl::StatusOr<T> result) {
+  check(result.status());
+  return *std::move(result);
+}
+
+// No setting depends on the machine. The database is in one partition: with few others, the rest
+// at the end costs next to nothing. Nothing listens at the addresses.
+Config configuration() {
+  std::string text = "cluster = 'bench'\npartitions = 2\n[server]\nshards = 1\n";
+  absl::StrAppend(&text, "[storage]\nblock_cache_bytes = '256MiB'\n");
+  for (int i = 0; i < kNodes; ++i)
+    absl::StrAppend(&text, "[[node]]\nid = 'n", i, "'\nclient = '127.0.0.1:1", i,
+                    "'\npeer = '127.0.0.1:2", i, "'\n");
+  return checked(parse_config(text, "three_cores"));
+}
+
+struct Node {
+  Node(const ServerOptions& options, NodeIndex self)
+      : rings(checked(make_ring(options.config)), 1) {
+    storage::RocksdbOptions rocksdb;
+    rocksdb.data_dir = options.data_dir;
+    rocksdb.block_cache_bytes = block_cache_bytes(options.config);
+    rocksdb.write_buffer_bytes = options.config.storage.write_buffer_bytes;
+    engine = checked(storage::RocksdbEngine::open(rocksdb));
+    core.emplace(shard_options(options, rings.latest(), 0).core, rings.latest(), self, *engine,
+                 Rng(self.value + 1));
+    check(core->recover(false));
+  }
+
+  LiveRing rings;
+  std::unique_ptr<storage::RocksdbEngine> engine;
+  std::optional<Core> core;
+  std::vector<Event> inbox;
+  Instant wake_at;
+};
+
+class ThreeCores {
+ public:
+  explicit ThreeCores(const std::string& directory) {
+    ServerOptions options;
+    options.config = configuration();
+    for (std::uint16_t i = 0; i < kNodes; ++i) {
+      options.node = absl::StrCat("n", i);
+      options.data_dir = absl::StrCat(directory, "/", options.node);
+      nodes_.push_back(std::make_unique<Node>(options, NodeIndex{i}));
+      for (std::uint16_t peer = 0; peer < kNodes; ++peer) {
+        if (peer == i) continue;
+        nodes_[i]->inbox.emplace_back(PeerUp{NodeIndex{peer}});
+        nodes_[i]->inbox.emplace_back(WallHeard{NodeIndex{peer}, own_wall(now())});
+      }
+    }
+    database_.is_single_partition = true;
+    const std::string key = storage::leaves_under(database_, "k", {}).from;
+    partition_ = nodes_[0]->rings.latest().partition_of(storage::placement_of(key), 0);
+    rest();
+    run({{"SET", "first", "1"}});
+    primary_ = replies_.begin()->second.at;
+  }
+
+  // Each command is of another connection, and all share a commit. None may fail.
+  std::vector<RedisReply> run(std::vector<Args> commands) {
+    replies_.clear();
+    std::uint64_t connection = 0;
+    for (Args& args : commands) {
+      ClientCommand command;
+      command.id = ++last_id_;
+      command.partition = partition_;
+      command.database = database_.name;
+      command.args = std::move(args);
+      command.deadline = after_ms(time_, kRedisPatienceMs);
+      command.is_single_partition = true;
+      command.connection = ++connection;
+      command.is_patient = true;
+      command.wanted_until = after_ms(time_, kDefaultDeadlineMs);
+      nodes_[primary_.value]->inbox.emplace_back(std::move(command));
+    }
+    const Instant deadline = after_ms(time_, kRedisPatienceMs);
+    while (replies_.size() < commands.size()) {
+      KV_CHECK(time_ < deadline, "every command is answered");
+      pass(kGroupMs);
+    }
+    std::vector<RedisReply> replies;
+    replies.reserve(replies_.size());
+    for (auto& [id, answer] : replies_) {
+      KV_CHECK(!answer.reply.is_error(), answer.reply.text.c_str());
+      replies.push_back(std::move(answer.reply));
+    }
+    return replies;
+  }
+
+  void rest() { pass(kRestMs); }
+
+  // Otherwise the count lacks work that a node would still have to do.
+  void check_finished() const {
+    const auto applied = [](const Node& node) {
+      std::map<Partition, std::uint64_t> digests;
+      for (const ReplicaClocks& replica : node.core->clocks())
+        digests[replica.partition] = replica.applied;
+      return digests;
+    };
+    for (const auto& node : nodes_) {
+      KV_CHECK(applied(*node) == applied(*nodes_[0]), "all replicas have all writes");
+      KV_CHECK(node->core->status(now()).dot_log_entries == 0, "garbage collection has finished");
+    }
+  }
+
+ private:
+  Now now() const { return {time_, WallMs{kStartWallMs + time_.us / 1000}}; }
+
+  // Messages and syncs take no time.
+  void pass(std::int64_t ms) {
+    const Instant end = after_ms(time_, ms);
+    while (time_ < end) {
+      Instant next = end;
+      for (std::uint16_t i = 0; i < kNodes; ++i)
+        if (!nodes_[i]->inbox.empty() || nodes_[i]->wake_at <= time_) take_turn(NodeIndex{i});
+      for (const auto& node : nodes_)
+        next = std::min(next, node->inbox.empty() ? node->wake_at : time_);
+      time_ = std::max(next, after_us(time_, 1));
+    }
+  }
+
+  // What Shard does with a group.
+  void take_turn(NodeIndex self) {
+    Node& node = *nodes_[self.value];
+    for (Event& event : node.inbox) node.core->step(std::move(event), now());
+    node.inbox.clear();
+    Effects& effects = node.core->flush(now());
+    if (!effects.batch.empty()) check(node.engine->commit(effects.batch));
+    if (effects.sync) {
+      check(node.engine->sync());
+      node.inbox.emplace_back(Synced{});
+    }
+    for (const Envelope& envelope : effects.messages) {
+      const std::string bytes = encode_message(envelope.message);
+      for (const NodeIndex to : envelope.to)
+        nodes_[to.value]->inbox.emplace_back(FromPeer{self, checked(decode_message(bytes))});
+    }
+    for (ClientReply& reply : effects.replies) {
+      auto& answer = std::get<ClientCommandReply>(reply);
+      replies_[answer.id] = std::move(answer);
+    }
+    if (!effects.topology.empty())
+      if (auto next = node.rings.accept(checked(decode_topology(effects.topology))))
+        node.inbox.emplace_back(NewTopology{std::move(next)});
+    node.wake_at = effects.wake_at;
+  }
+
+  std::vector<std::unique_ptr<Node>> nodes_;
+  storage::Bucket database_{PolicyKind::kRedis, redis_database(0)};
+  Partition partition_;
+  NodeIndex primary_{0};
+  Instant time_{1'000'000};
+  std::uint64_t last_id_ = 0;
+  std::map<std::uint64_t, ClientCommandReply> replies_;  // of the latest group, by id
+};
+
+// A job queue. KEYS: the counter of ids, waiting jobs, active jobs, finished jobs, events.
+constexpr char kAdd[] = R"(
+  local id = redis.call('INCR', KEYS[1])
+  local options = cjson.decode(ARGV[2])
+  redis.call('HSET', 'job:' .. id, 'data', ARGV[1], 'attempts', options.attempts, 'state', 'waiting')
+  redis.call('LPUSH', KEYS[2], id)
+  redis.call('XADD', KEYS[5], 'MAXLEN', '~', 1000, '*', 'event', 'added', 'job', id)
+  return id)";
+constexpr char kTake[] = R"(
+  local id = redis.call('RPOPLPUSH', KEYS[2], KEYS[3])
+  redis.call('SET', 'lock:' .. id, ARGV[1], 'PX', 30000)
+  redis.call('HSET', 'job:' .. id, 'state', 'active')
+  redis.call('HINCRBY', 'job:' .. id, 'started', 1)
+  redis.call('XADD', KEYS[5], 'MAXLEN', '~', 1000, '*', 'event', 'active', 'job', id)
+  return {id, redis.call('HGETALL', 'job:' .. id)})";
+constexpr char kFinish[] = R"(
+  local id = ARGV[2]
+  assert(redis.call('GET', 'lock:' .. id) == ARGV[1], 'the lock is lost')
+  redis.call('DEL', 'lock:' .. id)
+  assert(redis.call('LREM', KEYS[3], -1, id) == 1, 'the job is not active')
+  redis.call('HSET', 'job:' .. id, 'state', 'finished', 'result', 'sent')
+  redis.call('ZADD', KEYS[4], id, id)
+  for _, old in ipairs(redis.call('ZRANGE', KEYS[4], 0, -101)) do
+    redis.call('DEL', 'job:' .. old)
+    redis.call('ZREM', KEYS[4], old)
+  end
+  redis.call('XADD', KEYS[5], 'MAXLEN', '~', 1000, '*', 'event', 'finished', 'job', id))";
+
+Args script(const char* source, const std::string& first, const std::string& second) {
+  return {redis::kEval, "ids",      source,   "5",   "ids", "waiting",
+          "active",     "finished", "events", first, second};
+}
+
+std::string value() { return std::string(100, 'v'); }
+std::string any_key(Rng& rng) { return absl::StrCat("key:", kKeys + rng.below(kKeys)); }
+
+void sets(ThreeCores& cores, Rng& rng) {
+  std::vector<Args> commands(kGroup);
+  for (Args& command : commands) command = {"SET", any_key(rng), value()};
+  cores.run(std::move(commands));
+}
+
+void hsets(ThreeCores& cores, Rng& rng) {
+  std::vector<Args> commands(kGroup);
+  for (Args& command : commands) command = {"HSET", any_key(rng), "a", value(), "b", "1", "c", "2"};
+  cores.run(std::move(commands));
+}
+
+void jobs(ThreeCores& cores, Rng&) {
+  cores.run(std::vector<Args>(kGroup, script(kAdd, value(), R"({"attempts": 3})")));
+  std::vector<Args> finishes;
+  finishes.reserve(kGroup);
+  for (const RedisReply& job : cores.run(std::vector<Args>(kGroup, script(kTake, "worker", ""))))
+    finishes.push_back(script(kFinish, "worker", job.items.at(0).text));
+  cores.run(std::move(finishes));
+}
+
+int run(const std::vector<std::string>& args) {
+  const std::map<std::string, void (*)(ThreeCores&, Rng&)> loads{
+      {"set", sets}, {"hset", hsets}, {"job", jobs}};
+  std::size_t operations = 0;
+  if (args.size() != 3 || !loads.contains(args[0]) || !absl::SimpleAtoi(args[1], &operations) ||
+      operations % kGroup != 0) {
+    std::fputs("Usage: three_cores set|hset|job OPERATIONS DIRECTORY\n", stderr);
+    std::fputs("OPERATIONS is a multiple of 32, and DIRECTORY is empty.\n", stderr);
+    return 2;
+  }
+  ThreeCores cores(args[2]);
+  Rng rng(1);
+  const auto play = [&, load = loads.at(args[0])](std::size_t groups) {
+    for (std::size_t i = 0; i < groups; ++i) load(cores, rng);
+    cores.rest();
+  };
+  play(kWarmUpGroups);
+  // Through this pointer the compiler can neither inline nor rename it.
+  auto* const volatile call = &measured;
+  call([&] { play(operations / kGroup); });
+  cores.check_finished();
+  return 0;
+}
+
+}  // namespace
+}  // namespace kv
+
+int main(int argc, char** argv) { return kv::run({argv + 1, argv + argc}); }
