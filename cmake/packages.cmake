@@ -83,6 +83,10 @@ if("${KV_LUA51_ARCHIVE}" IS_NEWER_THAN "${lua51}/liblua51.a" OR "${lua51}/rename
 endif()
 add_library(kv_lua51 INTERFACE)
 target_link_libraries(kv_lua51 INTERFACE "${lua51}/liblua51.a")
+# Three of its internal functions are replaced: node/runtime/lua51/patches.cc.
+target_link_options(kv_lua51 INTERFACE "LINKER:--wrap=kv51__Z12luaS_newlstrP9lua_StatePKcm"
+                                       "LINKER:--wrap=kv51__Z8luaH_setP9lua_StateP5TablePK10lua_TValue"
+                                       "LINKER:--wrap=kv51__Z11luaH_setnumP9lua_StateP5Tablei")
 target_include_directories(kv_lua51 SYSTEM INTERFACE "${KV_LUA51_INCLUDE_DIR}" "${lua51}")
 
 include(cmake/engine.cmake)

@@ -29,6 +29,8 @@ struct Settings {
   int sparse_from = 10;
 };
 
+char settings_key = 0;  // its address names them in the registry
+
 Settings& settings_of(lua_State* lua) {
   return *static_cast<Settings*>(lua_touserdata(lua, lua_upvalueindex(1)));
 }
@@ -485,6 +487,9 @@ void open_cjson(lua_State* lua) {
        {nullptr, nullptr}}};
   lua_newtable(lua);
   new (lua_newuserdata(lua, sizeof(Settings))) Settings;
+  lua_pushlightuserdata(lua, &settings_key);
+  lua_pushvalue(lua, -2);
+  lua_rawset(lua, LUA_REGISTRYINDEX);
   luaL_openlib(lua, nullptr, kFunctions.data(), 1);
   lua_pushlightuserdata(lua, nullptr);
   lua_setfield(lua, -2, "null");
@@ -493,6 +498,13 @@ void open_cjson(lua_State* lua) {
   lua_pushliteral(lua, "2.1.0");
   lua_setfield(lua, -2, "_VERSION");
   lua_setglobal(lua, "cjson");
+}
+
+void reset_cjson(lua_State* lua) {
+  lua_pushlightuserdata(lua, &settings_key);
+  lua_rawget(lua, LUA_REGISTRYINDEX);
+  *static_cast<Settings*>(lua_touserdata(lua, -1)) = {};
+  lua_pop(lua, 1);
 }
 
 }  // namespace kv::scripts

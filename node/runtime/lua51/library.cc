@@ -4,9 +4,10 @@
 #include <cmath>
 #include <cstdint>
 #include <string>
-#include <utility>
+#include <string_view>
 
 #include "node/runtime/lua51/buffer.h"
+#include "node/runtime/lua51/patches.h"
 #include "node/runtime/lua51/pattern.h"
 #include "node/runtime/lua51/state.h"
 
@@ -116,12 +117,17 @@ int load_pieces(lua_State* lua) {
 // What is in use, where it is asked; there is nothing to be gained by collecting.
 int collect_garbage(lua_State* lua) {
   const std::string what = luaL_optstring(lua, 1, "collect");
-  const auto bytes = static_cast<double>(State::of(lua).used_bytes());
-  lua_pushnumber(lua, what == "count" ? bytes / 1024 : 0);
+  const std::size_t bytes = what == "count" ? State::of(lua).used_bytes() : 0;
+  lua_pushnumber(lua, static_cast<double>(bytes) / 1024);
   return 1;
 }
 
 // ---- Tables ---------------------------------------------------------------------------------------------------------
+
+int set_metatable(lua_State* lua) {
+  if (State::of(lua).is_frozen(lua_topointer(lua, 1))) return luaL_error(lua, kReadOnlyTable);
+  return call_original(lua);
+}
 
 int unpack(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
@@ -322,7 +328,7 @@ constexpr std::array kBase{Function{"_VERSION", nullptr},
                            Function{"rawget", nullptr},
                            Function{"rawset", nullptr},
                            Function{"select", nullptr},
-                           Function{"setmetatable", nullptr},
+                           Function{"setmetatable", set_metatable},
                            Function{"tonumber", to_number},
                            Function{"tostring", nullptr},
                            Function{"type", nullptr},
@@ -362,10 +368,30 @@ void open_math(lua_State* lua) {
   lua_pop(lua, 1);
 }
 
+// So that a forgotten `local` is found.
+int no_such_global(lua_State* lua) {
+  return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
+                    luaL_checkstring(lua, 2));
+}
+
+// The value at the top, which is taken off, its metatable and what it holds.
+void freeze(lua_State* lua) {
+  State& state = State::of(lua);
+  const bool is_table = lua_istable(lua, -1);
+  if (!is_table || !state.is_frozen(lua_topointer(lua, -1))) {
+    luaL_checkstack(lua, 3, "in function freeze");
+    if (is_table) {
+      state.freeze(lua_topointer(lua, -1));
+      for (lua_pushnil(lua); lua_next(lua, -2) != 0;) freeze(lua);
+    }
+    if (lua_getmetatable(lua, -1) != 0) freeze(lua);
+  }
+  lua_pop(lua, 1);
+}
+
 }  // namespace
 
 void open_libraries(lua_State* lua) {
-  lua_gc(lua, LUA_GCSTOP, 0);  // there is no garbage yet
   open(lua, "", luaopen_base);
   lua_createtable(lua, 0, 32);
   add(lua, LUA_GLOBALSINDEX, kBase);
@@ -384,30 +410,22 @@ void open_libraries(lua_State* lua) {
   lua_setfield(lua, -2, "rep");
   add_patterns(lua);
   lua_pop(lua, 2);
-  lua_gc(lua, LUA_GCRESTART, 0);
+  open_math(lua);
+  open_bit(lua);
+  open_cjson(lua);
+  open_cmsgpack(lua);
+  open_coroutine(lua);
+  open_struct(lua);
 }
 
-bool open_library(lua_State* lua, std::string_view name) {
-  constexpr std::array<std::pair<std::string_view, void (*)(lua_State*)>, 6> kLibraries{
-      {{"math", open_math},
-       {"bit", open_bit},
-       {"cjson", open_cjson},
-       {"cmsgpack", open_cmsgpack},
-       {"coroutine", open_coroutine},
-       {"struct", open_struct}}};
-  for (const auto& [known, open] : kLibraries) {
-    if (name != known) continue;
-    const bool is_protected = lua_getmetatable(lua, LUA_GLOBALSINDEX) != 0;
-    if (is_protected) {
-      lua_pushnil(lua);
-      lua_setmetatable(lua, LUA_GLOBALSINDEX);
-    }
-    open(lua);
-    if (is_protected) lua_setmetatable(lua, LUA_GLOBALSINDEX);
-    lua_getglobal(lua, known.data());
-    return true;
-  }
-  return false;
+void freeze_globals(lua_State* lua) {
+  lua_createtable(lua, 0, 1);
+  lua_pushcfunction(lua, no_such_global);
+  lua_setfield(lua, -2, "__index");
+  lua_setmetatable(lua, LUA_GLOBALSINDEX);
+  State::of(lua).set_frozen(true);
+  lua_pushvalue(lua, LUA_GLOBALSINDEX);
+  freeze(lua);  // _VERSION leads to the metatable of strings
 }
 
 }  // namespace kv::scripts

@@ -1,4 +1,4 @@
-// What a script finds when it begins, beside `redis` (redis_script.cc): the functions of Lua 5.1 that Redis leaves in, and the libraries
+// What a script finds when it begins, beside `redis` (redis_api.h): the functions of Lua 5.1 that Redis leaves in, and the libraries
 // that it adds. Whatever takes long is charged to the script (state.h).
 //
 //   _G _VERSION assert collectgarbage error getmetatable ipairs load loadstring next pairs pcall rawequal rawget rawset select setmetatable
@@ -7,8 +7,6 @@
 //   bit cjson cmsgpack coroutine struct
 #pragma once
 
-#include <string_view>
-
 #include "node/runtime/lua51/lua51.h"
 
 namespace kv::scripts {
@@ -16,9 +14,11 @@ namespace kv::scripts {
 // Into the globals. May raise an error: call it protected.
 void open_libraries(lua_State* lua);
 
-// Most scripts do without math, bit, cjson, cmsgpack, coroutine and struct, so each is added when it is first asked for. False: there is none of that
-// name. Else it is at the top.
-bool open_library(lua_State* lua, std::string_view name);
+// Makes the globals read-only, and every table that a script can reach before it has made one.
+void freeze_globals(lua_State* lua);
+
+// Undoes the settings that a script has made.
+void reset_cjson(lua_State* lua);
 
 // Each adds its table to the globals.
 void open_bit(lua_State* lua);

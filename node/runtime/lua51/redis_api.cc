@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
@@ -182,10 +183,31 @@ std::optional<RedisReply> special_reply(lua_State* lua, int protocol, int depth)
 // ---- Commands -------------------------------------------------------------------------------------------------------
 
 // Numbers are written with all their digits, whole ones without a point.
-std::string number_at(lua_State* lua, int index) {
+void write_number(double number, std::string& out) {
   std::array<char, 64> digits{};
-  const int length = std::snprintf(digits.data(), digits.size(), "%.17g", lua_tonumber(lua, index));
-  return {digits.data(), static_cast<std::size_t>(length)};
+  char* end = digits.data();
+  const bool is_whole = std::abs(number) < 0x1p53 && number == std::trunc(number);
+  if (is_whole && (number != 0 || !std::signbit(number)))  // the same text, several times as fast
+    end = std::to_chars(end, end + digits.size(), static_cast<std::int64_t>(number)).ptr;
+  else
+    end += std::snprintf(end, digits.size(), "%.17g", number);
+  out.assign(digits.data(), end);
+}
+
+// All that is on the stack. Precondition: strings and numbers.
+void read_arguments(lua_State* lua, redis::Args& args) {
+  args.resize(static_cast<std::size_t>(lua_gettop(lua)));
+  int index = 0;
+  for (std::string& arg : args) {
+    if (lua_type(lua, ++index) == LUA_TNUMBER) {
+      write_number(lua_tonumber(lua, index), arg);
+      continue;
+    }
+    std::size_t size = 0;
+    const char* text = lua_tolstring(lua, index, &size);
+    arg.assign(text, size);
+  }
+  absl::AsciiStrToUpper(&args.front());
 }
 
 RedisReply run_command(lua_State* lua) {
@@ -200,12 +222,11 @@ RedisReply run_command(lua_State* lua) {
   }
   State& state = State::of(lua);
   state.charge_memory(bytes);
-  redis::Args args;
-  args.reserve(static_cast<std::size_t>(count));
-  for (int i = 1; i <= count; ++i)
-    args.push_back(lua_type(lua, i) == LUA_TNUMBER ? number_at(lua, i) : text_at(lua, i));
-  const Script& script = script_of(lua);
-  args.front() = absl::AsciiStrToUpper(args.front());
+  Script& script = script_of(lua);
+  constexpr std::size_t kMostReusedBytes = 4096;  // they are not charged for
+  redis::Args large;
+  redis::Args& args = bytes > kMostReusedBytes ? large : script.args;
+  read_arguments(lua, args);
   const bool is_read = !redis::has_flag(args, redis::kWrite);
   // What no script may call gets another error.
   if (!script.may_write && !is_read && redis::has_flag(args, redis::kAllowedInScripts)) {
@@ -216,7 +237,7 @@ RedisReply run_command(lua_State* lua) {
   constexpr std::int64_t kStepsOfKey = 100;
   constexpr std::int64_t kStepsOfAllKeys = 10'000;
   state.charge(redis::is_about_all(args) ? kStepsOfAllKeys : kStepsOfKey * count);
-  RedisReply reply = script.call(args);
+  RedisReply reply = (*script.call)(args);
   if (is_read)
     state.give_back(bytes);  // what is written or sent stays in memory until the script has ended
   if (reply.is_error() && failure_of(reply) == RedisFailure::kRefused)
@@ -224,19 +245,19 @@ RedisReply run_command(lua_State* lua) {
   return reply;
 }
 
-int redis_pcall(lua_State* lua) {
+// Pushes its answer. False: that is an error.
+bool push_answer(lua_State* lua) {
   const RedisReply reply = run_command(lua);
   lua_settop(lua, 0);
   push_reply(lua, reply, script_of(lua).protocol);
+  return !reply.is_error();
+}
+
+int redis_pcall(lua_State* lua) {
+  push_answer(lua);
   return 1;
 }
-int redis_call(lua_State* lua) {
-  redis_pcall(lua);
-  const bool is_error = lua_istable(lua, -1) && has_field(lua, "err", LUA_TSTRING);
-  if (!is_error) return 1;
-  lua_pop(lua, 1);
-  return lua_error(lua);
-}
+int redis_call(lua_State* lua) { return push_answer(lua) ? 1 : lua_error(lua); }
 
 // ---- The other functions --------------------------------------------------------------------------------------------
 

@@ -10,9 +10,10 @@ namespace kv::scripts {
 
 // What one call of a script shares with the functions that it calls.
 struct Script {
-  const redis::RunCommand& call;
+  const redis::RunCommand* call = nullptr;
   bool may_write = true;
-  int protocol = 2;  // whose answers it wants
+  int protocol = 2;    // whose answers it wants
+  redis::Args args{};  // of its last command: the next one reuses their memory
 };
 
 // Into the globals. `script` lives as long as the state.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -12,8 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "node/base/mutex.h"
-#include "node/runtime/lua51/library.h"
+#include "node/runtime/lua51/interpreter.h"
 #include "node/runtime/lua51/redis_api.h"
 #include "node/runtime/lua51/state.h"
 #include "node/runtime/tls/sha1.h"
@@ -21,97 +18,21 @@
 namespace kv::scripts {
 namespace {
 
-constexpr char kName[] = "@user_script";
 // Before a script that must not write. Nodes that know such first lines, but not this one, take it for what it says.
 constexpr char kOnlyReading[] = "#!lua flags=no-writes flags=\n";
 
 struct Run {
-  const std::string& whole_source;
+  std::string_view whole_source;
   std::string_view source;  // without its first line, if that is about it
   const redis::Args& keys;
   const redis::Args& arguments;
-  Script script;
+  const redis::RunCommand& call;
+  bool may_write = true;
+  Interpreter* interpreter = nullptr;
   RedisReply result{};
 };
 
-// ---- Globals --------------------------------------------------------------------------------------------------------
-
-int no_such_global(lua_State* lua) {
-  std::size_t size = 0;
-  const char* name = lua_tolstring(lua, 2, &size);
-  if (name != nullptr && open_library(lua, {name, size})) return 1;
-  return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
-                    luaL_checkstring(lua, 2));
-}
-int no_new_global(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
-
-// So that a forgotten `local` is found.
-void protect_globals(lua_State* lua) {
-  constexpr std::array<luaL_Reg, 3> kFunctions{
-      {{"__index", no_such_global}, {"__newindex", no_new_global}, {nullptr, nullptr}}};
-  lua_newtable(lua);
-  luaL_register(lua, nullptr, kFunctions.data());
-  lua_setmetatable(lua, LUA_GLOBALSINDEX);
-}
-
 // ---- The call -------------------------------------------------------------------------------------------------------
-
-// Programs send the same scripts again and again, and to compile one takes longer than to run it. So what it is compiled to is kept.
-// Thread-safe.
-class Compiled {
- public:
-  using Code = std::shared_ptr<const std::string>;
-
-  // Null: it is not there.
-  Code find(std::string_view source) {
-    const MutexLock lock(mutex_);
-    const auto it = codes_.find(source);
-    return it == codes_.end() ? nullptr : it->second;
-  }
-
-  void add(std::string_view source, std::string code) {
-    const MutexLock lock(mutex_);
-    bytes_ += source.size() + code.size();
-    if (bytes_ > kMostBytes) {
-      codes_.clear();
-      bytes_ = source.size() + code.size();
-    }
-    codes_.emplace(source, std::make_shared<const std::string>(std::move(code)));
-  }
-
- private:
-  static constexpr std::size_t kMostBytes = 16 * 1024 * 1024;
-
-  Mutex mutex_;
-  std::map<std::string, Code, std::less<>> codes_ ABSL_GUARDED_BY(mutex_);  // by their source
-  std::size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-};
-
-Compiled& compiled() {
-  static Compiled all;
-  return all;
-}
-
-int write_code(lua_State*, const void* code, std::size_t size, void* out) {
-  static_cast<std::string*>(out)->append(static_cast<const char*>(code), size);
-  return 0;
-}
-
-int load(lua_State* lua, std::string_view source) {
-  if (source.starts_with(LUA_SIGNATURE[0])) {  // compiled code could do anything
-    lua_pushliteral(lua, "user_script:1: unexpected symbol near 'char(27)'");
-    return LUA_ERRSYNTAX;
-  }
-  if (const Compiled::Code code = compiled().find(source); code != nullptr)
-    return luaL_loadbuffer(lua, code->data(), code->size(), kName);
-  State::of(lua).charge(static_cast<std::int64_t>(source.size()) / 4);
-  const int result = luaL_loadbuffer(lua, source.data(), source.size(), kName);
-  if (result != 0) return result;
-  std::string code;
-  lua_dump(lua, write_code, &code);
-  compiled().add(source, std::move(code));
-  return 0;
-}
 
 // What `error` was given, as text.
 std::string text_of_error(lua_State* lua) {
@@ -135,7 +56,7 @@ int note_error(lua_State* lua) {
     lua_replace(lua, 1);
   }
   lua_settop(lua, 1);
-  if (!is_known) return 1;
+  if (!is_known || State::of(lua).is_frozen(lua_topointer(lua, 1))) return 1;
   lua_pushfstring(lua, "%s:%d", where.source, where.currentline);
   lua_setfield(lua, 1, "where");
   return 1;
@@ -173,19 +94,17 @@ int run(lua_State* lua) {
   Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
   lua_settop(lua, 0);
   lua_pushcfunction(lua, note_error);
-  open_libraries(lua);
-  open_redis(lua, run.script);
-  push_texts(lua, run.keys);
-  lua_setglobal(lua, "KEYS");
-  push_texts(lua, run.arguments);
-  lua_setglobal(lua, "ARGV");
-  protect_globals(lua);
-  if (load(lua, run.source) != 0)
+  Interpreter& interpreter = *run.interpreter;
+  interpreter.prepare(run.keys, run.arguments);
+  if (interpreter.load(run.source) != 0) {
     run.result = error_of_compiling(text_at(lua, -1));
-  else if (lua_pcall(lua, 0, 1, 1) != 0)
-    run.result = error_at_top(lua, sha1_of(run.whole_source));
-  else
-    run.result = reply_at_top(lua, run.script.protocol);
+    return 0;
+  }
+  const int code = lua_pcall(lua, 0, 1, 1);
+  // Lua recovers from an ordinary error, which a script can also catch itself.
+  if (code != 0 && code != LUA_ERRRUN) interpreter.spoil();
+  run.result = code == 0 ? reply_at_top(lua, interpreter.script().protocol)
+                         : error_at_top(lua, sha1_of(run.whole_source));
   return 0;
 }
 
@@ -222,7 +141,8 @@ RedisReply read_first_line(std::string_view& source, bool& may_write) {
 
 int compile(lua_State* lua) {
   Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
-  if (load(lua, run.source) != 0) return lua_error(lua);
+  run.interpreter->prepare(run.keys, run.arguments);
+  if (run.interpreter->load(run.source) != 0) run.result = error_of_compiling(text_at(lua, -1));
   return 0;
 }
 
@@ -236,6 +156,21 @@ std::optional<std::string> run_protected(lua_State* lua, lua_CFunction function,
   }
 }
 
+// Likewise, in an interpreter, which is not used again if it failed.
+std::optional<std::string> interpret(std::int64_t max_processor_ms, lua_CFunction function,
+                                     Run& run) {
+  std::unique_ptr<Interpreter> interpreter = Interpreter::take();
+  run.interpreter = interpreter.get();
+  interpreter->script() = {&run.call, run.may_write};
+  std::optional<std::string> why;
+  {
+    const State::Call call(interpreter->state(), max_processor_ms);
+    why = run_protected(interpreter->state().lua(), function, run);
+  }
+  if (!why.has_value()) Interpreter::give_back(std::move(interpreter));
+  return why;
+}
+
 }  // namespace
 
 RedisReply run_redis_script(const std::string& source, const redis::Args& keys,
@@ -247,13 +182,12 @@ RedisReply run_within(std::int64_t max_processor_ms, const std::string& source,
                       const redis::Args& keys, const redis::Args& arguments,
                       const redis::RunCommand& call) {
   const bool may_write = !source.starts_with(kOnlyReading);
-  const std::string own = may_write ? source : source.substr(std::size(kOnlyReading) - 1);
-  Run of_this{own, own, keys, arguments, {call, may_write}};
-  if (RedisReply error = read_first_line(of_this.source, of_this.script.may_write);
-      error.is_error())
+  const std::string_view own =
+      std::string_view(source).substr(may_write ? 0 : std::size(kOnlyReading) - 1);
+  Run of_this{own, own, keys, arguments, call, may_write};
+  if (RedisReply error = read_first_line(of_this.source, of_this.may_write); error.is_error())
     return error;
-  State state(max_processor_ms);
-  if (const auto why = run_protected(state.lua(), run, of_this); why.has_value())
+  if (const auto why = interpret(max_processor_ms, run, of_this); why.has_value())
     return error_of_run(sha1_of(own), *why);
   return std::move(of_this.result);
 }
@@ -263,13 +197,12 @@ std::string only_reading(const std::string& source) { return kOnlyReading + sour
 RedisReply check_redis_script(const std::string& source) {
   const redis::Args none;
   const redis::RunCommand no_commands;
-  Run of_this{source, source, none, none, {no_commands}};
-  if (RedisReply error = read_first_line(of_this.source, of_this.script.may_write);
-      error.is_error())
+  Run of_this{source, source, none, none, no_commands};
+  if (RedisReply error = read_first_line(of_this.source, of_this.may_write); error.is_error())
     return error;
-  State state(kMaxProcessorMs);
-  const auto why = run_protected(state.lua(), compile, of_this);
-  return why.has_value() ? error_of_compiling(*why) : RedisReply{};
+  if (const auto why = interpret(kMaxProcessorMs, compile, of_this); why.has_value())
+    return error_of_compiling(*why);
+  return std::move(of_this.result);
 }
 
 }  // namespace kv::scripts

@@ -1,6 +1,6 @@
 // Runs scripts of Redis clients (node/redis/scripts.h), written for the Lua 5.1 of Redis 7: what they find is what is there (library.h),
 // and their errors have its words, which programs compare. Each call begins with nothing that another has left, and ends within the
-// bounds of state.h. Stateless; thread-safe.
+// bounds of state.h. Compiled scripts are kept (interpreter.h). Thread-safe.
 #pragma once
 
 #include <cstdint>

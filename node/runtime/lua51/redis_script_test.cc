@@ -6,12 +6,16 @@
 
 #include <ctime>
 #include <map>
+#include <memory>
 #include <stdexcept>
+#include <thread>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/all_keys.h"
 #include "node/redis/testing/say.h"
+#include "node/runtime/lua51/interpreter.h"
 #include "node/runtime/lua51/state.h"
 
 namespace kv::scripts {
@@ -61,6 +65,9 @@ TEST_F(RedisScript, WritesNumbersAsRedisDoes) {
   run("redis.call('SET', 'a', 10 / 2) redis.call('SET', 'b', 1e15) redis.call('SET', 'c', 0.1)");
   EXPECT_EQ(values_["a"] + " " + values_["b"] + " " + values_["c"],
             "5 1000000000000000 0.10000000000000001");
+  run("redis.call('SET', 'a', -tonumber('0')) redis.call('SET', 'b', 1 - 2^53) "
+      "redis.call('SET', 'c', 1e17)");
+  EXPECT_EQ(values_["a"] + " " + values_["b"] + " " + values_["c"], "-0 -9007199254740991 1e+17");
   EXPECT_EQ(run("return {ARGV[1] - '1', 2 * ARGV[1], ARGV[1] % 4, -ARGV[1], ARGV[1] / 3}", {"10"}),
             "[9 20 2 -10 3]");
 }
@@ -392,6 +399,175 @@ TEST_F(RedisScript, NothingThatReachesOutIsThere) {
   EXPECT_EQ(run("return tostring(string.dump)"), "\"nil\"");
 }
 
+// ---- One script after another -------------------------------------------------------------------
+
+// By the interpreter that the next script gets.
+std::size_t compiled_scripts() {
+  std::unique_ptr<Interpreter> next = Interpreter::take();
+  const std::size_t count = next->compiled();
+  Interpreter::give_back(std::move(next));
+  return count;
+}
+
+void drop_interpreters() {
+  while (Interpreter::idle_bytes() > 0) Interpreter::take();
+}
+
+TEST_F(RedisScript, IsCompiledOnceWhicheverThreadRunsIt) {
+  drop_interpreters();
+  EXPECT_EQ(say(check_redis_script("return ARGV[1]")), "nil");
+  EXPECT_EQ(run("return ARGV[1]", {"a"}), "\"a\"");
+  EXPECT_EQ(run(only_reading("return ARGV[1]"), {"b"}), "\"b\"");
+  std::thread([this] { EXPECT_EQ(run("return ARGV[2]", {"c", "d"}), "\"d\""); }).join();
+  EXPECT_THAT(run("redis.call('BAD')"), StartsWith("WRONGTYPE"));
+  EXPECT_THAT(run("return ("), StartsWith("ERR Error compiling"));
+  EXPECT_EQ(compiled_scripts(), 3);
+}
+
+TEST_F(RedisScript, AnInterpreterThatMetABoundIsNotUsedAgain) {
+  max_ms_ = 20;
+  for (const char* source :
+       {"while true do end", "pcall(function() local s = ('x'):rep(5e6) return s .. s end)"}) {
+    drop_interpreters();
+    run("return 1");
+    run(source);
+    EXPECT_EQ(Interpreter::idle_bytes(), 0) << source;
+  }
+}
+
+TEST_F(RedisScript, CannotChangeWhatTheNextOneFinds) {
+  // Every table that can be reached, and every way to write to one.
+  constexpr char kAll[] = R"(
+    local seen, count = {[KEYS] = true, [ARGV] = true}, 0
+    local function try(t)
+      if type(t) ~= 'table' or seen[t] then return end
+      seen[t], count = true, count + 1
+      for i, change in ipairs{
+          function() t.new = 1 end, function() t[next(t)] = nil end, function() t[1] = 1 end,
+          function() rawset(t, 'new', 1) end, function() rawset(t, next(t), 1) end,
+          function() table.insert(t, 1) end, function() table.insert(t, 1, 1) end,
+          function() setmetatable(t, {}) end, function() setmetatable(t, nil) end,
+          function() setmetatable({}, {__newindex = t}).new = 1 end,
+          coroutine.wrap(function() t.new = 1 end)} do
+        local ok, why = pcall(change)
+        assert(not ok and why:find('Attempt to modify a readonly table'), i)
+      end
+      try(getmetatable(t))
+      for _, value in pairs(t) do try(value) end
+    end
+    try(_G) try(getmetatable(''))
+    return count)";
+  EXPECT_EQ(run(kAll), "12");
+  for (const char* source : {"redis = 1", "KEYS = {}", "loadstring('x = 1')()"})
+    EXPECT_THAT(run(source), HasSubstr("Attempt to modify a readonly table")) << source;
+  EXPECT_THAT(run("error(redis)"), StartsWith("ERR the script has raised a table"));
+  EXPECT_EQ(run("return rawget(redis, 'where')"), "nil");
+}
+
+TEST_F(RedisScript, BeginsWithNothingOfTheOneBefore) {
+  const std::string change =
+      "KEYS.x = 1 ARGV[2] = 1 setmetatable(ARGV, {}) redis.setresp(3) math.randomseed(3) "
+      "cjson.encode_number_precision(2) ";
+  for (const char* end : {"return 1", "error('x')", "coroutine.wrap(error)()",
+                          "local function f() return 1 + f() end f()"}) {
+    run(only_reading(change + end), {"a"});
+    EXPECT_EQ(run("return {KEYS.x or 0, #ARGV, getmetatable(ARGV) or 0, cjson.encode(1.2345), "
+                  "redis.call('GET', 'none') == false, '' .. math.random() ~= '0.78323496216127', "
+                  "redis.call('SET', 'a', 1)}"),
+              "[0 0 0 \"1.2345\" 1 1 OK]")
+        << end;
+  }
+  const auto put_off = [](const redis::Args&) {
+    return failed(RedisFailure::kRefused, "TRYAGAIN");
+  };
+  run_within(100, "redis.call('GET', 'a')", {}, {}, put_off);
+  EXPECT_EQ(run("return redis.call('GET', 'a')"), "\"1\"");
+}
+
+TEST_F(RedisScript, CannotTellTheStringsOfTheOneBeforeByItsMemory) {
+  drop_interpreters();
+  constexpr char kGuess[] =
+      "local before = collectgarbage('count') local guess = ARGV[1] .. ARGV[2] "
+      "return (collectgarbage('count') - before) * 1024";
+  run(kGuess, {"a", "b"});  // Lua makes its buffer
+  run("return 1", {"the secret"});
+  const std::string right = run(kGuess, {"the ", "secret"});
+  EXPECT_EQ(right, run(kGuess, {"the ", "sekret"}));
+}
+
+TEST_F(RedisScript, EachCallHasItsOwnMemory) {
+  drop_interpreters();
+  max_ms_ = 20'000;
+  for (int i = 0; i < 3; ++i)
+    EXPECT_EQ(run("local s = ('x'):rep(1e6) for i = 1, 50 do redis.call('SET', 'a', s) end"),
+              "nil");
+  EXPECT_EQ(compiled_scripts(), 1);
+}
+
+TEST_F(RedisScript, WhatIsKeptIsBounded) {
+  drop_interpreters();
+  max_ms_ = 20'000;
+  const std::string megabyte(1 << 20, 'x');
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_EQ(run(absl::StrCat("return #'", megabyte, "' * 0 + ", i)), std::to_string(i));
+    EXPECT_LE(Interpreter::idle_bytes(), kMaxKeptBytes);
+  }
+  run("for i = 1, 20 do KEYS[i] = ARGV[1] .. i end", {megabyte});
+  EXPECT_LE(Interpreter::idle_bytes(), kMaxKeptBytes);
+
+  // Each of these runs while the others do, and so has an interpreter of its own.
+  int missing = 6;
+  redis::RunCommand one_more;
+  one_more = [&](const redis::Args&) {
+    if (missing-- == 0) return RedisReply::ok();
+    RedisReply reply;
+    std::thread([&] {
+      reply = run_within(max_ms_,
+                         "for i = 1, 8 do KEYS[i] = ARGV[1] .. i end return redis.call('PING')", {},
+                         {megabyte}, one_more);
+    }).join();
+    return reply;
+  };
+  EXPECT_EQ(say(one_more({})), "OK");
+  EXPECT_GT(Interpreter::idle_bytes(), kMaxKeptBytes);
+  EXPECT_LE(Interpreter::idle_bytes(), kMaxIdleBytes);
+  drop_interpreters();
+}
+
+TEST_F(RedisScript, RunsOnSeveralThreadsAtOnce) {
+  const auto echo = [](const redis::Args& args) { return RedisReply::of(args[1]); };
+  std::vector<std::thread> threads(4);
+  for (std::size_t i = 0; i < threads.size(); ++i)
+    threads[i] = std::thread([&, i] {
+      for (int round = 0; round < 2000; ++round) {
+        const std::string own = absl::StrCat(i, ":", round);
+        ASSERT_EQ(
+            run_redis_script("return redis.call('ECHO', KEYS[1] .. ARGV[1])", {own}, {"!"}, echo)
+                .text,
+            own + "!");
+      }
+    });
+  for (std::thread& thread : threads) thread.join();
+}
+
+// Stock Lua hashes none of the bytes in which they differ, and needs many times the limit.
+TEST_F(RedisScript, HoldsManySimilarStrings) {
+  EXPECT_EQ(run("local jobs, rest = {}, ('x'):rep(400) "
+                "for i = 100000, 139999 do jobs[i .. rest] = i end "
+                "return jobs[123456 .. rest]"),
+            "123456");
+}
+
+// A string that is made again while the collector is about to free it must stay.
+TEST_F(RedisScript, EqualStringsAreOneWhileGarbageIsCollected) {
+  max_ms_ = 20'000;
+  EXPECT_EQ(run("local kept = {} for i = 1, 100000 do local s = 's' .. i % 3001 "
+                "if i % 7 == 0 then kept[i % 500] = {s, i % 3001} end "
+                "local old = kept[i * 13 % 500] "
+                "if old and old[1] ~= 's' .. old[2] then return i end end return 0"),
+            "0");
+}
+
 // ---- Bounds ---------------------------------------------------------------------------------------------------------
 
 TEST_F(RedisScript, EndsWithinItsTime) {
@@ -498,7 +674,7 @@ TEST_F(RedisScript, EndsWithAnErrorWhenNoMemoryIsLeft) {
 }
 
 TEST_F(RedisScript, AnErrorThatNothingCatchesIsAnException) {
-  State state(1000);
+  State state;
   EXPECT_THROW(lua_error(state.lua()), std::runtime_error);
 }
 

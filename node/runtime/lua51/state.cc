@@ -1,6 +1,7 @@
 #include "node/runtime/lua51/state.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
@@ -10,6 +11,7 @@
 
 #include "node/base/check.h"
 #include "node/base/rng.h"
+#include "node/runtime/lua51/patches.h"
 #include "node/runtime/shard/thread_stacks.h"
 
 namespace kv::scripts {
@@ -23,10 +25,17 @@ constexpr std::size_t kBytesPerStep = 16;
 
 thread_local State* running = nullptr;
 
+// Up to a millisecond old: this clock takes a system call, which costs as much as a short script.
 std::int64_t processor_us() {
+  thread_local std::chrono::steady_clock::time_point good_until;
+  thread_local std::int64_t last_us = 0;
+  const auto now = std::chrono::steady_clock::now();
+  if (now < good_until) return last_us;
   timespec time{};
   clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1000;
+  last_us = std::int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1000;
+  good_until = now + std::chrono::milliseconds(1);
+  return last_us;
 }
 
 // Each call has other numbers, and so has each node.
@@ -41,19 +50,45 @@ int raise_uncaught(lua_State*) {
 
 }  // namespace
 
-State::State(std::int64_t max_processor_ms)
-    : random(next_seed()), max_processor_ms_(max_processor_ms), started_us_(processor_us()) {
+State::State() {
   lua_ = lua_newstate(allocate, this);
   KV_CHECK(lua_ != nullptr, "an empty state is far below the limit");
+  KV_CHECK(patches_fit(lua_), "the linked library is Lua 5.1.5");
   lua_atpanic(lua_, raise_uncaught);
-  lua_sethook(lua_, count, LUA_MASKCOUNT, kInstructions);
-  running_ = lua_;
-  running = this;
 }
 
-State::~State() {
-  running = nullptr;
-  lua_close(lua_);
+State::~State() { lua_close(lua_); }
+
+State::Call::Call(State& state, std::int64_t max_processor_ms) {
+  state.random = next_seed();
+  state.max_processor_ms_ = max_processor_ms;
+  state.started_us_ = processor_us();
+  state.heap_before_ = state.heap_;
+  state.charged_ = 0;
+  state.has_collected_ = false;
+  state.steps_ = 0;
+  state.looks_soon_ = false;
+  state.is_ended_ = false;
+  state.running_ = state.lua_;
+  lua_sethook(state.lua_, count, LUA_MASKCOUNT, kInstructions);
+  running = &state;
+}
+
+State::Call::~Call() { running = nullptr; }
+
+void State::freeze(const void* table) {
+  frozen_.push_back(table);
+  frozen_filter_.set(filter_bit(table));
+}
+
+std::size_t State::used_bytes() {
+  if (!std::exchange(has_collected_, true)) lua_gc(running_, LUA_GCCOLLECT, 0);
+  return heap_ + charged_;
+}
+
+// What the heap held before the call is not the script's.
+bool State::has_room(std::size_t bytes) const {
+  return bytes <= kMaxMemoryBytes && heap_ + charged_ + bytes <= heap_before_ + kMaxMemoryBytes;
 }
 
 State& State::of(lua_State* lua) {
@@ -66,19 +101,21 @@ void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_
   State& state = *static_cast<State*>(self);
   if (new_bytes == 0) {
     std::free(block);
-    state.used_ -= old_bytes;
+    state.heap_ -= old_bytes;
     return nullptr;
   }
   // Lua counts on it that a block can always be made smaller.
   const bool grows = new_bytes > old_bytes;
-  if (grows &&
-      (new_bytes > kMaxBlockBytes || state.used_ - old_bytes + new_bytes > kMaxMemoryBytes))
-    return nullptr;
-  void* moved = std::realloc(block, new_bytes);
+  void* moved = nullptr;
+  if (!grows || (new_bytes <= kMaxBlockBytes && state.has_room(new_bytes - old_bytes)))
+    moved = block == nullptr ? std::malloc(new_bytes) : std::realloc(block, new_bytes);
   KV_CHECK(moved != nullptr || grows, "a block can be made smaller");
-  if (moved == nullptr) return nullptr;
+  if (moved == nullptr) {
+    state.was_out_of_memory_ = true;
+    return nullptr;
+  }
   if (grows) state.note((new_bytes - old_bytes) / kBytesPerStep);
-  state.used_ = state.used_ - old_bytes + new_bytes;
+  state.heap_ = state.heap_ - old_bytes + new_bytes;
   return moved;
 }
 
@@ -106,9 +143,8 @@ void State::end(const char* why) {
 
 void State::charge_memory(std::size_t bytes) {
   charge_bytes(bytes);
-  if (used_ > kMaxMemoryBytes || bytes > kMaxMemoryBytes - used_)
-    luaL_error(running_, "not enough memory");
-  used_ += bytes;
+  if (!has_room(bytes)) luaL_error(running_, "not enough memory");
+  charged_ += bytes;
 }
 
 void State::charge(std::int64_t steps) {

@@ -1,11 +1,15 @@
-// The Lua state of one call of a script, and the bounds of what it may do: memory, and the processor's time. The clock is looked at after
-// so many steps: Lua's instructions, and what functions charge for the work that they do beside them. Beyond a bound the script ends, also
-// if it catches errors. An error that no protected call catches is a std::runtime_error: Lua itself would end the node. Not thread-safe;
-// a thread has one at a time.
+// A Lua state, and the bounds of each call of a script in it: memory, and the processor's time.
+// The clock is looked at after so many steps: Lua's instructions, and what functions charge for the
+// work that they do beside them. Beyond a bound the script ends, also if it catches errors. An
+// error that no protected call catches is a std::runtime_error: Lua itself would end the node.
+// Not thread-safe; a thread has one call at a time.
 #pragma once
 
+#include <algorithm>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "node/runtime/lua51/lua51.h"
 
@@ -17,13 +21,36 @@ constexpr std::size_t kMaxBlockBytes = 8 * 1024 * 1024;  // one text, or one tab
 
 class State {
  public:
-  explicit State(std::int64_t max_processor_ms);
+  State();
   ~State();
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
   lua_State* lua() { return lua_; }
-  std::size_t used_bytes() const { return used_; }
+  std::size_t heap_bytes() const { return heap_; }  // with garbage
+  // A script has run into a bound, perhaps in the midst of Lua's own work.
+  bool is_spoiled() const { return is_late_ || was_out_of_memory_; }
+
+  // While it lives, a script runs on this thread, with its own bounds and random numbers.
+  class Call {
+   public:
+    Call(State& state, std::int64_t max_processor_ms);
+    ~Call();
+    Call(const Call&) = delete;
+    Call& operator=(const Call&) = delete;
+  };
+
+  // Makes a table read-only. Precondition: it lives as long as the state.
+  void freeze(const void* table);
+  // While it is not set, frozen tables can be written.
+  void set_frozen(bool is_frozen) { is_frozen_ = is_frozen; }
+  bool is_frozen(const void* table) const {
+    return frozen_filter_[filter_bit(table)] && is_frozen_ &&
+           std::find(frozen_.begin(), frozen_.end(), table) != frozen_.end();
+  }
+
+  // As a script sees it. Earlier scripts' garbage is freed first: it would tell their strings.
+  std::size_t used_bytes();
 
   static State& of(lua_State* lua);
 
@@ -40,7 +67,7 @@ class State {
 
   // Memory that is not Lua's, and that the script makes this node use: counted before it is. An error if it is too much.
   void charge_memory(std::size_t bytes);
-  void give_back(std::size_t bytes) { used_ -= bytes; }
+  void give_back(std::size_t bytes) { charged_ -= bytes; }
 
   // While a coroutine runs, errors are raised in it, and it is stopped in time. An error if too many have been resumed by each other: they
   // share the stack of this thread.
@@ -56,7 +83,7 @@ class State {
     lua_State* const before_;
   };
 
-  std::uint64_t random;  // of math.random: 48 bits
+  std::uint64_t random = 0;  // of math.random: 48 bits
   static std::uint64_t random_from(std::uint32_t seed) {
     return std::uint64_t{seed} << 16 | 0x330E;
   }
@@ -65,10 +92,25 @@ class State {
   static void* allocate(void* self, void* block, std::size_t old_bytes, std::size_t new_bytes);
   static void count(lua_State* lua, lua_Debug*);
   void check_time();
+  bool has_room(std::size_t bytes) const;
 
-  const std::int64_t max_processor_ms_;
-  const std::int64_t started_us_;
-  std::size_t used_ = 0;
+  static constexpr std::size_t kFilterBits = 1024;
+  static std::size_t filter_bit(const void* table) {
+    return reinterpret_cast<std::uintptr_t>(table) / 16 % kFilterBits;
+  }
+
+  std::vector<const void*> frozen_;
+  std::bitset<kFilterBits> frozen_filter_;  // every assignment to a table asks
+  bool is_frozen_ = false;
+  std::size_t heap_ = 0;
+  bool was_out_of_memory_ = false;
+
+  // Of the call.
+  std::int64_t max_processor_ms_ = 0;
+  std::int64_t started_us_ = 0;
+  std::size_t heap_before_ = 0;
+  std::size_t charged_ = 0;  // bytes beside the heap
+  bool has_collected_ = false;
   std::int64_t steps_ = 0;  // since the last look at the clock
   bool looks_soon_ = false;
   bool is_late_ = false;
