@@ -1,11 +1,16 @@
 // Commands that wait until there is something to take.
 #include <algorithm>
 #include <atomic>
+#include <cstddef>
+#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/client.h"
+#include "node/base/mutex.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/strict_commands.h"
 #include "node/runtime/shard/clock.h"
@@ -30,7 +35,8 @@ bool is_wrong_type(const RedisReply& reply) {
 
 // What every blocked command needs. The references outlive it.
 struct Blocked {
-  using Try = std::function<void(const Done&)>;
+  // `key`: which of them; none: all.
+  using Try = std::function<void(std::optional<std::size_t> key, const Done&)>;
 
   RedisAccess& access;
   const RedisCalls& calls;
@@ -43,45 +49,186 @@ struct Blocked {
   bool is_over() const { return monotonic_now() >= until || !is_connected(); }
   // No single wait is longer, so that a client that has gone is noticed.
   Instant next_look() const { return std::min(until, after_ms(monotonic_now(), 2000)); }
+  std::chrono::milliseconds until_next_look() const {
+    return std::chrono::milliseconds(elapsed_us(monotonic_now(), next_look()) / 1000 + 1);
+  }
 };
 
-// The first answer of RedisCalls::await for any of the keys.
-Task<RedisReply> first_change(const Blocked& blocked) {
-  return Task<RedisReply>([&blocked](const Done& done) {
-    const Instant until = blocked.next_look();
-    const auto has_come = std::make_shared<std::atomic<bool>>(false);
-    for (const std::string& key : blocked.keys)
-      blocked.calls.await(blocked.database, key, until, [has_come, done](RedisReply reply) {
-        if (!has_come->exchange(true)) done(std::move(reply));
-      });
-  });
-}
+// Takes from a list or sorted set once there is something, until the client has gone or its time
+// is over.
+//
+// It waits in a queue for each key. Only the first of a queue watches that key, and goes on doing
+// so until it leaves. The watch ends at once if the key has something, so nothing is left behind.
+// Who has taken something invites the next to try, and each round of invitations is twice as large
+// as the one before: many elements are handed out in few round trips.
+//
+// No coroutine: it waits for its turns, its keys and a timer at once. It lives while it is in a
+// queue or tries; timers and watches outlast it and its connection.
+class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
+ public:
+  BlockedPop(Blocked blocked, bool is_sorted_set, bool is_move, Done done)
+      : blocked_(std::move(blocked)),
+        is_sorted_set_(is_sorted_set),
+        is_move_(is_move),
+        done_(std::move(done)) {}
 
-// Tries until there is something, the client has gone, or its time is over.
-// `is_move`: to another key, which may be of a wrong type for good.
-Task<RedisReply> pop_when_ready(Blocked blocked, bool is_move) {
-  int pause_ms = 0;
-  bool has_waited = false;
-  while (blocked.is_connected()) {
-    Task<RedisReply> attempt([&blocked](const Done& done) { blocked.attempt(done); });
-    RedisReply reply = co_await attempt;
-    // A client that waits already keeps waiting while another type has the key.
-    if (has_waited && !is_move && is_wrong_type(reply)) reply = {};
-    if (!reply.is_null() && !is_refused(reply)) co_return reply;
-    if (blocked.is_over()) co_return reply.is_null() ? redis::no_array() : reply;
-    if (is_refused(reply)) {
-      co_await blocked.access.delay(kTryAgain);
-      continue;
-    }
-    has_waited = true;
-    const RedisReply change = co_await first_change(blocked);
-    // What this node has may have been taken at another already: back off, unless the wait ran out.
-    const bool ran_out = change.kind == RedisReply::Kind::kNumber && change.number == 0;
-    pause_ms = ran_out ? 0 : std::min(2 * pause_ms + 1, 63);
-    if (pause_ms > 1) co_await blocked.access.delay(std::chrono::milliseconds(pause_ms));
+  // Most often there is something at once.
+  void start() {
+    if (!blocked_.is_connected()) return done_({});
+    blocked_.attempt(std::nullopt, [me = shared_from_this()](RedisReply reply) {
+      if (!reply.is_null() && !is_refused(reply)) return me->done_(std::move(reply));
+      if (me->blocked_.is_over()) return me->answer(std::move(reply));
+      if (reply.is_null()) return me->join();
+      me->blocked_.access.after(kTryAgain, [me] { me->start(); });
+    });
   }
-  co_return RedisReply();
-}
+
+ private:
+  static constexpr std::size_t kMostInvited = 128;
+
+  struct Key {
+    bool is_first = false;
+    bool is_watched = false;  // or will be, after a pause
+    int pause_ms = 0;
+  };
+
+  void answer(RedisReply reply) { done_(reply.is_null() ? redis::no_array() : std::move(reply)); }
+
+  // Nobody waits behind one whose tries fail where its own would not: for another type, at another
+  // level, or in a database that has since been created as another kind.
+  void join() {
+    const storage::Bucket& database = blocked_.database;
+    const std::string kind =
+        absl::StrCat(is_sorted_set_ ? "zset " : "list ", static_cast<int>(blocked_.calls.level()),
+                     " ", static_cast<int>(database.policy),
+                     database.is_single_partition ? "1 " : "n ", database.name, " ");
+    {
+      const MutexLock lock(mutex_);
+      keys_.resize(blocked_.keys.size());
+    }
+    queues_.reserve(blocked_.keys.size());
+    for (const std::string& key : blocked_.keys) queues_.push_back(kind + key);
+    for (std::size_t i = 0; i < queues_.size(); ++i)
+      blocked_.access.queues.join(
+          queues_[i], this,
+          [me = shared_from_this(), i](const Queues::Turn& turn) { me->take_turn(i, turn); });
+    look_later();
+    end_try();
+  }
+
+  void look_later() {
+    blocked_.access.after(blocked_.until_next_look(), [weak = weak_from_this()] {
+      const auto me = weak.lock();
+      if (me == nullptr) return;
+      if (!me->blocked_.is_over()) return me->look_later();
+      MutexLock lock(me->mutex_);
+      me->is_over_ = true;
+      lock.unlock();
+      me->go_on();
+    });
+  }
+
+  void take_turn(std::size_t key, const Queues::Turn& turn) {
+    {
+      const MutexLock lock(mutex_);
+      keys_[key].is_first |= turn.is_first;
+      if (turn.is_invited) ready_[key] = std::min(2 * turn.invited, kMostInvited);
+    }
+    turn.is_invited ? go_on() : watch(key, false);
+  }
+
+  // If it is the first, and does not yet. `was_refused`: its last try.
+  void watch(std::size_t key, bool was_refused) {
+    MutexLock lock(mutex_);
+    Key& state = keys_[key];
+    if (!state.is_first || std::exchange(state.is_watched, true)) return;
+    const auto pause = was_refused ? kTryAgain : std::chrono::milliseconds(state.pause_ms);
+    lock.unlock();
+    if (pause.count() <= 1) return await_key(key);
+    blocked_.access.after(pause, [weak = weak_from_this(), key] {
+      if (const auto me = weak.lock(); me != nullptr) me->await_key(key);
+    });
+  }
+
+  void await_key(std::size_t key) {
+    blocked_.calls.await(
+        blocked_.database, blocked_.keys[key], blocked_.next_look(),
+        [weak = weak_from_this(), key](const RedisReply& change) {
+          const auto me = weak.lock();
+          if (me == nullptr) return;
+          // A full shard answers at once, and a whole queue might then leave on this stack.
+          if (change.is_error())
+            return me->blocked_.access.after({}, [me, key] { me->wake(key, false); });
+          me->wake(key, change.kind == RedisReply::Kind::kNumber && change.number == 0);
+        });
+  }
+
+  // What this node has may have been taken at another already: back off, unless the wait ran out.
+  void wake(std::size_t key, bool ran_out) {
+    {
+      const MutexLock lock(mutex_);
+      Key& state = keys_[key];
+      state.is_watched = false;
+      state.pause_ms = ran_out ? 0 : std::min(2 * state.pause_ms + 1, 63);
+      ready_.try_emplace(key, 1);
+    }
+    go_on();
+  }
+
+  // One try at a time. The last is of all keys.
+  void go_on() {
+    MutexLock lock(mutex_);
+    if (is_busy_ || (ready_.empty() && !is_over_)) return;
+    is_busy_ = true;
+    std::optional<std::size_t> key;
+    std::size_t invites = 0;
+    if (!is_over_) {
+      const auto first = ready_.extract(ready_.begin());
+      key = first.key();
+      invites = first.mapped();
+    }
+    lock.unlock();
+    if (!blocked_.is_connected()) return finish({}, key, 0);
+    if (monotonic_now() >= blocked_.until) key.reset();
+    blocked_.attempt(key, [me = shared_from_this(), key, invites](RedisReply reply) {
+      // It keeps waiting while another type has the key. A move's other key may keep its type.
+      if (!me->is_move_ && is_wrong_type(reply)) reply = {};
+      if (!key.has_value() || (!reply.is_null() && !is_refused(reply)))
+        return me->finish(std::move(reply), key, invites);
+      me->watch(*key, is_refused(reply));
+      me->end_try();
+    });
+  }
+
+  void end_try() {
+    {
+      const MutexLock lock(mutex_);
+      is_busy_ = false;
+    }
+    ++blocked_.access.empty_tries;
+    go_on();
+  }
+
+  // It stays busy, so nothing begins any more.
+  void finish(RedisReply reply, std::optional<std::size_t> key, std::size_t invites) {
+    if (key.has_value() && !reply.is_error())
+      blocked_.access.queues.leave(queues_[*key], this, invites);
+    for (const std::string& queue : queues_) blocked_.access.queues.leave(queue, this);
+    answer(std::move(reply));
+  }
+
+  const Blocked blocked_;
+  const bool is_sorted_set_;
+  const bool is_move_;
+  const Done done_;                  // keeps the connection, and so what `blocked_` refers to
+  std::vector<std::string> queues_;  // of each key
+  Mutex mutex_;
+  std::vector<Key> keys_ ABSL_GUARDED_BY(mutex_);
+  // The keys that are to be tried, and how many it invites if it gets something there.
+  std::map<std::size_t, std::size_t> ready_ ABSL_GUARDED_BY(mutex_);
+  bool is_busy_ ABSL_GUARDED_BY(mutex_) = true;  // it tries, joins its queues, or has finished
+  bool is_over_ ABSL_GUARDED_BY(mutex_) = false;
+};
 
 // Reads until a stream has something new. Whatever is added while a try is under way is noticed, for the change is awaited before it.
 //
@@ -101,12 +248,12 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
 
   // Most often there is something at once. `was_fit`: so the keys have been found just now.
   void start(bool was_fit) {
-    blocked_.attempt([me = shared_from_this(), was_fit](RedisReply reply) {
+    blocked_.attempt(std::nullopt, [me = shared_from_this(), was_fit](RedisReply reply) {
       const bool must_wait =
           reply.is_null() || me->may_try_again(reply) || (was_fit && is_wrong_type(reply));
       if (!must_wait) return me->done_(std::move(reply));
       if (me->queue_.empty()) return me->resume();
-      me->blocked_.access.queues.join(me->queue_, me.get(), [me] {
+      me->blocked_.access.queues.join(me->queue_, me.get(), [me](const Queues::Turn&) {
         if (!me->has_turn_.exchange(true)) me->blocked_.access.after({}, [me] { me->resume(); });
       });
       me->wait_for_turn();
@@ -122,8 +269,7 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
   void wait_for_turn() {
     if (has_turn_) return;
     if (blocked_.is_over() && !has_turn_.exchange(true)) return finish({});
-    const std::int64_t left_us = elapsed_us(monotonic_now(), blocked_.next_look());
-    blocked_.access.after(std::chrono::milliseconds(left_us / 1000 + 1),
+    blocked_.access.after(blocked_.until_next_look(),
                           [me = shared_from_this()] { me->wait_for_turn(); });
   }
 
@@ -145,7 +291,7 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
   }
 
   void look(const std::shared_ptr<std::atomic<bool>>& has_met) {
-    blocked_.attempt([me = shared_from_this(), has_met](RedisReply reply) {
+    blocked_.attempt(std::nullopt, [me = shared_from_this(), has_met](RedisReply reply) {
       if (me->may_try_again(reply))
         return me->blocked_.access.after(kTryAgain, [me, has_met] { me->look(has_met); });
       if (reply.is_error() && me->is_group_) return me->explain(std::move(reply));
@@ -218,9 +364,11 @@ void RedisClient::block(const Args& args, const Done& done) {
   // While the client waits, the database may be created as another kind than the empty one in which it began.
   const auto blocked = [this, until](const std::vector<std::string>& keys,
                                      const Blocked::Try& attempt) {
-    const auto in_database = [this, attempt](const Done& tried) {
-      with_database(
-          tried, [this, attempt, tried] { is_strict_ ? tried(one_key_only()) : attempt(tried); });
+    const auto in_database = [this, attempt](std::optional<std::size_t> key, const Done& tried) {
+      if (is_open() && !is_strict_) return attempt(key, tried);
+      with_database(tried, [this, attempt, key, tried] {
+        is_strict_ ? tried(one_key_only()) : attempt(key, tried);
+      });
     };
     return Blocked{access_, calls_, transport_.is_connected, database(), keys, until, in_database};
   };
@@ -229,15 +377,22 @@ void RedisClient::block(const Args& args, const Done& done) {
         calls_.runner(database()), waiting,
         [this, answer, waiting, blocked](const Args& again, RedisReply error) {
           if (error.is_error()) return answer(std::move(error));
-          const auto read = [this, again](const Done& tried) { multi_key(again, tried); };
+          const auto read = [this, again](std::optional<std::size_t>, const Done& tried) {
+            multi_key(again, tried);
+          };
           std::make_shared<BlockedReader>(blocked(waiting.keys, read), waiting, answer)
               ->start(again != waiting.again);
         });
-  const auto pop = [this, waiting](const Done& tried) {
+  const auto pop = [this, waiting](std::optional<std::size_t> key, const Done& tried) {
     if (!waiting.move.empty()) return multi_key(waiting.move, tried);
-    redis::take_any(calls_.runner(database()), waiting, transport_.is_connected, tried);
+    const redis::Runner runner = calls_.runner(database());
+    if (!key.has_value()) return redis::take_any(runner, waiting, transport_.is_connected, tried);
+    const redis::Waiting one{.keys = {}, .takes = {waiting.takes[*key]}, .show = waiting.show};
+    redis::take_any(runner, one, transport_.is_connected, tried);
   };
-  pop_when_ready(blocked(waiting.keys, pop), !waiting.move.empty()).start(answer);
+  std::make_shared<BlockedPop>(blocked(waiting.keys, pop), args[0].starts_with("BZ"),
+                               !waiting.move.empty(), answer)
+      ->start();
 }
 
 }  // namespace kv

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <charconv>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -84,15 +85,16 @@ RedisReply unavailable(const v1::Failure& failure) {
 }  // namespace
 
 std::optional<int> number_of_database(std::string_view bucket) {
-  static const std::vector<std::string> names = [] {
-    std::vector<std::string> all;
-    all.reserve(kRedisDatabases);
-    for (int i = 0; i < kRedisDatabases; ++i) all.push_back(redis_database(i));
-    return all;
-  }();
-  const auto found = std::find(names.begin(), names.end(), bucket);
-  return found == names.end() ? std::nullopt
-                              : std::optional(static_cast<int>(found - names.begin()));
+  constexpr std::string_view kPrefix = "redis";
+  if (!bucket.starts_with(kPrefix)) return std::nullopt;
+  bucket.remove_prefix(kPrefix.size());
+  unsigned number = 0;
+  const char* const end = bucket.data() + bucket.size();
+  const auto read = std::from_chars(bucket.data(), end, number);
+  const bool is_number =
+      read.ec == std::errc() && read.ptr == end && (bucket.size() == 1 || bucket.front() != '0');
+  if (!is_number || number >= unsigned{kRedisDatabases}) return std::nullopt;
+  return static_cast<int>(number);
 }
 
 RedisReply RedisCalls::stopping() {
@@ -158,6 +160,7 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
 }
 
 Clock RedisCalls::seen(Partition partition) const {
+  if (!has_seen_) return {};
   const MutexLock lock(mutex_);
   const auto it = seen_.find(partition);
   return it == seen_.end() ? Clock{} : it->second;
@@ -167,8 +170,13 @@ void RedisCalls::note(Partition partition, const storage::Bucket& database, Dot 
                       bool is_elsewhere) const {
   const Clock::Run all{wrote.actor, 1, wrote.counter};
   const MutexLock lock(mutex_);
-  if (is_elsewhere) seen_[partition].add_run(all);
-  wrote_.try_emplace(partition, Wrote{database, {}}).first->second.dots.add_run(all);
+  if (is_elsewhere) {
+    seen_[partition].add_run(all);
+    has_seen_ = true;
+  }
+  const auto [there, is_new] = wrote_.try_emplace(partition);
+  if (is_new) there->second.database = database;
+  there->second.dots.add_run(all);
 }
 
 // Every command passes here on its way to a replica. One that is made of several there takes the rights along.
@@ -286,8 +294,14 @@ void RedisCalls::run(const storage::Bucket& database, Args args, Done done) cons
 Partition RedisCalls::partition_of(const storage::Bucket& database, const std::string& key) const {
   if (is_strict(database))
     return ring_.partition_of(storage::storage_key(database, redis::stored_key(key)));
+  const auto place = database.is_single_partition ? place_of(database.name) : std::nullopt;
+  if (place.has_value())
+    if (const std::uint32_t known = only_partitions_.at(*place); known != 0)
+      return Partition{static_cast<std::uint16_t>(known - 1)};
   const storage::KeyRange all = storage::leaves_under(database, redis::stored_key(key), {});
-  return ring_.partition_of(storage::placement_of(all.from), 0);
+  const Partition partition = ring_.partition_of(storage::placement_of(all.from), 0);
+  if (place.has_value()) only_partitions_.at(*place) = partition.value + 1U;
+  return partition;
 }
 
 void RedisCalls::await(const storage::Bucket& database, const std::string& key, Instant until,

@@ -191,9 +191,12 @@ class RedisCalls {
   mutable std::atomic<std::uint64_t> connection_{0};
   // Databases that open() did not find when it looked last, by their numbers.
   mutable std::array<std::atomic<bool>, kRedisDatabases> was_missing_{};
+  // Where each is if it has a single partition, plus 1; 0: not worked out yet. Its name decides.
+  mutable std::array<std::atomic<std::uint32_t>, kRedisDatabases> only_partitions_{};
   const std::function<bool()>* is_connected_ = nullptr;
   const std::atomic<bool>& is_stopping_;
   const RedisLogin* const login_;
+  mutable std::atomic<bool> has_seen_{false};  // else `seen_` is empty, and needs no lock
   mutable Mutex mutex_;
   mutable std::map<Partition, Clock> seen_ ABSL_GUARDED_BY(mutex_);
   struct Wrote {

@@ -36,6 +36,12 @@ struct CallsAtNode {
       {node.shards(), node.ring(), node.operations().buckets()}, Level::kOne, is_stopping};
 };
 
+TEST(RedisCalls, OnlyTheNamesOfDatabasesHaveNumbers) {
+  for (int i = 0; i < kRedisDatabases; ++i) EXPECT_EQ(number_of_database(redis_database(i)), i);
+  for (const char* name : {"redis", "redis16", "redis01", "redis-0", "redis+1", "redis1x", "1"})
+    EXPECT_EQ(number_of_database(name), std::nullopt) << name;
+}
+
 TEST(RedisCalls, AFullNodeRejectsNothingThatAConnectionWaitsFor) {
   using Done = RedisCalls::Done;
   Shard::Options full_queue;

@@ -49,6 +49,12 @@ const redis::Command& row_of(std::string_view name) {
   return *command;
 }
 
+// Most clients send capital letters. Names in other letters are for nodes only.
+const redis::Command* row_for_client(const std::string& name) {
+  const bool has_small = std::ranges::any_of(name, [](char c) { return c >= 'a' && c <= 'z'; });
+  return has_small ? redis::find_command(absl::AsciiStrToUpper(name)) : redis::find_command(name);
+}
+
 bool may_name_database(const RedisClient::Args& args) {
   return args[0] == "COPY" && args.size() > 4;
 }
@@ -69,12 +75,12 @@ RedisClient::Handler RedisClient::handler_of(const redis::Command& command) {
 }
 
 bool RedisClient::may_block(const Args& args) {
-  const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  const redis::Command* command = row_for_client(args[0]);
   return command != nullptr && command->has(redis::kBlocking);
 }
 
 std::optional<RedisClient::Counted> RedisClient::counted(const Args& args) {
-  const redis::Command* command = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  const redis::Command* command = row_for_client(args[0]);
   if (command == nullptr) return std::nullopt;
   return Counted{command->number, command->has(redis::kBlocking)};
 }
@@ -83,7 +89,7 @@ bool RedisClient::must_wait(const Args& args) {
   if (is_put_off_ || access_.client_list.is_paused()) return true;
   are_users_stale_ = access_.authorizer != nullptr && !access_.authorizer->is_ready();
   if (are_users_stale_) return true;
-  const redis::Command* row = redis::find_command(absl::AsciiStrToUpper(args[0]));
+  const redis::Command* row = row_for_client(args[0]);
   if (row == nullptr || !row->is_single_key(args.size()) || queued_.has_value()) return true;
   // Strict keys are decided at different nodes: who frees a lock must not overtake its own writes.
   return is_strict_ || !is_open();
@@ -125,18 +131,20 @@ void RedisClient::execute(Args args, Instant now, Done done) {
   }
   if (RedisReply error = check_rate(args); error.is_error()) return done(std::move(error));
   calls_.set_has_parts(!row->is_single_key(args.size()));
-  run(std::move(args), done);
+  run(std::move(args), std::move(done));
 }
 
-void RedisClient::run(Args args, const Done& done) {
+void RedisClient::run(Args args, Done done) {
   const redis::Command* row = &row_of(args[0]);
   const bool is_about_key = row->is_single_key(args.size());
   if (!is_about_key)  // else it has no parts, and the check where its key is used is all
     if (RedisReply error = login_->check_command(args, database_); error.is_error())
       return done(std::move(error));
   if (!row->has(redis::kUsesDatabase)) return (this->*handler_of(*row))(args, done);
-  if (is_about_key && is_open() && !is_executing_)
-    return calls_.run(database(), std::move(args), done);
+  if (is_open() && !is_executing_) {
+    if (is_about_key) return calls_.run(database(), std::move(args), std::move(done));
+    if (!is_strict_) return (this->*handler_of(*row))(args, done);
+  }
   with_database(done, [this, args = std::move(args), done, row, is_about_key] {
     // A transaction gets here piece by piece, if it has selected the database itself.
     if (is_strict_ && (is_executing_ || (!is_about_key && needs_multi_key_atomicity(*row))))

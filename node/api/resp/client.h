@@ -37,7 +37,7 @@ struct RedisAccess {
   Subscribers subscribers{pubsub};
   ScriptCache scripts{};
   Cursors cursors{};
-  Queues queues{};  // of consumers, by their group
+  Queues queues{};  // of blocked clients, by their key or group
   InputBudget input_budget{};
   auth::Authorizer* authorizer = nullptr;  // null: there are no users
   std::string password{};                  // of redis_password_file; empty: none
@@ -53,10 +53,11 @@ struct RedisAccess {
   std::size_t max_clients = 0;
   std::size_t max_commands = 0;  // under way; beyond that, each client has one at a time
   RedisClientList client_list{};
-  std::atomic<std::uint64_t> clients{0};    // connected
-  std::atomic<std::uint64_t> blocked{0};    // of those: they wait with BLPOP or the like
-  std::atomic<std::uint64_t> under_way{0};  // commands, those of blocked clients too
-  std::atomic<std::uint64_t> commands{0};   // since the start
+  std::atomic<std::uint64_t> clients{0};      // connected
+  std::atomic<std::uint64_t> blocked{0};      // of those: they wait with BLPOP or the like
+  std::atomic<std::uint64_t> under_way{0};    // commands, those of blocked clients too
+  std::atomic<std::uint64_t> commands{0};     // since the start
+  std::atomic<std::uint64_t> empty_tries{0};  // after which a blocked pop went on waiting
   ErrorCounts errors{};
   CommandCounts counts{redis::command_names()};
   std::atomic<bool> is_stopping{false};  // what has many parts ends before it is done
@@ -126,7 +127,7 @@ class RedisClient {
   };
   static Handler handler_of(const redis::Command& command);  // unless it is about one key
 
-  void run(Args args, const Done& done);
+  void run(Args args, Done done);
   // A database that does not exist is never open.
   void with_database(const Done& done, std::function<void()> then);
   // The database is there, as it was when this was last asked; it may have been dropped.
@@ -191,6 +192,7 @@ class RedisClient {
   // Scripts (script_commands.cc).
   void eval(const Args& args, const Done& done);
   RedisReply read_script(const Args& args, Args& command) const;  // an error, or null
+  bool lacks_script(const Args& args) const;  // this node, the one that an EVALSHA names
   // Once this node knows the script that an EVALSHA names, if any does.
   void with_script(const Args& args, const std::function<void()>& then);
   void script_exists(const Args& args, const Done& done);

@@ -271,12 +271,12 @@ void RedisConnection::start_some() {
     const bool is_busy = access_.under_way >= access_.max_commands + access_.blocked;
     const std::size_t end = std::min(next_ + (is_busy ? 1 : kCommandsAtOnce), commands_.size());
     while (next_ < end) {
+      const bool is_alone = client_->must_wait(commands_[next_]);
       // In this order: an answer is noted as lost before it stops being under way.
-      if ((under_way_ > 1 && client_->must_wait(commands_[next_])) || is_last()) break;
+      if ((is_alone && under_way_ > 1) || is_last()) break;
       const std::size_t command = next_++;
       ++under_way_;
       ++access_.under_way;
-      const bool is_alone = client_->must_wait(commands_[command]);
       const auto counted = RedisClient::counted(commands_[command]);
       has_waited_ |= counted.has_value() && counted->waits;
       const Instant begun = monotonic_now();
@@ -327,8 +327,12 @@ void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
 void RedisConnection::write() {
   if (is_ended_) return;
   access_.counts.add(samples_.data() + first_, samples_.data() + next_);
-  for (; first_ < std::min(next_, lost_.load()); ++first_)
-    outgoing_ += std::exchange(answers_[first_], {});
+  const std::size_t last = std::min(next_, lost_.load());
+  if (first_ + 1 == last && outgoing_.empty()) outgoing_.swap(answers_[first_++]);
+  std::size_t bytes = outgoing_.size();
+  for (std::size_t i = first_; i < last; ++i) bytes += answers_[i].size();
+  outgoing_.reserve(bytes);
+  for (; first_ < last; ++first_) outgoing_ += std::exchange(answers_[first_], {});
   const bool ends = is_last() || (next_ == commands_.size() && ends_after_these_);
   if (ends && lost_ == kNone) outgoing_ += last_words_;
   after_write_ = [this, ends] { ends ? end() : resume(); };

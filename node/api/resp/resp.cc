@@ -1,5 +1,7 @@
 #include "node/api/resp/resp.h"
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdint>
 #include <utility>
@@ -71,9 +73,76 @@ void append_line(std::string& out, char kind, std::string_view text) {
   out += kLineEnd;
 }
 
+// A number, or the size of what follows.
+template <typename Number>
+void append_number(std::string& out, char kind, Number number) {
+  std::array<char, 24> line{kind};
+  char* end = std::to_chars(line.data() + 1, line.data() + line.size() - 2, number).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  out.append(line.data(), static_cast<std::size_t>(end - line.data()));
+}
+
 void append_text(std::string& out, std::string_view text) {
-  absl::StrAppend(&out, "$", text.size(), "\r\n");
+  append_number(out, '$', text.size());
   out.append(text).append(kLineEnd);
+}
+
+// About, and seldom less.
+std::size_t encoded_bytes(const RedisReply& reply) {
+  std::size_t bytes = reply.text.size() + (reply.text.size() < 1000 ? 8 : 16);
+  for (const RedisReply& item : reply.items) bytes += encoded_bytes(item);
+  return bytes;
+}
+
+void append_reply(const RedisReply& reply, int version, std::string& out) {
+  const auto begin = [&](char kind, std::size_t size) { append_number(out, kind, size); };
+  switch (reply.kind) {
+    case Kind::kNull:
+      out += version == 3 ? "_\r\n" : reply.number == 0 ? "$-1\r\n" : "*-1\r\n";
+      return;
+    case Kind::kStatus:
+      return append_line(out, '+', reply.text);
+    case Kind::kError:
+      return append_line(out, '-', reply.text);
+    case Kind::kNumber:
+      return append_number(out, ':', reply.number);
+    case Kind::kText:
+      if (version == 2 || reply.number == 0) return append_text(out, reply.text);
+      absl::StrAppend(&out, "=", reply.text.size() + 4, "\r\ntxt:", reply.text, "\r\n");
+      return;
+    case Kind::kDouble:
+      return version == 2 ? append_text(out, reply.text) : append_line(out, ',', reply.text);
+    case Kind::kArray:
+      begin('*', reply.items.size());
+      break;
+    case Kind::kMap:
+      version == 2 ? begin('*', reply.items.size()) : begin('%', reply.items.size() / 2);
+      break;
+    case Kind::kSet:
+      begin(version == 2 ? '*' : '~', reply.items.size());
+      break;
+    case Kind::kPush:
+      begin(version == 2 ? '*' : '>', reply.items.size());
+      break;
+    case Kind::kSequence:
+      break;
+    case Kind::kNamed:
+      begin(version == 2 ? '*' : '%', reply.items.size());
+      for (const RedisReply& item : reply.items) {
+        if (version == 2) begin('*', item.items.size());
+        for (const RedisReply& each : item.items) append_reply(each, version, out);
+      }
+      return;
+    case Kind::kPairs:
+      begin('*', version == 2 ? reply.items.size() : reply.items.size() / 2);
+      for (std::size_t i = 0; i < reply.items.size(); ++i) {
+        if (version == 3 && i % 2 == 0) begin('*', 2);
+        append_reply(reply.items[i], version, out);
+      }
+      return;
+  }
+  for (const RedisReply& item : reply.items) append_reply(item, version, out);
 }
 
 }  // namespace
@@ -102,6 +171,8 @@ absl::StatusOr<std::optional<std::vector<std::string>>> RespParser::pop_command(
     if (*count <= 0) return Result(std::in_place);
     missing_ = static_cast<std::size_t>(*count);
     size_ = 0;
+    constexpr std::size_t kMostReserved = 64;  // the count is only a claim
+    args_.reserve(std::min(missing_, kMostReserved));
   }
   while (missing_ > 0) {
     std::string_view rest = bytes;
@@ -129,57 +200,8 @@ absl::StatusOr<std::optional<std::vector<std::string>>> RespParser::pop_command(
 }
 
 void encode_resp(const RedisReply& reply, int version, std::string& out) {
-  const auto begin = [&](char kind, std::size_t size) {
-    out += kind;
-    absl::StrAppend(&out, size, "\r\n");
-  };
-  switch (reply.kind) {
-    case Kind::kNull:
-      out += version == 3 ? "_\r\n" : reply.number == 0 ? "$-1\r\n" : "*-1\r\n";
-      return;
-    case Kind::kStatus:
-      return append_line(out, '+', reply.text);
-    case Kind::kError:
-      return append_line(out, '-', reply.text);
-    case Kind::kNumber:
-      absl::StrAppend(&out, ":", reply.number, "\r\n");
-      return;
-    case Kind::kText:
-      if (version == 2 || reply.number == 0) return append_text(out, reply.text);
-      absl::StrAppend(&out, "=", reply.text.size() + 4, "\r\ntxt:", reply.text, "\r\n");
-      return;
-    case Kind::kDouble:
-      return version == 2 ? append_text(out, reply.text) : append_line(out, ',', reply.text);
-    case Kind::kArray:
-      begin('*', reply.items.size());
-      break;
-    case Kind::kMap:
-      version == 2 ? begin('*', reply.items.size()) : begin('%', reply.items.size() / 2);
-      break;
-    case Kind::kSet:
-      begin(version == 2 ? '*' : '~', reply.items.size());
-      break;
-    case Kind::kPush:
-      begin(version == 2 ? '*' : '>', reply.items.size());
-      break;
-    case Kind::kSequence:
-      break;
-    case Kind::kNamed:
-      begin(version == 2 ? '*' : '%', reply.items.size());
-      for (const RedisReply& item : reply.items) {
-        if (version == 2) begin('*', item.items.size());
-        for (const RedisReply& each : item.items) encode_resp(each, version, out);
-      }
-      return;
-    case Kind::kPairs:
-      begin('*', version == 2 ? reply.items.size() : reply.items.size() / 2);
-      for (std::size_t i = 0; i < reply.items.size(); ++i) {
-        if (version == 3 && i % 2 == 0) begin('*', 2);
-        encode_resp(reply.items[i], version, out);
-      }
-      return;
-  }
-  for (const RedisReply& item : reply.items) encode_resp(item, version, out);
+  if (out.empty()) out.reserve(encoded_bytes(reply));
+  append_reply(reply, version, out);
 }
 
 }  // namespace kv

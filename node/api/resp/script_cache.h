@@ -4,7 +4,7 @@
 
 #include <list>
 #include <map>
-#include <optional>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -14,12 +14,14 @@ namespace kv {
 
 class ScriptCache {
  public:
+  using Source = std::shared_ptr<const std::string>;
+
   std::string add(const std::string& source);  // returns its SHA-1 in hexadecimal
-  std::optional<std::string> find(const std::string& sha1);
+  Source find(const std::string& sha1);        // null: it is unknown
   void clear();
 
  private:
-  using Scripts = std::list<std::pair<std::string, std::string>>;
+  using Scripts = std::list<std::pair<std::string, Source>>;
 
   Mutex mutex_;
   Scripts scripts_ ABSL_GUARDED_BY(mutex_);  // the one used last comes first

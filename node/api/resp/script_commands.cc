@@ -10,18 +10,24 @@
 namespace kv {
 
 void RedisClient::eval(const Args& args, const Done& done) {
-  with_script(args, [this, args, done] {
+  const auto send = [this](const Args& given, const Done& answer) {
     Args command;
-    if (RedisReply error = read_script(args, command); error.is_error())
-      return done(std::move(error));
-    calls_.run(database(), std::move(command), done);
-  });
+    if (RedisReply error = read_script(given, command); error.is_error())
+      return answer(std::move(error));
+    calls_.run(database(), std::move(command), answer);
+  };
+  if (!lacks_script(args)) return send(args, done);  // without a copy of the arguments
+  with_script(args, [send, args, done] { send(args, done); });
+}
+
+bool RedisClient::lacks_script(const Args& args) const {
+  constexpr std::size_t kDigits = 40;
+  return args[0].starts_with("EVALSHA") && args[1].size() == kDigits &&
+         access_.scripts.find(args[1]) == nullptr;
 }
 
 void RedisClient::with_script(const Args& args, const std::function<void()>& then) {
-  constexpr std::size_t kDigits = 40;
-  if (!args[0].starts_with("EVALSHA") || args[1].size() != kDigits || access_.scripts.find(args[1]))
-    return then();
+  if (!lacks_script(args)) return then();
   calls_.find_script(absl::AsciiStrToLower(args[1]), [this, then](const RedisReply& source) {
     if (source.kind == RedisReply::Kind::kText) access_.scripts.add(source.text);
     then();
@@ -35,16 +41,20 @@ RedisReply RedisClient::read_script(const Args& args, Args& command) const {
   if (*count < 0) return RedisReply::error("ERR Number of keys can't be negative");
   if (*count > static_cast<std::int64_t>(args.size() - 3))
     return RedisReply::error("ERR Number of keys can't be greater than number of args");
-  std::optional<std::string> source = args[1];
-  if (args[0].starts_with("EVALSHA"))
-    source = access_.scripts.find(args[1]);
-  else
+  ScriptCache::Source known;
+  if (args[0].starts_with("EVALSHA")) {
+    known = access_.scripts.find(args[1]);
+    if (known == nullptr) return RedisReply::error("NOSCRIPT No matching script. Please use EVAL.");
+  } else {
     access_.scripts.add(args[1]);
-  if (!source.has_value())
-    return RedisReply::error("NOSCRIPT No matching script. Please use EVAL.");
-  if (args[0].ends_with("_RO")) source = scripts::only_reading(*source);
+  }
+  const std::string& source = known == nullptr ? args[1] : *known;
+  command.clear();
+  command.reserve(args.size() + 1);
+  command.emplace_back(redis::kEval);
   // Where its first key is; without keys, anywhere.
-  command = {redis::kEval, *count > 0 ? args[3] : "-", *std::move(source)};
+  command.push_back(*count > 0 ? args[3] : "-");
+  command.push_back(args[0].ends_with("_RO") ? scripts::only_reading(source) : std::string(source));
   command.insert(command.end(), args.begin() + 2, args.end());
   return {};
 }

@@ -205,6 +205,7 @@ void RedisServer::stop() {
 }
 
 std::uint64_t RedisServer::commands() const { return impl_->access.commands; }
+std::uint64_t RedisServer::empty_tries() const { return impl_->access.empty_tries; }
 CommandCounts::Times RedisServer::times() const { return impl_->access.counts.times(); }
 
 int RedisServer::port() const { return impl_->acceptor.local_endpoint().port(); }

@@ -47,8 +47,9 @@ class RedisServer {
   absl::Status start(Options options);
   void stop();
 
-  int port() const;                // once started
-  std::uint64_t commands() const;  // since then
+  int port() const;                   // once started
+  std::uint64_t commands() const;     // since then
+  std::uint64_t empty_tries() const;  // of blocked pops, after which they went on waiting
   CommandCounts::Times times() const;
 
  private:
