@@ -122,6 +122,7 @@
   X(kStrictRetried, "a round of a strict key was begun again")                                   \
   X(kStrictProposedAgain, "a strict version was proposed again as it was")                       \
   X(kStrictShared, "several writes of a strict key shared a proposal")                           \
+  X(kStrictFollowedUp, "a strict version was proposed without a prepare")                        \
   X(kStrictFoundMade, "a coordinator found that its earlier proposal had won")                   \
   X(kStrictRepeated, "a request for a strict key was known")                                     \
   X(kStrictExpired, "a strict value was found to have expired")                                  \
@@ -306,6 +307,8 @@
   X(kStrictUnsynced, "a vote is told before it is on the disk")                                 \
   X(kStrictRequestForgotten, "a strict key does not know a request again")                      \
   X(kStrictFenceByClock, "a fence is the time of the coordinator's clock")                      \
+  X(kStrictFollowsOthers, "a coordinator follows up on another one's ballot")                   \
+  X(kStrictFenceAgain, "a follow-up uses the fences of its ballot again")                       \
   X(kPrimaryAsksNobody, "a node becomes the primary of a partition without asking the others")  \
   X(kPrimaryLacksNews, "a primary begins before it has what the one before had")                \
   X(kReadSkipsPrimary, "a replica serves reads without all that the primary had")               \

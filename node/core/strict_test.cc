@@ -8,6 +8,7 @@
 #include "node/redis/commands.h"
 #include "node/redis/exec.h"
 #include "node/redis/testing/say.h"
+#include "node/strict/fence_floor.h"
 
 namespace kv::sim {
 namespace {
@@ -134,6 +135,129 @@ TEST_F(StrictTest, WhatExpiresUnreadLeavesTheDisksAndTheFenceStillGrows) {
   for (std::size_t node = 0; node < 3; ++node) cluster_.start(node);
   cluster_.run_for(1000);
   EXPECT_GT(cluster_.write_now(1, kLock, "next").hlc, first.hlc);
+}
+
+// Counts the messages about strict keys that arrive.
+class StrictFollowUps : public ::testing::Test, private Observer {
+ protected:
+  static constexpr char kKey[] = "strict:k";
+  static constexpr std::int64_t kWindowMs = 20'000;
+  static constexpr std::int64_t kLagMs = strict::most_lag_ms(kWindowMs);
+
+  static ClusterOptions options() {
+    ClusterOptions options;
+    options.partitions = 1;
+    options.core.recalls = true;
+    options.core.requests.window_ms = kWindowMs;
+    return options;
+  }
+  StrictFollowUps() {
+    cluster_.run_for(10'000);
+    add();
+  }
+
+  std::size_t node(std::size_t place) {
+    return cluster_.ring().replicas(Partition{0})[place].value;
+  }
+  WriteResult write(std::optional<std::string> value, const WriteOptions& how) {
+    prepares_ = messages_ = 0;
+    WriteResult result = cluster_.write_now(node(0), kKey, std::move(value), how);
+    EXPECT_EQ(result.outcome, Outcome::kApplied) << result.message;
+    cluster_.run_for(20);
+    return result;
+  }
+  WriteResult add(const std::string& id = "") {
+    return write("1", {.token = {}, .request_id = id, .adds = true});
+  }
+  // The first addition is prepared, and the next one is not.
+  void expect_a_new_ballot() {
+    add();
+    EXPECT_GT(prepares_, 0);
+    add();
+    EXPECT_EQ(prepares_, 0);
+  }
+
+  int prepares_ = 0;
+  int messages_ = 0;
+  Cluster cluster_{options(), this};
+
+ private:
+  void on_event(std::size_t /*node*/, std::size_t /*shard*/, const Event& event) override {
+    const auto* from = std::get_if<FromPeer>(&event);
+    if (from == nullptr) return;
+    const auto& body = from->message.body;
+    const bool prepares = std::holds_alternative<StrictPrepare>(body);
+    prepares_ += prepares ? 1 : 0;
+    if (prepares || std::holds_alternative<StrictAccept>(body) ||
+        std::holds_alternative<StrictAnswer>(body))
+      ++messages_;
+  }
+};
+
+TEST_F(StrictFollowUps, AWriteOfAKeyThatWasJustWrittenTakesOneRound) {
+  EXPECT_EQ(messages_, 8);
+  const WriteResult added = add("id");
+  EXPECT_EQ(messages_, 4);
+  WriteOptions if_current{.token = {}, .condition = Condition::kCurrent};
+  if_current.token.emplace().hlc = added.hlc;
+  write("7", if_current);
+  EXPECT_EQ(messages_, 4);
+  EXPECT_EQ(cluster_.strict_command_now(node(1), {"INCR", kKey}).number, 8);
+  write(std::nullopt, {});
+  EXPECT_EQ(prepares_, 0);
+  EXPECT_EQ(add().sum, 1);
+  EXPECT_EQ(messages_, 4);
+}
+
+TEST_F(StrictFollowUps, FencesGrowWhenABallotIsUsedUp) {
+  Hlc fence;
+  int prepared = 0;
+  for (int sum = 2; sum < 300; ++sum) {
+    const WriteResult result = add();
+    ASSERT_EQ(result.sum, sum);
+    ASSERT_GT(result.hlc, std::exchange(fence, result.hlc));
+    prepared += prepares_ > 0 ? 1 : 0;
+  }
+  EXPECT_EQ(prepared, 2);
+}
+
+TEST_F(StrictFollowUps, EndWithTimeAndWhenAReplicaGoesOrComes) {
+  cluster_.run_for(kLagMs);
+  expect_a_new_ballot();
+  cluster_.crash(node(2), Disk::kKept);
+  cluster_.run_for(500);
+  expect_a_new_ballot();
+  cluster_.start(node(2));
+  cluster_.run_for(500);
+  expect_a_new_ballot();
+}
+
+TEST_F(StrictFollowUps, EndWhenTheFloorOfFencesIsRaised) {
+  WriteOptions raising;
+  raising.after = hlc_from_wall(WallMs{cluster_.wall(0).ms + 3'600'000});
+  const std::string key = storage::storage_key({PolicyKind::kStrict, strict::kFloorBucket}, "0");
+  cluster_.write(node(0), Place{key, Partition{0}}, std::nullopt, raising);
+  cluster_.run_for(100);
+  EXPECT_GT(add().hlc, raising.after);
+}
+
+TEST_F(StrictFollowUps, TheirRequestIdsAreKnownForTheWholeWindow) {
+  cluster_.run_for(kLagMs - 500);
+  const WriteResult first = add("id");
+  write(std::nullopt, {});
+  ASSERT_EQ(prepares_, 0);
+  cluster_.run_for(kWindowMs - 500);
+  EXPECT_EQ(add("id").hlc, first.hlc);
+}
+
+TEST_F(StrictFollowUps, TakeNoRequestIdWhileAReplicaMayBeOfAnEarlierRelease) {
+  cluster_.crash(node(2), Disk::kKept);
+  cluster_.crash(node(0), Disk::kKept);
+  cluster_.start(node(0));
+  cluster_.run_for(1000);
+  expect_a_new_ballot();
+  add("id");
+  EXPECT_GT(prepares_, 0);
 }
 
 // The parameter: how far the coordinator's clock is ahead. The third node is down, so nobody can tell which clock is wrong.

@@ -404,6 +404,7 @@ struct StrictAnswer {
   Hlc held{};              // the time of its version; 0: it has none
   bool has_voted = false;  // for that; or it has none
   std::optional<Version> version{};
+  bool knows_follow_ups = false;  // the sender keeps request ids long enough for them
   bool operator==(const StrictAnswer&) const = default;
 };
 

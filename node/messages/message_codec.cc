@@ -316,6 +316,7 @@ void encode(const StrictAnswer& answer, Record& out) {
   record->set_latest(answer.latest.bits);
   record->set_held(answer.held.bits);
   record->set_has_voted(answer.has_voted);
+  record->set_knows_follow_ups(answer.knows_follow_ups);
   if (answer.version.has_value())
     storage::version_to_record(*answer.version, record->mutable_version());
 }
@@ -665,6 +666,7 @@ StrictAnswer decode(Reader& in, const Record::StrictAnswer& record) {
   StrictAnswer answer{record.round(), in.choice(record.verdict(), StrictVerdict::kUnable),
                       in.hlc(record.latest()), in.hlc(record.held()), record.has_voted()};
   if (record.has_version()) answer.version = in.version(record.version());
+  answer.knows_follow_ups = record.knows_follow_ups();
   return answer;
 }
 

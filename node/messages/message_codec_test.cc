@@ -252,7 +252,7 @@ decltype(Message::body) any_body(std::size_t kind) {
       return StrictAccept{up_to(9), any_strict_key(), any_strict_version()};
     case 24:
       return StrictAnswer{up_to(9), StrictVerdict::kSuperseded, any_hlc(), any_hlc(),
-                          coin(),   any_strict_version()};
+                          coin(),   any_strict_version(),       coin()};
     case 25:
       return RecoveryRequest{up_to(9)};
     case 26:

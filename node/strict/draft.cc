@@ -10,13 +10,32 @@
 #include "node/base/simulation.h"
 
 namespace kv::strict {
+namespace {
+
+// The fences of a proposal that builds on `newest` come after this.
+Hlc fences_after(Hlc ballot, const Lineage& newest) {
+  const Hlc before_all{prepared_for(ballot).bits - kBallotStep};
+  if (KV_PLANTED(kStrictFenceAgain)) return before_all;
+  return ballot == prepared_for(ballot) ? before_all : std::max(before_all, newest.fence);
+}
+
+}  // namespace
+
+std::optional<Hlc> follow_up_of(const Version& version, std::size_t changes) {
+  const Hlc prepared = prepared_for(version.hlc);
+  const Hlc ballot{version.hlc.bits + 1};
+  if (!version.lineage || prepared_for(ballot) != prepared) return std::nullopt;
+  if (fences_after(ballot, *version.lineage).bits + changes > prepared.bits) return std::nullopt;
+  return ballot;
+}
 
 Draft::Draft(std::optional<Version> newest, const Setting& setting) : setting_(setting) {
+  if (newest.has_value() && newest->lineage) lineage_ = *newest->lineage;
+  fences_after_ = fences_after(setting.ballot, lineage_);
   if (!newest.has_value()) {
     lineage_.proposals_after = setting.floor;
     return;
   }
-  if (newest->lineage) lineage_ = *newest->lineage;
   std::erase_if(lineage_.requests,
                 [&](const Lineage::Request& each) { return is_old(each.fence); });
   if (!is_expired(*newest, setting.now.earliest)) {
@@ -37,11 +56,12 @@ Draft::Fate Draft::fate_of(Hlc ballot) const {
 }
 
 void Draft::change(std::optional<std::string> value, WallMs expires) {
-  KV_CHECK(changes_ < kBallotStep, "each write of a proposal has a fence of its own");
+  KV_CHECK(fences_after_.bits + changes_ < prepared_for(setting_.ballot).bits,
+           "each write of a ballot has a fence of its own");
   value_ = std::move(value);
   const bool does_expire = value_.has_value() && expires.ms != 0;
   expires_.ms = does_expire ? std::clamp(expires.ms, kResetTime.ms + 1, kMaxExpiresMs) : 0;
-  lineage_.fence = Hlc{setting_.ballot.bits - kBallotStep + ++changes_};
+  lineage_.fence = Hlc{fences_after_.bits + ++changes_};
   if (KV_PLANTED(kStrictFenceByClock))
     lineage_.fence = Hlc{hlc_from_wall(setting_.now.earliest).bits + changes_};
 }
@@ -144,7 +164,8 @@ Version Draft::finish(Dot dot) && {
     lineage_.proposals_after = made.front();
     made.erase(made.begin());
   }
-  lineage_.keep_ms = setting_.window_ms;
+  const bool lags = setting_.ballot != prepared_for(setting_.ballot);
+  lineage_.keep_ms = setting_.window_ms + (lags ? most_lag_ms(setting_.window_ms) : 0);
   return {dot, setting_.ballot, std::move(value_), expires_, SharedLineage(std::move(lineage_))};
 }
 

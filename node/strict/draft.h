@@ -2,6 +2,7 @@
 // results count only once a majority has voted for it. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -12,8 +13,9 @@
 
 namespace kv::strict {
 
-// Ballots are multiples of this. The times between one and the next are the fences of the writes
-// that share a proposal.
+// Ballots that are prepared are multiples of this. The times up to the next multiple belong to
+// their *follow-ups*, proposals that need no prepare. The times since the multiple before are the
+// fences of all their writes.
 constexpr std::uint64_t kBallotStep = 128;
 constexpr std::size_t kMostInProposal =
     kBallotStep - 1;  // operations; an expiry may come before them
@@ -22,6 +24,15 @@ constexpr std::size_t kKeptProposals = 8;
 constexpr std::size_t kKeptRequests = 16;
 
 constexpr Hlc ballot_after(Hlc time) { return Hlc{(time.bits | (kBallotStep - 1)) + 1}; }
+constexpr Hlc prepared_for(Hlc ballot) { return Hlc{ballot.bits & ~(kBallotStep - 1)}; }
+
+// For so long a ballot has follow-ups. Their times and fences lag behind the clocks by that much.
+constexpr std::int64_t most_lag_ms(std::int64_t window_ms) {
+  return std::min<std::int64_t>(30'000, window_ms / 4);
+}
+
+// The ballot of the version's follow-up, if one is left, and fences for so many changes.
+std::optional<Hlc> follow_up_of(const Version& version, std::size_t changes);
 
 class Draft {
  public:
@@ -57,13 +68,15 @@ class Draft {
   WallMs expiry_of(const KeyWrite& write) const;
   void remember(Lineage::Request request);
   bool is_old(Hlc time) const {
-    return time.wall_ms() + setting_.window_ms < setting_.now.earliest.ms;
+    return time.wall_ms() + setting_.window_ms + most_lag_ms(setting_.window_ms) <
+           setting_.now.earliest.ms;
   }
 
   const Setting setting_;
   std::optional<std::string> value_;
   WallMs expires_;
   Lineage lineage_;
+  Hlc fences_after_;
   std::size_t changes_ = 0;
 };
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/strict/fence_floor.h"
 
 namespace kv::strict {
 namespace {
@@ -41,9 +42,9 @@ Hlc time_of(const std::optional<Version>& version) {
   return version.has_value() ? version->hlc : Hlc{};
 }
 
-std::optional<Version> version_in(Object object) {
+std::optional<Version> version_in(const Object& object) {
   if (object.versions.empty()) return std::nullopt;
-  return std::move(object.versions.front());
+  return object.versions.front();
 }
 
 }  // namespace
@@ -110,9 +111,14 @@ void Rounds::add(Task task) {
 }
 
 void Rounds::wake_at(Key& key, Instant when) {
-  wakes_.erase(key.wake);
+  auto entry = wakes_.extract(key.wake);
   key.wake = {when, next_wake_++};
-  wakes_.emplace(key.wake, &key);
+  if (entry.empty()) {
+    wakes_.emplace(key.wake, &key);
+    return;
+  }
+  entry.key() = key.wake;
+  wakes_.insert(std::move(entry));
 }
 
 void Rounds::pause(Key& key, Instant until) {
@@ -122,6 +128,7 @@ void Rounds::pause(Key& key, Instant until) {
 }
 
 void Rounds::begin_again(std::optional<Partition> partition) {
+  follow_ups_.end(partition);
   for (auto& [name, key] : keys_)
     if (partition.value_or(key.partition) == key.partition) pause(key, kAtOnce);
 }
@@ -162,12 +169,20 @@ void Rounds::begin(Step& step, Key& key) {
                    absl::StrCat("the replica could not read the key: ", held.status().message()));
   Round& round = key.round;
   round.actor = replica.actor();
-  round.newest = version_in(*std::move(held));
+  round.newest = version_in(*held);
   if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
   round.until = next_place_;
+  const std::optional<Hlc> unprepared = follow_up(key, replica, *held, step.now);
+  if (unprepared.has_value()) {
+    round.ballot = *unprepared;
+    if (Draft next = draft(step, key); next.changes() > 0) {
+      KV_MARK(kStrictFollowedUp);
+      return put_to_vote(step, key, std::move(next), *std::move(held));
+    }
+  }
   round.ballot = ballot_after(
       std::max({hlc_from_wall(step.now.wall), voter_.latest(replica), time_of(round.newest)}));
-  const bool looks = !key.must_ask && !would_change(step, key);
+  const bool looks = unprepared.has_value() || (!key.must_ask && !would_change(step, key));
   if (!looks) {
     for (auto it = key.waiting.begin(); it != key.waiting.end();)
       if (const auto& [place, waiting] = *it++; waiting.task.only_looks)
@@ -180,19 +195,43 @@ void Rounds::begin(Step& step, Key& key) {
   enter(step, key, looks ? Stage::kLooking : Stage::kPreparing);
   const StrictPrepare own{round.number, *key.name, looks ? Hlc{} : round.ballot,
                           time_of(round.newest)};
-  if (!voter_.on_prepare(step, neighbours_.self, replica, own)) return fail(step, key);
+  if (!voter_.promise(step, neighbours_.self, replica, own, *std::move(held)))
+    return fail(step, key);
   send_ask(step, key, !looks);
+}
+
+// The ballot under which the waiting operations can be proposed at once.
+std::optional<Hlc> Rounds::follow_up(const Key& key, const Replica& replica, const Object& held,
+                                     Now now) {
+  if (key.must_ask || key.waiting.size() > kMostInProposal ||
+      !follow_ups_.may_follow(replica, held) || raises_floor(*key.name) || voter_.is_full(now.mono))
+    return std::nullopt;
+  bool only_gets = true;
+  for (const auto& [place, waiting] : key.waiting) {
+    const StrictOperation& operation = waiting.task.operation;
+    only_gets &= operation.kind == StrictOperation::Kind::kGet;
+    if (operation.write.request.has_value() && !follow_ups_.are_known_to_all(key.partition))
+      return std::nullopt;
+  }
+  if (only_gets) return std::nullopt;
+  // An expiry may come before the operations.
+  const std::optional<Hlc> ballot = follow_up_of(held.versions.front(), key.waiting.size() + 1);
+  if (!ballot.has_value() || voter_.is_barred(replica, *key.name, *ballot) ||
+      ballot->wall_ms() + most_lag_ms(window_ms_) <= time_for(key, now).latest.ms)
+    return std::nullopt;
+  return ballot;
 }
 
 // The round has to do with a time to live, and too few clocks are known.
 bool Rounds::lacks_clocks(const Key& key, Now now) const {
-  if (majority_time(neighbours_, key.partition, now).has_value()) return false;
-  if (key.round.newest.has_value() && key.round.newest->expires.ms != 0) return true;
-  return std::any_of(key.waiting.begin(), key.waiting.end(), [](const auto& each) {
+  const auto may_set_ttl = [](const auto& each) {
     const StrictOperation& operation = each.second.task.operation;
     return operation.kind == StrictOperation::Kind::kCommand || operation.write.ttl_ms > 0 ||
            operation.write.expires_ms != 0;
-  });
+  };
+  const bool needs_them = (key.round.newest.has_value() && key.round.newest->expires.ms != 0) ||
+                          std::any_of(key.waiting.begin(), key.waiting.end(), may_set_ttl);
+  return needs_them && !majority_time(neighbours_, key.partition, now).has_value();
 }
 
 // Precondition: the round lacks no clocks.
@@ -265,7 +304,8 @@ void Rounds::on_answer(Step& step, NodeIndex from, StrictAnswer answer) {
     return judge(step, key);
   }
   round.granted.add(from);
-  if (answer.has_voted) round.votes.emplace_back(from, answer.held);
+  if (answer.has_voted && round.stage != Stage::kAccepting)
+    round.votes.emplace_back(from, answer.held);
   if (KV_PLANTED(kStrictNewest)) answer.version.reset();
   if (time_of(answer.version) > time_of(round.newest)) round.newest = std::move(answer.version);
   judge(step, key);
@@ -314,7 +354,7 @@ void Rounds::propose(Step& step, Key& key) {
   // What this replica has processed and does not hold was replaced, perhaps by a marker that is
   // gone.
   if (greatest_hlc(*held) >= time_of(round.newest) || replica.clock().contains(round.newest->dot))
-    round.newest = version_in(*std::move(held));
+    round.newest = version_in(*held);
   if (lacks_clocks(key, step.now)) return pause(key, after_ms(step.now.mono, kClockPatienceMs));
   Draft next = draft(step, key);
   // Only a later version makes sure that an earlier proposal cannot win any more.
@@ -323,10 +363,18 @@ void Rounds::propose(Step& step, Key& key) {
       next.changes() == 0 && is_first && is_majority(key, voters))
     return decide(key, voters);
   if (next.changes() == 0) KV_MARK(kStrictProposedAgain);
+  follow_ups_.note_promised(key.partition, round.ballot);
+  put_to_vote(step, key, std::move(next), *std::move(held));
+}
+
+// `held`: by the replica here.
+void Rounds::put_to_vote(Step& step, Key& key, Draft next, Object held) {
+  Round& round = key.round;
+  Replica& replica = replicas_.at(key.partition);
   if (next.changes() > 1) KV_MARK(kStrictShared);
   enter(step, key, Stage::kAccepting, next.value());
   StrictAccept take{round.number, *key.name, std::move(next).finish(replica.next_dot())};
-  if (!voter_.on_accept(step, neighbours_.self, replica, take)) {
+  if (!voter_.vote(step, neighbours_.self, replica, take, std::move(held))) {
     round.is_superseded = voter_.latest(replica) >= round.ballot && !voter_.is_low_on_disk();
     return fail(step, key);
   }
@@ -418,6 +466,8 @@ void Rounds::decide(Key& key, const NodeSet& voters) {
 void Rounds::fail(Step& step, Key& key) {
   key.must_ask = true;
   if (key.round.stage == Stage::kLooking) return pause(key, kAtOnce);
+  // A prepare that fails leaves no doubt about the outcome, as a follow-up does.
+  follow_ups_.end(key.partition);
   KV_MARK(kStrictRetried);
   ++counters_.retries;
   if (++key.failures >= kTriesWithoutVoters && !key.round.is_superseded && !may_succeed(key))

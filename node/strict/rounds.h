@@ -3,7 +3,8 @@
 //
 // A key has one round at a time, for all operations that wait for it. A round *looks* if they would
 // change nothing. Otherwise, or if no majority has voted for what it sees, it *prepares*, which
-// asks for promises, and then has the replicas *accept* the next version.
+// asks for promises, and then has the replicas *accept* the next version. A *follow-up* to this
+// node's own proposal begins with the accept.
 // docs/design/strict-keys.md has the rules. Not thread-safe: one shard owns it.
 #pragma once
 
@@ -21,6 +22,7 @@
 #include "node/ring/quorum.h"
 #include "node/strict/commands.h"
 #include "node/strict/draft.h"
+#include "node/strict/follow_ups.h"
 #include "node/strict/voter.h"
 
 namespace kv {
@@ -33,11 +35,12 @@ namespace strict {
 class Rounds {
  public:
   // What is given by reference outlives it. `window_ms`: as in RequestLimits.
-  Rounds(const Neighbours& neighbours, Replicas& replicas, Voter& voter, Router& router,
-         Commands& commands, Rng rng, std::int64_t window_ms)
+  Rounds(const Neighbours& neighbours, Replicas& replicas, Voter& voter, FollowUps& follow_ups,
+         Router& router, Commands& commands, Rng rng, std::int64_t window_ms)
       : neighbours_(neighbours),
         replicas_(replicas),
         voter_(voter),
+        follow_ups_(follow_ups),
         router_(router),
         commands_(commands),
         rng_(rng),
@@ -111,6 +114,7 @@ class Rounds {
   void begin(Step& step, Key& key);
   bool lacks_clocks(const Key& key, Now now) const;
   MajorityTime time_for(const Key& key, Now now) const;
+  std::optional<Hlc> follow_up(const Key& key, const Replica& replica, const Object& held, Now now);
   bool would_change(Step& step, Key& key);
   void enter(Step& step, Key& key, Stage stage, const std::optional<std::string>& value = {});
   Envelope::Recipients ask_more(Key& key, bool all);
@@ -118,6 +122,7 @@ class Rounds {
   void judge(Step& step, Key& key);
   void judge_look(Step& step, Key& key);
   void propose(Step& step, Key& key);
+  void put_to_vote(Step& step, Key& key, Draft next, Object held);
   Draft draft(Step& step, Key& key);
   Attempt execute(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot);
   void decide(Key& key, const NodeSet& voters);
@@ -134,6 +139,7 @@ class Rounds {
   const Neighbours& neighbours_;
   Replicas& replicas_;
   Voter& voter_;
+  FollowUps& follow_ups_;
   Router& router_;
   Commands& commands_;
   Rng rng_;

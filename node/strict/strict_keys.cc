@@ -31,7 +31,8 @@ StrictKeys::StrictKeys(const Neighbours& neighbours, Replicas& replicas, Router&
       commands_(commands),
       max_pending_(max_pending),
       recovery_(neighbours, replicas, voter_, router),
-      rounds_(neighbours, replicas, voter_, router, commands, rng, window_ms) {}
+      follow_ups_(neighbours),
+      rounds_(neighbours, replicas, voter_, follow_ups_, router, commands, rng, window_ms) {}
 
 bool StrictKeys::only_reads(const StrictOperation& operation) const {
   return operation.kind == OperationKind::kGet ||
@@ -198,6 +199,7 @@ void StrictKeys::handle_for_replica(Step& step, NodeIndex from, Message& message
     voter_.on_accept(step, from, replica, *take);
   } else if (auto* said = std::get_if<StrictAnswer>(&message.body)) {
     voter_.hear(replica, said->latest);
+    follow_ups_.note_peer(from, said->knows_follow_ups);
     rounds_.on_answer(step, from, std::move(*said));
   } else if (const auto* reply = std::get_if<RecoveryReply>(&message.body)) {
     recovery_.on_reply(step, from, replica, *reply);
@@ -211,10 +213,15 @@ void StrictKeys::handle_for_replica(Step& step, NodeIndex from, Message& message
 
 void StrictKeys::on_peer_up(NodeIndex peer) {
   recovery_.on_peer_up(peer);
+  follow_ups_.note_peer(peer, false);
+  follow_ups_.end(std::nullopt);
   is_recovery_due_ = true;
 }
 
-void StrictKeys::on_peer_down(Step& step, NodeIndex peer) { rounds_.on_peer_down(step, peer); }
+void StrictKeys::on_peer_down(Step& step, NodeIndex peer) {
+  follow_ups_.end(std::nullopt);
+  rounds_.on_peer_down(step, peer);
+}
 
 void StrictKeys::on_new_ring() {
   is_recovery_due_ = true;
@@ -240,11 +247,13 @@ void StrictKeys::flush(Step& step) {
   for (bool has_more = true; has_more;) {
     rounds_.resume(step);
     std::vector<strict::Voter::Answer> answers = voter_.take_answers();
-    for (auto& [to, partition, said] : answers)
+    for (auto& [to, partition, said] : answers) {
+      said.knows_follow_ups = true;
       if (to == neighbours_.self)
         rounds_.on_answer(step, to, std::move(said));
       else
         step.effects.send(to, partition, std::move(said));
+    }
     std::vector<strict::Rounds::Ended> ended = rounds_.take_ended();
     for (auto& [task, result, published] : ended) {
       publish(step, neighbours_, router_, task.partition, std::move(published));

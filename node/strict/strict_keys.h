@@ -76,6 +76,7 @@ class StrictKeys {
   const std::size_t max_pending_;
   strict::Voter voter_;
   strict::AcceptorRecovery recovery_;
+  strict::FollowUps follow_ups_;
   strict::Rounds rounds_;
 
   std::string low_disk_;

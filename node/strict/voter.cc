@@ -59,20 +59,27 @@ std::optional<Object> Voter::held_by(Step& step, NodeIndex from, const Replica& 
                                      std::uint64_t round, const std::string& key) {
   if (replica.may_vote()) {
     auto object = replica.read(step.tx.view, key);
-    if (object.ok()) {
-      hear(replica, greatest_hlc(*object));
-      return *std::move(object);
-    }
+    if (object.ok()) return *std::move(object);
     step.effects.warnings.push_back(absl::StrCat("strict key: ", object.status().ToString()));
   }
   refuse(from, replica, round, StrictVerdict::kUnable);
   return std::nullopt;
 }
 
-bool Voter::on_prepare(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask) {
-  std::optional<Object> object = held_by(step, from, replica, ask.round, ask.key);
-  if (!object.has_value()) return false;
-  const Hlc held = greatest_hlc(*object);
+void Voter::on_prepare(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask) {
+  if (auto object = held_by(step, from, replica, ask.round, ask.key); object.has_value())
+    promise(step, from, replica, ask, *std::move(object));
+}
+
+void Voter::on_accept(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take) {
+  if (auto object = held_by(step, from, replica, take.round, take.key); object.has_value())
+    vote(step, from, replica, take, *std::move(object));
+}
+
+bool Voter::promise(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask,
+                    Object object) {
+  const Hlc held = greatest_hlc(object);
+  hear(replica, held);
   auto& keys = of(replica).keys;
   std::uint64_t sync = 0;
   if (ask.ballot != Hlc{}) {
@@ -89,28 +96,35 @@ bool Voter::on_prepare(Step& step, NodeIndex from, Replica& replica, const Stric
     sync = known->second.sync;
   }
   StrictAnswer answer{ask.round, StrictVerdict::kGranted, latest(replica), held,
-                      object->versions.empty() || object->voted == held};
+                      object.versions.empty() || object.voted == held};
   if (KV_PLANTED(kStrictVote)) answer.has_voted = true;
-  if (held > ask.has) answer.version = std::move(object->versions.front());
+  if (held > ask.has) answer.version = std::move(object.versions.front());
   answer_after(sync, {from, replica.partition(), std::move(answer)});
   return true;
 }
 
-bool Voter::on_accept(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take) {
+bool Voter::is_barred(const Replica& replica, const std::string& key, Hlc ballot) {
+  if (ballot <= floor_of(replica)) return true;
+  const auto& keys = of(replica).keys;
+  const auto known = keys.find(key);
+  return known != keys.end() && ballot < known->second.promised;
+}
+
+bool Voter::vote(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take,
+                 Object object) {
   const Version& version = take.version;
+  hear(replica, greatest_hlc(object));
   if (is_low_on_disk_ && version.value.has_value())
     return refuse(from, replica, take.round, StrictVerdict::kUnable);
-  std::optional<Object> object = held_by(step, from, replica, take.round, take.key);
-  if (!object.has_value()) return false;
-  OfKey& known = of(replica).keys[take.key];
-  const bool holds_it = !object->versions.empty() && object->versions.front().dot == version.dot;
+  const bool holds_it = !object.versions.empty() && object.versions.front().dot == version.dot;
   const bool is_replaced =
-      !holds_it && (version.hlc <= greatest_hlc(*object) || replica.clock().contains(version.dot));
-  if (version.hlc < known.promised || version.hlc <= floor_of(replica) || is_replaced)
+      !holds_it && (version.hlc <= greatest_hlc(object) || replica.clock().contains(version.dot));
+  if (is_replaced || is_barred(replica, take.key, version.hlc))
     return refuse(from, replica, take.round, StrictVerdict::kSuperseded);
   hear(replica, version.hlc);
   if (raises_floor(take.key)) refuse_up_to(replica, Hlc{version.hlc.bits - 1});
-  replica.vote(step.tx, take.key, *std::move(object), version);
+  replica.vote(step.tx, take.key, std::move(object), version);
+  OfKey& known = of(replica).keys[take.key];
   known = {{}, {}, next_sync()};  // the version keeps the promise from now on
   if (KV_PLANTED(kStrictUnsynced)) known.sync = 0;
   answer_after(known.sync,

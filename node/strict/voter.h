@@ -18,9 +18,16 @@ namespace kv::strict {
 
 class Voter {
  public:
-  // False: it has refused.
-  bool on_prepare(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask);
-  bool on_accept(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take);
+  void on_prepare(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask);
+  void on_accept(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take);
+
+  // The same for a replica that may vote, and has just read the key. False: it has refused.
+  bool promise(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask,
+               Object object);
+  bool vote(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take, Object object);
+
+  // A vote for the ballot would break a promise.
+  bool is_barred(const Replica& replica, const std::string& key, Hlc ballot);
 
   struct Answer {
     NodeIndex to;
