@@ -30,7 +30,9 @@ struct Heard {
   Topology topology;
 };
 
-absl::StatusOr<Heard> ask(const std::string& address, const PeerIdentity& self, tls::Setup& setup) {
+// Lowers `format` to the one that the node writes, also if it tells no topology.
+absl::StatusOr<Heard> ask(const std::string& address, const PeerIdentity& self, tls::Setup& setup,
+                          std::uint32_t& format) {
   // With TLS it takes up to twice as many trips.
   auto peer = ask_who_is_there(address, self, self.has_tls ? 2 * kAskMs : kAskMs, setup);
   if (!peer.ok()) return peer.status();
@@ -38,16 +40,19 @@ absl::StatusOr<Heard> ask(const std::string& address, const PeerIdentity& self, 
     return absl::FailedPreconditionError(
         absl::StrCat(address, ": the node there belongs to cluster \"", peer->cluster,
                      "\", not to \"", self.cluster, "\""));
+  format = std::min(format, peer->format);
+  if (peer->topology.empty())
+    return absl::UnavailableError(absl::StrCat(address, ": the node there tells no members"));
   auto topology = decode_topology(peer->topology);
   if (!topology.ok()) return topology.status();
   return Heard{*std::move(peer), *std::move(topology)};
 }
 
 absl::StatusOr<Heard> ask_member(const std::string& address, const PeerIdentity& self,
-                                 tls::Setup& setup) {
+                                 tls::Setup& setup, std::uint32_t& format) {
   const Instant until = after_ms(monotonic_now(), kJoinPatienceMs);
   while (true) {
-    auto heard = ask(address, self, setup);
+    auto heard = ask(address, self, setup, format);
     if (heard.ok() || absl::IsFailedPrecondition(heard.status())) return heard;
     if (monotonic_now() >= until)
       return absl::UnavailableError(absl::StrCat(
@@ -64,12 +69,12 @@ bool has_member(const Topology& topology, const std::string& id) {
 
 // The latest that the nodes in the file tell, if it is news.
 std::optional<Heard> ask_configured(const Config& config, const PeerIdentity& self,
-                                    tls::Setup& setup) {
+                                    tls::Setup& setup, std::uint32_t& format) {
   std::optional<Heard> latest;
   const Instant until = after_ms(monotonic_now(), kAskAllMs);
   for (const ConfigNode& node : config.nodes) {
     if (node.id == self.node || monotonic_now() >= until) continue;
-    auto heard = ask(node.peer, self, setup);
+    auto heard = ask(node.peer, self, setup, format);
     if (heard.ok() && (!latest.has_value() || heard->topology.version > latest->topology.version))
       latest = *std::move(heard);
   }
@@ -103,21 +108,28 @@ absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& co
   if (!configured.ok()) return configured.status();
   std::optional<Heard> heard;
   PeerIdentity asking = self;
+  std::uint32_t format = recorded->empty() ? kLatestFormat : 1;
   if (told_by.has_value()) {
     auto topology = decode_topology(told_by->topology);
     if (!topology.ok()) return topology.status();
     heard = Heard{*told_by, *std::move(topology)};
+    format = std::min(format, told_by->format);
   } else if (!join.empty()) {
-    auto told = ask_member(join, asking, setup);
+    auto told = ask_member(join, asking, setup, format);
     if (!told.ok()) return told.status();
     heard = *std::move(told);
   } else if (recorded->empty()) {
     asking.ring_digest = configured->digest();
-    heard = ask_configured(config, asking, setup);
+    heard = ask_configured(config, asking, setup, format);
   }
-  if (!heard.has_value()) return Bootstrap{config.cluster, *configured, true};
-  log::info(absl::StrCat("other nodes know the cluster's version ", heard->topology.version));
   storage::WriteBatch batch;
+  if (!heard.has_value()) {
+    batch.require_format(format);
+    if (const absl::Status marked = engine.commit(batch); !marked.ok()) return marked;
+    return Bootstrap{config.cluster, *configured, true};
+  }
+  log::info(absl::StrCat("other nodes know the cluster's version ", heard->topology.version));
+  batch.require_format(std::max(format, heard->topology.format));
   batch.put(storage::Family::kMeta, storage::topology_key(), encode_topology(heard->topology));
   const absl::Status written = engine.commit(batch);
   const absl::Status kept = written.ok() ? engine.sync() : written;

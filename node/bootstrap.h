@@ -25,6 +25,9 @@ absl::StatusOr<Ring> make_ring(const Config& config);
 // As its disk says. With an empty one: as others say, if they know of a later version than the file, or of none with this node in it; else
 // as the file says. `join`: peer address of a member to ask, instead of the file; empty: none. What others said is kept on the disk.
 // `told_by`: a member that has said it already, so that nobody is asked. Blocks, and opens connections to others.
+//
+// A new directory gets the latest disk format, unless a node that answers writes an older one: a
+// cluster that has not been upgraded can still go back after a node was added or rebuilt.
 absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
                                        const std::optional<PeerIdentity>& told_by,

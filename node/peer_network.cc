@@ -172,6 +172,16 @@ std::vector<ClusterView::Peer> PeerNetwork::peers() const {
   return others;
 }
 
+std::map<std::string, LinkStatus> PeerNetwork::connected_members() const {
+  const std::vector<LinkStatus> all = links_.status();
+  const Ring now(ring());  // one version
+  std::map<std::string, LinkStatus> connected;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (i != self_.value && all[i].alive && now.is_member(NodeIndex{static_cast<std::uint16_t>(i)}))
+      connected.emplace(now.nodes()[i].id, all[i]);
+  return connected;
+}
+
 std::string PeerNetwork::member_before(std::uint32_t protocol) const {
   const std::vector<LinkStatus> all = links_.status();
   for (std::size_t i = 0; i < all.size(); ++i)

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -52,7 +53,8 @@ class PeerNetwork {
 
   std::vector<StatusReport::Link> links() const;  // by NodeIndex
   LinkStatus link_to(const std::string& id) const;
-  std::vector<ClusterView::Peer> peers() const;  // all other members
+  std::vector<ClusterView::Peer> peers() const;                 // all other members
+  std::map<std::string, LinkStatus> connected_members() const;  // the others, by id
   // A member that is connected and runs an older protocol; empty: there is none.
   std::string member_before(std::uint32_t protocol) const;
   void ask_for_overview(const std::string& id, std::function<void(ClusterView::Answer)> done) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <optional>
 #include <semaphore>
 #include <thread>
@@ -66,6 +67,7 @@ struct Server::Impl {
   absl::Status start_redis();
   void start_overview();
   ClusterView::Sources cluster_sources();
+  std::map<std::string, ClusterControl::Formats> formats() const;
 
   void admit_to_page(const tls::Origin& origin, const std::string& authorization,
                      const std::function<void(absl::Status)>& done) const;
@@ -162,6 +164,7 @@ absl::Status Server::Impl::open_storage() {
   if (const absl::Status opened = directory.open(identity, *tls_setup); !opened.ok()) return opened;
   const Bootstrap& found = directory.found();
   identity.cluster = found.cluster;
+  identity.format = directory.engine().format();
   rings = std::make_unique<LiveRing>(found.ring, shard_count(options.config, found.ring));
   self = *ring().find(options.node);
   return recover_shards();
@@ -174,6 +177,7 @@ absl::Status Server::Impl::recover_shards() {
   std::vector<std::unique_ptr<Shard>> all;
   for (std::uint32_t i = 0; i < shard_count(options.config, ring()); ++i) {
     Shard::Options shard = shard_options(options, ring(), i);
+    shard.core.format = directory.engine().format();
     shard.core.wants_key_events = [this] { return pubsub.wants_key_events(); };
     shard.on_published = [this](const std::string& channel, const std::string& payload) {
       pubsub.deliver(channel, payload);
@@ -241,13 +245,22 @@ void Server::Impl::make_services() {
       .client_address_of = client_address_of,
       .is_reachable = [this](const std::string& id) { return network->link_to(id).alive; },
       .older_member = [this] { return member_before(kTopologyProtocol); },
-      .disk_bytes = [this] { return directory.engine().disk_bytes(); }};
+      .disk_bytes = [this] { return directory.engine().disk_bytes(); },
+      .formats = [this] { return formats(); }};
   node.self.set_id(options.node);
   node.self.set_client_address(own().client);
   node.self.set_peer_address(own().peer);
   node.self.set_zone(own().zone);
   cluster_control = std::make_unique<ClusterControl>(*shards, ring(), std::move(node));
   watching.reset(new Watching{operations->buckets(), ring(), self, *watch_hub});
+}
+
+std::map<std::string, ClusterControl::Formats> Server::Impl::formats() const {
+  std::map<std::string, ClusterControl::Formats> all;
+  all[options.node] = {directory.engine().format(), kLatestFormat};
+  for (const auto& [id, link] : network->connected_members())
+    all[id] = {link.format, format_known_by(link.protocol)};
+  return all;
 }
 
 void Server::Impl::make_status_report() {
@@ -266,7 +279,8 @@ void Server::Impl::make_status_report() {
       .meter = request_meter,
       .links = [this] { return network->links(); },
       .client_address_of = [this](const auto& id) { return network->addresses().of(id).client; },
-      .can_rejoin = [this](const Ring& now) { return member_to_name(options, now) == nullptr; }};
+      .can_rejoin = [this](const Ring& now) { return member_to_name(options, now) == nullptr; },
+      .disk_format = [this] { return directory.engine().format(); }};
   if (redis_server != nullptr) {
     parts.redis_commands = [this] { return redis_server->commands(); };
     parts.redis_latencies = [this] {
@@ -358,6 +372,7 @@ void Server::Impl::handle_topology(const std::string& document) {
   KV_CHECK(topology.ok(), "the first shard has read it");
   const bool was_member = ring().is_member(self);
   const Plan::State was = ring().topology().plan.state;
+  const std::uint32_t format_before = ring().format();
   const auto next = rings->accept(*topology);
   if (next == nullptr) return;
   for (const auto& shard : shards->all()) shard->post(NewTopology{next});
@@ -368,6 +383,8 @@ void Server::Impl::handle_topology(const std::string& document) {
                            ": it serves nothing and can be stopped"));
   if (!was_member && next->is_member(self))
     log::info(absl::StrCat(options.node, " is a member, by ", version));
+  if (format_before != next->format())
+    log::info(absl::StrCat(version, ": all members write disk format ", next->format()));
   if (was != topology->plan.state)
     log::info(absl::StrCat(version, ": the plan to change it is ",
                            std::string(to_string(topology->plan.state))));

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
+#include <filesystem>
+#include <map>
 #include <stdexcept>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
@@ -39,6 +41,20 @@ void restart_as(DirectCluster& cluster, const std::string& id, const std::string
   cluster.replace_program(id, program);
   cluster.start(id);
   cluster.await_connected();
+}
+
+void restart_all_as(DirectCluster& cluster, const std::string& program) {
+  for (const Node& node : cluster.nodes()) restart_as(cluster, node.id, program);
+  cluster.await_votes();
+}
+
+// The files of a data directory, but for RocksDB's text logs.
+std::map<std::string, std::string> files_in(const std::string& directory) {
+  std::map<std::string, std::string> files;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory))
+    if (entry.is_regular_file() && !entry.path().filename().string().starts_with("LOG"))
+      files[entry.path().string()] = read_file(entry.path());
+  return files;
 }
 
 // One certificate for all nodes.
@@ -174,6 +190,18 @@ class Versions : public testing::TestWithParam<const char*> {
       EXPECT_EQ(difference(expected_, cluster.held_by(node.id)), "") << "at " << node.id;
   }
 
+  // The node is stopped afterwards, and runs this checkout's program at its next start.
+  void expect_directory_is_rejected(DirectCluster& cluster, const std::string& id) const {
+    cluster.stop(id);
+    const auto before = files_in(cluster.folder(id) + "/data");
+    cluster.replace_program(id, released_);
+    const Result started = run(cluster.command(id));
+    cluster.replace_program(id, kvnode_binary());
+    EXPECT_EQ(started.code, 1) << started;
+    EXPECT_THAT(started.err + cluster.log(id), HasSubstr("not a data directory of this release"));
+    EXPECT_TRUE(files_in(cluster.folder(id) + "/data") == before) << "it has been changed";
+  }
+
   const std::string released_ = released_node(GetParam());
   Records expected_;  // what the default bucket holds
 };
@@ -224,8 +252,78 @@ TEST_P(Versions, AWipedNodeIsRefilledByNodesOfTheOtherVersion) {
   expect_equal(cluster);
 }
 
+TEST_P(Versions, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
+  DirectCluster cluster({.program = released_});
+  const Arguments upgrade = {"cluster", "upgrade", "--timeout", "5s"};
+  expected_ = make_records("kept-", 100);
+  ASSERT_EQ(cluster.kv()({"import", "-", "--level", "all"}, to_tsv(expected_)).code, 0);
+  restart_as(cluster, "n1", kvnode_binary());
+  EXPECT_THAT(cluster.at("n1")(upgrade).err, HasSubstr("run an older release: n2, n3"));
+  const Result at_older = cluster.at("n2")(upgrade);
+  EXPECT_EQ(at_older.code, GetParam() == std::string(kFirst) ? 3 : 5)
+      << at_older;  // 3: no such call
+  EXPECT_THAT(at_older.err, HasSubstr("older"));
+
+  restart_all_as(cluster, kvnode_binary());
+  cluster.wipe("n3");
+  cluster.await_unheard("n1", "n3");
+  const Result while_down = cluster.at("n1")(upgrade);
+  EXPECT_EQ(while_down.code, 5) << while_down;
+  EXPECT_THAT(while_down.err, HasSubstr("cannot reach: n3"));
+  cluster.start("n3");
+  cluster.await_votes();
+  expect_equal(cluster);
+  EXPECT_EQ(cluster.status_of("n3")["disk_format"], 1) << "a rebuilt node follows the others";
+  EXPECT_EQ(cluster.at("n3").json({"cluster", "status"})["format"], 1);
+  restart_as(cluster, "n3", released_);
+  restart_as(cluster, "n3", kvnode_binary());
+  cluster.await_votes();
+
+  for (const std::string id : {"n1", "n2"}) {
+    const Json upgraded = cluster.at(id).json({"cluster", "upgrade"});
+    EXPECT_EQ(upgraded["format"], 2) << upgraded;
+    EXPECT_EQ(upgraded["voted_format"], 2);
+    EXPECT_EQ(upgraded["version"], 2) << "only the first changes anything";
+  }
+  cluster.await_votes();
+  for (const Node& node : cluster.nodes()) EXPECT_EQ(cluster.status_of(node.id)["disk_format"], 2);
+  expect_directory_is_rejected(cluster, "n3");
+
+  // With an empty directory it starts, but stays outside until it is upgraded.
+  cluster.wipe("n3");
+  cluster.replace_program("n3", released_);
+  cluster.start("n3");
+  EXPECT_TRUE(eventually([&] {
+    return cluster.log("n1").find(
+               "rejected a peer: n3 runs a release that does not know the cluster's disk format "
+               "2") != std::string::npos;
+  }));
+  EXPECT_EQ(cluster.at("n1")({"put", "k", "v", "--level", "all", "--timeout", "2s"}).code, 5);
+  restart_as(cluster, "n3", kvnode_binary());
+  cluster.await_votes();
+  expect_equal(cluster);
+  EXPECT_EQ(cluster.status_of("n3")["disk_format"], 2);
+}
+
+TEST_P(Versions, ANewClusterHasTheLatestDiskFormatAndAdmitsOlderNodes) {
+  DirectCluster cluster({.settings = kPatient});
+  const Json state = cluster.kv().json({"cluster", "status"});
+  EXPECT_EQ(state["format"], 2);
+  EXPECT_EQ(state["version"], 1);
+  expect_directory_is_rejected(cluster, "n3");
+  cluster.wipe("n3");
+  restart_as(cluster, "n3", released_);
+  expected_ = make_records("mixed-", 100);
+  ASSERT_TRUE(eventually([&] {
+    return cluster.at("n3")({"import", "-", "--level", "all"}, to_tsv(expected_)).code == 0;
+  }));
+  expect_equal(cluster);
+  EXPECT_EQ(cluster.at("n1").json({"cluster", "status"})["format"], 1);
+}
+
 TEST_P(VersionsBeforeSecurity, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMakeItAnew) {
-  DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis()});
+  DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis(), .program = released_});
+  restart_all_as(cluster, kvnode_binary());
   const auto next_at = [&](const std::string& id) {
     return cluster.at(id)({"--bucket", "redis0", "incr", "invoice"}).out;
   };
@@ -248,7 +346,8 @@ TEST_P(VersionsBeforeSecurity, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMak
 }
 
 TEST_P(VersionsBeforeSecurity, UsersAreNotMadeAndThoseThatExistSurvive) {
-  DirectCluster cluster({.nodes = 2});
+  DirectCluster cluster({.nodes = 2, .program = released_});
+  restart_all_as(cluster, kvnode_binary());
   const auto add = [&](const std::string& name) {
     return cluster.at("n1")({"user", "add", name, "--no-password", "--level", "all"});
   };

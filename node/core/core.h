@@ -67,6 +67,7 @@ struct CoreOptions {
   std::shared_ptr<const Topology> configured;
   // Where the data is that this node had until it was damaged, for people; empty: it has lost none.
   std::string put_aside{};
+  std::uint32_t format = 1;  // of the data directory when the node started; see Core::format()
 };
 
 // Events. Requests have been checked; messages have been decoded, and come from a configured node.
@@ -185,6 +186,10 @@ class Core {
   }
   bool idle() const { return pending() == 0; }
   const Ring& ring() const { return ring_; }
+  // The disk format that may be written now. The directory is durably marked with it.
+  std::uint32_t format() const {
+    return options_.format > ring_.format() ? options_.format : ring_.format();
+  }
   bool remembers_votes() const { return membership_.has_value() && membership_->remembers_votes(); }
   bool is_changing_ring() const { return membership_.has_value() && membership_->is_changing(); }
   Held held() const;

@@ -96,6 +96,7 @@ void Membership::hear(Step& step, const std::string& document) {
   if (topology->version <= latest_) return;
   latest_ = topology->version;
   written_ = document;
+  written_format_ = topology->format;
 }
 
 void Membership::on_taken(Step& step) {
@@ -119,8 +120,10 @@ void Membership::flush(Step& step) {
     step.effects.send(request.to, Partition{0}, std::move(request.body));
   auto replies = voting_.take_replies();
   if (voting_.has_record()) voting_.put_record(step.effects.batch);
-  if (!written_.empty())
+  if (!written_.empty()) {
+    step.effects.batch.require_format(written_format_);
     step.effects.batch.put(storage::Family::kMeta, storage::topology_key(), written_);
+  }
   // The first version is kept once this node knows that it is the cluster's: from then on its configuration adds to it.
   if (!is_stored_ && written_.empty() && !voting_.is_new()) {
     is_stored_ = true;
@@ -198,11 +201,39 @@ void Membership::add_addresses(Topology& topology) const {
       }
 }
 
+// A majority is not enough: a member that is down may run an older release, and could not return.
+absl::Status Membership::check_upgrade(const ClientChange& change) const {
+  std::vector<std::string> older;
+  std::vector<std::string> silent;
+  for (const Member& member : ring().topology().members) {
+    const NodeIndex node = *ring().find(member.id);
+    if (node == neighbours_.self || member.is_lost) continue;
+    const auto known = change.known_formats.find(member.id);
+    if (!neighbours_.is_up(node) || known == change.known_formats.end())
+      silent.push_back(member.id);
+    else if (known->second < kLatestFormat)
+      older.push_back(member.id);
+  }
+  if (older.empty() && silent.empty()) return absl::OkStatus();
+  std::string why = absl::StrCat("disk format ", kLatestFormat, " needs every member to know it");
+  if (!older.empty())
+    absl::StrAppend(&why,
+                    ". Upgrade the nodes that run an older release: ", absl::StrJoin(older, ", "));
+  if (!silent.empty())
+    absl::StrAppend(&why, ". Start or remove the nodes that ", ring().node_id(neighbours_.self),
+                    " cannot reach: ", absl::StrJoin(silent, ", "));
+  return older.empty() ? absl::UnavailableError(why) : absl::FailedPreconditionError(why);
+}
+
 absl::StatusOr<Topology> Membership::made_by(const ClientChange& change, WallMs wall) const {
   Topology now = ring().topology();
   add_addresses(now);
   if (change.kind == ClientChange::Kind::kPlan) return planned(now, change.change);
   if (change.kind == ClientChange::Kind::kAbort) return aborted(now, wall.ms);
+  if (change.kind == ClientChange::Kind::kUpgrade) {
+    if (const absl::Status ready = check_upgrade(change); !ready.ok()) return ready;
+    return upgraded(now);
+  }
   if (change.version != now.version)
     return absl::AbortedError(absl::StrCat(
         "the cluster is at version ", now.version, ", not ", change.version,
@@ -231,6 +262,12 @@ void Membership::propose_asked(Step& step) {
   while (!asked_.empty() && !voting_.is_proposing()) {
     Asked& asked = asked_.front();
     if (asked.made.has_value()) return;  // and soon shown
+    if (asked.change.kind == ClientChange::Kind::kUpgrade && ring().format() == kLatestFormat) {
+      asked.made = ring().version();
+      answer(step, asked, absl::OkStatus());
+      asked_.pop_front();
+      continue;
+    }
     // A node that was just removed still has connections, but no voter will answer it.
     const std::string missing =
         ring().is_member(neighbours_.self)

@@ -27,12 +27,14 @@ namespace kv {
 
 // What an operator asks for.
 struct ClientChange {
-  enum class Kind : std::uint8_t { kPlan = 1, kCommit = 2, kAbort = 3 };
+  enum class Kind : std::uint8_t { kPlan = 1, kCommit = 2, kAbort = 3, kUpgrade = 4 };
   std::uint64_t id = 0;
   Kind kind = Kind::kPlan;
   std::uint64_t version = 0;  // that has the plan to be committed
   MemberChange change{};
   std::vector<std::string> lost{};
+  // For kUpgrade: by id, the latest disk format that each other member says it knows.
+  std::map<std::string, std::uint32_t> known_formats{};
   Instant deadline;
 };
 
@@ -76,6 +78,7 @@ class Membership {
   const Ring& ring() const { return neighbours_.ring; }
   void add_addresses(Topology& topology) const;
   absl::StatusOr<Topology> made_by(const ClientChange& change, WallMs wall) const;
+  absl::Status check_upgrade(const ClientChange& change) const;
   std::string too_few_voters() const;  // empty: there are enough
   std::string why_late() const;
   void answer(Step& step, const Asked& asked, const absl::Status& status);
@@ -97,6 +100,7 @@ class Membership {
 
   // A later version, and what this voter says, on their way to the disk: committed, then with the sync that is under way.
   std::string written_;
+  std::uint32_t written_format_ = 1;
   std::uint64_t latest_ = 0;  // version of the latest that has been heard of
   std::string syncing_;
   std::vector<Voting::Outgoing> replies_;

@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -176,6 +178,66 @@ TEST(Membership, AChangeThatTimesOutNamesTheVotersInRecovery) {
     const std::string& message = cluster.change_reply(asked)->message;
     EXPECT_NE(message.find("(n2 started empty"), std::string::npos) << message;
   }
+}
+
+ClientChangeReply upgrade_at_n1(Cluster& cluster, std::map<std::string, std::uint32_t> known) {
+  ClientChange upgrade;
+  upgrade.kind = ClientChange::Kind::kUpgrade;
+  upgrade.known_formats = std::move(known);
+  upgrade.deadline = after_ms(cluster.now(), 2000);
+  const std::uint64_t asked = cluster.change(0, upgrade);
+  cluster.run_for(3000);
+  return *cluster.change_reply(asked);
+}
+
+TEST(Membership, TheFormatRisesOnlyWhileEveryMemberIsConnectedAndKnowsIt) {
+  const std::map<std::string, std::uint32_t> all = {{"n2", kLatestFormat}, {"n3", kLatestFormat}};
+  Cluster cluster(three_of_four());
+  cluster.run_for(3000);
+  const ClientChangeReply older = upgrade_at_n1(cluster, {{"n2", 1}});
+  EXPECT_EQ(older.code, absl::StatusCode::kFailedPrecondition);
+  EXPECT_NE(older.message.find("older release: n2."), std::string::npos) << older.message;
+  EXPECT_TRUE(older.message.ends_with("cannot reach: n3")) << older.message;
+
+  cluster.crash(2, Disk::kKept);
+  cluster.run_for(3000);
+  const ClientChangeReply down = upgrade_at_n1(cluster, all);
+  EXPECT_EQ(down.code, absl::StatusCode::kUnavailable);
+  EXPECT_TRUE(down.message.ends_with("cannot reach: n3")) << down.message;
+  EXPECT_EQ(cluster.ring().version(), 1U);
+
+  ASSERT_TRUE(cluster.start(2));
+  cluster.run_for(3000);
+  EXPECT_EQ(upgrade_at_n1(cluster, all).code, absl::StatusCode::kOk);
+  for (const std::size_t node : {0U, 1U, 2U})
+    EXPECT_EQ(cluster.shown_by(node).format(), kLatestFormat) << node;
+
+  cluster.crash(2, Disk::kUnsyncedLost);
+  cluster.run_for(3000);
+  EXPECT_EQ(upgrade_at_n1(cluster, {}).code, absl::StatusCode::kOk) << "it is done already";
+  EXPECT_EQ(cluster.ring().version(), 2U);
+}
+
+TEST(Membership, ADirectoryIsMarkedBeforeAnyShardHearsOfTheFormat) {
+  struct Marks : Observer {
+    void on_commit(std::size_t node, const storage::WriteBatch& batch) override {
+      if (batch.format() == kLatestFormat) marked.insert(node);
+    }
+    void on_event(std::size_t node, std::size_t /*shard*/, const Event& event) override {
+      if (!std::holds_alternative<NewTopology>(event)) return;
+      EXPECT_TRUE(marked.contains(node)) << node;
+    }
+    std::set<std::size_t> marked;
+  } marks;
+  ClusterOptions options;
+  options.shards = {1, 2, 4};
+  options.core.votes = true;
+  Cluster cluster(options, &marks);
+  cluster.run_for(3000);
+  EXPECT_TRUE(marks.marked.empty());
+  EXPECT_EQ(upgrade_at_n1(cluster, {{"n2", kLatestFormat}, {"n3", kLatestFormat}}).code,
+            absl::StatusCode::kOk);
+  EXPECT_EQ(marks.marked.size(), 3U);
 }
 
 }  // namespace

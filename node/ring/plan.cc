@@ -391,6 +391,13 @@ Topology advanced(const Topology& now, const std::set<std::uint16_t>& ready, std
   return next;
 }
 
+Topology upgraded(const Topology& now) {
+  Topology next = now;
+  ++next.version;
+  next.format = kLatestFormat;
+  return next;
+}
+
 std::string_view to_string(Plan::State state) {
   switch (state) {
     case Plan::State::kNone:

@@ -47,6 +47,9 @@ absl::StatusOr<Topology> aborted(const Topology& now, std::int64_t wall_ms);
 // These partitions, which move, have gone as far as their phase wants.
 Topology advanced(const Topology& now, const std::set<std::uint16_t>& ready, std::int64_t wall_ms);
 
+// With kLatestFormat, and nothing else changed: a plan stays as it is.
+Topology upgraded(const Topology& now);
+
 std::string_view to_string(Plan::State state);  // "planned"
 
 // What a configuration has and the cluster lacks: nodes that are no members and never were, and numbers of replicas for buckets.

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "node/base/sealed.h"
 #include "node/ring/quorum.h"
 #include "node/ring/ring.h"
 #include "node/ring/topology_codec.h"
@@ -269,6 +270,28 @@ TEST(Topology, EveryVersionIsReadAsItWasWritten) {
   std::string damaged = encode_topology(now);
   damaged[damaged.size() / 2] ^= 1;
   EXPECT_EQ(decode_topology(damaged).status().code(), absl::StatusCode::kDataLoss);
+}
+
+TEST(Topology, TheFormatOutlastsEveryChange) {
+  const Topology before = upgraded(first(3));
+  EXPECT_EQ(before.version, 2U);
+  const Topology running = begun(before, add({"n4"}));
+  for (const Topology& each : {before, running, ended(running), aborted(running, 0).value()})
+    EXPECT_EQ(decode_topology(encode_topology(each)).value().format, kLatestFormat);
+}
+
+TEST(Topology, OnlyReleasesThatKnowTheFormatCanReadIt) {
+  EXPECT_TRUE(unseal(encode_topology(first(3))).ok());
+  Topology topology = upgraded(first(3));
+  std::string bytes = encode_topology(topology);
+  EXPECT_FALSE(unseal(bytes).ok()) << "older releases begin with this";
+  for (const int damaged : {1, 3}) {
+    bytes.front() = static_cast<char>(damaged);
+    EXPECT_EQ(decode_topology(bytes).status().code(), absl::StatusCode::kDataLoss) << damaged;
+  }
+  topology.format = kLatestFormat + 1;
+  EXPECT_EQ(decode_topology(encode_topology(topology)).status().code(),
+            absl::StatusCode::kFailedPrecondition);
 }
 
 // ---- What a ring shows of it ----------------------------------------------------------------------------------------

@@ -50,6 +50,7 @@ class Ring {
 
   const Topology& topology() const { return now().topology; }
   std::uint64_t version() const { return topology().version; }
+  std::uint32_t format() const { return topology().format; }
 
   // All that were members of some version that this ring has shown; a NodeIndex is a place in this list, and means a node to this
   // process alone.

@@ -12,6 +12,9 @@
 
 namespace kv {
 
+// The latest disk format that this release knows (docs/design/disk-format.md#format-versions).
+constexpr std::uint32_t kLatestFormat = 2;
+
 struct Member {
   std::string id;
   std::string zone;
@@ -77,6 +80,7 @@ struct Topology {
   std::vector<Move> moves{};     // by partition, ascending
   std::vector<std::string> removed{};
   Plan plan{};
+  std::uint32_t format = 1;  // the disk format that every member knows and writes; it never falls
   bool operator==(const Topology&) const = default;
 };
 

@@ -4,6 +4,7 @@
 #include <bit>
 #include <climits>
 
+#include "absl/strings/str_cat.h"
 #include "kv/v1/record.pb.h"
 #include "node/base/limits.h"
 #include "node/base/sealed.h"
@@ -114,17 +115,30 @@ std::string encode_topology(const Topology& topology) {
   }
   for (const std::string& id : topology.removed) record.add_removed(id);
   if (topology.plan.state != Plan::State::kNone) encode(topology.plan, record.mutable_plan());
-  return seal(record.SerializeAsString());
+  if (topology.format > 1) record.set_format(topology.format);
+  std::string bytes = seal(record.SerializeAsString());
+  bytes.front() = static_cast<char>(topology.format);
+  return bytes;
 }
 
 absl::StatusOr<Topology> decode_topology(std::string_view bytes) {
-  const auto body = unseal(bytes);
+  std::string sealed(bytes);
+  if (!sealed.empty()) sealed.front() = kSealFormat;
+  const auto body = unseal(sealed);
   if (!body.ok()) return body.status();
   Record record;
   if (body->size() > INT_MAX ||
       !record.ParseFromArray(body->data(), static_cast<int>(body->size())))
     return absl::DataLossError("the topology is no record");
   Topology topology;
+  topology.format = std::max(record.format(), 1U);
+  // The checksum does not cover the first byte.
+  if (static_cast<unsigned char>(bytes.front()) != topology.format)
+    return absl::DataLossError("the topology has another format than its header says");
+  if (topology.format > kLatestFormat)
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the cluster has disk format ", topology.format, ", and this release knows formats up to ",
+        kLatestFormat, ": upgrade this node"));
   topology.version = record.version();
   topology.partitions = record.partitions();
   topology.replicas_wished = record.replicas_wished();

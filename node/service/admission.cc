@@ -136,7 +136,9 @@ AdmissionRule rule_for(const v1::WhoAmIRequest&) { return kForAnyUser; }
 AdmissionRule rule_for(const v1::Bucket&) { return for_admin("create buckets"); }
 AdmissionRule rule_for(const v1::DropBucketRequest&) { return for_admin("drop buckets"); }
 AdmissionRule rule_for(const v1::ConflictsRequest&) { return for_admin("see lost writes"); }
-AdmissionRule rule_for(const v1::ClusterChange&) { return for_admin("change the members"); }
+AdmissionRule rule_for(const v1::ClusterChange& request) {
+  return for_admin(request.upgrade() ? "upgrade the disk format" : "change the members");
+}
 AdmissionRule rule_for(const v1::ListUsersRequest&) { return for_admin("list users"); }
 AdmissionRule rule_for(const v1::RemoveUserRequest&) { return for_admin("remove users"); }
 AdmissionRule rule_for(const v1::SetLoginRequest&) {

@@ -42,8 +42,10 @@ void drop_bucket(const Buckets& buckets, const auth::Caller& caller,
 void change_cluster(const ClusterControl& cluster, const auth::Caller& caller,
                     const v1::ClusterChange& request, Instant deadline,
                     const auth::Answer<v1::ClusterResponse>& done) {
-  cluster.change(request, deadline,
-                 audited(caller, "change members (" + request.ShortDebugString() + ")", done));
+  const std::string what = request.upgrade()
+                               ? "upgrade the disk format"
+                               : "change members (" + request.ShortDebugString() + ")";
+  cluster.change(request, deadline, audited(caller, what, done));
 }
 
 }  // namespace kv

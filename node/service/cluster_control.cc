@@ -78,15 +78,17 @@ absl::StatusOr<Member> checked(const v1::ClusterMember& member) {
 }
 
 absl::StatusOr<ClientChange> checked(const v1::ClusterChange& request, Instant deadline) {
-  const int asked =
-      (request.has_plan() ? 1 : 0) + (request.commit() > 0 ? 1 : 0) + (request.abort() ? 1 : 0);
+  const int asked = (request.has_plan() ? 1 : 0) + (request.commit() > 0 ? 1 : 0) +
+                    (request.abort() ? 1 : 0) + (request.upgrade() ? 1 : 0);
   if (asked != 1)
-    return absl::InvalidArgumentError("a change is a plan, or commits one, or aborts one");
+    return absl::InvalidArgumentError(
+        "a change has exactly one of plan, commit, abort and upgrade");
   ClientChange change;
   change.deadline = deadline;
   change.lost.assign(request.lost().begin(), request.lost().end());
   change.version = request.commit();
-  change.kind = request.abort()        ? ClientChange::Kind::kAbort
+  change.kind = request.upgrade()      ? ClientChange::Kind::kUpgrade
+                : request.abort()      ? ClientChange::Kind::kAbort
                 : request.commit() > 0 ? ClientChange::Kind::kCommit
                                        : ClientChange::Kind::kPlan;
   for (const v1::ClusterMember& add : request.plan().add()) {
@@ -201,6 +203,10 @@ v1::ClusterResponse ClusterControl::look() const {
   out.set_version(ring.version());
   out.set_partitions(ring.partitions());
   out.set_replicas(ring.topology().replicas_wished);
+  std::uint32_t oldest = kLatestFormat;
+  for (const auto& [id, formats] : node_.formats()) oldest = std::min(oldest, formats.written);
+  out.set_format(std::max(oldest, ring.format()));
+  out.set_voted_format(ring.format());
   add_members(ring, out);
   add_plan(ring, out);
   add_warnings(ring, out);
@@ -214,7 +220,9 @@ void ClusterControl::change(const v1::ClusterChange& request, Instant deadline,
   if (!look().is_member())
     return done({}, not_applied(absl::FailedPreconditionError(absl::StrCat(
                         node_.self.id(), " is not a member of the cluster: ask one that is"))));
-  if (const std::string older = node_.older_member(); !older.empty())
+  if (request.upgrade())
+    for (const auto& [id, formats] : node_.formats()) change->known_formats[id] = formats.known;
+  if (const std::string older = node_.older_member(); !older.empty() && !request.upgrade())
     return done({}, not_applied(absl::FailedPreconditionError(
                         absl::StrCat(older,
                                      " runs a program that knows nothing of changes to the "

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -14,6 +15,11 @@ namespace kv {
 
 class ClusterControl {
  public:
+  // Disk formats of a node: the one that it writes, and the latest that it knows.
+  struct Formats {
+    std::uint32_t written = 1;
+    std::uint32_t known = 1;
+  };
   // What else is known here. All may be called on any thread.
   struct Node {
     std::string cluster{};
@@ -23,6 +29,10 @@ class ClusterControl {
     // Some member that runs a program which knows nothing of changes; empty: there is none.
     std::function<std::string()> older_member{};
     std::function<std::uint64_t()> disk_bytes{};
+    // By id: of this node and of the members that are connected.
+    std::function<std::map<std::string, Formats>()> formats = [] {
+      return std::map<std::string, Formats>();
+    };
   };
 
   // `shards` and `ring` outlive it.

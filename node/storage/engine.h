@@ -77,10 +77,15 @@ class WriteBatch {
   void announce(const std::string& object_key, const Clock& dots) {
     announced_[object_key].join(dots);
   }
+  // Before any of the changes is stored, the directory is durably marked as of this disk format at
+  // least. Releases that do not know the format cannot open it from then on.
+  void require_format(std::uint32_t format) { format_ = format; }
+  std::uint32_t format() const { return format_; }
   void clear() {
     changes_.clear();
     ranges_.clear();
     announced_.clear();
+    format_ = 1;
   }
   bool empty() const { return changes_.empty() && ranges_.empty(); }
   const Changes& changes() const { return changes_; }
@@ -98,6 +103,7 @@ class WriteBatch {
   Changes changes_;
   std::vector<Range> ranges_;
   Announced announced_;
+  std::uint32_t format_ = 1;
 };
 
 // Called with each key and value in ascending order of keys; returns false to stop. The views die

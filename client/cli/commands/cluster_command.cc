@@ -22,6 +22,8 @@ Json state_json(const client::ClusterState& state) {
                {"version", state.version},
                {"partitions", state.partitions},
                {"replicas", state.replicas},
+               {"format", state.format},
+               {"voted_format", state.voted_format},
                {"members", Json::array()},
                {"plan",
                 {{"state", state.plan},
@@ -94,8 +96,9 @@ std::string state_text(const client::ClusterState& state) {
                state_of(member), absl::StrCat(member.replicas),
                absl::StrCat(member.replicas_after)});
   return absl::StrCat("Version ", state.version, " of cluster ", state.cluster, ": ",
-                      state.partitions, " partitions, ", state.replicas, " replicas wished for\n",
-                      table.take(), plan_text(state));
+                      state.partitions, " partitions, ", state.replicas,
+                      " replicas wished for, disk format ", state.format, "\n", table.take(),
+                      plan_text(state));
 }
 
 // For what is asked beside the change: a node that hangs is not to hold it up.
@@ -149,7 +152,8 @@ class ClusterCommand : public ClientCommand {
  public:
   void declare(Flags& flags) override {
     flags
-        .choice("ACTION", action_, names({"status", "plan", "commit", "abort", "safe-to-stop"}),
+        .choice("ACTION", action_,
+                names({"status", "plan", "commit", "abort", "safe-to-stop", "upgrade"}),
                 "What to do")
         .required();
     flags.text("NODE", "", node_, "For safe-to-stop");
@@ -198,8 +202,9 @@ class ClusterCommand : public ClientCommand {
     const auto state = action_ == "plan" ? client.plan_change(plan_, options.timeout)
                        : action_ == "commit"
                            ? client.commit_change(version_, lost_, options.timeout)
-                       : action_ == "abort" ? client.abort_change(options.timeout)
-                                            : client.cluster(options.timeout);
+                       : action_ == "upgrade" ? client.upgrade_format(options.timeout)
+                       : action_ == "abort"   ? client.abort_change(options.timeout)
+                                              : client.cluster(options.timeout);
     if (!state.ok()) {
       client::Failure failure = state.failure();
       if (changes && failure.code == absl::StatusCode::kDeadlineExceeded)
@@ -284,6 +289,10 @@ CommandEntry cluster_command() {
   safe-to-stop  exit code 0 if enough other nodes have all that NODE has, clients
                 at --level would not miss it, and the others can vote on changes
                 of the members; 9 if not within --timeout
+  upgrade       after all nodes run this release: they write the latest disk
+                format. Older releases can then neither open the data nor join,
+                and this cannot be undone. Exit code 5 if a member is down or
+                runs an older release; 0 also if it was done before
 
 Exit code 6: no majority has agreed in time, and the change may still be made.
 All nodes keep serving meanwhile. docs/operating.md shows how to grow a cluster,
@@ -294,7 +303,8 @@ Examples
   kv cluster commit --version 8
   kv cluster safe-to-stop n1 --timeout 60s && systemctl restart kvnode
 )help";
-  return {"cluster", "Add, replace and remove nodes", kHelp, make_command<ClusterCommand>};
+  return {"cluster", "Add, replace and remove nodes; upgrade the disk format", kHelp,
+          make_command<ClusterCommand>};
 }
 
 }  // namespace kv::cli

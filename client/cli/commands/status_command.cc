@@ -169,6 +169,7 @@ With -o json one object: nodes[], each with
                        is skewed: it orders no writes in buckets of policy lww
                        until its clock is set
   disk_bytes, memory_bytes, disk_free_bytes (of the data's file system), cpu_ms
+  disk_format          of its data directory (see kv cluster upgrade)
   pending_requests     requests of clients in progress
   queued_requests, queued_bytes
                        requests that wait; beyond the limits new ones are

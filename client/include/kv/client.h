@@ -179,6 +179,10 @@ class Client {
                                      std::chrono::milliseconds timeout = kDefaultTimeout);
   // The old replicas again. kFailedPrecondition: some new one has been read from.
   Result<ClusterState> abort_change(std::chrono::milliseconds timeout = kDefaultTimeout);
+  // All nodes write the latest disk format from now on, and older releases are shut out; this
+  // cannot be undone. Idempotent. kUnavailable: a member is not connected. kFailedPrecondition: one
+  // runs an older release.
+  Result<ClusterState> upgrade_format(std::chrono::milliseconds timeout = kDefaultTimeout);
   // Whether clients at that level would not miss the node if it stopped now, and all other nodes
   // that answer at first vote about the members. Waits for that until the timeout has passed.
   Result<StopAdvice> safe_to_stop(const std::string& id, Level level = Level::kQuorum,

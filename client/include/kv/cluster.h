@@ -41,6 +41,10 @@ struct ClusterState {
   std::vector<std::string>
       waits_for{};                      // ids of nodes that have a part in it and cannot be reached
   std::vector<std::string> warnings{};  // for people
+
+  // Disk formats: the oldest that a connected member writes, and the one that all must know.
+  std::uint32_t format = 1;
+  std::uint32_t voted_format = 1;
 };
 
 struct ClusterPlan {

@@ -35,7 +35,9 @@ ClusterState to_state(const v1::ClusterResponse& message) {
                      .ended_ms = message.ended_ms(),
                      .left = std::chrono::milliseconds(message.left_ms()),
                      .waits_for = strings(message.waits_for()),
-                     .warnings = strings(message.warnings())};
+                     .warnings = strings(message.warnings()),
+                     .format = std::max(message.format(), 1U),
+                     .voted_format = std::max(message.voted_format(), 1U)};
   for (const v1::ClusterResponse::Member& member : message.members())
     state.members.push_back({.id = member.id(),
                              .client_address = member.client_address(),
@@ -174,6 +176,18 @@ Result<ClusterState> Client::abort_change(std::chrono::milliseconds timeout) {
   v1::ClusterChange request;
   request.set_abort(true);
   return change(*cluster_, request, timeout);
+}
+
+Result<ClusterState> Client::upgrade_format(std::chrono::milliseconds timeout) {
+  if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
+  v1::ClusterChange request;
+  request.set_upgrade(true);
+  Result<ClusterState> state = change(*cluster_, request, timeout);
+  // Only an older node finds this request invalid: to it, it is empty.
+  if (state.ok() || state.failure().code != absl::StatusCode::kInvalidArgument) return state;
+  return to_failure(absl::FailedPreconditionError(
+      "the node that was asked runs an older release, which knows only disk format 1. Upgrade all "
+      "nodes first: `kv status` shows their versions"));
 }
 
 Result<StopAdvice> Client::safe_to_stop(const std::string& id, Level level,

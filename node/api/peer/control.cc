@@ -27,6 +27,7 @@ void set_hello(const PeerIdentity& self, v1::Hello& hello) {
   hello.set_client_address(self.client_address);
   hello.set_peer_address(self.peer_address);
   hello.set_tls(self.has_tls);
+  hello.set_format(self.format);
 }
 
 PeerIdentity identity_of(const v1::Hello& hello) {
@@ -39,7 +40,8 @@ PeerIdentity identity_of(const v1::Hello& hello) {
           .client_address = hello.client_address(),
           .peer_address = hello.peer_address(),
           .protocol = hello.protocol(),
-          .has_tls = hello.tls()};
+          .has_tls = hello.tls(),
+          .format = std::max(hello.format(), 1U)};
 }
 
 }  // namespace

@@ -18,8 +18,17 @@ PeerIdentity introduced(const PeerIdentity& self, const Ring& ring, std::uint64_
   PeerIdentity identity = self;
   identity.ring_digest = now.digest();
   identity.version = now.version();
+  identity.format = std::max(self.format, now.format());
   if (known < now.version()) identity.topology = encode_topology(now.topology());
   return identity;
+}
+
+static_assert(format_known_by(kPeerProtocol) == kLatestFormat, "a new format needs a new protocol");
+
+std::string why_too_old(const std::string& node, std::uint32_t protocol, const Ring& ring) {
+  if (format_known_by(protocol) >= ring.format()) return "";
+  return absl::StrCat(node, " runs a release that does not know the cluster's disk format ",
+                      ring.format(), ": upgrade it");
 }
 
 // Without the version: a node that waits to join logs each reason that is new.
@@ -42,6 +51,8 @@ absl::StatusOr<NodeIndex> PeerGate::check(const PeerIdentity& hello) const {
     return absl::FailedPreconditionError(absl::StrCat(self_.node, " belongs to cluster \"",
                                                       self_.cluster, "\" and ", hello.node,
                                                       " to \"", hello.cluster, "\""));
+  if (const std::string why = why_too_old(hello.node, hello.protocol, ring_); !why.empty())
+    return absl::FailedPreconditionError(why);
   const auto peer = ring_.find(hello.node);
   if (!peer.has_value() || !ring_.is_member(*peer) || hello.node == self_.node)
     return absl::FailedPreconditionError(why_no_member(hello.node));

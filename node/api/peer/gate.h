@@ -20,6 +20,9 @@ namespace kv {
 // topology is left out, which is large in a large cluster.
 PeerIdentity introduced(const PeerIdentity& self, const Ring& ring, std::uint64_t known);
 
+// Why `node`, which speaks `protocol`, cannot serve in this cluster; empty: it knows the format.
+std::string why_too_old(const std::string& node, std::uint32_t protocol, const Ring& ring);
+
 class PeerGate {
  public:
   // `ring`: as all shards show it; outlives it.

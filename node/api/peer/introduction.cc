@@ -33,7 +33,7 @@ absl::StatusOr<PeerIdentity> ask_who_is_there(const std::string& address, const 
     if (!error) link->close();
   });
   io.run();
-  if (found.has_value() && !found->topology.empty()) return *std::move(found);
+  if (found.has_value()) return *std::move(found);
   return absl::UnavailableError(
       absl::StrCat(address, ": ",
                    is_older ? "the node there runs a program that is too old to let others join"

@@ -25,7 +25,7 @@ class Setup;
 }
 
 // What this node speaks with peers, as it announces it. Nodes that announce nothing speak gRPC (node/api/grpc/peer/).
-constexpr std::uint32_t kPeerProtocol = 5;
+constexpr std::uint32_t kPeerProtocol = 6;
 // From this one on nodes know that the cluster can change.
 constexpr std::uint32_t kTopologyProtocol = 3;
 // Likewise that all keys of a database may be in one partition (storage::Bucket::is_single_partition).
@@ -33,6 +33,9 @@ constexpr std::uint32_t kWholeProtocol = 4;
 // Likewise that clients may have to log in, and that keys may be strict.
 constexpr std::uint32_t kUsersProtocol = 5;
 constexpr std::uint32_t kStrictProtocol = 5;
+
+// The latest disk format that a node of this protocol knows.
+constexpr std::uint32_t format_known_by(std::uint32_t protocol) { return protocol >= 6 ? 2 : 1; }
 
 struct PeerIdentity {
   std::string cluster;
@@ -44,7 +47,8 @@ struct PeerIdentity {
   std::string client_address{};
   std::string peer_address{};
   std::uint32_t protocol = kPeerProtocol;
-  bool has_tls = false;  // two nodes that have it use it
+  bool has_tls = false;      // two nodes that have it use it
+  std::uint32_t format = 1;  // the disk format that it writes
 };
 
 class PeerLink {

@@ -47,6 +47,8 @@ struct PeerLinks::Impl {
     bool speaks_grpc = false;
     std::atomic<std::uint32_t> protocol{0};  // as it said last
     std::atomic<bool> has_tls{false};        // likewise
+    std::atomic<std::uint32_t> format{1};
+    std::string dismissal;  // why this node has closed the connection; on the links' thread
 
     Mutex mutex;
     std::shared_ptr<PeerLink> link ABSL_GUARDED_BY(mutex);     // set while messages may be sent
@@ -87,6 +89,7 @@ struct PeerLinks::Impl {
   void add_peers();
   void follow_ring();
   void open(Peer& peer);
+  bool dismiss_if_too_old(Peer& peer);
   void act(Peer& peer, const LivenessActions& actions);
   void closed(Peer& peer, std::uint64_t number, const std::string& reason);
   void retry(Peer& peer);
@@ -133,6 +136,7 @@ void PeerLinks::Impl::follow_ring() {
   for (const std::shared_ptr<Peer>& peer : peers()) {
     if (peer == nullptr) continue;
     peer->liveness.set_distant(!near.contains(peer->node));
+    if (!peer->is_closed && (peer->protocol != 0 || peer->speaks_grpc)) dismiss_if_too_old(*peer);
     if (peer->is_wanted == ring.is_member(peer->node)) continue;
     peer->is_wanted = !peer->is_wanted;
     peer->timer.cancel();
@@ -142,11 +146,21 @@ void PeerLinks::Impl::follow_ring() {
   }
 }
 
+// An older node lets this one in, but cannot read the topology, and so would answer no request.
+bool PeerLinks::Impl::dismiss_if_too_old(Peer& peer) {
+  peer.dismissal = why_too_old(peer.id, peer.speaks_grpc ? 0 : peer.protocol.load(), ring);
+  if (peer.dismissal.empty()) return false;
+  const MutexLock lock(peer.mutex);
+  if (peer.opening != nullptr) peer.opening->close();
+  return true;
+}
+
 void PeerLinks::Impl::open(Peer& peer) {
   if (is_stopping || !peer.is_wanted) return;
   peer.address = address_of(peer.id);
   const std::uint64_t number = ++peer.link_number;
   peer.is_closed = false;
+  peer.dismissal.clear();
   {
     const MutexLock lock(open_mutex);
     ++open_links;
@@ -154,7 +168,7 @@ void PeerLinks::Impl::open(Peer& peer) {
   PeerLink::Handlers callbacks;
   callbacks.on_accepted = [this, &peer, number] {
     asio::post(io, [this, &peer, number] {
-      if (number == peer.link_number && !peer.is_closed)
+      if (number == peer.link_number && !peer.is_closed && !dismiss_if_too_old(peer))
         act(peer, peer.liveness.on_connected(monotonic_now(), number));
     });
   };
@@ -178,6 +192,7 @@ void PeerLinks::Impl::open(Peer& peer) {
     peer.known_version = hello.version;
     peer.protocol = hello.protocol;
     peer.has_tls = hello.has_tls;
+    peer.format = hello.format;
     handlers.on_hello(hello);
   };
   // An older peer may have been upgraded when its connection breaks: the next attempt finds out.
@@ -212,6 +227,7 @@ void PeerLinks::Impl::act(Peer& peer, const LivenessActions& actions) {
     peer.status = {peer.liveness.alive(), peer.liveness.wall(),
                    peer.speaks_grpc ? 0 : peer.protocol.load()};
     peer.status.is_tls = peer.status.alive && self.has_tls && peer.has_tls && !peer.speaks_grpc;
+    peer.status.format = peer.speaks_grpc ? 1 : peer.format.load();
   }
   if (!early.empty() && current != nullptr) current->send(early);
   if (actions.became_not_alive) {
@@ -236,8 +252,8 @@ void PeerLinks::Impl::closed(Peer& peer, std::uint64_t number, const std::string
     peer.opening.reset();
   }
   if (peer.is_older) return open(peer);
-  const std::string what =
-      absl::StrCat("no connection to ", peer.id, " at ", peer.address, ": ", reason);
+  const std::string what = absl::StrCat("no connection to ", peer.id, " at ", peer.address, ": ",
+                                        peer.dismissal.empty() ? reason : peer.dismissal);
   if (!is_stopping && peer.is_wanted && peer.reasons.insert(what).second) log::warn(what);
   retry(peer);
 }

@@ -23,6 +23,7 @@ struct LinkStatus {
   std::int64_t unreachable_ms =
       0;  // for how long it has not been alive, since this process has started
   bool is_tls = false;
+  std::uint32_t format = 1;  // the disk format that it wrote when it connected
 };
 
 class PeerLinks {

@@ -19,6 +19,7 @@
 #include "node/runtime/rocksdb/damaged_directory.h"
 #include "node/runtime/rocksdb/directory_lock.h"
 #include "node/runtime/rocksdb/disk_reserve.h"
+#include "node/runtime/rocksdb/format_mark.h"
 #include "node/runtime/rocksdb/log_replay.h"
 #include "node/runtime/rocksdb/rocksdb_options.h"
 #include "node/runtime/rocksdb/rocksdb_status.h"
@@ -142,6 +143,7 @@ struct RocksdbEngine::Impl {
   const std::string data_dir;
   const std::size_t change_log_bytes;
   DiskReserve reserve;
+  FormatMark format_mark;
   std::string recovery_note;
   std::string directory_found;
   std::unique_ptr<BootFile> boot_file;  // if the run of the machine is known
@@ -171,9 +173,10 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
                               database.max_manifest_file_size;
   database.allow_fallocate =
       DiskReserve(data_dir, options.reserve_bytes + ahead).check_free_space().ok();
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = column_families(options);
+  format_mark.add_families(families);
   rocksdb::DB* opened = nullptr;
-  const auto status =
-      rocksdb::DB::Open(database, data_dir, column_families(options), &handles, &opened);
+  const auto status = rocksdb::DB::Open(database, data_dir, families, &handles, &opened);
   db.reset(opened);
   if (!status.ok()) return status;
   trimmer.emplace(*db, data_dir, change_log_bytes);
@@ -210,6 +213,8 @@ absl::StatusOr<std::unique_ptr<RocksdbEngine>> RocksdbEngine::open(const Rocksdb
     return created;
   if (const absl::Status prepared = prepare(options.data_dir); !prepared.ok()) return prepared;
   auto impl = std::make_unique<Impl>(options);
+  if (const absl::Status known = impl->format_mark.read(options.data_dir); !known.ok())
+    return known;
   const std::string last_boot = read_boot_file(options.data_dir);
   rocksdb::Status status = impl->open(options, LogHoles::kRefuse);
   const bool may_have_holes = !options.boot_id.empty() && last_boot != options.boot_id;
@@ -323,6 +328,10 @@ double RocksdbEngine::sample(std::string_view from, std::string_view to,
 
 absl::Status RocksdbEngine::commit(const WriteBatch& batch) {
   if (const absl::Status failed = impl_->failed(); !failed.ok()) return failed;
+  if (batch.format() > impl_->format_mark.format()) {
+    const rocksdb::Status raised = impl_->format_mark.raise(*impl_->db, batch.format());
+    if (!raised.ok()) return from_rocksdb(raised, impl_->data_dir);
+  }
   if (batch.empty()) return absl::OkStatus();
   rocksdb::WriteBatch changes;
   if (!batch.announced().empty()) {  // first: whoever reads it knows what to look for
@@ -428,6 +437,8 @@ absl::Status RocksdbEngine::room() const {
 }
 
 void RocksdbEngine::reclaim_space() { impl_->reclaim_space(); }
+
+std::uint32_t RocksdbEngine::format() const { return impl_->format_mark.format(); }
 
 const std::string& RocksdbEngine::recovery_note() const { return impl_->recovery_note; }
 

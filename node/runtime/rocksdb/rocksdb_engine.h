@@ -48,7 +48,7 @@ struct RocksdbOptions {
 
 class RocksdbEngine final : public Engine {
  public:
-  // FAILED_PRECONDITION: the directory is in use, or not ours. PERMISSION_DENIED,
+  // FAILED_PRECONDITION: the directory is in use, not ours, or of a later format. PERMISSION_DENIED,
   // RESOURCE_EXHAUSTED (disk full), DATA_LOSS (damaged) and INTERNAL (other I/O errors) as named.
   // The text is for the operator: which directory, and what to do. What to do about DATA_LOSS depends on the other nodes, and
   // is for the caller to say.
@@ -86,6 +86,9 @@ class RocksdbEngine final : public Engine {
 
   // Gives the file system back what was deleted, and the log that is kept for changes(). Not while another thread does.
   void reclaim_space();
+
+  // The greatest that any batch has required (WriteBatch::require_format); at first 1.
+  std::uint32_t format() const;
 
   // What was dropped while opening; empty in the ordinary case. To be logged as a warning.
   const std::string& recovery_note() const;

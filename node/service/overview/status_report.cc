@@ -77,6 +77,7 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
   out.set_partitions_moving(now.topology().moves.size());
   out.set_cannot_rejoin(parts_.can_rejoin(now) ? 0 : 1);
   out.set_disk_bytes(parts_.engine.disk_bytes());
+  out.set_disk_format(parts_.disk_format());
   out.set_disk_free_bytes(free_bytes(parts_.data_dir));
   out.set_memory_bytes(resident_bytes());
   out.set_cpu_ms(cpu_ms());
