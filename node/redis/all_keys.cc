@@ -19,18 +19,24 @@ constexpr std::size_t kAtOnce = 1000;
 
 using Visit = std::function<RedisReply(const KeyPage::Found& key)>;
 
+RedisReply error_of(const absl::Status& status) {
+  return RedisReply::error(absl::StrCat("ERR ", std::string(status.message())));
+}
+
+RedisReply too_many_keys() {
+  return RedisReply::error(
+      absl::StrCat("ERR a script can look at ", kMostKeys, " keys, and the database has more"));
+}
+
 // An error, or null.
-RedisReply each(const AllKeys& keys, const Visit& visit) {
+RedisReply each(const AllKeys& keys, const std::string& prefix, const Visit& visit) {
   std::size_t count = 0;
   std::string after;
   do {
-    auto page = keys.page(after, kAtOnce);
-    if (!page.ok())
-      return RedisReply::error(absl::StrCat("ERR ", std::string(page.status().message())));
+    auto page = keys_after(keys.keyspace, after, kAtOnce, prefix);
+    if (!page.ok()) return error_of(page.status());
     count += page->keys.size();
-    if (count > kMostKeys)
-      return RedisReply::error(
-          absl::StrCat("ERR a script can look at ", kMostKeys, " keys, and the database has more"));
+    if (count > kMostKeys) return too_many_keys();
     for (const KeyPage::Found& key : page->keys)
       if (RedisReply error = visit(key); error.is_error()) return error;
     after = std::move(page->last);
@@ -41,7 +47,8 @@ RedisReply each(const AllKeys& keys, const Visit& visit) {
 // An error, or those that fit.
 RedisReply names(const AllKeys& keys, const ScanWords& words) {
   std::vector<RedisReply> found;
-  RedisReply error = each(keys, [&](const KeyPage::Found& key) {
+  const std::string prefix = literal_prefix(words.pattern.value_or(""));
+  RedisReply error = each(keys, prefix, [&](const KeyPage::Found& key) {
     if ((!words.pattern.has_value() || matches(*words.pattern, key.name)) &&
         (!words.type.has_value() || absl::AsciiStrToLower(*words.type) == to_string(key.type)))
       found.push_back(RedisReply::of(key.name));
@@ -60,26 +67,43 @@ RedisReply scan(const Args& args, const AllKeys& keys) {
   return RedisReply::list(RedisReply::Kind::kArray, {RedisReply::of("0"), std::move(found)});
 }
 
-RedisReply size(const AllKeys& keys) {
-  std::int64_t count = 0;
-  RedisReply error = each(keys, [&](const KeyPage::Found&) {
-    ++count;
-    return RedisReply{};
-  });
-  return error.is_error() ? error : RedisReply::of(count);
+// Of as many pages as it takes to read `most_keys`, which a later call need not read again.
+absl::StatusOr<KeyCounts::Page> tally(const AllKeys& keys, std::size_t most_keys, bool picks) {
+  KeyCounts::Page all;
+  std::size_t read = 0;
+  do {
+    auto page = keys.counts.count(keys.keyspace, all.next, picks ? &keys.rng : nullptr);
+    if (!page.ok()) return page.status();
+    all.tally.add(std::move(page->tally), keys.rng);
+    all.next = std::move(page->next);
+    read += keys.counts.keys_at_once();
+  } while (!all.next.empty() && (read <= most_keys || all.tally.keys == 0));
+  return all;
 }
 
-// One of the first.
+RedisReply size(const AllKeys& keys) {
+  const auto all = tally(keys, kMostKeys, false);
+  if (!all.ok()) return error_of(all.status());
+  if (all->next.empty()) return RedisReply::of(all->tally.keys);
+  return RedisReply::error(absl::StrCat("ERR a script can count ", kMostKeys,
+                                        " keys, and more have yet to be counted: send DBSIZE "
+                                        "outside a script first"));
+}
+
+// Among those that are counted by then: a script has little time.
 RedisReply any(const AllKeys& keys) {
-  const auto page = keys.page("", kAtOnce);
-  if (!page.ok() || page->keys.empty()) return {};
-  return RedisReply::of(page->keys[keys.rng.below(page->keys.size())].name);
+  const auto all = tally(keys, kMostKeys / 10, true);
+  if (!all.ok()) return error_of(all.status());
+  return all->tally.picked.has_value() ? RedisReply::of(*all->tally.picked) : RedisReply{};
 }
 
 // All or, if they are too many, none.
 RedisReply flush(const AllKeys& keys) {
-  if (RedisReply counted = size(keys); counted.is_error()) return counted;
-  RedisReply error = each(keys, [&](const KeyPage::Found& key) {
+  const auto all = tally(keys, 2 * kMostKeys, false);  // it also reads expired keys
+  if (!all.ok()) return error_of(all.status());
+  if (!all->next.empty() || static_cast<std::size_t>(all->tally.keys) > kMostKeys)
+    return too_many_keys();
+  RedisReply error = each(keys, "", [&](const KeyPage::Found& key) {
     return keys.run({"DEL", key.name});
   });
   return error.is_error() ? error : RedisReply::ok();
@@ -98,6 +122,31 @@ RedisReply run_about_all(const Args& args, const AllKeys& keys) {
   if (name == "SCAN") return scan(args, keys);
   if (name == "DBSIZE") return size(keys);
   return name == "RANDOMKEY" ? any(keys) : flush(keys);
+}
+
+RedisReply list_keys(const Args& args, const Keyspace& keys) {
+  const auto count = args.size() == 3 || args.size() == 4 ? to_number(args[2]) : std::nullopt;
+  if (!count.has_value() || *count < 1) return syntax_error();
+  auto page =
+      keys_after(keys, args[1], static_cast<std::size_t>(*count), args.size() == 4 ? args[3] : "");
+  if (!page.ok()) return error_of(page.status());
+  std::vector<RedisReply> items{RedisReply::of(std::move(page->last))};
+  for (KeyPage::Found& found : page->keys) {
+    items.push_back(RedisReply::of(std::move(found.name)));
+    items.push_back({RedisReply::Kind::kStatus, to_string(found.type)});
+  }
+  return RedisReply::list(RedisReply::Kind::kArray, std::move(items));
+}
+
+RedisReply count_keys(const Args& args, const Keyspace& keys, KeyCounts& counts, Rng& rng) {
+  if (args.size() != 3) return syntax_error();
+  const auto page = counts.count(keys, args[1], args[2] == "1" ? &rng : nullptr);
+  if (!page.ok()) return error_of(page.status());
+  const KeyTally& found = page->tally;
+  return RedisReply::list(
+      RedisReply::Kind::kArray,
+      {RedisReply::of(page->next), RedisReply::of(found.keys),
+       found.picked.has_value() ? RedisReply::of(*found.picked) : RedisReply{}});
 }
 
 }  // namespace kv::redis

@@ -26,7 +26,8 @@ std::vector<Command> coordinator_commands() {
       {kExec, -3, kReadModifyWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
       {kEval, -4, kReadModifyWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
       {kFlush, 2, kWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
-      {kListKeys, 3, kRead | kUndeclaredKeys, {Permission::kDatabase}},
+      {kListKeys, -3, kRead | kUndeclaredKeys, {Permission::kDatabase}},
+      {kCountKeys, 3, kRead | kUndeclaredKeys, {Permission::kDatabase}},
       {kReadClock, 2, kRead, {Permission::kAdmin}},
       {kCountOnDisk, -2, kPrimaryRead | kPreauthorized, {Permission::kAnyUser}},
   };

@@ -57,7 +57,11 @@ constexpr char kConfirmed[] = "confirmed";
 constexpr char kRestore[] = "restore";
 
 // The keys of one partition, args[2] of them after args[1]. The answer is the last one looked at, empty at the end, and then names and types.
+// With args[3], only keys that begin with it; older nodes reject that.
 constexpr char kListKeys[] = "list keys";
+// KeyCounts::count() of one partition, from the cursor args[1]. The answer is the next cursor, the
+// number, and one of these keys or null; it picks one if args[2] is 1. Older nodes reject it.
+constexpr char kCountKeys[] = "count keys";
 // The clock of the primary, and its wall time, for a replica that serves reads.
 constexpr char kReadClock[] = "read clock";
 // Whether the primary has the command's `after` on its disk, and how many other replicas have.

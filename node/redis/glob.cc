@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/base/limits.h"
+
 namespace kv::redis {
 namespace {
 
@@ -61,6 +63,16 @@ bool matches(std::string_view pattern, std::string_view text) {
     text = text_at_star;
   }
   return true;
+}
+
+std::string literal_prefix(std::string_view pattern) {
+  std::string prefix;
+  for (std::size_t i = 0; i < pattern.size() && prefix.size() < kMaxKeyBytes; ++i) {
+    if (pattern[i] == '*' || pattern[i] == '?' || pattern[i] == '[') break;
+    if (pattern[i] == '\\' && i + 1 < pattern.size()) ++i;
+    prefix.push_back(pattern[i]);
+  }
+  return prefix;
 }
 
 }  // namespace kv::redis

@@ -33,6 +33,15 @@ TEST(Glob, StarsQuestionMarksBracketsAndBackslashes) {
     EXPECT_FALSE(matches(pattern, text)) << pattern << " " << text;
 }
 
+TEST(Glob, TheLiteralPrefixEndsAtTheFirstWildcard) {
+  EXPECT_EQ(literal_prefix("user:*:name"), "user:");
+  EXPECT_EQ(literal_prefix("a?c"), "a");
+  EXPECT_EQ(literal_prefix("a[bc]d"), "a");
+  EXPECT_EQ(literal_prefix("*a"), "");
+  EXPECT_EQ(literal_prefix("a\\*b*"), "a*b");
+  EXPECT_EQ(literal_prefix("a\\"), "a\\");
+}
+
 // By trying every star again, this would take longer than anybody waits.
 TEST(Glob, ManyStarsTakeNoTime) {
   std::string pattern;

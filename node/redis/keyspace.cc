@@ -1,44 +1,64 @@
 #include "node/redis/keyspace.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/redis/names.h"
 
 namespace kv::redis {
 
-absl::StatusOr<KeyPage> keys_after(const Replica& replica, const storage::View& view, WallMs now,
-                                   const storage::Bucket& database, const std::string& after,
-                                   std::size_t count, Orders* orders) {
-  const storage::KeyRange all = storage::keys_with_prefix(database, "");
-  std::string from = after.empty() ? all.from : storage::leaves_under(database, after, {}).end;
+absl::StatusOr<std::string> visit_names(
+    const Keyspace& keys, const storage::KeyRange& range, std::size_t count,
+    absl::FunctionRef<absl::Status(const std::string& stored)> visit) {
+  constexpr std::size_t kMostLeaves = 64;
+  constexpr std::size_t kMostBytes = 64 * 1024;
   // What a single-partition database of the same name has left behind when it was dropped.
-  storage::Bucket whole = database;
-  whole.is_single_partition = true;
-  const storage::KeyRange others = storage::keys_with_prefix(whole, "");
-  KeyPage page;
-  // What was deleted or has expired is looked at, too.
-  for (std::size_t looked_at = 0; looked_at < count; ++looked_at) {
+  storage::KeyRange others;
+  if (!keys.database.is_single_partition)
+    others = storage::keys_with_prefix(keys.database, storage::kWhole);
+  std::string from = range.from;
+  // One seek finds many small keys, and the next one skips the rest of a large key.
+  for (std::size_t leaves = 4; count > 0;) {
+    if (from >= range.end) return "";
     std::vector<Item> items;
     bool more = false;
-    absl::Status read = replica.read_range(view, from, all.end, 1, 1, items, more);
-    const bool is_other = read.ok() && !database.is_single_partition && !items.empty() &&
-                          items.front().key >= others.from && items.front().key < others.end;
-    if (is_other) {
-      items.clear();
-      read = replica.read_range(view, others.end, all.end, 1, 1, items, more);
-    }
+    const absl::Status read =
+        keys.replica.read_range(keys.view, from, range.end, leaves, kMostBytes, items, more);
     if (!read.ok()) return read;
-    if (items.empty()) {
-      page.last.clear();
-      return page;
+    const std::size_t before = count;
+    for (const Item& item : items) {
+      if (item.key < from) continue;
+      if (count == 0) return from;
+      if (item.key >= others.from && item.key < others.end) {
+        from = others.end;
+        continue;
+      }
+      from = storage::siblings_of(item.key).end;
+      --count;
+      if (const absl::Status status = visit(storage::collection_of(item.key)); !status.ok())
+        return status;
     }
-    page.last = storage::collection_of(items.front().key);
-    from = storage::leaves_under(database, page.last, {}).end;
-    const std::string name = shown_key(page.last);
-    Key key(replica, view, now, database, name, orders);
-    if (const Type type = key.type(); type != Type::kNone) page.keys.push_back({name, type});
-    if (!key.status().ok()) return key.status();
+    if (!more) return "";
+    leaves = std::min({4 * (before - count) + 1, 2 * count + 1, kMostLeaves});
   }
+  return from;
+}
+
+absl::StatusOr<KeyPage> keys_after(const Keyspace& keys, const std::string& after,
+                                   std::size_t count, const std::string& prefix) {
+  storage::KeyRange range = storage::keys_with_prefix(keys.database, prefix);
+  if (!after.empty())
+    range.from = std::max(range.from, storage::leaves_under(keys.database, after, {}).end);
+  KeyPage page;
+  const auto next = visit_names(keys, range, count, [&](const std::string& stored) {
+    page.last = stored;
+    const std::string name = shown_key(stored);
+    Key key(keys.replica, keys.view, keys.now, keys.database, name, keys.orders);
+    if (const Type type = key.type(); type != Type::kNone) page.keys.push_back({name, type});
+    return key.status();
+  });
+  if (!next.ok()) return next.status();
+  if (next->empty()) page.last.clear();
   return page;
 }
 

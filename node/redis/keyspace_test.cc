@@ -17,6 +17,20 @@ TEST(Keyspace, KeysComeInPagesInTheirOrderWithTheirTypes) {
   EXPECT_EQ(db.keys_after("c", 2), "| ");
 }
 
+TEST(Keyspace, APrefixSelectsKeysAndEndsTheListing) {
+  Database db;
+  for (const std::string& key : Args{"a", "b", "b1", "b2", {'b', '\0'}, "b\xff", "c"})
+    db.run(Args{"SET", key, "v"});
+  EXPECT_EQ(db.keys_after("", 9, "b1"), "b1:string | ");
+  EXPECT_EQ(db.keys_after("", 1, "b"), "b:string | b");
+  EXPECT_EQ(db.keys_after("a", 1, "b"), "b:string | b");
+  EXPECT_EQ(db.keys_after("b1", 9, "b"), "b2:string b\xff:string | ");
+  EXPECT_EQ(db.keys_after("c", 9, "b"), "| ");
+  EXPECT_EQ(db.keys_after("", 9, "b\xff"), "b\xff:string | ");
+  const std::string zero{'b', '\0'};
+  EXPECT_EQ(db.keys_after("", 9, zero), zero + ":string | ");
+}
+
 TEST(Keyspace, WhatHasExpiredIsPassedOver) {
   Database db;
   db.run("SET a 1 PX 5");

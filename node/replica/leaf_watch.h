@@ -21,6 +21,15 @@ class LeafWatch {
     bool is_cut = false;  // of what was there before, only these are left
   };
 
+  // Hears of every change at once, whether or not it is watched.
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    virtual void on_change(std::string_view storage_key) = 0;
+    virtual void on_change_of_all() = 0;
+  };
+  void listen(Listener* listener) { listener_ = listener; }  // null: nobody
+
   // From now on, what changes under the prefix is noted. Precondition: no watched prefix begins with another.
   void watch(const std::string& prefix) { changed_[prefix] = {}; }
   void end(const std::string& prefix) { changed_.erase(prefix); }
@@ -49,6 +58,7 @@ class LeafWatch {
   Keys take_woken() { return std::exchange(woken_, {}); }
 
   void note(std::string_view storage_key) {
+    if (listener_ != nullptr) listener_->on_change(storage_key);
     if (const auto it = prefix_of(changed_, storage_key); it != changed_.end()) {
       it->second.keys.emplace(storage_key);
       if (it->second.keys.size() > kMost) changed_.erase(it);
@@ -57,6 +67,7 @@ class LeafWatch {
       woken_.insert(awaited_.extract(it));
   }
   void note_all() {
+    if (listener_ != nullptr) listener_->on_change_of_all();
     changed_.clear();
     woken_.merge(awaited_);
   }
@@ -80,6 +91,7 @@ class LeafWatch {
   std::map<std::string, Changes, std::less<>> changed_;
   Keys awaited_;
   Keys woken_;
+  Listener* listener_ = nullptr;
 };
 
 }  // namespace kv

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <functional>
 #include <memory>
+#include <numeric>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -74,6 +75,11 @@ void keep_least(RedisReply& least, RedisReply other) {
 std::optional<std::size_t> place_of(std::string_view database) {
   const std::optional<int> number = number_of_database(database);
   return number.has_value() ? std::optional(static_cast<std::size_t>(*number)) : std::nullopt;
+}
+
+// As an older node answers a command, or a form of one, that it does not know.
+bool may_be_unknown(const RedisReply& reply) {
+  return reply.is_error() && failure_of(reply) == RedisFailure::kAnswer;
 }
 
 Instant deadline() { return after_ms(monotonic_now(), kDefaultDeadlineMs); }
@@ -185,7 +191,7 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   const Args& args = command.args;
   if (command.database == kept_scripts().name) return {};  // about no key of a database
   if (redis::has_flag(args, redis::kPreauthorized)) return {};
-  if (args[0] == kListKeys)
+  if (args[0] == kListKeys || args[0] == kCountKeys)
     return login_->check({auth::Permission::Kind::kPrefix, command.database});
   if (!redis::is_multi_key(args, command.is_single_partition))
     return login_->check(
@@ -263,15 +269,18 @@ void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Do
 
 void RedisCalls::list_strict(const storage::Bucket& database, const ClientCommand& command,
                              const Done& done) const {
-  const storage::KeyRange all = storage::keys_with_prefix(database, "");
-  ClientScan scan{0,
-                  command.partition,
-                  storage::next_key(storage::storage_key(database, command.args[1])),
-                  all.end,
-                  static_cast<std::uint32_t>(std::stoul(command.args[2])),
-                  kMaxScanPageBytes,
-                  Level::kQuorum,
-                  command.deadline};
+  const storage::KeyRange all =
+      storage::keys_with_prefix(database, command.args.size() > 3 ? command.args[3] : "");
+  ClientScan scan{
+      0,
+      command.partition,
+      std::max(all.from, storage::next_key(storage::storage_key(database, command.args[1]))),
+      all.end,
+      static_cast<std::uint32_t>(std::stoul(command.args[2])),
+      kMaxScanPageBytes,
+      Level::kQuorum,
+      command.deadline};
+  if (scan.from >= all.end) return done(RedisReply::texts(RedisReply::Kind::kArray, Args(1)));
   const auto answer = [done](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk) return done(too_few_know(reply));
     Args found{reply.more ? std::string(storage::user_key_of(reply.last)) : ""};
@@ -490,19 +499,27 @@ void RedisCalls::run_next(const std::shared_ptr<Group>& group) const {
 
 // ---- All keys -----------------------------------------------------------------------------------
 
+Task<RedisReply> RedisCalls::ask_partition(const storage::Bucket& database, std::uint32_t place,
+                                           Args args) const {
+  const auto number = static_cast<std::uint16_t>(ring_.first_partition(0).value + place);
+  const Partition partition =
+      database.is_single_partition ? partition_of(database, "") : Partition{number};
+  return Task<RedisReply>([this, database, partition, args = std::move(args)](Done done) mutable {
+    submit(database, make(partition, database, std::move(args), level_), std::move(done));
+  });
+}
+
 Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursors::Position from,
-                                                std::size_t count) const {
+                                                std::size_t count, std::string prefix) const {
   KeyPage page{.next = std::move(from)};
   do {
-    const auto number =
-        static_cast<std::uint16_t>(ring_.first_partition(0).value + page.next.partition);
-    const Partition partition =
-        database.is_single_partition ? partition_of(database, "") : Partition{number};
-    const Args args{kListKeys, page.next.after, std::to_string(count - page.keys.size())};
-    Task<RedisReply> listing([&](Done done) {
-      submit(database, make(partition, database, args, level_), std::move(done));
-    });
-    RedisReply reply = co_await listing;
+    Args args{kListKeys, page.next.after, std::to_string(count - page.keys.size())};
+    if (!prefix.empty()) args.push_back(prefix);
+    RedisReply reply = co_await ask_partition(database, page.next.partition, args);
+    if (!prefix.empty() && may_be_unknown(reply)) {
+      args.pop_back();
+      reply = co_await ask_partition(database, page.next.partition, args);
+    }
     if (reply.is_error()) co_return KeyPage{.error = std::move(reply)};
     for (std::size_t i = 1; i + 1 < reply.items.size(); i += 2)
       page.keys.push_back({std::move(reply.items[i].text), std::move(reply.items[i + 1].text)});
@@ -514,8 +531,9 @@ Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursor
 }
 
 Task<RedisCalls::KeyPage> RedisCalls::page_after(const storage::Bucket& database,
-                                                 const KeyPage& last) const {
-  if (!is_stopping_) return list_keys(database, last.next, kKeysAtOnce);
+                                                 const KeyPage& last,
+                                                 const std::string& prefix) const {
+  if (!is_stopping_) return list_keys(database, last.next, kKeysAtOnce, prefix);
   return Task<KeyPage>([](const Task<KeyPage>::Done& done) { done({.error = stopping()}); });
 }
 
@@ -530,14 +548,64 @@ Task<RedisCalls::Databases> RedisCalls::list_databases() const {
   });
 }
 
+Task<RedisCalls::Tally> RedisCalls::tally(storage::Bucket database, std::uint32_t place,
+                                          std::optional<std::uint64_t> seed) const {
+  if (is_strict(database)) co_return co_await tally_by_pages(database, place, seed.value_or(0));
+  Rng rng(seed.value_or(0));
+  Tally all;
+  Args args{kCountKeys, "", seed.has_value() ? "1" : "0"};
+  do {
+    if (is_stopping_) co_return Tally{.error = stopping()};
+    RedisReply reply = co_await ask_partition(database, place, args);
+    if (may_be_unknown(reply)) co_return co_await tally_by_pages(database, place, rng.next());
+    if (reply.is_error()) co_return Tally{.error = std::move(reply)};
+    redis::KeyTally page{reply.items.at(1).number};
+    if (!reply.items.at(2).is_null()) page.picked = std::move(reply.items[2].text);
+    all.found.add(std::move(page), rng);
+    args[1] = std::move(reply.items[0].text);
+  } while (!args[1].empty());
+  co_return all;
+}
+
+// Strict keys are read from a majority, so no single replica can count them. Nor can older nodes.
+Task<RedisCalls::Tally> RedisCalls::tally_by_pages(storage::Bucket database, std::uint32_t place,
+                                                   std::uint64_t seed) const {
+  Rng rng(seed);
+  Tally all;
+  Args args{kListKeys, "", std::to_string(kKeysAtOnce)};
+  do {
+    if (is_stopping_) co_return Tally{.error = stopping()};
+    RedisReply reply = co_await ask_partition(database, place, args);
+    if (reply.is_error()) co_return Tally{.error = std::move(reply)};
+    for (std::size_t i = 1; i + 1 < reply.items.size(); i += 2)
+      all.found.add({1, std::move(reply.items[i].text)}, rng);
+    args[1] = std::move(reply.items.at(0).text);
+  } while (!args[1].empty());
+  co_return all;
+}
+
 Task<RedisReply> RedisCalls::count_keys(storage::Bucket database) const {
   std::int64_t count = 0;
-  for (KeyPage page; page.has_more;) {
-    page = co_await page_after(database, page);
-    if (page.error.is_error()) co_return page.error;
-    count += static_cast<std::int64_t>(page.keys.size());
+  for (std::uint32_t place = 0; place < partitions(database); ++place) {
+    const Tally each = co_await tally(database, place, std::nullopt);
+    if (each.error.is_error()) co_return each.error;
+    count += each.found.keys;
   }
   co_return RedisReply::of(count);
+}
+
+// Of the first partition that has keys, in a random order: hashing spreads keys about evenly.
+Task<RedisReply> RedisCalls::random_key(storage::Bucket database, std::uint64_t seed) const {
+  Rng rng(seed);
+  std::vector<std::uint32_t> places(partitions(database));
+  std::iota(places.begin(), places.end(), 0U);
+  for (; !places.empty(); places.pop_back()) {
+    std::swap(places.back(), places[rng.below(places.size())]);
+    const Tally each = co_await tally(database, places.back(), rng.next());
+    if (each.error.is_error()) co_return each.error;
+    if (each.found.picked.has_value()) co_return RedisReply::of(*each.found.picked);
+  }
+  co_return RedisReply();
 }
 
 Task<RedisReply> RedisCalls::count_all() const {

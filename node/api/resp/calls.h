@@ -17,6 +17,7 @@
 
 #include "node/api/resp/cursors.h"
 #include "node/base/mutex.h"
+#include "node/redis/key_counts.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shard.h"
@@ -135,16 +136,19 @@ class RedisCalls {
   };
 
   // Keys from a position on, of one partition after another, until `count` have been looked at.
-  Task<KeyPage> list_keys(storage::Bucket database, Cursors::Position from,
-                          std::size_t count) const;
+  // It may leave out those that do not begin with `prefix`.
+  Task<KeyPage> list_keys(storage::Bucket database, Cursors::Position from, std::size_t count,
+                          std::string prefix = "") const;
   // For a loop over all keys, which begins with an empty page. An error if the node is stopping.
-  Task<KeyPage> page_after(const storage::Bucket& database, const KeyPage& last) const;
+  Task<KeyPage> page_after(const storage::Bucket& database, const KeyPage& last,
+                           const std::string& prefix = "") const;
   std::uint32_t partitions(const storage::Bucket& database) const {
     return database.is_single_partition ? 1 : ring_.partitions();
   }
 
   // Each of these may end with an error.
   Task<RedisReply> count_keys(storage::Bucket database) const;
+  Task<RedisReply> random_key(storage::Bucket database, std::uint64_t seed) const;  // or null
   Task<RedisReply> count_all() const;  // a text, with a line for each database that has keys
   Task<RedisReply> clear(storage::Bucket database) const;
   Task<RedisReply> clear_all() const;
@@ -165,6 +169,18 @@ class RedisCalls {
   void count_written(const storage::Bucket& database, Instant until,
                      const std::function<void(ClientCommand&, const Clock& dots)>& ask,
                      Done done) const;
+  // `place`: among the partitions of the database.
+  Task<RedisReply> ask_partition(const storage::Bucket& database, std::uint32_t place,
+                                 Args args) const;
+  struct Tally {
+    redis::KeyTally found{};
+    RedisReply error{};  // or null
+  };
+  // `seed`: it picks a key, too.
+  Task<Tally> tally(storage::Bucket database, std::uint32_t place,
+                    std::optional<std::uint64_t> seed) const;
+  Task<Tally> tally_by_pages(storage::Bucket database, std::uint32_t place,
+                             std::uint64_t seed) const;
   Task<RedisReply> clear_by_pages(storage::Bucket database) const;
   RedisReply check_rights(ClientCommand& command) const;  // an error, or null
   // As kListKeys answers it.

@@ -1,6 +1,5 @@
 // Commands about all keys of a database.
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "absl/hash/hash.h"
@@ -19,27 +18,14 @@ using KeyPage = RedisCalls::KeyPage;
 Task<RedisReply> matching_keys(const RedisCalls& calls, storage::Bucket database,
                                std::string pattern) {
   std::vector<RedisReply> names;
+  const std::string prefix = redis::literal_prefix(pattern);
   for (KeyPage page; page.has_more;) {
-    page = co_await calls.page_after(database, page);
+    page = co_await calls.page_after(database, page, prefix);
     if (page.error.is_error()) co_return page.error;
     for (RedisCalls::Found& key : page.keys)
       if (redis::matches(pattern, key.name)) names.push_back(RedisReply::of(std::move(key.name)));
   }
   co_return RedisReply::list(Kind::kArray, std::move(names));
-}
-
-// One of the first keys from a random partition on; if there is none, from the first partition on.
-Task<RedisReply> random_key(const RedisCalls& calls, storage::Bucket database,
-                            std::uint64_t random) {
-  constexpr std::size_t kAmong = 100;
-  const auto chosen = static_cast<std::uint32_t>((random >> 32) % calls.partitions(database));
-  const std::array<Cursors::Position, 2> starts{{{chosen, ""}, {0, ""}}};
-  for (const Cursors::Position& start : starts) {
-    const KeyPage page = co_await calls.list_keys(database, start, kAmong);
-    if (page.error.is_error()) co_return page.error;
-    if (!page.keys.empty()) co_return RedisReply::of(page.keys[random % page.keys.size()].name);
-  }
-  co_return RedisReply();
 }
 
 }  // namespace
@@ -56,7 +42,9 @@ void RedisClient::scan(const Args& args, const Done& done) {
     return done(RedisReply::error(
         "ERR this node does not know the cursor: begin again with SCAN 0, at one node"));
   constexpr std::int64_t kMost = 10'000;
-  calls_.list_keys(database(), *from, static_cast<std::size_t>(std::min(words.count, kMost)))
+  calls_
+      .list_keys(database(), *from, static_cast<std::size_t>(std::min(words.count, kMost)),
+                 redis::literal_prefix(words.pattern.value_or("")))
       .start([this, done, words](KeyPage page) {
         if (page.error.is_error()) return done(std::move(page.error));
         std::vector<RedisReply> names;
@@ -76,7 +64,7 @@ void RedisClient::keys(const Args& args, const Done& done) {
 
 void RedisClient::randomkey(const Args&, const Done& done) {
   const std::uint64_t random = absl::HashOf(access_.commands.load(), monotonic_now().us, id_);
-  random_key(calls_, database(), random).start(done);
+  calls_.random_key(database(), random).start(done);
 }
 
 void RedisClient::dbsize(const Args&, const Done& done) {

@@ -347,6 +347,37 @@ TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
   EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).acks, 2U);
 }
 
+TEST_F(CommandsTest, KeysAreCountedListedAndFlushed) {
+  use_whole_database_at(1);
+  for (int i = 0; i < 300; ++i) ASSERT_EQ(start({"SET", "k" + std::to_string(i), "v"}), "OK");
+  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 300 nil])");
+  EXPECT_EQ(start({"SADD", "set", "a", "b"}), "2");
+  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 301 nil])");
+  EXPECT_EQ(start({kListKeys, "", "10", "s"}), R"(["" "set" set])");
+  EXPECT_EQ(start({kListKeys, "", "1"}), R"(["k0" "k0" string])");
+  EXPECT_EQ(start({kCountKeys, "x", "0"}), "ERR the cursor is not one of this database");
+  EXPECT_EQ(start({redis::kFlush, ""}), "");
+  EXPECT_EQ(turns(200), std::vector<std::string>{"OK"});
+  EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 0 nil])");
+  EXPECT_EQ(start({"SET", "k7", "v"}), "OK");
+  EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 1 "k7"])");
+}
+
+TEST_F(CommandsTest, EachPartitionOfAShardedDatabaseCountsItsOwnKeys) {
+  std::map<Partition, int> expected;
+  for (int i = 0; i < 30; ++i) {
+    const std::string key = "k" + std::to_string(i);
+    ASSERT_EQ(start({"SET", key, "v"}), "OK");
+    ++expected[partition_of(key)];
+    for (const auto& each : expected) {
+      const ClientCommand count{
+          1, each.first, database_, {kCountKeys, "", "0"}, after_ms(now_.mono, 100)};
+      EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, count); }),
+                "[\"\" " + std::to_string(each.second) + " nil]");
+    }
+  }
+}
+
 TEST_F(CommandsTest, TheQueryBeforeACommandWithoutAKeyIsWellFormed) {
   std::uint64_t id = 0;
   for (const std::string& key : {std::string(), std::string(kMaxKeyBytes + 1, 'k')}) {

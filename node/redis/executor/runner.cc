@@ -88,7 +88,9 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
   client_command_ = &args;
   if (progress.steps != nullptr) return take_steps(step, partition, database, progress);
   if (progress.has_begun()) return resume(step, partition, database, args, progress);
-  if (args.front() == kListKeys) return list_keys(step, replicas_.at(partition), database, args);
+  if (args.front() == kListKeys) return redis::list_keys(args, keyspace(step, partition, database));
+  if (args.front() == kCountKeys)
+    return redis::count_keys(args, keyspace(step, partition, database), key_counts_, rng_);
   if (!redis::is_multi_key(args, database.is_single_partition)) {
     if (at_once && !progress.has_part()) return run_one(step, partition, database, args, true);
     return run_one(step, partition, database, args, false, &progress);
@@ -311,15 +313,11 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
         error.is_error())
       return error;
     if (auto instead = intercepted(command); instead.has_value()) return *instead;
-    const Replica& replica = replicas_.at(together.at.partition);
-    return redis::run_about_all(command, {.page =
-                                              [&](const std::string& after, std::size_t count) {
-                                                return redis::keys_after(replica, step.tx.view,
-                                                                         step.now.wall, database,
-                                                                         after, count, &orders_);
-                                              },
-                                          .run = [&](const Args& one) { return together.run(one); },
-                                          .rng = rng_});
+    return redis::run_about_all(command,
+                                {.keyspace = keyspace(step, together.at.partition, database),
+                                 .counts = key_counts_,
+                                 .run = [&](const Args& one) { return together.run(one); },
+                                 .rng = rng_});
   }
   const bool is_several = database.is_single_partition && known->is_multi_key(command.size());
   const bool is_here = !known->has(redis::kUsesDatabase);  // answered above if its arguments fit
@@ -331,7 +329,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
   if (is_several) return run_multi_key(together, *known, command, kMostBytes);
   const std::string key = redis::stored_key(command.at(1));
   const std::string all = storage::leaves_under(database, key, {}).from;
-  if (neighbours_.ring.partition_of(storage::placement_of(all), 0) != together.at.partition)
+  if (partition_of(all) != together.at.partition)
     return RedisReply::error(absl::StrCat(
         "CROSSSLOT the script uses '", command[1],
         "', which may be on other nodes than its first key: name its keys with the same text in "
@@ -351,23 +349,6 @@ RedisReply CommandRunner::execute(Together& together, const Args& args) {
   std::vector<RedisReply> replies;
   for (const Args& command : exec->commands) replies.push_back(call(together, command));
   return RedisReply::list(RedisReply::Kind::kArray, std::move(replies));
-}
-
-RedisReply CommandRunner::list_keys(Step& step, const Replica& replica,
-                                    const storage::Bucket& database, const Args& args) {
-  using Kind = RedisReply::Kind;
-  const auto count = args.size() == 3 ? redis::to_number(args[2]) : std::nullopt;
-  if (!count.has_value() || *count < 1) return redis::syntax_error();
-  const auto page = redis::keys_after(replica, step.tx.view, step.now.wall, database, args[1],
-                                      static_cast<std::size_t>(*count), &orders_);
-  if (!page.ok())
-    return RedisReply::error(absl::StrCat("ERR ", std::string(page.status().message())));
-  std::vector<RedisReply> items{RedisReply::of(page->last)};
-  for (const redis::KeyPage::Found& found : page->keys) {
-    items.push_back(RedisReply::of(found.name));
-    items.push_back({Kind::kStatus, to_string(found.type)});
-  }
-  return RedisReply::list(Kind::kArray, std::move(items));
 }
 
 }  // namespace kv

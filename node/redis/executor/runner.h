@@ -15,6 +15,7 @@
 #include "node/base/rng.h"
 #include "node/redis/executor/traits.h"
 #include "node/redis/key.h"
+#include "node/redis/key_counts.h"
 #include "node/redis/key_events.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/order.h"
@@ -39,6 +40,7 @@ class CommandRunner {
         rng_(rng),
         run_script_(std::move(run_script)),
         orders_(leaves, orders),
+        key_counts_(leaves, [this](std::string_view key) { return partition_of(key); }, {}),
         wants_key_events_(std::move(wants_key_events)) {}
 
   struct Steps;
@@ -123,8 +125,12 @@ class CommandRunner {
   RedisReply evaluate(Together& together, const Args& args);
   RedisReply call(Together& together, Args command);
   RedisReply call_from_script(Together& together, Args command);
-  RedisReply list_keys(Step& step, const Replica& replica, const storage::Bucket& database,
-                       const Args& args);
+  redis::Keyspace keyspace(const Step& step, Partition partition, const storage::Bucket& database) {
+    return {replicas_.at(partition), step.tx.view, step.now.wall, database, &orders_};
+  }
+  Partition partition_of(std::string_view storage_key) const {
+    return neighbours_.ring.partition_of(storage::placement_of(storage_key), 0);
+  }
 
   const Neighbours& neighbours_;
   Replicas& replicas_;
@@ -133,6 +139,7 @@ class CommandRunner {
   const redis::RunScript run_script_;
   redis::Orders orders_;
   redis::ScanCursors cursors_;
+  redis::KeyCounts key_counts_;
   std::string low_disk_;
   std::string grant_;
   Intercept intercept_;

@@ -5,7 +5,9 @@
 #include <deque>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "node/redis/executor/runner.h"
+#include "node/redis/names.h"
 #include "node/redis/parts.h"
 
 namespace kv {
@@ -18,6 +20,23 @@ constexpr std::int64_t kCopyWaitMs = 10'000;
 
 std::uint64_t writes_of_others(const Replica& replica) {
   return replica.clock().count() - replica.clock().base(replica.actor());
+}
+
+// Where to go on, empty at the end, and some names from the storage key `from` on. Whether such a
+// key exists is left to its DEL, so that it is looked up once.
+RedisReply names_to_flush(const redis::Keyspace& keys, const std::string& from) {
+  constexpr std::size_t kAtOnce = 256;
+  storage::KeyRange range = storage::keys_with_prefix(keys.database, "");
+  range.from = std::max(range.from, from);
+  redis::Args found(1);
+  auto next = redis::visit_names(keys, range, kAtOnce, [&](const std::string& stored) {
+    found.push_back(redis::shown_key(stored));
+    return absl::OkStatus();
+  });
+  if (!next.ok())
+    return RedisReply::error(absl::StrCat("ERR ", std::string(next.status().message())));
+  found.front() = *std::move(next);
+  return RedisReply::texts(RedisReply::Kind::kArray, std::move(found));
 }
 
 }  // namespace
@@ -63,24 +82,26 @@ struct CommandRunner::Steps {
                       }});
   }
 
-  // The keys after that one. `has_deleted`: some before it.
-  void flush(const std::string& after, bool has_deleted) {
+  // The keys from that storage key on. `has_deleted`: some before it.
+  void flush(const std::string& from, bool has_deleted) {
     const auto fail = [this, has_deleted](RedisReply error) {
       reply = has_deleted
                   ? redis::error_after("some keys were deleted, and others are still there", error)
                   : std::move(error);
     };
     left.push_back(
-        {{kListKeys, after, "256"}, [this, fail, has_deleted](RedisReply page) {
+        {{redis::kFlush, from}, [this, fail, has_deleted](RedisReply page) {
            if (page.is_error()) return fail(std::move(page));
            std::vector<Args> deletes;
-           for (std::size_t i = 1; i + 1 < page.items.size(); i += 2)
+           for (std::size_t i = 1; i < page.items.size(); ++i)
              deletes.push_back({"DEL", std::move(page.items[i].text)});
            add_all(std::move(deletes), [this, fail, has_deleted, last = page.items.at(0).text](
                                            const std::vector<RedisReply>& deleted) {
              if (RedisReply error = redis::error_of_parts(deleted); error.is_error())
                return fail(std::move(error));
-             if (!last.empty()) return flush(last, has_deleted || !deleted.empty());
+             const auto was_there = [](const RedisReply& each) { return each.number > 0; };
+             if (!last.empty())
+               return flush(last, has_deleted || std::ranges::any_of(deleted, was_there));
              reply = RedisReply::ok();
            });
          }});
@@ -108,7 +129,8 @@ bool CommandRunner::may_have_lost_keys(Step& step, Partition partition,
                                        const storage::Bucket& database, Progress& progress) {
   Steps& steps = *progress.steps;
   const Args& args = steps.left.front().args;
-  if (steps.has_written || args.front() == kListKeys || !redis::may_take_long(args)) return false;
+  if (steps.has_written || args.front() == redis::kFlush || !redis::may_take_long(args))
+    return false;
   const Replica& replica = replicas_.at(partition);
   redis::Key key(replica, step.tx.view, *progress.wall, database, args.at(1), &orders_, false);
   if (key.expires_ms() > 0)
@@ -140,8 +162,8 @@ std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partit
       reply = resume(step, partition, database, args, steps.first);
     } else {
       const WallMs wall = std::exchange(step.now.wall, *progress.wall);
-      reply = args.front() == kListKeys
-                  ? list_keys(step, replicas_.at(partition), database, args)
+      reply = args.front() == redis::kFlush
+                  ? names_to_flush(keyspace(step, partition, database), args.at(1))
                   : run_one(step, partition, database, args, false, &steps.first);
       step.now.wall = wall;
     }

@@ -15,6 +15,7 @@
 
 namespace kv {
 
+using redis::kCountKeys;
 using redis::kCountOnDisk;
 using redis::kListKeys;
 using redis::kReadClock;

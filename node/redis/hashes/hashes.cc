@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <cmath>
 #include <optional>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "node/redis/commands.h"
@@ -33,10 +35,13 @@ RedisReply set_fields(Call& call, bool counts) {
   const Args& args = call.args;
   if (args.size() % 2 != 0) return wrong_number_of_arguments(args[0]);
   if (call.key.is_other_than(Type::kHash)) return wrong_type();
-  std::vector<std::string> fresh;
+  const bool is_new = call.key.type() == Type::kNone;
+  std::vector<std::string_view> fresh;
   for (std::size_t i = 2; i < args.size(); i += 2) {
-    if (!call.key.value(field_place(args[i])).has_value()) fresh.push_back(args[i]);
-    call.key.set(field_place(args[i]), args[i + 1]);
+    const Place place = field_place(args[i]);
+    if (counts && (is_new || !call.key.value(place).has_value())) fresh.emplace_back(args[i]);
+    // Also if it is equal: it has to outlive a concurrent HDEL.
+    call.key.set(place, args[i + 1]);
   }
   std::sort(fresh.begin(), fresh.end());
   const auto added = std::unique(fresh.begin(), fresh.end()) - fresh.begin();
@@ -65,23 +70,28 @@ RedisReply hstrlen(Call& call) {
 // A key exists as long as it holds something, and its time goes with it.
 RedisReply hdel(Call& call) {
   if (call.key.is_other_than(Type::kHash)) return wrong_type();
-  std::vector<std::string> gone;
-  for (std::size_t i = 2; i < call.args.size(); ++i)
-    if (std::find(gone.begin(), gone.end(), call.args[i]) == gone.end() &&
-        call.key.value(field_place(call.args[i])).has_value())
-      gone.push_back(call.args[i]);
+  std::set<std::string_view> named;
+  std::vector<Place> gone;
+  for (std::size_t i = 2; i < call.args.size(); ++i) {
+    if (!named.insert(call.args[i]).second) continue;
+    Place place = field_place(call.args[i]);
+    if (call.key.value(place).has_value()) gone.push_back(std::move(place));
+  }
   if (call.key.is_cleared_when_empty() && gone.size() == call.key.field_names().size()) {
     call.key.clear();
     return RedisReply::of(static_cast<std::int64_t>(gone.size()));
   }
-  for (const std::string& field : gone) call.key.remove(field_place(field));
+  for (const Place& place : gone) call.key.remove(place);
   return RedisReply::of(static_cast<std::int64_t>(gone.size()));
 }
 
 RedisReply listed(Call& call, Kind kind, bool with_fields, bool with_values) {
   if (call.key.is_other_than(Type::kHash)) return wrong_type();
+  if (call.key.type() == Type::kNone) return RedisReply::list(kind, {});
+  auto fields = call.key.fields();
   std::vector<RedisReply> items;
-  for (auto& [field, value] : call.key.fields()) {
+  items.reserve(fields.size() * (with_fields && with_values ? 2 : 1));
+  for (auto& [field, value] : fields) {
     if (with_fields) items.push_back(RedisReply::of(std::move(field)));
     if (with_values) items.push_back(RedisReply::of(std::move(value)));
   }

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
-#include <limits>
 #include <optional>
 #include <utility>
 
@@ -134,8 +133,9 @@ RedisReply lrange(Call& call) {
   if (call.key.is_other_than(Type::kList)) return wrong_type();
   std::vector<RedisReply> elements;
   const Span span = span_of(*first, *last, call.key.positions().size());
-  for (auto& [position, element] : call.key.elements_in(span))
-    elements.push_back(RedisReply::of(std::move(element)));
+  auto found = call.key.elements_in(span);
+  elements.reserve(found.size());
+  for (auto& [position, element] : found) elements.push_back(RedisReply::of(std::move(element)));
   return RedisReply::list(Kind::kArray, std::move(elements));
 }
 
@@ -177,19 +177,22 @@ RedisReply read_pos_words(const Args& args, PosWords& words) {
   return {};
 }
 
-// Until `visit` returns false: in their order, or from the end. Many are read over several turns.
-void visit_elements(
-    Key& key, bool from_end,
-    const std::function<bool(std::size_t place, const std::string& element)>& visit) {
+// Until `visit` returns false, or has had `most`: in their order, or from the end. Many are read
+// over several turns.
+void visit_elements(Key& key, bool from_end,
+                    const std::function<bool(std::size_t place, const std::string& element)>& visit,
+                    std::size_t most = Key::kAll) {
   constexpr std::size_t kNearby = 256;  // where most are found that are looked for
   const std::size_t size = key.positions().size();
   const auto place = [&](std::size_t i) { return from_end ? size - 1 - i : i; };
-  for (std::size_t i = 0; i < std::min(size, kNearby); ++i)
+  const std::size_t count = std::min(size, most);
+  for (std::size_t i = 0; i < std::min(count, kNearby); ++i)
     if (!visit(place(i), key.element(key.positions().at(place(i)).name))) return;
-  if (size <= kNearby) return;
-  const auto all = key.elements_in({0, size});
-  for (std::size_t i = kNearby; i < all.size(); ++i)
-    if (!visit(place(i), all[place(i)].second)) return;
+  if (count <= kNearby) return;
+  const Span rest = from_end ? Span{size - count, size - kNearby} : Span{kNearby, count};
+  const auto elements = key.elements_in(rest);
+  for (std::size_t i = kNearby; i < kNearby + elements.size(); ++i)
+    if (!visit(place(i), elements[place(i) - rest.first].second)) return;
 }
 
 RedisReply lpos(Call& call) {
@@ -197,14 +200,15 @@ RedisReply lpos(Call& call) {
   if (RedisReply error = read_pos_words(call.args, words); error.is_error()) return error;
   if (call.key.is_other_than(Type::kList)) return wrong_type();
   std::int64_t to_skip = std::abs(words.rank) - 1;
-  std::int64_t left = words.most == 0 ? std::numeric_limits<std::int64_t>::max() : words.most;
   std::vector<RedisReply> found;
-  visit_elements(call.key, words.rank < 0, [&](std::size_t place, const std::string& element) {
+  const auto compare = [&](std::size_t place, const std::string& element) {
     if (element == call.args[2] && to_skip-- <= 0) found.push_back(length(place));
     const std::int64_t wanted = words.count.value_or(1);
     const bool is_enough = wanted > 0 && static_cast<std::int64_t>(found.size()) == wanted;
-    return --left > 0 && !is_enough;
-  });
+    return !is_enough;
+  };
+  visit_elements(call.key, words.rank < 0, compare,
+                 words.most == 0 ? Key::kAll : static_cast<std::size_t>(words.most));
   if (words.count.has_value()) return RedisReply::list(Kind::kArray, std::move(found));
   return found.empty() ? RedisReply{} : std::move(found.front());
 }

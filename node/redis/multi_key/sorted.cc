@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "node/redis/multi_key/intersection.h"
 #include "node/redis/multi_key/multi_key.h"
 
 namespace kv::redis {
@@ -82,13 +83,14 @@ Scores combined(const SetsPlan& plan, const std::vector<Scores>& sets) {
   Scores result;
   for (std::size_t i = 0; i < sets.size(); ++i) {
     Scores next;
-    if (i > 0 && plan.how != "INTER") next = result;
+    if (i > 0 && plan.how != "INTER") next.swap(result);
+    const Scores& so_far = plan.how == "INTER" ? result : next;
     for (const auto& [member, score] : sets[i]) {
       const double weighted = std::isnan(score * plan.weights[i]) ? 0 : score * plan.weights[i];
-      const auto before = result.find(member);
+      const auto before = so_far.find(member);
       if (plan.how == "DIFF" && i > 0)
         next.erase(member);
-      else if (before != result.end())
+      else if (before != so_far.end())
         next[member] = aggregated(plan.aggregate, before->second, weighted);
       else if (i == 0 || plan.how == "UNION")
         next[member] = weighted;
@@ -100,17 +102,19 @@ Scores combined(const SetsPlan& plan, const std::vector<Scores>& sets) {
 
 void combine(const Runner& runner, const SetsPlan& plan,
              std::function<void(Scores scores, RedisReply error)> done) {
-  std::vector<Args> dumps;
-  dumps.reserve(plan.keys.size());
-  for (const std::string& key : plan.keys) dumps.push_back({kDump, key});
-  runner.run_all(std::move(dumps), [plan, done = std::move(done)](std::vector<RedisReply> dumped) {
+  const auto with_all = [plan, done = std::move(done)](std::vector<RedisReply> dumped) {
     std::vector<Scores> sets(dumped.size());
     for (std::size_t i = 0; i < dumped.size(); ++i) {
       if (dumped[i].is_error()) return done({}, std::move(dumped[i]));
       if (!read_scores(dumped[i], sets[i])) return done({}, wrong_type());
     }
     done(combined(plan, sets), {});
-  });
+  };
+  if (plan.how == "INTER") return read_for_intersection(runner, plan.keys, true, with_all);
+  std::vector<Args> dumps;
+  dumps.reserve(plan.keys.size());
+  for (const std::string& key : plan.keys) dumps.push_back({kDump, key});
+  runner.run_all(std::move(dumps), with_all);
 }
 
 std::string how_of(const std::string& command) {  // ZUNIONSTORE

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/messages/redis_failure.h"
+#include "node/redis/multi_key/intersection.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/parts.h"
 
@@ -24,6 +25,15 @@ std::vector<Args> for_each_key(const Args& args, std::size_t first, const std::s
   std::vector<Args> commands;
   for (std::size_t i = first; i < args.size(); ++i) commands.push_back({command, args[i]});
   return commands;
+}
+
+// The members of the keys from args[first] on, as far as the command args[0] needs them.
+void read_sets(const Runner& runner, const Args& args, std::size_t first,
+               const Runner::AllDone& done) {
+  if (!args[0].starts_with("SINTER"))
+    return runner.run_all(for_each_key(args, first, "SMEMBERS"), done);
+  const Args keys(args.begin() + static_cast<std::ptrdiff_t>(first), args.end());
+  read_for_intersection(runner, keys, false, done);
 }
 
 // Of sets in their order: SINTER..., SUNION... or SDIFF...
@@ -90,34 +100,32 @@ void msetnx(const Runner& runner, const Args& args, const Done& done) {
 }
 
 void combine_sets(const Runner& runner, const Args& args, const Done& done) {
-  runner.run_all(for_each_key(args, 1, "SMEMBERS"),
-                 [done, name = args[0]](const std::vector<RedisReply>& sets) {
-                   if (RedisReply error = first_error(sets); error.is_error())
-                     return done(std::move(error));
-                   std::vector<RedisReply> items;
-                   for (std::string& member : combined(name, sets))
-                     items.push_back(RedisReply::of(std::move(member)));
-                   done(RedisReply::list(Kind::kSet, std::move(items)));
-                 });
+  read_sets(runner, args, 1, [done, name = args[0]](const std::vector<RedisReply>& sets) {
+    if (RedisReply error = first_error(sets); error.is_error()) return done(std::move(error));
+    std::vector<RedisReply> items;
+    for (std::string& member : combined(name, sets))
+      items.push_back(RedisReply::of(std::move(member)));
+    done(RedisReply::list(Kind::kSet, std::move(items)));
+  });
 }
 
 void store_sets(const Runner& runner, const Args& args, const Done& done) {
   const bool is_source = std::find(args.begin() + 2, args.end(), args[1]) != args.end();
-  runner.run_all(for_each_key(args, 2, "SMEMBERS"),
-                 [runner, done, is_source, name = args[0],
-                  target = args[1]](const std::vector<RedisReply>& sets) {
-                   if (RedisReply error = first_error(sets); error.is_error())
-                     return done(std::move(error));
-                   std::vector<std::string> members = combined(name, sets);
-                   const auto size = static_cast<std::int64_t>(members.size());
-                   // In place of what is there, in one step.
-                   Args command{"DEL", target};
-                   if (size > 0) command = filling(target, Type::kSet, is_source);
-                   std::move(members.begin(), members.end(), std::back_inserter(command));
-                   runner.run(std::move(command), [done, size](RedisReply stored) {
-                     done(stored.is_error() ? std::move(stored) : RedisReply::of(size));
-                   });
-                 });
+  read_sets(runner, args, 2,
+            [runner, done, is_source, name = args[0],
+             target = args[1]](const std::vector<RedisReply>& sets) {
+              if (RedisReply error = first_error(sets); error.is_error())
+                return done(std::move(error));
+              std::vector<std::string> members = combined(name, sets);
+              const auto size = static_cast<std::int64_t>(members.size());
+              // In place of what is there, in one step.
+              Args command{"DEL", target};
+              if (size > 0) command = filling(target, Type::kSet, is_source);
+              std::move(members.begin(), members.end(), std::back_inserter(command));
+              runner.run(std::move(command), [done, size](RedisReply stored) {
+                done(stored.is_error() ? std::move(stored) : RedisReply::of(size));
+              });
+            });
 }
 
 void sintercard(const Runner& runner, const Args& args, const Done& done) {
@@ -136,13 +144,11 @@ void sintercard(const Runner& runner, const Args& args, const Done& done) {
     limit = *given;
   }
   const Args keys(args.begin(), args.begin() + static_cast<std::ptrdiff_t>(after_keys));
-  runner.run_all(for_each_key(keys, 2, "SMEMBERS"),
-                 [done, limit](const std::vector<RedisReply>& sets) {
-                   if (RedisReply error = first_error(sets); error.is_error())
-                     return done(std::move(error));
-                   const auto size = static_cast<std::int64_t>(combined("SINTER", sets).size());
-                   done(RedisReply::of(limit == 0 ? size : std::min(size, limit)));
-                 });
+  read_sets(runner, keys, 2, [done, limit](const std::vector<RedisReply>& sets) {
+    if (RedisReply error = first_error(sets); error.is_error()) return done(std::move(error));
+    const auto size = static_cast<std::int64_t>(combined("SINTER", sets).size());
+    done(RedisReply::of(limit == 0 ? size : std::min(size, limit)));
+  });
 }
 
 // Added before it is removed: if that fails, it is in both.

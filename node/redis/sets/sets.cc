@@ -11,9 +11,10 @@ using Kind = RedisReply::Kind;
 
 RedisReply sadd(Call& call) {
   if (call.key.is_other_than(Type::kSet)) return wrong_type();
+  const bool is_new = call.key.type() == Type::kNone;
   std::int64_t added = 0;
   for (const std::string& member : members_in(call.args)) {
-    if (call.key.has_member(member)) continue;
+    if (!is_new && call.key.has_member(member)) continue;
     call.key.add_member(member);
     ++added;
   }

@@ -1,7 +1,9 @@
 // Sorted sets. The score of a member is a value that can be added to, so that concurrent ZINCRBYs all count.
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "node/redis/commands.h"
@@ -17,10 +19,11 @@ using Span = Order::Span;
 
 RedisReply score_reply(double score) { return {Kind::kDouble, from_score(score)}; }
 
-RedisReply listed(const std::vector<Element>& elements, bool with_scores) {
+RedisReply listed(std::vector<Element> elements, bool with_scores) {
   std::vector<RedisReply> items;
-  for (const Element& element : elements) {
-    items.push_back(RedisReply::of(element.name));
+  items.reserve(elements.size() * (with_scores ? 2 : 1));
+  for (Element& element : elements) {
+    items.push_back(RedisReply::of(std::move(element.name)));
     if (with_scores) items.push_back(score_reply(element.score));
   }
   return RedisReply::list(with_scores ? Kind::kPairs : Kind::kArray, std::move(items));
@@ -116,9 +119,9 @@ RedisReply read_words(const Args& args, std::size_t at, bool may_choose, Range& 
   return {};
 }
 
-// By their stored names, in the order of the answer. None: a limit cannot be read.
-std::optional<std::vector<Element>> find(const Order& order, const Range& range,
-                                         const std::string& first, const std::string& last) {
+// None: a limit cannot be read.
+std::optional<Span> places_of(const Order& order, const Range& range, const std::string& first,
+                              const std::string& last) {
   Span span;
   if (range.by == By::kRank) {
     const auto found = ranks(first, last, order.size());
@@ -138,9 +141,16 @@ std::optional<std::vector<Element>> find(const Order& order, const Range& range,
   const std::size_t left = span.size() - skipped;
   const std::size_t taken =
       range.count < 0 ? left : std::min(left, static_cast<std::size_t>(range.count));
-  span = range.is_reversed ? Span{span.end - skipped - taken, span.end - skipped}
+  return range.is_reversed ? Span{span.end - skipped - taken, span.end - skipped}
                            : Span{span.first + skipped, span.first + skipped + taken};
-  std::vector<Element> elements = order.in(span);
+}
+
+// By their stored names, in the order of the answer. None: a limit cannot be read.
+std::optional<std::vector<Element>> find(const Order& order, const Range& range,
+                                         const std::string& first, const std::string& last) {
+  const std::optional<Span> span = places_of(order, range, first, last);
+  if (!span.has_value()) return std::nullopt;
+  std::vector<Element> elements = order.in(*span);
   if (range.is_reversed) std::reverse(elements.begin(), elements.end());
   return elements;
 }
@@ -149,8 +159,8 @@ RedisReply show(Call& call, Range range, bool may_choose = false) {
   if (RedisReply error = read_words(call.args, 4, may_choose, range); error.is_error())
     return error;
   if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const auto found = find(call.key.scores(), range, call.args[2], call.args[3]);
-  return found.has_value() ? listed(call.key.named(*found), range.with_scores)
+  auto found = find(call.key.scores(), range, call.args[2], call.args[3]);
+  return found.has_value() ? listed(call.key.named(*std::move(found)), range.with_scores)
                            : not_a_limit(range.by);
 }
 RedisReply zrange(Call& call) { return show(call, {}, true); }
@@ -162,9 +172,10 @@ RedisReply zrevrangebylex(Call& call) { return show(call, {By::kName, true}); }
 
 RedisReply count_or_remove(Call& call, By by, bool removes) {
   if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const auto found = find(call.key.scores(), {by}, call.args[2], call.args[3]);
+  const Order& order = call.key.scores();
+  const std::optional<Span> found = places_of(order, {by}, call.args[2], call.args[3]);
   if (!found.has_value()) return not_a_limit(by);
-  if (removes && !found->empty()) remove(call.key, call.key.named(*found));
+  if (removes && found->size() > 0) remove(call.key, call.key.named(order.in(*found)));
   return RedisReply::of(static_cast<std::int64_t>(found->size()));
 }
 RedisReply zcount(Call& call) { return count_or_remove(call, By::kScore, false); }
@@ -300,16 +311,19 @@ RedisReply zadd(Call& call) {
   const std::size_t first = read_add_words(args, words);
   if (RedisReply error = check_add(args, words, first); error.is_error()) return error;
   if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  std::map<std::string, double> changed;  // by this command
+  const bool is_new = call.key.type() == Type::kNone;
+  std::map<std::string_view, double> changed;  // by this command
   std::int64_t added = 0;
   std::int64_t moved = 0;
   for (std::size_t at = first; at < args.size(); at += 2) {
     const std::string& member = args[at + 1];
     const double given = *to_score(args[at]);
-    const auto earlier = changed.find(member);
-    const std::optional<double> before =
-        earlier != changed.end() ? std::optional(earlier->second)
-                                 : to_score(call.key.value(score_place(member)).value_or(""));
+    const Place place = score_place(member);
+    std::optional<double> before;
+    if (const auto earlier = changed.find(member); earlier != changed.end())
+      before = earlier->second;
+    else if (!is_new)
+      before = to_score(call.key.value(place).value_or(""));
     const double score = words.adds ? before.value_or(0) + given : given;
     if (!words.admits(before, score)) {
       if (words.adds) return {};
@@ -317,8 +331,8 @@ RedisReply zadd(Call& call) {
     }
     if (words.adds) return add_to(call.key, member, before.value_or(0), given);
     if (before == score) continue;
-    call.key.set(score_place(member), from_score(score));
-    changed[member] = score;
+    call.key.set(place, from_score(score));
+    if (at + 2 < args.size()) changed[member] = score;
     before.has_value() ? ++moved : ++added;
   }
   return RedisReply::of(words.counts_changed ? added + moved : added);
@@ -333,10 +347,10 @@ RedisReply pop(Call& call, bool from_end) {
   if (!count.has_value() || *count < 0)
     return RedisReply::error("ERR value is out of range, must be positive");
   if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const std::vector<Element> popped =
+  std::vector<Element> popped =
       call.key.named(*find(call.key.scores(), {By::kRank, from_end, true, 0, *count}, "0", "-1"));
   if (!popped.empty()) remove(call.key, popped);
-  RedisReply reply = listed(popped, true);
+  RedisReply reply = listed(std::move(popped), true);
   if (is_one) reply.kind = Kind::kArray;
   return reply;
 }

@@ -329,10 +329,10 @@ std::vector<StreamEntry> Stream::last_in(StreamId from, StreamId to, std::size_t
 
 void Stream::add(const StreamId& id, std::string content) {
   if (!summary_.length.has_value() && key_.is_in_memory(storage::kStreamEntries)) length();
-  added_ = StreamEntry{id, line_of(key_.writer()), std::move(content)};
+  added_ = StreamEntry{id, line_of(key_.writer()), {}};
   const StreamEntry& entry = *added_;
   const std::string name = entry.name();
-  key_.put_part(name, entry.content);
+  key_.put_part(name, std::move(content));
   if (summary_.length.has_value()) ++*summary_.length;
   if (summary_.first.empty()) summary_.first = name;
   ++summary_.added;
@@ -362,6 +362,11 @@ void Stream::remove(const std::vector<StreamEntry>& entries) {
     *summary_.length -= std::min(*summary_.length, static_cast<std::int64_t>(entries.size()));
 }
 
+void Stream::remove_first(const std::vector<StreamEntry>& entries) {
+  remove(entries);
+  removes_first_ = true;
+}
+
 // What was added comes first, and what was removed last: so whoever has heard of a part of it knows all entries that the summary names.
 // Many removals are made over several turns, the last of which may never come: until then the summary names what was there.
 void Stream::save() {
@@ -377,9 +382,10 @@ void Stream::save() {
     const std::set<std::string> removed(removed_.begin(), removed_.end());
     std::string from = summary_.first;
     if (summary_.length == 0) from.clear();
+    if (removes_first_ && removed.contains(from)) from = *removed.rbegin();
+    const std::size_t at_once = removes_first_ ? 1 : std::min<std::size_t>(removed.size() + 1, 64);
     while (removed.contains(from)) {
-      const Key::Parts parts = key_.parts(from + '\1', end_name(kLastId),
-                                          std::min<std::size_t>(removed.size() + 1, 64), false);
+      const Key::Parts parts = key_.parts(from + '\1', end_name(kLastId), at_once, false);
       const auto left = std::find_if(parts.found.begin(), parts.found.end(), [&](const auto& part) {
         return !removed.contains(part.first);
       });

@@ -86,7 +86,7 @@ class Stream {
   // With ids in [from, to], ascending or from the end; `count` of them, and whatever has the last one's id.
   std::vector<StreamEntry> in(const StreamId& from, const StreamId& to,
                               std::size_t count = Key::kAll, bool from_end = false);
-  // The next ones whose id is `from` or more, also what has just been added.
+  // The next ones whose id is `from` or more, also what has just been added (without content).
   std::vector<StreamEntry> next(const StreamId& from, std::size_t count, bool with_content = true);
   std::vector<StreamEntry> before(const StreamId& end, std::size_t count);  // without content
   std::optional<StreamEntry> find(const StreamId& id, const std::string& line);
@@ -97,6 +97,7 @@ class Stream {
   void add(const StreamId& id, std::string content);
   void put_back(StreamEntry entry);  // from a backup, perhaps in place of itself
   void remove(const std::vector<StreamEntry>& entries);
+  void remove_first(const std::vector<StreamEntry>& entries);  // no other comes before any of them
   StreamSummary& change() { return summary_; }
   void save();  // once, after all changes
 
@@ -108,9 +109,10 @@ class Stream {
   Key& key_;
   StreamSummary summary_;
   bool lacks_some_ = false;
-  std::string first_before_;          // this command
-  bool has_first_ = false;            // its first entry is known to be there
-  std::optional<StreamEntry> added_;  // by this command
+  std::string first_before_;  // this command
+  bool has_first_ = false;    // its first entry is known to be there
+  bool removes_first_ = false;
+  std::optional<StreamEntry> added_;  // by this command; without its content
   std::vector<std::string> removed_;  // likewise
 };
 

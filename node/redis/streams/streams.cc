@@ -69,17 +69,28 @@ RedisReply check(const Trim& trim) {
 
 // Redis keeps a hundred entries together, and with ~ only whole hundreds go: so most additions cost nothing more. As many as are whole
 // among the first `count`.
-std::size_t whole_hundreds(Stream& stream, std::size_t count) {
-  const auto length = static_cast<std::size_t>(stream.length());
-  if (count >= length) return length;
-  const std::int64_t gone = std::max<std::int64_t>(stream.summary().added - stream.length(), 0);
+std::size_t whole_hundreds(std::int64_t length, std::int64_t added, std::size_t count) {
+  if (count >= static_cast<std::size_t>(length)) return static_cast<std::size_t>(length);
+  const std::int64_t gone = std::max<std::int64_t>(added - length, 0);
   return count - std::min(count, (static_cast<std::size_t>(gone) + count) % 100);
+}
+std::size_t whole_hundreds(Stream& stream, std::size_t count) {
+  const std::int64_t length = stream.length();
+  return whole_hundreds(length, stream.summary().added, count);
+}
+
+// By the summary alone, which need not be checked against the entries while nothing goes.
+bool is_about_short_enough(const StreamSummary& summary, const Trim& trim) {
+  if (!trim.is_about || trim.by != Trim::By::kLength || !summary.length.has_value()) return false;
+  const std::int64_t excess = *summary.length - trim.length;
+  return excess <= 0 ||
+         whole_hundreds(*summary.length, summary.added, static_cast<std::size_t>(excess)) == 0;
 }
 
 // Returns how many have gone.
 std::size_t trim_to(Stream& stream, const Trim& trim) {
   constexpr std::int64_t kMostAtOnce = 10'000;
-  if (trim.by == Trim::By::kNothing) return 0;
+  if (trim.by == Trim::By::kNothing || is_about_short_enough(stream.summary(), trim)) return 0;
   const std::int64_t most = trim.most.value_or(trim.is_about ? kMostAtOnce : 0);
   std::size_t count = most == 0 ? Key::kAll : static_cast<std::size_t>(most);
   if (trim.by == Trim::By::kLength) {
@@ -94,7 +105,7 @@ std::size_t trim_to(Stream& stream, const Trim& trim) {
   std::vector<StreamEntry> gone = trim.by == Trim::By::kLength ? stream.next({}, count, false)
                                                                : stream.before(trim.first, count);
   if (trim.is_about) gone.resize(whole_hundreds(stream, gone.size()));
-  if (!gone.empty()) stream.remove(gone);
+  if (!gone.empty()) stream.remove_first(gone);
   return gone.size();
 }
 

@@ -7,12 +7,15 @@
 #include <optional>
 #include <sstream>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "node/base/check.h"
+#include "node/redis/all_keys.h"
 #include "node/redis/commands.h"
 #include "node/redis/keyspace.h"
+#include "node/redis/testing/costs.h"
 #include "node/redis/testing/say.h"
 #include "node/replica/testing/replica_on_disk.h"
 
@@ -25,9 +28,11 @@ class Database {
  public:
   // `leaves_at_once`: larger keys are read over several turns, and deleted by one write.
   explicit Database(std::size_t number = 0, std::size_t replicas = 1,
-                    std::size_t leaves_at_once = 2048)
+                    std::size_t leaves_at_once = 2048, const KeyCounts::Limits& counts = {})
       : replica_(number, replicas),
-        orders_(replica_.news().leaves, {.leaves_at_once = leaves_at_once}) {
+        orders_(replica_.news().leaves, {.leaves_at_once = leaves_at_once}),
+        counts_(
+            replica_.news().leaves, [](std::string_view) { return Partition{0}; }, counts) {
     set_wall(1'000'000);
   }
 
@@ -45,6 +50,7 @@ class Database {
   storage::Bucket& bucket() { return bucket_; }
 
   RedisReply run(const Args& args) {
+    if (is_about_all(args)) return run_as_script(args);
     const Command* command = find_command(args.at(0));
     KV_CHECK(command != nullptr && command->run != nullptr, "a command about one key");
     if (!fits(command->single_key_arity(), args.size()))
@@ -65,6 +71,9 @@ class Database {
   }
 
   std::size_t turns() const { return turns_; }  // that commands have waited for
+
+  Costs take_costs() { return std::exchange(costs_, {}); }  // of commands since the last call
+  KeyCounts& counts() { return counts_; }
 
   // As the commands of earlier versions did it.
   void write(const storage::Leaf& leaf, const std::string& value) {
@@ -88,12 +97,19 @@ class Database {
     for (const Delta& delta : deltas) replica_.apply(delta);
   }
 
-  // Names and types of `count` keys after `after`, and the last one looked at.
-  std::string keys_after(const std::string& after, std::size_t count) {
+  template <typename Read>
+  std::invoke_result_t<Read, const Keyspace&> with_keys(const Read& read) {
     const storage::WriteBatch none;
-    const auto page =
-        redis::keys_after(*replica_.operator->(), storage::View(replica_.engine(), none), wall_,
-                          bucket_, after, count, &orders_);
+    const CountedReads counted(replica_.engine(), costs_);
+    const storage::View view(counted, none);
+    return read(Keyspace{*replica_.operator->(), view, wall_, bucket_, &orders_});
+  }
+
+  // Names and types of `count` keys after `after`, and the last one looked at.
+  std::string keys_after(const std::string& after, std::size_t count,
+                         const std::string& prefix = "") {
+    const auto page = with_keys(
+        [&](const Keyspace& keys) { return redis::keys_after(keys, after, count, prefix); });
     KV_CHECK(page.ok(), "a disk without faults");
     std::string text;
     for (const KeyPage::Found& found : page->keys)
@@ -144,13 +160,30 @@ class Database {
   }
 
  private:
+  RedisReply run_as_script(const Args& args) {
+    return with_keys([&](const Keyspace& keys) {
+      return run_about_all(args, {keys, counts_, [&](const Args& one) { return run(one); }, rng_});
+    });
+  }
+
+  template <typename Change>
+  void change_counted(const Change& change) {
+    replica_.change([&](Transaction& plain) {
+      const CountedReads counted(replica_.engine(), costs_);
+      Transaction tx{storage::View(counted, plain.batch), plain.batch, plain.wall};
+      change(tx);
+      for (const auto& [key, value] : tx.batch.changes())
+        costs_.bytes_written += key.second.size() + (value.has_value() ? value->size() : 0);
+    });
+  }
+
   // None: its key is being read.
   std::optional<RedisReply> try_to_run(const Command& command, const Args& args,
                                        Key::Gathered& gathered) {
     std::optional<RedisReply> reply;
     std::vector<Key::Change> rest;
     deltas_.clear();
-    replica_.change([&](Transaction& tx) {
+    change_counted([&](Transaction& tx) {
       Key key(*replica_.operator->(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
       key.gather_in(gathered);
       Call call{args, key, rng_, cursors_};
@@ -164,7 +197,7 @@ class Database {
       if (applied.ok()) rest = key.take_rest();
     });
     while (!rest.empty())
-      replica_.change([&](Transaction& tx) {
+      change_counted([&](Transaction& tx) {
         Key key(*replica_.operator->(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
         const absl::Status done =
             key.resume(std::move(rest), *replica_.operator->(), tx, replica_.hlc(), deltas_);
@@ -177,6 +210,8 @@ class Database {
 
   sim::ReplicaOnDisk replica_;
   Orders orders_;
+  KeyCounts counts_;
+  Costs costs_;
   std::size_t turns_ = 0;
   storage::Bucket bucket_{PolicyKind::kRedis, "redis0"};
   WallMs wall_;

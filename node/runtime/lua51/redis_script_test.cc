@@ -13,7 +13,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/all_keys.h"
 #include "node/redis/testing/say.h"
 #include "node/runtime/lua51/interpreter.h"
 #include "node/runtime/lua51/state.h"
@@ -92,32 +91,6 @@ TEST_F(RedisScript, SeesAnswersOfTheThirdProtocolIfItWants) {
   EXPECT_EQ(run("redis.setresp(3) return {false, true, {map = {a = false}}}"), "[0 1 [\"a\" 0]]");
   EXPECT_EQ(run("redis.setresp(3) return nil"), "nil");
   EXPECT_EQ(run("return {{verbatim_string = {format = 'txt', string = 'abc'}}, 5}"), "[\"abc\" 5]");
-}
-
-TEST(AllKeys, AreFlushedOnlyIfTheyAreFewEnough) {
-  std::size_t count = 100'001;
-  std::size_t deleted = 0;
-  Rng rng(1);
-  const redis::AllKeys keys{.page =
-                                [&](const std::string& after, std::size_t most) {
-                                  const std::size_t begin = after.empty() ? 0 : std::stoul(after);
-                                  redis::KeyPage page;
-                                  page.keys.resize(std::min(most, count - begin));
-                                  const std::size_t end = begin + page.keys.size();
-                                  if (end < count) page.last = std::to_string(end);
-                                  return page;
-                                },
-                            .run =
-                                [&](const redis::Args&) {
-                                  ++deleted;
-                                  return RedisReply::of(1);
-                                },
-                            .rng = rng};
-  EXPECT_THAT(say(redis::run_about_all({"FLUSHDB"}, keys)), HasSubstr("the database has more"));
-  EXPECT_EQ(deleted, 0);
-  --count;
-  EXPECT_EQ(say(redis::run_about_all({"FLUSHDB"}, keys)), "OK");
-  EXPECT_EQ(deleted, 100'000);
 }
 
 // ---- Errors: programs compare them ----------------------------------------------------------------------------------

@@ -1,0 +1,92 @@
+// The keys of one partition of a database, cut into ranges, and how many each range had when it was
+// counted. Reads no keys itself. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "node/base/rng.h"
+#include "node/storage/collections.h"
+
+namespace kv::redis {
+
+class KeyRanges {
+ public:
+  struct Count {
+    std::size_t keys = 0;
+    std::size_t names = 0;  // with those of deleted and expired keys: what counting costs
+    // It holds in [since_ms, until_ms) by the wall clock, unless a key changes.
+    std::int64_t since_ms = INT64_MIN;
+    std::int64_t until_ms = INT64_MAX;
+
+    void add(const Count& other);
+  };
+
+  // One stale range. All ranges, here and below, are of storage keys.
+  explicit KeyRanges(storage::KeyRange all);
+  KeyRanges(const KeyRanges&) = delete;
+  KeyRanges& operator=(const KeyRanges&) = delete;
+
+  const storage::KeyRange& all() const { return all_; }
+  std::size_t names() const { return names_; }  // as last counted
+  std::size_t bytes() const { return bytes_; }  // of memory, about
+
+  // A range is stale until it is set, and again after a change or when its count no longer holds.
+  void note_change(std::string_view storage_key);
+  void note_time(std::int64_t now_ms);
+
+  // A range begins there from now on. If one is cut in two for that, both parts are stale.
+  void cut(const std::string& from);
+  // The first stale range that begins at `from` or later; if none does, both ends are all().end.
+  storage::KeyRange next_stale(const std::string& from) const;
+  // Precondition: the range is a stale one, or the beginning of one.
+  void set(const storage::KeyRange& range, const Count& count);
+
+  // Precondition of both: `span` consists of whole ranges, none of them stale.
+  std::size_t keys_in(const storage::KeyRange& span) const;
+  // Each with a probability in proportion to its keys. Precondition: there is a key.
+  storage::KeyRange pick(const storage::KeyRange& span, Rng& rng) const;
+
+  // Joins the range that holds this key with its neighbours, up to `width` names together.
+  void join_around(std::string_view storage_key, std::size_t width);
+  void join_all(std::size_t width);
+
+ private:
+  struct Range {
+    Count count{};
+    bool is_stale = false;
+    std::size_t slot = 0;
+  };
+  using Ranges = std::map<std::string, Range, std::less<>>;  // by where they begin
+
+  bool is_all(const storage::KeyRange& span) const {
+    return span.from == all_.from && span.end == all_.end;
+  }
+  storage::KeyRange bounds_of(Ranges::const_iterator range) const;
+  Ranges::iterator holding(std::string_view storage_key);
+  void add(const std::string& from);
+  void assign(Ranges::iterator range, const Count& count, bool is_stale);
+  void make_stale(Ranges::iterator range);
+  bool join_next(Ranges::iterator range, std::size_t width);
+
+  const storage::KeyRange all_;
+  Ranges ranges_;
+  std::vector<Ranges::iterator> slots_;  // all ranges, in any order
+  // These two name ranges by the keys of ranges_.
+  std::set<std::string_view> stale_;
+  std::set<std::pair<std::int64_t, std::string_view>> expiring_;  // by until_ms; none is stale
+  std::int64_t since_ms_ = INT64_MIN;                             // no range has a later one
+  std::size_t most_keys_ = 0;                                     // no range has more
+  std::size_t keys_ = 0;
+  std::size_t names_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace kv::redis
