@@ -567,6 +567,26 @@ TEST_F(RocksdbEngineTest, NoSpaceIsTakenAheadThatTheReserveWouldLack) {
   expect_no_space_ahead(root_.path() / "d");
 }
 
+TEST_F(RocksdbEngineTest, TheFormatOutlastsAKillAndALaterOneIsRejected) {
+  const auto raise = [](Engine& engine, std::uint32_t format) {
+    WriteBatch batch;
+    batch.require_format(format);
+    EXPECT_TRUE(engine.commit(batch).ok());
+  };
+  RocksdbHarness harness;
+  EXPECT_EQ(harness.rocksdb().format(), 1U);
+  raise(harness.engine(), kLatestFormat);
+  harness.reopen();
+  raise(harness.engine(), 1);
+  EXPECT_EQ(harness.rocksdb().format(), kLatestFormat);
+
+  raise(harness.engine(), kLatestFormat + 1);
+  harness.leave_as_killed();
+  const absl::Status refused = RocksdbEngine::open(options_for(harness.data_dir())).status();
+  EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition) << refused;
+  EXPECT_THAT(std::string(refused.message()), testing::HasSubstr("has disk format 3"));
+}
+
 // Neither for more writes nor for a restart.
 TEST_F(RocksdbEngineTest, WhatWasDeletedNeedNotWaitToBeGivenBack) {
   const auto engine = open(options_for(root_.path() / "d"));
