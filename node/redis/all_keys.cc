@@ -14,7 +14,6 @@
 namespace kv::redis {
 namespace {
 
-constexpr std::size_t kMostKeys = 100'000;  // it is one step: other clients wait
 constexpr std::size_t kAtOnce = 1000;
 
 using Visit = std::function<RedisReply(const KeyPage::Found& key)>;
@@ -23,9 +22,9 @@ RedisReply error_of(const absl::Status& status) {
   return RedisReply::error(absl::StrCat("ERR ", std::string(status.message())));
 }
 
-RedisReply too_many_keys() {
-  return RedisReply::error(
-      absl::StrCat("ERR a script can look at ", kMostKeys, " keys, and the database has more"));
+RedisReply too_many_keys(const AllKeys& keys) {
+  return RedisReply::error(absl::StrCat("ERR a script can look at ", keys.most_keys,
+                                        " keys, and the database has more"));
 }
 
 // An error, or null.
@@ -36,7 +35,7 @@ RedisReply each(const AllKeys& keys, const std::string& prefix, const Visit& vis
     auto page = keys_after(keys.keyspace, after, kAtOnce, prefix);
     if (!page.ok()) return error_of(page.status());
     count += page->keys.size();
-    if (count > kMostKeys) return too_many_keys();
+    if (count > keys.most_keys) return too_many_keys(keys);
     for (const KeyPage::Found& key : page->keys)
       if (RedisReply error = visit(key); error.is_error()) return error;
     after = std::move(page->last);
@@ -82,27 +81,27 @@ absl::StatusOr<KeyCounts::Page> tally(const AllKeys& keys, std::size_t most_keys
 }
 
 RedisReply size(const AllKeys& keys) {
-  const auto all = tally(keys, kMostKeys, false);
+  const auto all = tally(keys, keys.most_keys, false);
   if (!all.ok()) return error_of(all.status());
   if (all->next.empty()) return RedisReply::of(all->tally.keys);
-  return RedisReply::error(absl::StrCat("ERR a script can count ", kMostKeys,
+  return RedisReply::error(absl::StrCat("ERR a script can count ", keys.most_keys,
                                         " keys, and more have yet to be counted: send DBSIZE "
                                         "outside a script first"));
 }
 
 // Among those that are counted by then: a script has little time.
 RedisReply any(const AllKeys& keys) {
-  const auto all = tally(keys, kMostKeys / 10, true);
+  const auto all = tally(keys, keys.most_keys / 10, true);
   if (!all.ok()) return error_of(all.status());
   return all->tally.picked.has_value() ? RedisReply::of(*all->tally.picked) : RedisReply{};
 }
 
 // All or, if they are too many, none.
 RedisReply flush(const AllKeys& keys) {
-  const auto all = tally(keys, 2 * kMostKeys, false);  // it also reads expired keys
+  const auto all = tally(keys, 2 * keys.most_keys, false);  // it also reads expired keys
   if (!all.ok()) return error_of(all.status());
-  if (!all->next.empty() || static_cast<std::size_t>(all->tally.keys) > kMostKeys)
-    return too_many_keys();
+  if (!all->next.empty() || static_cast<std::size_t>(all->tally.keys) > keys.most_keys)
+    return too_many_keys(keys);
   RedisReply error = each(keys, "", [&](const KeyPage::Found& key) {
     return keys.run({"DEL", key.name});
   });

@@ -15,6 +15,7 @@ struct AllKeys {
   KeyCounts& counts;
   std::function<RedisReply(const Args& command)> run;  // one about one key
   Rng& rng;
+  std::size_t most_keys = 100'000;  // it is one step: other clients wait
 };
 
 bool is_about_all(const Args& args);

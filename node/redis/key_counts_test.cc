@@ -158,6 +158,29 @@ TEST(KeyCounts, MemoryIsBoundedAndGivenBack) {
   EXPECT_EQ(db.run("DBSIZE"), "11");
 }
 
+TEST(AllKeys, AScriptReadsOrFlushesOnlyFewEnough) {
+  Database db(0, 1, 2048, kNarrow);
+  Rng rng(1);
+  const auto run = [&](const Args& args) {
+    return say(db.with_keys([&](const Keyspace& keys) {
+      const auto run_one = [&](const Args& one) { return db.run(one); };
+      return run_about_all(args, {keys, db.counts(), run_one, rng, 20});
+    }));
+  };
+  set_keys(db, 30);
+  EXPECT_TRUE(run({"DBSIZE"}).starts_with("ERR a script can count 20 keys"));
+  EXPECT_EQ(run({"DBSIZE"}), "30") << "the first one has counted a part";
+  for (int i = 21; i < 30; ++i) db.run(absl::StrCat("DEL k", 1000 + i));
+  const std::string too_many = "ERR a script can look at 20 keys, and the database has more";
+  EXPECT_EQ(run({"KEYS", "*"}), too_many);
+  EXPECT_EQ(run({"KEYS", "k102*"}), R"(["k1020"])");
+  EXPECT_EQ(run({"FLUSHDB"}), too_many);
+  EXPECT_EQ(run({"DBSIZE"}), "21");
+  db.run("DEL k1020");
+  EXPECT_EQ(run({"FLUSHDB"}), "OK");
+  EXPECT_EQ(run({"DBSIZE"}), "0");
+}
+
 TEST(KeyCounts, ARandomKeyIsAnyLiveKeyAboutEquallyOften) {
   // With restarts it is picked from several pages.
   for (const bool restarts : {false, true}) {
