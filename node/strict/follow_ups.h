@@ -26,8 +26,8 @@ class FollowUps {
   // The replica's version is the last proposal under a ballot of this node, which has not ended.
   bool may_follow(const Replica& replica, const Object& held) const;
 
-  // A request id is forgotten by the age of its fence. A coordinator that does not know how those of
-  // follow-ups lag would forget it too soon.
+  // A request id is forgotten by the age of its fence. A coordinator that does not know how those
+  // of follow-ups lag would forget it too soon.
   void note_peer(NodeIndex peer, bool knows_follow_ups);
   bool are_known_to_all(Partition partition) const;
 
