@@ -9,8 +9,8 @@
 #include <boost/asio/write.hpp>
 #include <chrono>
 #include <condition_variable>
+#include <future>
 #include <map>
-#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -59,7 +59,7 @@ struct RedisServer::Impl {
   RedisAccess access;
   Options options;
   boost::asio::io_context io;
-  std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work{
+  const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
       io.get_executor()};
   const std::shared_ptr<Lives> lives = std::make_shared<Lives>();
   // One handler at a time: whoever connects while the server stops is either closed with the others, or not taken.
@@ -186,20 +186,25 @@ void RedisServer::stop() {
   if (impl_->threads.empty()) return;
   impl_->access.is_stopping = true;
   impl_->access.subscribers.stop();
-  boost::asio::post(impl_->acceptor.get_executor(), [impl = impl_.get()] {
-    boost::system::error_code ignored;
-    impl->acceptor.close(ignored);
-    impl->retry.cancel();
-    const MutexLock lock(impl->mutex);
-    for (const auto& [id, connection] : impl->open)
-      if (const auto found = connection.lock(); found != nullptr) found->close();
-  });
+  std::promise<void> closed;
+  const std::future<void> is_closed = closed.get_future();
+  boost::asio::post(impl_->acceptor.get_executor(),
+                    [impl = impl_.get(), done = std::move(closed)]() mutable {
+                      boost::system::error_code ignored;
+                      impl->acceptor.close(ignored);
+                      impl->retry.cancel();
+                      const MutexLock lock(impl->mutex);
+                      for (const auto& [id, connection] : impl->open)
+                        if (const auto found = connection.lock(); found != nullptr) found->close();
+                      done.set_value();
+                    });
+  is_closed.wait();
   {
     Lives& lives = *impl_->lives;
     MutexLock lock(lives.mutex);
     while (lives.count > 0) lives.ended.wait(lock.native());
   }
-  impl_->work.reset();
+  impl_->io.stop();  // what is left are timers, of clients that have gone
   for (std::thread& thread : impl_->threads) thread.join();
   impl_->threads.clear();
 }

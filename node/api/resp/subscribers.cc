@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds kPatience{250};  // nodes of earlier version
 constexpr char kAsks[] = "?";
 constexpr char kAnswers[] = "!";
 
-// A node says that it has listeners after so many rounds again. Rounds are short, because a node that stops waits for the one under way.
+// A node says that it has listeners after so many rounds again.
 constexpr std::chrono::milliseconds kRound{250};
 constexpr int kRounds = 8;
 
