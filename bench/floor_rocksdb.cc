@@ -19,6 +19,7 @@
 #include "node/base/rng.h"
 #include "node/runtime/rocksdb/rocksdb_engine.h"
 #include "node/storage/keys.h"
+#include "node/storage/log_codec.h"
 #include "node/storage/record_codec.h"
 
 namespace kv {

@@ -76,8 +76,9 @@ struct Node {
     rocksdb.block_cache_bytes = block_cache_bytes(options.config);
     rocksdb.write_buffer_bytes = options.config.storage.write_buffer_bytes;
     engine = checked(storage::RocksdbEngine::open(rocksdb));
-    core.emplace(shard_options(options, rings.latest(), 0).core, rings.latest(), self, *engine,
-                 Rng(self.value + 1));
+    CoreOptions of_core = shard_options(options, rings.latest(), 0).core;
+    of_core.format = kLatestFormat;  // as in a new directory
+    core.emplace(of_core, rings.latest(), self, *engine, Rng(self.value + 1));
     check(core->recover(false));
   }
 

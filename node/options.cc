@@ -24,8 +24,8 @@ std::uint64_t cache_bytes(const Config& config) {
   return given > 0 ? given : storage::default_cache_bytes();
 }
 
-// An object is found here at a fraction of what it costs in a block; blocks serve scans as well.
-std::uint64_t object_cache_bytes(const Config& config) { return cache_bytes(config) / 4; }
+// A key is found here at a fraction of what it costs in a block; blocks serve scans as well.
+std::uint64_t resident_bytes(const Config& config) { return cache_bytes(config) / 4; }
 
 // The partitions of the single-partition Redis databases.
 std::set<Partition> partitions_of_databases(const Ring& ring) {
@@ -70,7 +70,7 @@ std::uint32_t shard_count(const Config& config, const Ring& ring) {
 }
 
 std::uint64_t block_cache_bytes(const Config& config) {
-  return cache_bytes(config) - object_cache_bytes(config);
+  return cache_bytes(config) - resident_bytes(config);
 }
 
 Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard) {
@@ -79,7 +79,7 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   Shard::Options options;
   options.core.shard = shard;
   options.core.shards = shards;
-  options.core.object_cache_bytes = object_cache_bytes(config) / shards;
+  options.core.resident_bytes = resident_bytes(config) / shards;
   options.core.orders.bytes =
       std::max<std::uint64_t>(options.core.orders.bytes, cache_bytes(config) / 4 / shards);
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;

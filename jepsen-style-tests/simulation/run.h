@@ -153,10 +153,13 @@ class Run final : private Observer {
   bool is_known_elsewhere(std::size_t node) const;
 
   void on_commit(std::size_t node, const storage::WriteBatch& batch) override {
+    if (batch.ranges().empty())
+      watchers_.on_commit(node, batch, [&](Partition partition, Dot dot) {
+        return truth_.clock_of(node, partition).contains(dot);
+      });
     const bool discards = truth_.on_commit(node, batch);
     if (discards) on_discarded(node);
     if (!batch.ranges().empty()) watchers_.start_anew(node);  // it holds other partitions
-    watchers_.on_commit(node, batch);
   }
   void on_synced(std::size_t node) override { truth_.on_synced(node); }
   void on_event(std::size_t node, std::size_t shard, const Event& event) override {

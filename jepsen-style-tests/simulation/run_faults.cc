@@ -223,7 +223,12 @@ bool Run::rot(std::size_t node, std::size_t number) {
     if (there.rebuilding || !there.clock.covers(here.pruned)) return false;
     if (truth_.has_lost_some(other.value, partition, here.clock)) return false;
   }
-  truth_.rots(node, family, key);
+  std::string value;
+  cluster_.engine(node).inspect(family, key, "", [&](std::string_view, std::string_view stored) {
+    value = stored;
+    return false;
+  });
+  truth_.rots(node, family, key, value);
   cluster_.engine(node).damage(family, key);
   return true;
 }

@@ -129,6 +129,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "log") options.core.max_log_entries = value;
     if (option == "page") options.core.replication.page.bytes = value;
     if (option == "large") options.core.orders.leaves_at_once = value;
+    if (option == "groups") options.core.replication.has_groups = value != 0;
     if (option == "whole") options.redis_is_single_partition = true;
     if (option == "strict") options.core.recalls = true;
     if (option == "window") options.core.requests.window_ms = value;

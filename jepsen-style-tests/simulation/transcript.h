@@ -3,7 +3,7 @@
 // A line that starts with "> " is a command, the lines up to the next command or empty line are its output, and lines that
 // start with "#" are prose. A line "> cluster ..." starts a new cluster; everything is as deterministic as a simulation is.
 //
-//   cluster nodes=3 n=3 partitions=1 page=BYTES skew=MS (the limit) kept=COMMITS log=ENTRIES
+//   cluster nodes=3 n=3 partitions=1 page=BYTES skew=MS (the limit) kept=COMMITS log=ENTRIES groups=0 (a message for each write)
 //   put NODE KEY VALUE [one|quorum|all] [disk] [token] [session] [id=REQUEST]     del NODE KEY ...     get NODE KEY [LEVEL] [session]
 //   isolate NODE   cut NODE NODE   block NODE NODE   heal   lose NODE NODE PERMILLE   delay NODE NODE MS
 //   crash NODE [power|wiped]   stop NODE   start NODE [claimed|recovered: how far it gets]   backup NODE   restore NODE [unseen]   swap NODE NODE

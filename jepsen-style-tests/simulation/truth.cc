@@ -32,10 +32,10 @@ template <typename Visit>
 void for_each_change(const storage::WriteBatch& batch, storage::Family family,
                      std::string_view start, Visit visit) {
   const auto& changes = batch.changes();
-  for (auto it = changes.lower_bound(storage::WriteBatch::KeyView{family, start});
+  for (auto it = changes.lower_bound(storage::WriteBatch::Key{family, start});
        it != changes.end() && it->first.first == family && it->first.second.starts_with(start);
        ++it)
-    visit(it->first.second, it->second);
+    visit(it->first.second, it->second.value);
 }
 
 }  // namespace
@@ -129,11 +129,11 @@ void Truth::take_clock(std::size_t node, Partition partition, std::string_view b
 }
 
 void Truth::take_object(std::size_t node, std::string_view key,
-                        const std::optional<std::string>& bytes) {
+                        std::optional<std::string_view> bytes) {
   Mirror& here = mirror(node, partition_at_start(key));
   OfKey& known = of(std::string(key.substr(kPartitionBytes)));
   const std::string& name = *known.name;
-  take_stored(known, bytes ? std::string_view(*bytes) : "");
+  take_stored(known, bytes.value_or(""));
   for (const Version& version : known.object.versions) {
     // Anti-entropy compares clocks: nobody would ever ask for a version that no clock names.
     if (!here.clock.contains(version.dot))

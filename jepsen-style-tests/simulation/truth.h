@@ -107,7 +107,12 @@ class Truth {
   void on_disk_changed(std::size_t node);
   void disk_replaced() { lost_a_disk_ = true; }  // wiped, or gone back
   // What the key of the family objects or log names is damaged on the node's disk.
-  void rots(std::size_t node, storage::Family family, const std::string& key);
+  void rots(std::size_t node, storage::Family family, const std::string& key,
+            std::string_view value);
+  // As the last commit has left it.
+  const Clock& clock_of(std::size_t node, Partition partition) {
+    return mirror(node, partition).clock;
+  }
   // The replica had some of these dots once, lost them, and has not got them back.
   bool has_lost_some(std::size_t node, Partition partition, const Clock& dots) {
     const Mirror& there = mirror(node, partition);
@@ -191,12 +196,11 @@ class Truth {
     return of_partition[node];
   }
   void take_clock(std::size_t node, Partition partition, std::string_view bytes);
-  void take_object(std::size_t node, std::string_view key, const std::optional<std::string>& bytes);
+  void take_object(std::size_t node, std::string_view key, std::optional<std::string_view> bytes);
   void issued(const Delta& delta);
   void take_version(OfKey& key, const Version& version);
   void note_delta(std::size_t node, const Event& event);
-  void take_conflict(std::size_t node, std::string_view key,
-                     const std::optional<std::string>& bytes);
+  void take_conflict(std::size_t node, std::string_view key, std::optional<std::string_view> bytes);
   void check_taken_back(std::size_t node);
   static void put_object(std::size_t node, Mirror& replica, OfKey& known, const Object& object);
   // The replica goes on with this clock and without objects, for now. The clock that it had.

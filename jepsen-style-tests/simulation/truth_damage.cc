@@ -7,10 +7,11 @@
 
 namespace kv::sim {
 
-void Truth::rots(std::size_t node, storage::Family family, const std::string& key) {
+void Truth::rots(std::size_t node, storage::Family family, const std::string& key,
+                 std::string_view value) {
   Rotten& here = rotten_[{partition_at_start(key), node}];
   if (family == storage::Family::kLog)
-    here.log.add(storage::dot_of_log_key(key));
+    here.log.add_run(storage::dots_in_log_value(storage::dot_of_log_key(key), value));
   else
     here.keys.insert(key.substr(storage::partition_prefix(Partition{}).size()));
 }

@@ -4,6 +4,13 @@
 #define KV_MARKS(X)                                                                              \
   X(kFreshActorAfterLoss, "a replica took a new actor, for what it issued may be lost")          \
   X(kActorGuarded, "a peer knew more of this replica's writes than itself: new actor")           \
+  X(kWriteCopied, "a replica in step stored a write without reading")                            \
+  X(kGroupJoined, "a write of a group was joined, for the replica was not in step")              \
+  X(kLogGrouped, "dots shared a value of the log")                                               \
+  X(kLogGroupSplit, "some dots of a value of the log were forgotten")                            \
+  X(kKeysFiltered, "the filter of the keys of a partition was filled")                           \
+  X(kResidentSplit, "a resident key grew by a page")                                             \
+  X(kResidentEvicted, "resident keys had outgrown their budget")                                 \
   X(kDeltaRepeated, "a delta arrived that had been processed")                                   \
   X(kDeltaLost, "a delta lost against a version that was here")                                  \
   X(kDeltaRacedSession, "a delta arrived while its key's partition was being caught up")         \
@@ -280,6 +287,12 @@
   X(kOrderStale, "what other nodes change in a list is not noticed")                            \
   X(kExpiryCertain, "a write deletes an expired key though others may have given it time")      \
   X(kEndedShown, "what a delete of a whole key had seen is still shown")                        \
+  X(kCopiedOutOfStep, "a replica with another clock copies a write")                            \
+  X(kCopiedWhileAhead, "a replica that is ahead of its clock copies a write")                   \
+  X(kCopiedDespiteGarbage, "a write is copied over what only its writer has dropped")           \
+  X(kCopyLeavesResident, "a resident key does not learn of a copied write")                     \
+  X(kResidentKeepsDeleted, "a resident key keeps a leaf that was deleted")                      \
+  X(kLogGroupForgottenWhole, "a value of the log goes with the first of its dots")              \
   X(kCacheStale, "what was read lately is shown although it has changed")                       \
   X(kFenceIgnored, "what was said at a later version of the topology counts at an earlier one") \
   X(kReadWhileJoining,                                                                          \

@@ -22,10 +22,11 @@ ScanChunkReply in_state(const ScanChunkRequest& request, SnapshotState state) {
 storage::WriteBatch changes_of(Partition partition, const storage::WriteBatch& batch) {
   const std::string prefix = storage::partition_prefix(partition);
   storage::WriteBatch changes;
-  for (const auto& [key, value] : batch.changes()) {
+  for (const auto& [key, change] : batch.changes()) {
     const auto& [family, name] = key;
     if (family != storage::Family::kMeta && !name.starts_with(prefix)) continue;
-    value.has_value() ? changes.put(family, name, *value) : changes.erase(family, name);
+    change.value.has_value() ? changes.put(family, name, *change.value)
+                             : changes.erase(family, name);
   }
   return changes;
 }

@@ -84,8 +84,7 @@ TEST_F(Backups, ASnapshotShowsOneMomentAtEveryNode) {
 
 TEST_F(Backups, AHolderThatLagsFirstGetsWhatWasAcknowledged) {
   const auto is_data = [](const Message& message) {
-    return std::holds_alternative<Delta>(message.body) ||
-           std::holds_alternative<SyncPage>(message.body);
+    return is_push(message) || std::holds_alternative<SyncPage>(message.body);
   };
   for (const std::size_t from : {a_, b_}) cluster_.hold(from, c_, is_data);
   put(a_, "k", "acknowledged");

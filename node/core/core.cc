@@ -66,7 +66,7 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       rng_(rng),
       hlc_(options.max_clock_skew_ms),
       neighbours_(ring_, self, options.max_clock_skew_ms),
-      cache_(options.object_cache_bytes),
+      residents_(options.resident_bytes),
       router_(neighbours_, rng_.next(), options.max_remembered, options.process_pause_ms),
       writes_(neighbours_, replicas_, hlc_, router_, options.max_pending, options.requests),
       reads_(
@@ -131,7 +131,8 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
     may_lack_writes |= !is_same_disk && ring_.version() > 1 && !others.empty();
     if (KV_PLANTED(kNewReplicaServes)) may_lack_writes = false;
     state.rebuilding |= may_lack_writes;
-    Replica replica(partition, std::move(state), others, &news_, &cache_);
+    Replica replica(partition, std::move(state), others, &news_, &residents_);
+    replica.use_format(format());
     if (!options_.put_aside.empty() && !was_whole) replica.note_lost_data();
     bool lost = !is_new && !keep_actors;
     if (KV_PLANTED(kActorKeptAfterLoss)) lost = false;
@@ -241,13 +242,13 @@ void Core::push_writes(Step& step) {
 void Core::handle(Step& step, FromPeer& event) {
   if (is_topology_message(step, event) || is_early(event)) return;
   if (held_.hold(event.from, event.message, step.now.mono)) return;
-  if (!held_.empty() && std::holds_alternative<Delta>(event.message.body))
-    handle_held(step, event.from);
+  if (!held_.empty() && is_push(event.message))
+    handle_held(step, event.from, event.message.partition);
   take(step, event.from, event.message);
 }
 
-void Core::handle_held(Step& step, NodeIndex from) {
-  for (Message& message : held_.take(from)) take(step, from, message);
+void Core::handle_held(Step& step, NodeIndex from, std::optional<Partition> partition) {
+  for (Message& message : held_.take(from, partition)) take(step, from, message);
 }
 
 // What is left out comes again by anti-entropy, or with the next round of votes.
@@ -267,8 +268,16 @@ bool Core::has_space_for(const Message& message, Instant now) const {
 }
 
 void Core::take(Step& step, NodeIndex from, Message& message) {
+  // On a disk that is nearly full, each write is taken or left out by itself.
+  if (const auto* group = std::get_if<Group>(&message.body); group != nullptr && is_low_on_disk_) {
+    for (Delta& delta : deltas_in(*group)) {
+      Message single{message.partition, std::move(delta), message.version};
+      take(step, from, single);
+    }
+    return;
+  }
   if (!has_space_for(message, step.now.mono)) return;
-  if (handle_for_coordinator(step, from, message)) return;
+  if (!is_push(message) && handle_for_coordinator(step, from, message)) return;
   const auto it = replicas_.find(message.partition);
   // It talks about a partition that is not ours to share, or not any more.
   if (it == replicas_.end() || !it->second.peers().contains(from)) return;
@@ -318,6 +327,8 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
 
 absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& replica,
                                       Message& message) {
+  if (const auto* group = std::get_if<Group>(&message.body))
+    return replication_->on_group(step, from, replica, *group, hlc_);
   if (auto* delta = std::get_if<Delta>(&message.body)) {
     hlc_.observe(step.now.wall, delta->version.hlc);
     return replication_->on_delta(step, from, replica, *delta);
@@ -462,6 +473,7 @@ Effects& Core::flush(Now now) {
   for (const Partition partition : news_.changed)
     if (replicas_.at(partition).flush(effects_.batch)) unsynced_.insert(partition);
   news_.changed.clear();
+  news_.logged = 0;
   decide_sync(step);
   next_tick_ = replication_->next_wake();
   effects_.wake_at =
@@ -474,6 +486,7 @@ Effects& Core::flush(Now now) {
   if (next_ring_ != nullptr)
     effects_.wake_at = std::min(effects_.wake_at, after_us(now.mono, erases ? kErasedUs : 1));
   for (Envelope& envelope : effects_.messages) envelope.message.version = ring_.version();
+  replication_->on_flushed();
   is_flushed_ = true;
   return effects_;
 }
@@ -533,8 +546,8 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
 void Core::keep_up(Step& step) {
   if (to_keep_up_.empty() || next_keep_up_ > step.now.mono) return;
   news_.wants_expired = commands_.has_listeners();
-  std::size_t left =
-      std::clamp(kUpkeepPerChange * step.tx.batch.changes().size(), kLeastUpkeep, kMostUpkeep);
+  std::size_t left = std::clamp(kUpkeepPerChange * (step.tx.batch.changes().size() + news_.logged),
+                                kLeastUpkeep, kMostUpkeep);
   while (left > 0 && !to_keep_up_.empty()) {
     auto next = to_keep_up_.upper_bound(kept_up_);
     if (next == to_keep_up_.end()) next = to_keep_up_.begin();

@@ -52,8 +52,8 @@ struct CoreOptions {
   // Forwarded requests, against repetition.
   std::size_t max_remembered = Router::kRemembered;
   std::int64_t process_pause_ms = Router::kPauseMs;
-  std::size_t object_cache_bytes = 0;  // of what has been read or written lately
-  redis::Orders::Limits orders;        // large keys of Redis clients
+  std::size_t resident_bytes = 0;  // of keys that have been used lately
+  redis::Orders::Limits orders;    // large keys of Redis clients
   ReplicationOptions replication;
   ScrubOptions scrub;
   redis::RunScript run_script;             // none: scripts are refused
@@ -205,7 +205,7 @@ class Core {
   void handle(Step& step, ClientControl& control) { commands_.start(step, std::move(control)); }
   void handle(Step& step, FromPeer& event);
   void take(Step& step, NodeIndex from, Message& message);
-  void handle_held(Step& step, NodeIndex from);
+  void handle_held(Step& step, NodeIndex from, std::optional<Partition> partition = {});
   bool has_space_for(const Message& message, Instant now) const;
   void handle(Step& step, PeerUp& event);
   void handle(Step& step, PeerDown& event);
@@ -272,8 +272,8 @@ class Core {
   Rng rng_;
   HlcClock hlc_;
   Neighbours neighbours_;
-  ReplicaNews news_;   // of all in replicas_
-  ObjectCache cache_;  // likewise
+  ReplicaNews news_;     // of all in replicas_
+  Residents residents_;  // likewise
   Replicas replicas_;
   Router router_;
   Writes writes_;

@@ -181,6 +181,7 @@ std::set<Partition> Core::follow_ring(Step& step, const Ring& before) {
       here->second.set_others(others);
     else
       hold_anew(step, partition, others);
+    replicas_.at(partition).use_format(format());
   }
   return gone;
 }
@@ -194,7 +195,7 @@ void Core::hold_anew(Step& step, Partition partition, const std::vector<NodeInde
   KV_MARK(kReplicaAdded);
   Replica replica(partition,
                   {.actor = {}, .clock = {}, .pruned = {}, .rebuilding = !others.empty()}, others,
-                  &news_, &cache_);
+                  &news_, &residents_);
   replica.renew_actor(rng_);
   forget_votes(replica);
   replica.flush(step.effects.batch);
@@ -205,7 +206,7 @@ void Core::hold_anew(Step& step, Partition partition, const std::vector<NodeInde
 void Core::release(Partition partition) {
   KV_MARK(kReplicaLeft);
   news_.leaves.note_all();
-  cache_.clear();
+  residents_.clear();
   std::erase(news_.changed, partition);
   replicas_.erase(partition);
   unsynced_.erase(partition);

@@ -288,11 +288,48 @@ TEST_F(OneCore, APeerThatHasCaughtUpIsToldWhatWasNotPushed) {
   EXPECT_TRUE(sent<Probe>(skipped, kPeer).empty());
 
   const Effects resumed = hear(kPeer, Ack{first, false});
-  EXPECT_EQ(sent<Probe>(resumed, kPeer),
-            (std::vector{Probe{stored().clock.digest(), Clock{}.digest()}}));
+  EXPECT_EQ(sent<Probe>(resumed, kPeer), (std::vector{Probe{.applied = stored().clock.digest(),
+                                                            .durable = Clock{}.digest(),
+                                                            .takes_groups = true}}));
   EXPECT_TRUE(sent<Probe>(resumed, kOther).empty()) << "its window is still full";
   EXPECT_TRUE(sent<Probe>(hear(kPeer, Ack{first, false}), kPeer).empty()) << "once";
   EXPECT_EQ(sent<Delta>(write(Level::kOne), kPeer).size(), 1U);
+}
+
+Group group_of(std::uint64_t counter, const std::string& key, bool has_next) {
+  const Dot dot{kForeign, counter};
+  Group group;
+  add_write(group, {.key = key,
+                    .version = {dot, hlc_from_wall(WallMs{1'000'000}), "v"},
+                    .context = Clock{dot},
+                    .has_next = has_next});
+  return group;
+}
+
+TEST_F(OneCore, TheWritesOfACommitTravelAsOneGroupToWhoTakesGroups) {
+  connect_all();
+  hear(kPeer,
+       Probe{.applied = Clock{}.digest(), .durable = Clock{}.digest(), .takes_groups = true});
+  core_->step(ClientWrite{{.key = kKey, .value = "u"}, ++requests_, kP, after_ms(now_, 1000)},
+              now());
+  const Effects effects = write(Level::kQuorum);
+  ASSERT_EQ(sent<Group>(effects, kPeer).size(), 1U);
+  EXPECT_TRUE(sent<Delta>(effects, kPeer).empty());
+  EXPECT_TRUE(sent<Group>(effects, kOther).empty());
+  EXPECT_EQ(sent<Delta>(effects, kOther).size(), 2U);
+  EXPECT_EQ(deltas_in(sent<Group>(effects, kPeer)[0]).size(), 2U);
+  step(PeerDown{kPeer});
+  step(PeerUp{kPeer});
+  EXPECT_EQ(sent<Delta>(write(Level::kQuorum), kPeer).size(), 1U) << "it may be older now";
+}
+
+TEST_F(OneCore, AGroupOfAnotherPartitionDoesNotShowHalfOfACommand) {
+  connect_all();
+  hear(kPeer, group_of(1, kKey, true));
+  hear(kPeer, group_of(1, kKey, false), ring_.catalog());
+  EXPECT_TRUE(stored().clock.empty());
+  hear(kPeer, group_of(2, kKey + "2", false));
+  EXPECT_EQ(stored().clock.base(kForeign), 2U);
 }
 
 TEST_F(OneCore, AProbeThatSaysNothingNewStartsNothing) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -18,19 +19,19 @@ class HeldWrites {
   // True: more is to follow, and `message` was taken.
   bool hold(NodeIndex from, Message& message, Instant now);
 
-  // What came from there, in its order.
-  std::vector<Message> take(NodeIndex from);
+  // What came from there, in its order: of one partition, or of all.
+  std::vector<Message> take(NodeIndex from, std::optional<Partition> partition = {});
   std::vector<NodeIndex> late(Instant now) const;  // whose rest does not come
 
   bool empty() const { return held_.empty(); }
   Instant next_deadline() const;
 
  private:
-  struct Group {
+  struct Command {
     Instant until;
     std::vector<Message> messages{};
   };
-  std::map<NodeIndex, Group> held_;
+  std::map<NodeIndex, Command> held_;
 };
 
 }  // namespace kv

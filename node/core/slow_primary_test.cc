@@ -84,8 +84,7 @@ class OneServer : public testing::Test, public sim::Observer {
   // What brings writes from there to there waits for unclog().
   void hold_writes(std::size_t from, std::size_t to) {
     cluster_.hold(from, to, [](const Message& message) {
-      return std::holds_alternative<Delta>(message.body) ||
-             std::holds_alternative<SyncPage>(message.body);
+      return is_push(message) || std::holds_alternative<SyncPage>(message.body);
     });
   }
 
@@ -369,8 +368,8 @@ TEST_F(OneServer, RenameKeepsItsSourceUntilAnotherReplicaHasTheDestination) {
   const std::string live = cluster_.stored_by_redis("live");
   for (const std::size_t other : others_)
     cluster_.hold(primary_, other, [live](const Message& message) {
-      const auto* delta = std::get_if<Delta>(&message.body);
-      return delta != nullptr ? delta->key.starts_with(live)
+      const auto* group = std::get_if<Group>(&message.body);
+      return group != nullptr ? group->writes.find(live) != std::string::npos
                               : std::holds_alternative<SyncPage>(message.body);
     });
   send(primary_, "RENAME new live");
@@ -387,8 +386,7 @@ TEST_F(OneServer, RenameEndsAlthoughNoOtherReplicaTakesWrites) {
   ask(primary_, numbered("SADD new", 100), Level::kAll);
   for (const std::size_t other : others_)
     cluster_.hold(primary_, other, [](const Message& message) {
-      return std::holds_alternative<Delta>(message.body) ||
-             std::holds_alternative<SyncPage>(message.body);
+      return is_push(message) || std::holds_alternative<SyncPage>(message.body);
     });
   const Ids renamed = send(primary_, "RENAME new live");
   cluster_.run_for(11'000);

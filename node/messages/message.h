@@ -22,6 +22,9 @@
 
 namespace kv {
 
+// What a write takes the place of, if it may be copied (node/replica/copy.cc).
+enum class Replaces : std::uint8_t { kUnknown = 0, kNothing = 1, kValue = 2 };
+
 // One write, pushed by the replica that issued its dot.
 struct Delta {
   std::string key;
@@ -32,7 +35,20 @@ struct Delta {
   bool answered = false;  // nobody waits for the acknowledgement: it may travel with others
   bool is_bulk = false;   // as in KeyWrite
   bool has_next = false;  // the next one belongs to the same command: both are to be taken together
+  // Only a group carries these two.
+  Replaces replaces = Replaces::kUnknown;
+  std::uint64_t state = 0;  // of its replica before it; one in the same state may copy it
   bool operator==(const Delta&) const = default;
+};
+
+// Deltas of one commit, encoded once for all replicas. Older releases get a message for each instead.
+struct Group {
+  std::string writes;          // group_codec.h
+  bool wants_durable = false;  // as in Delta, like the next two
+  bool answered = false;
+  bool is_bulk = false;
+  bool has_next = false;  // of the last one
+  bool operator==(const Group&) const = default;
 };
 
 // The sender has applied these dots, or (durable) has them on disk.
@@ -212,6 +228,7 @@ struct Probe {
   bool unfit = false;                  // the sender's replica is damaged, or is being rebuilt
   bool lost_data = false;              // and its node had data that it had to put aside
   bool knows_provisional_ends = true;  // node/replica/ended.h
+  bool takes_groups = false;
   bool operator==(const Probe&) const = default;
 };
 
@@ -458,13 +475,18 @@ struct Message {
                ScanChunkReply, Probe, SyncRequest, SyncPage, Repair, WriteQuery, WriteAnswer,
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
                TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
-               RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage>
+               RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage,
+               Group>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
   // first (Core::is_early).
   std::uint64_t version = 1;
   bool operator==(const Message&) const = default;
 };
+
+inline bool is_push(const Message& message) {
+  return std::holds_alternative<Group>(message.body) || std::holds_alternative<Delta>(message.body);
+}
 
 // These keep their order among each other, and behind the writes that were sent before them.
 inline bool is_about_commands(const Message& message) {

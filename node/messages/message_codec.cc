@@ -11,6 +11,7 @@
 #include "node/causality/clock_codec.h"
 #include "node/causality/scratch.h"
 #include "node/messages/command_codec.h"
+#include "node/messages/group_codec.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 
@@ -44,6 +45,15 @@ void encode(const Delta& delta, Record& out) {
   record->set_bulk(delta.is_bulk);
   record->set_has_next(delta.has_next);
   if (delta.request.has_value()) encode_id(*delta.request, record->mutable_request_id());
+}
+
+void encode(const Group& group, Record& out) {
+  auto* record = out.mutable_group();
+  record->set_writes(group.writes);
+  record->set_wants_durable(group.wants_durable);
+  record->set_answered(group.answered);
+  record->set_bulk(group.is_bulk);
+  record->set_has_next(group.has_next);
 }
 
 void encode(const Ack& ack, Record& out) {
@@ -207,6 +217,7 @@ void encode(const Probe& probe, Record& out) {
   out.mutable_probe()->set_unfit(probe.unfit);
   out.mutable_probe()->set_lost_data(probe.lost_data);
   out.mutable_probe()->set_knows_provisional_ends(probe.knows_provisional_ends);
+  out.mutable_probe()->set_takes_groups(probe.takes_groups);
 }
 
 void encode(const SyncRequest& request, Record& out) {
@@ -441,6 +452,14 @@ Delta decode(Reader& in, const Record::Delta& record) {
   return delta;
 }
 
+Group decode(Reader& in, const Record::Group& record) {
+  Group group{record.writes(), record.wants_durable(), record.answered(), record.bulk(),
+              record.has_next()};
+  if (const absl::Status checked = check_writes(group); !checked.ok())
+    in.require(false, std::string(checked.message()));
+  return group;
+}
+
 Ack decode(Reader& in, const Record::Ack& record) {
   Ack ack{in.clock(record.dots()), record.durable(), {}, record.repeated()};
   for (const auto& lost : record.lost())
@@ -542,8 +561,12 @@ WriteAnswer decode(Reader& in, const Record::WriteAnswer& record) {
 }
 
 Probe decode(Reader&, const Record::Probe& record) {
-  return {record.applied(), record.durable(), record.unfit(), record.lost_data(),
-          record.knows_provisional_ends()};
+  return {record.applied(),
+          record.durable(),
+          record.unfit(),
+          record.lost_data(),
+          record.knows_provisional_ends(),
+          record.takes_groups()};
 }
 
 SyncRequest decode(Reader& in, const Record::SyncRequest& record) {
@@ -702,6 +725,8 @@ StrictReply decode(Reader& in, const Record::StrictReply& record) {
 void decode_body(Reader& in, const Record& record, Message& out) {
   if (record.has_delta())
     out.body = decode(in, record.delta());
+  else if (record.has_group())
+    out.body = decode(in, record.group());
   else if (record.has_ack())
     out.body = decode(in, record.ack());
   else if (record.has_read_request())

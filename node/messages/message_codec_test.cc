@@ -6,6 +6,7 @@
 #include "kv/v1/peer.pb.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
+#include "node/messages/group_codec.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -265,6 +266,12 @@ decltype(Message::body) any_body(std::size_t kind) {
       return ProgressQuery{up_to(9), up_to(9), coin()};
     case 30:
       return Published{up_to(9), {any_bytes(), any_bytes()}};
+    case 32: {
+      Group group{"", coin(), coin(), coin()};
+      for (std::size_t left = up_to(3); left > 0; --left)
+        add_write(group, std::get<Delta>(any_body(0)));
+      return group;
+    }
     case 31:
       return ElectionMessage{up_to(9), election::Objection{up_to(9), -1, any_bytes()}, any_clock()};
     default:
@@ -286,6 +293,24 @@ RC_GTEST_PROP(MessageCodec, EveryKindRoundTrips, ()) {
     RC_ASSERT(*decoded == message);
     RC_ASSERT(partition_of_message(bytes).value() == partition);
   }
+}
+
+RC_GTEST_PROP(MessageCodec, AGroupHoldsItsDeltas, ()) {
+  Group group{"", coin(), coin(), coin()};
+  std::vector<Delta> deltas;
+  for (std::size_t left = up_to(4); left > 0; --left) {
+    Delta& delta = deltas.emplace_back(std::get<Delta>(any_body(0)));
+    delta.wants_durable = group.wants_durable;
+    delta.answered = group.answered;
+    delta.is_bulk = group.is_bulk;
+    delta.has_next = false;
+    add_write(group, delta);
+  }
+  RC_ASSERT(check_writes(group).ok());
+  RC_ASSERT(deltas_in(group) == deltas);
+  RC_PRE(!deltas.empty());
+  group.writes.pop_back();
+  RC_ASSERT(absl::IsInvalidArgument(check_writes(group)));
 }
 
 RC_GTEST_PROP(MessageCodec, CutShortOrChangedItIsRefusedOrReadAsSomethingValid, ()) {

@@ -36,27 +36,9 @@ namespace {
 
 // ---- Known exceptions. One that is no longer needed fails the test, too. ------------------------
 
-// Commands that scan the engine although their key was used just before, and so walk tombstones.
-constexpr char kScanWarmKeys[] =
-    "BITOP BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH BZMPOP BZPOPMAX BZPOPMIN COPY DEL DUMP EXISTS "
-    "EXPIRE EXPIREAT EXPIRETIME GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER "
-    "GEORADIUSBYMEMBER_RO GEORADIUS_RO GEOSEARCH GEOSEARCHSTORE GETDEL HDEL HEXISTS HGET HGETALL "
-    "HINCRBY HINCRBYFLOAT HKEYS HLEN HMGET HMSET HRANDFIELD HSCAN HSET HSETNX HSTRLEN HVALS "
-    "INCRBYFLOAT LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX LRANGE LREM LSET LTRIM "
-    "MSET MSETNX PERSIST PEXPIRE PEXPIREAT PEXPIRETIME PFMERGE PSETEX PTTL RENAME RENAMENX RPOP "
-    "RPOPLPUSH RPUSH RPUSHX SADD SCARD SDIFF SDIFFSTORE SET SETEX SETNX SINTER SINTERCARD "
-    "SINTERSTORE SISMEMBER SMEMBERS SMISMEMBER SMOVE SORT SORT_RO SPOP SRANDMEMBER SREM SSCAN "
-    "SUNION SUNIONSTORE TOUCH TTL TYPE UNLINK WATCH XACK XADD XAUTOCLAIM XCLAIM XDEL XGROUP XINFO "
-    "XLEN XPENDING XRANGE XREAD XREADGROUP XREVRANGE XSETID XTRIM ZADD ZCARD ZCOUNT ZDIFF "
-    "ZDIFFSTORE ZINCRBY ZINTER ZINTERCARD ZINTERSTORE ZLEXCOUNT ZMPOP ZMSCORE ZPOPMAX ZPOPMIN "
-    "ZRANDMEMBER ZRANGE ZRANGEBYLEX ZRANGEBYSCORE ZRANGESTORE ZRANK ZREM ZREMRANGEBYLEX "
-    "ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREVRANGE ZREVRANGEBYLEX ZREVRANGEBYSCORE ZREVRANK ZSCAN "
-    "ZSCORE ZUNION ZUNIONSTORE ";
-
 // Cases that read or write all of their key.
 constexpr char kGrowWithTheKey[] =
-    "digest hash;"
-    "TYPE string;STRLEN string;APPEND string x;GETRANGE string 1 3;SUBSTR string 1 3;"
+    "STRLEN string;APPEND string x;GETRANGE string 1 3;SUBSTR string 1 3;"
     "SETRANGE string 1 abc;GETBIT string 9;SETBIT string 9 1;BITFIELD string INCRBY u8 8 1;"
     "BITFIELD_RO string GET u8 8;";
 
@@ -393,6 +375,7 @@ Costs measure(Database& db, const Case& each, bool is_warm) {
   for (int run = is_warm ? 0 : 1; run < 2; ++run) {
     run_lines(db, each.before);
     db.take_costs();
+    db.begin_turn();
     run_lines(db, each.line);
     costs = db.take_costs();
     run_lines(db, each.after);
@@ -478,7 +461,7 @@ TEST(CommandCosts, AreThoseOfRedisManual) {
   for (const Case& each : linear_cases()) check(each, Class::kLinear);
   expect_exactly(grow, names_in(absl::StrCat(kGrowWithTheKey, kGrowByDesign), ';'),
                  "costs more than its class allows");
-  expect_exactly(scan, names_in(kScanWarmKeys), "scans for a warm key");
+  expect_exactly(scan, {}, "scans for a warm key");
 }
 
 TEST(CommandCosts, AnApproximateLimitCostsNothingUntilEntriesGo) {

@@ -4,14 +4,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/base/hash.h"
 #include "node/redis/arguments.h"
 #include "node/redis/key.h"
 #include "node/redis/names.h"
 
 namespace kv::redis {
 
-void Key::visit_fields(const storage::KeyRange& range, const VisitField& visit) {
+void Key::visit_fields(const storage::KeyRange& range, VisitField visit) {
   std::optional<std::pair<std::string, std::string>> last;
   bool was_added = false;  // what was added to a field comes before what was set
   bool goes_on = true;
@@ -19,16 +18,16 @@ void Key::visit_fields(const storage::KeyRange& range, const VisitField& visit) 
     if (last.has_value() && goes_on)
       goes_on = visit(std::move(last->first), std::move(last->second));
   };
-  Key::visit(range, [&](const std::string& key, const std::string& value) {
-    auto leaf = storage::leaf_of(key);
-    if (!leaf.has_value() || leaf->path.size() != 2) return true;
-    if (was_added && last->first == leaf->path[1]) {
-      last->second = *joined(value, last->second);
+  Key::visit(range, [&](std::string_view leaf, std::string_view value) {
+    std::optional<std::string> name = element_of(leaf);
+    if (!name.has_value()) return true;
+    if (was_added && last->first == *name) {
+      last->second = *joined(std::string(value), last->second);
     } else {
       give();
-      last.emplace(std::move(leaf->path[1]), value);
+      last.emplace(*std::move(name), value);
     }
-    was_added = leaf->policy == PolicyKind::kCounter;
+    was_added = policy_named(leaf) == PolicyKind::kCounter;
     return goes_on;
   });
   give();
@@ -60,9 +59,7 @@ std::vector<std::pair<std::string, std::string>> Key::fields(char kind) {
 }
 
 // What all leaves of the kind begin with.
-std::string Key::prefix_of(char kind) const {
-  return storage::ordered_prefix(storage::leaves_under(database_, name_, {}).from, kind);
-}
+std::string Key::prefix_of(char kind) const { return storage::ordered_prefix(prefix_, kind); }
 
 std::size_t Key::size() {
   const auto* const kind = std::find_if(kCollections.begin(), kCollections.end(),
@@ -106,52 +103,59 @@ void Key::put_off() {
 
 std::optional<std::string> Key::read_some(char kind, Order& order, const std::string& from,
                                           std::size_t& left) {
-  std::vector<Item> items;
-  bool more = false;
-  const std::string end = storage::prefix_end(prefix_of(kind));
-  const absl::Status read = replica_.read_range(view_, from, end, left, kBytesAtOnce, items, more);
-  if (!read.ok()) status_ = read;
-  if (!read.ok()) return std::nullopt;
-  left -= std::min(left, items.size());
+  std::optional<std::string> next;
+  std::size_t bytes = 0;
+  std::string made;
   std::pair<std::string, std::string> added;  // a member, and what was added to its score
-  for (Item& item : items) {
-    const auto leaf = storage::leaf_of(item.key);
-    std::optional<std::string> value = shown(storage::policy_of(item.key), std::move(item.object));
-    if (!leaf.has_value() || !value.has_value()) continue;
-    if (kind == storage::kSetField) order.put(leaf->element, 0);
-    if (kind == storage::kSetField || leaf->path.size() != 2) continue;
-    const std::string& name = leaf->path[1];
-    if (kind != storage::kSortedField) {
-      order.put(name, 0);
-      continue;
+  const auto add = [&](std::string_view leaf, std::string_view record) {
+    const PolicyKind policy = policy_named(leaf);
+    std::optional<std::string> name = element_of(leaf);
+    // What was set stays with what was added, which comes before it.
+    if (bytes > 0 && (left == 0 || bytes >= kBytesAtOnce) && name != added.first) {
+      next = storage_key({leaf, policy});
+      return false;
     }
-    // What was set comes after it, perhaps on the next page.
-    const bool is_added = leaf->policy == PolicyKind::kCounter;
-    const bool is_cut = is_added && more && &item == &items.back();
-    if (is_cut) value = Key::value({leaf->path});
-    if (!is_added && added.first == name) value = joined(std::move(value), added.second);
-    if (const auto score = to_score(value.value_or("")); score.has_value()) order.put(name, *score);
-    if (is_cut) return storage::leaves_under(database_, name_, leaf->path).end;
-    if (is_added) added = {name, *std::move(value)};
-  }
-  return more ? std::optional(storage::next_key(items.back().key)) : std::nullopt;
+    left -= std::min<std::size_t>(left, 1);
+    bytes += leaf.size() + record.size();
+    const auto value = shown_in(policy, record, made);
+    if (!value.has_value()) return status_.ok();
+    if (kind == storage::kSetField) name = storage::leaf_named(leaf).value().element;
+    if (!name.has_value()) return true;
+    if (kind != storage::kSortedField) {
+      order.put(*name, 0);
+      return true;
+    }
+    std::optional<std::string> whole(value);
+    if (policy == PolicyKind::kCounter)
+      added = {*name, *whole};
+    else if (added.first == *name)
+      whole = joined(std::move(whole), added.second);
+    if (const auto score = to_score(whole.value_or("")); score.has_value())
+      order.put(*name, *score);
+    return true;
+  };
+  visit_records({from, storage::prefix_end(prefix_of(kind))}, add);
+  return status_.ok() ? next : std::nullopt;
 }
 
 void Key::read_again(char kind, Order& order, const std::string& storage_key) {
-  const auto leaf = storage::leaf_of(storage_key);
+  const auto leaf = storage::leaf_named(std::string_view(storage_key).substr(prefix_.size()));
   if (!leaf.has_value() || leaf->path.size() > 2) return;
   if (kind == storage::kSetField)
-    return shown(*leaf).has_value() ? order.put(leaf->element, 0) : order.erase(leaf->element);
+    return is_shown(leaf_at(*leaf)) ? order.put(leaf->element, 0) : order.erase(leaf->element);
   if (leaf->path.size() < 2) return;
   const std::string& name = leaf->path[1];
-  const std::optional<std::string> stored = value({leaf->path});
-  const std::optional<double> score =
-      kind != storage::kSortedField ? std::optional(0.0) : to_score(stored.value_or(""));
-  stored.has_value() && score.has_value() ? order.put(name, *score) : order.erase(name);
+  std::optional<double> score;
+  if (kind == storage::kSortedField)
+    score = to_score(value({leaf->path}).value_or(""));
+  else if (is_shown(leaf_at(leaf->path, PolicyKind::kRegister)) ||
+           is_shown(leaf_at(leaf->path, PolicyKind::kCounter)))
+    score = 0;
+  score.has_value() ? order.put(name, *score) : order.erase(name);
 }
 
 std::string Key::element(const std::string& position) {
-  return shown({element_place(position).path, PolicyKind::kRegister, ""}).value_or("");
+  return shown(leaf_at(element_place(position).path, PolicyKind::kRegister)).value_or("");
 }
 
 std::vector<std::pair<std::string, std::string>> Key::elements_in(Order::Span span, char kind) {
@@ -169,25 +173,62 @@ std::vector<std::pair<std::string, std::string>> Key::elements_in(Order::Span sp
   const std::size_t end =
       gathered_ == nullptr || has_changed ? span.end : std::min(span.end, from + orders_->left());
   if (gathered_ != nullptr) orders_->spend(end - from);
-  for (Order::Element& each : order.in({from, end})) {
-    std::string value =
-        kind == storage::kListField ? element(each.name) : part(each.name).value_or("");
-    elements.emplace_back(std::move(each.name), std::move(value));
+  const std::size_t wanted = elements.size() + end - from;
+  if (kind == storage::kListField && from < end && ended().empty()) {
+    elements.reserve(gathered_ == nullptr || end == span.end ? wanted : 0);
+    visit_elements(order.at(from).name, [&](std::string_view leaf, std::string_view value) {
+      if (auto name = element_of(leaf); name.has_value())
+        elements.emplace_back(*std::move(name), value);
+      return elements.size() < wanted;
+    });
+  } else {  // between those that are shown there may be many that are not
+    for (Order::Element& each : order.in({from, end})) {
+      std::string value =
+          kind == storage::kListField ? element(each.name) : part(each.name).value_or("");
+      elements.emplace_back(std::move(each.name), std::move(value));
+    }
   }
   if (end < span.end && status_.ok()) put_off();
   if (!status_.ok()) return {};
   return std::exchange(elements, {});
 }
 
+void Key::visit_elements(const std::string& first, ResidentKey::Visitor visit) {
+  Key::visit({element_key(first), storage::prefix_end(prefix_of(storage::kListField))}, visit);
+}
+
+std::vector<RedisReply> Key::values_in(Order::Span span) {
+  std::vector<RedisReply> values;
+  const bool takes_turns =
+      gathered_ != nullptr && (!gathered_->fields.empty() || span.size() > orders_->left());
+  if (takes_turns || span.size() == 0 || !ended().empty()) {
+    for (auto& [position, value] : elements_in(span))
+      values.push_back(RedisReply::of(std::move(value)));
+    return values;
+  }
+  const Order& order = positions();
+  if (!status_.ok()) return values;
+  if (gathered_ != nullptr) orders_->spend(span.size());
+  values.reserve(span.size());
+  visit_elements(order.at(span.first).name, [&](std::string_view, std::string_view value) {
+    RedisReply& reply = values.emplace_back();
+    reply.kind = RedisReply::Kind::kText;
+    reply.text = value;
+    return values.size() < span.size();
+  });
+  return values;
+}
+
 bool Key::has_member(const std::string& member) {
-  return !is_expired() && shown(member_leaf(member)).has_value();
+  return !is_expired() && is_shown(leaf_at(member_leaf(member)));
 }
 
 std::vector<std::string> Key::members() {
   const Order& names = member_names();
   std::vector<std::string> members;
   members.reserve(names.size());
-  for (std::size_t i = 0; i < names.size(); ++i) members.push_back(whole_name(names.at(i).name));
+  for (Order::Element& each : names.in({0, names.size()}))
+    members.push_back(whole_name(std::move(each.name)));
   return members;
 }
 
@@ -237,8 +278,8 @@ Key::ElementPage Key::elements_after(char kind, const std::string& after, std::s
   storage::KeyRange range = storage::leaves_under(database_, name_, {field_of(kind)});
   if (!after.empty()) range.from = leaves_of(kind, after).end;
   if (kind == storage::kSetField)
-    visit(range, [&](const std::string& key, const std::string&) {
-      auto leaf = storage::leaf_of(key);
+    visit(range, [&](std::string_view name, std::string_view) {
+      auto leaf = storage::leaf_named(name);
       return !leaf.has_value() || add(std::move(leaf->element), "");
     });
   else
@@ -248,19 +289,11 @@ Key::ElementPage Key::elements_after(char kind, const std::string& after, std::s
 
 // In any order, for there are several ways to find them.
 void Key::add_dots(const storage::KeyRange& range, std::uint64_t& digest) {
-  std::string from = range.from;
-  for (bool more = status_.ok(); more;) {
-    std::vector<Item> items;
-    const absl::Status read =
-        replica_.read_range(view_, from, range.end, kItemsAtOnce, kBytesAtOnce, items, more);
-    if (!read.ok()) status_ = read;
-    if (!read.ok()) return;
-    for (const Item& item : items)
-      for (const Version& version : item.object.versions)
-        if (is_value(version) && !ended().has(storage::policy_of(item.key), version))
-          digest += stable_hash(to_string(version.dot));
-    if (!items.empty()) from = storage::next_key(items.back().key);
-  }
+  visit_records(range, [&](std::string_view leaf, std::string_view record) {
+    for (const Version& version : decode(policy_named(leaf), record).versions)
+      if (is_value(version)) digest += storage::digest_of_version(version.dot);
+    return status_.ok();
+  });
 }
 
 std::size_t Key::others_with(const Clock& dots) const {
@@ -272,6 +305,11 @@ std::size_t Key::others_with(const Clock& dots) const {
 
 std::uint64_t Key::digest() {
   if (is_expired()) return 0;
+  if (ended().empty() && status_.ok()) {
+    const auto all = replica_.digest(view_, prefix_);
+    status_ = all.status();
+    return all.value_or(0);
+  }
   std::uint64_t digest = 0;
   for (const char field : {storage::kExpiryField, storage::kStringField})
     add_dots(storage::leaves_under(database_, name_, {field_of(field)}), digest);
@@ -280,7 +318,7 @@ std::uint64_t Key::digest() {
       add_dots(range_of_parts("", field_of(storage::kStreamEntries)), digest);
       continue;
     }
-    if (ended().empty() || order(kind).size() > kFew) {
+    if (order(kind).size() > kFew) {
       storage::KeyRange all = storage::leaves_under(database_, name_, {field_of(kind)});
       add_dots(all, digest);
       continue;

@@ -7,6 +7,7 @@
 #include "node/base/simulation.h"
 #include "node/redis/arguments.h"
 #include "node/redis/names.h"
+#include "node/storage/plain_record.h"
 
 namespace kv::redis {
 namespace {
@@ -20,22 +21,26 @@ absl::Status size_status(const char* what, std::size_t bytes, std::size_t limit)
       absl::StrCat(what, " of ", bytes, " bytes; it takes 0 to ", limit));
 }
 
-// Every command reads these, so they are made once.
-const Place& the_string() {
-  static const Place place = string_place();
-  return place;
+// The name of a leaf of the key itself.
+template <char kField, PolicyKind kPolicy = PolicyKind::kRegister>
+constexpr std::array<char, 4> kOwn{kField, '\0', '\0', static_cast<char>(kPolicy)};
+
+constexpr std::string_view view_of(const std::array<char, 4>& name) {
+  return {name.data(), name.size()};
 }
-const storage::Leaf& string_leaf() {
-  static const storage::Leaf leaf = register_leaf(storage::kStringField);
-  return leaf;
-}
-const storage::Leaf& sum_leaf() {
-  static const storage::Leaf leaf{the_string().path, PolicyKind::kCounter, ""};
-  return leaf;
-}
-const storage::Leaf& time_leaf() {
-  static const storage::Leaf leaf = register_leaf(storage::kExpiryField);
-  return leaf;
+
+constexpr std::string_view kString = view_of(kOwn<storage::kStringField>);
+constexpr std::string_view kSum = view_of(kOwn<storage::kStringField, PolicyKind::kCounter>);
+constexpr std::string_view kTime = view_of(kOwn<storage::kExpiryField>);
+constexpr std::string_view kTimed = view_of(kOwn<storage::kTimedField>);
+
+constexpr LeafName kStringLeaf{kString, PolicyKind::kRegister};
+constexpr LeafName kSumLeaf{kSum, PolicyKind::kCounter};
+constexpr LeafName kTimeLeaf{kTime, PolicyKind::kRegister};
+constexpr LeafName kTimedLeaf{kTimed, PolicyKind::kRegister};
+
+bool is_string(const Place& place) {
+  return place.path.size() == 1 && place.path.front() == kString.substr(0, 1);
 }
 
 }  // namespace
@@ -74,6 +79,7 @@ Key::Key(const Replica& replica, const storage::View& view, WallMs now,
       now_(now),
       database_(database),
       name_(stored_key(name)),
+      prefix_(storage::prefix_of(database, name_)),
       orders_(orders),
       at_once_(at_once) {
   // With what a single-partition database puts in front.
@@ -87,29 +93,67 @@ void Key::check_size(const char* what, std::size_t bytes, std::size_t limit) {
 
 // ---- Reads ----------------------------------------------------------------------------------------------------------
 
-Object Key::read(const storage::Leaf& leaf) {
-  if (!status_.ok()) return {};
-  auto object = replica_.read(view_, storage::leaf_key(database_, name_, leaf));
-  if (object.ok()) {
-    if (!ended().empty()) ended().erase_from(policy(leaf.policy), *object);
-    return *std::move(object);
-  }
-  status_ = object.status();
-  return {};
+LeafName Key::leaf_at(const storage::Path& path, PolicyKind policy, std::string_view element) {
+  leaf_name_.clear();
+  storage::append_leaf(leaf_name_, path, policy, element);
+  return {leaf_name_, policy};
 }
 
-std::optional<std::string> Key::shown(const storage::Leaf& leaf) {
-  return shown(policy(leaf.policy), read(leaf));
+std::string Key::storage_key(const LeafName& leaf) const {
+  std::string key;
+  key.reserve(prefix_.size() + leaf.name.size());
+  key.append(prefix_).append(leaf.name);
+  return key;
+}
+
+std::string_view Key::record(const LeafName& leaf) {
+  ended();  // first, for it may read
+  if (!status_.ok()) return {};
+  const auto record = replica_.record(view_, prefix_, leaf.name);
+  if (!record.ok()) status_ = record.status();
+  return record.ok() ? *record : std::string_view();
+}
+
+Object Key::decode(PolicyKind policy, std::string_view record) {
+  if (record.empty()) return {};
+  auto object = replica_.decode(record);
+  if (!object.ok()) {
+    status_ = object.status();
+    return {};
+  }
+  if (!ended().empty()) ended().erase_from(kv::policy(policy), *object);
+  return *std::move(object);
+}
+
+std::optional<std::string_view> Key::shown_in(PolicyKind policy, std::string_view record,
+                                              std::string& made) {
+  if (record.empty()) return std::nullopt;
+  if ((policy == PolicyKind::kRegister || policy == PolicyKind::kSet) && ended().empty())
+    if (const auto plain = storage::read_plain(record); plain.has_value()) return plain->value;
+  Object object = decode(policy, record);
+  if (object.versions.empty()) return std::nullopt;
+  std::vector<Version> versions = kv::policy(policy).shown(std::move(object.versions));
+  if (versions.empty() || !versions.front().value.has_value()) return std::nullopt;
+  return made = *std::move(versions.front().value);
+}
+
+std::optional<std::string> Key::shown(const LeafName& leaf) {
+  std::string made;
+  return std::optional<std::string>(shown_in(leaf.policy, record(leaf), made));
+}
+
+bool Key::is_shown(const LeafName& leaf) {
+  std::string made;
+  return shown_in(leaf.policy, record(leaf), made).has_value();
 }
 
 std::optional<std::string> Key::shown_string() {
-  const storage::Leaf& leaf = string_leaf();
-  Object object = read(leaf);
-  if (object.versions.size() < 2) return shown(policy(leaf.policy), std::move(object));
-  const std::vector<Version> versions = object.versions;
-  std::optional<std::string> latest = shown(policy(leaf.policy), std::move(object));
-  if (latest.has_value()) latest = merged_string(*std::move(latest), versions);
-  return latest;
+  const std::string_view stored = record(kStringLeaf);
+  std::string made;
+  std::optional<std::string> latest(shown_in(kStringLeaf.policy, stored, made));
+  if (!latest.has_value() || storage::read_plain(stored).has_value()) return latest;
+  const Object object = decode(kStringLeaf.policy, stored);
+  return object.versions.size() < 2 ? latest : merged_string(*std::move(latest), object.versions);
 }
 
 const Hidden& Key::ended() {
@@ -120,48 +164,44 @@ const Hidden& Key::ended() {
   return ended_.emplace(ended.ok() ? *std::move(ended) : Replica::KeyEnd{}).hidden;
 }
 
-bool Key::is_stored(const storage::Leaf& leaf) {
-  if (shown(leaf).has_value()) return true;
-  if (!may_return()) return false;
-  const auto object = replica_.read(view_, storage::leaf_key(database_, name_, leaf));
+bool Key::is_stored(const LeafName& leaf) {
+  if (!may_return()) return is_shown(leaf);
+  const auto object = replica_.decode(record(leaf));
   if (!object.ok()) status_ = object.status();
   return object.ok() && std::any_of(object->versions.begin(), object->versions.end(), is_value);
 }
 
-std::optional<std::string> Key::shown(const Policy& policy, Object object) {
-  ended().erase_from(policy, object);
-  if (object.versions.empty()) return std::nullopt;
-  std::vector<Version> versions = policy.shown(std::move(object.versions));
-  return versions.empty() ? std::nullopt : std::move(versions.front().value);
+void Key::visit_records(std::string_view from, std::string_view end, ResidentKey::Visitor visit) {
+  ended();  // first, for it may read
+  if (!status_.ok()) return;
+  const absl::Status read = replica_.visit_records(view_, prefix_, from, end, visit);
+  if (!read.ok()) status_ = read;
 }
 
-void Key::visit(const storage::KeyRange& range,
-                const std::function<bool(const std::string&, const std::string&)>& visit,
-                std::size_t at_first) {
-  std::string from = range.from;
-  std::size_t at_once = at_first;
-  for (bool more = status_.ok(); more; at_once = std::min(4 * at_once, kItemsAtOnce)) {
-    std::vector<Item> items;
-    const absl::Status read =
-        replica_.read_range(view_, from, range.end, at_once, kBytesAtOnce, items, more);
-    if (!read.ok()) {
-      status_ = read;
-      return;
-    }
-    for (Item& item : items) {
-      const auto value = shown(storage::policy_of(item.key), std::move(item.object));
-      if (value.has_value() && !visit(item.key, *value)) return;
-    }
-    if (!items.empty()) from = storage::next_key(items.back().key);
-  }
+void Key::visit_records(const storage::KeyRange& range, ResidentKey::Visitor visit) {
+  const std::string_view end = range.end;
+  visit_records(std::string_view(range.from).substr(prefix_.size()),
+                end.starts_with(prefix_) ? end.substr(prefix_.size()) : "", visit);
+}
+
+void Key::visit(const storage::KeyRange& range, ResidentKey::Visitor visit) {
+  std::string made;
+  visit_records(range, [&](std::string_view leaf, std::string_view record) {
+    const auto value = shown_in(policy_named(leaf), record, made);
+    return status_.ok() && (!value.has_value() || visit(leaf, *value));
+  });
 }
 
 void Key::load_expiry() {
   if (expiry_.has_value()) return;
-  const Object times = read(time_leaf());
+  expiry_ = 0;
+  const std::string_view stored = record(kTimeLeaf);
+  if (stored.empty()) return;
+  const Object times = decode(kTimeLeaf.policy, stored);
   has_times_ = !times.versions.empty();
-  const Version* time =
-      storage::time_of(times, [this](char field) { return read(register_leaf(field)); });
+  const Version* time = storage::time_of(times, [this](char field) {
+    return read(field == storage::kStringField ? kStringLeaf : kTimedLeaf);
+  });
   if (KV_PLANTED(kTimeOfAnyValue) && has_times_) time = &times.versions.back();
   expiry_ = time == nullptr ? 0 : storage::expiry_ms(time->value.value_or(""));
   if (time != nullptr) time_ = time->dot;
@@ -174,28 +214,23 @@ bool Key::is_expired() {
 
 std::string Key::newly_expired() {
   if (!is_expired()) return "";
-  std::string leaf = storage::leaf_key(database_, name_, time_leaf());
+  std::string leaf = storage_key(kTimeLeaf);
   return replica_.is_to_expire(view_, leaf, WallMs{*expiry_}) ? leaf : "";
 }
 
 std::int64_t Key::expires_ms() { return type() == Type::kNone ? 0 : *expiry_; }
 
-// Of the first leaf whose kind is in [from, end).
-Type Key::first_type(char from, char end) {
-  storage::KeyRange range = storage::leaves_under(database_, name_, {});
-  const std::size_t at = range.from.size();
-  range.end = range.from;
-  range.from.push_back(from);
-  range.end.push_back(end);
+// By the first leaf that is shown.
+Type Key::first_type() {
+  constexpr char kFrom = storage::kExpiryField + 1;
   Type type = Type::kNone;
-  visit(
-      range,
-      [&](const std::string& leaf, const std::string&) {
-        for (const auto& [kind, of_kind] : kCollections)
-          if (leaf[at] == kind) type = of_kind;
-        return type == Type::kNone;  // of a later version, if there is no other
-      },
-      1);
+  std::string made;
+  visit_records({&kFrom, 1}, "", [&](std::string_view leaf, std::string_view record) {
+    for (const auto& [kind, of_kind] : kCollections)
+      if (leaf.front() == kind && shown_in(policy_named(leaf), record, made).has_value())
+        type = of_kind;
+    return type == Type::kNone;
+  });
   return type;
 }
 
@@ -203,56 +238,28 @@ Type Key::type() {
   if (type_.has_value()) return *type_;
   type_ = Type::kNone;
   if (is_expired()) return *type_;
-  string_ = value(the_string());
-  if (string_.has_value()) {
+  if (is_shown(kStringLeaf) || is_shown(kSumLeaf)) {
     type_ = Type::kString;
-    return *type_;
-  }
-  // Before the first leaf that is shown there may be many that are not.
-  if (!ended().empty()) {
+  } else if (ended().empty()) {
+    type_ = first_type();
+  } else {  // before the first leaf that is shown there may be many that are not
     for (const auto& [kind, type] : kCollections)
       if (type_ == Type::kNone && has_any(kind)) type_ = type;
-    return *type_;
-  }
-  if (has_summary()) {
-    type_ = first_type(storage::kExpiryField + 1, storage::kStreamField);
-    if (type_ == Type::kNone) type_ = Type::kStream;
-    return *type_;
-  }
-  // Where elements come and go, many deleted ones may lie before the first that is there. What is in memory need not be looked for.
-  const bool knows_list = is_in_memory(storage::kListField);
-  const bool knows_sorted = is_in_memory(storage::kSortedField);
-  if (!knows_list && !knows_sorted) {
-    type_ = first_type(storage::kExpiryField + 1, '\x7f');
-  } else {
-    type_ = first_type(storage::kHashField, storage::kListField);
-    if (type_ == Type::kNone && knows_list && positions().size() > 0) type_ = Type::kList;
-    if (type_ == Type::kNone)
-      type_ =
-          first_type(knows_list ? storage::kSetField : storage::kListField, storage::kSortedField);
-    if (type_ == Type::kNone && knows_sorted && scores().size() > 0) type_ = Type::kSortedSet;
-    if (type_ == Type::kNone && !knows_sorted) type_ = first_type(storage::kSortedField, '\x7f');
   }
   return *type_;
 }
 
 std::optional<std::string> Key::value(const Place& place) {
-  const bool is_string = place == the_string();
-  if (string_.has_value() && is_string) return string_;
   if (is_expired()) return std::nullopt;
   std::optional<std::string> set =
-      is_string ? shown_string() : shown({place.path, PolicyKind::kRegister, ""});
-  const std::optional<std::string> added =
-      is_string ? shown(sum_leaf()) : shown({place.path, PolicyKind::kCounter, ""});
-  if (is_string) has_no_additions_ = !added.has_value() && status_.ok();
-  return joined(std::move(set), added);
+      is_string(place) ? shown_string() : shown(leaf_at(place.path, PolicyKind::kRegister));
+  return joined(std::move(set), shown(leaf_at(place.path, PolicyKind::kCounter)));
 }
 
 // ---- Changes --------------------------------------------------------------------------------------------------------
 
-void Key::change(const storage::Leaf& leaf, std::optional<std::string> value) {
-  if (status_.ok())
-    changes_.push_back({storage::leaf_key(database_, name_, leaf), std::move(value)});
+void Key::change(const LeafName& leaf, std::optional<std::string> value) {
+  if (status_.ok()) changes_.push_back({storage_key(leaf), std::move(value)});
 }
 
 void Key::clear() {
@@ -272,22 +279,21 @@ void Key::set(const Place& place, std::string value) {
   check_size("value", value.size(), kMaxValueBytes);
   add_name(place);
   if (!status_.ok()) return;
-  const storage::Leaf added{place.path, PolicyKind::kCounter, ""};
-  const bool is_known = has_no_additions_ && place == the_string() && !may_return();
-  bool has_additions = !is_cleared_ && !is_known && is_stored(added);
+  const LeafName added = leaf_at(place.path, PolicyKind::kCounter);
+  bool has_additions = !is_cleared_ && is_stored(added);
   if (KV_PLANTED(kSetKeepsAdditions)) has_additions = false;
   if (has_additions) change(added, std::nullopt);
-  change({place.path, PolicyKind::kRegister, ""}, std::move(value));
+  change(leaf_at(place.path, PolicyKind::kRegister), std::move(value));
 }
 
 void Key::add(const Place& place, std::int64_t number) {
   add_name(place);
-  change({place.path, PolicyKind::kCounter, ""}, absl::StrCat(number));
+  change(leaf_at(place.path, PolicyKind::kCounter), absl::StrCat(number));
 }
 
 void Key::remove(const Place& place) {
   for (const PolicyKind policy : {PolicyKind::kCounter, PolicyKind::kRegister})
-    if (const storage::Leaf leaf{place.path, policy, ""}; is_stored(leaf))
+    if (const LeafName leaf = leaf_at(place.path, policy); is_stored(leaf))
       change(leaf, std::nullopt);
   if (place.whole.has_value()) change(name_leaf(place.path.back()), std::nullopt);
 }
@@ -295,11 +301,11 @@ void Key::remove(const Place& place) {
 void Key::put_element(const std::string& position, std::string value) {
   check_size("element", value.size(), kMaxValueBytes);
   check_size("position", position.size(), kMaxFieldBytes);
-  change({element_place(position).path, PolicyKind::kRegister, ""}, std::move(value));
+  change(leaf_at(element_place(position).path, PolicyKind::kRegister), std::move(value));
 }
 
 void Key::remove_element(const std::string& position) {
-  change({element_place(position).path, PolicyKind::kRegister, ""}, std::nullopt);
+  change(leaf_at(element_place(position).path, PolicyKind::kRegister), std::nullopt);
 }
 
 std::string Key::element_key(const std::string& position) const {
@@ -330,9 +336,8 @@ void Key::remove_member(const std::string& member) {
 void Key::set_expiry(std::int64_t ms) { new_expiry_ = std::min(ms, kMaxExpiresMs); }
 
 void Key::change_expiry() {
-  const storage::Leaf& string = string_leaf();
   const bool is_string_set =
-      !changes_.empty() && changes_.back().leaf == storage::leaf_key(database_, name_, string);
+      !changes_.empty() && std::string_view(changes_.back().leaf).substr(prefix_.size()) == kString;
   // A string that is changed keeps its time.
   if (!new_expiry_.has_value() && is_string_set && !is_cleared_) new_expiry_ = expires_ms();
   if (!new_expiry_.has_value()) return;
@@ -340,54 +345,51 @@ void Key::change_expiry() {
     load_expiry();
     if (!has_times_ || is_cleared_ || type() == Type::kNone) return;
     const auto others = static_cast<std::ptrdiff_t>(changes_.size());
-    for (const char field : {storage::kExpiryField, storage::kTimedField})
-      if (const auto leaf = register_leaf(field); shown(leaf).has_value())
-        change(leaf, std::nullopt);
+    for (const LeafName& leaf : {kTimeLeaf, kTimedLeaf})
+      if (is_shown(leaf)) change(leaf, std::nullopt);
     // First, or the key might expire between two parts.
     if (!is_string_set) std::rotate(changes_.begin(), changes_.begin() + others, changes_.end());
     return;
   }
   std::string text = absl::StrCat(*new_expiry_);
   if (!is_string_set) {
-    const bool is_string = !is_cleared_ && type() == Type::kString;
-    const auto set =
-        policy(string.policy).shown(is_string ? read(string).versions : std::vector<Version>());
+    const bool has_string = !is_cleared_ && type() == Type::kString;
+    const auto set = policy(kStringLeaf.policy)
+                         .shown(has_string ? read(kStringLeaf).versions : std::vector<Version>());
     if (set.empty()) {
       // First, or a part of the key might stay for ever.
-      change(time_leaf(), "0" + text);
+      change(kTimeLeaf, "0" + text);
       std::rotate(changes_.begin(), changes_.end() - 1, changes_.end());
       return;
     }
-    change(register_leaf(storage::kTimedField), to_string(set.front().dot));
+    change(kTimedLeaf, to_string(set.front().dot));
   }
-  change(time_leaf(), std::move(text));
+  change(kTimeLeaf, std::move(text));
 }
 
 // Everything there is. A large key goes by one write, and not by one for each leaf.
 absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
                              std::vector<Delta>& deltas) {
   const std::size_t most = writes_at_once();
-  const std::vector<storage::Leaf> leaves{time_leaf(), register_leaf(storage::kTimedField),
-                                          string_leaf(), sum_leaf()};
   std::vector<std::string> gone;
   bool is_large =
       !ended().empty();  // before the first leaf that is shown there may be many that are not
   if (!is_large)
     visit(storage::leaves_under(database_, name_, {}),
-          [&](const std::string& leaf, const std::string&) {
+          [&](std::string_view leaf, std::string_view) {
             is_large = gone.size() == most;
-            if (!is_large) gone.push_back(leaf);
+            if (!is_large) gone.push_back(storage_key({leaf, {}}));
             return !is_large;
           });
   if (is_large) {
     gone.clear();
-    for (const storage::Leaf& leaf : leaves)
-      if (shown(leaf).has_value()) gone.push_back(storage::leaf_key(database_, name_, leaf));
+    for (const LeafName& leaf : {kTimeLeaf, kTimedLeaf, kStringLeaf, kSumLeaf})
+      if (is_shown(leaf)) gone.push_back(storage_key(leaf));
     KV_MARK(kLargeEnded);
   }
   if (!status_.ok()) return status_;
-  for (const std::string& leaf : gone) {
-    auto delta = replica.write(tx, hlc, {.key = leaf});
+  for (std::string& leaf : gone) {
+    auto delta = replica.write(tx, hlc, {.key = std::move(leaf)});
     if (!delta.ok()) return delta.status();
     deltas.push_back(*std::move(delta));
   }
@@ -410,9 +412,9 @@ absl::Status Key::put_aside(Replica& replica, Transaction& tx, HlcClock& hlc,
     return absl::OkStatus();
   }
   if (is_expired() || !may_return()) return delete_all(replica, tx, hlc, deltas);
-  for (const storage::Leaf& leaf : {time_leaf(), register_leaf(storage::kTimedField)}) {
-    if (!shown(leaf).has_value()) continue;
-    auto delta = replica.write(tx, hlc, {.key = storage::leaf_key(database_, name_, leaf)});
+  for (const LeafName& leaf : {kTimeLeaf, kTimedLeaf}) {
+    if (!is_shown(leaf)) continue;
+    auto delta = replica.write(tx, hlc, {.key = storage_key(leaf)});
     if (!delta.ok()) return delta.status();
     deltas.push_back(*std::move(delta));
   }
@@ -473,7 +475,8 @@ absl::Status Key::write_some(Replica& replica, Transaction& tx, HlcClock& hlc,
     Change& change = changes_[i];
     const absl::Status status = delete_ended(replica, tx, hlc, change.leaf, deltas);
     if (!status.ok()) return status;
-    auto delta = replica.write(tx, hlc, {.key = change.leaf, .value = std::move(change.value)});
+    auto delta =
+        replica.write(tx, hlc, {.key = std::move(change.leaf), .value = std::move(change.value)});
     if (!delta.ok()) return delta.status();
     deltas.push_back(*std::move(delta));
   }

@@ -13,6 +13,7 @@
 #include <limits>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -101,6 +102,7 @@ class Key {
   // Of a list, by their positions; or of what belongs to the groups of a stream.
   std::vector<std::pair<std::string, std::string>> elements_in(Order::Span span,
                                                                char kind = storage::kListField);
+  std::vector<RedisReply> values_in(Order::Span span);  // of a list, as a reply has them
   bool is_reserved(const std::string& position) const;
 
   // Parts of a stream (stream.h). Several values: concurrent ones.
@@ -159,25 +161,39 @@ class Key {
   static constexpr std::size_t kFew = 10'000;  // elements that are looked for one by one
   static constexpr std::size_t kBytesAtOnce = 1 << 20;
 
-  void put_off();  // until the next turn
+  void put_off();                                                             // until the next turn
+  void visit_elements(const std::string& first, ResidentKey::Visitor visit);  // of a list
   void add_name(const Place& place);
-  Type first_type(char from, char end);
+  Type first_type();
   std::string prefix_of(char kind) const;
   bool has_any(char kind);
   bool has_summary();  // of a stream
   bool is_expired();
   void load_expiry();
-  Object read(const storage::Leaf& leaf);
+  // Valid until the next call.
+  LeafName leaf_at(const storage::Path& path, PolicyKind policy, std::string_view element = {});
+  LeafName leaf_at(const storage::Leaf& leaf) {
+    return leaf_at(leaf.path, leaf.policy, leaf.element);
+  }
+  std::string storage_key(const LeafName& leaf) const;
+  std::string_view record(const LeafName& leaf);  // valid until the next read; empty: there is none
+  Object decode(PolicyKind policy, std::string_view record);  // without what is hidden
+  Object read(const LeafName& leaf) { return decode(leaf.policy, record(leaf)); }
+  Object read(const storage::Leaf& leaf) { return read(leaf_at(leaf)); }
   // Notes the key's new time, and what it is for (node/storage/database.h).
   void change_expiry();
   void check_size(const char* what, std::size_t bytes, std::size_t limit);
-  std::optional<std::string> shown(const storage::Leaf& leaf);
+  // What a record shows: a part of it, or of `made`.
+  std::optional<std::string_view> shown_in(PolicyKind policy, std::string_view record,
+                                           std::string& made);
+  std::optional<std::string> shown(const LeafName& leaf);
+  std::optional<std::string> shown(const storage::Leaf& leaf) { return shown(leaf_at(leaf)); }
+  bool is_shown(const LeafName& leaf);
   std::optional<std::string> shown_string();  // that was set
-  std::optional<std::string> shown(const Policy& policy, Object object);
   // What an end of the whole key had seen: it is not shown.
   const Hidden& ended();
   bool may_return() { return !ended().empty() && ended_->is_provisional; }  // some of that
-  bool is_stored(const storage::Leaf& leaf);  // shown, or it may be again
+  bool is_stored(const LeafName& leaf);  // shown, or it may be again
   storage::KeyRange leaves_of(char kind, const std::string& name) const;
   storage::KeyRange range_of_parts(const std::string& from, const std::string& end) const;
   void add_dots(const storage::KeyRange& range, std::uint64_t& digest);
@@ -190,23 +206,29 @@ class Key {
   std::size_t writes_at_once() const;
   absl::Status delete_ended(Replica& replica, Transaction& tx, HlcClock& hlc,
                             const std::string& leaf, std::vector<Delta>& deltas);
-  using VisitField = std::function<bool(std::string name, std::string value)>;
+  using VisitField = absl::FunctionRef<bool(std::string name, std::string value)>;
   // Of a hash or sorted set, with what was added, until `visit` returns false.
-  void visit_fields(const storage::KeyRange& range, const VisitField& visit);
+  void visit_fields(const storage::KeyRange& range, VisitField visit);
   std::optional<std::string> read_some(char kind, Order& order, const std::string& from,
                                        std::size_t& left);
   void read_again(char kind, Order& order, const std::string& storage_key);
-  // The leaves that are there in a range, until `visit` returns false.
-  void visit(const storage::KeyRange& range,
-             const std::function<bool(const std::string& leaf, const std::string& value)>& visit,
-             std::size_t at_first = kItemsAtOnce);
-  void change(const storage::Leaf& leaf, std::optional<std::string> value);
+  // The records of the leaves in a range, and what those show that show something; by the names of the
+  // leaves, until `visit` returns false.
+  void visit_records(const storage::KeyRange& range, ResidentKey::Visitor visit);
+  void visit_records(std::string_view from, std::string_view end, ResidentKey::Visitor visit);
+  void visit(const storage::KeyRange& range, ResidentKey::Visitor visit);
+  void change(const LeafName& leaf, std::optional<std::string> value);
+  void change(const storage::Leaf& leaf, std::optional<std::string> value) {
+    change(leaf_at(leaf), std::move(value));
+  }
 
   const Replica& replica_;
   const storage::View& view_;
   const WallMs now_;
   const storage::Bucket& database_;
-  const std::string name_;  // as stored (names.h)
+  const std::string name_;    // as stored (names.h)
+  const std::string prefix_;  // of the storage keys of all its leaves
+  std::string leaf_name_;     // see leaf_at()
   Orders* const orders_;
   const bool at_once_;
   bool is_being_read_ = false;
@@ -218,8 +240,6 @@ class Key {
   bool has_times_ = false;                  // counting or not
   std::optional<std::int64_t> new_expiry_;  // set by the command
   std::optional<Type> type_;
-  std::optional<std::string> string_;  // if that is its type
-  bool has_no_additions_ = false;      // the string: nothing was added to what was set
   bool is_cleared_ = false;
   bool may_take_parts_ = true;
   std::vector<Change> changes_;

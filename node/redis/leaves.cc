@@ -12,10 +12,12 @@ namespace kv::redis {
 namespace {
 
 Place named_place(char kind, std::string name) {
-  std::string stored = stored_name(name);
-  const bool is_single_partition = stored == name;
-  return {{field_of(kind), std::move(stored)},
-          is_single_partition ? std::nullopt : std::optional(std::move(name))};
+  Place place;
+  place.path.reserve(2);
+  place.path.push_back(field_of(kind));
+  place.path.push_back(stored_name(name));
+  if (place.path.back() != name) place.whole = std::move(name);
+  return place;
 }
 
 }  // namespace
@@ -39,6 +41,24 @@ Place score_place(std::string member) {
 }
 Place element_place(std::string position) {
   return {{field_of(storage::kListField), std::move(position)}};
+}
+
+PolicyKind policy_named(std::string_view leaf) {
+  // Only a member follows the policy.
+  return leaf.front() == storage::kSetField ? storage::policy_of_name(leaf).value()
+                                            : PolicyKind{leaf.back()};
+}
+
+std::optional<std::string> element_of(std::string_view leaf) {
+  // Mostly the kind, a separator, a name that needs no escapes, the end of the path and the policy.
+  constexpr std::size_t kBefore = 3;
+  constexpr std::size_t kAfter = 3;
+  if (leaf.size() > kBefore + kAfter && leaf[1] == '\0' && leaf[2] == '\1' &&
+      leaf.find('\0', kBefore) == leaf.size() - kAfter)
+    return std::string(leaf.substr(kBefore, leaf.size() - kBefore - kAfter));
+  auto named = storage::leaf_named(leaf);
+  if (!named.has_value() || named->path.size() != 2) return std::nullopt;
+  return std::move(named->path[1]);
 }
 
 std::string merged_string(std::string latest, const std::vector<Version>& concurrent) {

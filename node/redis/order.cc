@@ -30,20 +30,24 @@ std::optional<double> Order::score_of(const std::string& name) const {
 }
 
 void Order::put(const std::string& name, double score) {
-  if (score_of(name) == score) return;
-  erase(name);
-  const auto added = elements_.insert({score, name}).first;
+  if (score != 0 || !scores_.empty()) {
+    const std::optional<double> before = score_of(name);
+    if (before == score) return;
+    if (before.has_value()) erase(name);
+  }
+  const auto [added, is_new] = elements_.insert({score, name});
+  if (!is_new) return;
   if (score != 0) scores_.emplace(added->name, score);
   bytes_ += bytes_of(*added);
 }
 
 void Order::erase(const std::string& name) {
-  const std::optional<double> score = score_of(name);
-  if (!score.has_value()) return;
-  const Element element{*score, name};
-  scores_.erase(name);
-  elements_.erase(element);
-  bytes_ -= bytes_of(element);
+  Element element{0, name};
+  if (const auto scored = scores_.find(name); scored != scores_.end()) {
+    element.score = scored->second;
+    scores_.erase(scored);
+  }
+  if (elements_.erase(element)) bytes_ -= bytes_of(element);
 }
 
 void Order::clear() {

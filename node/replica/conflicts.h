@@ -52,6 +52,8 @@ class Conflicts {
     return noted != noted_.end() && noted->second.winner == winner;
   }
 
+  bool empty() const { return noted_.empty(); }
+
   // Nothing is noted any more, for the whole partition has been erased.
   void clear() { *this = Conflicts(partition_); }
 

@@ -5,6 +5,8 @@
 // of its log leave out what cannot be read. Once some other replica, itself not damaged, has all the rest, nothing is lost by
 // starting anew. As long as there is none this may be the only copy: it stays, and serves nothing. The other one may be under
 // reconstruction: if it waited for what this one cannot read, and this one for it to end that, neither would ever serve again.
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
@@ -40,26 +42,28 @@ void Replica::note_fit(NodeIndex peer, bool is_fit, Instant now, bool is_rebuild
 bool Replica::is_backed_by(const storage::View& view, NodeIndex peer) const {
   const Clock alone = state_.clock.minus(peers_.at(peer).durable);
   if (alone.count() > kMaxLookedAt) return false;
-  bool is_backed = true;
-  for_each_dot(alone, [&](Dot dot) { is_backed = is_backed && is_unreadable(view, dot); });
-  return is_backed;
+  // Of what was cut only single entries are left. Of the others nobody knows what they were.
+  bool is_named = true;
+  for_each_dot(alone.intersect(state_.pruned), [&](Dot dot) {
+    const auto kept = view.get(Family::kLog, storage::log_key(partition_, dot));
+    is_named &= kept.ok() ? kept->has_value() : absl::IsDataLoss(kept.status());
+  });
+  return is_named && std::all_of(alone.runs().begin(), alone.runs().end(),
+                                 [&](const Clock::Run& run) { return is_unreadable(view, run); });
 }
 
-bool Replica::is_unreadable(const storage::View& view, Dot dot) const {
-  const auto entry = view.get(Family::kLog, storage::log_key(partition_, dot));
-  if (absl::IsDataLoss(entry.status())) return true;
-  if (!entry.ok() || !entry->has_value()) return false;  // cut: nobody knows what it was
-  const std::string key = storage::object_key(partition_, storage::log_entry(**entry).storage_key);
-  return absl::IsDataLoss(read_stored(view, key).status());
-}
-
-void Replica::visit_readable(const storage::View& view, const Clock::Run& run,
-                             const storage::Visitor& visit) const {
-  for (std::uint64_t counter = run.first; counter <= run.last; ++counter) {
-    const std::string log_key = storage::log_key(partition_, {run.actor, counter});
-    const auto entry = view.get(Family::kLog, log_key);
-    if (entry.ok() && entry->has_value() && !visit(log_key, **entry)) return;
-  }
+// Of each of these dots, the entry of the log or the object is damaged.
+bool Replica::is_unreadable(const storage::View& view, const Clock::Run& run) const {
+  std::uint64_t lost = 0;  // objects
+  bool is_any_readable = false;
+  const absl::Status looked =
+      log_.visit_readable(view, run, [&](Dot, const storage::LogEntry& entry) {
+        const std::string key = storage::object_key(partition_, entry.storage_key);
+        is_any_readable = !absl::IsDataLoss(read_stored(view, key).status());
+        ++lost;
+        return !is_any_readable;
+      });
+  return !is_any_readable && (lost == run.last - run.first + 1 || absl::IsDataLoss(looked));
 }
 
 void erase_partition(storage::WriteBatch& batch, Partition partition) {
@@ -77,10 +81,12 @@ void erase_partition(storage::WriteBatch& batch, Partition partition) {
 
 void Replica::start_anew(storage::WriteBatch& batch, Rng& rng) {
   if (news_ != nullptr) news_->leaves.note_all();
-  if (cache_ != nullptr) cache_->clear();
+  residents().clear();
+  log_.drop_unflushed();
   erase_partition(batch, partition_);
   state_ = {};
   state_.rebuilding = true;
+  state_.perishables = 0;
   durable_ = {};
   context_cursor_.clear();
   ahead_.reset();

@@ -257,13 +257,14 @@ absl::Status Replica::second_end(Transaction& tx, HlcClock& hlc, const storage::
 }
 
 // Who removes an element means it in any case; who removes a time means the one that is shown.
-Clock Replica::spared_by(const KeyWrite& write, const Object& object) const {
+Clock Replica::spared_by(const std::string& key, const KeyWrite& write,
+                         const Object& object) const {
   if (ended_.empty() || write.token.has_value() || object.versions.empty()) return {};
-  const Ended::Delete* ended = ended_.find(storage::collection_prefix(write.key));
-  if (ended == nullptr || !ended->holding.has_value() || write.key == ended->end_key) return {};
-  const bool is_time = storage::is_expiry(write.key) || storage::is_timed(write.key);
+  const Ended::Delete* ended = ended_.find(storage::collection_prefix(key));
+  if (ended == nullptr || !ended->holding.has_value() || key == ended->end_key) return {};
+  const bool is_time = storage::is_expiry(key) || storage::is_timed(key);
   if (!write.value.has_value() && !is_time) return {};
-  return ended->hidden.dots_in(storage::policy_of(write.key), object);
+  return ended->hidden.dots_in(storage::policy_of(key), object);
 }
 
 // ---- What is in memory of a key -------------------------------------------------------------------------------------
@@ -279,14 +280,11 @@ void Replica::cut_watched(const storage::View& view, const Ended::Delete& ended)
       unseen.intersect(state_.pruned).empty();
   for (const Clock::Run& run : unseen.runs()) {
     if (!is_known) break;
-    is_known = view.scan(Family::kLog, storage::log_key(partition_, {run.actor, run.first}),
-                         storage::log_key(partition_, {run.actor, run.last + 1}),
-                         [&](std::string_view, std::string_view entry) {
-                           const std::string_view key = storage::log_entry(entry).storage_key;
-                           if (key.starts_with(prefix)) left.emplace(key);
-                           return true;
-                         })
-                   .ok();
+    const auto note = [&](Dot, const storage::LogEntry& entry) {
+      if (entry.storage_key.starts_with(prefix)) left.emplace(entry.storage_key);
+      return true;
+    };
+    is_known = log_.visit(view, run, note).ok();
   }
   if (!is_known) return drop_watched(ended.end_key);
   for (const char kind : storage::kOrdered) {

@@ -28,11 +28,11 @@ std::int64_t skew_ms(const HlcClock& hlc) { return hlc.latest_elsewhere(WallMs{}
 
 }  // namespace
 
-void Replica::note_expiry(storage::WriteBatch& batch, const std::string& key,
-                          const Version& version) {
-  const std::int64_t at = storage::expiry_ms(version.value.value_or(""));
+void Replica::note_expiry(storage::WriteBatch& batch, std::string_view key, Dot dot,
+                          std::string_view time) {
+  const std::int64_t at = storage::expiry_ms(time);
   if (at == 0) return;
-  const bool is_own = version.dot.actor == state_.actor;
+  const bool is_own = dot.actor == state_.actor;
   drop_later(batch, key,
              WallMs{std::max<std::int64_t>(is_own ? at : at + kOthersDeleteAfterMs, 2)});
 }

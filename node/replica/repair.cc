@@ -86,11 +86,11 @@ absl::Status Replica::answer_from_log(const storage::View& view, const Clock& mi
   std::size_t dots = 0;  // in the page
   std::size_t bytes = 0;
   absl::Status status;
-  const auto add = [&](std::string_view log_key, std::string_view log_value) {
-    const std::string_view key = storage::log_entry(log_value).storage_key;
+  const auto add = [&](Dot dot, const storage::LogEntry& entry) {
+    const std::string_view key = entry.storage_key;
     const auto [it, is_new] = by_key.try_emplace(std::string(key));
-    it->second.dots.add(storage::dot_of_log_key(log_key));
-    status = add_requests(view, log_key, log_value, it->second.requests);
+    it->second.dots.add(dot);
+    status = add_request(view, dot, entry.request, it->second.requests);
     if (!status.ok()) return false;
     ++named;
     ++dots;
@@ -115,19 +115,17 @@ absl::Status Replica::answer_from_log(const storage::View& view, const Clock& mi
   for (const Clock::Run& run : missing.runs()) {
     if (!status.ok() || page.more) break;
     const std::uint64_t before = named;
-    const std::string from = storage::log_key(partition_, {run.actor, run.first});
-    const std::string to = storage::log_key(partition_, {run.actor, run.last + 1});
-    const auto visit = [&](std::string_view log_key, std::string_view entry) {
+    const auto visit = [&](Dot dot, const storage::LogEntry& entry) {
       page.more = bytes >= limits.bytes || dots >= limits.dots;
       if (KV_PLANTED(kPagesUncut)) page.more = false;
       if (page.more) KV_MARK(kPageCut);
-      return !page.more && add(log_key, entry);
+      return !page.more && add(dot, entry);
     };
     if (is_damaged()) {
-      visit_readable(view, run, visit);
+      log_.visit_readable(view, run, visit).IgnoreError();
       continue;
     }
-    const absl::Status scanned = view.scan(Family::kLog, from, to, visit);
+    const absl::Status scanned = log_.visit(view, run, visit);
     if (status.ok()) status = scanned;
     if (status.ok() && !page.more && named - before != run.last - run.first + 1)
       status =
@@ -137,7 +135,7 @@ absl::Status Replica::answer_from_log(const storage::View& view, const Clock& mi
     Named& known = by_key[item.key];
     item.dots = std::move(known.dots);
     item.requests = std::move(known.requests);
-    if (status.ok() && page.more) status = name_all(view, missing, item);
+    if (status.ok() && page.more && state_.requests > 0) status = name_all(view, missing, item);
   }
   return noted(status);
 }
@@ -147,12 +145,17 @@ absl::Status Replica::answer_from_log(const storage::View& view, const Clock& mi
 absl::Status Replica::name_all(const storage::View& view, const Clock& missing, Item& item) const {
   for (const Version& version : item.object.versions) {
     if (item.dots.contains(version.dot) || !missing.contains(version.dot)) continue;
-    const std::string at = storage::log_key(partition_, version.dot);
-    const auto entry = view.get(Family::kLog, at);
-    if (absl::IsDataLoss(noted(entry.status()))) continue;
-    if (!entry.ok()) return entry.status();
-    if (!entry->has_value()) continue;
-    const absl::Status added = add_requests(view, at, **entry, item.requests);
+    const Dot dot = version.dot;
+    std::optional<std::uint64_t> request;
+    const auto find = [&](Dot, const storage::LogEntry& entry) {
+      request = entry.request;
+      return false;
+    };
+    const Clock::Run run{dot.actor, dot.counter, dot.counter};
+    absl::Status looked = is_damaged() ? absl::OkStatus() : noted(log_.visit(view, run, find));
+    if (is_damaged()) looked = log_.visit_readable(view, run, find);
+    if (!looked.ok() && !absl::IsDataLoss(looked)) return looked;
+    const absl::Status added = add_request(view, dot, request, item.requests);
     if (!added.ok()) return added;
   }
   return absl::OkStatus();

@@ -117,35 +117,67 @@ const Version* undone_by(const std::vector<std::pair<Dot, Hlc>>& late, const Obj
 }  // namespace
 
 Replica::Replica(Partition partition, storage::ReplicaState state,
-                 const std::vector<NodeIndex>& others, ReplicaNews* news, ObjectCache* cache)
+                 const std::vector<NodeIndex>& others, ReplicaNews* news, Residents* residents)
     : partition_(partition),
       news_(news),
-      cache_(cache),
+      residents_(residents),
       state_(std::move(state)),
       durable_(state_.clock),
+      log_(partition),
+      object_key_(storage::partition_prefix(partition)),
       ended_(partition),
       conflicts_(partition) {
+  if (state_.live_keys == 0 && state_.markers == 0) state_.perishables = 0;
   for (const NodeIndex other : others) peers_[other];
   if (state_.rebuilding) unheard_.insert(others.begin(), others.end());
 }
 
-absl::StatusOr<Object> Replica::read(const storage::View& view, std::string_view key) const {
-  const std::string object_key = storage::object_key(partition_, key);
-  if (cache_ == nullptr) return read_stored(view, object_key);
-  if (const Object* known = cache_->find(object_key); known != nullptr) return *known;
-  auto object = read_stored(view, object_key);
-  if (object.ok()) cache_->put(object_key, *object);
+Residents& Replica::residents() const {
+  static thread_local Residents none(0);
+  return residents_ != nullptr ? *residents_ : none;
+}
+
+absl::StatusOr<std::string_view> Replica::record(const storage::View& view, std::string_view prefix,
+                                                 std::string_view leaf) const {
+  return checked(residents().get(view, {partition_, prefix, state_.live_keys}, leaf));
+}
+
+absl::StatusOr<std::string_view> Replica::checked(absl::StatusOr<std::string_view> record) const {
+  if (record.ok()) return record;
+  KV_MARK(kDiskReadFailed);
+  if (KV_PLANTED(kReadErrorIsAbsence)) return std::string_view();
+  return noted(record.status());
+}
+
+absl::Status Replica::visit_records(const storage::View& view, std::string_view prefix,
+                                    std::string_view from, std::string_view end,
+                                    ResidentKey::Visitor visit) const {
+  return noted(residents().scan(view, {partition_, prefix, state_.live_keys}, from, end, visit));
+}
+
+absl::StatusOr<std::uint64_t> Replica::digest(const storage::View& view,
+                                              std::string_view prefix) const {
+  auto digest = residents().digest(view, {partition_, prefix, state_.live_keys});
+  return digest.ok() ? digest : noted(digest.status());
+}
+
+absl::StatusOr<Object> Replica::decode(std::string_view record) const {
+  if (record.empty()) return Object{};
+  auto object = storage::decode_object(record);
+  if (!object.ok()) return noted(object.status());
   return object;
+}
+
+absl::StatusOr<Object> Replica::read(const storage::View& view, std::string_view key) const {
+  const auto stored = checked(residents().get(view, partition_, key));
+  if (!stored.ok()) return stored.status();
+  return decode(*stored);
 }
 
 absl::StatusOr<Object> Replica::read_stored(const storage::View& view,
                                             const std::string& object_key) const {
   auto bytes = view.get(Family::kObjects, object_key);
-  if (!bytes.ok()) {
-    KV_MARK(kDiskReadFailed);
-    if (KV_PLANTED(kReadErrorIsAbsence)) return Object{};
-    return noted(bytes.status());
-  }
+  if (!bytes.ok()) return noted(bytes.status());
   if (!bytes->has_value()) return Object{};
   auto object = storage::decode_object(**bytes);
   if (!object.ok()) return noted(object.status());
@@ -153,7 +185,9 @@ absl::StatusOr<Object> Replica::read_stored(const storage::View& view,
 }
 
 absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite write) {
-  const std::string& key = write.key;
+  Delta delta;
+  delta.key = std::move(write.key);
+  const std::string& key = delta.key;
   const std::optional<Token>& token = write.token;
   const WallMs wall = tx.wall;
   auto object = read(tx.view, key);
@@ -162,7 +196,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   if (!ready.ok()) return noted(ready);
   const bool has_expired = std::any_of(object->versions.begin(), object->versions.end(),
                                        [&](const Version& each) { return is_expired(each, wall); });
-  const Clock spared = spared_by(write, *object);
+  const Clock spared = spared_by(key, write, *object);
   const bool is_part = has_expired || !spared.empty();
   Object part = is_part ? unexpired(*object, wall) : Object{};
   std::erase_if(part.versions, [&](const Version& each) { return spared.contains(each.dot); });
@@ -198,8 +232,6 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   if (!change.ok()) return change.status();
   // Nodes of earlier versions, which serve such databases, too, would show it as 0.
   if (is_delete && storage::is_of_spread(key)) change = Change{{}, std::move(change->context)};
-  Delta delta;
-  delta.key = key;
   delta.context = spared.empty() ? std::move(change->context) : change->context.minus(spared);
   for (const Version& version : object->versions)
     if (is_expired(version, wall)) delta.context.add(version.dot);
@@ -213,6 +245,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   }
 
   KV_ISSUED(delta);
+  offer_copy(delta, policy, *object);
   note_unshown(tx, delta, object->versions);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
     for (const Version& old : object->versions)
@@ -231,15 +264,15 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
     record.hlc = delta.version.hlc;
     remember(tx.batch, record);
   }
-  tx.batch.announce(storage::object_key(partition_, key), Clock{dot});
+  announce(tx.batch, key, Clock{dot});
   return delta;
 }
 
 void Replica::resolve(Transaction& tx, const std::string& key, std::vector<Version>& versions) {
+  if (versions.size() < 2) return;
   const Policy& policy = storage::policy_of(key);
   // A strict version that loses was built upon, or never confirmed.
-  if (!policy.is_ordered() || versions.size() < 2 || storage::is_strict(key))
-    return policy.resolve(versions);
+  if (!policy.is_ordered() || storage::is_strict(key)) return policy.resolve(versions);
   const std::vector<Version> all = versions;
   policy.resolve(versions);
   conflicts_.note(tx, key, all, versions.front());
@@ -247,9 +280,10 @@ void Replica::resolve(Transaction& tx, const std::string& key, std::vector<Versi
 
 void Replica::note_unshown(Transaction& tx, const Delta& write,
                            const std::vector<Version>& versions) {
-  const Policy& policy = storage::policy_of(write.key);
   if (KV_PLANTED(kConflictOfSeen)) conflicts_.note(tx, write.key, versions, write.version);
-  if (!policy.shows_one() || versions.size() < 2) return;
+  if (versions.size() < 2) return;
+  const Policy& policy = storage::policy_of(write.key);
+  if (!policy.shows_one()) return;
   std::vector<Version> gone = versions;
   std::erase_if(gone, [&](const Version& each) { return !write.context.contains(each.dot); });
   conflicts_.note(tx, write.key, gone, policy.shown(versions).front());
@@ -268,10 +302,9 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
     return absl::OkStatus();
   }
   // Most deltas have seen all that is here, so that only their own version is left: this does what apply_items() would, without copies.
-  const std::string at = storage::object_key(partition_, delta.key);
-  const Object* mine = cache_ == nullptr ? nullptr : cache_->find(at);
-  if (mine != nullptr && !delta.request.has_value() && transfers.empty() &&
-      has_seen_all(delta, *mine)) {
+  const auto mine = read(tx.view, delta.key);
+  if (!mine.ok()) return mine.status();
+  if (!delta.request.has_value() && transfers.empty() && has_seen_all(delta, *mine)) {
     const Traits before = traits_of(*mine);
     const bool was_hidden = is_hidden(delta.key, *mine);
     Object object{{delta.version}, delta.context};
@@ -280,7 +313,7 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
     const bool is_shown = !was_hidden || !is_hidden(delta.key, object);
     save(tx.batch, delta.key, std::move(object), before, is_shown);
     if (storage::is_end(delta.key)) end_of(tx.view, delta.key).IgnoreError();
-    tx.batch.announce(at, Clock{delta.version.dot});
+    announce(tx.batch, delta.key, Clock{delta.version.dot});
     return absl::OkStatus();
   }
   std::vector<Item> items(1);  // filled in place: a value may be large
@@ -406,7 +439,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
     if (storage::is_end(item.key)) end_of(tx.view, item.key).IgnoreError();
   }
   if (KV_PLANTED(kWatchForgetsGone) && fresh.empty()) return;
-  if (announced) tx.batch.announce(storage::object_key(partition_, item.key), fresh);
+  if (announced) announce(tx.batch, item.key, fresh);
 }
 
 // `gone`: what the object that was here had seen to be superseded.
@@ -420,10 +453,12 @@ void Replica::note_lost(const Item& item, const Clock& gone, const std::vector<V
 }
 
 Replica::Traits Replica::traits_of(const Object& object) const {
-  Traits traits{has_value(object), !markers_of(object).empty(), !object.context.empty(), {}, {}};
+  Traits traits{has_value(object), false, !object.context.empty(), {}, {}};
   for (const Version& version : object.versions) {
     const auto at = drop_time(version);
     if (!at.has_value()) continue;
+    traits.marker |= !version.value.has_value();
+    traits.perishables ^= Clock{version.dot}.digest();
     bool may_go = is_stable(version.dot);
     if (KV_PLANTED(kExpiredDroppedUnstable)) may_go = true;
     if (may_go && is_needed(version, object.versions)) continue;
@@ -438,15 +473,14 @@ void Replica::save(storage::WriteBatch& batch, const std::string& key, Object ob
   if (news_ != nullptr && is_shown) news_->leaves.note(key);
   strip(object, state_.clock);
   const Traits now = traits_of(object);
-  const auto count = [&](std::uint64_t& counter, bool had, bool has) {
-    KV_CHECK(has || !had || counter > 0, "what goes was counted when it came");
-    counter += static_cast<std::uint64_t>(has) - static_cast<std::uint64_t>(had);
-    if (has != had) touch();
-  };
   bool had_value = before.value;
   if (KV_PLANTED(kKeysMiscounted) && !now.value) had_value = false;
   count(state_.live_keys, had_value, now.value);
   count(state_.markers, before.marker, now.marker);
+  if (state_.perishables.has_value() && before.perishables != now.perishables) {
+    *state_.perishables ^= before.perishables ^ now.perishables;
+    touch();
+  }
   if (now.context) note_ahead(key, object.context);
   if (now.context && !before.context)
     batch.put(Family::kMeta, storage::context_key(partition_, key), "");
@@ -456,19 +490,49 @@ void Replica::save(storage::WriteBatch& batch, const std::string& key, Object ob
     batch.erase(Family::kMeta, storage::due_key(partition_, at, key));
   for (const WallMs at : now.drop_times) drop_later(batch, key, at);
   if (storage::is_expiry(key))
-    for (const Version& version : object.versions) note_expiry(batch, key, version);
+    for (const Version& version : object.versions)
+      note_expiry(batch, key, version.dot, version.value.value_or(""));
   if (storage::is_end(key))
     if (const auto gone = ended_.note(batch, key, object); gone.has_value())
       unwatch_ended(key, *gone);
-  for_each_dot(before.kept.minus(now.kept),
-               [&](Dot dot) { batch.erase(Family::kLog, storage::log_key(partition_, dot)); });
-  std::string at = storage::object_key(partition_, key);
-  if (object.empty())
-    batch.erase(Family::kObjects, at);
+  for_each_dot(before.kept.minus(now.kept), [&](Dot dot) { log_.forget_kept(batch, dot); });
+  static thread_local std::string record;  // keeps its memory
+  constexpr std::size_t kLargestKept = 64 << 10;
+  record.clear();
+  if (!object.empty()) storage::append_object(record, object);
+  store(batch, key, record);
+  if (record.size() > kLargestKept) std::string().swap(record);
+}
+
+// A copied write is counted by its writer's word, so a replica that damage has changed unnoticed may
+// have counted too few.
+void Replica::count(std::uint64_t& counter, bool had, bool has) {
+  if (has == had || (had && counter == 0)) return;
+  counter = has ? counter + 1 : counter - 1;
+  touch();
+}
+
+std::string_view Replica::object_key(std::string_view key) {
+  object_key_.resize(sizeof partition_.value);
+  return object_key_.append(key);
+}
+
+void Replica::store(storage::WriteBatch& batch, std::string_view key, std::string_view record) {
+  if (record.empty())
+    batch.erase(Family::kObjects, object_key(key));
   else
-    batch.put(Family::kObjects, at, storage::encode_object(object));
+    batch.put(Family::kObjects, object_key(key), record);
   if (KV_PLANTED(kCacheStale)) return;
-  if (cache_ != nullptr) cache_->put(at, std::move(object));
+  if (residents_ != nullptr) residents_->put(partition_, key, record);
+}
+
+void Replica::announce(storage::WriteBatch& batch, std::string_view key, const Clock& dots) {
+  batch.announce(object_key(key), dots);
+}
+
+void Replica::add_to_log(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry) {
+  log_.add(batch, dot, entry);
+  if (news_ != nullptr) ++news_->logged;
 }
 
 void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key, const Clock& dots,
@@ -487,7 +551,7 @@ void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key,
     storage::LogEntry entry{perishable.contains(dot), key, {}};
     for (const storage::RequestRecord& request : requests)
       if (request.dot == dot) entry.request = request.id.name;
-    batch.put(Family::kLog, storage::log_key(partition_, dot), storage::log_value(entry));
+    add_to_log(batch, dot, entry);
   });
 }
 
@@ -572,7 +636,7 @@ void Replica::put_record(storage::WriteBatch& batch) const {
     lacking.clock = lacking.clock.minus(Clock{Dot{lacking.clock.runs().back().actor, 1}});
     record = storage::encode_replica(lacking);
   }
-  batch.put(Family::kMeta, storage::replica_key(partition_), std::move(record));
+  batch.put(Family::kMeta, storage::replica_key(partition_), record);
 }
 
 bool Replica::is_behind_itself(const Clock& clock) const {

@@ -24,14 +24,17 @@
 #include "node/base/limits.h"
 #include "node/base/rng.h"
 #include "node/base/time.h"
+#include "node/messages/group_codec.h"
 #include "node/messages/message.h"
 #include "node/replica/conflicts.h"
+#include "node/replica/dot_log.h"
 #include "node/replica/ended.h"
 #include "node/replica/leaf_watch.h"
-#include "node/replica/object_cache.h"
+#include "node/replica/residents.h"
 #include "node/replica/step.h"
 #include "node/resolution/policy.h"
 #include "node/storage/keys.h"
+#include "node/storage/plain_record.h"
 #include "node/storage/record_codec.h"
 
 namespace kv {
@@ -99,8 +102,9 @@ struct PageLimits {
 struct ReplicaNews {
   // Their records are to be written (Replica::flush); one may be named twice.
   std::vector<Partition> changed;
-  bool damaged = false;  // some were found to be
-  LeafWatch leaves;      // of what is stored, as far as it is watched
+  std::size_t logged = 0;  // dots that they have added to their logs
+  bool damaged = false;    // some were found to be
+  LeafWatch leaves;        // of what is stored, as far as it is watched
 
   // Keys of databases whose time is over, as upkeep finds them; while somebody wants to know.
   struct Expired {
@@ -125,9 +129,9 @@ struct ReplicaNews {
 class Replica {
  public:
   // `others`: the partition's other replicas. `state`: as recovered, or fresh with a new actor. `news`: outlives the replica,
-  // and is told of it; or null. `cache`: likewise.
+  // and is told of it; or null. `residents`: likewise.
   Replica(Partition partition, storage::ReplicaState state, const std::vector<NodeIndex>& others,
-          ReplicaNews* news = nullptr, ObjectCache* cache = nullptr);
+          ReplicaNews* news = nullptr, Residents* residents = nullptr);
 
   Partition partition() const { return partition_; }
   Actor actor() const { return state_.actor; }
@@ -163,6 +167,11 @@ class Replica {
   // A delta from the replica that issued it. No-op when its dot has been processed.
   // `transfers`: those of the partition that are under way.
   absl::Status apply(Transaction& tx, const Delta& delta, const Transfers& transfers = {});
+
+  // Stores a write of a group as it is, and returns its record. None: this replica is not in step with
+  // the writer, and is to apply the delta (copy.cc). Precondition: no transfer is under way.
+  absl::StatusOr<std::optional<storage::PlainRecord>> copy(Transaction& tx, const Group& group,
+                                                           const GroupWrite& write);
 
   // What outdid the delta that was applied last, if the later write wins and something did.
   std::optional<Ack::Lost> take_lost() { return std::exchange(lost_, std::nullopt); }
@@ -213,7 +222,17 @@ class Replica {
   // The object as stored, or an empty one. Read together with clock() it is filled.
   absl::StatusOr<Object> read(const storage::View& view, std::string_view key) const;
 
-  // Objects with keys in [from, end), ascending, up to the limits but at least one; `more` when a limit cut it short.
+  // As Residents has them, of the key of a database with this prefix.
+  absl::StatusOr<std::string_view> record(const storage::View& view, std::string_view prefix,
+                                          std::string_view leaf) const;
+  absl::Status visit_records(const storage::View& view, std::string_view prefix,
+                             std::string_view from, std::string_view end,
+                             ResidentKey::Visitor visit) const;
+  absl::StatusOr<std::uint64_t> digest(const storage::View& view, std::string_view prefix) const;
+  // Of such a record.
+  absl::StatusOr<Object> decode(std::string_view record) const;
+
+  // From the engine: objects with keys in [from, end), ascending, up to the limits but at least one; `more` when a limit cut it short.
   // `items` is empty before.
   absl::Status read_range(const storage::View& view, std::string_view from, std::string_view end,
                           std::size_t max_items, std::size_t max_bytes, std::vector<Item>& items,
@@ -355,7 +374,13 @@ class Replica {
   bool flush(storage::WriteBatch& batch) {
     const bool changed = std::exchange(changed_, false);
     if (changed) put_record(batch);
+    log_.flush(batch);
     return changed;
+  }
+
+  // From now on it may store what this format of the directory has.
+  void use_format(std::uint32_t format) {
+    if (format >= 2) log_.allow_groups();
   }
 
   // Takes a new actor, the first or another: nothing that an old one may have issued can be issued again.
@@ -373,11 +398,20 @@ class Replica {
     bool context = false;
     std::vector<WallMs> drop_times;  // of stable versions and strict values: they are in the index
     Clock kept;                      // dots of versions whose log entries outlived a cut
+    std::uint64_t perishables = 0;   // as in storage::ReplicaState
   };
   Traits traits_of(const Object& object) const;
   // Stores the object, stripped; keeps the counts and indexes. `before`: of what is stored. `is_shown`: whoever watches is told.
   void save(storage::WriteBatch& batch, const std::string& key, Object object, const Traits& before,
             bool is_shown = true);
+  // An empty record: there is no object any more.
+  void store(storage::WriteBatch& batch, std::string_view key, std::string_view record);
+  void announce(storage::WriteBatch& batch, std::string_view key, const Clock& dots);
+  std::string_view object_key(std::string_view key);  // valid until the next call
+  void count(std::uint64_t& counter, bool had, bool has);
+  Residents& residents() const;
+  std::optional<std::uint64_t> state_of(std::string_view key, const Policy& policy) const;
+  void offer_copy(Delta& delta, const Policy& policy, const Object& before) const;
   // Nothing of it is shown, for a delete of the whole key had seen it.
   bool is_hidden(const std::string& key, const Object& object) const;
   // Adds the dots to the clock and the log. `perishable`: those of them whose versions are to be dropped some day.
@@ -406,8 +440,8 @@ class Replica {
   absl::StatusOr<Requested> look_up(const storage::View& view, const Item& item) const;
   absl::StatusOr<std::vector<storage::RequestRecord>> requests_named(const storage::View& view,
                                                                      std::uint64_t name) const;
-  absl::Status add_requests(const storage::View& view, std::string_view log_key,
-                            std::string_view entry, std::vector<storage::RequestRecord>& out) const;
+  absl::Status add_request(const storage::View& view, Dot dot, std::optional<std::uint64_t> name,
+                           std::vector<storage::RequestRecord>& out) const;
   void remember(storage::WriteBatch& batch, const storage::RequestRecord& request);
   void take_back(storage::WriteBatch& batch, const std::string& key, Object& object,
                  storage::RequestRecord own, const Requested& requested, Clock& fresh);
@@ -420,26 +454,26 @@ class Replica {
   void note_lost(const Item& item, const Clock& gone, const std::vector<Version>& left);
   // Passes the status on, and remembers that it told of damage.
   absl::Status noted(absl::Status status) const;
-  // From the engine, whatever the cache knows.
+  // From the engine, whatever is resident.
   absl::StatusOr<Object> read_stored(const storage::View& view,
                                      const std::string& object_key) const;
-  bool is_unreadable(const storage::View& view, Dot dot) const;
-  // Those of the run's log entries that can be read.
-  void visit_readable(const storage::View& view, const Clock::Run& run,
-                      const storage::Visitor& visit) const;
+  bool is_unreadable(const storage::View& view, const Clock::Run& run) const;
+  void add_to_log(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry);
+  absl::StatusOr<std::string_view> checked(absl::StatusOr<std::string_view> record) const;
   void put_record(storage::WriteBatch& batch) const;
   void note_covered(PeerClock& peer) const;
   void touch() {  // the replica record is to be written
     if (!std::exchange(changed_, true) && news_ != nullptr) news_->changed.push_back(partition_);
   }
   void settle();
-  void drop_later(storage::WriteBatch& batch, const std::string& key, WallMs at);
+  void drop_later(storage::WriteBatch& batch, std::string_view key, WallMs at);
   void drop_perished(Transaction& tx, WallMs wall, const std::string& key, Object object);
   void ask_to_expire(storage::WriteBatch& batch, const std::string& key, const Version& version,
                      WallMs now);
   absl::Status drop_due_since(Transaction& tx, WallMs wall, WallMs from, std::size_t& left);
   // The version says when the key expires that the leaf `key` belongs to.
-  void note_expiry(storage::WriteBatch& batch, const std::string& key, const Version& version);
+  void note_expiry(storage::WriteBatch& batch, std::string_view key, Dot dot,
+                   std::string_view time);
   void delete_later(storage::WriteBatch& batch, const std::string& expiry, WallMs at);
   void note_expired(const storage::View& view, const std::string& expiry, WallMs at) const;
   absl::Status give_notice(Transaction& tx, HlcClock& hlc, WallMs wall);
@@ -458,7 +492,7 @@ class Replica {
   // The leaf without what is hidden.
   absl::StatusOr<Object> read_shown(const storage::View& view, const std::string& leaf) const;
   // Hidden versions that the write leaves alone.
-  Clock spared_by(const KeyWrite& write, const Object& object) const;
+  Clock spared_by(const std::string& key, const KeyWrite& write, const Object& object) const;
   void cut_watched(const storage::View& view, const Ended::Delete& ended) const;
   void drop_watched(const std::string& end_key) const;
   void unwatch_ended(const std::string& end_key, const Hidden& was) const;
@@ -469,13 +503,6 @@ class Replica {
   absl::Status strip_some(Transaction& tx, HlcClock& hlc, std::size_t limit);
   absl::Status announce_ahead(Transaction& tx, HlcClock& hlc, const std::string& key,
                               const Object& object);
-  // A write that the log still names, and whose version is to be dropped one day.
-  struct Perishable {
-    Dot dot;
-    std::string key;
-  };
-  absl::StatusOr<std::vector<Perishable>> perishables_in(const storage::View& view,
-                                                         const Clock::Run& run) const;
   absl::Status prune_run(Transaction& tx, WallMs wall, Clock::Run run, std::size_t& left);
   absl::Status cut_run(Transaction& tx, const Clock::Run& run);
   // Every replica has the dot on its disk, and nothing that was written before it is known can still arrive.
@@ -492,7 +519,7 @@ class Replica {
 
   Partition partition_;
   ReplicaNews* news_;
-  ObjectCache* cache_;
+  Residents* residents_;
   bool changed_ = false;  // since the record was last written
   bool corrected_ = false;
   std::int64_t doubt_ms_ = 0;
@@ -526,6 +553,8 @@ class Replica {
     std::string next;  // where to go on
   };
   std::map<std::string, HalfDeleted> half_deleted_;
+  DotLog log_;
+  std::string object_key_;  // see object_key()
   mutable Ended ended_;
   std::vector<Delta> deletes_;
   Conflicts conflicts_;

@@ -93,12 +93,12 @@ absl::StatusOr<Replica::Requested> Replica::look_up(const storage::View& view,
 }
 
 // Adds the request that a log entry names, if it is still known.
-absl::Status Replica::add_requests(const storage::View& view, std::string_view log_key,
-                                   std::string_view entry, std::vector<RequestRecord>& out) const {
-  const auto name = storage::log_entry(entry).request;
+absl::Status Replica::add_request(const storage::View& view, Dot dot,
+                                  std::optional<std::uint64_t> name,
+                                  std::vector<RequestRecord>& out) const {
   if (KV_PLANTED(kPageForgetsRequests)) return absl::OkStatus();
   if (!name.has_value()) return absl::OkStatus();
-  const std::string at = storage::request_key(partition_, *name, storage::dot_of_log_key(log_key));
+  const std::string at = storage::request_key(partition_, *name, dot);
   const auto bytes = view.get(Family::kMeta, at);
   if (!bytes.ok()) return bytes.status();
   if (!bytes->has_value()) return absl::OkStatus();

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "absl/cleanup/cleanup.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/replica/replica.h"
@@ -38,6 +39,19 @@ absl::StatusOr<std::vector<std::string>> keys_in(const storage::View& view, Fami
       });
   if (!status.ok()) return status;
   return keys;
+}
+
+// Writes that the log still names, and whose versions are to be dropped one day, with their keys.
+std::vector<std::pair<Dot, std::string>> perishables_in(const DotLog::Values& values,
+                                                        const Clock::Run& run) {
+  std::vector<std::pair<Dot, std::string>> found;
+  for (const auto& [last, value] : values)
+    storage::visit_log_value(last, value, [&](Dot dot, const storage::LogEntry& entry) {
+      if (entry.perishable && dot.counter >= run.first && dot.counter <= run.last)
+        found.emplace_back(dot, entry.storage_key);
+      return true;
+    });
+  return found;
 }
 
 Clock dots_of_run(const Clock::Run& run) {
@@ -80,38 +94,23 @@ absl::StatusOr<std::size_t> Replica::prune_log(Transaction& tx, WallMs wall, std
   return limit - left;
 }
 
-absl::StatusOr<std::vector<Replica::Perishable>> Replica::perishables_in(
-    const storage::View& view, const Clock::Run& run) const {
-  std::vector<Perishable> found;
-  const absl::Status scanned = view.scan(
-      Family::kLog, storage::log_key(partition_, {run.actor, run.first}),
-      storage::log_key(partition_, {run.actor, run.last + 1}),
-      [&](std::string_view log_key, std::string_view value) {
-        const storage::LogEntry entry = storage::log_entry(value);
-        if (entry.perishable)
-          found.push_back({storage::dot_of_log_key(log_key), std::string(entry.storage_key)});
-        return true;
-      });
-  if (!scanned.ok()) return noted(scanned);
-  return found;
-}
-
 // Up to the first perishable entry whose object cannot be read: the entry stays, for nothing else names what is to be dropped.
 // Large values use up `left` before the run is at its end.
 absl::Status Replica::prune_run(Transaction& tx, WallMs wall, Clock::Run run, std::size_t& left) {
-  const auto perishable = perishables_in(tx.view, run);
-  if (!perishable.ok()) return perishable.status();
+  const auto values = log_.read(tx.batch, tx.view, run);
+  if (!values.ok()) return noted(values.status());
+  Clock forgotten;
+  const absl::Cleanup erase = [&] { log_.forget(tx.batch, *values, forgotten); };
   const auto forget = [&](const Clock& dots) {
     left -= std::min<std::size_t>(left, dots.count());
-    for_each_dot(dots,
-                 [&](Dot dot) { tx.batch.erase(Family::kLog, storage::log_key(partition_, dot)); });
+    forgotten.join(dots);
     state_.pruned.join(dots);
     state_.cut = state_.cut.minus(dots);
     touch();
     KV_MARK(kLogPruned);
   };
   if (KV_PLANTED(kPrunedThoughUnread)) forget(dots_of_run(run));
-  for (const auto& [dot, key] : *perishable) {
+  for (const auto& [dot, key] : perishables_in(*values, run)) {
     auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
     const std::size_t cost = cost_in_entries(*object);
@@ -211,10 +210,10 @@ absl::StatusOr<std::size_t> Replica::cut_log(Transaction& tx, const std::vector<
 }
 
 absl::Status Replica::cut_run(Transaction& tx, const Clock::Run& run) {
-  const auto perishable = perishables_in(tx.view, run);
-  if (!perishable.ok()) return perishable.status();
+  const auto values = log_.read(tx.batch, tx.view, run);
+  if (!values.ok()) return noted(values.status());
   Clock kept;
-  for (const auto& [dot, key] : *perishable) {
+  for (const auto& [dot, key] : perishables_in(*values, run)) {
     const auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
     if (dots_of(*object).contains(dot)) kept.add(dot);
@@ -222,8 +221,7 @@ absl::Status Replica::cut_run(Transaction& tx, const Clock::Run& run) {
   if (KV_PLANTED(kCutForgetsPerishable)) kept = Clock{};
   if (!kept.empty()) KV_MARK(kLogCutAroundMarker);
   const Clock cut = dots_of_run(run);
-  for_each_dot(cut.minus(kept),
-               [&](Dot dot) { tx.batch.erase(Family::kLog, storage::log_key(partition_, dot)); });
+  log_.forget(tx.batch, *values, cut, kept);
   state_.pruned.join(cut);
   touch();
   KV_MARK(kLogCut);
@@ -232,7 +230,7 @@ absl::Status Replica::cut_run(Transaction& tx, const Clock::Run& run) {
   return absl::OkStatus();
 }
 
-void Replica::drop_later(storage::WriteBatch& batch, const std::string& key, WallMs at) {
+void Replica::drop_later(storage::WriteBatch& batch, std::string_view key, WallMs at) {
   batch.put(Family::kMeta, storage::due_key(partition_, at, key), "");
   next_due_ = std::min(next_due_, at);
 }

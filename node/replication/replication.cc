@@ -13,14 +13,11 @@ constexpr std::int64_t kDistantAtOnce = 32;  // probed in one interval
 constexpr std::int64_t kRest = 4;
 // Pages that fill a replica while clients are served, who wait for one at most.
 constexpr std::size_t kShorter = 4;
+// A replica takes a group in one step. Its last write may exceed this.
+constexpr std::size_t kGroupBytes = 64 << 10;
 
 std::size_t bytes_of(const Delta& delta) {
   return delta.key.size() + (delta.version.value ? delta.version.value->size() : 0) + 64;
-}
-
-Probe probe_of(const Replica& replica) {
-  return {replica.clock().digest(), replica.durable().digest(), !replica.is_fit(),
-          replica.lost_data()};
 }
 
 }  // namespace
@@ -30,6 +27,14 @@ Replication::Replication(const ReplicationOptions& options, Replicas& replicas, 
       replicas_(replicas),
       rng_(rng),
       distant_interval_ms_(options.probe_interval_ms) {}
+
+Probe Replication::probe_of(const Replica& replica) const {
+  return {.applied = replica.clock().digest(),
+          .durable = replica.durable().digest(),
+          .unfit = !replica.is_fit(),
+          .lost_data = replica.lost_data(),
+          .takes_groups = options_.has_groups};
+}
 
 void Replication::follow(Step& step, const Ring& ring, const std::vector<bool>& up) {
   std::map<NodeIndex, std::vector<Partition>> before;
@@ -91,6 +96,7 @@ void Replication::on_peer_down(NodeIndex node) {
   if (it == peers_.end()) return;
   Peer& peer = it->second;
   peer.outbound.disconnect();
+  peer.takes_groups = false;
   peer.sessions.reset();
   peer.acks.clear();
   peer.acks_awaited = false;
@@ -99,15 +105,82 @@ void Replication::on_peer_down(NodeIndex node) {
 }
 
 void Replication::push(Step& step, Partition partition, const Delta& delta) {
-  Envelope::Recipients to;
+  Envelope::Recipients in_group;
+  Envelope::Recipients alone;
   for (const auto& [node, clock] : replicas_.at(partition).peers()) {
     Peer& peer = peers_.at(node);
     if (peer.outbound.admit(partition, delta.version.dot, bytes_of(delta), step.now.mono))
-      to.push_back(node);
+      (peer.takes_groups ? in_group : alone).push_back(node);
     else if (peer.outbound.is_paused())
       KV_MARK(kPushPaused);
   }
-  if (!to.empty()) step.effects.send(std::move(to), partition, delta, delta.answered);
+  if (!alone.empty()) step.effects.send(std::move(alone), partition, delta, delta.answered);
+  if (in_group.empty()) return;
+  Group& group = group_for(step, partition, std::move(in_group), delta);
+  if (delta.replaces == Replaces::kUnknown || transfers(partition).empty())
+    return add_write(group, delta);
+  Delta to_join = delta;
+  to_join.replaces = Replaces::kUnknown;
+  add_write(group, to_join);
+}
+
+// The partition's latest group, if the delta fits it, or a new one.
+Group& Replication::group_for(Step& step, Partition partition, Envelope::Recipients to,
+                              const Delta& delta) {
+  std::vector<Envelope>& messages = step.effects.messages;
+  // A replica serves reads when its clock is the one that it was told: later writes stay behind that.
+  for (; messages_seen_ < messages.size(); ++messages_seen_) {
+    const Message& sent = messages[messages_seen_].message;
+    const auto* reply = std::get_if<CommandReply>(&sent.body);
+    if (reply != nullptr && !reply->has.empty()) open_groups_.erase(sent.partition);
+  }
+  if (const auto open = open_groups_.find(partition); open != open_groups_.end()) {
+    Envelope& envelope = messages[open->second];
+    Group& group = std::get<Group>(envelope.message.body);
+    if (envelope.to == to && group.writes.size() < kGroupBytes &&
+        group.wants_durable == delta.wants_durable && group.answered == delta.answered &&
+        group.is_bulk == delta.is_bulk)
+      return group;
+  }
+  open_groups_[partition] = messages.size();
+  Group group{"", delta.wants_durable, delta.answered, delta.is_bulk};
+  group.writes.reserve(2 * bytes_of(delta));
+  step.effects.send(std::move(to), partition, std::move(group), delta.answered);
+  return std::get<Group>(messages.back().message.body);
+}
+
+void Replication::on_flushed() {
+  open_groups_.clear();
+  messages_seen_ = 0;
+}
+
+absl::Status Replication::on_group(Step& step, NodeIndex from, Replica& replica, const Group& group,
+                                   HlcClock& hlc) {
+  const Partition partition = replica.partition();
+  const bool may_copy = transfers(partition).empty();
+  Peer& peer = peers_.at(from);
+  absl::Status status;
+  for (ByteReader writes(group.writes); !writes.at_end();) {
+    const GroupWrite write = next_write(writes);
+    const auto copied = may_copy ? replica.copy(step.tx, group, write) : std::nullopt;
+    status.Update(copied.status());
+    if (!copied.ok()) break;
+    if (!copied->has_value()) {
+      KV_MARK(kGroupJoined);
+      const Delta delta = to_delta(group, write);
+      hlc.observe(step.now.wall, delta.version.hlc);
+      status.Update(on_delta(step, from, replica, delta));
+      if (replica.is_damaged()) break;
+      continue;
+    }
+    const Dot dot = (*copied)->dot;
+    hlc.observe(step.now.wall, (*copied)->hlc);
+    peer.acks[partition].add(dot, std::nullopt);
+    peer.acks_awaited |= !group.answered;
+    if (group.wants_durable) peer.durable_acks[partition].add(dot, std::nullopt);
+    step.outbox.wants_sync |= group.wants_durable;
+  }
+  return status;
 }
 
 absl::Status Replication::on_delta(Step& step, NodeIndex from, Replica& replica,
@@ -163,6 +236,7 @@ void Replication::on_durable(Step& step, const FlatMap<Partition, Clock>& clocks
 
 void Replication::on_probe(Step& step, NodeIndex from, Replica& replica, const Probe& probe,
                            std::uint64_t version) {
+  peers_.at(from).takes_groups = probe.takes_groups && options_.has_groups;
   const std::uint64_t here = replica.clock().digest();
   const bool same = probe.applied == here;
   if (same) KV_MARK(kProbeEqual);

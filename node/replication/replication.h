@@ -33,6 +33,7 @@ struct ReplicationOptions {
   std::size_t max_in_flight_bytes = 16 * 1024 * 1024;
   std::size_t max_sessions_per_peer = 4;  // and that of the catalog
   PageLimits page;
+  bool has_groups = true;  // else it sends and asks for single deltas, as older releases do
 };
 
 // Totals since the start of the process (node/base/counter.h). The bytes are counted by whoever encodes.
@@ -54,11 +55,15 @@ class Replication {
   void on_peer_down(NodeIndex peer);
 
   // Pushes a delta of this node's replica to the others that are connected.
+  // Those of one commit travel together.
   void push(Step& step, Partition partition, const Delta& delta);
+  void on_flushed();  // the messages of all steps so far have left
 
   // From `from`, for a partition that both hold a replica of. A status other than OK: this node could not read its disk; the
   // message has changed nothing and is as good as lost.
   absl::Status on_delta(Step& step, NodeIndex from, Replica& replica, const Delta& delta);
+  absl::Status on_group(Step& step, NodeIndex from, Replica& replica, const Group& group,
+                        HlcClock& hlc);
   // `version`: of the topology, as the sender knew it.
   absl::Status on_sync_request(Step& step, NodeIndex from, Replica& replica,
                                const SyncRequest& request, std::uint64_t version);
@@ -89,8 +94,6 @@ class Replication {
   // Everything up to now is on this node's disk: acknowledges what waited for it. `clocks`: by partition, what is durable.
   void on_durable(Step& step, const FlatMap<Partition, Clock>& clocks);
 
-  // True if a delta taken since the last call wants a sync.
-
   void tick(Step& step);   // probes, timeouts
   void flush(Step& step);  // the step's acknowledgements and requests; call once at its end
   Instant next_wake() const;
@@ -107,12 +110,15 @@ class Replication {
     Sessions sessions;
     Instant next_probe = kNever;
     std::vector<Partition> shared{};
+    bool takes_groups = false;                     // as it has said since it connected
     bool is_distant = false;                       // shares the catalog only
     FlatMap<Partition, OwedAcks> acks{};           // to be sent at the end of this step
     bool acks_awaited = false;                     // somebody waits for one of them
     std::map<Partition, OwedAcks> durable_acks{};  // to be sent once durable
   };
 
+  Probe probe_of(const Replica& replica) const;
+  Group& group_for(Step& step, Partition partition, Envelope::Recipients to, const Delta& delta);
   void send_probes(Step& step, NodeIndex node, Peer& peer);
   void note_distant(Instant now);
   void schedule_probe(Peer& peer, Instant now);
@@ -127,6 +133,9 @@ class Replication {
   Partition catalog_{};
   std::int64_t distant_interval_ms_;  // between probes of a distant one
   AntiEntropyCounters counters_;
+
+  FlatMap<Partition, std::size_t> open_groups_;  // by their places among the messages
+  std::size_t messages_seen_ = 0;                // by group_for()
 
   bool is_busy_ = false;
   std::deque<std::pair<NodeIndex, Partition>> resting_;  // being filled, the next to go on first

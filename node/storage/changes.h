@@ -17,12 +17,14 @@
 
 #include "absl/status/statusor.h"
 #include "node/causality/clock.h"
+#include "node/storage/write_batch.h"
 
 namespace kv::storage {
 
 using Announced = std::map<std::string, Clock>;  // by object key (keys.h)
 
-std::string encode_announced(const Announced& announced);
+// Empty: the batch announces nothing.
+std::string encode_announced(const WriteBatch& batch);
 // DATA_LOSS: nothing that was made above.
 absl::StatusOr<Announced> decode_announced(std::string_view bytes);
 

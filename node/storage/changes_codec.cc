@@ -1,19 +1,38 @@
 #include "node/storage/changes.h"
 
+#include <algorithm>
+
 #include "kv/v1/record.pb.h"
+#include "node/base/bytes.h"
 #include "node/causality/clock_codec.h"
 #include "node/causality/scratch.h"
 
 namespace kv::storage {
 
-std::string encode_announced(const Announced& announced) {
-  Scratch<v1::AnnouncedRecord> record;
-  for (const auto& [key, dots] : announced) {
-    auto* object = record->add_objects();
-    object->set_key(key);
-    encode_clock(dots, object->mutable_dots());
+// Field by field, for the record is as large as the batch.
+std::string encode_announced(const WriteBatch& batch) {
+  constexpr char kFirstTag = 1 << 3 | 2;  // of `objects`, of its `key`, and of the clock's `dots`
+  constexpr char kSecondTag = 2 << 3 | 2;
+  const auto field_bytes = [](std::size_t bytes) { return 1 + varint_bytes(bytes) + bytes; };
+  Scratch<v1::ClockRecord> clock;
+  std::string out;
+  for (const auto& [key, change] : batch.changes()) {
+    if (key.first != Family::kObjects) break;
+    if (!change.announced.has_value()) continue;
+    encode_clock(*change.announced, &*clock);
+    const std::size_t clock_bytes = field_bytes(clock->dots().size());
+    const std::size_t bytes = field_bytes(key.second.size()) + field_bytes(clock_bytes);
+    if (out.empty()) out.reserve(std::min<std::size_t>(bytes, 128) * batch.changes().size());
+    out.push_back(kFirstTag);
+    append_varint(out, bytes);
+    out.push_back(kFirstTag);
+    append_sized(out, key.second);
+    out.push_back(kSecondTag);
+    append_varint(out, clock_bytes);
+    out.push_back(kFirstTag);
+    append_sized(out, clock->dots());
   }
-  return record.bytes();
+  return out;
 }
 
 absl::StatusOr<Announced> decode_announced(std::string_view bytes) {

@@ -27,23 +27,20 @@ void append_component(std::string& out, std::string_view component, char separat
 }
 
 // Takes the component at the start of `rest` off it, with its separator, which it returns; none if there is no whole one.
-// `component`: receives it, or null.
-std::optional<char> take_component(std::string_view& rest, std::string* component) {
-  for (std::size_t at = 0; at + 1 < rest.size(); ++at) {
-    if (rest[at] != kZero) {
-      if (component != nullptr) component->push_back(rest[at]);
-      continue;
-    }
-    const char separator = rest[at + 1];
-    if (separator == kEscaped) {
-      if (component != nullptr) component->push_back(kZero);
-      ++at;
-      continue;
-    }
-    rest.remove_prefix(at + 2);
-    return separator;
+// `component`: receives it, or null. `size`: likewise its size.
+std::optional<char> take_component(std::string_view& rest, std::string* component,
+                                   std::size_t* size = nullptr) {
+  if (size != nullptr) *size = 0;
+  while (true) {
+    const std::size_t zero = rest.find(kZero);
+    if (zero == std::string_view::npos || zero + 1 == rest.size()) return std::nullopt;
+    const char separator = rest[zero + 1];
+    const std::size_t taken = separator == kEscaped ? zero + 1 : zero;
+    if (component != nullptr) component->append(rest.data(), taken);
+    if (size != nullptr) *size += taken;
+    rest.remove_prefix(zero + 2);
+    if (separator != kEscaped) return separator;
   }
-  return std::nullopt;
 }
 
 // What follows bucket and user key; none if there is no whole user key.
@@ -56,9 +53,13 @@ std::optional<std::string_view> after_user_key(std::string_view storage_key,
   return rest;
 }
 
-std::string start_of(const Bucket& bucket) {
-  std::string out = storage_key(bucket, "");
-  return bucket.is_single_partition ? out.append(kWhole) : out;
+std::string start_of(const Bucket& bucket, std::size_t more_bytes = 0) {
+  std::string out;
+  out.reserve(2 + bucket.name.size() + kWhole.size() + more_bytes);
+  out.push_back(static_cast<char>(bucket.policy));
+  out.append(bucket.name).push_back(kZero);
+  if (bucket.is_single_partition) out.append(kWhole);
+  return out;
 }
 
 // As its client knows it.
@@ -67,31 +68,41 @@ void show(PolicyKind policy, std::string& user_key) {
     user_key.erase(0, kWhole.size());
 }
 
-std::string prefix_of(const Bucket& bucket, std::string_view user_key) {
-  constexpr std::size_t kUsualPath = 32;  // mostly one follows
-  std::string out = start_of(bucket);
-  out.reserve(out.size() + user_key.size() + kUsualPath);
-  append_component(out, user_key, kNext);
-  return out;
-}
-
 bool is_size(std::size_t bytes, std::size_t limit) { return bytes >= 1 && bytes <= limit; }
 
-std::optional<Leaf> leaf_in_map(std::string_view rest) {
-  Leaf leaf;
+// Whether it is what follows the user key in a map. `leaf`: receives it, or null.
+bool read_leaf_in_map(std::string_view rest, Leaf* leaf) {
+  std::size_t fields = 0;
   for (std::optional<char> separator = kNext; separator != kEnd;) {
-    separator = take_component(rest, &leaf.path.emplace_back());
+    std::size_t size = 0;
+    separator = take_component(rest, leaf == nullptr ? nullptr : &leaf->path.emplace_back(), &size);
     const char found = separator.value_or(kEscaped);  // which no component ends with
-    if (found != kNext && found != kEnd) return std::nullopt;
-    if (!is_size(leaf.path.back().size(), kMaxFieldBytes) || leaf.path.size() > kMaxPathFields)
-      return std::nullopt;
+    if (found != kNext && found != kEnd) return false;
+    if (!is_size(size, kMaxFieldBytes) || ++fields > kMaxPathFields) return false;
   }
-  if (rest.empty() || !is_policy(rest.front())) return std::nullopt;
-  leaf.policy = PolicyKind{rest.front()};
-  leaf.element = rest.substr(1);
-  const bool sized = leaf.policy == PolicyKind::kSet ? is_size(leaf.element.size(), kMaxKeyBytes)
-                                                     : leaf.element.empty();
-  return is_leaf_policy(leaf.policy) && sized ? std::optional(std::move(leaf)) : std::nullopt;
+  if (rest.empty() || !is_policy(rest.front())) return false;
+  const PolicyKind policy{rest.front()};
+  const std::string_view element = rest.substr(1);
+  if (leaf != nullptr) {
+    leaf->policy = policy;
+    leaf->element = element;
+  }
+  return is_leaf_policy(policy) &&
+         (policy == PolicyKind::kSet ? is_size(element.size(), kMaxKeyBytes) : element.empty());
+}
+
+// The same of a whole storage key.
+bool read_leaf(std::string_view storage_key, Leaf* leaf) {
+  const std::size_t zero = storage_key.find(kZero, 1);
+  if (zero == std::string_view::npos) return false;
+  const PolicyKind policy{storage_key.front()};
+  std::string_view rest = storage_key.substr(zero + 1);
+  if (policy == PolicyKind::kRedis && rest.starts_with(kWhole)) rest.remove_prefix(kWhole.size());
+  std::size_t size = 0;
+  if (take_component(rest, nullptr, &size) != kNext || !is_size(size, kMaxKeyBytes)) return false;
+  if (has_paths(policy)) return read_leaf_in_map(rest, leaf);
+  if (leaf != nullptr) leaf->element = rest;
+  return is_size(rest.size(), kMaxKeyBytes);
 }
 
 }  // namespace
@@ -112,10 +123,22 @@ std::string leaf_key(const Bucket& bucket, std::string_view user_key, const Leaf
   }
   KV_CHECK(has_paths(bucket.policy) && !leaf.path.empty() && is_leaf_policy(leaf.policy),
            "a map holds leaves");
-  for (std::size_t i = 0; i < leaf.path.size(); ++i)
-    append_component(out, leaf.path[i], i + 1 < leaf.path.size() ? kNext : kEnd);
-  out.push_back(static_cast<char>(leaf.policy));
-  return out.append(leaf.element);
+  append_leaf(out, leaf.path, leaf.policy, leaf.element);
+  return out;
+}
+
+void append_leaf(std::string& out, const Path& path, PolicyKind policy, std::string_view element) {
+  for (std::size_t i = 0; i < path.size(); ++i)
+    append_component(out, path[i], i + 1 < path.size() ? kNext : kEnd);
+  out.push_back(static_cast<char>(policy));
+  out.append(element);
+}
+
+std::string prefix_of(const Bucket& bucket, std::string_view user_key) {
+  constexpr std::size_t kUsualPath = 32;  // mostly one follows
+  std::string out = start_of(bucket, user_key.size() + kUsualPath);
+  append_component(out, user_key, kNext);
+  return out;
 }
 
 KeyRange leaves_under(const Bucket& bucket, std::string_view user_key, const Path& path) {
@@ -129,23 +152,28 @@ KeyRange leaves_under(const Bucket& bucket, std::string_view user_key, const Pat
 }
 
 std::optional<Leaf> leaf_of(std::string_view storage_key) {
-  if (storage_key.empty()) return std::nullopt;
-  std::string user_key;
-  const auto rest = after_user_key(storage_key, &user_key);
-  show(PolicyKind{storage_key.front()}, user_key);
-  if (!rest.has_value() || !is_size(user_key.size(), kMaxKeyBytes)) return std::nullopt;
-  if (has_paths(PolicyKind{storage_key.front()})) return leaf_in_map(*rest);
-  if (!is_size(rest->size(), kMaxKeyBytes)) return std::nullopt;
-  return Leaf{{}, PolicyKind::kSet, std::string(*rest)};
+  Leaf leaf;
+  return read_leaf(storage_key, &leaf) ? std::optional(std::move(leaf)) : std::nullopt;
+}
+
+bool is_leaf_key(std::string_view storage_key) { return read_leaf(storage_key, nullptr); }
+
+std::optional<Leaf> leaf_named(std::string_view name) {
+  Leaf leaf;
+  leaf.path.reserve(2);
+  return read_leaf_in_map(name, &leaf) ? std::optional(std::move(leaf)) : std::nullopt;
 }
 
 std::optional<PolicyKind> leaf_policy(std::string_view storage_key) {
-  auto rest = after_user_key(storage_key, nullptr);
-  if (!rest.has_value()) return std::nullopt;
+  const auto name = after_user_key(storage_key, nullptr);
+  return name.has_value() ? policy_of_name(*name) : std::nullopt;
+}
+
+std::optional<PolicyKind> policy_of_name(std::string_view name) {
   std::optional<char> separator = kNext;
-  while (separator == kNext) separator = take_component(*rest, nullptr);
-  if (separator != kEnd || rest->empty() || !is_policy(rest->front())) return std::nullopt;
-  return PolicyKind{rest->front()};
+  while (separator == kNext) separator = take_component(name, nullptr);
+  if (separator != kEnd || name.empty() || !is_policy(name.front())) return std::nullopt;
+  return PolicyKind{name.front()};
 }
 
 std::string collection_of(std::string_view storage_key) {

@@ -43,6 +43,13 @@ bool is_leaf_policy(PolicyKind policy);
 // hold.
 std::string leaf_key(const Bucket& bucket, std::string_view user_key, const Leaf& leaf);
 
+// What follows collection_prefix() in that.
+void append_leaf(std::string& out, const Path& path, PolicyKind policy,
+                 std::string_view element = {});
+
+// What the storage keys of all that a collection holds begin with.
+std::string prefix_of(const Bucket& bucket, std::string_view user_key);
+
 // The storage keys [from, end) of all that a collection holds at or below a path; an empty path: of all of it.
 struct KeyRange {
   std::string from;
@@ -53,8 +60,17 @@ KeyRange leaves_under(const Bucket& bucket, std::string_view user_key, const Pat
 // The leaf that a storage key names; none if it is not made as above, or a size is out of range.
 std::optional<Leaf> leaf_of(std::string_view storage_key);
 
+// Whether there is one, without copying.
+bool is_leaf_key(std::string_view storage_key);
+
+// The same by what follows collection_prefix(), of a map.
+std::optional<Leaf> leaf_named(std::string_view name);
+
 // The policy by which a map's leaf is resolved, or none: as leaf_of, without copying.
 std::optional<PolicyKind> leaf_policy(std::string_view storage_key);
+
+std::optional<PolicyKind> policy_of_name(
+    std::string_view name);  // by what follows collection_prefix()
 
 // The user key of the collection that a storage key belongs to. Precondition: leaf_of() finds a leaf.
 std::string collection_of(std::string_view storage_key);

@@ -5,7 +5,9 @@
 #include <charconv>
 #include <string>
 
+#include "node/base/hash.h"
 #include "node/base/limits.h"
+#include "node/storage/record_codec.h"
 
 namespace kv::storage {
 namespace {
@@ -79,6 +81,21 @@ const Version* time_of(const Object& times, const std::function<Object(char fiel
   for (const Version& time : times.versions)
     if ((latest == nullptr || is_earlier(*latest, time)) && is_for_shown(time)) latest = &time;
   return latest;
+}
+
+std::uint64_t digest_of_version(Dot dot) { return stable_hash(to_string(dot)); }
+
+std::uint64_t digest_of_leaf(std::string_view name, std::string_view record) {
+  const auto has_it = [&](const auto& range) {
+    return name >= range.first && (range.second.empty() || name < range.second);
+  };
+  if (record.empty() || std::none_of(kWatchedLeaves.begin(), kWatchedLeaves.end(), has_it))
+    return 0;
+  const Object object = decode_object(record).value_or(Object{});
+  std::uint64_t digest = 0;
+  for (const Version& version : object.versions)
+    if (is_value(version)) digest += digest_of_version(version.dot);
+  return digest;
 }
 
 KeyRange siblings_of(std::string_view storage_key) {

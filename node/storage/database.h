@@ -32,6 +32,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "node/storage/collections.h"
 
@@ -81,6 +82,14 @@ std::string beside(std::string_view storage_key, char field);
 
 // The latest of a key's times that is for what the key shows; or null. `read`: the key's leaf v or E, which is asked for if need be.
 const Version* time_of(const Object& times, const std::function<Object(char field)>& read);
+
+// The names [from, end) of the leaves that change whenever the key does (WATCH). Whatever changes the
+// entries of a stream changes a part before them.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kWatchedLeaves = {
+    {{"e", std::string_view("x\0\1i", 4)}, {"z", ""}}};
+// What a version adds to the digest of its key, and what a leaf with this record does.
+std::uint64_t digest_of_version(Dot dot);
+std::uint64_t digest_of_leaf(std::string_view name, std::string_view record);
 
 // The storage keys of all leaves of the key that a leaf belongs to. Precondition: the leaf is one of a database or map.
 KeyRange siblings_of(std::string_view storage_key);

@@ -34,77 +34,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "node/storage/changes.h"
+#include "node/storage/write_batch.h"
 
 namespace kv::storage {
-
-enum class Family : std::uint8_t {
-  kObjects,  // keys.h: object_key -> ObjectRecord
-  kLog,      // keys.h: log_key -> log_value
-  kMeta,  // keys.h: replica_key -> ReplicaRecord; node_key -> NodeRecord; context_key, due_key, conflict_key,
-  // request_key -> RequestRecord, request_age_key
-};
-constexpr int kFamilies = 3;
-
-// Changes to be made together. Later changes of a key replace earlier ones, so a batch holds final
-// states only: first the ranges go, then the changes are made.
-class WriteBatch {
- public:
-  using Key = std::pair<Family, std::string>;
-  using KeyView = std::pair<Family, std::string_view>;
-  struct Before {
-    using is_transparent = void;
-    bool operator()(const KeyView& a, const KeyView& b) const { return a < b; }
-  };
-  using Changes = std::map<Key, std::optional<std::string>, Before>;  // no value: erase
-
-  void put(Family family, std::string key, std::string value) {
-    change(family, std::move(key)) = std::move(value);
-  }
-  void erase(Family family, std::string key) { change(family, std::move(key)).reset(); }
-  // Everything in [from, to) goes, without being read: also what is damaged. No View sees it.
-  struct Range {
-    Family family;
-    std::string from;
-    std::string to;
-  };
-  void erase_range(Family family, std::string from, std::string to) {
-    changes_.erase(changes_.lower_bound(KeyView{family, from}),
-                   changes_.lower_bound(KeyView{family, to}));
-    ranges_.push_back({family, std::move(from), std::move(to)});
-  }
-  // What the change of an object means to those who watch it: the dots that it reflects from now on, perhaps none. Kept with
-  // the batch for Engine::changes() and nowhere else. The object's own change is in the same batch.
-  void announce(const std::string& object_key, const Clock& dots) {
-    announced_[object_key].join(dots);
-  }
-  // Before any of the changes is stored, the directory is durably marked as of this disk format at
-  // least. Releases that do not know the format cannot open it from then on.
-  void require_format(std::uint32_t format) { format_ = format; }
-  std::uint32_t format() const { return format_; }
-  void clear() {
-    changes_.clear();
-    ranges_.clear();
-    announced_.clear();
-    format_ = 1;
-  }
-  bool empty() const { return changes_.empty() && ranges_.empty(); }
-  const Changes& changes() const { return changes_; }
-  const std::vector<Range>& ranges() const { return ranges_; }
-  const Announced& announced() const { return announced_; }
-
- private:
-  std::optional<std::string>& change(Family family, std::string key) {
-    const KeyView wanted(family, key);
-    const auto at = changes_.lower_bound(wanted);
-    if (at != changes_.end() && KeyView(at->first) == wanted) return at->second;
-    return changes_.emplace_hint(at, Key(family, std::move(key)), std::nullopt)->second;
-  }
-
-  Changes changes_;
-  std::vector<Range> ranges_;
-  Announced announced_;
-  std::uint32_t format_ = 1;
-};
 
 // Called with each key and value in ascending order of keys; returns false to stop. The views die
 // with the call.

@@ -307,11 +307,12 @@ TEST_P(EngineContract, DiskBytesGrowWithTheData) {
 // A random history against a plain map, with processes dying now and then.
 TEST_P(EngineContract, BehavesAsAMapOfBytes) {
   Rng rng(20240607);
-  std::map<WriteBatch::Key, std::string> model;
+  using Key = std::pair<Family, std::string>;
+  std::map<Key, std::string> model;
   const auto random_key = [&] {
     const auto family = static_cast<Family>(rng.below(kFamilies));
     const char letter = static_cast<char>('a' + rng.below(3));
-    return WriteBatch::Key{family, std::string(rng.below(3), letter)};
+    return Key{family, std::string(rng.below(3), letter)};
   };
   for (int step = 0; step < 400; ++step) {
     WriteBatch batch;
@@ -323,11 +324,11 @@ TEST_P(EngineContract, BehavesAsAMapOfBytes) {
         batch.put(family, key, std::to_string(step));
     }
     ASSERT_TRUE(engine().commit(batch).ok());
-    for (const auto& [key, value] : batch.changes()) {
-      if (value.has_value())
-        model[key] = *value;
+    for (const auto& [key, change] : batch.changes()) {
+      if (change.value.has_value())
+        model[Key(key)] = *change.value;
       else
-        model.erase(key);
+        model.erase(Key(key));
     }
     if (rng.below(80) == 0) harness_->reopen();
     const auto [family, from] = random_key();

@@ -17,10 +17,6 @@ constexpr std::size_t kNumberBytes = 8;
 constexpr std::size_t kDotBytes = 2 * kNumberBytes;
 constexpr std::size_t kLogKeyBytes = kPartitionBytes + kDotBytes;
 
-// Flags of a log entry.
-constexpr int kPerishable = 1;
-constexpr int kRequested = 2;
-
 std::uint64_t big_endian(std::uint64_t value) {
   return std::endian::native == std::endian::big ? value : __builtin_bswap64(value);
 }
@@ -108,7 +104,7 @@ bool is_storage_key(std::string_view bytes) {
   const std::size_t zero = bytes.find('\0', 1);
   if (zero == std::string_view::npos || !is_policy(bytes.front())) return false;
   if (zero < 2 || zero - 1 > kMaxBucketBytes) return false;
-  if (is_collection(PolicyKind{bytes.front()})) return leaf_of(bytes).has_value();
+  if (is_collection(PolicyKind{bytes.front()})) return is_leaf_key(bytes);
   const std::size_t key_bytes = bytes.size() - zero - 1;
   return key_bytes >= 1 && key_bytes <= kMaxKeyBytes;
 }
@@ -139,23 +135,6 @@ std::string log_key(Partition partition, Dot dot) {
 Dot dot_of_log_key(std::string_view log_key) {
   KV_CHECK(log_key.size() == kLogKeyBytes, "made by log_key");
   return read_dot(log_key.substr(kPartitionBytes));
-}
-
-std::string log_value(const LogEntry& entry) {
-  std::string out(1, static_cast<char>((entry.perishable ? kPerishable : 0) |
-                                       (entry.request.has_value() ? kRequested : 0)));
-  if (entry.request.has_value()) append_number(out, *entry.request);
-  return out.append(entry.storage_key);
-}
-
-LogEntry log_entry(std::string_view log_value) {
-  KV_CHECK(!log_value.empty(), "made by log_value");
-  LogEntry entry{(log_value[0] & kPerishable) != 0, log_value.substr(1), {}};
-  if ((log_value[0] & kRequested) == 0) return entry;
-  KV_CHECK(log_value.size() > kNumberBytes, "made by log_value");
-  entry.request = read_number(log_value.substr(1));
-  entry.storage_key = log_value.substr(1 + kNumberBytes);
-  return entry;
 }
 
 std::string context_prefix(Partition partition) { return "c" + partition_prefix(partition); }

@@ -1,7 +1,7 @@
 // The layout of keys on disk. Integers are big-endian, so that byte order is numeric order.
 //
 //   objects  partition (2), storage key                  -> ObjectRecord
-//   log      partition (2), actor (8), counter (8)       -> flags (1), name of its request (8; if it has one), storage key
+//   log      partition (2), actor (8), counter (8)       -> entries of the dot log, up to that dot (log_codec.h)
 //   meta     'r', partition (2)                          -> ReplicaRecord
 //            'c', partition (2), storage key             -> nothing: an object that keeps a context
 //            'd', partition (2), time (8), storage key   -> nothing: a version to be dropped at that time
@@ -70,16 +70,6 @@ std::string partition_end(Partition partition);  // prefix_end of its prefix
 std::string object_key(Partition partition, std::string_view storage_key);
 std::string log_key(Partition partition, Dot dot);
 Dot dot_of_log_key(std::string_view log_key);  // precondition: made by log_key
-
-// What a log entry says of its dot: the key that it was a write to; whether its version is to be dropped some day
-// (drop_time): the marker of a delete, or a version that expires; and which request made it, if that had an id.
-struct LogEntry {
-  bool perishable = false;
-  std::string_view storage_key;
-  std::optional<std::uint64_t> request{};  // RequestId::name
-};
-std::string log_value(const LogEntry& entry);
-LogEntry log_entry(std::string_view log_value);  // precondition: made by log_value
 
 // Indexes: which objects are to be looked at again. `prefix` is where the partition's entries start.
 std::string context_prefix(Partition partition);

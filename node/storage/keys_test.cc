@@ -7,6 +7,8 @@
 
 #include "node/base/limits.h"
 
+#include "node/storage/log_codec.h"
+
 namespace kv::storage {
 namespace {
 
@@ -80,6 +82,26 @@ RC_GTEST_PROP(Keys, APartitionsKeysAreExactlyThoseBetweenItsPrefixAndItsEnd,
   const std::string from = partition_prefix(Partition{p}), end = partition_end(Partition{p});
   const std::string of_q = object_key(Partition{q}, key);
   RC_ASSERT((of_q >= from && (end.empty() || of_q < end)) == (p == q));
+}
+
+LogEntry log_entry(std::string_view value) {
+  LogEntry only;
+  visit_log_value({Actor{1}, 1}, value, [&](Dot, const LogEntry& entry) {
+    only = entry;
+    return true;
+  });
+  return only;
+}
+
+TEST(Keys, AGroupOfTheLogIsItsEntriesBehindTheirLengths) {
+  using std::string_literals::operator""s;
+  LogGroup group;
+  group.add({Actor{1}, 6}, {true, "a"});
+  EXPECT_EQ(group.value(), "\1a");
+  EXPECT_FALSE(group.has_room_for({Actor{1}, 8}));
+  group.add({Actor{1}, 7}, {false, "b", 0x0102});
+  EXPECT_EQ(group.value(), "\x80\2\2\1a\n\2\0\0\0\0\0\0\1\2b"s);
+  EXPECT_EQ(dots_in_log_value(group.last(), group.value()), (Clock::Run{Actor{1}, 6, 7}));
 }
 
 TEST(Keys, ALogEntryNamesItsKeyAndWhetherItsVersionPerishes) {
@@ -171,7 +193,7 @@ TEST(KeysDeathTest, RefusesWhatItCouldNotSplitAgain) {
                "bucket names are checked");
   EXPECT_DEATH(bucket_of("no separator"), "zero byte");
   EXPECT_DEATH(dot_of_log_key("short"), "made by log_key");
-  EXPECT_DEATH(log_entry(""), "made by log_value");
+  EXPECT_DEATH(log_entry(""), "made here");
   EXPECT_DEATH(due_of_key("d"), "made by due_key");
   EXPECT_DEATH(noted_at("j"), "made by conflict_key");
 }

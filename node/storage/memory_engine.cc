@@ -63,9 +63,9 @@ void append_frame(std::string& log, const WriteBatch& batch) {
   log.append(kLengthBytes + kSealBytes, '\0');
   for (const WriteBatch::Range& range : batch.ranges())
     append_change(log, range.family, Do::kEraseRange, range.from, range.to);
-  for (const auto& [key, value] : batch.changes())
-    append_change(log, key.first, value.has_value() ? Do::kPut : Do::kErase, key.second,
-                  value.has_value() ? std::string_view(*value) : std::string_view());
+  for (const auto& [key, change] : batch.changes())
+    append_change(log, key.first, change.value.has_value() ? Do::kPut : Do::kErase, key.second,
+                  change.value.value_or(""));
   seal_in_place(log, start + kLengthBytes);
   log.replace(start, kLengthBytes, length_of(log.size() - start - kLengthBytes).bytes,
               kLengthBytes);
@@ -103,10 +103,10 @@ std::shared_ptr<const CommittedChange> change_of(const WriteBatch& batch, std::u
   change->next = position + 1;
   for (const WriteBatch::Range& range : batch.ranges())
     if (range.family == Family::kObjects) change->objects.push_back({"", {}, std::nullopt});
-  for (const auto& [key, dots] : batch.announced()) {
-    const auto it = batch.changes().find(WriteBatch::KeyView{Family::kObjects, key});
-    if (it != batch.changes().end()) change->objects.push_back({key, dots, it->second});
-  }
+  for (const auto& [key, made] : batch.changes())
+    if (made.announced.has_value())
+      change->objects.push_back(
+          {std::string(key.second), *made.announced, std::optional<std::string>(made.value)});
   return change;
 }
 
@@ -228,9 +228,8 @@ absl::Status MemoryEngine::commit(const WriteBatch& batch) {
     auto& damaged = damaged_[index_of(range.family)];
     damaged.erase(damaged.lower_bound(range.from), damaged.lower_bound(range.to));
   }
-  for (const auto& [key, value] : batch.changes())
-    change_live(key.first, key.second,
-                value ? std::optional<std::string_view>(*value) : std::nullopt);
+  for (const auto& [key, change] : batch.changes())
+    change_live(key.first, key.second, change.value);
   return absl::OkStatus();
 }
 

@@ -7,6 +7,7 @@
 #include "node/causality/clock_codec.h"
 #include "node/causality/scratch.h"
 #include "node/storage/keys.h"
+#include "node/storage/plain_record.h"
 
 namespace kv::storage {
 namespace {
@@ -114,14 +115,28 @@ absl::StatusOr<Object> object_from_record(const v1::ObjectRecord& record) {
   return object;
 }
 
-std::string encode_object(const Object& object) {
+void append_object(std::string& out, const Object& object) {
+  if (object.versions.size() == 1 && object.context.empty() && object.voted == Hlc{})
+    if (const auto plain = as_plain(object.versions.front()); plain.has_value())
+      return append_record(out, *plain);
   Scratch<v1::ObjectRecord> record;
   object_to_record(object, &*record);
   record->set_voted(object.voted.bits);
-  return record.sealed();
+  out.append(record.sealed());
+}
+
+std::string encode_object(const Object& object) {
+  std::string out;
+  append_object(out, object);
+  return out;
 }
 
 absl::StatusOr<Object> decode_object(std::string_view bytes) {
+  if (const auto plain = read_plain(bytes); plain.has_value() && unseal(bytes).ok()) {
+    Object object;
+    object.versions.push_back(to_version(*plain));
+    return object;
+  }
   Scratch<v1::ObjectRecord> record;
   const absl::Status opened = open(bytes, "object record", record);
   if (!opened.ok()) return opened;
@@ -143,6 +158,7 @@ std::string encode_replica(const ReplicaState& state) {
   record->set_rebuilding(state.rebuilding);
   record->set_reserved(state.reserved.bits);
   record->set_forgot(state.forgot);
+  if (state.perishables.has_value()) record->set_perishables(*state.perishables);
   if (!state.cut.empty()) encode_clock(state.cut, record->mutable_cut());
   return record.sealed();
 }
@@ -173,9 +189,18 @@ absl::StatusOr<ReplicaState> decode_replica(std::string_view bytes) {
   auto cut = decode_clock(record->cut());
   if (!cut.ok()) return damaged("replica record", absl::StrCat("cut: ", cut.status().message()));
   return ReplicaState{
-      begun->first,         std::move(begun->second), std::move(*pruned), record->live_keys(),
-      record->markers(),    Hlc{record->floor()},     record->requests(), std::move(*cut),
-      record->rebuilding(), Hlc{record->reserved()},  record->forgot()};
+      begun->first,
+      std::move(begun->second),
+      std::move(*pruned),
+      record->live_keys(),
+      record->markers(),
+      Hlc{record->floor()},
+      record->requests(),
+      std::move(*cut),
+      record->rebuilding(),
+      Hlc{record->reserved()},
+      record->forgot(),
+      record->has_perishables() ? std::optional(record->perishables()) : std::nullopt};
 }
 
 absl::StatusOr<std::pair<Actor, Clock>> decode_replica_clock(std::string_view bytes) {

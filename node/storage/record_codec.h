@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +38,9 @@ struct ReplicaState {
   bool rebuilding = false;  // it began empty, and has not caught up with another replica since
   Hlc reserved{};           // it has promised no later ballot, for any strict key
   bool forgot = false;      // it may have promised or voted on a disk that is gone
+  // A digest of the dots of all versions that are to be dropped some day. None: an older release has
+  // stored some, which were not counted.
+  std::optional<std::uint64_t> perishables{};
   bool operator==(const ReplicaState&) const = default;
 };
 
@@ -83,6 +87,7 @@ struct Conflict {
 };
 
 std::string encode_object(const Object& object);
+void append_object(std::string& out, const Object& object);
 absl::StatusOr<Object> decode_object(std::string_view bytes);
 
 std::string encode_replica(const ReplicaState& state);

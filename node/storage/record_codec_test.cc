@@ -11,6 +11,7 @@
 #include "kv/v1/record.pb.h"
 #include "node/base/limits.h"
 #include "node/base/sealed.h"
+#include "node/storage/plain_record.h"
 
 namespace kv::storage {
 namespace {
@@ -46,6 +47,25 @@ Object any_object() {
   for (auto& [dot, version] : versions) object.versions.push_back(std::move(version));
   object.context = any_clock();
   return object;
+}
+
+RC_GTEST_PROP(PlainRecord, HasTheBytesThatProtobufWrites, (bool is_marker)) {
+  const std::string value(*rc::gen::element<std::size_t>(0, 1, 100, 127, 128, 20'000), 'v');
+  const Version version{{Actor{*rc::gen::nonZero<std::uint64_t>()},
+                         *rc::gen::element<std::uint64_t>(1, 127, 128, kMaxCounter)},
+                        Hlc{*rc::gen::inRange<std::uint64_t>(1, kMaxHlc.bits)},
+                        is_marker ? std::nullopt : std::optional(value)};
+  v1::ObjectRecord record;
+  object_to_record({{version}, {}}, &record);
+  const std::string bytes = seal(record.SerializeAsString());
+  std::string plain;
+  append_record(plain, as_plain(version).value());
+  RC_ASSERT(plain == bytes);
+  RC_ASSERT(encoded_bytes(as_plain(version).value()) == bytes.size());
+  RC_ASSERT(to_version(read_plain(bytes).value()) == version);
+  RC_ASSERT(
+      !read_plain(bytes.substr(0, *rc::gen::inRange<std::size_t>(0, bytes.size()))).has_value());
+  RC_ASSERT(!read_plain(encode_object({{version}, Clock{version.dot}})).has_value());
 }
 
 RC_GTEST_PROP(RecordCodec, ObjectsRoundTrip, ()) {

@@ -8,8 +8,8 @@ absl::StatusOr<std::optional<std::string>> View::get(Family family, std::string_
   KV_CHECK(pending_.ranges().empty(), "nobody reads through what erases a range");
   const auto& changes = pending_.changes();
   if (!changes.empty()) {
-    const auto it = changes.find(WriteBatch::KeyView{family, key});
-    if (it != changes.end()) return it->second;
+    const auto it = changes.find(WriteBatch::Key{family, key});
+    if (it != changes.end()) return std::optional<std::string>(it->second.value);
   }
   return engine_.get(family, key);
 }
@@ -18,14 +18,16 @@ absl::Status View::scan(Family family, std::string_view from, std::string_view t
                         const Visitor& visit) const {
   KV_CHECK(pending_.ranges().empty(), "nobody reads through what erases a range");
   const auto& changes = pending_.changes();
-  auto next = changes.lower_bound(WriteBatch::KeyView{family, from});
+  auto next = changes.lower_bound(WriteBatch::Key{family, from});
   const auto in_range = [&] {
     return next != changes.end() && next->first.first == family &&
            (to.empty() || next->first.second < to);
   };
+  if (!in_range()) return engine_.scan(family, from, to, visit);
   bool stopped = false;
   const auto visit_pending = [&] {
-    if (next->second.has_value() && !visit(next->first.second, *next->second)) stopped = true;
+    const std::optional<std::string_view>& value = next->second.value;
+    if (value.has_value() && !visit(next->first.second, *value)) stopped = true;
     ++next;
   };
   const absl::Status status =

@@ -60,8 +60,26 @@ RC_GTEST_PROP(View, IsTheEngineAsItWillBeAfterTheCommit, ()) {
   RC_ASSERT(scan(view, family, from, to, limit) == scan(after, family, from, to, limit));
   RC_ASSERT(scan(view, family, "", "", SIZE_MAX) == scan(after, family, "", "", SIZE_MAX));
   RC_ASSERT(*view.get(family, from) == *after.get(family, from));
-  for (const auto& [key, value] : pending.changes())
-    RC_ASSERT(*view.get(key.first, key.second) == value);
+  for (const auto& [key, change] : pending.changes())
+    RC_ASSERT(*view.get(key.first, key.second) == std::optional<std::string>(change.value));
+}
+
+TEST(WriteBatch, ACopyOutlivesIt) {
+  const std::string large(100'000, 'v');
+  WriteBatch batch;
+  batch.put(Family::kObjects, "large", "small at first");
+  batch.put(Family::kObjects, "large", large);
+  batch.announce("large", Clock{{Actor{1}, 1}});
+  batch.put(Family::kObjects, "gone", large);
+  batch.erase(Family::kObjects, "gone");
+  const WriteBatch copy = batch;
+  batch.clear();
+  batch.put(Family::kObjects, "other", "takes its memory");
+  ASSERT_EQ(copy.changes().size(), 2U);
+  EXPECT_EQ(copy.changes().at({Family::kObjects, "gone"}).value, std::nullopt);
+  EXPECT_TRUE(copy.changes().at({Family::kObjects, "large"}).value == large);
+  EXPECT_EQ(decode_announced(encode_announced(copy)).value(),
+            (Announced{{"large", Clock{{Actor{1}, 1}}}}));
 }
 
 TEST(View, WithNothingPendingIsTheEngine) {

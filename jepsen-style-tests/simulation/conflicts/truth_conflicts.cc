@@ -10,10 +10,14 @@ namespace kv::sim {
 void Truth::note_delta(std::size_t node, const Event& event) {
   const auto* from_peer = std::get_if<FromPeer>(&event);
   if (from_peer == nullptr || cluster_ == nullptr) return;
-  const auto* delta = std::get_if<Delta>(&from_peer->message.body);
-  if (delta == nullptr) return;
-  if (!mirror(node, from_peer->message.partition).clock.contains(delta->version.dot))
-    conflicts_.delta_arrives(node, cluster_->now(), delta->version.dot);
+  const Message& message = from_peer->message;
+  const auto arrives = [&](const Delta& delta) {
+    if (!mirror(node, message.partition).clock.contains(delta.version.dot))
+      conflicts_.delta_arrives(node, cluster_->now(), delta.version.dot);
+  };
+  if (const auto* delta = std::get_if<Delta>(&message.body)) arrives(*delta);
+  if (const auto* group = std::get_if<Group>(&message.body))
+    for (const Delta& delta : deltas_in(*group)) arrives(delta);
 }
 
 void Truth::check_taken_back(std::size_t node) {
@@ -27,7 +31,7 @@ void Truth::check_taken_back(std::size_t node) {
 }
 
 void Truth::take_conflict(std::size_t node, std::string_view key,
-                          const std::optional<std::string>& bytes) {
+                          std::optional<std::string_view> bytes) {
   if (!bytes.has_value()) return conflicts_.dropped(node, storage::noted_at(key).lost);
   const auto conflict = storage::decode_conflict(*bytes);
   KV_CHECK(conflict.ok(), "what a core writes can be read");

@@ -34,16 +34,22 @@ void Watchers::violate(Check check, std::size_t node, const std::string& text) {
 
 // What has a log entry of its own is told of by that name. A lone replica logs nothing; what its watcher is shown is compared
 // with what it holds all the same.
-void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch) {
+void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
+                         absl::FunctionRef<bool(Partition, Dot)> was_known) {
   if (watchers_.empty() || !watchers_[node].token.has_value()) return;
   std::map<std::pair<Partition, std::string>, Clock> dots;
   const std::string hidden = storage::partition_prefix(cluster_.ring().catalog());
-  for (const auto& [key, value] : batch.changes()) {
+  for (const auto& [key, change] : batch.changes()) {
+    const auto& value = change.value;
     if (key.first != storage::Family::kLog || !value.has_value()) continue;
     if (key.second.starts_with(hidden)) continue;
     const Partition partition = partition_at_start(key.second);
-    dots[{partition, std::string(storage::log_entry(*value).storage_key)}].add(
-        storage::dot_of_log_key(key.second));
+    storage::visit_log_value(storage::dot_of_log_key(key.second), *value,
+                             [&](Dot dot, const storage::LogEntry& entry) {
+                               if (!was_known(partition, dot))
+                                 dots[{partition, std::string(entry.storage_key)}].add(dot);
+                               return true;
+                             });
   }
   for (auto& [key, clock] : dots)
     watchers_[node].expected.emplace_back(key.second, std::move(clock));

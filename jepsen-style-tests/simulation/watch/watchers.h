@@ -27,7 +27,9 @@ class Watchers {
   // `kept`: commits that each engine keeps; 0: there are no watchers.
   Watchers(Violations& violations, Cluster& cluster, std::uint64_t seed, std::size_t kept);
 
-  void on_commit(std::size_t node, const storage::WriteBatch& batch);
+  // `was_known`: before it. What is left of a value of the log is written again.
+  void on_commit(std::size_t node, const storage::WriteBatch& batch,
+                 absl::FunctionRef<bool(Partition, Dot)> was_known);
 
   // The node's disk went back and nothing on it tells: nobody can tell its watchers, either.
   void start_anew(std::size_t node);

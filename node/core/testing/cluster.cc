@@ -192,7 +192,8 @@ bool Cluster::commit_halves(std::size_t node, const storage::WriteBatch& batch) 
   for (const auto& range : batch.ranges())
     (range.family == storage::Family::kMeta ? clocks : objects)
         .erase_range(range.family, range.from, range.to);
-  for (const auto& [key, value] : batch.changes()) {
+  for (const auto& [key, change] : batch.changes()) {
+    const auto& value = change.value;
     storage::WriteBatch& half = key.first == storage::Family::kMeta ? clocks : objects;
     value.has_value() ? half.put(key.first, key.second, *value) : half.erase(key.first, key.second);
   }

@@ -327,6 +327,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
     return RedisReply::error("ERR Wrong number of args calling Redis command from script");
   constexpr std::size_t kMostBytes = 64 * 1024 * 1024;  // a script has no more memory
   if (is_several) return run_multi_key(together, *known, command, kMostBytes);
+  if (database.is_single_partition) return together.run(command);
   const std::string key = redis::stored_key(command.at(1));
   const std::string all = storage::leaves_under(database, key, {}).from;
   if (partition_of(all) != together.at.partition)

@@ -131,12 +131,8 @@ RedisReply lrange(Call& call) {
   const auto last = to_number(call.args[3]);
   if (!first.has_value() || !last.has_value()) return not_a_number();
   if (call.key.is_other_than(Type::kList)) return wrong_type();
-  std::vector<RedisReply> elements;
   const Span span = span_of(*first, *last, call.key.positions().size());
-  auto found = call.key.elements_in(span);
-  elements.reserve(found.size());
-  for (auto& [position, element] : found) elements.push_back(RedisReply::of(std::move(element)));
-  return RedisReply::list(Kind::kArray, std::move(elements));
+  return RedisReply::list(Kind::kArray, call.key.values_in(span));
 }
 
 RedisReply lindex(Call& call) {

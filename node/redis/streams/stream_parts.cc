@@ -81,8 +81,7 @@ void Key::remove_part(const std::string& name) { change(part_leaf(name), std::nu
 
 // Precondition: the names hold no zero bytes, as those of parts do not.
 storage::KeyRange Key::range_of_parts(const std::string& from, const std::string& end) const {
-  std::string all = storage::ordered_prefix(storage::leaves_under(database_, name_, {}).from,
-                                            storage::kStreamField);
+  std::string all = storage::ordered_prefix(prefix_, storage::kStreamField);
   all.push_back('\1');  // a leaf further below
   return {all + from, all + end};
 }
@@ -99,17 +98,13 @@ Key::Parts Key::parts(const std::string& from, const std::string& end, std::size
   const std::size_t before = parts.found.size();
   // A name that goes on after a given one does so with \1 or more.
   const std::string next = before == 0 ? from : parts.found.back().first + "\1";
-  visit(
-      range_of_parts(next, end),
-      [&](const std::string& key, const std::string& value) {
-        parts.has_more = parts.found.size() == most;
-        if (parts.has_more) return false;
-        auto leaf = storage::leaf_of(key);
-        if (leaf.has_value() && leaf->path.size() == 2)
-          parts.found.emplace_back(std::move(leaf->path[1]), with_values ? value : "");
-        return true;
-      },
-      std::min(most - before, kItemsAtOnce - 1) + 1);
+  visit(range_of_parts(next, end), [&](std::string_view leaf, std::string_view value) {
+    parts.has_more = parts.found.size() == most;
+    if (parts.has_more) return false;
+    if (auto name = element_of(leaf); name.has_value())
+      parts.found.emplace_back(*std::move(name), with_values ? value : "");
+    return true;
+  });
   if (!is_large) return parts;
   orders_->spend(parts.found.size() - before);
   if (!parts.has_more || parts.found.size() == count) return parts;

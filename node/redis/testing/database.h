@@ -24,12 +24,14 @@ namespace kv::redis {
 // Of a database in which small keys count as large.
 constexpr std::size_t kLeavesAtOnce = 16;
 
+constexpr std::size_t kResidentBytes = 16 << 20;
+
 class Database {
  public:
   // `leaves_at_once`: larger keys are read over several turns, and deleted by one write.
   explicit Database(std::size_t number = 0, std::size_t replicas = 1,
                     std::size_t leaves_at_once = 2048, const KeyCounts::Limits& counts = {})
-      : replica_(number, replicas),
+      : replica_(number, replicas, kResidentBytes),
         orders_(replica_.news().leaves, {.leaves_at_once = leaves_at_once}),
         counts_(
             replica_.news().leaves, [](std::string_view) { return Partition{0}; }, counts) {
@@ -70,6 +72,7 @@ class Database {
     return say(run(args));
   }
 
+  void begin_turn() { orders_.begin_turn(); }
   std::size_t turns() const { return turns_; }  // that commands have waited for
 
   Costs take_costs() { return std::exchange(costs_, {}); }  // of commands since the last call
@@ -172,8 +175,8 @@ class Database {
       const CountedReads counted(replica_.engine(), costs_);
       Transaction tx{storage::View(counted, plain.batch), plain.batch, plain.wall};
       change(tx);
-      for (const auto& [key, value] : tx.batch.changes())
-        costs_.bytes_written += key.second.size() + (value.has_value() ? value->size() : 0);
+      for (const auto& [key, made] : tx.batch.changes())
+        costs_.bytes_written += key.second.size() + made.value.value_or("").size();
     });
   }
 

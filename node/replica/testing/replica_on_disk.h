@@ -19,7 +19,9 @@ namespace kv::sim {
 class ReplicaOnDisk {
  public:
   // Replica `number` of `replicas`; its actor is number + 1.
-  explicit ReplicaOnDisk(std::size_t number, std::size_t replicas = 3) : number_(number) {
+  explicit ReplicaOnDisk(std::size_t number, std::size_t replicas = 3,
+                         std::size_t resident_bytes = 0)
+      : number_(number), resident_bytes_(resident_bytes) {
     for (std::size_t i = 0; i < replicas; ++i)
       if (i != number) others_.push_back(NodeIndex{static_cast<std::uint16_t>(i)});
     storage::ReplicaState state;
@@ -38,6 +40,10 @@ class ReplicaOnDisk {
 
   // As after a restart of the process.
   void reopen() { open(stored_state()); }
+  void reopen(std::uint32_t format) {
+    format_ = format;
+    open(has_stored_state() ? stored_state() : storage::ReplicaState{replica_->actor(), {}, {}});
+  }
 
   void change(const std::function<void(Transaction&)>& what) {
     storage::WriteBatch batch;
@@ -117,9 +123,12 @@ class ReplicaOnDisk {
   std::map<Dot, std::string> log() const {
     std::map<Dot, std::string> entries;
     const absl::Status status =
-        engine_.scan(storage::Family::kLog, "", "", [&](auto dot, auto entry) {
-          entries[storage::dot_of_log_key(dot)] = storage::log_entry(entry).storage_key;
-          return true;
+        engine_.scan(storage::Family::kLog, "", "", [&](auto last, auto value) {
+          return storage::visit_log_value(storage::dot_of_log_key(last), value,
+                                          [&](Dot dot, const storage::LogEntry& entry) {
+                                            entries[dot] = entry.storage_key;
+                                            return true;
+                                          });
         });
     KV_CHECK(status.ok(), "a disk without faults");
     return entries;
@@ -152,13 +161,19 @@ class ReplicaOnDisk {
  private:
   std::string stored(const std::string& key) const { return storage::storage_key(bucket_, key); }
   void open(storage::ReplicaState state) {
-    replica_ = std::make_unique<Replica>(Partition{0}, std::move(state), others_, &news_);
+    residents_ = std::make_unique<Residents>(resident_bytes_);
+    replica_ = std::make_unique<Replica>(Partition{0}, std::move(state), others_, &news_,
+                                         residents_.get());
+    replica_->use_format(format_);
   }
 
   const std::size_t number_;
   std::vector<NodeIndex> others_;
   storage::MemoryEngine engine_;
   ReplicaNews news_;
+  std::size_t resident_bytes_;
+  std::uint32_t format_ = 2;
+  std::unique_ptr<Residents> residents_;
   std::unique_ptr<Replica> replica_;
   HlcClock hlc_{500};
   WallMs wall_{1000};

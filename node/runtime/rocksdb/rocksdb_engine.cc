@@ -76,13 +76,13 @@ using Change = WriteBatch::Changes::const_iterator;
 Change end_of_run(Change from, Change end) {
   static const std::size_t log_key_bytes = log_key(Partition{}, Dot{}).size();
   const auto is_forgotten = [&](Change at) {
-    return at != end && at->first.first == Family::kLog && !at->second.has_value() &&
+    return at != end && at->first.first == Family::kLog && !at->second.value.has_value() &&
            at->first.second.size() == log_key_bytes;
   };
   Change next = std::next(from);
   if (!is_forgotten(from)) return next;
   for (; is_forgotten(next); from = next++) {
-    const std::string& key = from->first.second;
+    const std::string_view key = from->first.second;
     const Dot dot = dot_of_log_key(key);
     const std::size_t partition_bytes = partition_prefix(Partition{}).size();
     const Dot after = dot_of_log_key(next->first.second);
@@ -91,6 +91,15 @@ Change end_of_run(Change from, Change end) {
     if (!is_same_log || after != Dot{dot.actor, dot.counter + 1}) break;
   }
   return next;
+}
+
+// About what its changes take in RocksDB's batch.
+std::size_t encoded_bytes(const WriteBatch& batch) {
+  constexpr std::size_t kHeader = 16;
+  std::size_t bytes = 2 * kHeader;
+  for (const auto& [key, change] : batch.changes())
+    bytes += kHeader + key.second.size() + change.value.value_or("").size();
+  return bytes;
 }
 
 // What no process uses. Decided under the lock, so that a second start leaves the first one alone.
@@ -263,6 +272,8 @@ absl::Status RocksdbEngine::Impl::scan(const rocksdb::Snapshot* moment, Family f
   options.snapshot = moment;
   const rocksdb::Slice bound = slice(to);
   if (!to.empty()) options.iterate_upper_bound = &bound;
+  // Within one key the filters say which tables need not be looked at.
+  options.total_order_seek = family != Family::kObjects || !is_within_one_key(from, to);
   const std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options, handle(family)));
   for (it->Seek(slice(from)); it->Valid(); it->Next())
     if (!visit(view(it->key()), view(it->value()))) return absl::OkStatus();
@@ -310,6 +321,7 @@ double RocksdbEngine::sample(std::string_view from, std::string_view to,
   const rocksdb::Slice bound = slice(to);
   options.iterate_upper_bound = &bound;
   options.fill_cache = false;
+  options.total_order_seek = true;
   const std::unique_ptr<rocksdb::Iterator> it(impl_->db->NewIterator(options, objects));
   it->Seek(slice(from));
   while (it->Valid() && visit(view(it->key()), view(it->value()))) it->Next();
@@ -333,9 +345,10 @@ absl::Status RocksdbEngine::commit(const WriteBatch& batch) {
     if (!raised.ok()) return from_rocksdb(raised, impl_->data_dir);
   }
   if (batch.empty()) return absl::OkStatus();
-  rocksdb::WriteBatch changes;
-  if (!batch.announced().empty()) {  // first: whoever reads it knows what to look for
-    const auto status = changes.PutLogData(encode_announced(batch.announced()));
+  const std::string announced = encode_announced(batch);
+  rocksdb::WriteBatch changes(announced.size() + encoded_bytes(batch));
+  if (!announced.empty()) {  // first: whoever reads it knows what to look for
+    const auto status = changes.PutLogData(announced);
     if (!status.ok()) return from_rocksdb(status, impl_->data_dir);
   }
   for (const WriteBatch::Range& range : batch.ranges()) {
@@ -348,13 +361,16 @@ absl::Status RocksdbEngine::commit(const WriteBatch& batch) {
     auto* family = impl_->handle(run->first.first);
     rocksdb::Status status;
     if (std::distance(run, next) >= kLongRun) {
-      status =
-          changes.DeleteRange(family, run->first.second, next_key(std::prev(next)->first.second));
+      status = changes.DeleteRange(family, slice(run->first.second),
+                                   next_key(std::prev(next)->first.second));
       run = next;
     }
-    for (; run != next && status.ok(); ++run)
-      status = run->second.has_value() ? changes.Put(family, run->first.second, *run->second)
-                                       : changes.Delete(family, run->first.second);
+    for (; run != next && status.ok(); ++run) {
+      const rocksdb::Slice key = slice(run->first.second);
+      const auto& value = run->second.value;
+      status =
+          value.has_value() ? changes.Put(family, key, slice(*value)) : changes.Delete(family, key);
+    }
     if (!status.ok()) return from_rocksdb(status, impl_->data_dir);
   }
   const absl::Status admitted = impl_->reserve.admit(changes.GetDataSize());
@@ -380,9 +396,9 @@ absl::Status RocksdbEngine::drop_erased_tables(const WriteBatch& batch) {
   if (const absl::Status synced = sync(); !synced.ok()) return synced;
   for (const WriteBatch::Range& range : batch.ranges()) {
     // What the batch wrote there may be in a table by now, however unlikely; then all of them stay.
-    const auto written = batch.changes().lower_bound(WriteBatch::KeyView{range.family, range.from});
+    const auto written = batch.changes().lower_bound(WriteBatch::Key{range.family, range.from});
     if (written == batch.changes().end() ||
-        WriteBatch::KeyView(written->first) >= WriteBatch::KeyView{range.family, range.to}) {
+        written->first >= WriteBatch::Key{range.family, range.to}) {
       const rocksdb::Slice from = slice(range.from);
       const rocksdb::Slice to = slice(range.to);
       const auto status = rocksdb::DeleteFilesInRange(impl_->db.get(), impl_->handle(range.family),

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "node/runtime/rocksdb/machine_memory.h"
+#include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
 namespace kv::storage {
@@ -58,6 +59,23 @@ class BlocksPerPartition final : public rocksdb::FlushBlockPolicyFactory {
   }
 };
 
+// What the object keys of all leaves of one key begin with; of any other, all of it.
+std::string_view key_prefix(std::string_view object_key) {
+  constexpr std::size_t kPartition = sizeof(Partition::value);
+  if (object_key.size() <= kPartition) return object_key;
+  return object_key.substr(0, kPartition + collection_prefix(object_key.substr(kPartition)).size());
+}
+
+// Filters hold these prefixes, too, so that loading a key which is not there reads no table.
+class KeyPrefix final : public rocksdb::SliceTransform {
+ public:
+  const char* Name() const override { return "DunlinKeyPrefix"; }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return key_prefix(key.ToStringView());
+  }
+  bool InDomain(const rocksdb::Slice& /*key*/) const override { return true; }
+};
+
 std::shared_ptr<rocksdb::Cache> block_cache(std::uint64_t bytes) {
   if (bytes == 0) bytes = default_cache_bytes();
   rocksdb::LRUCacheOptions cache;
@@ -85,6 +103,13 @@ std::shared_ptr<rocksdb::TableFactory> table_factory(const std::shared_ptr<rocks
 }
 
 }  // namespace
+
+bool is_within_one_key(std::string_view from, std::string_view to) {
+  // One more byte tells the prefix of a collection from a key that is its own.
+  const std::string longer = std::string(from) + '\xff';
+  const std::string_view prefix = key_prefix(longer);
+  return prefix.size() <= from.size() && (to.starts_with(prefix) || to == prefix_end(prefix));
+}
 
 rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles holes) {
   rocksdb::DBOptions db;
@@ -145,7 +170,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
   objects.write_buffer_size = std::max(options.write_buffer_bytes, kMinWriteBufferBytes);
   // Most reads before a write find nothing: a filter tells that of what is in memory, too.
   objects.memtable_prefix_bloom_size_ratio = 0.02;
-  objects.memtable_whole_key_filtering = true;
+  objects.prefix_extractor = std::make_shared<KeyPrefix>();
   // A table that holds mostly deletes is compacted soon: what they delete takes space until then.
   objects.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(0, 0, kMostDeletes));
@@ -157,10 +182,14 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
   log.write_buffer_size = std::max(options.write_buffer_bytes / 4, kMinWriteBufferBytes);
   log.memtable_insert_with_hint_prefix_extractor.reset(
       rocksdb::NewFixedPrefixTransform(partition_prefix(Partition{}).size() + sizeof(Actor)));
+  // So do the records of one replica, and mostly the entries of its index of times.
+  rocksdb::ColumnFamilyOptions meta = small;
+  meta.memtable_insert_with_hint_prefix_extractor.reset(
+      rocksdb::NewFixedPrefixTransform(replica_key(Partition{}).size()));
   return {{rocksdb::kDefaultColumnFamilyName, small},
           {"objects", objects},
           {"log", log},
-          {"meta", small}};
+          {"meta", meta}};
 }
 
 }  // namespace kv::storage

@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 
+#include <string_view>
 #include <vector>
 
 #include "node/runtime/rocksdb/rocksdb_engine.h"
@@ -18,5 +19,8 @@ rocksdb::DBOptions database_options(const RocksdbOptions& options, LogHoles hole
 // "default", which RocksDB insists on and which stays empty, and one per Family in the order of the
 // enum.
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOptions& options);
+
+// Whether the object keys [from, to) are all leaves of one key: the filters know whether it has any.
+bool is_within_one_key(std::string_view from, std::string_view to);
 
 }  // namespace kv::storage

@@ -102,6 +102,8 @@ bool is_bounded(const Asked& asked) {
 
 // Others wait for answers, and for acknowledgements. Any order is as good for the core.
 bool is_bulk(const Message& message) {
+  if (const auto* group = std::get_if<Group>(&message.body))
+    return group->answered || group->is_bulk;
   if (const auto* delta = std::get_if<Delta>(&message.body))
     return delta->answered || delta->is_bulk;
   if (const auto* forwarded = std::get_if<ForwardRequest>(&message.body))
@@ -444,7 +446,7 @@ void Shard::Impl::execute(Effects& effects) {
 bool Shard::Impl::changes_catalog(const storage::WriteBatch& batch) const {
   const std::string prefix = storage::partition_prefix(ring.catalog());
   const auto first =
-      batch.changes().lower_bound(storage::WriteBatch::KeyView{storage::Family::kObjects, prefix});
+      batch.changes().lower_bound(storage::WriteBatch::Key{storage::Family::kObjects, prefix});
   return first != batch.changes().end() && first->first.first == storage::Family::kObjects &&
          first->first.second.starts_with(prefix);
 }

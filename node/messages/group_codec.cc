@@ -1,0 +1,125 @@
+#include "node/messages/group_codec.h"
+
+#include <utility>
+
+#include "node/base/sealed.h"
+#include "node/storage/keys.h"
+#include "node/storage/plain_record.h"
+
+namespace kv {
+namespace {
+
+constexpr unsigned kReplacesBits = 3;
+constexpr unsigned kHasRequest = 4;
+
+Clock::Run next_run(ByteReader& runs) {
+  const Actor actor{runs.fixed64()};
+  const std::uint64_t first = runs.varint();
+  return {actor, first, runs.varint()};
+}
+
+// Whether the runs are those of a clock that contains the dot.
+bool is_context_of(std::string_view context, Dot dot) {
+  ByteReader runs(context);
+  Clock::Run before;
+  bool contains = false;
+  while (!runs.at_end()) {
+    const Clock::Run run = next_run(runs);
+    const bool ascends =
+        before.actor < run.actor || (before.actor == run.actor && before.last + 1 < run.first);
+    if (!ascends || run.actor.id == 0 || run.first == 0 || run.first > run.last ||
+        run.last > kMaxCounter)
+      return false;
+    contains |= run.actor == dot.actor && run.first <= dot.counter && dot.counter <= run.last;
+    before = run;
+  }
+  return runs.ok() && contains;
+}
+
+// None: it is no record of one version, or none that may be copied as the write says.
+std::optional<Dot> dot_of(const GroupWrite& write) {
+  if (const auto plain = storage::read_plain(write.record); plain.has_value())
+    return unseal(write.record).ok() ? std::optional(plain->dot) : std::nullopt;
+  const auto object = storage::decode_object(write.record);
+  if (!object.ok() || object->versions.size() != 1 || write.replaces != Replaces::kUnknown)
+    return std::nullopt;
+  return object->versions.front().dot;
+}
+
+}  // namespace
+
+void add_write(Group& group, const Delta& delta) {
+  std::string& out = group.writes;
+  const auto plain = storage::as_plain(delta.version);
+  const Replaces replaces = plain.has_value() ? delta.replaces : Replaces::kUnknown;
+  out.push_back(static_cast<char>(static_cast<unsigned>(replaces) |
+                                  (delta.request.has_value() ? kHasRequest : 0)));
+  append_fixed64(out, delta.state);
+  append_sized(out, delta.key);
+  if (plain.has_value()) {
+    append_varint(out, storage::encoded_bytes(*plain));
+    storage::append_record(out, *plain);
+  } else {
+    append_sized(out, storage::encode_object({{delta.version}, {}}));
+  }
+  std::size_t context_bytes = 0;
+  for (const Clock::Run& run : delta.context.runs())
+    context_bytes += sizeof run.actor.id + varint_bytes(run.first) + varint_bytes(run.last);
+  append_varint(out, context_bytes);
+  for (const Clock::Run& run : delta.context.runs()) {
+    append_fixed64(out, run.actor.id);
+    append_varint(out, run.first);
+    append_varint(out, run.last);
+  }
+  if (delta.request.has_value()) {
+    append_fixed64(out, delta.request->name);
+    append_fixed64(out, delta.request->digest);
+  }
+  group.has_next = delta.has_next;
+}
+
+GroupWrite next_write(ByteReader& writes) {
+  const unsigned flags = writes.byte();
+  GroupWrite write{static_cast<Replaces>(flags & kReplacesBits), writes.fixed64(), writes.sized(),
+                   writes.sized(), writes.sized()};
+  if ((flags & kHasRequest) != 0) write.request = RequestId{writes.fixed64(), writes.fixed64()};
+  return write;
+}
+
+absl::Status check_writes(const Group& group) {
+  for (ByteReader writes(group.writes); !writes.at_end();) {
+    const GroupWrite write = next_write(writes);
+    if (!writes.ok() || write.replaces > Replaces::kValue)
+      return absl::InvalidArgumentError("group: a write is cut short, or of an unknown kind");
+    if (!storage::is_storage_key(write.key))
+      return absl::InvalidArgumentError("group: key: no policy, no bucket or a size out of range");
+    const std::optional<Dot> dot = dot_of(write);
+    if (!dot.has_value()) return absl::InvalidArgumentError("group: not the record of a version");
+    if (!is_context_of(write.context, *dot))
+      return absl::InvalidArgumentError("group: a context is no clock, or lacks its own dot");
+  }
+  return absl::OkStatus();
+}
+
+Delta to_delta(const Group& group, const GroupWrite& write) {
+  const auto plain = storage::read_plain(write.record);
+  Delta delta{std::string(write.key),
+              plain.has_value() ? storage::to_version(*plain)
+                                : storage::decode_object(write.record).value().versions.front(),
+              {},
+              group.wants_durable,
+              write.request,
+              group.answered,
+              group.is_bulk};
+  for (ByteReader runs(write.context); !runs.at_end();) delta.context.append(next_run(runs));
+  return delta;
+}
+
+std::vector<Delta> deltas_in(const Group& group) {
+  std::vector<Delta> deltas;
+  for (ByteReader writes(group.writes); !writes.at_end();)
+    deltas.push_back(to_delta(group, next_write(writes)));
+  return deltas;
+}
+
+}  // namespace kv

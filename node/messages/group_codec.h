@@ -1,0 +1,39 @@
+// The writes of a Group, one after another:
+//
+//   flags (1): what it replaces (2 bits, Replaces), whether it has a request (4)
+//   Delta::state (8), storage key and ObjectRecord of its version (each behind its length)
+//   the runs of its context behind their length in bytes, each: actor (8), first and last counter
+//   name and digest of its request (8 each)
+//
+// Lengths and counters are varints, the rest is little-endian. Thread-safe.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "node/base/bytes.h"
+#include "node/messages/message.h"
+
+namespace kv {
+
+// A Delta as a group holds it. The views are of the group.
+struct GroupWrite {
+  Replaces replaces = Replaces::kUnknown;
+  std::uint64_t state = 0;
+  std::string_view key{};
+  std::string_view record{};
+  std::string_view context{};
+  std::optional<RequestId> request{};
+};
+
+void add_write(Group& group, const Delta& delta);
+
+// INVALID_ARGUMENT: it holds anything but valid deltas. The rest needs a group that has passed this.
+absl::Status check_writes(const Group& group);
+
+GroupWrite next_write(ByteReader& writes);
+Delta to_delta(const Group& group, const GroupWrite& write);
+std::vector<Delta> deltas_in(const Group& group);
+
+}  // namespace kv

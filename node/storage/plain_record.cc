@@ -1,0 +1,85 @@
+#include "node/storage/plain_record.h"
+
+#include "node/base/bytes.h"
+#include "node/base/limits.h"
+#include "node/base/sealed.h"
+
+namespace kv::storage {
+namespace {
+
+// Protobuf's tags: the number of a field, and its wire type.
+constexpr char kVersionsTag = 1 << 3 | 2;
+constexpr char kActorTag = 1 << 3 | 1;
+constexpr char kCounterTag = 2 << 3;
+constexpr char kHlcTag = 3 << 3 | 1;
+constexpr char kValueTag = 4 << 3 | 2;
+constexpr char kMarkerTag = 5 << 3;
+
+std::size_t version_bytes(const PlainRecord& record) {
+  constexpr std::size_t kTagsAndFixed = 4 + 2 * sizeof(std::uint64_t);
+  const std::size_t value = record.value.has_value() ? record.value->size() : 0;
+  return kTagsAndFixed + varint_bytes(record.dot.counter) + varint_bytes(value) + value;
+}
+
+}  // namespace
+
+// Protobuf leaves out what is 0.
+std::optional<PlainRecord> as_plain(const Version& version) {
+  if (version.expires.ms != 0 || version.lineage || version.hlc == Hlc{} ||
+      version.dot.actor.id == 0 || version.dot.counter == 0)
+    return std::nullopt;
+  return PlainRecord{version.dot, version.hlc, version.value};
+}
+
+Version to_version(const PlainRecord& record) {
+  return {record.dot, record.hlc, std::optional<std::string>(record.value)};
+}
+
+std::size_t encoded_bytes(const PlainRecord& record) {
+  const std::size_t version = version_bytes(record);
+  return kSealBytes + 1 + varint_bytes(version) + version;
+}
+
+void append_record(std::string& out, const PlainRecord& record) {
+  const std::size_t start = out.size();
+  out.append(kSealBytes, '\0').push_back(kVersionsTag);
+  append_varint(out, version_bytes(record));
+  out.push_back(kActorTag);
+  append_fixed64(out, record.dot.actor.id);
+  out.push_back(kCounterTag);
+  append_varint(out, record.dot.counter);
+  out.push_back(kHlcTag);
+  append_fixed64(out, record.hlc.bits);
+  if (record.value.has_value()) {
+    out.push_back(kValueTag);
+    append_sized(out, *record.value);
+  } else {
+    out.append({kMarkerTag, '\1'});
+  }
+  seal_in_place(out, start);
+}
+
+std::optional<PlainRecord> read_plain(std::string_view record) {
+  ByteReader in(record);
+  in.bytes(kSealBytes);
+  PlainRecord plain;
+  if (in.byte() != kVersionsTag) return std::nullopt;
+  const std::uint64_t length = in.varint();
+  if (length != in.left() || in.byte() != kActorTag) return std::nullopt;
+  plain.dot.actor.id = in.fixed64();
+  if (in.byte() != kCounterTag) return std::nullopt;
+  plain.dot.counter = in.varint();
+  if (in.byte() != kHlcTag) return std::nullopt;
+  plain.hlc.bits = in.fixed64();
+  const std::uint8_t tag = in.byte();
+  if (tag == kValueTag)
+    plain.value = in.sized();
+  else if (tag != kMarkerTag || in.byte() != 1)
+    return std::nullopt;
+  const bool is_valid = plain.dot.actor.id != 0 && plain.dot.counter != 0 &&
+                        plain.dot.counter <= kMaxCounter && plain.hlc < kMaxHlc &&
+                        plain.value.value_or("").size() <= kMaxValueBytes;
+  return in.ok() && in.at_end() && is_valid ? std::optional(plain) : std::nullopt;
+}
+
+}  // namespace kv::storage
