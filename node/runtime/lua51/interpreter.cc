@@ -67,10 +67,12 @@ void Interpreter::prepare(const redis::Args& keys, const redis::Args& arguments)
   }
   reset_cjson(lua);
   state_.set_frozen(false);
+  lua_pushliteral(lua, "KEYS");
   push_texts(lua, keys);
-  lua_setglobal(lua, "KEYS");
+  lua_rawset(lua, LUA_GLOBALSINDEX);
+  lua_pushliteral(lua, "ARGV");
   push_texts(lua, arguments);
-  lua_setglobal(lua, "ARGV");
+  lua_rawset(lua, LUA_GLOBALSINDEX);
   state_.set_frozen(true);
 }
 

@@ -1,5 +1,5 @@
 // A Lua state that runs one script after another, and keeps what they were compiled to. Scripts
-// share nothing: all that they find in it is read-only, or is reset before each.
+// share nothing: what they find in it is reset before each, or a write to it discards the state.
 #pragma once
 
 #include <cstddef>

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "node/runtime/lua51/buffer.h"
-#include "node/runtime/lua51/patches.h"
 #include "node/runtime/lua51/pattern.h"
 #include "node/runtime/lua51/state.h"
 
@@ -125,7 +124,7 @@ int collect_garbage(lua_State* lua) {
 // ---- Tables ---------------------------------------------------------------------------------------------------------
 
 int set_metatable(lua_State* lua) {
-  if (State::of(lua).is_frozen(lua_topointer(lua, 1))) return luaL_error(lua, kReadOnlyTable);
+  State::of(lua).note_write(lua_topointer(lua, 1));
   return call_original(lua);
 }
 
@@ -369,6 +368,8 @@ void open_math(lua_State* lua) {
 }
 
 // So that a forgotten `local` is found.
+int no_new_global(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
+
 int no_such_global(lua_State* lua) {
   return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
                     luaL_checkstring(lua, 2));
@@ -419,9 +420,11 @@ void open_libraries(lua_State* lua) {
 }
 
 void freeze_globals(lua_State* lua) {
-  lua_createtable(lua, 0, 1);
+  lua_createtable(lua, 0, 2);
   lua_pushcfunction(lua, no_such_global);
   lua_setfield(lua, -2, "__index");
+  lua_pushcfunction(lua, no_new_global);
+  lua_setfield(lua, -2, "__newindex");
   lua_setmetatable(lua, LUA_GLOBALSINDEX);
   State::of(lua).set_frozen(true);
   lua_pushvalue(lua, LUA_GLOBALSINDEX);

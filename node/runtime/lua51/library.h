@@ -14,7 +14,7 @@ namespace kv::scripts {
 // Into the globals. May raise an error: call it protected.
 void open_libraries(lua_State* lua);
 
-// Makes the globals read-only, and every table that a script can reach before it has made one.
+// Rejects new globals, and freezes every table that a script can reach before it has made one.
 void freeze_globals(lua_State* lua);
 
 // Undoes the settings that a script has made.

@@ -46,7 +46,6 @@ struct Thread {
 void* reallocate(lua_State*, void* block, std::size_t old_bytes,
                  std::size_t new_bytes) asm("kv51__Z13luaM_realloc_P9lua_StatePvmm");
 void rehash(lua_State*, int chain_count) asm("kv51__Z11luaS_resizeP9lua_Statei");
-void raise_error(lua_State*, const char* format, ...) asm("kv51__Z13luaG_runerrorP9lua_StatePKcz");
 void* stock_slot(lua_State*, void* table,
                  const void* key) asm("__real_kv51__Z8luaH_setP9lua_StateP5TablePK10lua_TValue");
 void* stock_slot_at(lua_State*, void* table,
@@ -108,12 +107,12 @@ String* intern(lua_State* lua, const char* text, std::size_t size) {
 
 // Every assignment to a table begins with one of these two, raw or not.
 void* slot(lua_State* lua, void* table, const void* key) {
-  if (state_of(lua).is_frozen(table)) raise_error(lua, kReadOnlyTable);
+  state_of(lua).note_write(table);
   return stock_slot(lua, table, key);
 }
 
 void* slot_at(lua_State* lua, void* table, int index) {
-  if (state_of(lua).is_frozen(table)) raise_error(lua, kReadOnlyTable);
+  state_of(lua).note_write(table);
   return stock_slot_at(lua, table, index);
 }
 

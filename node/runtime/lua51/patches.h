@@ -1,4 +1,4 @@
-// What differs from stock Lua 5.1: strings are hashed whole, and tables can be read-only
+// What differs from stock Lua 5.1: strings are hashed whole, and writes to tables are noticed
 // (State::freeze). The linker puts these changes in the place of Lua's own functions
 // (cmake/packages.cmake).
 #pragma once
@@ -6,8 +6,6 @@
 #include "node/runtime/lua51/lua51.h"
 
 namespace kv::scripts {
-
-constexpr char kReadOnlyTable[] = "Attempt to modify a readonly table";
 
 // Whether the linked Lua has the private structures that the patches expect.
 bool patches_fit(lua_State* lua);

@@ -409,30 +409,21 @@ TEST_F(RedisScript, AnInterpreterThatMetABoundIsNotUsedAgain) {
 }
 
 TEST_F(RedisScript, CannotChangeWhatTheNextOneFinds) {
-  // Every table that can be reached, and every way to write to one.
-  constexpr char kAll[] = R"(
-    local seen, count = {[KEYS] = true, [ARGV] = true}, 0
-    local function try(t)
-      if type(t) ~= 'table' or seen[t] then return end
-      seen[t], count = true, count + 1
-      for i, change in ipairs{
-          function() t.new = 1 end, function() t[next(t)] = nil end, function() t[1] = 1 end,
-          function() rawset(t, 'new', 1) end, function() rawset(t, next(t), 1) end,
-          function() table.insert(t, 1) end, function() table.insert(t, 1, 1) end,
-          function() setmetatable(t, {}) end, function() setmetatable(t, nil) end,
-          function() setmetatable({}, {__newindex = t}).new = 1 end,
-          coroutine.wrap(function() t.new = 1 end)} do
-        local ok, why = pcall(change)
-        assert(not ok and why:find('Attempt to modify a readonly table'), i)
-      end
-      try(getmetatable(t))
-      for _, value in pairs(t) do try(value) end
-    end
-    try(_G) try(getmetatable(''))
-    return count)";
-  EXPECT_EQ(run(kAll), "12");
-  for (const char* source : {"redis = 1", "KEYS = {}", "loadstring('x = 1')()"})
-    EXPECT_THAT(run(source), HasSubstr("Attempt to modify a readonly table")) << source;
+  // Every kind of table that can be reached, and every way to write to one.
+  for (const char* table : {"_G", "redis", "string", "cjson", "getmetatable('')"})
+    for (const char* change :
+         {"t[next(t)] = nil", "rawset(t, 'new', 1)", "table.insert(t, 1)", "setmetatable(t, {})",
+          "setmetatable({}, {__newindex = t})[next(t)] = 1",
+          "coroutine.wrap(function() t[next(t)] = 1 end)()"}) {
+      run("return 1");
+      ASSERT_GT(Interpreter::idle_bytes(), 0);
+      EXPECT_EQ(run(absl::StrCat("local t = ", table, " ", change, " return 1")), "1");
+      EXPECT_EQ(Interpreter::idle_bytes(), 0) << table << ": " << change;
+    }
+  EXPECT_EQ(run("function string.twice(s) return s .. s end return #('a'):twice()"), "2");
+  EXPECT_EQ(run("return string.twice"), "nil");
+  EXPECT_EQ(run("ARGV = {7} return ARGV[1]"), "7");
+  EXPECT_THAT(run("loadstring('x = 1')()"), HasSubstr("Attempt to modify a readonly table"));
   EXPECT_THAT(run("error(redis)"), StartsWith("ERR the script has raised a table"));
   EXPECT_EQ(run("return rawget(redis, 'where')"), "nil");
 }

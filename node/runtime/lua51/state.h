@@ -28,8 +28,9 @@ class State {
 
   lua_State* lua() { return lua_; }
   std::size_t heap_bytes() const { return heap_; }  // with garbage
-  // A script has run into a bound, perhaps in the midst of Lua's own work.
-  bool is_spoiled() const { return is_late_ || was_out_of_memory_; }
+  // A script has run into a bound, perhaps in the midst of Lua's own work; or it has changed
+  // what the next one would find.
+  bool is_spoiled() const { return is_late_ || was_out_of_memory_ || is_changed_; }
 
   // While it lives, a script runs on this thread, with its own bounds and random numbers.
   class Call {
@@ -40,10 +41,11 @@ class State {
     Call& operator=(const Call&) = delete;
   };
 
-  // Makes a table read-only. Precondition: it lives as long as the state.
+  // A write to this table spoils the state. Precondition: it lives as long as the state.
   void freeze(const void* table);
-  // While it is not set, frozen tables can be written.
+  // While it is not set, writes to frozen tables do not.
   void set_frozen(bool is_frozen) { is_frozen_ = is_frozen; }
+  void note_write(const void* table) { is_changed_ |= is_frozen(table); }
   bool is_frozen(const void* table) const {
     return frozen_filter_[filter_bit(table)] && is_frozen_ &&
            std::find(frozen_.begin(), frozen_.end(), table) != frozen_.end();
@@ -102,6 +104,7 @@ class State {
   std::vector<const void*> frozen_;
   std::bitset<kFilterBits> frozen_filter_;  // every assignment to a table asks
   bool is_frozen_ = false;
+  bool is_changed_ = false;
   std::size_t heap_ = 0;
   bool was_out_of_memory_ = false;
 
