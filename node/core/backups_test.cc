@@ -186,17 +186,22 @@ TEST_F(Backups, TheFloorIsAboveTheFencesOfKeysThatAreGone) {
 // The replica that missed it coordinates next.
 TEST_F(Backups, ARaisedFloorHoldsForEveryKeyAndCoordinator) {
   const Hlc floor = hlc_from_wall(WallMs{cluster_.wall(a_).ms + 3'600'000});
+  put(a_, "strict:lock", "before");
   cluster_.isolate(a_);
   cluster_.run_for(100);
   WriteOptions raising;
   raising.after = floor;
   const std::string key = storage::storage_key({PolicyKind::kStrict, strict::kFloorBucket}, "0");
-  const std::uint64_t id =
-      cluster_.write(outsider_, Place{key, Partition{0}}, std::nullopt, raising);
-  cluster_.run_for(1100);
-  ASSERT_EQ(cluster_.write_result(id)->outcome, Outcome::kApplied);
+  const auto raise = [&] {
+    const std::uint64_t id =
+        cluster_.write(outsider_, Place{key, Partition{0}}, std::nullopt, raising);
+    cluster_.run_for(1100);
+    return cluster_.write_result(id)->outcome;
+  };
+  EXPECT_NE(raise(), Outcome::kApplied) << "the node that is cut off might follow up below it";
   cluster_.heal_all();
   cluster_.run_for(100);
+  ASSERT_EQ(raise(), Outcome::kApplied);
   EXPECT_GT(put(a_, "strict:lock", "me").hlc, floor);
 }
 

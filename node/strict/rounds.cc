@@ -80,6 +80,10 @@ bool Rounds::is_majority(const Key& key, const NodeSet& replicas) const {
   if (KV_PLANTED(kStrictBoth))
     return 2 * replicas.count_of(ring.replicas(key.partition)) >
            ring.replicas(key.partition).size();
+  // A holder that has missed the vote on a floor could still follow up below it.
+  if (key.round.stage == Stage::kAccepting && raises_floor(*key.name))
+    for (const NodeIndex node : ring.holders(key.partition))
+      if (ring.is_member(node) && !replicas.has(node)) return false;
   return Quorum(ring, key.partition, Level::kQuorum).would_suffice(replicas);
 }
 
@@ -471,8 +475,11 @@ void Rounds::fail(Step& step, Key& key) {
   KV_MARK(kStrictRetried);
   ++counters_.retries;
   if (++key.failures >= kTriesWithoutVoters && !key.round.is_superseded && !may_succeed(key))
-    return give_up(key,
-                   "a strict key needs a majority, and too few of its replicas can vote: they are "
+    return give_up(
+        key, raises_floor(*key.name)
+                 ? "raising the floor of fencing tokens needs the vote of every replica: start or "
+                   "remove the nodes that are down (`kv status`)"
+                 : "a strict key needs a majority, and too few of its replicas can vote: they are "
                    "new, corrupt or short of disk space (`kv status`)");
   // By chance, so that of two coordinators one gets through.
   pause(key, after_us(step.now.mono,
