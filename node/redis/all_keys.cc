@@ -70,13 +70,15 @@ RedisReply scan(const Args& args, const AllKeys& keys) {
 absl::StatusOr<KeyCounts::Page> tally(const AllKeys& keys, std::size_t most_keys, bool picks) {
   KeyCounts::Page all;
   std::size_t read = 0;
+  // Keys that have expired are read, too, but are not held against the limit.
+  const auto enough = static_cast<std::int64_t>(picks ? 0 : most_keys);
   do {
     auto page = keys.counts.count(keys.keyspace, all.next, picks ? &keys.rng : nullptr);
     if (!page.ok()) return page.status();
     all.tally.add(std::move(page->tally), keys.rng);
     all.next = std::move(page->next);
     read += keys.counts.keys_at_once();
-  } while (!all.next.empty() && (read <= most_keys || all.tally.keys == 0));
+  } while (!all.next.empty() && (read <= most_keys || all.tally.keys <= enough));
   return all;
 }
 

@@ -98,10 +98,13 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
   // level, or in a database that has since been created as another kind.
   void join() {
     const storage::Bucket& database = blocked_.database;
-    const std::string kind =
+    std::string kind =
         absl::StrCat(is_sorted_set_ ? "zset " : "list ", static_cast<int>(blocked_.calls.level()),
                      " ", static_cast<int>(database.policy),
                      database.is_single_partition ? "1 " : "n ", database.name, " ");
+    // So does a move whose destination is in another partition, which may fail alone.
+    if (is_move_ && !database.is_single_partition)
+      absl::StrAppend(&kind, reinterpret_cast<std::uintptr_t>(this), " ");
     {
       const MutexLock lock(mutex_);
       keys_.resize(blocked_.keys.size());
