@@ -5,7 +5,9 @@ kv_binary(kvnode SRCS main.cc spare_memory.cc DEPS kv_server kv_grpc kv_log kv_v
 # Requests make and drop many small things: this allocator takes half of glibc's time for them. The sanitizers bring one of their own.
 if(NOT KV_SANITIZE)
   find_library(KV_TCMALLOC libtcmalloc_minimal.a REQUIRED)
-  target_sources(kvnode PRIVATE huge_pages.cc)
+  add_library(kv_huge_pages OBJECT huge_pages.cc)
+  kv_target_defaults(kv_huge_pages)
+  target_link_libraries(kvnode PRIVATE kv_huge_pages)
   target_link_options(kvnode PRIVATE "LINKER:--whole-archive" "${KV_TCMALLOC}" "LINKER:--no-whole-archive")
 endif()
 kv_standalone(kvnode)

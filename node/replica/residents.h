@@ -92,7 +92,7 @@ class Residents {
   const std::size_t most_bytes_;
   std::size_t bytes_ = 0;
   std::vector<std::unique_ptr<Resident>> all_;
-  absl::flat_hash_map<std::uint64_t, Resident*> by_hash_;
+  absl::flat_hash_map<std::uint64_t, Resident*> by_hash_;  // looked up, never walked
   FlatMap<Partition, KeyFilter> filters_;
   std::size_t filter_bytes_ = 0;  // of bytes_
   Resident* last_ = nullptr;      // that was found: a command asks many times
