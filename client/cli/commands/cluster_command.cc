@@ -286,9 +286,9 @@ CommandEntry cluster_command() {
                 if the lost nodes may have held a majority of a key's replicas,
                 and then asks on a terminal
   abort         back to how it was, as long as no new replica is read from
-  safe-to-stop  exit code 0 if enough other nodes have all that NODE has, clients
-                at --level would not miss it, and the others can vote on changes
-                of the members; 9 if not within --timeout
+  safe-to-stop  exit code 0 if enough other nodes have all that NODE has,
+                clients at --level would not miss it, and the others can vote on
+                changes of the members; 9 if not within --timeout
   upgrade       after all nodes run this release: they write the latest disk
                 format. Older releases can then neither open the data nor join,
                 and this cannot be undone. Exit code 5 if a member is down or
@@ -303,7 +303,7 @@ Examples
   kv cluster commit --version 8
   kv cluster safe-to-stop n1 --timeout 60s && systemctl restart kvnode
 )help";
-  return {"cluster", "Add, replace and remove nodes; upgrade the disk format", kHelp,
+  return {"cluster", "Add, replace and remove nodes; upgrade the format", kHelp,
           make_command<ClusterCommand>};
 }
 
