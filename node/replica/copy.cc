@@ -65,6 +65,7 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   touch();
   state_.clock.add(plain.dot);
   add_to_log(tx.batch, plain.dot, {false, write.key});
+  if (KV_PLANTED(kDotWithoutObject) && plain.dot.counter % 16 == 0) return plain;
   count(state_.live_keys, write.replaces == Replaces::kValue, plain.value.has_value());
   if (news_ != nullptr) news_->leaves.note(write.key);
   if (plain.value.has_value() && storage::is_expiry(write.key))

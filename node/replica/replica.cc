@@ -531,6 +531,7 @@ void Replica::announce(storage::WriteBatch& batch, std::string_view key, const C
 }
 
 void Replica::add_to_log(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry) {
+  if (KV_PLANTED(kLogOwnOnly) && dot.actor != state_.actor) return;
   log_.add(batch, dot, entry);
   if (news_ != nullptr) ++news_->logged;
 }
@@ -547,7 +548,6 @@ void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key,
     return;
   }
   for_each_dot(fresh, [&](Dot dot) {
-    if (KV_PLANTED(kLogOwnOnly) && dot.actor != state_.actor) return;
     storage::LogEntry entry{perishable.contains(dot), key, {}};
     for (const storage::RequestRecord& request : requests)
       if (request.dot == dot) entry.request = request.id.name;
