@@ -53,6 +53,7 @@ ClusterOptions make_cluster(Rng& rng, std::uint64_t seed) {
     core.resident_bytes = std::size_t{8192} << cache.below(8);
   core.replication.has_groups = stream(seed, "groups").below(3) != 0;
   core.format = stream(seed, "format").below(3) != 0 ? 2 : 1;
+  if (stream(seed, "voted format").below(4) != 0) options.voted_format = core.format;
   if (Rng large = stream(seed, "large keys"); large.below(2) == 0)
     core.orders.leaves_at_once = 1 + large.below(3);
   core.replication.probe_interval_ms = rng.between(50, 2000);

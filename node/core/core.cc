@@ -132,7 +132,7 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
     if (KV_PLANTED(kNewReplicaServes)) may_lack_writes = false;
     state.rebuilding |= may_lack_writes;
     Replica replica(partition, std::move(state), others, &news_, &residents_);
-    replica.use_format(format());
+    replica.use_format(format(), ring_.format());
     if (!options_.put_aside.empty() && !was_whole) replica.note_lost_data();
     bool lost = !is_new && !keep_actors;
     if (KV_PLANTED(kActorKeptAfterLoss)) lost = false;

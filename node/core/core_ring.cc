@@ -181,7 +181,7 @@ std::set<Partition> Core::follow_ring(Step& step, const Ring& before) {
       here->second.set_others(others);
     else
       hold_anew(step, partition, others);
-    replicas_.at(partition).use_format(format());
+    replicas_.at(partition).use_format(format(), ring_.format());
   }
   return gone;
 }

@@ -378,10 +378,13 @@ class Replica {
     return changed;
   }
 
-  // From now on it may store what this format of the directory has.
-  void use_format(std::uint32_t format) {
-    if (format >= 2) log_.allow_groups();
+  // From now on it may store the forms of the directory's format, and send those of the voted one.
+  void use_format(std::uint32_t of_directory, std::uint32_t voted) {
+    if (of_directory >= 2) log_.allow_groups();
+    voted_format_ = voted;
   }
+  // Every member reads the forms of this format.
+  std::uint32_t voted_format() const { return voted_format_; }
 
   // Takes a new actor, the first or another: nothing that an old one may have issued can be issued again.
   void renew_actor(Rng& rng);
@@ -523,6 +526,7 @@ class Replica {
   bool changed_ = false;  // since the record was last written
   bool corrected_ = false;
   std::int64_t doubt_ms_ = 0;
+  std::uint32_t voted_format_ = 1;
   std::optional<Ack::Lost> lost_;
   mutable std::string damage_;  // found by reads, which change nothing else
 

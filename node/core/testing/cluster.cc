@@ -37,7 +37,9 @@ Ring make_ring(const ClusterOptions& options) {
     if (options.members == 0 || nodes.size() < options.members) nodes.push_back({id, ""});
   const auto ring = Ring::make(std::move(nodes), options.partitions, options.n, options.bucket_n);
   KV_CHECK(ring.ok(), "a test's ring is valid");
-  return Ring(ring->topology(), ids_of(options));
+  Topology topology = ring->topology();
+  topology.format = options.voted_format;
+  return Ring(std::move(topology), ids_of(options));
 }
 
 }  // namespace

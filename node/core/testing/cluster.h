@@ -45,6 +45,7 @@ struct ClusterOptions {
   std::vector<std::uint32_t> shards = {1, 1,
                                        1};  // one entry per node: into how many shards it is split
   std::uint32_t partitions = 8;
+  std::uint32_t voted_format = 1;  // from the start
   std::uint32_t n = 3;
   std::set<std::uint32_t> bucket_n{};  // other numbers of replicas that buckets have
   std::size_t members =

@@ -164,7 +164,7 @@ class ReplicaOnDisk {
     residents_ = std::make_unique<Residents>(resident_bytes_);
     replica_ = std::make_unique<Replica>(Partition{0}, std::move(state), others_, &news_,
                                          residents_.get());
-    replica_->use_format(format_);
+    replica_->use_format(format_, format_);
   }
 
   const std::size_t number_;
