@@ -220,6 +220,7 @@
   X(kExpiredUnheard, "a key that has expired is deleted though others may have given it time")  \
   X(kHalfOfACommand, "what one command has written is taken elsewhere one after the other")     \
   X(kTimeOfAnyValue, "a time counts for a value that was set without knowledge of it")          \
+  X(kSetTimeNotOverridden, "the time that a string was set with counts despite EXPIRE")         \
   X(kExpiryForgotten, "a delta does not say when its version expires")                          \
   X(kConditionSeesExpired, "what has expired still stands in the way of a conditional write")   \
   X(kSkewUnguarded, "a node orders writes whatever its clock shows")                            \

@@ -292,14 +292,14 @@ void Reads::ask_here(Step& step, Pending& pending) {
   Answer answer{neighbours_.self, {}, false, replica.clock(), replica.floor(), replica.reserved()};
   absl::Status status;
   if (pending.is_scan) {
-    status = replica.read_range(step.tx.view, pending.key, pending.end, pending.max_items,
-                                pending.max_bytes, answer.items, answer.more);
+    status = replica.read_shown_range(step.tx.view, pending.key, pending.end, pending.max_items,
+                                      pending.max_bytes, answer.items, answer.more);
   } else {
     auto object = replica.read(step.tx.view, pending.key);
     status = object.status();
     if (object.ok()) answer.items.push_back({pending.key, *std::move(object), {}});
+    if (status.ok()) status = replica.hide_ended(step.tx.view, answer.items);
   }
-  if (status.ok()) status = replica.hide_ended(step.tx.view, answer.items);
   if (!status.ok()) {
     step.effects.warnings.push_back(absl::StrCat("read: ", status.ToString()));
     return;
@@ -359,10 +359,9 @@ void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
     reply.state = SnapshotState::kReady;
     reply.reserved = it->second.reserved();
   }
-  absl::Status status =
-      it->second.read_range(step.tx.view, request.from, request.end, request.max_items,
-                            request.max_bytes, reply.items, reply.more);
-  if (status.ok()) status = it->second.hide_ended(step.tx.view, reply.items);
+  const absl::Status status =
+      it->second.read_shown_range(step.tx.view, request.from, request.end, request.max_items,
+                                  request.max_bytes, reply.items, reply.more);
   if (status.ok())
     step.effects.send(from, partition, std::move(reply));
   else

@@ -105,9 +105,8 @@ ScanChunkReply Snapshots::read(Step& step, Partition partition, const ScanChunkR
                                     const storage::View& view) {
     chunk.clock = replica.clock();
     chunk.floor = replica.floor();
-    const absl::Status read = replica.read_range(view, request.from, request.end, request.max_items,
-                                                 request.max_bytes, chunk.items, chunk.more);
-    return read.ok() ? replica.hide_ended(view, chunk.items) : read;
+    return replica.read_shown_range(view, request.from, request.end, request.max_items,
+                                    request.max_bytes, chunk.items, chunk.more);
   };
   ScanChunkReply reply = in_state(request, SnapshotState::kReady);
   const absl::Status status =

@@ -32,6 +32,26 @@ class RedisCluster : public testing::Test {
   Cluster cluster_{{}};
 };
 
+// Replicas that copy a write do not read what it replaces.
+TEST(RenewedTimes, LeaveOneEntryInTheIndexOfEachReplica) {
+  for (const std::uint32_t format : {1, 2}) {
+    sim::ClusterOptions options;
+    options.voted_format = format;
+    Cluster cluster(options);
+    cluster.run_for(3000);
+    for (int seconds = 1000; seconds < 1020; ++seconds) {
+      EXPECT_EQ(say(cluster.command_now(0, {"SET", "k", "v", "EX", absl::StrCat(seconds)})), "OK");
+      cluster.run_for(100);
+    }
+    for (std::size_t node = 0; node < cluster.size(); ++node) {
+      std::size_t entries = 0;
+      const auto count = [&](auto, auto) { return ++entries > 0; };
+      EXPECT_TRUE(cluster.engine(node).scan(storage::Family::kMeta, "d", "e", count).ok());
+      EXPECT_EQ(entries, 1U) << "format " << format << ", node " << node;
+    }
+  }
+}
+
 TEST_F(RedisCluster, NoNumberIsGivenTwiceWhileNothingIsWrong) {
   std::set<std::string> given;
   for (int i = 0; i < 60; ++i)

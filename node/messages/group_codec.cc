@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "node/base/limits.h"
 #include "node/base/sealed.h"
 #include "node/storage/keys.h"
 #include "node/storage/plain_record.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr unsigned kReplacesBits = 3;
 constexpr unsigned kHasRequest = 4;
+constexpr unsigned kReplacesTime = 8;
 
 Clock::Run next_run(ByteReader& runs) {
   const Actor actor{runs.fixed64()};
@@ -52,8 +54,10 @@ void add_write(Group& group, const Delta& delta) {
   std::string& out = group.writes;
   const auto plain = storage::as_plain(delta.version);
   const Replaces replaces = plain.has_value() ? delta.replaces : Replaces::kUnknown;
+  const bool replaces_time = delta.replaced_time.at.ms != 0;
   out.push_back(static_cast<char>(static_cast<unsigned>(replaces) |
-                                  (delta.request.has_value() ? kHasRequest : 0)));
+                                  (delta.request.has_value() ? kHasRequest : 0) |
+                                  (replaces_time ? kReplacesTime : 0)));
   append_fixed64(out, delta.state);
   append_sized(out, delta.key);
   if (plain.has_value()) {
@@ -75,6 +79,10 @@ void add_write(Group& group, const Delta& delta) {
     append_fixed64(out, delta.request->name);
     append_fixed64(out, delta.request->digest);
   }
+  if (replaces_time) {
+    append_varint(out, static_cast<std::uint64_t>(delta.replaced_time.at.ms));
+    append_fixed64(out, delta.replaced_time.by.id);
+  }
   group.has_next = delta.has_next;
 }
 
@@ -83,6 +91,9 @@ GroupWrite next_write(ByteReader& writes) {
   GroupWrite write{static_cast<Replaces>(flags & kReplacesBits), writes.fixed64(), writes.sized(),
                    writes.sized(), writes.sized()};
   if ((flags & kHasRequest) != 0) write.request = RequestId{writes.fixed64(), writes.fixed64()};
+  if ((flags & kReplacesTime) != 0)
+    write.replaced_time = {WallMs{static_cast<std::int64_t>(writes.varint())},
+                           Actor{writes.fixed64()}};
   return write;
 }
 
@@ -91,6 +102,8 @@ absl::Status check_writes(const Group& group) {
     const GroupWrite write = next_write(writes);
     if (!writes.ok() || write.replaces > Replaces::kValue)
       return absl::InvalidArgumentError("group: a write is cut short, or of an unknown kind");
+    if (write.replaced_time.at.ms < 0 || write.replaced_time.at.ms > kMaxExpiresMs)
+      return absl::InvalidArgumentError("group: a time is out of range");
     if (!storage::is_storage_key(write.key))
       return absl::InvalidArgumentError("group: key: no policy, no bucket or a size out of range");
     const std::optional<Dot> dot = dot_of(write);

@@ -1,11 +1,13 @@
 // The writes of a Group, one after another:
 //
-//   flags (1): what it replaces (2 bits, Replaces), whether it has a request (4)
+//   flags (1): what it replaces (2 bits, Replaces), whether it has a request (4),
+//              whether it replaces a time (8)
 //   Delta::state (8), storage key and ObjectRecord of its version (each behind its length)
 //   the runs of its context behind their length in bytes, each: actor (8), first and last counter
 //   name and digest of its request (8 each)
+//   the time that it replaces, and its actor (8)
 //
-// Lengths and counters are varints, the rest is little-endian. Thread-safe.
+// Lengths, counters and times are varints, the rest is little-endian. Thread-safe.
 #pragma once
 
 #include <optional>
@@ -25,6 +27,7 @@ struct GroupWrite {
   std::string_view record{};
   std::string_view context{};
   std::optional<RequestId> request{};
+  KeyTime replaced_time{};
 };
 
 void add_write(Group& group, const Delta& delta);

@@ -25,6 +25,13 @@ namespace kv {
 // What a write takes the place of, if it may be copied (node/replica/copy.cc).
 enum class Replaces : std::uint8_t { kUnknown = 0, kNothing = 1, kValue = 2 };
 
+// When a key of a database is to expire, and who has said so.
+struct KeyTime {
+  WallMs at{};  // 0: none
+  Actor by{};
+  bool operator==(const KeyTime&) const = default;
+};
+
 // One write, pushed by the replica that issued its dot.
 struct Delta {
   std::string key;
@@ -35,9 +42,10 @@ struct Delta {
   bool answered = false;  // nobody waits for the acknowledgement: it may travel with others
   bool is_bulk = false;   // as in KeyWrite
   bool has_next = false;  // the next one belongs to the same command: both are to be taken together
-  // Only a group carries these two.
+  // Only a group carries these three.
   Replaces replaces = Replaces::kUnknown;
   std::uint64_t state = 0;  // of its replica before it; one in the same state may copy it
+  KeyTime replaced_time{};  // of the version that it replaces
   bool operator==(const Delta&) const = default;
 };
 
@@ -137,6 +145,7 @@ struct KeyWrite {
   Durability durability = Durability::kOs;
   bool is_bulk = false;  // it came with many others: single requests go before it, at all replicas
   bool adds = false;     // to a strict key: the value is a number to be added to what is there
+  WallMs until{};        // as in Version; such a write is never forwarded
   bool operator==(const KeyWrite&) const = default;
 };
 

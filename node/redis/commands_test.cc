@@ -161,7 +161,7 @@ TEST(Keys, WhatHasExpiredGivesItsSpaceBack) {
   db.run("PEXPIRE h 10");
   db.run("SET stays v");
   db.keep_up();
-  EXPECT_EQ(db.stored_objects(), 7U);
+  EXPECT_EQ(db.stored_objects(), 6U);
   db.set_wall(db.wall().ms + 10);
   db.keep_up();
   EXPECT_EQ(db.stored_objects(), 1U);
@@ -272,6 +272,7 @@ TEST(Keys, ATimeOfAnEarlierVersionCountsForWhateverThereIs) {
 TEST(Keys, EarlierVersionsReadTheTimesThatAreSet) {
   for (const char* value : {"SET k v PX 5000", "SET k v", "INCR k", "HSET k f 1"}) {
     Database db;
+    db.replica().reopen(1);
     db.run(value);
     db.run("PEXPIRE k 5000");
     const storage::Leaf time{{"e"}, PolicyKind::kRegister, ""};
@@ -486,7 +487,7 @@ TEST_F(Concurrent, AKeyThatExpiresIsDeletedOnceBothKnow) {
   a_.set_wall(a_.wall().ms + 10'000);
   for (int i = 0; i < 6; ++i) a_.keep_up();
   EXPECT_EQ(a_.run("GET k"), "nil");
-  EXPECT_EQ(a_.stored_objects(), 2U) << "the other may have given it more time";
+  EXPECT_EQ(a_.stored_objects(), 1U) << "the other may have given it more time";
   live_on(10'000);
   EXPECT_EQ(a_.stored_objects(), 0U);
   EXPECT_EQ(b_.stored_objects(), 0U);
@@ -503,7 +504,7 @@ TEST_F(Concurrent, AKeyThatExpiresIsDeletedByTheOtherIfItsNodeDoesNot) {
     b_.hear(a_);
   };
   for (int i = 0; i < 6; ++i) turn();
-  EXPECT_EQ(b_.stored_objects(), 2U) << "the other node will";
+  EXPECT_EQ(b_.stored_objects(), 1U) << "the other node will";
   b_.set_wall(b_.wall().ms + 30'000);
   for (int i = 0; i < 6; ++i) turn();
   EXPECT_EQ(b_.stored_objects(), 0U);
@@ -521,7 +522,7 @@ TEST_F(Concurrent, AKeyThatExpiresWaitsForNobodyWhoLacksMoreThanALog) {
     }
   };
   write(5);
-  EXPECT_EQ(a_.stored_objects(), 3U) << "the other may have given it more time";
+  EXPECT_EQ(a_.stored_objects(), 2U) << "the other may have given it more time";
   write(15);
   EXPECT_EQ(a_.stored_objects(), 1U);
 }

@@ -192,19 +192,40 @@ void Key::visit(const storage::KeyRange& range, ResidentKey::Visitor visit) {
   });
 }
 
+Object Key::strings() {
+  const std::string_view stored = record(kStringLeaf);
+  auto plain = stored.empty() ? std::nullopt : storage::read_plain(stored);
+  if (!plain.has_value()) return decode(kStringLeaf.policy, stored);
+  plain->value = "";
+  Object object{{storage::to_version(*plain)}, {}};
+  ended().erase_from(policy(kStringLeaf.policy), object);
+  return object;
+}
+
 void Key::load_expiry() {
   if (expiry_.has_value()) return;
   expiry_ = 0;
-  const std::string_view stored = record(kTimeLeaf);
-  if (stored.empty()) return;
-  const Object times = decode(kTimeLeaf.policy, stored);
+  Object expiry = read(kTimeLeaf);
+  has_time_leaf_ = !expiry.versions.empty();
+  if (!has_time_leaf_ && ended().empty()) {
+    const std::string_view stored = record(kStringLeaf);
+    if (stored.empty()) return;
+    if (const auto plain = storage::read_plain(stored); plain.has_value()) {
+      expiry_ = plain->until.ms;
+      time_ = plain->dot;
+      has_times_ = is_time_of_string_ = plain->until.ms != 0;
+      return;
+    }
+  }
+  const Object set = strings();
+  const Object times = storage::times_of(std::move(expiry), set);
   has_times_ = !times.versions.empty();
-  const Version* time = storage::time_of(times, [this](char field) {
-    return read(field == storage::kStringField ? kStringLeaf : kTimedLeaf);
-  });
+  const Version* time = storage::time_of(times, set, [this] { return read(kTimedLeaf); });
   if (KV_PLANTED(kTimeOfAnyValue) && has_times_) time = &times.versions.back();
-  expiry_ = time == nullptr ? 0 : storage::expiry_ms(time->value.value_or(""));
-  if (time != nullptr) time_ = time->dot;
+  if (time == nullptr) return;
+  expiry_ = storage::expiry_ms(time->value.value_or(""));
+  time_ = time->dot;
+  is_time_of_string_ = time->until.ms != 0;
 }
 
 bool Key::is_expired() {
@@ -214,8 +235,8 @@ bool Key::is_expired() {
 
 std::string Key::newly_expired() {
   if (!is_expired()) return "";
-  std::string leaf = storage_key(kTimeLeaf);
-  return replica_.is_to_expire(view_, leaf, WallMs{*expiry_}) ? leaf : "";
+  const std::string filed = storage_key(is_time_of_string_ ? kStringLeaf : kTimeLeaf);
+  return replica_.is_to_expire(view_, filed, WallMs{*expiry_}) ? storage_key(kTimeLeaf) : "";
 }
 
 std::int64_t Key::expires_ms() { return type() == Type::kNone ? 0 : *expiry_; }
@@ -335,36 +356,45 @@ void Key::remove_member(const std::string& member) {
 
 void Key::set_expiry(std::int64_t ms) { new_expiry_ = std::min(ms, kMaxExpiresMs); }
 
+// `first`: before the other changes, or the key might expire between two parts.
+void Key::remove_times(bool first) {
+  load_expiry();
+  if (!has_time_leaf_ || is_cleared_ || type() == Type::kNone) return;
+  const auto others = static_cast<std::ptrdiff_t>(changes_.size());
+  for (const LeafName& leaf : {kTimeLeaf, kTimedLeaf})
+    if (is_shown(leaf)) change(leaf, std::nullopt);
+  if (first) std::rotate(changes_.begin(), changes_.begin() + others, changes_.end());
+}
+
 void Key::change_expiry() {
   const bool is_string_set =
       !changes_.empty() && std::string_view(changes_.back().leaf).substr(prefix_.size()) == kString;
   // A string that is changed keeps its time.
   if (!new_expiry_.has_value() && is_string_set && !is_cleared_) new_expiry_ = expires_ms();
   if (!new_expiry_.has_value()) return;
-  if (*new_expiry_ == 0) {
-    load_expiry();
-    if (!has_times_ || is_cleared_ || type() == Type::kNone) return;
-    const auto others = static_cast<std::ptrdiff_t>(changes_.size());
-    for (const LeafName& leaf : {kTimeLeaf, kTimedLeaf})
-      if (is_shown(leaf)) change(leaf, std::nullopt);
-    // First, or the key might expire between two parts.
-    if (!is_string_set) std::rotate(changes_.begin(), changes_.begin() + others, changes_.end());
+  if (is_string_set && (*new_expiry_ == 0 || replica_.voted_format() >= 2)) {
+    if (changes_.back().value.has_value()) changes_.back().until = WallMs{*new_expiry_};
+    return remove_times(false);
+  }
+  if (is_string_set) return change(kTimeLeaf, absl::StrCat(*new_expiry_));
+  const bool has_string = !is_cleared_ && type() == Type::kString;
+  const Object all = has_string ? strings() : Object{};
+  const auto set = std::max_element(all.versions.begin(), all.versions.end(), is_earlier);
+  const bool is_set = set != all.versions.end();
+  const std::int64_t own = is_set ? set->until.ms : 0;
+  if (*new_expiry_ == 0 && (own == 0 || expires_ms() == 0)) {
+    if (own == 0) remove_times(true);
     return;
   }
-  std::string text = absl::StrCat(*new_expiry_);
-  if (!is_string_set) {
-    const bool has_string = !is_cleared_ && type() == Type::kString;
-    const auto set = policy(kStringLeaf.policy)
-                         .shown(has_string ? read(kStringLeaf).versions : std::vector<Version>());
-    if (set.empty()) {
-      // First, or a part of the key might stay for ever.
-      change(kTimeLeaf, "0" + text);
-      std::rotate(changes_.begin(), changes_.end() - 1, changes_.end());
-      return;
-    }
-    change(kTimedLeaf, to_string(set.front().dot));
+  if (!is_set) {
+    // First, or a part of the key might stay for ever.
+    change(kTimeLeaf, absl::StrCat("0", *new_expiry_));
+    if (status_.ok()) std::rotate(changes_.begin(), changes_.end() - 1, changes_.end());
+    return;
   }
-  change(kTimeLeaf, std::move(text));
+  change(kTimedLeaf, to_string(set->dot));
+  change(kTimeLeaf, absl::StrCat(*new_expiry_ == 0 ? -own : *new_expiry_));
+  if (status_.ok() && own != 0) changes_.back().after = set->hlc;
 }
 
 // Everything there is. A large key goes by one write, and not by one for each leaf.
@@ -475,8 +505,11 @@ absl::Status Key::write_some(Replica& replica, Transaction& tx, HlcClock& hlc,
     Change& change = changes_[i];
     const absl::Status status = delete_ended(replica, tx, hlc, change.leaf, deltas);
     if (!status.ok()) return status;
-    auto delta =
-        replica.write(tx, hlc, {.key = std::move(change.leaf), .value = std::move(change.value)});
+    auto delta = replica.write(tx, hlc,
+                               {.key = std::move(change.leaf),
+                                .value = std::move(change.value),
+                                .after = change.after,
+                                .until = change.until});
     if (!delta.ok()) return delta.status();
     deltas.push_back(*std::move(delta));
   }

@@ -146,6 +146,8 @@ class Key {
   struct Change {
     std::string leaf;  // its storage key
     std::optional<std::string> value;
+    WallMs until{};  // as in KeyWrite, like the next
+    Hlc after{};
   };
   // `deltas`: gets what the other replicas are to be sent. `parts`: of very many changes some are left over, to be made by resume() in later
   // turns; until then nobody is to see the key.
@@ -170,6 +172,7 @@ class Key {
   bool has_summary();  // of a stream
   bool is_expired();
   void load_expiry();
+  Object strings();  // the leaf v; its values may be left out
   // Valid until the next call.
   LeafName leaf_at(const storage::Path& path, PolicyKind policy, std::string_view element = {});
   LeafName leaf_at(const storage::Leaf& leaf) {
@@ -182,6 +185,7 @@ class Key {
   Object read(const storage::Leaf& leaf) { return read(leaf_at(leaf)); }
   // Notes the key's new time, and what it is for (node/storage/database.h).
   void change_expiry();
+  void remove_times(bool first);
   void check_size(const char* what, std::size_t bytes, std::size_t limit);
   // What a record shows: a part of it, or of `made`.
   std::optional<std::string_view> shown_in(PolicyKind policy, std::string_view record,
@@ -237,7 +241,9 @@ class Key {
   std::optional<Replica::KeyEnd> ended_;    // none: not looked up yet
   std::optional<std::int64_t> expiry_;      // that counts; none: not read yet
   Dot time_{};                              // the version that says so
+  bool is_time_of_string_ = false;          // that is one of v
   bool has_times_ = false;                  // counting or not
+  bool has_time_leaf_ = false;              // some of them in e
   std::optional<std::int64_t> new_expiry_;  // set by the command
   std::optional<Type> type_;
   bool is_cleared_ = false;

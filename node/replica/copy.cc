@@ -68,8 +68,10 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   if (KV_PLANTED(kDotWithoutObject) && plain.dot.counter % 16 == 0) return plain;
   count(state_.live_keys, write.replaces == Replaces::kValue, plain.value.has_value());
   if (news_ != nullptr) news_->leaves.note(write.key);
-  if (plain.value.has_value() && storage::is_expiry(write.key))
-    note_expiry(tx.batch, write.key, plain.dot, *plain.value);
+  if (write.replaced_time.at.ms != 0) unfile_time(tx.batch, write.key, write.replaced_time);
+  if (const WallMs due = storage::due_time(write.key, plain.value.value_or(""), plain.until);
+      due.ms != 0)
+    file_time(tx.batch, write.key, {due, plain.dot.actor});
   Residents* const residents = residents_;
   if (KV_PLANTED(kCopyLeavesResident)) residents_ = nullptr;
   store(tx.batch, write.key, plain.value.has_value() ? write.record : "");

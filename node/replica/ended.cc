@@ -52,6 +52,8 @@ Standing standing_of(const Ending& ending, const std::vector<Ending>& all, const
   Standing standing = Standing::kHolds;
   for (const Version& other : times.versions) {
     if (ending.hidden.seen.contains(other.dot) || !is_earlier(*time, other)) continue;
+    const bool cancels = storage::expiry_ms(other.value.value_or("")) == 0;
+    if (cancels && time->until.ms == 0) continue;  // another time than this
     const bool is_of_next_life = std::any_of(all.begin(), all.end(), [&](const Ending& known) {
       return known.dot.actor == other.dot.actor && known.dot.counter < other.dot.counter &&
              known.at >= ending.hidden.expired;
@@ -148,11 +150,18 @@ absl::StatusOr<Ended::Delete*> Replica::end_of(const storage::View& view,
   if (!ready.ok()) return noted(ready);
   Ended::Delete* ended = ended_.empty() ? nullptr : ended_.find(storage::collection_prefix(leaf));
   if (ended == nullptr) return ended;
-  const auto times =
-      ended->is_provisional ? read(view, storage::beside(leaf, storage::kExpiryField)) : Object{};
-  if (!times.ok()) return times.status();
+  Object times;
+  if (ended->is_provisional) {
+    auto expiry = read(view, storage::beside(leaf, storage::kExpiryField));
+    if (!expiry.ok()) return expiry.status();
+    const auto strings = read_strings(view, leaf);
+    if (!strings.ok()) return strings.status();
+    // A time that has yet to arrive may be in either leaf.
+    if (voted_format_ >= 2) expiry->context = expiry->context.intersect(strings->context);
+    times = storage::times_of(*std::move(expiry), *strings);
+  }
   const Hidden before = ended->hidden;
-  ended->judge(*times, state_.clock);
+  ended->judge(times, state_.clock);
   if (ended->hidden == before) return ended;
   if (!ended->hidden.empty() && ended->hidden.seen.covers(before.seen))
     cut_watched(view, *ended);
@@ -198,10 +207,12 @@ absl::Status Replica::hide_ended(const storage::View& view, std::vector<Item>& i
     if (*ended != nullptr) (*ended)->hidden.erase_from(storage::policy_of(item.key), item.object);
     if (storage::is_timed(item.key) || storage::is_end(item.key)) item.object.versions.clear();
     if (!storage::is_expiry(item.key)) continue;
-    const auto time = time_of(view, item.key, item.object);
-    if (!time.ok()) return time.status();
-    const Dot counts = *time == nullptr ? Dot{} : (*time)->dot;
-    std::erase_if(item.object.versions, [&](const Version& each) { return each.dot != counts; });
+    const auto times = times_of(view, item.key);
+    if (!times.ok()) return times.status();
+    item.object.versions.clear();
+    const std::optional<Version>& counts = times->counts;
+    if (counts.has_value() && storage::expiry_ms(counts->value.value_or("")) != 0)
+      item.object.versions.push_back({counts->dot, counts->hlc, counts->value});
   }
   return absl::OkStatus();
 }
@@ -263,8 +274,12 @@ Clock Replica::spared_by(const std::string& key, const KeyWrite& write,
   const Ended::Delete* ended = ended_.find(storage::collection_prefix(key));
   if (ended == nullptr || !ended->holding.has_value() || key == ended->end_key) return {};
   const bool is_time = storage::is_expiry(key) || storage::is_timed(key);
-  if (!write.value.has_value() && !is_time) return {};
-  return ended->hidden.dots_in(storage::policy_of(key), object);
+  Clock spared;
+  for (const Version& version : object.versions)
+    if ((write.value.has_value() || is_time || version.until.ms != 0) &&
+        ended->hidden.has(storage::policy_of(key), version))
+      spared.add(version.dot);
+  return spared;
 }
 
 // ---- What is in memory of a key -------------------------------------------------------------------------------------

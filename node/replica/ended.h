@@ -39,7 +39,7 @@ class Ended {
     // What the replica had processed when all were made.
     std::optional<Clock> after{};
 
-    // Finds what is hidden. `times`: the key's leaf of that name, if it is provisional. `clock`: of the replica.
+    // Finds what is hidden. `times`: all that the key has, if it is provisional. `clock`: of the replica.
     void judge(const Object& times, const Clock& clock);
   };
 

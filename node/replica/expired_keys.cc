@@ -28,13 +28,19 @@ std::int64_t skew_ms(const HlcClock& hlc) { return hlc.latest_elsewhere(WallMs{}
 
 }  // namespace
 
-void Replica::note_expiry(storage::WriteBatch& batch, std::string_view key, Dot dot,
-                          std::string_view time) {
-  const std::int64_t at = storage::expiry_ms(time);
-  if (at == 0) return;
-  const bool is_own = dot.actor == state_.actor;
-  drop_later(batch, key,
-             WallMs{std::max<std::int64_t>(is_own ? at : at + kOthersDeleteAfterMs, 2)});
+WallMs Replica::filed_at(KeyTime time) const {
+  const std::int64_t wait_ms = time.by == state_.actor ? 0 : kOthersDeleteAfterMs;
+  return WallMs{std::max<std::int64_t>(time.at.ms + wait_ms, 2)};
+}
+
+void Replica::file_time(storage::WriteBatch& batch, std::string_view key, KeyTime time) {
+  drop_later(batch, key, filed_at(time));
+}
+
+// An entry of an actor that this replica had before is missed, and goes when it is due.
+void Replica::unfile_time(storage::WriteBatch& batch, std::string_view key, KeyTime time) const {
+  const WallMs at = filed_at(time);
+  if (at >= next_due_) batch.erase(Family::kMeta, storage::due_key(partition_, at, key));
 }
 
 void Replica::delete_later(storage::WriteBatch& batch, const std::string& expiry, WallMs at) {
@@ -89,17 +95,15 @@ bool Replica::is_to_expire(const storage::View& view, const std::string& expiry,
   return due.ok() && due->has_value();
 }
 
-// A time that has been replaced is none any more. `at`: as note_expiry() has noted it.
+// A time that has been replaced is none any more. `at`: as it was filed.
 void Replica::note_expired(const storage::View& view, const std::string& expiry, WallMs at) const {
   if (news_ == nullptr || !news_->wants_expired) return;
   // Whatever is written to the leaf that has the time notes it anew, such as what gives notice.
   const auto filed = view.get(Family::kMeta, storage::expiry_key(partition_, at, expiry));
   if (!filed.ok() || filed->has_value()) return;
-  const auto times = read_shown(view, expiry);
-  if (!times.ok()) return;
-  const auto counts = time_of(view, expiry, *times);
-  if (!counts.ok() || *counts == nullptr) return;
-  const std::int64_t time = storage::expiry_ms((*counts)->value.value_or(""));
+  const auto times = times_of(view, expiry);
+  if (!times.ok() || !times->counts.has_value()) return;
+  const std::int64_t time = storage::expiry_ms(times->counts->value.value_or(""));
   if (time == at.ms || time + kOthersDeleteAfterMs == at.ms)
     news_->expired.push_back({partition_, expiry, time == at.ms});
 }
@@ -144,46 +148,94 @@ absl::Status Replica::forget_times(Transaction& tx, HlcClock& hlc, const std::st
   return absl::OkStatus();
 }
 
-absl::StatusOr<const Version*> Replica::time_of(const storage::View& view,
-                                                const std::string& expiry,
-                                                const Object& times) const {
+absl::StatusOr<Object> Replica::read_strings(const storage::View& view,
+                                             std::string_view leaf) const {
+  const std::string key = storage::beside(leaf, storage::kStringField);
+  const auto record = checked(residents().get(view, partition_, key));
+  if (!record.ok()) return record.status();
+  auto plain = storage::read_plain(*record);
+  if (!plain.has_value()) return decode(*record);
+  plain->value = "";
+  return Object{{storage::to_version(*plain)}, {}};
+}
+
+absl::StatusOr<Replica::Times> Replica::times_of(const storage::View& view,
+                                                 std::string_view leaf) const {
+  auto expiry = read_shown(view, storage::beside(leaf, storage::kExpiryField));
+  if (!expiry.ok()) return expiry.status();
+  auto strings = read_strings(view, leaf);
+  if (!strings.ok()) return strings.status();
+  const auto ended = end_of(view, leaf);
+  if (!ended.ok()) return ended.status();
+  if (*ended != nullptr) (*ended)->hidden.erase_from(policy(PolicyKind::kRegister), *strings);
+  Times times{storage::times_of(*std::move(expiry), *strings), {}};
   absl::Status status;
-  const Version* time = storage::time_of(times, [&](char field) {
-    auto leaf = read_shown(view, storage::beside(expiry, field));
-    if (!leaf.ok()) status = leaf.status();
-    return leaf.ok() ? *std::move(leaf) : Object{};
+  const Version* counts = storage::time_of(times.all, *strings, [&] {
+    auto timed = read_shown(view, storage::beside(leaf, storage::kTimedField));
+    status = timed.status();
+    return timed.ok() ? *std::move(timed) : Object{};
   });
   if (!status.ok()) return status;
-  return time;
+  if (counts != nullptr) times.counts = *counts;
+  return times;
+}
+
+absl::Status Replica::read_shown_range(const storage::View& view, std::string_view from,
+                                       std::string_view end, std::size_t max_items,
+                                       std::size_t max_bytes, std::vector<Item>& items,
+                                       bool& more) const {
+  absl::Status status = read_range(view, from, end, max_items, max_bytes, items, more);
+  if (!status.ok()) return status;
+  std::vector<Item> stored = std::exchange(items, {});
+  // Makes room for the time, which hide_ended() fills in.
+  const auto add_time = [&](const std::string& expiry) {
+    if (!status.ok() || expiry < from || (!items.empty() && items.back().key >= expiry)) return;
+    const auto strings = read_strings(view, expiry);
+    status = strings.status();
+    if (strings.ok() && !storage::times_of({}, *strings).empty()) items.push_back({expiry, {}, {}});
+  };
+  for (Item& item : stored) {
+    if (PolicyKind{item.key.front()} == PolicyKind::kRedis)
+      if (const std::string expiry = storage::beside(item.key, storage::kExpiryField);
+          expiry < item.key)
+        add_time(expiry);
+    items.push_back(std::move(item));
+  }
+  // A range of that leaf alone.
+  const std::string first =
+      std::string(from).append({'\0', static_cast<char>(PolicyKind::kRegister)});
+  if (!more && first < end && storage::is_leaf_key(first) && storage::is_expiry(first))
+    add_time(first);
+  return status.ok() ? hide_ended(view, items) : status;
 }
 
 // What is written at the same time elsewhere stays. A large key is deleted in steps, its time last, which hides the rest until then.
 absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs until,
                                  const std::string& expiry, std::size_t& left) {
   const auto begun = half_deleted_.extract(expiry);
-  const auto object = read_shown(tx.view, expiry);
-  if (!object.ok()) return object.status();
-  const auto counts = time_of(tx.view, expiry, *object);
-  if (!counts.ok()) return counts.status();
+  const auto times = times_of(tx.view, expiry);
+  if (!times.ok()) return times.status();
+  const auto& [all, counts] = *times;
   // It may have been set anew since.
   const auto is_over = [&](const Version& time) {
-    const std::int64_t at = storage::expiry_ms(time.value.value_or(""));
+    const std::int64_t at = storage::due_ms(time.value.value_or(""));
     return at != 0 && at <= until.ms;
   };
-  const bool is_due = *counts != nullptr ? is_over(**counts)
-                                         : !object->versions.empty() &&
-                                               std::all_of(object->versions.begin(),
-                                                           object->versions.end(), is_over);
+  const bool is_due =
+      counts.has_value()
+          ? is_over(*counts)
+          : !all.versions.empty() && std::all_of(all.versions.begin(), all.versions.end(), is_over);
   if (!is_due) return absl::OkStatus();
-  bool is_known = peers_.empty() || state_.pruned.covers(dots_of(*object));
+  bool is_known = peers_.empty() || state_.pruned.covers(dots_of(all));
   if (KV_PLANTED(kExpiredUnheard)) is_known = true;
   if (!is_known) {
     delete_later(tx.batch, expiry, wall);
     return absl::OkStatus();
   }
-  if (*counts == nullptr) return forget_times(tx, hlc, expiry);
-  const Dot time = (*counts)->dot;
-  const WallMs at{storage::expiry_ms((*counts)->value.value_or(""))};
+  if (!counts.has_value()) return forget_times(tx, hlc, expiry);
+  const Dot time = counts->dot;
+  const WallMs at{storage::expiry_ms(counts->value.value_or(""))};
+  if (at.ms == 0) return absl::OkStatus();  // it is cancelled
 
   const storage::KeyRange range = storage::siblings_of(expiry);
   const bool is_begun = !begun.empty() && begun.mapped().time == time;
@@ -209,10 +261,16 @@ absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, Wa
   }
   // What was written later was written by who had not heard of the time, and stays. The times of writes are ahead of a clock by less.
   const std::int64_t end_ms = at.ms + 2 * skew_ms(hlc);
+  Clock in_leaf;  // the times in leaf e: they all go, with what says whom they are for
+  for (const Version& each : all.versions)
+    if (each.until.ms == 0) in_leaf.add(each.dot);
   const auto delete_dead = [&](const std::string& key, const Object& found) {
     Clock dead;
     for (const Version& version : found.versions)
-      if (version.hlc.wall_ms() <= end_ms) dead.add(version.dot);
+      if (version.hlc.wall_ms() <= end_ms || version.dot == time ||
+          (storage::is_timed(key) &&
+           in_leaf.contains({version.dot.actor, version.dot.counter + 1})))
+        dead.add(version.dot);
     if (dead.empty()) return absl::OkStatus();
     left -= std::min(left, kDeleteCosts);
     return write(tx, hlc, {.key = key, .token = Token{dead, {}}}).status();
@@ -221,6 +279,7 @@ absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, Wa
     left -= std::min<std::size_t>(left, 1);
     // What hides the elements of an earlier life stays as long as they do.
     if (item.key == expiry || storage::is_end(item.key)) continue;
+    if (counts->until.ms != 0 && storage::is_string(item.key)) continue;
     const absl::Status deleted = delete_dead(item.key, item.object);
     if (!deleted.ok()) return deleted;
   }
@@ -229,7 +288,15 @@ absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, Wa
     delete_later(tx.batch, expiry, until);
     return absl::OkStatus();
   }
-  return write(tx, hlc, {.key = expiry, .token = Token{dots_of(*object), {}}}).status();
+  if (counts->until.ms != 0) {
+    const auto strings = read_strings(tx.view, expiry);
+    if (!strings.ok()) return strings.status();
+    const absl::Status deleted =
+        delete_dead(storage::beside(expiry, storage::kStringField), *strings);
+    if (!deleted.ok()) return deleted;
+  }
+  if (in_leaf.empty()) return absl::OkStatus();
+  return write(tx, hlc, {.key = expiry, .token = Token{in_leaf, {}}}).status();
 }
 
 }  // namespace kv

@@ -206,7 +206,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const absl::Status met =
       is_for_policy ? absl::OkStatus() : check_condition(seen_by_client, write.condition, token);
   if (!met.ok()) return met;
-  const Traits before = traits_of(*object);
+  const Traits before = traits_of(key, *object);
   const bool was_hidden = is_hidden(key, *object);
   Dot dot = next_dot();
   KV_CHECK(!state_.clock.contains(dot),
@@ -237,6 +237,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
     if (is_expired(version, wall)) delta.context.add(version.dot);
   delta.context.add(dot);
   delta.version = {dot, hlc.tick(wall, seen), std::move(change->value), change->expires};
+  delta.version.until = write.until;
   delta.request = write.request;
   if (write.expires_ms != 0 || write.ttl_ms > 0) {
     const std::int64_t at =
@@ -245,7 +246,8 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   }
 
   KV_ISSUED(delta);
-  offer_copy(delta, policy, *object);
+  if (before.times.size() < 2) offer_copy(delta, policy, *object);
+  if (before.times.size() == 1) delta.replaced_time = before.times.front();
   note_unshown(tx, delta, object->versions);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
     for (const Version& old : object->versions)
@@ -305,7 +307,7 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
   const auto mine = read(tx.view, delta.key);
   if (!mine.ok()) return mine.status();
   if (!delta.request.has_value() && transfers.empty() && has_seen_all(delta, *mine)) {
-    const Traits before = traits_of(*mine);
+    const Traits before = traits_of(delta.key, *mine);
     const bool was_hidden = is_hidden(delta.key, *mine);
     Object object{{delta.version}, delta.context};
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object));
@@ -344,7 +346,7 @@ absl::Status Replica::apply(Transaction& tx, const Repair& repair, const Transfe
   if (KV_PLANTED(kRepairOverwrites)) {
     auto mine = read(tx.view, repair.key);
     if (!mine.ok()) return mine.status();
-    const Traits before = traits_of(*mine);
+    const Traits before = traits_of(repair.key, *mine);
     mark_processed(tx.batch, repair.key, items[0].dots, perishables_of(items[0].object));
     save(tx.batch, repair.key, std::move(items[0].object), before);
     return absl::OkStatus();
@@ -435,7 +437,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (announced && !values_differ) KV_MARK(kAnnouncedUnchanged);
   if (mine != before || announced) {
     const bool is_shown = !is_hidden(item.key, before) || !is_hidden(item.key, mine);
-    save(tx.batch, item.key, std::move(mine), traits_of(before), is_shown);
+    save(tx.batch, item.key, std::move(mine), traits_of(item.key, before), is_shown);
     if (storage::is_end(item.key)) end_of(tx.view, item.key).IgnoreError();
   }
   if (KV_PLANTED(kWatchForgetsGone) && fresh.empty()) return;
@@ -452,9 +454,12 @@ void Replica::note_lost(const Item& item, const Clock& gone, const std::vector<V
   if (latest->dot != came && !gone.contains(came)) lost_ = {came, latest->dot, latest->hlc};
 }
 
-Replica::Traits Replica::traits_of(const Object& object) const {
+Replica::Traits Replica::traits_of(std::string_view key, const Object& object) const {
   Traits traits{has_value(object), false, !object.context.empty(), {}, {}};
   for (const Version& version : object.versions) {
+    if (version.value.has_value())
+      if (const WallMs due = storage::due_time(key, *version.value, version.until); due.ms != 0)
+        traits.times.push_back({due, version.dot.actor});
     const auto at = drop_time(version);
     if (!at.has_value()) continue;
     traits.marker |= !version.value.has_value();
@@ -472,7 +477,7 @@ void Replica::save(storage::WriteBatch& batch, const std::string& key, Object ob
                    const Traits& before, bool is_shown) {
   if (news_ != nullptr && is_shown) news_->leaves.note(key);
   strip(object, state_.clock);
-  const Traits now = traits_of(object);
+  const Traits now = traits_of(key, object);
   bool had_value = before.value;
   if (KV_PLANTED(kKeysMiscounted) && !now.value) had_value = false;
   count(state_.live_keys, had_value, now.value);
@@ -489,9 +494,8 @@ void Replica::save(storage::WriteBatch& batch, const std::string& key, Object ob
   for (const WallMs at : before.drop_times)
     batch.erase(Family::kMeta, storage::due_key(partition_, at, key));
   for (const WallMs at : now.drop_times) drop_later(batch, key, at);
-  if (storage::is_expiry(key))
-    for (const Version& version : object.versions)
-      note_expiry(batch, key, version.dot, version.value.value_or(""));
+  for (const KeyTime time : before.times) unfile_time(batch, key, time);
+  for (const KeyTime time : now.times) file_time(batch, key, time);
   if (storage::is_end(key))
     if (const auto gone = ended_.note(batch, key, object); gone.has_value())
       unwatch_ended(key, *gone);

@@ -248,6 +248,10 @@ class Replica {
                                const std::string& name) const;
   // Takes that, and times that do not count, out of what is shown to others than Redis clients.
   absl::Status hide_ended(const storage::View& view, std::vector<Item>& items) const;
+  // read_range() for such readers. They find the time of a string in its leaf e, wherever it is stored.
+  absl::Status read_shown_range(const storage::View& view, std::string_view from,
+                                std::string_view end, std::size_t max_items, std::size_t max_bytes,
+                                std::vector<Item>& items, bool& more) const;
   // Deletes the key, with all that is known of it here.
   absl::StatusOr<Delta> end(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
                             const std::string& name);
@@ -402,8 +406,9 @@ class Replica {
     std::vector<WallMs> drop_times;  // of stable versions and strict values: they are in the index
     Clock kept;                      // dots of versions whose log entries outlived a cut
     std::uint64_t perishables = 0;   // as in storage::ReplicaState
+    std::vector<KeyTime> times{};    // of a key of a database: they are in the index, too
   };
-  Traits traits_of(const Object& object) const;
+  Traits traits_of(std::string_view key, const Object& object) const;
   // Stores the object, stripped; keeps the counts and indexes. `before`: of what is stored. `is_shown`: whoever watches is told.
   void save(storage::WriteBatch& batch, const std::string& key, Object object, const Traits& before,
             bool is_shown = true);
@@ -474,18 +479,24 @@ class Replica {
   void ask_to_expire(storage::WriteBatch& batch, const std::string& key, const Version& version,
                      WallMs now);
   absl::Status drop_due_since(Transaction& tx, WallMs wall, WallMs from, std::size_t& left);
-  // The version says when the key expires that the leaf `key` belongs to.
-  void note_expiry(storage::WriteBatch& batch, std::string_view key, Dot dot,
-                   std::string_view time);
+  // A version of the leaf `key` has this time from now on, or no more.
+  void file_time(storage::WriteBatch& batch, std::string_view key, KeyTime time);
+  void unfile_time(storage::WriteBatch& batch, std::string_view key, KeyTime time) const;
+  WallMs filed_at(KeyTime time) const;
   void delete_later(storage::WriteBatch& batch, const std::string& expiry, WallMs at);
   void note_expired(const storage::View& view, const std::string& expiry, WallMs at) const;
   absl::Status give_notice(Transaction& tx, HlcClock& hlc, WallMs wall);
   absl::Status delete_expired_since(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs from,
                                     WallMs until, std::size_t& left);
   absl::Status forget_times(Transaction& tx, HlcClock& hlc, const std::string& expiry);
-  // The one of a key's times that counts, or null (storage/database.h).
-  absl::StatusOr<const Version*> time_of(const storage::View& view, const std::string& expiry,
-                                         const Object& times) const;
+  // Of the key that a leaf belongs to (storage/database.h), without what is hidden.
+  struct Times {
+    Object all;
+    std::optional<Version> counts;
+  };
+  absl::StatusOr<Times> times_of(const storage::View& view, std::string_view leaf) const;
+  // Its leaf v, perhaps without the values; with what is hidden.
+  absl::StatusOr<Object> read_strings(const storage::View& view, std::string_view leaf) const;
   absl::Status delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs until,
                           const std::string& expiry, std::size_t& left);
   absl::Status delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended, std::size_t& left);

@@ -55,7 +55,7 @@ absl::Status Replica::mend(Transaction& tx, const std::string& key,
   sort_by_dot(object->versions);
   storage::policy_of(key).resolve(object->versions);
   if (*object == before) return absl::OkStatus();
-  Traits traits = traits_of(before);
+  Traits traits = traits_of(key, before);
   traits.value = has_value(*object);  // it was counted when it was written
   save(tx.batch, key, *std::move(object), traits);
   if (storage::is_end(key)) end_of(tx.view, key).IgnoreError();

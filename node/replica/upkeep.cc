@@ -135,7 +135,7 @@ absl::Status Replica::prune_run(Transaction& tx, WallMs wall, Clock::Run run, st
 void Replica::drop_perished(Transaction& tx, WallMs wall, const std::string& key, Object object) {
   if (KV_PLANTED(kMarkersKept)) return;
   const bool is_ordered = storage::policy_of(key).is_ordered();
-  const Traits before = traits_of(object);
+  const Traits before = traits_of(key, object);
   const std::vector<Version> all = object.versions;
   const auto gone = std::erase_if(object.versions, [&](const Version& version) {
     const auto at = drop_time(version);
@@ -250,10 +250,15 @@ absl::StatusOr<std::size_t> Replica::drop_due(Transaction& tx, WallMs wall, std:
 absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, WallMs from, std::size_t& left) {
   const std::string end = storage::prefix_end(storage::due_prefix(partition_));
   const WallMs first = std::max(from, WallMs{2});  // before that are the entries of Ended
-  const auto due = keys_in(tx.view, Family::kMeta, storage::due_key(partition_, first, ""), end,
-                           left + 1);  // and when the next one is
-  if (!due.ok()) return noted(due.status());
-  for (const std::string& entry : *due) {
+  std::vector<std::string> due;                    // and the next one that will be
+  const absl::Status scanned =
+      tx.view.scan(Family::kMeta, storage::due_key(partition_, first, ""), end,
+                   [&](std::string_view entry, std::string_view) {
+                     due.emplace_back(entry);
+                     return due.size() <= left && storage::due_of_key(entry).at <= wall;
+                   });
+  if (!scanned.ok()) return noted(scanned);
+  for (const std::string& entry : due) {
     const auto [at, storage_key] = storage::due_of_key(entry);
     if (at > wall || left == 0) {
       next_due_ = std::min(next_due_, at);
@@ -261,10 +266,11 @@ absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, WallMs from, 
     }
     --left;
     const std::string key(storage_key);
-    if (storage::is_expiry(key)) {
+    if (storage::is_expiry(key) || storage::is_string(key)) {
+      const std::string expiry = storage::beside(key, storage::kExpiryField);
       tx.batch.erase(Family::kMeta, entry);
-      note_expired(tx.view, key, at);
-      delete_later(tx.batch, key, at);
+      note_expired(tx.view, expiry, at);
+      delete_later(tx.batch, expiry, at);
       continue;
     }
     auto object = read(tx.view, key);
@@ -379,7 +385,7 @@ absl::Status Replica::strip_some(Transaction& tx, HlcClock& hlc, std::size_t lim
     const std::string key = entry.substr(prefix.size());
     auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
-    const Traits before = traits_of(*object);
+    const Traits before = traits_of(key, *object);
     const Clock context = object->context;
     strip(*object, state_.clock);
     if (object->context != context) {

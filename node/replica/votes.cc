@@ -16,7 +16,7 @@ constexpr std::int64_t kLatestAgainMs = 30'000;
 
 void Replica::vote(Transaction& tx, const std::string& key, Object held, const Version& version) {
   if (version.dot == next_dot()) KV_ISSUED((Delta{key, version, Clock{version.dot}}));
-  const Traits before = traits_of(held);
+  const Traits before = traits_of(key, held);
   const bool is_new = !state_.clock.contains(version.dot);
   held.versions = {version};
   held.voted = version.hlc;

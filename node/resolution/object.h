@@ -21,6 +21,9 @@ struct Version {
   // From this time of the wall clock on it is not shown, but still contends: nothing older comes back. 0: never.
   WallMs expires{};
   SharedLineage lineage{};  // of a strict key
+  // Of a Redis string: the time that it was set with. Other leaves may override that, so it drops
+  // nothing by itself (node/storage/database.h).
+  WallMs until{};
   bool operator==(const Version&) const = default;
 };
 

@@ -7,6 +7,7 @@
 
 #include "node/base/hash.h"
 #include "node/base/limits.h"
+#include "node/base/simulation.h"
 #include "node/storage/record_codec.h"
 
 namespace kv::storage {
@@ -26,6 +27,20 @@ const Version* before(const Version& version, const Object& object) {
   const auto found = std::find_if(object.versions.begin(), object.versions.end(),
                                   [&](const Version& each) { return each.dot == dot; });
   return found == object.versions.end() ? nullptr : &*found;
+}
+
+bool begins_with(const Version& time, char first) {
+  return time.value.has_value() && time.value->starts_with(first);
+}
+
+// Of two times for one string.
+bool yields_to(const Version& time, const Version& other) {
+  const auto rank = [](const Version& each) {
+    if (each.until.ms != 0) return 0;
+    return begins_with(each, '-') ? 1 : 2;
+  };
+  if (KV_PLANTED(kSetTimeNotOverridden) && rank(time) * rank(other) == 0) return rank(other) == 0;
+  return rank(time) != rank(other) ? rank(time) < rank(other) : is_earlier(time, other);
 }
 
 }  // namespace
@@ -59,28 +74,47 @@ std::int64_t expiry_ms(std::string_view value) {
   return is_number && ms > 0 && ms <= kMaxExpiresMs ? ms : 0;
 }
 
+std::int64_t due_ms(std::string_view value) {
+  return expiry_ms(value.substr(value.starts_with('-') ? 1 : 0));
+}
+
+WallMs due_time(std::string_view storage_key, std::string_view value, WallMs until) {
+  return until.ms == 0 && is_expiry(storage_key) ? WallMs{due_ms(value)} : until;
+}
+
 std::string beside(std::string_view storage_key, char field) {
   return std::string(collection_prefix(storage_key)) +
          std::string{field, '\0', '\0', static_cast<char>(PolicyKind::kRegister)};
 }
 
-const Version* time_of(const Object& times, const std::function<Object(char field)>& read) {
-  if (times.versions.empty()) return nullptr;
-  const Object strings = read(kStringField);
+Object times_of(Object expiry, const Object& strings) {
+  for (const Version& set : strings.versions)
+    if (set.until.ms != 0)
+      expiry.versions.push_back({.dot = set.dot,
+                                 .hlc = set.hlc,
+                                 .value = std::to_string(set.until.ms),
+                                 .until = set.until});
+  sort_by_dot(expiry.versions);
+  return expiry;
+}
+
+const Version* time_of(const Object& times, const Object& strings,
+                       absl::FunctionRef<Object()> timed) {
   const auto shown = std::max_element(strings.versions.begin(), strings.versions.end(), is_earlier);
-  std::optional<Object> timed;
+  const bool has_string = shown != strings.versions.end();
+  std::optional<Object> names;
   const auto is_for_shown = [&](const Version& time) {
-    const bool has_string = shown != strings.versions.end();
-    if (time.value.has_value() && time.value->starts_with('0')) return !has_string;
+    if (time.until.ms != 0) return has_string && time.dot == shown->dot;
+    if (begins_with(time, '0')) return !has_string;
     if (const Version* set = before(time, strings); set != nullptr) return set == &*shown;
-    if (!timed.has_value()) timed = read(kTimedField);
-    const Version* named = before(time, *timed);
+    if (!names.has_value()) names = timed();
+    const Version* named = before(time, *names);
     return named == nullptr || (has_string && named->value == to_string(shown->dot));
   };
-  const Version* latest = nullptr;
+  const Version* counts = nullptr;
   for (const Version& time : times.versions)
-    if ((latest == nullptr || is_earlier(*latest, time)) && is_for_shown(time)) latest = &time;
-  return latest;
+    if ((counts == nullptr || yields_to(*counts, time)) && is_for_shown(time)) counts = &time;
+  return counts;
 }
 
 std::uint64_t digest_of_version(Dot dot) { return stable_hash(to_string(dot)); }

@@ -17,23 +17,26 @@
 // So concurrent writes merge as they do in a map. If a partition has left a key with leaves of several types, it is a string if it has a
 // value, else of the type whose letter is the first.
 //
-// A time belongs to the string that its writer gave it to, and not to another that was set without knowledge of it. Which that is, the
-// dot before its own says, that is what the same command has written just before:
+// A time belongs to the string that its writer gave it to, and not to another that was set without knowledge of it. From format 2 on,
+// SET k v EX 10 stores it in the version of v (Version::until). A time in leaf e overrides that. Which string it is for, the dot before
+// its own says, that is what the same command has written just before:
 //
-//   a version of v     that string: SET k v EX 10
+//   a version of v     that string: SET k v EX 10 in format 1
 //   a version of E     the string that this names: EXPIRE k 10
 //   neither            if the number begins with 0: a key without a string that was set, such as a hash, or a counter.
 //                      Else it is for whatever there is: up to a3f1ca0 all times were
+//
+// A negative number in leaf e cancels the time in v: PERSIST k. It yields to a concurrent EXPIRE, as the delete of a time does.
 #pragma once
 
 #include <array>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "node/storage/collections.h"
 
 namespace kv::storage {
@@ -70,8 +73,12 @@ bool is_string(std::string_view storage_key);
 // Whether it is of a database that is spread over all partitions, as those are that released nodes serve, too.
 bool is_of_spread(std::string_view storage_key);
 
-// What the value of such a leaf says; 0: nothing that can be read.
+// What the value of such a leaf says; 0: never, or nothing that can be read.
 std::int64_t expiry_ms(std::string_view value);
+// The same, but also of a time that is cancelled: when to look whether the leaf is still needed.
+std::int64_t due_ms(std::string_view value);
+// The same of a version of any leaf.
+WallMs due_time(std::string_view storage_key, std::string_view value, WallMs until);
 
 // Whether it names the leaf that says what a delete of the whole key had seen.
 bool is_end(std::string_view storage_key);
@@ -80,8 +87,13 @@ std::string end_key(const Bucket& database, std::string_view user_key);
 // The register of this field beside another leaf of the same key.
 std::string beside(std::string_view storage_key, char field);
 
-// The latest of a key's times that is for what the key shows; or null. `read`: the key's leaf v or E, which is asked for if need be.
-const Version* time_of(const Object& times, const std::function<Object(char field)>& read);
+// All times of a key: the versions of its leaf e, and one like them for each string that has a time
+// itself, with that string's dot and `until`.
+Object times_of(Object expiry, const Object& strings);
+
+// The one of them that counts for what the key shows; or null. `timed`: reads the key's leaf E.
+const Version* time_of(const Object& times, const Object& strings,
+                       absl::FunctionRef<Object()> timed);
 
 // The names [from, end) of the leaves that change whenever the key does (WATCH). Whatever changes the
 // entries of a stream changes a part before them.

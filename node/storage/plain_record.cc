@@ -14,11 +14,14 @@ constexpr char kCounterTag = 2 << 3;
 constexpr char kHlcTag = 3 << 3 | 1;
 constexpr char kValueTag = 4 << 3 | 2;
 constexpr char kMarkerTag = 5 << 3;
+constexpr char kUntilTag = 8 << 3;
 
 std::size_t version_bytes(const PlainRecord& record) {
   constexpr std::size_t kTagsAndFixed = 4 + 2 * sizeof(std::uint64_t);
   const std::size_t value = record.value.has_value() ? record.value->size() : 0;
-  return kTagsAndFixed + varint_bytes(record.dot.counter) + varint_bytes(value) + value;
+  const auto until = static_cast<std::uint64_t>(record.until.ms);
+  return kTagsAndFixed + varint_bytes(record.dot.counter) + varint_bytes(value) + value +
+         (until == 0 ? 0 : 1 + varint_bytes(until));
 }
 
 }  // namespace
@@ -28,11 +31,11 @@ std::optional<PlainRecord> as_plain(const Version& version) {
   if (version.expires.ms != 0 || version.lineage || version.hlc == Hlc{} ||
       version.dot.actor.id == 0 || version.dot.counter == 0)
     return std::nullopt;
-  return PlainRecord{version.dot, version.hlc, version.value};
+  return PlainRecord{version.dot, version.hlc, version.value, version.until};
 }
 
 Version to_version(const PlainRecord& record) {
-  return {record.dot, record.hlc, std::optional<std::string>(record.value)};
+  return {record.dot, record.hlc, std::optional<std::string>(record.value), {}, {}, record.until};
 }
 
 std::size_t encoded_bytes(const PlainRecord& record) {
@@ -56,6 +59,10 @@ void append_record(std::string& out, const PlainRecord& record) {
   } else {
     out.append({kMarkerTag, '\1'});
   }
+  if (record.until.ms != 0) {
+    out.push_back(kUntilTag);
+    append_varint(out, static_cast<std::uint64_t>(record.until.ms));
+  }
   seal_in_place(out, start);
 }
 
@@ -76,6 +83,11 @@ std::optional<PlainRecord> read_plain(std::string_view record) {
     plain.value = in.sized();
   else if (tag != kMarkerTag || in.byte() != 1)
     return std::nullopt;
+  if (!in.at_end()) {
+    if (in.byte() != kUntilTag || !plain.value.has_value()) return std::nullopt;
+    plain.until.ms = static_cast<std::int64_t>(in.varint());
+    if (plain.until.ms <= 0 || plain.until.ms > kMaxExpiresMs) return std::nullopt;
+  }
   const bool is_valid = plain.dot.actor.id != 0 && plain.dot.counter != 0 &&
                         plain.dot.counter <= kMaxCounter && plain.hlc < kMaxHlc &&
                         plain.value.value_or("").size() <= kMaxValueBytes;

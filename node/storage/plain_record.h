@@ -14,6 +14,7 @@ struct PlainRecord {
   Dot dot;
   Hlc hlc;
   std::optional<std::string_view> value;  // none: a marker
+  WallMs until{};
 };
 
 // None: the version does not fit that form.

@@ -67,6 +67,7 @@ void version_to_record(const Version& version, v1::VersionRecord* out) {
     out->set_marker(true);
   if (version.expires.ms != 0) out->set_expires_ms(version.expires.ms);
   if (version.lineage) lineage_to_record(*version.lineage, out->mutable_lineage());
+  if (version.until.ms != 0) out->set_until_ms(version.until.ms);
 }
 
 absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
@@ -85,9 +86,10 @@ absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record) {
   } else if (!record.marker()) {
     return absl::InvalidArgumentError("version: neither a value nor a tombstone");
   }
-  if (record.expires_ms() < 0 || record.expires_ms() > kMaxExpiresMs ||
-      (record.expires_ms() > 0 && !record.has_value()))
-    return absl::InvalidArgumentError("version: expires out of range");
+  for (const std::int64_t ms : {record.expires_ms(), record.until_ms()})
+    if (ms < 0 || ms > kMaxExpiresMs || (ms > 0 && !record.has_value()))
+      return absl::InvalidArgumentError("version: expires out of range");
+  version.until = WallMs{record.until_ms()};
   version.expires = WallMs{record.expires_ms()};
   if (record.has_lineage()) version.lineage = lineage_from_record(record.lineage());
   return version;

@@ -51,10 +51,14 @@ Object any_object() {
 
 RC_GTEST_PROP(PlainRecord, HasTheBytesThatProtobufWrites, (bool is_marker)) {
   const std::string value(*rc::gen::element<std::size_t>(0, 1, 100, 127, 128, 20'000), 'v');
-  const Version version{{Actor{*rc::gen::nonZero<std::uint64_t>()},
-                         *rc::gen::element<std::uint64_t>(1, 127, 128, kMaxCounter)},
-                        Hlc{*rc::gen::inRange<std::uint64_t>(1, kMaxHlc.bits)},
-                        is_marker ? std::nullopt : std::optional(value)};
+  const Version version{
+      {Actor{*rc::gen::nonZero<std::uint64_t>()},
+       *rc::gen::element<std::uint64_t>(1, 127, 128, kMaxCounter)},
+      Hlc{*rc::gen::inRange<std::uint64_t>(1, kMaxHlc.bits)},
+      is_marker ? std::nullopt : std::optional(value),
+      {},
+      {},
+      WallMs{is_marker ? 0 : *rc::gen::element<std::int64_t>(0, 1, kMaxExpiresMs)}};
   v1::ObjectRecord record;
   object_to_record({{version}, {}}, &record);
   const std::string bytes = seal(record.SerializeAsString());

@@ -130,15 +130,22 @@ class Database {
       KV_CHECK(replica_->delete_ended(tx, replica_.hlc(), 1000).ok(), "a disk without faults");
     });
   }
-  std::vector<Item> items_shown() {
+  // As a scan finds them, `page` at a time.
+  std::vector<Item> items_shown(std::size_t page = 1000) {
     const storage::WriteBatch none;
     const storage::View view(replica_.engine(), none);
-    std::vector<Item> items;
-    bool more = false;
-    KV_CHECK(replica_->read_range(view, "", "", 1000, 1 << 20, items, more).ok() &&
-                 replica_->hide_ended(view, items).ok(),
-             "a disk without faults");
-    return items;
+    std::vector<Item> all;
+    for (bool more = true; more;) {
+      std::vector<Item> items;
+      const std::string from = all.empty() ? "" : storage::next_key(all.back().key);
+      more = false;
+      KV_CHECK(replica_->read_shown_range(view, from, "", page, 1 << 20, items, more).ok(),
+               "a disk without faults");
+      more |= items.size() > page;
+      if (items.size() > page) items.resize(page);
+      all.insert(all.end(), items.begin(), items.end());
+    }
+    return all;
   }
   // The other one is away.
   void cut_log(std::uint64_t max_entries) {
