@@ -19,13 +19,21 @@ namespace {
 
 constexpr std::int64_t kScrubRestMs = 3600 * 1000;  // between two passes through everything
 
-std::uint64_t cache_bytes(const Config& config) {
-  const std::uint64_t given = config.storage.block_cache_bytes;
-  return given > 0 ? given : storage::default_cache_bytes();
+// By default a quarter of the cores. Half of a request's work is done outside its shard, and nodes
+// may share a machine: with three on two cores, two shards each are up to a fifth slower than one.
+std::uint32_t wanted_shards(const Config& config) {
+  if (config.server.shards > 0) return config.server.shards;
+  return std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
 }
 
-// A key is found here at a fraction of what it costs in a block; blocks serve scans as well.
-std::uint64_t resident_bytes(const Config& config) { return cache_bytes(config) / 4; }
+std::uint64_t cache_bytes(const Config& config) {
+  const std::uint64_t given = config.storage.block_cache_bytes;
+  return given > 0 ? given : storage::default_cache_bytes(wanted_shards(config));
+}
+
+// A key is found here at a fraction of what it costs in a block, and so are its indexes; blocks
+// serve scans as well.
+std::uint64_t resident_bytes(const Config& config) { return cache_bytes(config) / 2; }
 
 // The partitions of the single-partition Redis databases.
 std::set<Partition> partitions_of_databases(const Ring& ring) {
@@ -62,11 +70,8 @@ const ConfigNode& own_entry(const ServerOptions& options) {
   return entry_of(options.config, options.node);
 }
 
-// By default a quarter of the cores. Half of a request's work is done outside its shard, and nodes
-// may share a machine: with three on two cores, two shards each are up to a fifth slower than one.
 std::uint32_t shard_count(const Config& config, const Ring& ring) {
-  if (config.server.shards > 0) return std::min(config.server.shards, ring.partitions());
-  return std::min(std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U), ring.partitions());
+  return std::min(wanted_shards(config), ring.partitions());
 }
 
 std::uint64_t block_cache_bytes(const Config& config) {
@@ -80,8 +85,6 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.core.shard = shard;
   options.core.shards = shards;
   options.core.resident_bytes = resident_bytes(config) / shards;
-  options.core.orders.bytes =
-      std::max<std::uint64_t>(options.core.orders.bytes, cache_bytes(config) / 4 / shards);
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;
   options.core.sync_interval_ms = config.storage.sync_interval_ms;
   const std::int64_t heartbeat_ms = config.replication.heartbeat_interval_ms;

@@ -736,6 +736,8 @@ CoreStatus Core::status(Now now) const {
   for (const auto& [peer, debt] : debts_)
     status.peers[peer.value].debt_age_ms = elapsed_us(debt.since, now.mono) / 1000;
   status.replicas_discarded = discarded_;
+  status.key_cache_bytes = residents_.bytes();
+  status.max_key_cache_bytes = options_.resident_bytes;
   if (membership_.has_value() && ring_.is_member(neighbours_.self) && !remembers_votes())
     status.membership_waiting = 1;
   status.redis_homes = commands_.primaries();

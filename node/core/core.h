@@ -52,7 +52,7 @@ struct CoreOptions {
   // Forwarded requests, against repetition.
   std::size_t max_remembered = Router::kRemembered;
   std::int64_t process_pause_ms = Router::kPauseMs;
-  std::size_t resident_bytes = 0;  // of keys that have been used lately
+  std::size_t resident_bytes = 0;  // of keys that have been used lately, with their indexes
   redis::Orders::Limits orders;    // large keys of Redis clients
   ReplicationOptions replication;
   ScrubOptions scrub;

@@ -25,7 +25,7 @@ struct PeerStatus : PeerCounters {
   X(partitions) X(keys) X(markers) X(dot_log_entries) X(max_dot_log_entries)           \
   X(replicas_unfit) X(replicas_filling) X(replicas_discarded)                          \
   X(pending_requests) X(queued_requests) X(queued_bytes) X(redis_homes)                \
-  X(strict_waiting) X(membership_waiting)
+  X(strict_waiting) X(membership_waiting) X(key_cache_bytes) X(max_key_cache_bytes)
 // clang-format on
 KV_COUNTERS(CoreCounters, KV_CORE_COUNTERS);  // what is queued is counted by whoever has the queue
 struct CoreStatus : CoreCounters {

@@ -69,7 +69,7 @@ std::size_t Key::size() {
 }
 
 bool Key::is_in_memory(char kind) const {
-  return orders_ != nullptr && orders_->has(prefix_of(kind));
+  return Orders::has(replica_.residents(), {replica_.partition(), prefix_}, kind);
 }
 
 // Of a large key that was deleted, where many leaves may come before the first that is there.
@@ -82,16 +82,15 @@ bool Key::has_any(char kind) {
 const Order& Key::order(char kind) {
   static const Order kEmpty;
   if (is_expired() || !status_.ok()) return kEmpty;
-  const std::string prefix = prefix_of(kind);
-  const Order* order = orders_->current(
-      prefix,
-      {[&](Order& into, const std::string& from, std::size_t& left) {
-         return read_some(kind, into, from, left);
-       },
-       [&](Order& into, const std::string& leaf) { read_again(kind, into, leaf); }},
-      at_once_);
+  const auto some = [&](Order& into, const std::string& from, std::size_t& left) {
+    return read_some(kind, into, from.empty() ? prefix_of(kind) : from, left);
+  };
+  const auto again = [&](Order& into, std::string_view leaf) { read_again(kind, into, leaf); };
+  const Residents::Name key{replica_.partition(), prefix_};
+  const Order* order =
+      orders_->current({replica_.residents(), key, kind, some, again}, indexes_, at_once_);
   if (order != nullptr && status_.ok()) return *order;
-  if (!status_.ok()) orders_->drop(prefix);
+  if (!status_.ok()) replica_.residents().lose_indexes(key);
   if (status_.ok()) put_off();
   return kEmpty;
 }
@@ -138,8 +137,8 @@ std::optional<std::string> Key::read_some(char kind, Order& order, const std::st
   return status_.ok() ? next : std::nullopt;
 }
 
-void Key::read_again(char kind, Order& order, const std::string& storage_key) {
-  const auto leaf = storage::leaf_named(std::string_view(storage_key).substr(prefix_.size()));
+void Key::read_again(char kind, Order& order, std::string_view changed) {
+  const auto leaf = storage::leaf_named(changed);
   if (!leaf.has_value() || leaf->path.size() > 2) return;
   if (kind == storage::kSetField)
     return is_shown(leaf_at(*leaf)) ? order.put(leaf->element, 0) : order.erase(leaf->element);

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -215,7 +216,7 @@ class Key {
   void visit_fields(const storage::KeyRange& range, VisitField visit);
   std::optional<std::string> read_some(char kind, Order& order, const std::string& from,
                                        std::size_t& left);
-  void read_again(char kind, Order& order, const std::string& storage_key);
+  void read_again(char kind, Order& order, std::string_view changed);
   // The records of the leaves in a range, and what those show that show something; by the names of the
   // leaves, until `visit` returns false.
   void visit_records(const storage::KeyRange& range, ResidentKey::Visitor visit);
@@ -234,6 +235,7 @@ class Key {
   const std::string prefix_;  // of the storage keys of all its leaves
   std::string leaf_name_;     // see leaf_at()
   Orders* const orders_;
+  std::shared_ptr<KeyIndexes> indexes_;  // held, once an order was asked for
   const bool at_once_;
   bool is_being_read_ = false;
   Gathered* gathered_ = nullptr;

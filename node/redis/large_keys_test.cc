@@ -45,6 +45,115 @@ TEST(LargeKeys, AreReadOverSeveralTurnsOnce) {
   }
 }
 
+// ---- In memory ----------------------------------------------------------------------------------
+
+constexpr std::size_t kBudget = 64 << 10;
+
+std::size_t bytes_in(Database& db) { return db.replica()->residents().bytes(); }
+
+// Each takes about 300 bytes in an order.
+Args add_members(const std::string& key, std::size_t first, std::size_t count) {
+  Args args{"SADD", key};
+  for (std::size_t i = first; i < first + count; ++i)
+    args.push_back(std::to_string(i) + std::string(200, 'm'));
+  return args;
+}
+
+TEST(LargeKeys, WhatAPeerChangesIsKeptWithinTheBudget) {
+  Database here(0, 2, kLeavesAtOnce, {}, kBudget);
+  Database peer(1, 2);
+  const std::vector<std::string> keys = {"a", "b", "c", "d"};
+  for (const std::string& key : keys) here.run("SADD " + key + " first");
+  for (const std::string& key : keys) EXPECT_EQ(here.run("SCARD " + key), "1");
+  const auto add_at_peer = [&](const std::string& key, std::size_t first) {
+    peer.run(add_members(key, first, 10));
+    here.apply(peer.deltas());
+  };
+  const std::size_t before = bytes_in(here);
+  add_at_peer("a", 0);
+  EXPECT_GT(bytes_in(here), before + std::size_t{2} * 10 * 200)
+      << "the records, and the names once more";
+  for (std::size_t first = 0; first < 200; first += 10)
+    for (const std::string& key : keys) {
+      add_at_peer(key, first);
+      ASSERT_LE(bytes_in(here), kBudget);
+    }
+  // Their names alone would take more than twice the budget.
+  std::size_t read_anew = 0;
+  for (const std::string& key : keys) {
+    const std::size_t turns = here.turns();
+    EXPECT_EQ(here.run("SCARD " + key), "201");
+    read_anew += here.turns() > turns ? 1U : 0U;
+  }
+  EXPECT_GE(read_anew, 3U);
+}
+
+TEST(LargeKeys, AnOrderOutlastsOtherKeysWhileItIsUsedAndNoLonger) {
+  for (const std::size_t members : {100, 400}) {  // it fits, or it does not
+    Database db(0, 1, kLeavesAtOnce, {}, kBudget);
+    db.run(add_members("k", 0, members));
+    EXPECT_EQ(db.run("SCARD k"), std::to_string(members));
+    const std::size_t turns = db.turns();
+    const auto use_others = [&](std::size_t first, std::size_t count) {
+      for (std::size_t i = first; i < first + count; ++i)
+        db.run({"RPUSH", std::to_string(i), std::string(500, 'v')});
+    };
+    for (std::size_t i = 0; i < 10; ++i) {
+      use_others(12 * i, 12);
+      db.run(add_members("k", members + i, 1));
+      EXPECT_EQ(db.run("SCARD k"), std::to_string(members + i + 1));
+      EXPECT_EQ(bytes_in(db) <= kBudget, members == 100);
+    }
+    EXPECT_EQ(db.turns(), turns) << members;
+    use_others(1000, 600);
+    EXPECT_LE(bytes_in(db), kBudget) << members;
+    EXPECT_EQ(db.run("SCARD k"), std::to_string(members + 10));
+    EXPECT_GT(db.turns(), turns) << members;
+  }
+}
+
+TEST(LargeKeys, TwoThatDoNotFitBesideEachOtherAreBothRead) {
+  for (const std::size_t budget : {std::size_t{0}, kBudget}) {
+    Database db(0, 1, kLeavesAtOnce, {}, budget);
+    std::vector<std::string> waiting = {"a", "b"};
+    for (const std::string& key : waiting) db.run(add_members(key, 0, 300));
+    for (int turn = 0; turn < 50; ++turn, db.begin_turn()) {
+      db.run("SADD small v");
+      EXPECT_EQ(db.run("SCARD small"), "1");
+      std::erase_if(waiting, [&](const std::string& key) {
+        const auto reply = db.try_to_run({"SCARD", key});
+        return reply.has_value() && say(*reply) == "300";
+      });
+    }
+    EXPECT_TRUE(waiting.empty()) << budget;
+  }
+}
+
+TEST(LargeKeys, AnOrderIsReadAnewIfThatIsCheaperThanCatchingUp) {
+  Database db(0, 1, kLeavesAtOnce);
+  db.run(filled("ZADD", 100, true));
+  EXPECT_EQ(db.run("ZCARD k"), "100");
+  const auto note = [&](std::size_t distinct) {
+    const std::string prefix = storage::prefix_of(db.bucket(), "k");
+    const auto indexes = db.replica()->residents().indexes({Partition{0}, prefix});
+    for (std::size_t i = 0; i < 10'000; ++i) {
+      std::string leaf;
+      storage::append_leaf(leaf, {"z", std::to_string(i % distinct)}, PolicyKind::kRegister);
+      indexes->note(leaf);
+    }
+    return indexes->of(storage::kSortedField).changes();
+  };
+  const std::size_t turns = db.turns();
+  EXPECT_LT(note(10), 100U);
+  EXPECT_EQ(db.run("ZCARD k"), "100");
+  EXPECT_EQ(db.turns(), turns);
+  EXPECT_EQ(note(10'000), 0U);
+  EXPECT_EQ(db.run("ZCARD k"), "100");
+  EXPECT_GT(db.turns(), turns);
+}
+
+// ---- Deleted ------------------------------------------------------------------------------------
+
 TEST(LargeKeys, AreDeletedByOneWriteAndForgottenLater) {
   for (const Kind& kind : kKinds) {
     Database db(0, 1, kLeavesAtOnce);

@@ -1,7 +1,6 @@
 #include "node/redis/order.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "node/base/simulation.h"
 
@@ -65,91 +64,99 @@ Order::Span span_of(std::int64_t first, std::int64_t last, std::size_t size) {
   return {static_cast<std::size_t>(begin), static_cast<std::size_t>(end)};
 }
 
-const Order* Orders::current(const std::string& prefix, const Reader& reader, bool at_once) {
-  const auto found = by_prefix_.find(prefix);
-  const bool is_new = found == by_prefix_.end();
-  if (is_new) {
-    kept_.emplace_front();
-    kept_.front().prefix = prefix;
-    by_prefix_.emplace(prefix, kept_.begin());
-  } else {
-    kept_.splice(kept_.begin(), kept_, found->second);
+struct Orders::Kept final : KeyIndex::Content {
+  static Kept& in(const KeyIndex& index) { return static_cast<Kept&>(*index.content); }
+
+  std::size_t elements() const override { return order.size(); }
+  std::size_t bytes() const override {
+    constexpr std::size_t kEmptyTree = 96;
+    return sizeof *this + kEmptyTree + order.bytes() + (next.has_value() ? next->size() : 0);
   }
-  Kept& kept = kept_.front();
-  bytes_ -= is_new ? 0 : bytes_of(kept);
-  const bool is_single_partition = read(kept, reader, at_once);
-  bytes_ += bytes_of(kept);
-  trim();
-  return is_single_partition ? &kept.order : nullptr;
+
+  Order order;
+  std::optional<std::string> next;  // to be read from here on; none: it is whole
+  bool is_large = false;            // one turn was not enough to read it
+};
+
+namespace {
+
+void hold_once(std::vector<std::shared_ptr<KeyIndexes>>& all,
+               const std::shared_ptr<KeyIndexes>& one) {
+  if (std::find(all.begin(), all.end(), one) == all.end()) all.push_back(one);
+}
+
+}  // namespace
+
+const Order* Orders::current(const Source& source, std::shared_ptr<KeyIndexes>& held,
+                             bool at_once) {
+  if (held == nullptr) held = source.residents.indexes(source.key);
+  KeyIndex& index = held->of(source.kind);
+  if (index.content == nullptr) index.content = std::make_unique<Kept>();
+  const Kept& kept = Kept::in(index);
+  if (index.state() != KeyIndex::State::kFollowed || index.changes() > 0 || kept.next.has_value()) {
+    const bool is_whole = read(source, held, at_once);
+    source.residents.charge(source.key);
+    if (!is_whole) return nullptr;
+  }
+  if (kept.is_large && attempted_.has_value()) hold_once(*attempted_, held);
+  return &kept.order;
 }
 
 // What changes while it is read is read again at the end.
-bool Orders::read(Kept& kept, const Reader& reader, bool at_once) {
-  if (watch_.is_cut(kept.prefix)) kept.next.reset();  // there is nothing more to read
-  while (true) {
-    if (!kept.next.has_value()) {
-      if (auto changed = watch_.take(kept.prefix); changed.has_value()) {
-        if (changed->is_cut) kept.order.clear();
-        if (KV_PLANTED(kOrderStale) && changed->keys.size() > 1) changed->keys.clear();
-        for (const std::string& key : changed->keys) reader.read_again(kept.order, key);
-        return true;
-      }
-      kept.order.clear();
-      watch_.watch(kept.prefix);
-      kept.next = kept.prefix;
-    }
-    if (at_once || kept.next == kept.prefix) {  // most are small
-      std::size_t left = limits_.leaves_at_once;
-      kept.next = reader.read_some(kept.order, *kept.next, left);
-      continue;
-    }
-    if (reading_.empty()) reading_ = kept.prefix;
-    const bool is_next = reading_ == kept.prefix;
-    is_wanted_ |= is_next;
-    if (!is_next || left_ == 0) return false;
-    kept.next = reader.read_some(kept.order, *kept.next, left_);
-    if (!kept.next.has_value()) reading_.clear();
+bool Orders::read(const Source& source, const std::shared_ptr<KeyIndexes>& indexes, bool at_once) {
+  KeyIndex& index = indexes->of(source.kind);
+  Kept& kept = Kept::in(index);
+  if (index.state() != KeyIndex::State::kFollowed) {
+    kept.order.clear();
+    kept.next.reset();
   }
+  if (index.state() == KeyIndex::State::kLost) {
+    index.begin(KeyIndex::State::kFollowed);
+    std::size_t left = limits_.leaves_at_once;  // most are small
+    kept.next = source.read_some(kept.order, "", left);
+    kept.is_large = kept.next.has_value();
+  }
+  while (kept.next.has_value() && at_once) {
+    source.residents.charge(source.key);
+    std::size_t left = limits_.leaves_at_once;
+    kept.next = source.read_some(kept.order, *kept.next, left);
+  }
+  while (kept.next.has_value()) {
+    if (reading_ == nullptr) reading_ = indexes;
+    if (reading_ != indexes) return false;
+    is_wanted_ = true;
+    if (attempted_.has_value())
+      for (const auto& used : *attempted_) hold_once(before_reading_, used);
+    if (left_ == 0) return false;
+    kept.next = source.read_some(kept.order, *kept.next, left_);
+    if (!kept.next.has_value()) end_reading();
+  }
+  if (KV_PLANTED(kOrderStale) && index.changes() > 1) index.begin(KeyIndex::State::kFollowed);
+  index.visit_changed([&](std::string_view leaf) { source.read_again(kept.order, leaf); });
+  index.begin(KeyIndex::State::kFollowed);
+  return true;
+}
+
+void Orders::end_reading() {
+  reading_.reset();
+  before_reading_.clear();
 }
 
 void Orders::begin_turn() {
   left_ = limits_.leaves_at_once;
-  if (!std::exchange(is_wanted_, false)) reading_.clear();
+  if (!std::exchange(is_wanted_, false)) end_reading();
 }
 
-bool Orders::has(const std::string& prefix) const {
-  const auto found = by_prefix_.find(prefix);
-  return found != by_prefix_.end() && !found->second->next.has_value();
-}
-
-void Orders::drop(const std::string& prefix) {
-  const auto found = by_prefix_.find(prefix);
-  if (found == by_prefix_.end()) return;
-  bytes_ -= bytes_of(*found->second);
-  watch_.end(prefix);
-  kept_.erase(found->second);
-  by_prefix_.erase(found);
+bool Orders::has(Residents& residents, const Residents::Name& key, char kind) {
+  const KeyIndexes* const indexes = residents.find_indexes(key);
+  const KeyIndex* const index = indexes == nullptr ? nullptr : indexes->find(kind);
+  return index != nullptr && index->state() != KeyIndex::State::kLost &&
+         index->content != nullptr && !Kept::in(*index).next.has_value();
 }
 
 bool Orders::is_reserved(const std::string& storage_key, WallMs now) {
   std::erase_if(reserved_, [&](const auto& each) { return each.second.ms <= now.ms; });
   return reserved_.contains(storage_key);
-}
-
-// An empty one takes its key, three times.
-std::size_t Orders::bytes_of(const Kept& kept) {
-  constexpr std::size_t kEmpty = 400;
-  return kEmpty + 3 * kept.prefix.size() + kept.order.bytes();
-}
-
-void Orders::trim() {
-  while (kept_.size() > 1 && bytes_ > limits_.bytes) {
-    if (kept_.back().prefix == reading_) {
-      if (kept_.size() == 2) return;
-      kept_.splice(std::next(kept_.begin()), kept_, std::prev(kept_.end()));
-    }
-    drop(std::string(kept_.back().prefix));
-  }
 }
 
 }  // namespace kv::redis

@@ -7,16 +7,17 @@
 #include <cstdint>
 #include <ext/pb_ds/assoc_container.hpp>
 #include <functional>
-#include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "node/base/time.h"
-#include "node/replica/leaf_watch.h"
+#include "node/replica/residents.h"
 
 namespace kv::redis {
 
@@ -69,31 +70,45 @@ class Order {
 // From one place to another as a person counts them: both are part of it, and negative ones count from the end.
 Order::Span span_of(std::int64_t first, std::int64_t last, std::size_t size);
 
-// Those of the collections that were used last, each as a replica holds it. Bounded, but for the one that is in use. A large one is read
+// Brings the orders of keys up to date, which are the indexes of resident keys. A large one is read
 // over several turns, so that others need not wait for it.
 class Orders {
  public:
   struct Limits {
-    std::size_t bytes = 64 * 1024 * 1024;
     std::size_t leaves_at_once = 2048;  // that are read in a turn
   };
-  explicit Orders(LeafWatch& watch) : Orders(watch, Limits{}) {}
-  Orders(LeafWatch& watch, const Limits& limits)
-      : watch_(watch), limits_(limits), left_(limits.leaves_at_once) {}
+  explicit Orders(const Limits& limits) : limits_(limits), left_(limits.leaves_at_once) {}
 
-  struct Reader {
-    // Adds what the leaves from this storage key on make up, as many as are left, which it counts; says where the next ones begin, or
-    // none: that was all.
-    std::function<std::optional<std::string>(Order&, const std::string& from, std::size_t& left)>
+  struct Source {
+    Residents& residents;
+    Residents::Name key;
+    char kind;  // one of storage::kOrdered
+    // Adds what the leaves from this storage key on make up ("": from the first), as many as are
+    // left, which it counts; says where the next ones begin, or none: that was all.
+    absl::FunctionRef<std::optional<std::string>(Order&, const std::string& from,
+                                                 std::size_t& left)>
         read_some;
-    std::function<void(Order&, const std::string& storage_key)> read_again;
+    absl::FunctionRef<void(Order&, std::string_view leaf)> read_again;
   };
-  // What the storage keys with this prefix make up now, valid until the next call. Null: it is being read, and whoever asks is to do so
-  // again in a later turn; not if `at_once`.
-  const Order* current(const std::string& prefix, const Reader& reader, bool at_once);
-  bool has(const std::string& prefix) const;  // all of it
-  void drop(const std::string& prefix);       // it could not be read
-  std::size_t bytes() const { return bytes_; }
+  // What the leaves make up now. Null: it is being read, and whoever asks is to do so again in a
+  // later turn; not if `at_once`. `held`: null, or from an earlier call about the key; the order
+  // stays in memory as long as that is kept.
+  const Order* current(const Source& source, std::shared_ptr<KeyIndexes>& held, bool at_once);
+  static bool has(Residents& residents, const Residents::Name& key, char kind);  // all of it
+
+  // While it lives, commands are executed that begin again together if one is put off. The large
+  // orders that they have used stay while the next is read, or they might never get through.
+  class Attempt {
+   public:
+    explicit Attempt(Orders& orders) : orders_(orders) { orders_.attempted_.emplace(); }
+    Attempt(const Attempt&) = delete;
+    Attempt& operator=(const Attempt&) = delete;
+    ~Attempt() { orders_.attempted_.reset(); }
+
+   private:
+    Orders& orders_;
+  };
+
   std::size_t leaves_at_once() const { return limits_.leaves_at_once; }
   // How many leaves may still be read in this turn: some always, for most keys are small.
   std::size_t left() const { return std::max(left_, limits_.leaves_at_once / 32 + 1); }
@@ -107,25 +122,20 @@ class Orders {
   bool has_reserved() const { return !reserved_.empty(); }
 
  private:
-  struct Kept {
-    std::string prefix;
-    Order order;
-    std::optional<std::string> next;  // to be read from here on; none: it is whole
-  };
-  bool read(Kept& kept, const Reader& reader, bool at_once);
-  static std::size_t bytes_of(const Kept& kept);
-  void trim();
+  struct Kept;
+  using Held = std::vector<std::shared_ptr<KeyIndexes>>;
 
-  LeafWatch& watch_;
+  bool read(const Source& source, const std::shared_ptr<KeyIndexes>& indexes, bool at_once);
+  void end_reading();
+
   const Limits limits_;
   std::size_t left_;  // leaves that may still be read in this turn
   // The large one that is being read, and whether somebody has asked for it in this turn. Another has to wait: two that do not fit beside
   // each other would never be whole.
-  std::string reading_;
+  std::shared_ptr<KeyIndexes> reading_;
   bool is_wanted_ = false;
-  std::size_t bytes_ = 0;
-  std::list<Kept> kept_;  // the one used last comes first
-  std::map<std::string, std::list<Kept>::iterator> by_prefix_;
+  std::optional<Held> attempted_;  // see Attempt
+  Held before_reading_;            // by the attempts that wait for it
   std::map<std::string, WallMs> reserved_;
 };
 

@@ -302,31 +302,25 @@ void Replica::cut_watched(const storage::View& view, const Ended::Delete& ended)
     is_known = log_.visit(view, run, note).ok();
   }
   if (!is_known) return drop_watched(ended.end_key);
-  for (const char kind : storage::kOrdered) {
-    const std::string leaves = storage::ordered_prefix(prefix, kind);
-    LeafWatch::Keys of_kind;
-    for (const std::string& key : left)
-      if (key.starts_with(leaves)) of_kind.insert(key);
-    news_->leaves.cut(leaves, std::move(of_kind));
-  }
+  std::vector<std::string_view> leaves;
+  leaves.reserve(left.size());
+  for (const std::string_view key : left) leaves.push_back(key.substr(prefix.size()));
+  residents().cut_indexes({partition_, prefix}, leaves);
 }
 
 // It is read again, and whoever waits for an element looks again.
 void Replica::drop_watched(const std::string& end_key) const {
   if (news_ == nullptr) return;
-  for (const char kind : storage::kOrdered) {
-    const std::string leaves = storage::ordered_prefix(storage::collection_prefix(end_key), kind);
-    news_->leaves.end(leaves);
-    news_->leaves.note(leaves);
-  }
+  const std::string_view prefix = storage::collection_prefix(end_key);
+  residents().lose_indexes({partition_, prefix});
+  for (const char kind : storage::kOrdered)
+    news_->leaves.note(storage::ordered_prefix(prefix, kind));
 }
 
 // An end by expiry may have been taken back, and then its leaves are still there.
 void Replica::unwatch_ended(const std::string& end_key, const Hidden& was) const {
   if (was.expired.ms != 0) return drop_watched(end_key);
-  if (news_ == nullptr) return;
-  for (const char kind : storage::kOrdered)
-    news_->leaves.end_if_cut(storage::ordered_prefix(storage::collection_prefix(end_key), kind));
+  residents().lose_indexes({partition_, storage::collection_prefix(end_key)}, true);
 }
 
 // ---- Upkeep ---------------------------------------------------------------------------------------------------------

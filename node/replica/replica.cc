@@ -133,8 +133,11 @@ Replica::Replica(Partition partition, storage::ReplicaState state,
 }
 
 Residents& Replica::residents() const {
-  static thread_local Residents none(0);
-  return residents_ != nullptr ? *residents_ : none;
+  if (residents_ == nullptr) {
+    own_residents_ = std::make_unique<Residents>(0);
+    residents_ = own_residents_.get();
+  }
+  return *residents_;
 }
 
 absl::StatusOr<std::string_view> Replica::record(const storage::View& view, std::string_view prefix,
@@ -504,7 +507,7 @@ void Replica::save(storage::WriteBatch& batch, const std::string& key, Object ob
   constexpr std::size_t kLargestKept = 64 << 10;
   record.clear();
   if (!object.empty()) storage::append_object(record, object);
-  store(batch, key, record);
+  store(batch, key, record, is_shown);
   if (record.size() > kLargestKept) std::string().swap(record);
 }
 
@@ -521,13 +524,14 @@ std::string_view Replica::object_key(std::string_view key) {
   return object_key_.append(key);
 }
 
-void Replica::store(storage::WriteBatch& batch, std::string_view key, std::string_view record) {
+void Replica::store(storage::WriteBatch& batch, std::string_view key, std::string_view record,
+                    bool is_shown) {
   if (record.empty())
     batch.erase(Family::kObjects, object_key(key));
   else
     batch.put(Family::kObjects, object_key(key), record);
   if (KV_PLANTED(kCacheStale)) return;
-  if (residents_ != nullptr) residents_->put(partition_, key, record);
+  if (residents_ != nullptr) residents_->put(partition_, key, record, is_shown);
 }
 
 void Replica::announce(storage::WriteBatch& batch, std::string_view key, const Clock& dots) {

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -104,7 +105,7 @@ struct ReplicaNews {
   std::vector<Partition> changed;
   std::size_t logged = 0;  // dots that they have added to their logs
   bool damaged = false;    // some were found to be
-  LeafWatch leaves;        // of what is stored, as far as it is watched
+  LeafWatch leaves;        // of what is stored
 
   // Keys of databases whose time is over, as upkeep finds them; while somebody wants to know.
   struct Expired {
@@ -229,6 +230,7 @@ class Replica {
                              std::string_view from, std::string_view end,
                              ResidentKey::Visitor visit) const;
   absl::StatusOr<std::uint64_t> digest(const storage::View& view, std::string_view prefix) const;
+  Residents& residents() const;  // for the indexes of keys
   // Of such a record.
   absl::StatusOr<Object> decode(std::string_view record) const;
 
@@ -413,11 +415,11 @@ class Replica {
   void save(storage::WriteBatch& batch, const std::string& key, Object object, const Traits& before,
             bool is_shown = true);
   // An empty record: there is no object any more.
-  void store(storage::WriteBatch& batch, std::string_view key, std::string_view record);
+  void store(storage::WriteBatch& batch, std::string_view key, std::string_view record,
+             bool is_shown = true);
   void announce(storage::WriteBatch& batch, std::string_view key, const Clock& dots);
   std::string_view object_key(std::string_view key);  // valid until the next call
   void count(std::uint64_t& counter, bool had, bool has);
-  Residents& residents() const;
   std::optional<std::uint64_t> state_of(std::string_view key, const Policy& policy) const;
   void offer_copy(Delta& delta, const Policy& policy, const Object& before) const;
   // Nothing of it is shown, for a delete of the whole key had seen it.
@@ -533,8 +535,9 @@ class Replica {
 
   Partition partition_;
   ReplicaNews* news_;
-  Residents* residents_;
-  bool changed_ = false;  // since the record was last written
+  mutable Residents* residents_;
+  mutable std::unique_ptr<Residents> own_residents_;  // if it was given none
+  bool changed_ = false;                              // since the record was last written
   bool corrected_ = false;
   std::int64_t doubt_ms_ = 0;
   std::uint32_t voted_format_ = 1;

@@ -1,6 +1,7 @@
 #include "node/replica/residents.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -28,6 +29,10 @@ constexpr std::size_t kShortName = 8;
 
 constexpr std::size_t kLargestShare = 64;  // no record takes more than one in so many bytes
 constexpr std::size_t kFiltersShare = 8;   // nor do all filters
+constexpr std::size_t kOthersShare = 4;    // is left beside indexes that have to stay
+
+// Commands wait while an index is read, so it stays for one more round each time that this doubles.
+constexpr std::size_t kIndexBytesPerRound = 4096;
 
 std::string object_key(const Residents::Name& key, std::string_view leaf) {
   return storage::object_key(key.partition, key.prefix).append(leaf);
@@ -87,10 +92,19 @@ Residents::Resident* Residents::find(const Name& key) {
 
 Residents::Resident* Residents::find_or_add(const Name& key) {
   if (bytes_ > most_bytes_) free_memory();
-  if (Resident* const found = find(key); found != nullptr) return found;
-  if (scans_ > 0 || most_bytes_ == 0) return nullptr;
+  if (most_bytes_ == 0) return nullptr;
+  Resident* const found = find(key);
+  if (found == nullptr) return scans_ > 0 ? nullptr : add(key);
+  if (found->indexes != nullptr) note_use_of_indexes(*found);  // not so by the writes of others
+  return found;
+}
+
+Residents::Resident* Residents::add(const Name& key) {
   const std::uint64_t hash = hash_of(key);
-  if (const auto other = by_hash_.find(hash); other != by_hash_.end()) drop(*other->second);
+  if (const auto other = by_hash_.find(hash); other != by_hash_.end()) {
+    if (scans_ > 0) return nullptr;
+    drop(*other->second);
+  }
   last_ = all_.emplace_back(std::make_unique<Resident>()).get();
   last_->hash = hash;
   last_->place = static_cast<std::uint32_t>(all_.size() - 1);
@@ -213,7 +227,8 @@ absl::Status Residents::scan(const storage::View& view, const Name& key, std::st
   }
 }
 
-void Residents::put(Partition partition, std::string_view storage_key, std::string_view record) {
+void Residents::put(Partition partition, std::string_view storage_key, std::string_view record,
+                    bool is_shown) {
   stored_at_.clear();
   if (all_.empty() && filters_.empty()) return;
   const Name key{partition, prefix_of(storage_key)};
@@ -234,6 +249,10 @@ void Residents::put(Partition partition, std::string_view storage_key, std::stri
   bytes_ -= resident->leaves.bytes();
   resident->leaves.put(leaf, to_keep(record));
   bytes_ += resident->leaves.bytes();
+  if (resident->indexes != nullptr && is_shown) {
+    resident->indexes->note(leaf);
+    recount_indexes(*resident);
+  }
   if (bytes_ > most_bytes_) free_memory();
 }
 
@@ -251,7 +270,111 @@ absl::StatusOr<std::uint64_t> Residents::digest(const storage::View& view, const
   return sum;
 }
 
+// ---- Indexes ------------------------------------------------------------------------------------
+
+std::shared_ptr<KeyIndexes> Residents::indexes(const Name& key) {
+  Resident* resident = find(key);
+  if (resident == nullptr) resident = add(key);
+  if (resident == nullptr) return std::make_shared<KeyIndexes>();
+  if (resident->indexes == nullptr) resident->indexes = std::make_shared<Indexes>();
+  note_use_of_indexes(*resident);
+  return resident->indexes;
+}
+
+void Residents::charge(const Name& key) {
+  Resident* const resident = find(key);
+  if (resident == nullptr || resident->indexes == nullptr) return;
+  recount_indexes(*resident);
+  if (resident->indexes != nullptr) note_use_of_indexes(*resident);
+  if (bytes_ > most_bytes_) free_memory();
+}
+
+const KeyIndexes* Residents::find_indexes(const Name& key) {
+  const Resident* const resident = find(key);
+  return resident == nullptr ? nullptr : resident->indexes.get();
+}
+
+void Residents::cut_indexes(const Name& key, const std::vector<std::string_view>& left) {
+  lose_indexes(key);  // which frees what they hold
+  const std::shared_ptr<KeyIndexes> held = indexes(key);
+  held->cut(left);
+  charge(key);
+}
+
+void Residents::lose_indexes(const Name& key, bool only_cut) {
+  Resident* const resident = find(key);
+  if (resident == nullptr || resident->indexes == nullptr) return;
+  resident->indexes->lose(only_cut);
+  recount_indexes(*resident);
+}
+
+void Residents::lose_indexes_under(const Name& keys) {
+  for (const auto& resident : all_) {
+    const std::string_view prefix(resident->prefix.data(), resident->prefix.size());
+    if (resident->indexes == nullptr || resident->partition != keys.partition ||
+        !prefix.starts_with(keys.prefix))
+      continue;
+    resident->indexes->lose(false);
+    recount_indexes(*resident);
+  }
+}
+
+void Residents::recount_indexes(Resident& resident) {
+  Indexes& all = *resident.indexes;
+  if (resident.indexes.use_count() == 1) {
+    all.erase_lost();
+    if (all.empty()) return drop_indexes(resident);
+  }
+  constexpr std::size_t kShared = 24;
+  bytes_ -= all.charged;
+  all.charged = sizeof all + kShared + all.bytes();
+  bytes_ += all.charged;
+}
+
+void Residents::note_use_of_indexes(Resident& resident) {
+  Indexes& all = *resident.indexes;
+  all.rounds = 1 + static_cast<std::size_t>(std::bit_width(all.charged / kIndexBytesPerRound));
+  if (all.charged > most_bytes_ - most_bytes_ / kOthersShare)
+    large_ = &resident;
+  else if (large_ == &resident)
+    large_ = nullptr;
+}
+
+// As the hand passes.
+bool Residents::keeps_indexes(Resident& resident) {
+  if (resident.indexes == nullptr) return false;
+  if (resident.indexes.use_count() > 1) {
+    if (std::find(held_.begin(), held_.end(), &resident) == held_.end()) held_.push_back(&resident);
+    return true;
+  }
+  if (resident.indexes->rounds-- > 0) return true;
+  drop_indexes(resident);
+  return false;
+}
+
+void Residents::drop_indexes(Resident& resident) {
+  if (resident.indexes == nullptr) return;
+  if (large_ == &resident) large_ = nullptr;
+  std::erase(held_, &resident);
+  bytes_ -= resident.indexes->charged;
+  resident.indexes->lose(false);  // whoever holds them hears of no more changes
+  resident.indexes.reset();
+}
+
+// ---- The budget ---------------------------------------------------------------------------------
+
+std::size_t Residents::limit() const {
+  const auto without_records = [](const Resident& resident) {
+    return bytes_of(resident) - resident.leaves.bytes() + resident.indexes->charged;
+  };
+  std::size_t staying = large_ == nullptr ? 0 : without_records(*large_);
+  for (const Resident* resident : held_)
+    if (resident != large_) staying += without_records(*resident);
+  return std::max(most_bytes_, staying + most_bytes_ / kOthersShare);
+}
+
 void Residents::drop(Resident& resident) {
+  drop_indexes(resident);
   if (last_ == &resident) last_ = nullptr;
   bytes_ -= bytes_of(resident);
   by_hash_.erase(resident.hash);
@@ -263,12 +386,13 @@ void Residents::drop(Resident& resident) {
 
 // What was used since the hand last passed stays for one more round: keys, and the pages of large keys.
 void Residents::free_memory() {
-  while (scans_ == 0 && bytes_ > most_bytes_) {
+  std::erase_if(held_, [](const Resident* each) { return each->indexes.use_count() == 1; });
+  while (scans_ == 0 && bytes_ > limit()) {
     KV_MARK(kResidentEvicted);
     if (++hand_ >= all_.size()) hand_ = 0;
     Resident& resident = *all_[hand_];
     const std::size_t before = resident.leaves.bytes();
-    const bool is_in_use = &resident == last_ && before > 0;
+    const bool is_in_use = keeps_indexes(resident) || (&resident == last_ && before > 0);
     if (!std::exchange(resident.is_used, false) && !is_in_use) {
       drop(resident);
       continue;
@@ -280,6 +404,7 @@ void Residents::free_memory() {
 
 void Residents::clear() {
   stored_at_.clear();
+  for (const auto& resident : all_) drop_indexes(*resident);
   by_hash_.clear();
   all_.clear();
   filters_.clear();

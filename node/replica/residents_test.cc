@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -186,6 +187,25 @@ TEST(Residents, ANewKeyTakesNoReadAndNoKeyIsTakenForAbsent) {
     ASSERT_EQ(hashes.get(key, 0).value(), "");
     hashes.put(key, 0, 10);
   }
+}
+
+TEST(Residents, AnIndexThatIsLostIsFreedOnceNobodyHoldsIt) {
+  Hashes hashes(1 << 20);
+  Residents& residents = hashes.residents;
+  const std::string ten = Hashes::prefix(10);
+  const std::string twenty = Hashes::prefix(20);
+  const std::string other = Hashes::prefix(21);
+  for (const std::string* prefix : {&ten, &twenty, &other})
+    residents.cut_indexes({Hashes::kPartition, *prefix}, {});
+  const auto held = residents.indexes({Hashes::kPartition, twenty});
+  const std::size_t before = residents.bytes();
+  const auto common = std::mismatch(twenty.begin(), twenty.end(), other.begin()).first;
+  residents.lose_indexes_under({Hashes::kPartition, std::string(twenty.begin(), common)});
+  EXPECT_LT(residents.bytes(), before);
+  EXPECT_NE(residents.find_indexes({Hashes::kPartition, ten}), nullptr);
+  EXPECT_EQ(residents.find_indexes({Hashes::kPartition, other}), nullptr);
+  ASSERT_NE(held->find(storage::kHashField), nullptr);
+  EXPECT_EQ(held->find(storage::kHashField)->state(), KeyIndex::State::kLost);
 }
 
 TEST(Residents, ARecordThatIsDamagedIsNotLoaded) {

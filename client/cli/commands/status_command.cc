@@ -170,6 +170,8 @@ With -o json one object: nodes[], each with
                        until its clock is set
   disk_bytes, memory_bytes, disk_free_bytes (of the data's file system), cpu_ms
   disk_format          of its data directory (see kv cluster upgrade)
+  key_cache_bytes, max_key_cache_bytes
+                       recently used keys in memory, with their indexes
   pending_requests     requests of clients in progress
   queued_requests, queued_bytes
                        requests that wait; beyond the limits new ones are

@@ -24,8 +24,8 @@ class CommandsTest : public testing::Test {
       const Partition partition{static_cast<std::uint16_t>(p)};
       storage::ReplicaState state;
       state.actor = Actor{p + 1};
-      replicas_.emplace(partition,
-                        Replica(partition, std::move(state), {NodeIndex{0}, NodeIndex{2}}, &news_));
+      replicas_.emplace(partition, Replica(partition, std::move(state),
+                                           {NodeIndex{0}, NodeIndex{2}}, &news_, &residents_));
     }
     for (const std::uint16_t other : {0, 2})
       with_step([&](Step& step) { commands_.on_peer_up(step, NodeIndex{other}); });
@@ -137,6 +137,7 @@ class CommandsTest : public testing::Test {
   Effects effects_;
   Outbox left_;  // by all steps
   ReplicaNews news_;
+  Residents residents_{64 << 10};
   LeafWatch& leaves_ = news_.leaves;
   std::uint64_t messages_ = 1000;
   // A script is the name of a command, which is called with the script's arguments.
@@ -437,7 +438,7 @@ TEST_F(CommandsTest, WhatTakesLongLetsOthersGoOnAndKeepsItsKeyInOrder) {
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(turns(30), (std::vector<std::string>{"40", "40"}));
 
-  leaves_.note_all();  // nothing of it is in memory any more
+  residents_.clear();  // nothing of it is in memory any more
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(start({"GET", "other"}), "\"v\"");
   EXPECT_EQ(start({"SREM", "large", "m1"}), "");
@@ -472,9 +473,24 @@ TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
   EXPECT_EQ(start({"SADD", "c", "target"}), "");
   EXPECT_EQ(turns(90), (std::vector<std::string>{"40", "1", "1"}));
   EXPECT_EQ(start({"SMISMEMBER", "c", "source", "target", "m7"}), "[0 1 1]");
-  leaves_.note_all();  // nothing of it is in memory any more
+  residents_.clear();  // nothing of it is in memory any more
   EXPECT_EQ(start(redis::encode({{}, {{"RENAME", "large", "c"}, {"SCARD", "c"}}})), "");
   EXPECT_EQ(turns(60), std::vector<std::string>{"[OK 40]"});
+}
+
+TEST_F(CommandsTest, ATransactionGetsThroughKeysThatDoNotFitInMemoryTogether) {
+  is_single_partition_ = true;
+  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  for (const char* key : {"a", "b", "c"}) {
+    redis::Args add{"SADD", key};
+    for (int i = 0; i < 200; ++i) add.push_back(std::to_string(i) + std::string(200, 'm'));
+    EXPECT_EQ(start(add), "");
+    EXPECT_EQ(turns(100), std::vector<std::string>{"200"});
+  }
+  EXPECT_EQ(start(redis::encode({{}, {{"SCARD", "a"}, {"SCARD", "b"}, {"SCARD", "c"}}})), "");
+  EXPECT_EQ(turns(150), std::vector<std::string>{"[200 200 200]"});
+  EXPECT_EQ(start({"GET", "other"}), "nil");
+  EXPECT_LT(residents_.bytes(), 100U << 10) << "one of them stays at most";
 }
 
 TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
@@ -565,7 +581,7 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(turns(10), std::vector<std::string>{"40"});
 
-  leaves_.note_all();
+  residents_.clear();
   EXPECT_EQ(start({"SCARD", "large"}), "");
   now_.mono = after_ms(now_.mono, 20'000);
   const std::vector<std::string> answers = turns(1);

@@ -39,6 +39,7 @@ class CommandRunner::Together {
   Together(CommandRunner& runner, const Where& where, bool at_once, bool may_take_steps)
       : at(where),
         runner_(runner),
+        attempt_(runner.orders_),
         written_(runner.deltas_.size()),
         at_once_(at_once),
         may_take_steps_(may_take_steps) {}
@@ -74,6 +75,7 @@ class CommandRunner::Together {
   }
 
   CommandRunner& runner_;
+  const redis::Orders::Attempt attempt_;
   const std::size_t written_;  // before them
   const bool at_once_;
   const bool may_take_steps_;

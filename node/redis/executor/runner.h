@@ -39,7 +39,7 @@ class CommandRunner {
         hlc_(hlc),
         rng_(rng),
         run_script_(std::move(run_script)),
-        orders_(leaves, orders),
+        orders_(orders),
         key_counts_(leaves, [this](std::string_view key) { return partition_of(key); }, {}),
         wants_key_events_(std::move(wants_key_events)) {}
 

@@ -115,45 +115,5 @@ TEST(SortedSets, ReplicasAddToAScoreAtOnce) {
   EXPECT_EQ(b.run("ZCARD z"), "1");
 }
 
-TEST(SortedSets, AnOrderThatMakesRoomForAnotherIsReadAgain) {
-  LeafWatch watch;
-  Orders orders(watch, {.bytes = 1300});
-  std::string rest_of_name;
-  int reads = 0;
-  const auto size = [&](const std::string& prefix, std::size_t elements) {
-    return orders
-        .current(prefix,
-                 {[&](Order& order, const std::string&, std::size_t&) {
-                    ++reads;
-                    for (std::size_t i = 0; i < elements; ++i)
-                      order.put(std::to_string(i) + rest_of_name, 0);
-                    return std::optional<std::string>();
-                  },
-                  [&](Order& order, const std::string& key) {
-                    order.erase(key.substr(1) + rest_of_name);
-                  }},
-                 true)
-        ->size();
-  };
-  EXPECT_EQ(size("a", 2), 2U);
-  watch.note("a1");
-  watch.note("b1");
-  EXPECT_EQ(size("a", 2), 1U);
-  EXPECT_EQ(reads, 1);
-  EXPECT_EQ(size("b", 5), 5U);
-  EXPECT_EQ(size("b", 5), 5U);
-  EXPECT_EQ(reads, 2);
-  EXPECT_EQ(size("a", 2), 2U);
-  EXPECT_EQ(reads, 3);
-  watch.note_all();
-  EXPECT_EQ(size("a", 2), 2U);
-  EXPECT_EQ(reads, 4);
-  // Long names take more room.
-  rest_of_name = std::string(1000, 'x');
-  EXPECT_EQ(size("c", 1), 1U);
-  EXPECT_EQ(size("a", 2), 2U);
-  EXPECT_EQ(reads, 6);
-}
-
 }  // namespace
 }  // namespace kv::redis

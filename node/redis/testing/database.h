@@ -30,9 +30,10 @@ class Database {
  public:
   // `leaves_at_once`: larger keys are read over several turns, and deleted by one write.
   explicit Database(std::size_t number = 0, std::size_t replicas = 1,
-                    std::size_t leaves_at_once = 2048, const KeyCounts::Limits& counts = {})
-      : replica_(number, replicas, kResidentBytes),
-        orders_(replica_.news().leaves, {.leaves_at_once = leaves_at_once}),
+                    std::size_t leaves_at_once = 2048, const KeyCounts::Limits& counts = {},
+                    std::size_t resident_bytes = kResidentBytes)
+      : replica_(number, replicas, resident_bytes),
+        orders_({.leaves_at_once = leaves_at_once}),
         counts_(
             replica_.news().leaves, [](std::string_view) { return Partition{0}; }, counts) {
     set_wall(1'000'000);
@@ -72,6 +73,11 @@ class Database {
     return say(run(args));
   }
 
+  // None: it has to wait for a later turn.
+  std::optional<RedisReply> try_to_run(const Args& args) {
+    Key::Gathered gathered;
+    return try_to_run(*find_command(args.at(0)), args, gathered);
+  }
   void begin_turn() { orders_.begin_turn(); }
   std::size_t turns() const { return turns_; }  // that commands have waited for
 

@@ -59,7 +59,7 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
     "Where Redis clients connect to it.")
 
 #define KV_STORAGE_SETTINGS(X) \
-  X(std::size_t, block_cache_bytes, 0, rule::bytes(kMiB, kTiB, "1/16 of the memory, at least 32 MiB", kGiB), \
+  X(std::size_t, block_cache_bytes, 0, rule::bytes(kMiB, kTiB, "1/16 of the memory, at least 128 MiB per shard", kGiB), \
     "Memory for data read from disk.") \
   X(std::size_t, write_buffer_bytes, 16 * kMiB, rule::bytes(kMiB, 4 * kGiB), \
     "Memory for data not yet in tables.") \
