@@ -126,7 +126,10 @@ absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& co
   if (!heard.has_value()) {
     batch.require_format(format);
     if (const absl::Status marked = engine.commit(batch); !marked.ok()) return marked;
-    return Bootstrap{config.cluster, *configured, true};
+    if (configured->nodes().size() > 1) return Bootstrap{config.cluster, *configured, true};
+    Topology alone = configured->topology();
+    alone.format = format;
+    return Bootstrap{config.cluster, Ring(std::move(alone)), true};
   }
   log::info(absl::StrCat("other nodes know the cluster's version ", heard->topology.version));
   batch.require_format(std::max(format, heard->topology.format));

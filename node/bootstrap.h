@@ -28,6 +28,7 @@ absl::StatusOr<Ring> make_ring(const Config& config);
 //
 // A new directory gets the latest disk format, unless a node that answers writes an older one: a
 // cluster that has not been upgraded can still go back after a node was added or rebuilt.
+// The only member of a new cluster needs no vote: its first topology has that format.
 absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
                                        const std::optional<PeerIdentity>& told_by,

@@ -368,8 +368,10 @@ void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
     step.effects.warnings.push_back(absl::StrCat("scan for a peer: ", status.ToString()));
 }
 
-void Reads::on_read_reply(Step& step, NodeIndex from, Partition partition, ReadReply reply) {
+void Reads::on_read_reply(Step& step, NodeIndex from, Partition partition, ReadReply reply,
+                          std::uint64_t version) {
   Answer answer{from, {}, false, std::move(reply.clock), reply.floor};
+  answer.version = version;
   answer.items.push_back({"", std::move(reply.object), {}});
   take_answer(step, reply.request, partition, false, std::move(answer));
 }
@@ -515,7 +517,11 @@ void Reads::finish(Step& step, Iterator it) {
     Joined joined = join_answers(objects, policy, step.now.wall);
     if (!joined.agreed) KV_MARK(kReadDiffered);
     reply.agreed = joined.agreed;
-    if (objects.size() > 1)
+    // An answer of a later version may have a disk format that no directory here is marked with.
+    const bool is_behind = std::ranges::any_of(pending.answers, [&](const Answer& answer) {
+      return answer.version > neighbours_.ring.version();
+    });
+    if (objects.size() > 1 && !is_behind)
       repairs_.repair(step, pending.partition, pending.key, policy, nodes_of(pending), objects,
                       joined);
     if (pending.session.has_value())

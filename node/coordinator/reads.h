@@ -58,7 +58,9 @@ class Reads {
   void on_scan_request(Step& step, NodeIndex from, Partition partition,
                        const ScanChunkRequest& request);
 
-  void on_read_reply(Step& step, NodeIndex from, Partition partition, ReadReply reply);
+  // `version`: of the sender's topology.
+  void on_read_reply(Step& step, NodeIndex from, Partition partition, ReadReply reply,
+                     std::uint64_t version = 1);
   void on_scan_reply(Step& step, NodeIndex from, Partition partition, ScanChunkReply reply);
 
   void on_peer_down(Step& step, NodeIndex peer);
@@ -79,6 +81,7 @@ class Reads {
     Clock clock;
     Hlc floor{};
     std::optional<Hlc> reserved{};  // in preparation of a snapshot
+    std::uint64_t version = 1;
   };
   struct Asked {
     NodeIndex node;

@@ -128,7 +128,7 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
     // The others may hold what it should have: the cluster grew, or this disk is a new one.
     bool may_lack_writes = is_new && !others.empty();
     // An earlier state of the disk may be of a time when other partitions were held here.
-    may_lack_writes |= !is_same_disk && ring_.version() > 1 && !others.empty();
+    may_lack_writes |= !is_same_disk && !has_first_members(ring_.topology()) && !others.empty();
     if (KV_PLANTED(kNewReplicaServes)) may_lack_writes = false;
     state.rebuilding |= may_lack_writes;
     Replica replica(partition, std::move(state), others, &news_, &residents_);
@@ -152,7 +152,7 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
   replication_->follow(before_all, ring_, std::vector<bool>(ring_.nodes().size()));
   if (options_.shard != 0 || !options_.votes) return absl::OkStatus();
-  membership_.emplace(neighbours_, options_.configured, Rng(Rng(rng_).next() ^ 1));
+  membership_.emplace(neighbours_, options_.configured, options_.format, Rng(Rng(rng_).next() ^ 1));
   return membership_->recover(engine_, is_empty || !is_same_disk);
 }
 
@@ -295,7 +295,7 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
   if (auto* read = std::get_if<ReadRequest>(&message.body))
     reads_.on_read_request(step, from, partition, *read);
   else if (auto* answer = std::get_if<ReadReply>(&message.body))
-    reads_.on_read_reply(step, from, partition, std::move(*answer));
+    reads_.on_read_reply(step, from, partition, std::move(*answer), message.version);
   else if (auto* scan = std::get_if<ScanChunkRequest>(&message.body))
     reads_.on_scan_request(step, from, partition, *scan);
   else if (auto* chunk = std::get_if<ScanChunkReply>(&message.body))
@@ -403,7 +403,8 @@ void Core::handle(Step& step, PeerDown& event) {
   handle_held(step, event.peer);
   neighbours_.up[event.peer.value] = false;
   neighbours_.clocks.lose(event.peer, step.now);
-  if (ring_.version() > 1 && ring_.topology().members.size() < 3) neighbours_.clocks.acquit();
+  if (!has_first_members(ring_.topology()) && ring_.topology().members.size() < 3)
+    neighbours_.clocks.acquit();
   std::erase_if(early_, [&](const FromPeer& early) { return early.from == event.peer; });
   replication_->on_peer_down(event.peer);
   router_.on_peer_down(step, event.peer);

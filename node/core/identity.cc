@@ -120,6 +120,7 @@ Kinship kinship(const Topology& own, const Topology& of_peer, const std::string&
     if (is_later || std::any_of(of_peer.members.begin(), of_peer.members.end(), is_stranger))
       return Kinship::kTrueCluster;
   }
+  if (of_peer.partitions != own.partitions) return Kinship::kNothingNew;  // no version changes that
   // A later version of the same history remembers every member. A node that only its own file names is not one yet.
   const bool was_admitted = is_among_members(own, self) && (is_alone || own.version > 1);
   return is_later && (!was_admitted || has_known(of_peer, self)) ? Kinship::kLater

@@ -156,5 +156,12 @@ TEST(Kinship, AFileAloneProvesNothing) {
       << "n2 learns that it is no member yet";
 }
 
+TEST(Kinship, AVersionWithOtherPartitionsIsNotTaken) {
+  const Topology own = first_of({{"n1", ""}, {"n2", ""}});
+  EXPECT_EQ(kinship(own, upgraded(own), "n1"), Kinship::kLater);
+  const Topology other = Ring::make({{"n1", ""}, {"n2", ""}}, 2 * own.partitions, 2)->topology();
+  EXPECT_EQ(kinship(own, upgraded(other), "n1"), Kinship::kNothingNew);
+}
+
 }  // namespace
 }  // namespace kv

@@ -60,10 +60,18 @@ bool Membership::handle(Step& step, NodeIndex from, const Message& message) {
   } else if (const auto* report = std::get_if<MoveReport>(&message.body)) {
     for (const MoveReport::Entry& entry : report->entries)
       reports_[{entry.partition.value, from}] = entry;
+    if (report->entries.empty() && message.version == ring().version() &&
+        want_format_.insert(from).second)
+      go_on(step);
   } else {
     return false;
   }
   return true;
+}
+
+void Membership::on_peer_up(Step& step, NodeIndex peer) {
+  want_format_.erase(peer);  // it may have another directory or release now
+  voting_.on_peer_up(peer, step.now);
 }
 
 // Whoever has brought about a decision tells the first members, and those that are none any more. Each member tells some that come
@@ -103,6 +111,7 @@ void Membership::on_taken(Step& step) {
   taken_at_ = step.now.mono;
   is_stored_ = true;
   voting_.begin(ring().version() + 1, neighbours_.self, ring().voters());
+  want_format_.clear();
   std::erase_if(reports_, [&](const auto& entry) {
     const Partition partition{entry.first.first};
     return partition.value >= ring().all_partitions() || ring().move_of(partition) == nullptr;
@@ -129,6 +138,7 @@ void Membership::flush(Step& step) {
     is_stored_ = true;
     step.effects.batch.put(storage::Family::kMeta, storage::topology_key(),
                            encode_topology(ring().topology()));
+    report_format(step);
   }
   std::move(replies.begin(), replies.end(), std::back_inserter(replies_));
 }
@@ -256,6 +266,7 @@ void Membership::go_on(Step& step) {
   propose_asked(step);
   if (!voting_.is_proposing()) propose_configured(step);
   if (!voting_.is_proposing()) propose_advance(step);
+  if (!voting_.is_proposing()) propose_format(step);
 }
 
 void Membership::propose_asked(Step& step) {
@@ -297,6 +308,36 @@ void Membership::propose_configured(Step& step) {
   plan->version = now.version;
   const auto next = committed(*plan, {}, step.now.wall.ms);
   if (next.ok()) voting_.propose(encode_topology(*next), step.now);
+}
+
+// ---- The format of a new cluster ----------------------------------------------------------------
+
+static_assert(kLatestFormat == 2, "a report must name its format once there is a third");
+
+// Not while this voter recovers: a vote would make it begin again. Nor while a plan waits, which
+// its operator commits by the version, and which may add a node of an older release.
+bool Membership::wants_format() const {
+  return format_ == kLatestFormat && ring().format() < kLatestFormat && !voting_.is_new() &&
+         ring().is_member(neighbours_.self) &&
+         ring().topology().plan.state != Plan::State::kPlanned;
+}
+
+void Membership::report_format(Step& step) const {
+  const NodeIndex first = ring().voters().front();
+  if (wants_format() && first != neighbours_.self && neighbours_.is_up(first))
+    step.effects.send(first, Partition{0}, MoveReport{});
+}
+
+// Without addresses, so that those of the configuration still count.
+void Membership::propose_format(Step& step) {
+  const Topology& now = ring().topology();
+  if (!wants_format() || want_format_.size() + 1 < now.members.size()) return;
+  for (const Member& member : now.members) {
+    const NodeIndex node = *ring().find(member.id);
+    if (node != neighbours_.self && !(neighbours_.is_up(node) && want_format_.contains(node)))
+      return;
+  }
+  voting_.propose(encode_topology(upgraded(now)), step.now);
 }
 
 // ---- Moving on ------------------------------------------------------------------------------------------------------
@@ -352,6 +393,7 @@ void Membership::tick(Step& step) {
     answer(step, *it, absl::DeadlineExceededError(why_late()));
     it = asked_.erase(it);
   }
+  report_format(step);
   go_on(step);
 }
 

@@ -6,6 +6,10 @@
 //
 // Which node drives does not matter for what is decided, only for how soon: it is the first voter that can be reached. Those who
 // hold what moves report to it (MoveReport).
+//
+// A cluster whose directories all have the latest disk format has no way back to lose, so the first
+// voter proposes the format without an operator. Each such member tells it so, by a MoveReport
+// without entries.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -14,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,8 +46,13 @@ struct ClientChange {
 class Membership {
  public:
   // `configured`: the first version by this node's configuration, which may have learnt of more nodes since; or null.
-  Membership(const Neighbours& neighbours, std::shared_ptr<const Topology> configured, Rng rng)
-      : neighbours_(neighbours), configured_(std::move(configured)), voting_(rng) {}
+  // `format`: of the data directory.
+  Membership(const Neighbours& neighbours, std::shared_ptr<const Topology> configured,
+             std::uint32_t format, Rng rng)
+      : neighbours_(neighbours),
+        configured_(std::move(configured)),
+        format_(format),
+        voting_(rng) {}
 
   // `may_forget`: as Voting has it.
   absl::Status recover(const storage::Engine& engine, bool may_forget);
@@ -52,7 +62,7 @@ class Membership {
   bool handle(Step& step, NodeIndex from, const Message& message);
   void hear(Step& step, const std::string& document);
   void on_taken(Step& step);  // the ring shows a later version
-  void on_peer_up(Step& step, NodeIndex peer) { voting_.on_peer_up(peer, step.now); }
+  void on_peer_up(Step& step, NodeIndex peer);
 
   void tick(Step& step);
   void flush(Step& step);  // at the end of a group
@@ -86,16 +96,21 @@ class Membership {
   void propose_asked(Step& step);
   void propose_configured(Step& step);
   void propose_advance(Step& step);
+  bool wants_format() const;
+  void report_format(Step& step) const;
+  void propose_format(Step& step);
   bool is_ready(const Move& move) const;
   bool drives() const;
   void tell(Step& step, const Topology& latest, std::optional<std::size_t> place) const;
 
   const Neighbours& neighbours_;
   const std::shared_ptr<const Topology> configured_;
+  const std::uint32_t format_;
   Voting voting_;
   bool is_stored_ = false;  // the version that the ring shows
   std::deque<Asked> asked_;
   std::map<std::pair<std::uint16_t, NodeIndex>, MoveReport::Entry> reports_;
+  std::set<NodeIndex> want_format_;  // they have said so at this version, and since they connected
   Instant taken_at_;
 
   // A later version, and what this voter says, on their way to the disk: committed, then with the sync that is under way.

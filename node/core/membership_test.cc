@@ -240,5 +240,88 @@ TEST(Membership, ADirectoryIsMarkedBeforeAnyShardHearsOfTheFormat) {
   EXPECT_EQ(marks.marked.size(), 3U);
 }
 
+ClusterOptions with_new_directories() {
+  ClusterOptions options = three_of_four();
+  options.core.format = kLatestFormat;
+  return options;
+}
+
+TEST(Membership, ANewClusterVotesOnItsFormatOnceNoVoterRecovers) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    ClusterOptions options = with_new_directories();
+    options.seed = seed;
+    Cluster cluster(options);
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.ring().version() > 1; }, 2000)) << seed;
+    for (const std::size_t node : {0U, 1U, 2U}) EXPECT_TRUE(cluster.remembers_votes(node)) << seed;
+    cluster.run_for(3000);
+    for (const std::size_t node : {0U, 1U, 2U})
+      EXPECT_EQ(cluster.shown_by(node).format(), kLatestFormat) << seed;
+    EXPECT_EQ(cluster.ring().version(), 2U);
+  }
+}
+
+TEST(Membership, OneOlderDirectoryLeavesTheFormatToTheOperator) {
+  for (const std::size_t older : {0U, 2U}) {
+    Cluster cluster(with_new_directories());
+    cluster.crash(older, Disk::kWiped);
+    cluster.set_format(older, 1);
+    ASSERT_TRUE(cluster.start(older));
+    cluster.run_for(10'000);
+    EXPECT_EQ(cluster.ring().version(), 1U) << older;
+  }
+}
+
+// n2 is heard last. By then n3 has said that it is ready, and has been replaced.
+TEST(Membership, WhatAMemberSaidOfAnEarlierDirectoryDoesNotCount) {
+  Cluster cluster(with_new_directories());
+  cluster.hold(1, 0, [](const Message& m) { return std::holds_alternative<MoveReport>(m.body); });
+  cluster.run_for(3000);
+  cluster.crash(2, Disk::kWiped);
+  cluster.set_format(2, 1);
+  ASSERT_TRUE(cluster.start(2));
+  cluster.run_for(3000);
+  cluster.unclog(1, 0);
+  cluster.run_for(3000);
+  EXPECT_EQ(cluster.ring().version(), 1U);
+}
+
+TEST(Membership, TheVoteOnTheFormatNeverComesBetweenAPlanAndItsCommit) {
+  std::set<std::uint64_t> versions;
+  for (std::int64_t ms = 0; ms < 900; ms += 45) {
+    Cluster cluster(with_new_directories());
+    const auto ask = [&](ClientChange change) {
+      change.deadline = after_ms(cluster.now(), 5000);
+      const std::uint64_t id = cluster.change(1, std::move(change));
+      cluster.run_until([&] { return cluster.change_reply(id) != nullptr; }, 6000);
+      return *cluster.change_reply(id);
+    };
+    cluster.run_for(ms);
+    ClientChange plan;
+    plan.change.adds = {{"n4", ""}};
+    const ClientChangeReply planned = ask(plan);
+    ASSERT_EQ(planned.code, absl::StatusCode::kOk) << ms << ": " << planned.message;
+    versions.insert(planned.version);
+    cluster.run_for(1000);
+    ClientChange commit;
+    commit.kind = ClientChange::Kind::kCommit;
+    commit.version = planned.version;
+    EXPECT_EQ(ask(commit).code, absl::StatusCode::kOk) << ms;
+    EXPECT_TRUE(
+        cluster.run_until([&] { return cluster.ring().format() == kLatestFormat; }, 30'000));
+  }
+  EXPECT_EQ(versions, (std::set<std::uint64_t>{2, 3})) << "both orders";
+}
+
+TEST(Membership, ACopiedDirectoryServesAtOnceIfOnlyTheFormatHasChanged) {
+  Cluster cluster(with_new_directories());
+  cluster.run_for(3000);
+  ASSERT_EQ(cluster.version(0), 2U);
+  cluster.backup(0);
+  for (const std::size_t node : {0U, 1U, 2U}) cluster.stop(node);
+  cluster.restore(0);
+  ASSERT_TRUE(cluster.start(0));
+  EXPECT_TRUE(cluster.is_fit(0, Partition{0}));
+}
+
 }  // namespace
 }  // namespace kv::sim

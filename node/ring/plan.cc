@@ -398,6 +398,11 @@ Topology upgraded(const Topology& now) {
   return next;
 }
 
+bool has_first_members(const Topology& topology) {
+  return topology.version == 1 ||
+         (topology.format > 1 && topology.plan.state == Plan::State::kNone);
+}
+
 std::string_view to_string(Plan::State state) {
   switch (state) {
     case Plan::State::kNone:

@@ -50,6 +50,9 @@ Topology advanced(const Topology& now, const std::set<std::uint16_t>& ready, std
 // With kLatestFormat, and nothing else changed: a plan stays as it is.
 Topology upgraded(const Topology& now);
 
+// Members and replicas are as the configuration made them: only the format may have changed.
+bool has_first_members(const Topology& topology);
+
 std::string_view to_string(Plan::State state);  // "planned"
 
 // What a configuration has and the cluster lacks: nodes that are no members and never were, and numbers of replicas for buckets.

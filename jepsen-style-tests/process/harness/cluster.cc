@@ -136,6 +136,14 @@ void Cluster::await_votes() const {
       "the nodes do not all vote");
 }
 
+void Cluster::await_format() const {
+  await_all(
+      [](const Json& all) {
+        return all.size() == 1 || all.front().value("cluster_version", 0) > 1;
+      },
+      "the new cluster does not vote on its disk format");
+}
+
 void Cluster::await_votes(const std::string& id) const {
   const auto is_voting = [&] {
     const Json status = status_of(id);

@@ -92,6 +92,7 @@ class Cluster {
   explicit Cluster(const ClusterOptions& options);
   void add(Node node) { nodes_.push_back(std::move(node)); }
   void show_logs_if_failed() const;
+  void await_format() const;  // a new cluster of several nodes votes on it as its second version
 
  private:
   void await_all(const std::function<bool(const Json&)>& holds, const std::string& otherwise) const;

@@ -35,6 +35,7 @@ DirectCluster::DirectCluster(const ClusterOptions& options)
     if (own_clocks_) set_clock(node.id, 0);
     processes_[node.id] = std::make_unique<Process>(command(node.id));
   }
+  if (options.program.empty()) await_format();
   await_votes();
 }
 

@@ -14,6 +14,7 @@ ScriptCluster::ScriptCluster(const ClusterOptions& options, std::map<std::string
     : Cluster(options), env_(std::move(env)) {
   env_["KV_BUILD_DIR"] = std::filesystem::path(from_environment("KV_BIN_DIR")).parent_path();
   up();
+  await_format();
   await_votes();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "node/ring/plan.h"
 #include "node/ring/topology_codec.h"
 
 namespace kv {
@@ -10,6 +11,21 @@ namespace kv {
 namespace {
 
 Ring at_one_version(const Ring& ring) { return Ring(ring); }
+
+bool began_otherwise(Topology topology, std::uint64_t first_digest) {
+  if (!has_first_members(topology)) return false;
+  topology.version = 1;
+  return Ring(std::move(topology)).digest() != first_digest;
+}
+
+// Known while one side is at the first version, and the other has at most voted on the format.
+bool configurations_differ(const PeerIdentity& hello, const Ring& ring) {
+  if (ring.version() > 1)
+    return hello.version == 1 && began_otherwise(ring.topology(), hello.ring_digest);
+  if (hello.version == 1) return hello.ring_digest != ring.digest();
+  const auto later = decode_topology(hello.topology);
+  return later.ok() && began_otherwise(*later, ring.digest());
+}
 
 }  // namespace
 
@@ -38,7 +54,7 @@ std::string PeerGate::why_no_member(const std::string& node) const {
   if (plan.state == Plan::State::kPlanned && std::any_of(plan.adds.begin(), plan.adds.end(), is_it))
     return absl::StrCat("node \"", node,
                         "\" joins once the plan is committed: `kv cluster status` ", "shows how");
-  if (ring_.version() == 1)
+  if (has_first_members(ring_.topology()))
     return absl::StrCat("node \"", node, "\" is not among the peers that ", self_.node,
                         "'s configuration names; to add it: `kv cluster plan --add ", node,
                         "=ADDRESS`");
@@ -61,15 +77,15 @@ absl::StatusOr<NodeIndex> PeerGate::check(const PeerIdentity& hello) const {
     return absl::FailedPreconditionError(
         absl::StrCat(hello.node, " runs a program that knows nothing of the cluster's version ",
                      version, ": upgrade it"));
-  // Whoever is behind is told.
-  if (hello.version == version && hello.ring_digest != ring_.digest())
+  if (configurations_differ(hello, at_one_version(ring_)))
     return absl::FailedPreconditionError(
-        version == 1 ? absl::StrCat("the configurations of ", self_.node, " and ", hello.node,
-                                    " differ in nodes, zones, partitions or replicas")
-                     : absl::StrCat(self_.node, " and ", hello.node,
-                                    " know different things as version ", version,
-                                    " of the cluster: one of them is of another cluster of its "
-                                    "name"));
+        absl::StrCat("the configurations of ", self_.node, " and ", hello.node,
+                     " differ in nodes, zones, partitions or replicas"));
+  // Whoever is behind is told.
+  if (hello.version == version && version > 1 && hello.ring_digest != ring_.digest())
+    return absl::FailedPreconditionError(
+        absl::StrCat(self_.node, " and ", hello.node, " know different things as version ", version,
+                     " of the cluster: one of them is of another cluster of its name"));
   return *peer;
 }
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "node/ring/plan.h"
 #include "node/ring/testing/changes.h"
 
 namespace kv {
@@ -34,6 +35,20 @@ TEST(PeerGate, WhoIsRemovedWhileItComesInIsCut) {
   gate.enter(*n3, &n3, [&] { ++cut; });
   EXPECT_EQ(cut, 1) << "it stays";
   gate.leave(*n3, &n3);
+}
+
+TEST(PeerGate, ConfigurationsAreStillComparedAfterTheVoteOnTheFormat) {
+  const Ring first = Ring::make({{"n1", ""}, {"n2", ""}}, 8, 2).value();
+  const Ring other = Ring::make({{"n1", ""}, {"n2", ""}}, 16, 2).value();
+  const Ring voted(upgraded(first.topology()));
+  const auto admits = [](const Ring& own, const Ring& of_peer) {
+    const PeerGate gate(identity("n1", own), own);
+    return gate.check(introduced(identity("n2", of_peer), of_peer, 0)).ok();
+  };
+  EXPECT_TRUE(admits(voted, first));
+  EXPECT_TRUE(admits(first, voted));
+  EXPECT_FALSE(admits(voted, other));
+  EXPECT_FALSE(admits(other, voted));
 }
 
 }  // namespace

@@ -63,6 +63,7 @@ Cluster::Cluster(ClusterOptions options, Observer* observer)
   for (std::size_t node = 0; node < nodes_.size(); ++node) {
     nodes_[node].engine = std::make_unique<storage::MemoryEngine>();
     nodes_[node].engine->keep_changes(options_.kept_changes);
+    nodes_[node].format = std::max(options_.core.format, options_.voted_format);
     nodes_[node].max_sync_us = options_.max_sync_us;
     nodes_[node].rng = stream(options_.seed, absl::StrCat("node ", node));
   }
@@ -204,6 +205,7 @@ bool Cluster::commit_halves(std::size_t node, const storage::WriteBatch& batch) 
 
 bool Cluster::commit_whole(std::size_t node, const storage::WriteBatch& batch) {
   if (!nodes_[node].engine->commit(batch).ok()) return false;
+  nodes_[node].format = std::max(nodes_[node].format, batch.format());
   if (observer_ != nullptr && !batch.empty()) observer_->on_commit(node, batch);
   return true;
 }

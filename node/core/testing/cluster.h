@@ -233,6 +233,13 @@ class Cluster {
   const Ring& ring() const { return ring_; }  // the latest that any node has shown
   // What the node shows, which is up.
   const Ring& shown_by(std::size_t node) const { return nodes_[node].shards.front().core->ring(); }
+  const Ring& shown_by(std::size_t node, Partition partition) const {
+    return nodes_[node].shards[partition.value % nodes_[node].shards.size()].core->ring();
+  }
+  // The disk format that its directory is marked with.
+  std::uint32_t format(std::size_t node) const { return nodes_[node].format; }
+  // Of a node that is down: as if its directory had been made with that one.
+  void set_format(std::size_t node, std::uint32_t format) { nodes_[node].format = format; }
   std::uint64_t version(std::size_t node) const { return shown_by(node).version(); }
   bool is_member(std::size_t node) const { return ring_.is_member(index_of(node)); }
   // Enough others that know what they have voted for are up and know the latest version.
@@ -307,6 +314,8 @@ class Cluster {
     std::uint64_t incarnation = 0;
     std::uint64_t boot = 1;       // run of the machine: a loss of power starts another
     std::uint64_t directory = 1;  // a restored one is another
+    std::uint32_t format = 1;
+    std::uint32_t backup_format = 1;
     Instant paused_until;
     std::int64_t wall_offset_ms = 0;
     std::int64_t drift_ppm = 0;

@@ -222,6 +222,7 @@ void Cluster::crash(std::size_t node, Disk disk) {
   if (disk == Disk::kWiped) {
     body.engine = std::make_unique<storage::MemoryEngine>();
     body.engine->keep_changes(options_.kept_changes);
+    body.format = std::max(options_.core.format, options_.voted_format);
     ++body.directory;
   }
   if (disk != Disk::kKept && observer_ != nullptr) observer_->on_disk_changed(node);
@@ -247,6 +248,7 @@ void Cluster::ask_others(std::size_t node) {
         version(peer) > latest->version())
       latest = &shown_by(peer);
   if (latest == &election_) return;
+  nodes_[node].format = std::max(nodes_[node].format, latest->format());
   storage::WriteBatch batch;
   batch.put(storage::Family::kMeta, storage::topology_key(), encode_topology(latest->topology()));
   storage::MemoryEngine& engine = *nodes_[node].engine;
@@ -291,6 +293,7 @@ void Cluster::make_cores(std::size_t node, bool keep_actors, bool is_same_disk) 
   if (ring.version() > ring_.version()) ring_.take(ring.topology());
   for (std::uint32_t shard = 0; shard < options_.shards[node]; ++shard) {
     CoreOptions options = options_.core;
+    options.format = body.format;
     options.shard = shard;
     options.shards = options_.shards[node];
     Shard& made = body.shards.emplace_back();
@@ -313,7 +316,10 @@ void Cluster::pause(std::size_t node, std::int64_t ms) {
   nodes_[node].paused_until = after_ms(now_, ms);
 }
 
-void Cluster::backup(std::size_t node) { nodes_[node].backup = nodes_[node].engine->copy(); }
+void Cluster::backup(std::size_t node) {
+  nodes_[node].backup = nodes_[node].engine->copy();
+  nodes_[node].backup_format = nodes_[node].format;
+}
 
 void Cluster::restore(std::size_t node, bool unseen) {
   Node& body = nodes_[node];
@@ -321,6 +327,7 @@ void Cluster::restore(std::size_t node, bool unseen) {
            "an operator restores a node that is down, from a backup");
   note(absl::StrCat("restore ", node));
   body.engine = body.backup->copy();
+  body.format = body.backup_format;
   if (!unseen) ++body.directory;
   if (observer_ != nullptr) observer_->on_disk_changed(node);
 }
