@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <map>
@@ -305,20 +306,92 @@ TEST_P(Versions, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
   EXPECT_EQ(cluster.status_of("n3")["disk_format"], 2);
 }
 
-TEST_P(Versions, ANewClusterHasTheLatestDiskFormatAndAdmitsOlderNodes) {
-  DirectCluster cluster({.settings = kPatient});
-  const Json state = cluster.kv().json({"cluster", "status"});
-  EXPECT_EQ(state["format"], 2);
-  EXPECT_EQ(state["version"], 1);
-  expect_directory_is_rejected(cluster, "n3");
-  cluster.wipe("n3");
-  restart_as(cluster, "n3", released_);
+TEST_P(Versions, ANewClusterVotesOnTheLatestDiskFormatByItself) {
+  for (const std::size_t nodes : {1U, 3U}) {
+    DirectCluster cluster({.nodes = nodes});
+    const Json state = cluster.kv().json({"cluster", "status"});
+    EXPECT_EQ(state["voted_format"], 2);
+    EXPECT_EQ(state["version"], nodes == 1 ? 1 : 2);
+    expect_directory_is_rejected(cluster, "n1");
+  }
+}
+
+// The others start first, so their directories get the latest format.
+TEST_P(Versions, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
+  DirectCluster cluster({.settings = kPatient, .program = released_});
+  for (const Node& node : cluster.nodes()) cluster.wipe(node.id);
+  for (const std::string id : {"n1", "n2"}) cluster.replace_program(id, kvnode_binary());
+  for (const Node& node : cluster.nodes()) cluster.start(node.id);
+  EXPECT_EQ(cluster.status_of("n1")["disk_format"], 2);
   expected_ = make_records("mixed-", 100);
   ASSERT_TRUE(eventually([&] {
     return cluster.at("n3")({"import", "-", "--level", "all"}, to_tsv(expected_)).code == 0;
   }));
   expect_equal(cluster);
-  EXPECT_EQ(cluster.at("n1").json({"cluster", "status"})["format"], 1);
+
+  restart_as(cluster, "n3", kvnode_binary());
+  cluster.await_votes();
+  expect_equal(cluster);
+  EXPECT_EQ(cluster.at("n1").json({"cluster", "status"})["voted_format"], 1);
+  restart_as(cluster, "n3", released_);
+  expect_equal(cluster);
+}
+
+// Format 2 stores times to live, large strings and the end of a database in other forms.
+TEST_P(VersionsWithSecurity, RedisDataStaysTheSameAcrossTheVoteAndCanBeChanged) {
+  DirectCluster cluster({.settings = kPatient, .with_redis = true, .program = released_});
+  const auto replies = [&](const std::string& id, const std::string& commands) {
+    const std::string& address = cluster.node(id).redis;
+    std::string out = run({.argv = {"redis-cli", "-p", address.substr(address.rfind(':') + 1)},
+                           .input = commands + "\n"})
+                          .out;
+    std::replace(out.begin(), out.end(), '\n', ' ');
+    return out;
+  };
+  const auto expect_everywhere = [&](const std::string& commands, const std::string& expected) {
+    cluster.await_nothing_owed();
+    for (const Node& node : cluster.nodes())
+      EXPECT_EQ(replies(node.id, "READONLY\n" + commands), "OK " + expected) << "at " << node.id;
+  };
+  // 4,000,000,000 is a time in the year 2096.
+  ASSERT_EQ(replies("n1",
+                    "SET kept a EXAT 4000000000\nSET replaced b EXAT 4000000000\n"
+                    "SET persisted c EXAT 4000000000\nSET count 5 EXAT 4000000000\n"
+                    "SET ending d EXAT 4000000000\nSETBIT bits 7 1\nSETBIT bits 4000000 1\n"
+                    "EXPIREAT bits 4000000001\nSELECT 1\nSET flushed e EXAT 4000000000\n"
+                    "SETBIT flushed-bits 4000000 1"),
+            "OK OK OK OK OK 0 0 1 OK OK 0 ");
+  cluster.await_nothing_owed();
+  restart_all_as(cluster, kvnode_binary());
+  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 2);
+  cluster.await_votes();
+  expect_everywhere(
+      "MGET kept replaced persisted count ending\nEXPIRETIME kept\nBITCOUNT bits\nSTRLEN bits\n"
+      "GETBIT bits 4000000\nEXPIRETIME bits\nSELECT 1\nDBSIZE",
+      "a b c 5 d 4000000000 2 500001 1 4000000001 OK 2 ");
+
+  ASSERT_EQ(replies("n2",
+                    "SET replaced f EXAT 4000000002\nSET kept g KEEPTTL\nPERSIST persisted\n"
+                    "INCR count\nSET ending h PX 1\nSETBIT bits 7 0\nSETBIT bits 2000000 1\n"
+                    "SETBIT bits 6000000 1\nSELECT 1\nFLUSHDB\nSETBIT flushed-bits 9 1"),
+            "OK OK 1 6 OK 1 0 0 OK OK 0 ");
+  EXPECT_TRUE(eventually([&] { return replies("n2", "EXISTS ending") == "0 "; }));
+  const auto expect_changed = [&] {
+    expect_everywhere(
+        "MGET kept replaced persisted count\nEXPIRETIME kept\nEXPIRETIME replaced\n"
+        "EXPIRETIME persisted\nEXPIRETIME count\nEXISTS ending\nBITCOUNT bits\nBITPOS bits 1\n"
+        "STRLEN bits\nEXPIRETIME bits\nSELECT 1\nKEYS *\nSTRLEN flushed-bits",
+        "g f c 6 4000000000 4000000002 -1 4000000000 0 3 2000000 750001 4000000001 OK "
+        "flushed-bits 2 ");
+  };
+  expect_changed();
+
+  // Old and new forms reach an empty directory, and are read from the disk.
+  cluster.wipe("n3");
+  cluster.start("n3");
+  cluster.await_votes();
+  restart_all_as(cluster, kvnode_binary());
+  expect_changed();
 }
 
 TEST_P(VersionsBeforeSecurity, ANodeThatWasDownWhenAStrictBucketWasMadeCannotMakeItAnew) {
