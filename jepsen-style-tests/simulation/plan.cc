@@ -18,7 +18,7 @@ constexpr std::array<std::string_view, kKinds> kNames{
     "wipe",      "backup",     "restore",     "roll-back",     "swap",
     "copy",      "slow-disk",  "read-errors", "commit-errors", "sync-errors",
     "disk-full", "disk-well",  "rot",         "clock-jump",    "clock-drift",
-    "reform"};
+    "reform",    "upgrade"};
 
 std::size_t index(Kind kind) { return static_cast<std::size_t>(kind); }
 
@@ -68,7 +68,7 @@ ClusterOptions make_cluster(Rng& rng, std::uint64_t seed) {
 Weights make_weights(Rng& rng) {
   Weights weights{};
   for (std::size_t kind = kFirstFault; kind < kKinds; ++kind)
-    if (kind != index(Kind::kRot) && kind != index(Kind::kReform) && rng.below(2) == 0)
+    if (kind != index(Kind::kRot) && kind < index(Kind::kReform) && rng.below(2) == 0)
       weights[kind] = static_cast<std::uint32_t>(1 + rng.below(4));
   // What mends is always possible, or the rest of the plan would meet a dead cluster.
   for (const Kind mends : {Kind::kHeal, Kind::kStartAll, Kind::kDiskWell, Kind::kUnclog})
@@ -215,6 +215,31 @@ void add_reforms(Plan& plan) {
                    [](const Action& a, const Action& b) { return a.at_ms < b.at_ms; });
 }
 
+// The vote needs every member, so all is mended for it. Often something breaks while it is under way.
+void add_upgrades(Plan& plan) {
+  constexpr std::array kFaults{Kind::kCrash,   Kind::kPowerLoss, Kind::kPowerLossAll, Kind::kWipe,
+                               Kind::kIsolate, Kind::kCut,       Kind::kClog,         Kind::kPause};
+  Rng rng = stream(plan.seed, "upgrade");
+  const auto add = [&](std::int64_t at_ms, Kind kind) {
+    Action action{.at_ms = at_ms, .kind = kind, .amount = rng.between(1, 2'000)};
+    action.node = static_cast<std::uint32_t>(rng.below(plan.cluster.shards.size()));
+    action.other = static_cast<std::uint32_t>(rng.below(plan.cluster.shards.size()));
+    plan.actions.push_back(action);
+  };
+  for (std::uint64_t tries = 1 + rng.below(4); tries > 0; --tries) {
+    std::int64_t at = rng.between(0, plan.chaos_ms - 1'000);
+    for (const Kind mends : {Kind::kHeal, Kind::kDiskWell, Kind::kStartAll}) add(at, mends);
+    at += rng.between(20, 300);
+    add(at, Kind::kUpgrade);
+    for (std::uint64_t faults = rng.below(3); faults > 0; --faults) {
+      at += rng.between(0, 5 + plan.cluster.max_sync_us / 500);
+      add(at, kFaults.at(rng.below(kFaults.size())));
+    }
+  }
+  std::stable_sort(plan.actions.begin(), plan.actions.end(),
+                   [](const Action& a, const Action& b) { return a.at_ms < b.at_ms; });
+}
+
 // Some nodes are no members yet.
 void add_spares(ClusterOptions& options) {
   Rng rng = stream(options.seed, "spares");
@@ -346,7 +371,6 @@ Plan make_plan(std::uint64_t seed) {
   plan.reforms = seed % 1000 / 100 == 8;  // some, so that all others keep their meaning
   const bool has_strict = seed % 5 == 4;
   plan.reforms |= has_strict && seed % 20 == 19;
-  plan.cluster.core.votes = plan.reforms;
   if (plan.reforms) add_spares(plan.cluster);
   plan.clients = static_cast<std::uint32_t>(1 + rng.below(5));
   plan.keys = static_cast<std::uint32_t>(1 + rng.below(rng.below(3) == 0 ? 60 : 12));
@@ -387,6 +411,10 @@ Plan make_plan(std::uint64_t seed) {
   const std::int64_t operation_ms = rng.between(2, 40);
   fill(plan, weights, operation_ms, fault_ms);
   if (plan.reforms) add_reforms(plan);
+  plan.upgrades =
+      plan.cluster.voted_format < kLatestFormat && (plan.reforms || plan.redis || seed % 20 == 3);
+  plan.cluster.core.votes = plan.reforms || plan.upgrades;
+  if (plan.upgrades) add_upgrades(plan);
   if (!plan.redis) add_requests(plan);
   if (has_strict) add_strict(plan);
   return plan;
@@ -404,6 +432,7 @@ std::string describe(const Plan& plan) {
       c.redis_is_single_partition ? "all keys in one partition, " : "",
       plan.one_server ? "judged as one server, " : "",
       plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",
+      plan.upgrades ? "a vote on the format, " : "",
       plan.reforms ? absl::StrCat(c.members, " members at first, ") : "", plan.chaos_ms,
       " ms of chaos; skew limit ", c.core.max_clock_skew_ms, " ms, sync interval ",
       c.core.sync_interval_ms, " ms, at most ", c.core.max_pending, " pending, ",

@@ -62,6 +62,7 @@ enum class Kind : std::uint8_t {
   kClockDrift,
   // Members.
   kReform,
+  kUpgrade,
   kCount
 };
 constexpr std::size_t kKinds = static_cast<std::size_t>(Kind::kCount);
@@ -105,6 +106,7 @@ struct Plan {
   bool one_server = false;           // whether Redis clients are judged against a single server
   std::int64_t clocks_apart_ms = 0;  // at most, in such a plan
   bool reforms = false;              // whether nodes join and leave
+  bool upgrades = false;             // whether the cluster votes on the disk format meanwhile
   std::uint32_t strict_keys = 0;     // beside the others
   std::int64_t chaos_ms = 20'000;
   std::vector<Action> actions;  // ascending in time

@@ -137,6 +137,21 @@ void add_pipelines(Plan& plan) {
            .amount = rng.between(1, deepest)});
 }
 
+// A third each: the first format, the latest, and a vote on it while clients write.
+void choose_format(Plan& plan) {
+  Rng rng = stream(plan.seed, "format");
+  const std::uint64_t choice = rng.below(3);
+  if (choice == 1) plan.cluster.voted_format = plan.cluster.core.format = kLatestFormat;
+  plan.upgrades = plan.cluster.core.votes = choice == 2;
+  if (!plan.upgrades) return;
+  for (std::int64_t at = rng.between(1'000, 6'000); at < plan.chaos_ms; at += 500)
+    plan.actions.push_back(
+        {.at_ms = at,
+         .kind = Kind::kUpgrade,
+         .node = static_cast<std::uint32_t>(rng.below(plan.cluster.shards.size())),
+         .amount = 1'000});
+}
+
 }  // namespace
 
 Plan make_one_server_plan(std::uint64_t seed) {
@@ -148,6 +163,7 @@ Plan make_one_server_plan(std::uint64_t seed) {
   plan.chaos_ms = 8'000;
   Episodes(plan).add_all();
   add_pipelines(plan);
+  choose_format(plan);
   std::stable_sort(plan.actions.begin(), plan.actions.end(),
                    [](const Action& a, const Action& b) { return a.at_ms < b.at_ms; });
   return plan;

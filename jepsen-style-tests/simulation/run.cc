@@ -570,7 +570,7 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   }
   // It began with an empty disk, and has heard of no version but its configuration's.
   if (truth_.lost_a_disk() && cluster_.version(operation.action.node) == 1 &&
-      cluster_.ring().version() > 1)
+      cluster_.has_reformed())
     return;
   const bool is_ordered = storage::policy_of(operation.key).is_ordered();
   last_read_[operation.action.client] = {operation.key, item.token, dots_of(item)};

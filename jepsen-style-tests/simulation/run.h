@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -133,6 +134,8 @@ class Run final : private Observer {
   std::size_t fewest_members() const;
   void give_up(std::size_t node, ClientChange& asked);
   void check_version(std::size_t node, const Ring& shown);
+  bool upgrade(const Action& action);
+  void check_format(std::size_t node, const storage::WriteBatch& batch);
   static std::string described(const Topology& topology);
   std::string stuck() const;
   bool apply_to_one_server(const Action& action);
@@ -157,6 +160,7 @@ class Run final : private Observer {
       watchers_.on_commit(node, batch, [&](Partition partition, Dot dot) {
         return truth_.clock_of(node, partition).contains(dot);
       });
+    if (plan_.upgrades) check_format(node, batch);
     const bool discards = truth_.on_commit(node, batch);
     if (discards) on_discarded(node);
     if (!batch.ranges().empty()) watchers_.start_anew(node);  // it holds other partitions
@@ -219,7 +223,8 @@ class Run final : private Observer {
   std::uint64_t cuts_before_;
   std::uint64_t found_before_;  // by scrub
   Instant paused_until_;
-  std::map<std::uint64_t, std::uint64_t> digests_;  // of the topology, by version
+  std::map<std::uint64_t, std::uint64_t> digests_;              // of the topology, by version
+  std::map<std::pair<Partition, Dot>, std::uint32_t> formats_;  // voted where each was first stored
 };
 
 }  // namespace kv::sim

@@ -6,6 +6,7 @@ namespace kv::sim {
 
 bool Run::apply(const Action& action) {
   if (action.kind == Kind::kReform) return reform(action);
+  if (action.kind == Kind::kUpgrade) return upgrade(action);
   if (action.kind < Kind::kCrash) return apply_to_network(action);
   if (action.kind < Kind::kPowerLoss) return apply_to_process(action);
   if (action.kind < Kind::kClockJump) return apply_to_disk(action);
@@ -126,7 +127,8 @@ bool Run::apply_to_process(const Action& action) {
 
 // With the disks of a majority the topology goes, and what strict keys promise.
 bool Run::may_lose_disk(std::size_t node) {
-  return (!plan_.reforms || cluster_.may_lose_voter(node)) &&
+  const bool counts_voters = plan_.cluster.core.votes && !plan_.one_server;  // one is down at most
+  return (!counts_voters || cluster_.may_lose_voter(node)) &&
          (!strict_.has_value() || strict_->may_lose_disk(node));
 }
 
@@ -308,7 +310,7 @@ void Run::start_on_copy(std::size_t node, std::size_t of) {
 // A machine goes back to a snapshot, and nothing on it tells. Its peers can tell, as long as they have all its writes and
 // speak to it before it writes; nobody can help a node that is alone.
 bool Run::roll_back(std::size_t node) {
-  if (!backed_up_[node] || plan_.reforms || strict_.has_value()) return false;
+  if (!backed_up_[node] || plan_.cluster.core.votes || strict_.has_value()) return false;
   cluster_.heal_all();
   cluster_.set_faults({});
   disks_well();

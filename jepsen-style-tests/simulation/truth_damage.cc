@@ -19,7 +19,7 @@ void Truth::rots(std::size_t node, storage::Family family, const std::string& ke
 // What a damaged replica held and no other ever did is lost: only what was damaged may be.
 bool Truth::discarded(std::size_t node, Partition partition) {
   const auto rotten = rotten_.extract({partition, node});
-  if (rotten.empty() && cluster_->ring().version() > 1) {
+  if (rotten.empty() && cluster_->has_reformed()) {
     left(node, partition);
     return false;
   }

@@ -66,7 +66,7 @@ void Truth::acknowledged(const std::string& storage_key, const WriteResult& resu
   const std::size_t wanted = std::min(replicas_of(level, ring.sources(key.partition).size()),
                                       replicas_of(level, ring.targets(key.partition).size()));
   const bool is_enough = had >= wanted && result.acks >= wanted;
-  if ((!is_enough && (ring.version() == 1 || cluster_->is_settled())) || result.acks > had)
+  if ((!is_enough && (!cluster_->has_reformed() || cluster_->is_settled())) || result.acks > had)
     violate(Check::kLevelHonest,
             absl::StrCat(to_string(result.dot), " was acknowledged at ", to_string(level),
                          durability == Durability::kDisk ? " on disk" : "", " with ", result.acks,

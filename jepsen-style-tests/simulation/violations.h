@@ -100,6 +100,9 @@ namespace kv::sim {
     "a write of a strict key has a greater fence than those answered before")                     \
   X(kOneTopology, "one-topology",                                                                 \
     "no two nodes show different things as one version of the topology")                          \
+  X(kFormatMarked, "format-marked",                                                               \
+    "a node stores what was written after the vote on the disk format only once its directory "   \
+    "is marked and it knows of the vote")                                                         \
   X(kHistory, "history",                                                                          \
     "where nothing else is found, the checkers of tests on real processes accept what the "       \
     "clients saw")                                                                                \

@@ -46,7 +46,7 @@ void Truth::take_conflict(std::size_t node, std::string_view key,
 void Truth::check_conflicts() {
   note_walls();
   if (lost_something_ || lost_a_disk_) return;
-  if (cluster_->ring().version() > 1) return;  // notes stay behind when their partition moves
+  if (cluster_->has_reformed()) return;  // notes stay behind when their partition moves
   if (greatest_wall_ms() - least_wall_ms_ >= kMaxConflictAgeMs) return;
   std::map<Partition, std::map<std::string, std::vector<Version>>> held;
   for (const OfKey* stored : stored_keys()) {

@@ -87,7 +87,7 @@ std::string SkewModel::why_not_to_write() const {
                         limit_us_ / 1000, " ms");
   const bool untouched = ears.condemned_at_ms == ahead_ms(node);
   // Of two members none can tell, and the judgement of others is void.
-  const bool may_be_acquitted = cluster_.ring().version() > 1;
+  const bool may_be_acquitted = cluster_.has_reformed();
   if (ears.condemned && untouched && ears.heard.size() < 2 && !may_be_acquitted)
     return absl::StrCat(name, " knew that its clock is off before it lost its peers");
   return "";

@@ -139,7 +139,7 @@ void Watchers::take(std::size_t node, const FeedEvent& event) {
     return watcher.expected.pop_front();
   // A replica may have been alone when it wrote.
   const bool may_be_unlogged =
-      cluster_.ring().replicas(partition).size() == 1 || cluster_.ring().version() > 1;
+      cluster_.ring().replicas(partition).size() == 1 || cluster_.has_reformed();
   if (event.dots.empty() || may_be_unlogged) return;
   violate(Check::kWatchComplete, node,
           absl::StrCat("is told of ", event.key, " ", to_string(event.dots), "; next comes ",

@@ -245,6 +245,7 @@ class Cluster {
   // Enough others that know what they have voted for are up and know the latest version.
   bool may_lose_voter(std::size_t node) const;
   bool remembers_votes(std::size_t node) const;
+  bool has_reformed() const { return !has_first_members(ring_.topology()); }
   bool is_settled() const;  // all members show the latest version, and nothing moves
   std::size_t size() const { return nodes_.size(); }
   bool is_up(std::size_t node) const { return nodes_[node].up; }
