@@ -111,6 +111,8 @@
   X(kLargeRead, "a command waited until its large key had been read")                            \
   X(kLargeWritten, "a command that changes very much did so in parts")                           \
   X(kLargeEnded, "a large key was deleted by one write")                                         \
+  X(kSegmentWritten, "a part of a large string was changed in place")                            \
+  X(kOrphanDeleted, "a segment of a string that had been replaced was deleted")                  \
   X(kCommandFetched, "what a command waited for was fetched from another replica")               \
   X(kReadAfterClock, "a replica served reads in the state that the primary had named")           \
   X(kReadSentToPrimary, "a replica that was not in that state left reads to the primary")        \
@@ -221,6 +223,8 @@
   X(kHalfOfACommand, "what one command has written is taken elsewhere one after the other")     \
   X(kTimeOfAnyValue, "a time counts for a value that was set without knowledge of it")          \
   X(kSetTimeNotOverridden, "the time that a string was set with counts despite EXPIRE")         \
+  X(kSegmentsOfAnySet, "a segment of a string is shown with a value that another SET wrote")    \
+  X(kLateSegmentsKept, "a segment stays that arrives after its string was replaced")            \
   X(kExpiryForgotten, "a delta does not say when its version expires")                          \
   X(kConditionSeesExpired, "what has expired still stands in the way of a conditional write")   \
   X(kSkewUnguarded, "a node orders writes whatever its clock shows")                            \

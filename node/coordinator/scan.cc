@@ -36,17 +36,33 @@ ReadItem to_scan_item(std::string_view key, Joined joined, const Policy& policy,
   return item;
 }
 
+// Each replica has folded the segments of a Redis string into it (Replica::read_shown_range), so one
+// version may have several values. The one counts that has segments which the others lack.
+void take_latest_fold(const std::vector<const Item*>& items, const std::vector<ScanAnswer>& answers,
+                      Version& joined) {
+  const Clock* known = nullptr;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    if (items[i] == nullptr || items[i]->dots.empty()) continue;
+    if (known != nullptr && known->covers(items[i]->dots)) continue;
+    for (const Version& version : items[i]->object.versions) {
+      if (version.dot != joined.dot) continue;
+      joined.value = version.value;
+      known = answers[i].clock;
+    }
+  }
+}
+
 }  // namespace
 
 void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply,
                MergeStrings merge) {
   std::optional<std::string_view> horizon;
-  std::map<std::string_view, std::vector<const Object*>> objects;  // by key; one slot per answer
+  std::map<std::string_view, std::vector<const Item*>> objects;  // by key; one slot per answer
   for (std::size_t i = 0; i < answers.size(); ++i) {
     for (const Item& item : *answers[i].items) {
       auto& slots = objects[item.key];
       slots.resize(answers.size());
-      slots[i] = &item.object;
+      slots[i] = &item;
     }
     if (!answers[i].more) continue;
     KV_CHECK(!answers[i].items->empty(), "a chunk that was cut holds the key at which it was");
@@ -60,10 +76,12 @@ void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadRep
     replicas.reserve(answers.size());
     for (std::size_t i = 0; i < answers.size(); ++i)
       replicas.push_back(
-          {slots[i] != nullptr ? slots[i] : &absent, answers[i].clock, answers[i].floor});
+          {slots[i] != nullptr ? &slots[i]->object : &absent, answers[i].clock, answers[i].floor});
     const Policy& policy = storage::policy_of(key);
     Joined joined = join_answers(replicas, policy, now);
     reply.agreed &= joined.agreed;
+    if (!joined.agreed)
+      for (Version& version : joined.object.versions) take_latest_fold(slots, answers, version);
     ReadItem item = to_scan_item(key, std::move(joined), policy, now, merge);
     if (has_value(item)) reply.items.push_back(std::move(item));
   }

@@ -62,6 +62,15 @@ TEST(JoinScan, WhatAReplicaHasSeenGoIsGone) {
   EXPECT_EQ(keys_of(reply.items), "la ");
 }
 
+TEST(JoinScan, OfAFoldedStringTheValueCountsThatHasTheLatestSegments) {
+  Chunk stale{{item("la", {kA, 1}, "stale")}, false, Clock{{kA, 1}, {kA, 2}}};
+  stale.items[0].dots = Clock{Dot{kA, 2}};
+  Chunk fresh{{item("la", {kA, 1}, "fresh")}, false, Clock{{kA, 1}, {kA, 2}, {kA, 3}}};
+  fresh.items[0].dots = Clock{Dot{kA, 3}};
+  EXPECT_EQ(join_chunks({stale, fresh}).items.at(0).versions.at(0).value, "fresh");
+  EXPECT_EQ(join_chunks({fresh, stale}).items.at(0).versions.at(0).value, "fresh");
+}
+
 TEST(JoinScan, MarkersAreLeftOut) {
   const ClientReadReply reply =
       join_chunks({{{item("la", {kA, 1}, std::nullopt, 9), item("lb", {kA, 2})}, false, {}},

@@ -534,7 +534,7 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
                                   : absl::StatusOr<std::size_t>(0),
         is_skewed(step.now) ? absl::StatusOr<std::size_t>(0)
                             : replica.delete_expired(step.tx, hlc_, in_use_since, limit),
-        replica.delete_ended(step.tx, hlc_, limit),
+        replica.delete_ended(step.tx, hlc_, limit), replica.delete_orphans(step.tx, hlc_, limit),
         replica.drop_requests(step.tx, step.now.wall, options_.requests, limit)})
     note(done.status(), done.ok() ? *done : 0);
   for (const Delta& delta : replica.take_deletes())

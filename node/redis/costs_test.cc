@@ -36,14 +36,8 @@ namespace {
 
 // ---- Known exceptions. One that is no longer needed fails the test, too. ------------------------
 
-// Cases that read or write all of their key.
-constexpr char kGrowWithTheKey[] =
-    "STRLEN string;APPEND string x;GETRANGE string 1 3;SUBSTR string 1 3;"
-    "SETRANGE string 1 abc;GETBIT string 9;SETBIT string 9 1;BITFIELD string INCRBY u8 8 1;"
-    "BITFIELD_RO string GET u8 8;";
-
-// The same, because of the stored form (docs/redis.md): each element is stored under its key's
-// name, and a consumer group has no count for each consumer.
+// Cases that read or write all of their key, because of the stored form (docs/redis.md): each
+// element is stored under its key's name, and a consumer group has no count for each consumer.
 constexpr char kGrowByDesign[] =
     "RENAME spare there;RENAMENX spare there;XINFO CONSUMERS stream g;XPENDING stream g;";
 
@@ -108,15 +102,6 @@ const std::vector<Case>& flat_cases() {
       {"INCRBY number 2"},
       {"DECRBY number 2"},
       {"INCRBYFLOAT new 0.5"},
-      {"STRLEN string"},
-      {"APPEND string x"},
-      {"GETRANGE string 1 3"},
-      {"SUBSTR string 1 3"},
-      {"SETRANGE string 1 abc"},
-      {"GETBIT string 9"},
-      {"SETBIT string 9 1", "SETBIT string 9 0"},
-      {"BITFIELD string INCRBY u8 8 1"},
-      {"BITFIELD_RO string GET u8 8"},
       {"PFADD new a", "PFADD new b"},
       {"PFCOUNT new", "PFADD new a"},
       {"PFMERGE tmp new", "PFADD new a"},
@@ -229,6 +214,15 @@ const std::vector<Case>& flat_cases() {
 
 const std::vector<Case>& paged_cases() {
   static const std::vector<Case> cases = {
+      {"STRLEN string"},
+      {"APPEND string x"},
+      {"GETRANGE string 1 3"},
+      {"SUBSTR string 1 3"},
+      {"SETRANGE string 1 abc"},
+      {"GETBIT string 9"},
+      {"SETBIT string 9 1", "SETBIT string 9 0"},
+      {"BITFIELD string INCRBY u8 8 1"},
+      {"BITFIELD_RO string GET u8 8"},
       {"HSCAN hash 0"},
       {"SSCAN set 0"},
       {"ZSCAN zset 0"},
@@ -459,9 +453,38 @@ TEST(CommandCosts, AreThoseOfRedisManual) {
   for (const Case& each : flat_cases()) check(each, Class::kFlat);
   for (const Case& each : paged_cases()) check(each, Class::kPaged);
   for (const Case& each : linear_cases()) check(each, Class::kLinear);
-  expect_exactly(grow, names_in(absl::StrCat(kGrowWithTheKey, kGrowByDesign), ';'),
-                 "costs more than its class allows");
+  expect_exactly(grow, names_in(kGrowByDesign, ';'), "costs more than its class allows");
   expect_exactly(scan, {}, "scans for a warm key");
+}
+
+// Its base is larger than a resident record may be at first, and it has 1,250 segments.
+TEST(CommandCosts, OfPartsOfAStringDoNotGrowWithIt) {
+  Database small;
+  Database large;
+  for (const auto& [db, kib] : {std::pair{&small, 20}, std::pair{&large, 1250}}) {
+    db->run(Args{"SET", "s", std::string(static_cast<std::size_t>(kib) * 1024, 's'), "EX", "900"});
+    for (int i = 0; i < kib; ++i) db->run(absl::StrCat("SETRANGE s ", i * 1024, " x"));
+  }
+  const std::vector<Case> cases = {{"SETBIT s 9 1", "SETBIT s 9 0"},
+                                   {"SETBIT s 30000000 1", "SETBIT s 30000000 0"},
+                                   {"GETBIT s 99999"},
+                                   {"BITFIELD s INCRBY u16 8190 1 GET u8 0"},
+                                   {"SETRANGE s 2047 ab"},
+                                   {"GETRANGE s -9 -1"},
+                                   {"APPEND s x"},
+                                   {"STRLEN s"},
+                                   {"BITCOUNT s 1000 1100"},
+                                   {"BITPOS s 1 5000"},
+                                   {"TYPE s"},
+                                   {"EXISTS s"},
+                                   {"TTL s"},
+                                   {"EXPIRE s 100", "PERSIST s"},
+                                   {"TTL s", "EXPIRE s 100"},
+                                   {"PERSIST s", "EXPIRE s 100"},
+                                   {"digest s", "APPEND s x"},
+                                   {"DBSIZE", "DBSIZE;APPEND s x"}};
+  for (const Case& each : cases)
+    EXPECT_EQ(excess(measure(large, each, true), measure(small, each, true), 1.1), "") << each.line;
 }
 
 TEST(CommandCosts, AnApproximateLimitCostsNothingUntilEntriesGo) {

@@ -307,11 +307,13 @@ std::uint64_t Key::digest() {
   if (ended().empty() && status_.ok()) {
     const auto all = replica_.digest(view_, prefix_);
     status_ = all.status();
-    return all.value_or(0);
+    return all.value_or(0) - digest_of_other_segments();
   }
   std::uint64_t digest = 0;
   for (const char field : {storage::kExpiryField, storage::kStringField})
     add_dots(storage::leaves_under(database_, name_, {field_of(field)}), digest);
+  const std::string segments = shown_segments();
+  add_dots({segments, storage::prefix_end(segments)}, digest);
   for (const auto& [kind, type] : kCollections) {
     if (kind == storage::kStreamField) {  // whatever changes its entries changes a part before them
       add_dots(range_of_parts("", field_of(storage::kStreamEntries)), digest);

@@ -8,6 +8,7 @@
 #include "node/redis/arguments.h"
 #include "node/redis/names.h"
 #include "node/storage/plain_record.h"
+#include "node/storage/segments.h"
 
 namespace kv::redis {
 namespace {
@@ -125,11 +126,19 @@ Object Key::decode(PolicyKind policy, std::string_view record) {
   return *std::move(object);
 }
 
+std::optional<storage::PlainRecord> Key::shown_plain(std::string_view record) {
+  if (record.empty()) return std::nullopt;
+  const auto plain = storage::read_plain(record);
+  const bool is_hidden = plain.has_value() && !ended().empty() &&
+                         ended().has(policy(PolicyKind::kRegister), {plain->dot, plain->hlc, ""});
+  return is_hidden ? std::nullopt : plain;
+}
+
 std::optional<std::string_view> Key::shown_in(PolicyKind policy, std::string_view record,
                                               std::string& made) {
   if (record.empty()) return std::nullopt;
-  if ((policy == PolicyKind::kRegister || policy == PolicyKind::kSet) && ended().empty())
-    if (const auto plain = storage::read_plain(record); plain.has_value()) return plain->value;
+  if (policy == PolicyKind::kRegister || policy == PolicyKind::kSet)
+    if (const auto plain = shown_plain(record); plain.has_value()) return plain->value;
   Object object = decode(policy, record);
   if (object.versions.empty()) return std::nullopt;
   std::vector<Version> versions = kv::policy(policy).shown(std::move(object.versions));
@@ -149,11 +158,14 @@ bool Key::is_shown(const LeafName& leaf) {
 
 std::optional<std::string> Key::shown_string() {
   const std::string_view stored = record(kStringLeaf);
-  std::string made;
-  std::optional<std::string> latest(shown_in(kStringLeaf.policy, stored, made));
-  if (!latest.has_value() || storage::read_plain(stored).has_value()) return latest;
-  const Object object = decode(kStringLeaf.policy, stored);
-  return object.versions.size() < 2 ? latest : merged_string(*std::move(latest), object.versions);
+  if (const auto plain = shown_plain(stored); plain.has_value() && plain->value.has_value())
+    return with_segments(plain->dot, std::string(*plain->value));
+  const std::vector<Version> all = decode(kStringLeaf.policy, stored).versions;
+  const auto set = std::max_element(all.begin(), all.end(), is_earlier);
+  if (set == all.end() || !set->value.has_value()) return std::nullopt;
+  std::string latest = with_segments(set->dot, *set->value);
+  if (all.size() < 2) return latest;
+  return merged_string(std::move(latest), all);
 }
 
 const Hidden& Key::ended() {
@@ -246,12 +258,16 @@ Type Key::first_type() {
   constexpr char kFrom = storage::kExpiryField + 1;
   Type type = Type::kNone;
   std::string made;
-  visit_records({&kFrom, 1}, "", [&](std::string_view leaf, std::string_view record) {
+  bool has_segments = false;  // that wait to be deleted: there may be many
+  const auto look = [&](std::string_view leaf, std::string_view record) {
+    has_segments = leaf.front() == storage::kSegmentField;
     for (const auto& [kind, of_kind] : kCollections)
       if (leaf.front() == kind && shown_in(policy_named(leaf), record, made).has_value())
         type = of_kind;
-    return type == Type::kNone;
-  });
+    return type == Type::kNone && !has_segments;
+  };
+  visit_records({&kFrom, 1}, "", look);
+  if (has_segments) visit_records(storage::kSegmentsEnd, "", look);
   return type;
 }
 
@@ -479,7 +495,8 @@ absl::Status Key::apply(Replica& replica, Transaction& tx, HlcClock& hlc,
   if (status.ok() && new_expiry_.value_or(0) != 0 && may_return())
     status = replica.second_end(tx, hlc, database_, name_, deltas);
   if (!status.ok()) return status;
-  return write_some(replica, tx, hlc, deltas, parts && may_take_parts_ ? writes_at_once() : kAll);
+  status = write_some(replica, tx, hlc, deltas, parts && may_take_parts_ ? writes_at_once() : kAll);
+  return status.ok() ? write_new_segments(replica, tx, hlc, deltas) : status;
 }
 
 absl::Status Key::resume(std::vector<Change> rest, Replica& replica, Transaction& tx, HlcClock& hlc,

@@ -125,6 +125,12 @@ class Key {
   std::size_t others_with(const Clock& dots) const;  // replicas, as far as they have said so
   static constexpr std::size_t kAll = std::numeric_limits<std::size_t>::max();
 
+  // Parts of a string (strings/text.h). The base of its segments; none: it is to be read as a whole.
+  std::optional<Dot> segment_base();
+  std::size_t string_size(Dot base);
+  std::string string_part(Dot base, std::size_t from, std::size_t count);  // count > 0
+  bool may_write_segments() const { return replica_.voted_format() >= 2; }
+
   // Of the writes that the key consists of: it changes with any of them, even to the same value.
   std::uint64_t digest();
 
@@ -141,6 +147,8 @@ class Key {
   void remove_member(const std::string& member);
   void put_part(const std::string& name, std::string value);
   void remove_part(const std::string& name);
+  // Without a base: of the string that this command sets.
+  void put_segment(std::optional<Dot> base, std::size_t index, std::string bytes);
   void set_expiry(std::int64_t ms);  // 0: never
   void write_at_once() { may_take_parts_ = false; }
 
@@ -195,6 +203,17 @@ class Key {
   std::optional<std::string> shown(const storage::Leaf& leaf) { return shown(leaf_at(leaf)); }
   bool is_shown(const LeafName& leaf);
   std::optional<std::string> shown_string();  // that was set
+  // None: the record has another form, or is hidden.
+  std::optional<storage::PlainRecord> shown_plain(std::string_view record);
+  std::string_view base_bytes();  // valid until the next read
+  std::string with_segments(Dot base, std::string set);
+  std::string shown_segments();  // what their storage keys begin with
+  // What the segments of other strings than the one shown add to Replica::digest.
+  std::uint64_t digest_of_other_segments();
+  using VisitSegment = absl::FunctionRef<bool(std::size_t index, std::string_view bytes)>;
+  void visit_segments(const std::string& from, const std::string& end, VisitSegment visit);
+  absl::Status write_new_segments(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                  std::vector<Delta>& deltas);
   // What an end of the whole key had seen: it is not shown.
   const Hidden& ended();
   bool may_return() { return !ended().empty() && ended_->is_provisional; }  // some of that
@@ -251,6 +270,7 @@ class Key {
   bool is_cleared_ = false;
   bool may_take_parts_ = true;
   std::vector<Change> changes_;
+  std::vector<std::pair<std::size_t, std::string>> new_segments_;  // whose base has no dot yet
 };
 
 }  // namespace kv::redis

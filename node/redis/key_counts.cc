@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "node/redis/names.h"
+#include "node/storage/segments.h"
 
 namespace kv::redis {
 namespace {
@@ -60,6 +61,7 @@ KeyCounts::KeyCounts(LeafWatch& watch, PartitionOf partition_of, const Limits& l
 
 void KeyCounts::on_change(std::string_view storage_key) {
   if (databases_.empty() || PolicyKind{storage_key.front()} != PolicyKind::kRedis) return;
+  if (storage::is_segment(storage_key)) return;  // they make no key come or go
   const auto database = databases_.find(storage::bucket_of(storage_key));
   if (database == databases_.end()) return;
   auto& [is_single_partition, partitions] = database->second;

@@ -74,7 +74,8 @@ void erase_partition(storage::WriteBatch& batch, Partition partition) {
   for (const std::string& index :
        {storage::context_prefix(partition), storage::due_prefix(partition),
         storage::expiry_prefix(partition), storage::conflict_prefix(partition),
-        storage::requests_prefix(partition), storage::request_age_prefix(partition)})
+        storage::requests_prefix(partition), storage::request_age_prefix(partition),
+        storage::orphans_prefix(partition)})
     batch.erase_range(Family::kMeta, index, storage::prefix_end(index));
   batch.erase(Family::kMeta, storage::replica_key(partition));
 }
@@ -95,6 +96,7 @@ void Replica::start_anew(storage::WriteBatch& batch, Rng& rng) {
   next_expiry_ = {};
   half_deleted_.clear();
   ended_.clear();
+  orphans_ = {};
   conflicts_.clear();
   corrected_ = false;
   damage_.clear();

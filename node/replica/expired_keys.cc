@@ -206,7 +206,8 @@ absl::Status Replica::read_shown_range(const storage::View& view, std::string_vi
       std::string(from).append({'\0', static_cast<char>(PolicyKind::kRegister)});
   if (!more && first < end && storage::is_leaf_key(first) && storage::is_expiry(first))
     add_time(first);
-  return status.ok() ? hide_ended(view, items) : status;
+  if (status.ok()) status = hide_ended(view, items);
+  return status.ok() ? fold_segments(view, max_bytes, items, more) : status;
 }
 
 // What is written at the same time elsewhere stays. A large key is deleted in steps, its time last, which hides the rest until then.

@@ -249,7 +249,8 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   }
 
   KV_ISSUED(delta);
-  if (before.times.size() < 2) offer_copy(delta, policy, *object);
+  const bool leaves_orphans = file_orphans(tx, key, *object, true);
+  if (before.times.size() < 2 && !leaves_orphans) offer_copy(delta, policy, *object);
   if (before.times.size() == 1) delta.replaced_time = before.times.front();
   note_unshown(tx, delta, object->versions);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
@@ -315,6 +316,7 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
     Object object{{delta.version}, delta.context};
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object));
     lost_.reset();
+    file_orphans(tx, delta.key, *mine, false);
     const bool is_shown = !was_hidden || !is_hidden(delta.key, object);
     save(tx.batch, delta.key, std::move(object), before, is_shown);
     if (storage::is_end(delta.key)) end_of(tx.view, delta.key).IgnoreError();
@@ -439,6 +441,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (announced && fresh.empty()) KV_MARK(kAnnouncedWithoutDot);
   if (announced && !values_differ) KV_MARK(kAnnouncedUnchanged);
   if (mine != before || announced) {
+    file_orphans(tx, item.key, before, false);
     const bool is_shown = !is_hidden(item.key, before) || !is_hidden(item.key, mine);
     save(tx.batch, item.key, std::move(mine), traits_of(item.key, before), is_shown);
     if (storage::is_end(item.key)) end_of(tx.view, item.key).IgnoreError();

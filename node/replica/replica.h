@@ -31,6 +31,7 @@
 #include "node/replica/dot_log.h"
 #include "node/replica/ended.h"
 #include "node/replica/leaf_watch.h"
+#include "node/replica/orphans.h"
 #include "node/replica/residents.h"
 #include "node/replica/step.h"
 #include "node/resolution/policy.h"
@@ -251,6 +252,7 @@ class Replica {
   // Takes that, and times that do not count, out of what is shown to others than Redis clients.
   absl::Status hide_ended(const storage::View& view, std::vector<Item>& items) const;
   // read_range() for such readers. They find the time of a string in its leaf e, wherever it is stored.
+  // A string includes its segments, whose dots are in Item::dots: so no replica may store these items.
   absl::Status read_shown_range(const storage::View& view, std::string_view from,
                                 std::string_view end, std::size_t max_items, std::size_t max_bytes,
                                 std::vector<Item>& items, bool& more) const;
@@ -327,6 +329,9 @@ class Replica {
 
   // Leaves of keys that were ended as a whole; before that, provisional ends are made final or taken back.
   absl::StatusOr<std::size_t> delete_ended(Transaction& tx, HlcClock& hlc, std::size_t limit);
+
+  // Segments of Redis strings whose base is gone (orphans.h).
+  absl::StatusOr<std::size_t> delete_orphans(Transaction& tx, HlcClock& hlc, std::size_t limit);
 
   // What that has written since the last call, for the other replicas.
   std::vector<Delta> take_deletes();
@@ -512,6 +517,14 @@ class Replica {
   void cut_watched(const storage::View& view, const Ended::Delete& ended) const;
   void drop_watched(const std::string& end_key) const;
   void unwatch_ended(const std::string& end_key, const Hidden& was) const;
+  // Moves the bytes of segments into their strings. What then exceeds `max_bytes` is cut off.
+  absl::Status fold_segments(const storage::View& view, std::size_t max_bytes,
+                             std::vector<Item>& items, bool& more) const;
+  absl::Status fold_into(const storage::View& view, Item& item, Version& base) const;
+  // Comes before a change of the object. Whether that may leave orphans.
+  bool file_orphans(Transaction& tx, const std::string& key, const Object& before, bool is_own);
+  absl::Status check_next_filed(Transaction& tx, std::size_t& left);
+  absl::Status delete_found(Transaction& tx, HlcClock& hlc, std::size_t& left);
   bool is_level() const;
   // An object with this context is stored.
   bool is_full_of_holes() const;
@@ -574,6 +587,7 @@ class Replica {
   DotLog log_;
   std::string object_key_;  // see object_key()
   mutable Ended ended_;
+  Orphans orphans_;
   std::vector<Delta> deletes_;
   Conflicts conflicts_;
 };

@@ -12,7 +12,8 @@ namespace {
 
 // A page is searched from its start, so it is split when it has more.
 constexpr std::size_t kPageBytes = 1024;
-constexpr std::size_t kPageOverhead = 128;  // in the tree, which is at least half full
+constexpr std::size_t kLargeBytes = 4 * kPageBytes;  // such a record has a page of its own
+constexpr std::size_t kPageOverhead = 128;           // in the tree, which is at least half full
 
 // Precedes the name and the record of each leaf.
 struct Sizes {
@@ -127,6 +128,10 @@ void ResidentKey::put(std::string_view leaf, std::string_view record) {
     if (const Entry entry = entry_at(leaves, at); entry.leaf == leaf) had = entry.end - at;
   if (KV_PLANTED(kResidentKeepsDeleted) && record.empty()) return;
   const std::size_t has = record.empty() ? 0 : entry_bytes(leaf, record);
+  if (has > 0 && leaves.size() > had && std::max(has, leaves.size()) > kLargeBytes) {
+    set_apart(leaf, at, had);
+    return put(leaf, record);
+  }
   if (has != had) {
     bytes_ -= memory_of(leaves);
     leaves.replace(at, had, has, '\0');
@@ -169,6 +174,25 @@ void ResidentKey::split(std::string_view leaf, std::size_t changed_at) {
   const std::string from(entry_at(leaves, at).leaf);
   set_leaves(page, leaves.substr(0, at));
   add_page(from, std::move(second));
+}
+
+// Gives the leaf a page of its own, so that no change of a neighbour moves a large record. Its entry
+// of `had` bytes is at `at`.
+void ResidentKey::set_apart(std::string_view leaf, std::size_t at, std::size_t had) {
+  Page& page = page_of(leaf);
+  Page own{page.leaves.substr(at, had), true, true};
+  Page behind{"", true, true};
+  if (at + had == 0) {
+    bytes_ -= memory_of(page.leaves);
+    behind.leaves.swap(page.leaves);
+  } else if (at < page.leaves.size()) {
+    behind.leaves = page.leaves.substr(at + had);
+    set_leaves(page, page.leaves.substr(0, at > 0 ? at : had));
+  }
+  if (at > 0) add_page(leaf, std::move(own));
+  if (behind.leaves.empty()) return;
+  const std::string from(entry_at(behind.leaves, 0).leaf);
+  add_page(from, std::move(behind));
 }
 
 // An empty page goes into a neighbour that is known, so that elements which come and go leave nothing.

@@ -68,6 +68,7 @@ class ResidentKey {
   void add_page(std::string_view from, Page page);
   void set_leaves(Page& page, std::string leaves);
   void split(std::string_view leaf, std::size_t changed_at);
+  void set_apart(std::string_view leaf, std::size_t at, std::size_t had);
   void merge_empty(std::string_view leaf);
 
   Page first_;                   // begins before all names

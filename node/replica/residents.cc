@@ -28,6 +28,7 @@ constexpr std::uint8_t kMissesPerLoad = 8;
 constexpr std::size_t kShortName = 8;
 
 constexpr std::size_t kLargestShare = 64;  // no record takes more than one in so many bytes
+constexpr std::size_t kRereadShare = 4;    // nor one that is read again and again
 constexpr std::size_t kFiltersShare = 8;   // nor do all filters
 constexpr std::size_t kOthersShare = 4;    // is left beside indexes that have to stay
 
@@ -189,7 +190,15 @@ absl::StatusOr<std::string_view> Residents::get(const storage::View& view, const
     record = resident->leaves.find(leaf);
   }
   if (record.has_value() && *record != ResidentKey::kTooLarge) return *record;
-  return get_stored(view, key, leaf);
+  auto stored = get_stored(view, key, leaf);
+  // Commands about parts of a large string would read all of it each time.
+  if (record.has_value() && stored.ok() && scans_ == 0 && is_of_database(key.prefix) &&
+      stored->size() <= most_bytes_ / kRereadShare && ++resident->misses % kMissesPerLoad == 0) {
+    bytes_ -= resident->leaves.bytes();
+    resident->leaves.put(leaf, *stored);
+    bytes_ += resident->leaves.bytes();
+  }
+  return stored;
 }
 
 absl::StatusOr<std::string_view> Residents::get(const storage::View& view, Partition partition,
@@ -247,6 +256,7 @@ void Residents::put(Partition partition, std::string_view storage_key, std::stri
       resident->digest.reset();
   }
   bytes_ -= resident->leaves.bytes();
+  if (to_keep(record) == ResidentKey::kTooLarge) resident->misses = 0;
   resident->leaves.put(leaf, to_keep(record));
   bytes_ += resident->leaves.bytes();
   if (resident->indexes != nullptr && is_shown) {

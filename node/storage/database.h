@@ -7,6 +7,7 @@
 //   e           register            when the key expires, in milliseconds since 1970: a time (below)
 //   E           register            the string that the time is for, by the dot of its leaf v (to_string)
 //   v           register, counter   a string: what was set, and what was added to it
+//   w, dot, index register          a part of a large string that was changed in place (segments.h). It says nothing of the type
 //   h, field    register, counter   a field of a hash, likewise
 //   l, position register            an element of a list (node/redis/position.h)
 //   s           set                 the members of a set
@@ -46,6 +47,7 @@ constexpr char kEndField = 'D';
 constexpr char kTimedField = 'E';
 constexpr char kExpiryField = 'e';
 constexpr char kStringField = 'v';
+constexpr char kSegmentField = 'w';
 constexpr char kHashField = 'h';
 constexpr char kListField = 'l';
 constexpr char kSetField = 's';

@@ -2,18 +2,31 @@
 
 #include <algorithm>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/executor.h"
+#include "node/storage/database.h"
+#include "node/storage/segments.h"
 
 namespace kv::sim {
 namespace {
 
 constexpr std::int64_t kAnswerWithinMs = 20'000;
 constexpr std::int64_t kAskAgainMs = 250;
+constexpr std::int64_t kOrphansGoWithinMs = 120'000;
+
+// What is set to be patched repeats a word of so many letters.
+constexpr std::size_t kTagBytes = 8;
+
+std::string shortened(const std::string& text) {
+  constexpr std::size_t kLongest = 1000;
+  if (text.size() <= kLongest) return text;
+  return absl::StrCat(absl::CHexEscape(text.substr(0, 40)), "... (", text.size(), " bytes)");
+}
 
 // What was refused has changed nothing; of all other errors that come from a node's neighbours nobody knows.
 bool is_refused(const RedisReply& reply) { return reply.is_error() && !is_unknown(reply); }
@@ -21,7 +34,7 @@ bool is_refused(const RedisReply& reply) { return reply.is_error() && !is_unknow
 std::string in_words(const RedisReply& reply) {
   if (reply.is_null()) return "nothing";
   if (reply.kind == RedisReply::Kind::kNumber) return absl::StrCat(reply.number);
-  if (reply.items.empty()) return reply.text;
+  if (reply.items.empty()) return shortened(reply.text);
   std::vector<std::string> items;
   items.reserve(reply.items.size());
   for (const RedisReply& item : reply.items) items.push_back(in_words(item));
@@ -48,8 +61,8 @@ std::vector<std::string> texts_of(const RedisReply& reply) {
 
 std::string RedisClients::ask(std::size_t node, Args args, const Action& action, Level level,
                               std::int64_t amount) {
-  std::string words =
-      absl::StrCat("client ", action.client, ": ", absl::StrJoin(args, " "), " ", to_string(level));
+  std::string words = absl::StrCat("client ", action.client, ": ",
+                                   shortened(absl::StrJoin(args, " ")), " ", to_string(level));
   Clock after;
   bool may_be_stale = false;
   if (const auto own = own_.find(action.client); own != own_.end() && own->second.key == args[1]) {
@@ -79,6 +92,7 @@ std::string RedisClients::start(const Action& action) {
   const std::string by = absl::StrCat(amount);
   switch (action.value / 4 % 8) {
     case 0:
+      return patch(action);
     case 1: {
       const std::string key = absl::StrCat("set", number);
       if (reads) return ask(action.node, {"GET", key}, action, Level::kQuorum);
@@ -106,6 +120,38 @@ std::string RedisClients::start(const Action& action) {
         return ask(action.node, {at_end ? "RPOP" : "LPOP", list}, action, action.level);
       return gather({at_end ? "RPUSH" : "LPUSH", list, member});
     }
+  }
+}
+
+// Patches write only '#', and the lowest bit of bytes behind what is set.
+std::string RedisClients::patch(const Action& action) {
+  const std::string key = absl::StrCat("patch", action.key % 2);
+  patched_.insert(key);
+  Rng rng(action.value);
+  const auto send = [&](Args args) {
+    return ask(action.node, std::move(args), action, action.level);
+  };
+  switch (rng.below(12)) {
+    case 0:
+    case 1:
+    case 2: {
+      std::string value;
+      for (std::size_t i = 0; i < kTagBytes; ++i) value += static_cast<char>('a' + rng.below(26));
+      while (value.size() < storage::kLeastBaseBytes) value += value;
+      return send({"SET", key, std::move(value)});
+    }
+    case 3:
+      return send(rng.below(2) == 0 ? Args{"DEL", key} : Args{"PEXPIRE", key, "300"});
+    case 4:
+      return send({"APPEND", key, "#"});
+    case 5:
+      return send({"SETBIT", key, absl::StrCat(8 * (5000 + rng.below(5000)) + 7), "1"});
+    case 6:
+    case 7:
+    case 8:
+      return send({"SETRANGE", key, absl::StrCat(1024 * (1 + rng.below(5)) - rng.below(3)), "##"});
+    default:
+      return send({"GET", key});
   }
 }
 
@@ -160,11 +206,14 @@ std::string RedisClients::answered(const ClientCommandReply& reply) {
     answered_own(asked, reply);
   else if (absl::StartsWith(key, "set"))
     answered_set(asked, reply.reply);
+  else if (absl::StartsWith(key, "patch"))
+    check_unmixed(key, asked.args[0] == "GET" ? reply.reply : RedisReply{});
   else if (asked.amount > 0 && !reply.reply.is_error())
     sums_[key].acknowledged += asked.amount;
   else if (asked.amount == 0)
     answered_gather(asked, reply.reply);
-  return absl::StrCat("answer to ", absl::StrJoin(asked.args, " "), ": ", in_words(reply.reply));
+  return absl::StrCat("answer to ", shortened(absl::StrJoin(asked.args, " ")), ": ",
+                      in_words(reply.reply));
 }
 
 void RedisClients::answered_own(const Asked& asked, const ClientCommandReply& reply) {
@@ -240,6 +289,19 @@ void RedisClients::answered_set(const Asked& asked, const RedisReply& reply) {
   }
 }
 
+void RedisClients::check_unmixed(const std::string& key, const RedisReply& shown) {
+  if (shown.is_error()) return;
+  std::string tag(kTagBytes, '\0');
+  for (std::size_t at = 0; at < shown.text.size(); ++at) {
+    const char byte = shown.text[at];
+    if (byte < 'a') continue;
+    const char before = std::exchange(tag[at % kTagBytes], byte);
+    if (before != '\0' && before != byte)
+      return violate_(Check::kCommandsMerge,
+                      absl::StrCat(key, " has bytes of two SETs, the second from ", at, " on"));
+  }
+}
+
 void RedisClients::answered_gather(const Asked& asked, const RedisReply& reply) {
   std::map<std::string, Gathered>& members = all_[asked.args[1]];
   if (asked.args[0].ends_with("POP")) {
@@ -304,7 +366,33 @@ void RedisClients::check_gathered(const std::string& key, const std::vector<std:
              absl::StrCat(key, " lacks ", absl::StrJoin(missing, " "), ", which nobody removed"));
 }
 
+std::string RedisClients::find_orphan() const {
+  for (const std::string& key : patched_)
+    for (const NodeIndex node : cluster_.ring().replicas(cluster_.partition_of_redis(key))) {
+      auto objects = cluster_.objects(node.value, cluster_.partition_of_redis(key));
+      for (const auto& [leaf, versions] : objects) {
+        if (!storage::is_segment(leaf) || versions.empty()) continue;
+        const Dot base =
+            storage::segment_named(leaf.substr(storage::collection_prefix(leaf).size()))->base;
+        const auto strings = objects.find(storage::beside(leaf, storage::kStringField));
+        if (strings == objects.end() || !dots_of(Object{strings->second, {}}).contains(base))
+          return absl::StrCat("n", node.value + 1, " keeps a segment of ", to_string(base),
+                              ", which is gone");
+      }
+    }
+  return "";
+}
+
 void RedisClients::check_at_end(bool lost_something) {
+  constexpr std::int64_t kLongerThanAnyTimeMs = 1000;
+  if (!patched_.empty()) cluster_.run_for(kLongerThanAnyTimeMs);
+  for (std::int64_t ms = 0; !find_orphan().empty() && ms < kOrphansGoWithinMs; ms += 1000)
+    cluster_.run_for(1000);
+  if (std::string orphan = find_orphan(); !orphan.empty())
+    violate_(Check::kAtRest, std::move(orphan));
+  if (!patched_.empty())  // what waited for its time may have been deleted meanwhile
+    cluster_.run_until([this] { return cluster_.is_quiet(); }, kOrphansGoWithinMs);
+  for (const std::string& key : patched_) check_unmixed(key, read_everywhere({"GET", key}));
   if (!lost_something && !stale_.empty()) violate_(Check::kCommandSees, stale_.front());
   for (const auto& [key, sum] : sums_)
     if (absl::StartsWith(key, "n"))

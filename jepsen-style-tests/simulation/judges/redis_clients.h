@@ -3,6 +3,7 @@
 // Each key is used in one way, which decides what can be said of it:
 //   own     one client's, at one node and at ONE: it reads what it has written
 //   set     a string that is set and read at QUORUM: no read is older than what had been acknowledged before it began
+//   patch   a large string that is set, changed in place, deleted and given a time: it never has bytes of two SETs, and no segment outlives its base
 //   count   a string, a field of a hash and the score of a member, which are only added to: every addition counts once
 //   gather  the members of a set, a hash and a sorted set, and the elements of a list, each unlike any other: all stay that nobody removes
 #pragma once
@@ -80,6 +81,9 @@ class RedisClients {
                   std::int64_t amount = 0);
   std::string use_own(const Action& action);
   std::string use_own_set(const Action& action, Own& own);
+  std::string patch(const Action& action);
+  void check_unmixed(const std::string& key, const RedisReply& shown);
+  std::string find_orphan() const;  // in words; empty: there is none
   void answered_own_set(const Asked& asked, Own& own, const RedisReply& reply);
   void answered_own(const Asked& asked, const ClientCommandReply& reply);
   void answered_set(const Asked& asked, const RedisReply& reply);
@@ -101,6 +105,7 @@ class RedisClients {
   std::map<std::string, Sum> sums_;                             // by key
   std::map<std::string, std::map<std::string, Gathered>> all_;  // by key and member
   std::map<std::string, std::size_t> lost_pops_;                // by key: whose answer did not come
+  std::set<std::string> patched_;                               // keys
   std::vector<std::string> stale_;  // reads, which are wrong unless something was lost
 };
 

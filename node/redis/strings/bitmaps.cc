@@ -12,6 +12,7 @@
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/parts.h"
 #include "node/redis/sequence.h"
+#include "node/redis/strings/text.h"
 
 namespace kv::redis {
 namespace {
@@ -39,8 +40,6 @@ std::optional<std::int64_t> to_offset(std::string_view text, int field_bits = 0)
   return offset < kMostBits ? std::optional(offset) : std::nullopt;
 }
 
-std::string text_of(Key& key) { return key.value(string_place()).value_or(""); }
-
 unsigned bit_at(std::string_view text, std::int64_t at) {
   const auto byte = static_cast<std::size_t>(at / 8);
   return byte < text.size() ? static_cast<unsigned char>(text[byte]) >> (7 - at % 8) & 1U : 0;
@@ -51,16 +50,20 @@ void set_bit(std::string& text, std::int64_t at, unsigned bit) {
   byte = static_cast<char>(bit == 0 ? static_cast<unsigned char>(byte) & ~mask
                                     : static_cast<unsigned char>(byte) | mask);
 }
-// So that there is a bit at this place.
-void reach(std::string& text, std::int64_t at) {
-  text.resize(std::max(text.size(), static_cast<std::size_t>(at / 8) + 1), '\0');
+
+std::size_t byte_of(std::int64_t bit) { return static_cast<std::size_t>(bit / 8); }
+
+// The bytes that have the bits from `first` to `last`, as far as the text goes.
+std::string bytes_with(Text& text, std::int64_t first, std::int64_t last) {
+  return text.read(byte_of(first), byte_of(last) - byte_of(first) + 1);
 }
 
 RedisReply getbit(Call& call) {
   const auto at = to_offset(call.args[2]);
   if (!at.has_value()) return not_an_offset();
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  return RedisReply::of(std::int64_t{bit_at(text_of(call.key), *at)});
+  Text text(call.key);
+  return RedisReply::of(std::int64_t{bit_at(bytes_with(text, *at, *at), *at % 8)});
 }
 
 RedisReply setbit(Call& call) {
@@ -70,12 +73,14 @@ RedisReply setbit(Call& call) {
   if (call.args[3] != "0" && call.args[3] != "1")
     return RedisReply::error("ERR bit is not an integer or out of range");
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  const std::string before = text_of(call.key);
-  std::string text = before;
-  reach(text, *at);
-  set_bit(text, *at, call.args[3] == "1" ? 1 : 0);
-  if (text != before) call.key.set(string_place(), std::move(text));
-  return RedisReply::of(std::int64_t{bit_at(before, *at)});
+  Text text(call.key);
+  const std::string before = bytes_with(text, *at, *at);
+  std::string byte = before;
+  byte.resize(1, '\0');
+  set_bit(byte, *at % 8, call.args[3] == "1" ? 1 : 0);
+  if (byte != before) text.write(byte_of(*at), byte);
+  text.save();
+  return RedisReply::of(std::int64_t{bit_at(before, *at % 8)});
 }
 
 // ---- Counting and looking for them ------------------------------------------------------------------------------------
@@ -129,11 +134,25 @@ std::int64_t find_bit(std::string_view text, BitRange range, unsigned bit) {
   return -1;
 }
 
+// Calls `visit` with one piece after another, until it returns false: with its bytes, the bits of the
+// range in these, and the place of their first bit in the text.
+template <typename Visit>
+void visit_pieces(Text& text, BitRange range, Visit visit) {
+  constexpr std::int64_t kPieceBits = std::int64_t{8} * 16 * 1024;
+  while (!range.is_empty()) {
+    const std::int64_t start = range.first / 8 * 8;
+    const std::int64_t last = std::min(range.last, start + kPieceBits - 1);
+    if (!visit(bytes_with(text, start, last), BitRange{range.first - start, last - start}, start))
+      return;
+    range.first = last + 1;
+  }
+}
+
 RedisReply bitcount(Call& call) {
   const Args& args = call.args;
   if (call.key.type() == Type::kNone) return RedisReply::of(0);
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  const std::string text = text_of(call.key);
+  Text text(call.key);
   std::int64_t first = 0;
   std::int64_t last = -1;
   if (args.size() == 3 || args.size() > 5) return syntax_error();
@@ -148,7 +167,13 @@ RedisReply bitcount(Call& call) {
   BitRange range;
   RedisReply error =
       read_bit_range(first, last, args.size() == 5 ? &args[4] : nullptr, text.size(), range);
-  return error.is_error() ? error : RedisReply::of(count_bits(text, range));
+  if (error.is_error()) return error;
+  std::int64_t count = 0;
+  visit_pieces(text, range, [&](std::string_view piece, BitRange bits, std::int64_t) {
+    count += count_bits(piece, bits);
+    return true;
+  });
+  return RedisReply::of(count);
 }
 
 RedisReply bitpos(Call& call) {
@@ -163,14 +188,19 @@ RedisReply bitpos(Call& call) {
   const bool has_end = args.size() > 4;
   const auto last = has_end ? to_number(args[4]) : -1;
   if (!first.has_value() || !last.has_value()) return not_a_number();
-  const std::string text = text_of(call.key);
+  Text text(call.key);
   BitRange range;
   if (RedisReply error =
           read_bit_range(*first, *last, args.size() == 6 ? &args[5] : nullptr, text.size(), range);
       error.is_error())
     return error;
   if (range.is_empty()) return RedisReply::of(-1);
-  const std::int64_t at = find_bit(text, range, static_cast<unsigned>(*bit));
+  std::int64_t at = -1;
+  visit_pieces(text, range, [&](std::string_view piece, BitRange bits, std::int64_t start) {
+    const std::int64_t found = find_bit(piece, bits, static_cast<unsigned>(*bit));
+    if (found >= 0) at = start + found;
+    return found < 0;
+  });
   // Behind the text, all are 0.
   return RedisReply::of(at < 0 && *bit == 0 && !has_end ? range.last + 1 : at);
 }
@@ -275,6 +305,18 @@ RedisReply run_field(const Field& field, std::string& text) {
   return answer(is_added ? after : before);
 }
 
+// A field that is written makes the text reach it, even if it overflows.
+RedisReply run_field_in(Field field, Text& text) {
+  const std::size_t from = byte_of(field.at);
+  const std::string before = bytes_with(text, field.at, field.at + field.bits - 1);
+  field.at %= 8;
+  std::string bytes = before;
+  if (field.what != Field::Do::kGet) bytes.resize(byte_of(field.at + field.bits - 1) + 1, '\0');
+  RedisReply answer = run_field(field, bytes);
+  if (bytes != before) text.write(from, bytes);
+  return answer;
+}
+
 RedisReply bitfield(Call& call) {
   std::vector<Field> fields;
   if (RedisReply error = read_fields(call.args, fields); error.is_error()) return error;
@@ -283,14 +325,11 @@ RedisReply bitfield(Call& call) {
   if (writes && call.args[0] == "BITFIELD_RO")
     return RedisReply::error("ERR BITFIELD_RO only supports the GET subcommand");
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  const std::string before = text_of(call.key);
-  std::string text = before;
-  for (const Field& field : fields)
-    if (is_write(field)) reach(text, field.at + field.bits - 1);
+  Text text(call.key);
   std::vector<RedisReply> answers;
   answers.reserve(fields.size());
-  for (const Field& field : fields) answers.push_back(run_field(field, text));
-  if (text != before) call.key.set(string_place(), std::move(text));
+  for (const Field& field : fields) answers.push_back(run_field_in(field, text));
+  text.save();
   return RedisReply::list(Kind::kArray, std::move(answers));
 }
 

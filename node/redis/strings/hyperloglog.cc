@@ -103,6 +103,8 @@ std::int64_t HyperLogLog::count() const {
 
 // ---- How it is written ------------------------------------------------------------------------------------------------
 
+bool HyperLogLog::may_be(std::string_view text) { return text.starts_with(kMagic); }
+
 std::optional<HyperLogLog> HyperLogLog::of(std::string_view text, bool& is_sound) {
   constexpr std::size_t kLongBytes = kHeadBytes + kRegisters * kRegisterBits / 8;
   is_sound = true;

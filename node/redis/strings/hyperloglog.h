@@ -16,6 +16,7 @@ class HyperLogLog {
  public:
   // None: the text is not one. `is_sound`: false, if it begins like one.
   static std::optional<HyperLogLog> of(std::string_view text, bool& is_sound);
+  static bool may_be(std::string_view text);  // it begins like one
 
   bool add(std::string_view element);   // whether that changes anything
   bool join(const HyperLogLog& other);  // likewise

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/redis/commands.h"
+#include "node/redis/strings/text.h"
 
 namespace kv::redis {
 namespace {
@@ -124,8 +125,7 @@ RedisReply getex(Call& call) {
 
 RedisReply strlen(Call& call) {
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  return RedisReply::of(
-      static_cast<std::int64_t>(call.key.value(string_place()).value_or("").size()));
+  return RedisReply::of(static_cast<std::int64_t>(Text(call.key).size()));
 }
 
 // ---- Numbers --------------------------------------------------------------------------------------------------------
@@ -171,9 +171,10 @@ RedisReply incrbyfloat(Call& call) {
 
 RedisReply append(Call& call) {
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  const std::string whole = call.key.value(string_place()).value_or("") + call.args[2];
-  call.key.set(string_place(), whole);
-  return RedisReply::of(static_cast<std::int64_t>(whole.size()));
+  Text text(call.key);
+  text.write(text.size(), call.args[2]);
+  text.save();
+  return RedisReply::of(static_cast<std::int64_t>(text.size()));
 }
 
 RedisReply getrange(Call& call) {
@@ -181,8 +182,8 @@ RedisReply getrange(Call& call) {
   const auto last = to_number(call.args[3]);
   if (!first.has_value() || !last.has_value()) return not_a_number();
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  const std::string value = call.key.value(string_place()).value_or("");
-  const auto size = static_cast<std::int64_t>(value.size());
+  Text text(call.key);
+  const auto size = static_cast<std::int64_t>(text.size());
   // A negative place counts from the end.
   const auto place = [size](std::int64_t at) {
     return at < 0 ? std::max<std::int64_t>(at + size, 0) : at;
@@ -191,7 +192,7 @@ RedisReply getrange(Call& call) {
   const std::int64_t to = std::min(place(*last), size - 1);
   if ((*first < 0 && *last < 0 && *first > *last) || from > to) return RedisReply::of("");
   return RedisReply::of(
-      value.substr(static_cast<std::size_t>(from), static_cast<std::size_t>(to - from + 1)));
+      text.read(static_cast<std::size_t>(from), static_cast<std::size_t>(to - from + 1)));
 }
 
 RedisReply setrange(Call& call) {
@@ -199,18 +200,15 @@ RedisReply setrange(Call& call) {
   if (!offset.has_value()) return not_a_number();
   if (*offset < 0) return RedisReply::error("ERR offset is out of range");
   if (call.key.is_other_than(Type::kString)) return wrong_type();
-  std::string value = call.key.value(string_place()).value_or("");
+  Text text(call.key);
   const std::string& part = call.args[3];
-  if (part.empty()) return RedisReply::of(static_cast<std::int64_t>(value.size()));
+  if (part.empty()) return RedisReply::of(static_cast<std::int64_t>(text.size()));
   if (*offset > static_cast<std::int64_t>(kMaxValueBytes - std::min(part.size(), kMaxValueBytes)))
     return RedisReply::error(
         absl::StrCat("ERR string exceeds maximum allowed size (", kMaxValueBytes, " bytes)"));
-  const auto from = static_cast<std::size_t>(*offset);
-  value.resize(std::max(value.size(), from + part.size()), '\0');
-  value.replace(from, part.size(), part);
-  const auto size = static_cast<std::int64_t>(value.size());
-  call.key.set(string_place(), std::move(value));
-  return RedisReply::of(size);
+  text.write(static_cast<std::size_t>(*offset), part);
+  text.save();
+  return RedisReply::of(static_cast<std::int64_t>(text.size()));
 }
 
 }  // namespace

@@ -133,6 +133,7 @@ class Database {
       KV_CHECK(replica_->drop_due(tx, wall_, 1000).ok(), "a disk without faults");
       KV_CHECK(replica_->delete_expired(tx, replica_.hlc(), wall_, 1000).ok(),
                "a disk without faults");
+      KV_CHECK(replica_->delete_orphans(tx, replica_.hlc(), 1000).ok(), "a disk without faults");
       KV_CHECK(replica_->delete_ended(tx, replica_.hlc(), 1000).ok(), "a disk without faults");
     });
   }
