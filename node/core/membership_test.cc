@@ -323,5 +323,30 @@ TEST(Membership, ACopiedDirectoryServesAtOnceIfOnlyTheFormatHasChanged) {
   EXPECT_TRUE(cluster.is_fit(0, Partition{0}));
 }
 
+// Reads are the only messages that do not wait for the next version.
+TEST(Membership, ANodeThatHasNotHeardOfTheFormatStoresNothingThatItReads) {
+  Cluster cluster(three_of_four());
+  cluster.crash(3, Disk::kKept);  // or it would tell n3
+  cluster.run_for(3000);
+  const auto is_news = [](const Message& m) {
+    return std::holds_alternative<TopologyNews>(m.body);
+  };
+  cluster.hold(0, 2, is_news);
+  cluster.hold(1, 2, is_news);
+  ASSERT_EQ(upgrade_at_n1(cluster, {{"n2", kLatestFormat}, {"n3", kLatestFormat}}).code,
+            absl::StatusCode::kOk);
+  const WriteResult written = cluster.write_now(0, "k", "new");
+  ASSERT_EQ(written.outcome, Outcome::kApplied);
+  EXPECT_EQ(cluster.read_now(2, "k").items.at(0).versions.size(), 1U);
+  cluster.run_for(1000);
+  EXPECT_EQ(cluster.format(2), 1U);
+  EXPECT_TRUE(cluster.read_now(2, "k", Level::kOne).items.at(0).versions.empty());
+
+  cluster.heal_all();
+  cluster.run_for(3000);
+  EXPECT_EQ(cluster.format(2), kLatestFormat);
+  EXPECT_EQ(cluster.read_now(2, "k", Level::kOne).items.at(0).versions.size(), 1U);
+}
+
 }  // namespace
 }  // namespace kv::sim
