@@ -224,7 +224,7 @@
   X(kTimeOfAnyValue, "a time counts for a value that was set without knowledge of it")          \
   X(kSetTimeNotOverridden, "the time that a string was set with counts despite EXPIRE")         \
   X(kSegmentsOfAnySet, "a segment of a string is shown with a value that another SET wrote")    \
-  X(kLateSegmentsKept, "a segment stays that arrives after its string was replaced")            \
+  X(kOrphansKept, "the segments of a string that was replaced are never deleted")               \
   X(kExpiryForgotten, "a delta does not say when its version expires")                          \
   X(kConditionSeesExpired, "what has expired still stands in the way of a conditional write")   \
   X(kSkewUnguarded, "a node orders writes whatever its clock shows")                            \

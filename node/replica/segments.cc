@@ -89,7 +89,6 @@ absl::Status Replica::fold_into(const storage::View& view, Item& item, Version& 
 bool Replica::file_orphans(Transaction& tx, const std::string& key, const Object& before,
                            bool is_own) {
   bool may_leave_some = !is_own && storage::is_segment(key);
-  if (KV_PLANTED(kLateSegmentsKept)) may_leave_some = false;
   if (std::any_of(before.versions.begin(), before.versions.end(), storage::may_have_segments) &&
       storage::is_string(key)) {
     const absl::Status read =
@@ -110,6 +109,7 @@ bool Replica::file_orphans(Transaction& tx, const std::string& key, const Object
 
 absl::StatusOr<std::size_t> Replica::delete_orphans(Transaction& tx, HlcClock& hlc,
                                                     std::size_t limit) {
+  if (KV_PLANTED(kOrphansKept)) return 0;
   if (voted_format_ < 2 || !is_fit()) return 0;
   if (!orphans_.after.has_value() && !orphans_.cursor.has_value()) {
     if (!orphans_.is_filed) return 0;
