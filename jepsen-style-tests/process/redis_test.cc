@@ -435,5 +435,44 @@ console.log("done");
   EXPECT_EQ(result.out, "done\n");
 }
 
+// Keys that are deleted one by one would send events.
+TEST(RedisFlush, AfterTheUpgradeLargeDatabasesGoAtOnceForEveryReader) {
+  DirectCluster cluster({.settings = kPatient, .with_redis = true});
+  cluster.await_votes();
+  const Kv kv = cluster.kv();
+  ASSERT_EQ(kv({"cluster", "upgrade"}).code, 0);
+  cluster.await_votes();
+  ASSERT_EQ(kv({"bucket", "create", "redis1", "--policy", "redis", "--sharded"}).code, 0);
+  const std::string program = cluster.dir() / "program.py";
+  write_file(program, R"py(
+import sys, redis
+def connect(node, db):
+    host, port = sys.argv[node].split(":")
+    client = redis.Redis(host, int(port), db, single_connection_client=True)
+    client.execute_command("CLIENT", "LEVEL", "QUORUM")
+    return client
+for db in (0, 1):
+    connect(1, db).mset({f"{{tag}}{i}": "old" for i in range(1000)})
+writer = connect(2, 0)
+events = writer.pubsub()
+events.psubscribe("__keyevent@*__:del")
+events.get_message(timeout=30)
+writer.flushall(asynchronous=True)
+writer.mset({"{tag}7": "new", "last": "new"})
+for node in (1, 2, 3):
+    assert connect(node, 1).dbsize() == 0
+    assert sorted(connect(node, 0).keys()) == [b"last", b"{tag}7"]
+writer.delete("last")
+print(events.get_message(timeout=30)["data"].decode())
+)py");
+  Command command{.argv = {"/usr/bin/python3", program}};
+  for (const Node& node : cluster.nodes()) command.argv.push_back(node.redis);
+  const Result result = run(command);
+  EXPECT_EQ(result.out, "last\n") << result;
+  const Result backup = kv({"export", "--all"});
+  EXPECT_THAT(backup.out, testing::AllOf(HasSubstr("{tag}7"), Not(HasSubstr("\"old\"")))) << backup;
+  EXPECT_EQ(kv({"bucket", "drop", "redis1", "--yes"}).code, 0);
+}
+
 }  // namespace
 }  // namespace kv::e2e

@@ -16,6 +16,7 @@ ClusterOptions make_one_server_cluster(std::uint64_t seed) {
   options.redis_is_single_partition = true;
   if (rng.below(3) == 0) options.max_turn_delay_us = rng.between(100, 5'000);
   CoreOptions& core = options.core;
+  if (stream(seed, "voted format").below(4) != 0) options.voted_format = core.format = 2;
   if (rng.below(2) == 0) core.orders.leaves_at_once = 1 + rng.below(rng.below(2) == 0 ? 3 : 12);
   // So replicas lag, and catch up by many pages.
   if (rng.below(3) == 0) core.replication.max_in_flight_bytes = 500 + rng.below(5'000);

@@ -130,6 +130,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "page") options.core.replication.page.bytes = value;
     if (option == "large") options.core.orders.leaves_at_once = value;
     if (option == "groups") options.core.replication.has_groups = value != 0;
+    if (option == "format") options.voted_format = options.core.format = value;
     if (option == "whole") options.redis_is_single_partition = true;
     if (option == "strict") options.core.recalls = true;
     if (option == "window") options.core.requests.window_ms = value;

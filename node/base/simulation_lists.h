@@ -113,6 +113,7 @@
   X(kLargeEnded, "a large key was deleted by one write")                                         \
   X(kSegmentWritten, "a part of a large string was changed in place")                            \
   X(kOrphanDeleted, "a segment of a string that had been replaced was deleted")                  \
+  X(kDatabaseFlushed, "a database was flushed by one write")                                     \
   X(kCommandFetched, "what a command waited for was fetched from another replica")               \
   X(kReadAfterClock, "a replica served reads in the state that the primary had named")           \
   X(kReadSentToPrimary, "a replica that was not in that state left reads to the primary")        \
@@ -292,6 +293,8 @@
   X(kOrderStale, "what other nodes change in a list is not noticed")                            \
   X(kExpiryCertain, "a write deletes an expired key though others may have given it time")      \
   X(kEndedShown, "what a delete of a whole key had seen is still shown")                        \
+  X(kFlushHidesNew, "a flush also hides keys that are written after it")                        \
+  X(kFlushEndsEarly, "a replica takes flushed keys for deleted while they are still there")     \
   X(kCopiedOutOfStep, "a replica with another clock copies a write")                            \
   X(kCopiedWhileAhead, "a replica that is ahead of its clock copies a write")                   \
   X(kCopiedDespiteGarbage, "a write is copied over what only its writer has dropped")           \

@@ -9,7 +9,7 @@ kv_library(kv_redis_executor SRCS executor/acknowledgements.cc executor/control.
                 executor/peer_commands.cc executor/replica_reads.cc executor/runner.cc executor/steps.cc executor/strict_commands.cc executor/traits.cc
            DEPS kv_coordinator kv_redis kv_strict)
 kv_test(executor_test SRCS executor/executor_test.cc DEPS kv_redis_executor)
-kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc command_table_test.cc commands_test.cc costs_test.cc sorted_sets/geo_test.cc glob_test.cc strings/hyperloglogs_test.cc interleavings_test.cc key_counts_test.cc key_events_test.cc keyspace_test.cc large_keys_test.cc lists/lists_test.cc names_test.cc sort_test.cc times_test.cc sorted_sets/sorted_sets_test.cc
+kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc command_table_test.cc commands_test.cc costs_test.cc flush_test.cc sorted_sets/geo_test.cc glob_test.cc strings/hyperloglogs_test.cc interleavings_test.cc key_counts_test.cc key_events_test.cc keyspace_test.cc large_keys_test.cc lists/lists_test.cc names_test.cc sort_test.cc times_test.cc sorted_sets/sorted_sets_test.cc
         TIMEOUT 150 DEPS kv_redis)
 kv_test(dump_test SRCS dump_test.cc DEPS kv_redis rapidcheck rapidcheck_gtest)
 kv_test(streams_test SRCS streams/streams_test.cc types_test.cc DEPS kv_redis)

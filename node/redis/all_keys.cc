@@ -98,8 +98,10 @@ RedisReply any(const AllKeys& keys) {
   return all->tally.picked.has_value() ? RedisReply::of(*all->tally.picked) : RedisReply{};
 }
 
-// All or, if they are too many, none.
+// All or, if they are too many to be deleted one by one, none.
 RedisReply flush(const AllKeys& keys) {
+  if (keys.flush_at_once != nullptr)
+    if (std::optional<RedisReply> reply = keys.flush_at_once(); reply.has_value()) return *reply;
   const auto all = tally(keys, 2 * keys.most_keys, false);  // it also reads expired keys
   if (!all.ok()) return error_of(all.status());
   if (!all->next.empty() || static_cast<std::size_t>(all->tally.keys) > keys.most_keys)
@@ -111,6 +113,23 @@ RedisReply flush(const AllKeys& keys) {
 }
 
 }  // namespace
+
+std::optional<RedisReply> flush_at_once(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                        const storage::Bucket& database, const Orders& orders,
+                                        const KeyCounts::PartitionOf& partition_of,
+                                        std::vector<Delta>& deltas) {
+  // As many as the delete of one key takes one by one.
+  const std::size_t few = orders.leaves_at_once() / 8 + 4;
+  const auto is_worth = replica.is_worth_flush(tx.view, database, few);
+  if (!is_worth.ok()) return error_of(is_worth.status());
+  if (!*is_worth) return std::nullopt;
+  std::uint32_t number = 0;
+  while (partition_of(storage::flush_key(database, number)) != replica.partition()) ++number;
+  auto delta = replica.end_database(tx, hlc, storage::flush_key(database, number));
+  if (!delta.ok()) return error_of(delta.status());
+  deltas.push_back(*std::move(delta));
+  return RedisReply::ok();
+}
 
 bool is_about_all(const Args& args) {
   const Command* command = find_command(args.front());

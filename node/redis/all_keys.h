@@ -2,6 +2,8 @@
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <vector>
 
 #include "node/base/rng.h"
 #include "node/redis/arguments.h"
@@ -16,7 +18,16 @@ struct AllKeys {
   std::function<RedisReply(const Args& command)> run;  // one about one key
   Rng& rng;
   std::size_t most_keys = 100'000;  // it is one step: other clients wait
+  // The answer, if it has flushed the database by one write, or has failed.
+  std::function<std::optional<RedisReply>()> flush_at_once{};
 };
+
+// Flushes what the replica has of the database by one write, which it adds to `deltas`. None: its keys
+// are to be deleted one by one, for they are few, or some node may not know such a write.
+std::optional<RedisReply> flush_at_once(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                        const storage::Bucket& database, const Orders& orders,
+                                        const KeyCounts::PartitionOf& partition_of,
+                                        std::vector<Delta>& deltas);
 
 bool is_about_all(const Args& args);
 

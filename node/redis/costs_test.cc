@@ -271,10 +271,12 @@ const std::vector<Case>& linear_cases() {
       {"ZDIFFSTORE new 2 few zset"},
       {"XRANGE stream - +"},
       {"KEYS *"},
-      {"FLUSHDB"},  // the last
   };
   return cases;
 }
+
+// Paged, and the last: it leaves nothing to measure.
+const Case kFlushCase{"FLUSHDB"};
 
 // Rows without a case, and why.
 const std::map<std::string, std::vector<std::string>>& unmeasured() {
@@ -409,7 +411,7 @@ void expect_exactly(const Findings& found, const Names& known, const char* what)
 }
 
 TEST(CommandCosts, EveryRowHasACaseOrAReason) {
-  Names covered;
+  Names covered{row_of(kFlushCase)};
   for (const auto* cases : {&flat_cases(), &paged_cases(), &linear_cases()})
     for (const Case& each : *cases) covered.insert(row_of(each));
   for (const auto& [reason, rows] : unmeasured())
@@ -453,6 +455,7 @@ TEST(CommandCosts, AreThoseOfRedisManual) {
   for (const Case& each : flat_cases()) check(each, Class::kFlat);
   for (const Case& each : paged_cases()) check(each, Class::kPaged);
   for (const Case& each : linear_cases()) check(each, Class::kLinear);
+  check(kFlushCase, Class::kPaged);
   expect_exactly(grow, names_in(kGrowByDesign, ';'), "costs more than its class allows");
   expect_exactly(scan, {}, "scans for a warm key");
 }

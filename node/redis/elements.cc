@@ -173,7 +173,7 @@ std::vector<std::pair<std::string, std::string>> Key::elements_in(Order::Span sp
       gathered_ == nullptr || has_changed ? span.end : std::min(span.end, from + orders_->left());
   if (gathered_ != nullptr) orders_->spend(end - from);
   const std::size_t wanted = elements.size() + end - from;
-  if (kind == storage::kListField && from < end && ended().empty()) {
+  if (kind == storage::kListField && from < end && !may_hide_many()) {
     elements.reserve(gathered_ == nullptr || end == span.end ? wanted : 0);
     visit_elements(order.at(from).name, [&](std::string_view leaf, std::string_view value) {
       if (auto name = element_of(leaf); name.has_value())
@@ -200,7 +200,7 @@ std::vector<RedisReply> Key::values_in(Order::Span span) {
   std::vector<RedisReply> values;
   const bool takes_turns =
       gathered_ != nullptr && (!gathered_->fields.empty() || span.size() > orders_->left());
-  if (takes_turns || span.size() == 0 || !ended().empty()) {
+  if (takes_turns || span.size() == 0 || may_hide_many()) {
     for (auto& [position, value] : elements_in(span))
       values.push_back(RedisReply::of(std::move(value)));
     return values;
@@ -254,7 +254,7 @@ Key::ElementPage Key::elements_after(char kind, const std::string& after, std::s
     return true;
   };
   // Between those that are shown there may be many that are not.
-  if (kind != storage::kStreamField && !ended().empty() && order(kind).size() <= kFew) {
+  if (kind != storage::kStreamField && may_hide_many() && order(kind).size() <= kFew) {
     const Order& all = order(kind);
     std::vector<Order::Element> next;
     if (kind == storage::kSortedField) {
@@ -319,7 +319,7 @@ std::uint64_t Key::digest() {
       add_dots(range_of_parts("", field_of(storage::kStreamEntries)), digest);
       continue;
     }
-    if (order(kind).size() > kFew) {
+    if (!may_hide_many() || order(kind).size() > kFew) {
       storage::KeyRange all = storage::leaves_under(database_, name_, {field_of(kind)});
       add_dots(all, digest);
       continue;

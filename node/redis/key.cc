@@ -109,7 +109,7 @@ std::string Key::storage_key(const LeafName& leaf) const {
 
 std::string_view Key::record(const LeafName& leaf) {
   ended();  // first, for it may read
-  if (!status_.ok()) return {};
+  if (!status_.ok() || ended_->is_everything) return {};
   const auto record = replica_.record(view_, prefix_, leaf.name);
   if (!record.ok()) status_ = record.status();
   return record.ok() ? *record : std::string_view();
@@ -176,6 +176,18 @@ const Hidden& Key::ended() {
   return ended_.emplace(ended.ok() ? *std::move(ended) : Replica::KeyEnd{}).hidden;
 }
 
+// A flush is over all keys, and most of them are small.
+bool Key::may_hide_many() {
+  if (ended().empty() || ended_->is_of_key) return ended_->is_of_key;
+  if (has_many_leaves_.has_value()) return *has_many_leaves_;
+  constexpr std::size_t kFewLeaves = 24;
+  const std::size_t few = std::min(kFewLeaves, writes_at_once());
+  std::size_t leaves = 0;
+  const auto count = [&](std::string_view, std::string_view) { return ++leaves <= few; };
+  if (status_.ok()) status_ = replica_.visit_records(view_, prefix_, "", "", count);
+  return has_many_leaves_.emplace(leaves > few);
+}
+
 bool Key::is_stored(const LeafName& leaf) {
   if (!may_return()) return is_shown(leaf);
   const auto object = replica_.decode(record(leaf));
@@ -185,7 +197,7 @@ bool Key::is_stored(const LeafName& leaf) {
 
 void Key::visit_records(std::string_view from, std::string_view end, ResidentKey::Visitor visit) {
   ended();  // first, for it may read
-  if (!status_.ok()) return;
+  if (!status_.ok() || ended_->is_everything) return;
   const absl::Status read = replica_.visit_records(view_, prefix_, from, end, visit);
   if (!read.ok()) status_ = read;
 }
@@ -277,7 +289,7 @@ Type Key::type() {
   if (is_expired()) return *type_;
   if (is_shown(kStringLeaf) || is_shown(kSumLeaf)) {
     type_ = Type::kString;
-  } else if (ended().empty()) {
+  } else if (!may_hide_many()) {
     type_ = first_type();
   } else {  // before the first leaf that is shown there may be many that are not
     for (const auto& [kind, type] : kCollections)
@@ -418,8 +430,7 @@ absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
                              std::vector<Delta>& deltas) {
   const std::size_t most = writes_at_once();
   std::vector<std::string> gone;
-  bool is_large =
-      !ended().empty();  // before the first leaf that is shown there may be many that are not
+  bool is_large = may_hide_many();
   if (!is_large)
     visit(storage::leaves_under(database_, name_, {}),
           [&](std::string_view leaf, std::string_view) {
@@ -470,10 +481,12 @@ absl::Status Key::put_aside(Replica& replica, Transaction& tx, HlcClock& hlc,
 // What was added to a number before all of it was deleted is not to count again.
 absl::Status Key::delete_ended(Replica& replica, Transaction& tx, HlcClock& hlc,
                                const std::string& leaf, std::vector<Delta>& deltas) {
-  if (ended().empty() || may_return() || !storage::policy_of(leaf).adds()) return status_;
+  if (ended().empty() || !storage::policy_of(leaf).adds()) return status_;
+  const Hidden* const gone = may_return() ? ended_->flushed : &ended();
+  if (gone == nullptr) return status_;
   const auto object = replica.read(tx.view, leaf);
   if (!object.ok()) return object.status();
-  const Clock dead = ended().dots_in(storage::policy_of(leaf), *object);
+  const Clock dead = gone->dots_in(storage::policy_of(leaf), *object);
   if (dead.empty()) return absl::OkStatus();
   auto delta = replica.write(tx, hlc, {.key = leaf, .token = Token{dead, {}}});
   if (!delta.ok()) return delta.status();

@@ -217,6 +217,7 @@ class Key {
   // What an end of the whole key had seen: it is not shown.
   const Hidden& ended();
   bool may_return() { return !ended().empty() && ended_->is_provisional; }  // some of that
+  bool may_hide_many();                  // before the first leaf that is shown, or between two
   bool is_stored(const LeafName& leaf);  // shown, or it may be again
   storage::KeyRange leaves_of(char kind, const std::string& name) const;
   storage::KeyRange range_of_parts(const std::string& from, const std::string& end) const;
@@ -267,6 +268,7 @@ class Key {
   bool has_time_leaf_ = false;              // some of them in e
   std::optional<std::int64_t> new_expiry_;  // set by the command
   std::optional<Type> type_;
+  std::optional<bool> has_many_leaves_;  // stored ones; none: not counted yet
   bool is_cleared_ = false;
   bool may_take_parts_ = true;
   std::vector<Change> changes_;

@@ -83,7 +83,12 @@ KeyRanges& KeyCounts::ranges_of(const Keyspace& keys) {
     database.partitions.clear();  // of a dropped database
   database.is_single_partition = keys.database.is_single_partition;
   const storage::KeyRange all = storage::keys_with_prefix(keys.database, "");
-  OfPartition& known = database.partitions.try_emplace(keys.replica.partition(), all).first->second;
+  const Partition partition = keys.replica.partition();
+  if (const auto old = database.partitions.find(partition);
+      old != database.partitions.end() && old->second.generation != keys.replica.flush_generation())
+    database.partitions.erase(old);
+  OfPartition& known = database.partitions.try_emplace(partition, all).first->second;
+  known.generation = keys.replica.flush_generation();
   known.changes = 0;
   return known.ranges;
 }

@@ -61,7 +61,8 @@ class KeyCounts : private LeafWatch::Listener {
   struct OfPartition {
     explicit OfPartition(const storage::KeyRange& all) : ranges(all) {}
     KeyRanges ranges;
-    std::size_t changes = 0;  // since the last question
+    std::size_t changes = 0;       // since the last question
+    std::uint64_t generation = 0;  // see Replica::flush_generation()
   };
   struct OfDatabase {
     bool is_single_partition = false;

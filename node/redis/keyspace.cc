@@ -7,9 +7,13 @@
 
 namespace kv::redis {
 
-absl::StatusOr<std::string> visit_names(
-    const Keyspace& keys, const storage::KeyRange& range, std::size_t count,
-    absl::FunctionRef<absl::Status(const std::string& stored)> visit) {
+namespace {
+
+using VisitName = absl::FunctionRef<absl::Status(const std::string& stored)>;
+
+// As visit_names(), by reading their leaves. Takes those that it visits off `count`.
+absl::StatusOr<std::string> visit_stored(const Keyspace& keys, const storage::KeyRange& range,
+                                         std::size_t& count, VisitName visit) {
   constexpr std::size_t kMostLeaves = 64;
   constexpr std::size_t kMostBytes = 64 * 1024;
   // What a single-partition database of the same name has left behind when it was dropped.
@@ -42,6 +46,30 @@ absl::StatusOr<std::string> visit_names(
     leaves = std::min({4 * (before - count) + 1, 2 * count + 1, kMostLeaves});
   }
   return from;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> visit_names(const Keyspace& keys, const storage::KeyRange& range,
+                                        std::size_t count, VisitName visit) {
+  const auto found = keys.replica.flush_of(keys.view, range.from);
+  if (!found.ok()) return found.status();
+  const Ended::Flush* const flush = *found;
+  if (flush == nullptr || !flush->written.has_value() || range.end <= flush->first)
+    return visit_stored(keys, range, count, visit);
+  // Ahead of the sweep, only keys that were written after the flush can exist.
+  if (range.from < flush->first) {
+    auto next = visit_stored(keys, {range.from, flush->first}, count, visit);
+    if (!next.ok() || !next->empty()) return next;
+  }
+  for (auto it = flush->written->lower_bound(range.from);
+       it != flush->written->end() && *it < range.end; ++it) {
+    if (storage::is_of_spread(*it) == keys.database.is_single_partition) continue;
+    if (count == 0) return *it;
+    --count;
+    if (const absl::Status status = visit(storage::collection_of(*it)); !status.ok()) return status;
+  }
+  return "";
 }
 
 absl::StatusOr<KeyPage> keys_after(const Keyspace& keys, const std::string& after,

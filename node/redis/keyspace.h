@@ -21,7 +21,8 @@ struct Keyspace {
 };
 
 // Visits the stored names (names.h) of up to `count` keys that have leaves in the range, also of
-// deleted and expired keys. Returns the storage key at which to go on; "": the range is exhausted.
+// deleted and expired keys, but mostly not of flushed ones.
+// Returns the storage key at which to go on; "": the range is exhausted.
 // A key costs the same whatever it holds.
 absl::StatusOr<std::string> visit_names(
     const Keyspace& keys, const storage::KeyRange& range, std::size_t count,

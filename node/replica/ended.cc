@@ -85,6 +85,11 @@ void Ended::Delete::judge(const Object& times, const Clock& clock) {
       hidden.join(ending.hidden);
 }
 
+bool Ended::Delete::is_by(Actor actor) const {
+  return std::any_of(writes.runs().begin(), writes.runs().end(),
+                     [&](const Clock::Run& run) { return run.actor == actor; });
+}
+
 absl::Status Ended::ready(const storage::View& view) {
   if (is_ready_) return absl::OkStatus();
   std::vector<std::string> keys;
@@ -119,6 +124,11 @@ std::optional<Hidden> Ended::note(storage::WriteBatch& batch, const std::string&
     return std::nullopt;
   }
   batch.erase(Family::kMeta, entry);
+  if (storage::is_flush(end_key)) {
+    flushes_.erase(storage::flushed_prefix(end_key));
+    note_flushes();
+    return std::nullopt;
+  }
   auto gone = deletes_.extract(std::string(storage::collection_prefix(end_key)));
   return gone.empty() ? Hidden{} : std::move(gone.mapped().hidden);
 }
@@ -132,6 +142,7 @@ void Ended::add(const std::string& end_key, const Object& object) {
     ended.at = std::max(ended.at, ending.at);
     ended.is_provisional |= ending.time.has_value();
   }
+  if (storage::is_flush(end_key)) return add_flush(std::move(ended));
   Delete& known = deletes_[std::string(storage::collection_prefix(end_key))];
   ended.hidden = std::move(known.hidden);  // until it is judged
   known = std::move(ended);
@@ -148,6 +159,7 @@ absl::StatusOr<Ended::Delete*> Replica::end_of(const storage::View& view,
                                                std::string_view leaf) const {
   const absl::Status ready = ended_.ready(view);
   if (!ready.ok()) return noted(ready);
+  if (ended_.is_flushing() && storage::is_flush(leaf)) judge_flush(view, leaf);
   Ended::Delete* ended = ended_.empty() ? nullptr : ended_.find(storage::collection_prefix(leaf));
   if (ended == nullptr) return ended;
   Object times;
@@ -175,10 +187,20 @@ absl::StatusOr<Replica::KeyEnd> Replica::ended(const storage::View& view,
                                                const std::string& name) const {
   const absl::Status ready = ended_.ready(view);
   if (!ready.ok()) return noted(ready);
-  if (ended_.empty()) return KeyEnd{};
-  const auto found = end_of(view, storage::end_key(database, name));
+  if (ended_.empty() && !ended_.is_flushing()) return KeyEnd{};
+  const std::string leaf = storage::end_key(database, name);
+  const auto found = end_of(view, leaf);
   if (!found.ok()) return found.status();
-  return *found == nullptr ? KeyEnd{} : KeyEnd{(*found)->hidden, (*found)->holding.has_value()};
+  KeyEnd all;
+  if (*found != nullptr) all = {(*found)->hidden, (*found)->holding.has_value()};
+  all.is_of_key = !all.hidden.empty();
+  if (const Ended::Flush* flush = ended_.flush_over(leaf); flush != nullptr) {
+    all.flushed = &flush->end.hidden;
+    all.hidden.join(*all.flushed);
+    all.is_everything =
+        flush->written.has_value() && !flush->written->contains(storage::collection_prefix(leaf));
+  }
+  return all;
 }
 
 absl::StatusOr<Object> Replica::read_shown(const storage::View& view,
@@ -188,22 +210,28 @@ absl::StatusOr<Object> Replica::read_shown(const storage::View& view,
   auto object = read(view, leaf);
   if (object.ok() && *ended != nullptr)
     (*ended)->hidden.erase_from(storage::policy_of(leaf), *object);
+  if (object.ok()) hide_flushed(leaf, *object);
   return object;
 }
 
 bool Replica::is_hidden(const std::string& key, const Object& object) const {
-  if (ended_.empty()) return false;
-  const Ended::Delete* ended = ended_.find(storage::collection_prefix(key));
-  return ended != nullptr && !ended->hidden.empty() &&
-         std::none_of(object.versions.begin(), object.versions.end(), [&](const Version& version) {
-           return is_value(version) && !ended->hidden.has(storage::policy_of(key), version);
-         });
+  if (ended_.empty() && !ended_.is_flushing()) return false;
+  const auto is_hidden_by = [&](const Ended::Delete* ended) {
+    return ended != nullptr && !ended->hidden.empty() &&
+           std::none_of(object.versions.begin(), object.versions.end(), [&](const Version& each) {
+             return is_value(each) && !ended->hidden.has(storage::policy_of(key), each);
+           });
+  };
+  const Ended::Flush* flush = ended_.flush_over(key);
+  return (flush != nullptr && is_hidden_by(&flush->end)) ||
+         is_hidden_by(ended_.find(storage::collection_prefix(key)));
 }
 
 absl::Status Replica::hide_ended(const storage::View& view, std::vector<Item>& items) const {
   for (Item& item : items) {
     const auto ended = end_of(view, item.key);
     if (!ended.ok()) return ended.status();
+    hide_flushed(item.key, item.object);
     if (*ended != nullptr) (*ended)->hidden.erase_from(storage::policy_of(item.key), item.object);
     if (storage::is_timed(item.key) || storage::is_end(item.key)) item.object.versions.clear();
     if (!storage::is_expiry(item.key)) continue;
@@ -284,11 +312,10 @@ Clock Replica::spared_by(const std::string& key, const KeyWrite& write,
 
 // ---- What is in memory of a key -------------------------------------------------------------------------------------
 
-// It is made up of what the end had not seen.
-void Replica::cut_watched(const storage::View& view, const Ended::Delete& ended) const {
-  if (news_ == nullptr) return;
-  const std::string prefix(storage::collection_prefix(ended.end_key));
-  std::set<std::string, std::less<>> left;
+std::optional<LeafWatch::Keys> Replica::unseen_by(const storage::View& view,
+                                                  const Ended::Delete& ended,
+                                                  std::string_view prefix) const {
+  LeafWatch::Keys left;
   const Clock unseen = state_.clock.minus(ended.hidden.seen).minus(ended.writes);
   bool is_known =
       unseen.count() <= (ended.hidden.expired.ms == 0 ? kMostUnseen : kMostUnseenOfExpired) &&
@@ -301,10 +328,18 @@ void Replica::cut_watched(const storage::View& view, const Ended::Delete& ended)
     };
     is_known = log_.visit(view, run, note).ok();
   }
-  if (!is_known) return drop_watched(ended.end_key);
+  return is_known ? std::optional(std::move(left)) : std::nullopt;
+}
+
+// It is made up of what the end had not seen.
+void Replica::cut_watched(const storage::View& view, const Ended::Delete& ended) const {
+  if (news_ == nullptr) return;
+  const std::string prefix(storage::collection_prefix(ended.end_key));
+  const std::optional<LeafWatch::Keys> left = unseen_by(view, ended, prefix);
+  if (!left.has_value()) return drop_watched(ended.end_key);
   std::vector<std::string_view> leaves;
-  leaves.reserve(left.size());
-  for (const std::string_view key : left) leaves.push_back(key.substr(prefix.size()));
+  leaves.reserve(left->size());
+  for (const std::string_view key : *left) leaves.push_back(key.substr(prefix.size()));
   residents().cut_indexes({partition_, prefix}, leaves);
 }
 
@@ -325,38 +360,50 @@ void Replica::unwatch_ended(const std::string& end_key, const Hidden& was) const
 
 // ---- Upkeep ---------------------------------------------------------------------------------------------------------
 
+// What has yet to arrive would not be deleted with the rest. A write that no replica has any more is
+// not waited for.
+bool Replica::awaits_writes(const Ended::Delete& ended) const {
+  const bool lacks_some = ended.is_unclear || !state_.clock.covers(ended.hidden.seen);
+  return lacks_some && !peers_.empty() && !is_level();
+}
+
 absl::StatusOr<std::size_t> Replica::delete_ended(Transaction& tx, HlcClock& hlc,
                                                   std::size_t limit) {
   const absl::Status ready = ended_.ready(tx.view);
   if (!ready.ok()) return noted(ready);
-  if (ended_.empty()) return 0;
+  if (ended_.empty() && ended_.flushes().empty()) return 0;
   const Clock stable = state_.pruned.minus(state_.cut);
   std::size_t left = limit;
   std::vector<std::string> to_settle;
   std::vector<std::string> done;
   for (auto& [prefix, ended] : ended_.all()) {
     if (left == 0) break;
-    const bool is_own =
-        std::any_of(ended.writes.runs().begin(), ended.writes.runs().end(),
-                    [&](const Clock::Run& run) { return run.actor == state_.actor; });
+    const bool is_own = ended.is_by(state_.actor);
     const std::int64_t wait_ms =
         ended.is_provisional ? kOthersSettleAfterMs : kOthersDeleteLeavesAfterMs;
     if (!is_own && tx.wall.ms < ended.at.ms + wait_ms) continue;
     if (ended.is_provisional && !stable.covers(ended.writes)) continue;
     if (!ended.after.has_value()) {
       if (const auto judged = end_of(tx.view, ended.end_key); !judged.ok()) return judged.status();
-      // What has yet to arrive would not be deleted with the rest. A write that no replica has any more is not waited for.
-      const bool lacks_some = ended.is_unclear || !state_.clock.covers(ended.hidden.seen);
-      if (lacks_some && !peers_.empty() && !is_level()) continue;
+      if (awaits_writes(ended)) continue;
       if (ended.is_provisional) {
         left -= std::min(left, kLeafCosts);
         to_settle.push_back(ended.end_key);
         continue;
       }
-      const absl::Status status = delete_some(tx, hlc, ended, left);
+      const absl::Status status = delete_some(tx, hlc, ended, prefix, left);
       if (!status.ok()) return status;
     }
     // Everybody has deleted the leaves before anybody hears that they are no longer hidden.
+    if (ended.after.has_value() && stable.covers(*ended.after)) done.push_back(ended.end_key);
+  }
+  for (auto& [prefix, flush] : ended_.flushes()) {
+    if (left == 0) break;
+    if (const absl::Status status = sweep(tx, hlc, flush, prefix, left); !status.ok())
+      return status;
+    Ended::Delete& ended = flush.end;
+    const bool is_overdue = tx.wall.ms >= ended.at.ms + kOthersDeleteLeavesAfterMs;
+    if (flush.is_swept && is_overdue && !ended.after.has_value()) ended.after = state_.clock;
     if (ended.after.has_value() && stable.covers(*ended.after)) done.push_back(ended.end_key);
   }
   for (const std::string& end_key : to_settle)
@@ -384,18 +431,18 @@ absl::Status Replica::settle_end(Transaction& tx, HlcClock& hlc, const std::stri
 }
 
 absl::Status Replica::delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended,
-                                  std::size_t& left) {
-  const storage::KeyRange range = storage::siblings_of(ended.end_key);
+                                  const std::string& prefix, std::size_t& left) {
   std::vector<Item> items;
   bool more = false;
   const absl::Status scanned =
-      read_range(tx.view, ended.next.empty() ? range.from : ended.next, range.end,
+      read_range(tx.view, ended.next.empty() ? prefix : ended.next, storage::prefix_end(prefix),
                  left / kLeafCosts + 1, kMaxValueBytes, items, more);
   if (!scanned.ok()) return scanned;
   for (const Item& item : items) {
     const Clock dead = ended.hidden.dots_in(storage::policy_of(item.key), item.object);
     left -= std::min(left, dead.empty() ? 1 : kLeafCosts);
-    if (dead.empty() || item.key == ended.end_key) continue;
+    // The end of a key may hide more than a flush does.
+    if (dead.empty() || storage::is_end(item.key)) continue;
     auto deleted = write(tx, hlc, {.key = item.key, .token = Token{dead, {}}});
     if (!deleted.ok()) return deleted.status();
     deletes_.push_back(*std::move(deleted));

@@ -5,12 +5,17 @@
 // key more time unseen. Nothing is deleted, and later writes leave the hidden versions alone, the time among them. The end *holds* while
 // that time is there, and no later one that was set without knowledge of the end. Otherwise the key was alive, and all is shown. Once
 // every replica has the end, nothing of that kind can still come: it is made final, or taken back.
+//
+// A *flush* ends all keys that a database has in the partition in the same way (flushes.cc).
 // Not thread-safe: part of one replica.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +46,23 @@ class Ended {
 
     // Finds what is hidden. `times`: all that the key has, if it is provisional. `clock`: of the replica.
     void judge(const Object& times, const Clock& clock);
+    bool is_by(Actor actor) const;  // one of the writes
+  };
+
+  // Each replica *sweeps* the database in the order of its keys: it deletes what is hidden, or waits
+  // until another has. Behind the sweep the flush costs nothing, however long it is stored.
+  struct Flush {
+    Delete end{};         // `next`: where the sweep goes on
+    std::string first{};  // the prefix of the key that it has come to
+    bool is_swept = false;
+    bool is_judged = false;               // what is in memory of the database has been told
+    std::optional<WallMs> waits_since{};  // for another replica to delete the next leaf
+    bool is_taken_over = false;           // that took too long
+
+    // The prefixes of the keys from `first` on that have been written since: no other of those shows
+    // anything. None: they are too many, or not known.
+    std::optional<std::set<std::string, std::less<>>> written{};
+    std::size_t written_bytes = 0;
   };
 
   explicit Ended(Partition partition) : partition_(partition) {}
@@ -57,14 +79,31 @@ class Ended {
   Delete* find(std::string_view prefix);
   std::map<std::string, Delete, std::less<>>& all() { return deletes_; }
 
+  // Whether some flush has yet to be swept.
+  bool is_flushing() const { return is_flushing_; }
+  // That of the database which the storage key is in, likewise; or null.
+  Flush* flush_of(std::string_view storage_key);
+  // The same, if the key may have leaves that it hides.
+  Flush* flush_over(std::string_view storage_key);
+  std::map<std::string, Flush, std::less<>>& flushes() { return flushes_; }  // by what they hide
+  void note_written(std::string_view storage_key);
+  void note_swept(Flush& flush, bool is_all);  // up to `end.next`, or all
+  // Changes when keys may have gone, or have become dear to list, without a change of their leaves.
+  std::uint64_t generation() const { return generation_; }
+
   void clear() { *this = Ended(partition_); }
 
  private:
   void add(const std::string& end_key, const Object& object);
+  void add_flush(Delete end);
+  void note_flushes();
 
   Partition partition_;
   bool is_ready_ = false;
   std::map<std::string, Delete, std::less<>> deletes_;
+  std::map<std::string, Flush, std::less<>> flushes_;
+  bool is_flushing_ = false;
+  std::uint64_t generation_ = 0;
 };
 
 }  // namespace kv

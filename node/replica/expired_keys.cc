@@ -168,6 +168,7 @@ absl::StatusOr<Replica::Times> Replica::times_of(const storage::View& view,
   const auto ended = end_of(view, leaf);
   if (!ended.ok()) return ended.status();
   if (*ended != nullptr) (*ended)->hidden.erase_from(policy(PolicyKind::kRegister), *strings);
+  hide_flushed(storage::beside(leaf, storage::kStringField), *strings);
   Times times{storage::times_of(*std::move(expiry), *strings), {}};
   absl::Status status;
   const Version* counts = storage::time_of(times.all, *strings, [&] {

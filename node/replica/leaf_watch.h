@@ -39,6 +39,11 @@ class LeafWatch {
     if (it != awaited_.begin() && storage_key.starts_with(*--it))
       woken_.insert(awaited_.extract(it));
   }
+  // Anything under the prefix may have changed. The listener is not told.
+  void note_under(const std::string& prefix) {
+    for (auto it = awaited_.lower_bound(prefix); it != awaited_.end() && it->starts_with(prefix);)
+      woken_.insert(awaited_.extract(it++));
+  }
   void note_all() {
     if (listener_ != nullptr) listener_->on_change_of_all();
     woken_.merge(awaited_);

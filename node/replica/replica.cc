@@ -533,6 +533,7 @@ void Replica::store(storage::WriteBatch& batch, std::string_view key, std::strin
     batch.erase(Family::kObjects, object_key(key));
   else
     batch.put(Family::kObjects, object_key(key), record);
+  if (ended_.is_flushing() && !record.empty()) ended_.note_written(key);
   if (KV_PLANTED(kCacheStale)) return;
   if (residents_ != nullptr) residents_->put(partition_, key, record, is_shown);
 }

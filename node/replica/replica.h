@@ -246,6 +246,10 @@ class Replica {
   struct KeyEnd {
     Hidden hidden;                // as long as its leaves are still there: that is not to be shown
     bool is_provisional = false;  // some of it may be shown again
+    bool is_of_key = false;       // some of it by an end of the key itself
+    const Hidden* flushed =
+        nullptr;                 // what a flush hides of it; valid until the next flush or upkeep
+    bool is_everything = false;  // so no leaf needs to be read
   };
   absl::StatusOr<KeyEnd> ended(const storage::View& view, const storage::Bucket& database,
                                const std::string& name) const;
@@ -259,6 +263,16 @@ class Replica {
   // Deletes the key, with all that is known of it here.
   absl::StatusOr<Delta> end(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
                             const std::string& name);
+
+  // Whether the database has more than `few` leaves here, and may be flushed by one write (flushes.cc).
+  absl::StatusOr<bool> is_worth_flush(const storage::View& view, const storage::Bucket& database,
+                                      std::size_t few) const;
+  // Deletes all that is known of it here. `flush_key`: the same at all replicas (storage/database.h).
+  absl::StatusOr<Delta> end_database(Transaction& tx, HlcClock& hlc, const std::string& flush_key);
+  // The one that hides leaves of the storage key's database; or null.
+  absl::StatusOr<const Ended::Flush*> flush_of(const storage::View& view,
+                                               std::string_view storage_key) const;
+  std::uint64_t flush_generation() const { return ended_.generation(); }
 
   // Hides all that is known of a key whose `time` is over. The others need ended() to have been called for the key.
   bool may_end_provisionally(const storage::Bucket& database, const std::string& name) const;
@@ -506,7 +520,19 @@ class Replica {
   absl::StatusOr<Object> read_strings(const storage::View& view, std::string_view leaf) const;
   absl::Status delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs until,
                           const std::string& expiry, std::size_t& left);
-  absl::Status delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended, std::size_t& left);
+  // Of the leaves whose storage keys begin with `prefix`.
+  absl::Status delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended,
+                           const std::string& prefix, std::size_t& left);
+  bool awaits_writes(const Ended::Delete& ended) const;
+  // The storage keys with that prefix of the writes that it had not seen. None: not known.
+  std::optional<LeafWatch::Keys> unseen_by(const storage::View& view, const Ended::Delete& ended,
+                                           std::string_view prefix) const;
+  void judge_flush(const storage::View& view, std::string_view flush_key) const;
+  void hide_flushed(std::string_view leaf, Object& object) const;
+  absl::Status sweep(Transaction& tx, HlcClock& hlc, Ended::Flush& flush, const std::string& prefix,
+                     std::size_t& left);
+  absl::Status follow_sweep(const Transaction& tx, Ended::Flush& flush, const std::string& prefix,
+                            std::size_t& left);
   // Of the key that the leaf belongs to, judged as things are now; or null.
   absl::StatusOr<Ended::Delete*> end_of(const storage::View& view, std::string_view leaf) const;
   absl::Status settle_end(Transaction& tx, HlcClock& hlc, const std::string& end_key);

@@ -13,6 +13,8 @@
 namespace kv::storage {
 namespace {
 
+constexpr std::string_view kFlushes = "flushed databases";
+
 // What follows the user key: a path of one field, and the policy of the leaf.
 bool is_register(std::string_view storage_key, char field) {
   const std::array<char, 4> leaf = {field, '\0', '\0', static_cast<char>(PolicyKind::kRegister)};
@@ -65,6 +67,20 @@ bool is_of_spread(std::string_view storage_key) {
 
 std::string end_key(const Bucket& database, std::string_view user_key) {
   return leaf_key(database, user_key, {{std::string(1, kEndField)}, PolicyKind::kRegister, ""});
+}
+
+std::string flush_key(const Bucket& database, std::uint32_t number) {
+  return end_key({PolicyKind::kRedis, std::string(kFlushes)},
+                 database.name + " " + std::to_string(number));
+}
+
+bool is_flush(std::string_view storage_key) {
+  return is_end(storage_key) && bucket_of(storage_key) == kFlushes;
+}
+
+std::string flushed_prefix(std::string_view flush_key) {
+  const std::string name = collection_of(flush_key);
+  return keys_with_prefix({PolicyKind::kRedis, name.substr(0, name.rfind(' '))}, "").from;
 }
 
 std::int64_t expiry_ms(std::string_view value) {

@@ -86,6 +86,13 @@ WallMs due_time(std::string_view storage_key, std::string_view value, WallMs unt
 bool is_end(std::string_view storage_key);
 std::string end_key(const Bucket& database, std::string_view user_key);
 
+// The same for all keys that a database has in one partition: a *flush*. It is the leaf D of a key in
+// a bucket that no client can name. `number`: any that puts it into that partition.
+std::string flush_key(const Bucket& database, std::uint32_t number);
+bool is_flush(std::string_view storage_key);
+// What the storage keys that it hides begin with. Precondition: it is one.
+std::string flushed_prefix(std::string_view flush_key);
+
 // The register of this field beside another leaf of the same key.
 std::string beside(std::string_view storage_key, char field);
 

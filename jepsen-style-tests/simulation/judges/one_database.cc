@@ -9,6 +9,7 @@
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/executor.h"
+#include "node/redis/multi_key/multi_key.h"
 
 namespace kv::sim {
 namespace {
@@ -46,7 +47,10 @@ OneDatabase::OneDatabase(const Plan& plan, Cluster& cluster, Violate violate)
     : plan_(plan),
       cluster_(cluster),
       violate_(std::move(violate)),
-      rng_(stream(plan.seed, "stretches")) {
+      rng_(stream(plan.seed, "stretches")),
+      flush_rng_(stream(plan.seed, "flushes")) {
+  if (repertoire_of(plan.seed) != workload::Repertoire::kBasic && flush_rng_.below(2) == 0)
+    flush_share_ = 30 + flush_rng_.below(300);
   next_stretch();
 }
 
@@ -87,7 +91,9 @@ std::string OneDatabase::send(std::uint64_t number, std::size_t stretch,
                               std::vector<workload::Command> commands) {
   Connection& connection = connections_.at(number);
   std::vector<workload::Command> sent = commands;
-  for (workload::Command& command : sent) command = workload::as_sent(command);
+  for (workload::Command& command : sent)
+    command =
+        command[0] == "FLUSHDB" ? workload::Command{redis::kFlush, ""} : workload::as_sent(command);
   const std::uint64_t id = cluster_.command(
       connection.node, sent.size() == 1 ? sent[0] : redis::encode({{}, sent}), kCommandTimeoutMs,
       connection.level, connection.seen, {.connection = number, .is_patient = true});
@@ -104,6 +110,12 @@ std::string OneDatabase::send(std::uint64_t number, std::size_t stretch,
   return words;
 }
 
+std::string OneDatabase::flush(std::uint64_t connection) {
+  judge_no_further(out_of_reach_);
+  flushes_.push_back({stretches_.size() - 1, stretches_.back().asked.size()});
+  return send(connection, stretches_.size() - 1, {workload::Command{"FLUSHDB"}});
+}
+
 std::string OneDatabase::start(const Action& action) {
   if (stretches_.back().asked.size() >= stretches_.back().length) next_stretch();
   Rng rng(action.value);
@@ -111,6 +123,10 @@ std::string OneDatabase::start(const Action& action) {
   const Connection& connection = connections_.at(number);
   std::vector<std::string> sent;
   for (auto left = action.amount; left > 0 && connection.under_way < kDeepestPipeline; --left) {
+    if (flush_share_ > 0 && flush_rng_.below(flush_share_) == 0) {
+      sent.push_back(flush(number));
+      continue;
+    }
     std::vector<workload::Command> commands(rng.below(10) == 0 ? 2 : 1);
     for (workload::Command& command : commands)
       command = workload::make_command(stretches_.back().keys, rng.next(), 100 * ++values_);
@@ -175,6 +191,11 @@ bool OneDatabase::has_only_copy(std::size_t node) const {
   return !elsewhere.covers(cluster_.replica(node, partition).clock);
 }
 
+void OneDatabase::judge_no_further(std::size_t stretches) {
+  for (std::size_t i = 0; i < stretches; ++i)
+    stretches_[i].judged_until = std::min(stretches_[i].judged_until, cluster_.now());
+}
+
 // Of the keys that are in use. What connections have seen may be out of reach from now on.
 void OneDatabase::end_judgement() {
   for (const auto& [id, place] : under_way_) {
@@ -182,6 +203,12 @@ void OneDatabase::end_judgement() {
     if (is_alive(connections_.at(stretch.asked[place.number].connection)))
       stretch.judged_until = std::min(stretch.judged_until, cluster_.now());
   }
+  out_of_reach_ = stretches_.size();
+  const auto is_open = [this](const Place& place) {
+    const Asked& asked = stretches_[place.stretch].asked[place.number];
+    return !asked.is_known && !asked.commands.empty();
+  };
+  if (std::any_of(flushes_.begin(), flushes_.end(), is_open)) judge_no_further(out_of_reach_);
   for (auto& [number, connection] : connections_) connection.is_closed = true;
   next_stretch();
 }
@@ -218,6 +245,24 @@ std::optional<std::size_t> OneDatabase::take_left() {
 
 // ---- The judgement ----------------------------------------------------------------------------------------------------
 
+// By their starts. Those of a pipeline have the same, and are in its order.
+std::vector<Asked> OneDatabase::with_flushes(std::size_t stretch) const {
+  const std::vector<Asked>& own = stretches_[stretch].asked;
+  std::vector<Asked> all;
+  for (const Place& place : flushes_) {
+    const Asked& asked = stretches_[place.stretch].asked[place.number];
+    const bool is_over =
+        asked.commands.empty() || (asked.is_known && asked.end_us < own.front().start_us);
+    if (place.stretch < stretch && !is_over) all.push_back(asked);
+  }
+  all.insert(all.end(), own.begin(), own.end());
+  for (const Place& place : flushes_)
+    if (place.stretch > stretch) all.push_back(stretches_[place.stretch].asked[place.number]);
+  std::stable_sort(all.begin(), all.end(),
+                   [](const Asked& a, const Asked& b) { return a.start_us < b.start_us; });
+  return all;
+}
+
 std::string OneDatabase::check_at_end() {
   cluster_.run_for(kReunitedMs);
   // These show a write that was undone after the last command of its stretch.
@@ -230,8 +275,9 @@ std::string OneDatabase::check_at_end() {
   std::size_t sent = 0;
   std::size_t judged = 0;
   std::size_t undecided = 0;
-  for (const Stretch& stretch : stretches_) {
-    const std::vector<Asked> all = check::until(stretch.asked, stretch.judged_until.us);
+  for (std::size_t i = 0; i < stretches_.size(); ++i) {
+    const Stretch& stretch = stretches_[i];
+    const std::vector<Asked> all = check::until(with_flushes(i), stretch.judged_until.us);
     const check::Search search = check::look_for_order(all, plan_.clocks_apart_ms);
     if (search.order == check::Order::kNone) violate_(Check::kOneOrder, search.why_none);
     sent += stretch.asked.size();

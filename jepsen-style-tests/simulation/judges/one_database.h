@@ -3,6 +3,8 @@
 //
 // After some commands all clients move on to two new keys, so that each such stretch is judged by itself. Only two things end the judgement
 // of a stretch early: a partition, and the crash of a node that alone had a write, or that may have written a part of a command.
+//
+// In some seeds the clients also send FLUSHDB, which belongs to every stretch that has begun by its end.
 #pragma once
 
 #include <cstdint>
@@ -79,11 +81,18 @@ class OneDatabase {
   std::string send(std::uint64_t connection, std::size_t stretch,
                    std::vector<workload::Command> commands);
   bool somebody_waits() const;
+  std::string flush(std::uint64_t connection);
+  void judge_no_further(std::size_t stretches);  // the first so many
+  std::vector<check::Asked> with_flushes(std::size_t stretch) const;
 
   const Plan& plan_;
   Cluster& cluster_;
   const Violate violate_;
   Rng rng_;
+  Rng flush_rng_;
+  std::uint64_t flush_share_ = 0;  // one in so many commands; 0: none
+  std::vector<Place> flushes_;
+  std::size_t out_of_reach_ = 0;  // a flush may not see all writes of the first so many stretches
   std::map<std::uint64_t, Connection> connections_;  // by their numbers, from 1 on
   std::map<std::uint32_t, std::uint64_t> clients_;   // the connection of each
   std::map<std::uint64_t, Place> under_way_;         // by request

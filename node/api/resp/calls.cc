@@ -630,7 +630,23 @@ Task<RedisReply> RedisCalls::clear(storage::Bucket database) const {
     // A primary of an older version does not know that command.
     if (!reply.is_error() || failure_of(reply) != RedisFailure::kInPieces) co_return reply;
   }
+  if (!database.is_single_partition && !is_strict(database) && ring_.format() >= 2)
+    co_return co_await clear_partitions(database);
   co_return co_await clear_by_pages(database);
+}
+
+Task<RedisReply> RedisCalls::clear_partitions(storage::Bucket database) const {
+  const Args flush{redis::kFlush, ""};
+  for (std::uint32_t place = 0; place < partitions(database); ++place) {
+    RedisReply reply = stopping();
+    if (!is_stopping_) reply = co_await ask_partition(database, place, flush);
+    if (!reply.is_error()) continue;
+    if (place == 0) co_return reply;
+    co_return redis::error_after(absl::StrCat(place, " partitions of ", database.name,
+                                              " were flushed, and others still have their keys"),
+                                 reply);
+  }
+  co_return RedisReply::ok();
 }
 
 Task<RedisReply> RedisCalls::clear_by_pages(storage::Bucket database) const {

@@ -181,6 +181,7 @@ class RedisCalls {
                     std::optional<std::uint64_t> seed) const;
   Task<Tally> tally_by_pages(storage::Bucket database, std::uint32_t place,
                              std::uint64_t seed) const;
+  Task<RedisReply> clear_partitions(storage::Bucket database) const;
   Task<RedisReply> clear_by_pages(storage::Bucket database) const;
   RedisReply check_rights(ClientCommand& command) const;  // an error, or null
   // As kListKeys answers it.

@@ -6,6 +6,7 @@
 #include "node/coordinator/testing/node_alone.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
+#include "node/redis/grant.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
 #include "node/redis/testing/say.h"
@@ -362,6 +363,39 @@ TEST_F(CommandsTest, KeysAreCountedListedAndFlushed) {
   EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 0 nil])");
   EXPECT_EQ(start({"SET", "k7", "v"}), "OK");
   EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 1 "k7"])");
+}
+
+TEST_F(CommandsTest, AfterTheVoteAFlushIsOneWriteInThePartitionOfItsKeys) {
+  for (auto& [partition, replica] : replicas_) replica.use_format(2, 2);
+  const auto flush = [&](Partition partition, const std::string& grant) {
+    ClientCommand command{1, partition, database_, {redis::kFlush, ""}, after_ms(now_.mono, 100)};
+    command.grant = grant;
+    left_.pushes.clear();
+    return with_step([&](Step& step) { commands_.start(step, command); });
+  };
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(start({"SET", "k" + std::to_string(i), "v"}), "OK");
+  std::string some_keys = redis::kGrantOfNothing;
+  redis::add_to_grant(some_keys, "k1", true);
+  EXPECT_EQ(flush(partition_of("k0"), some_keys), "NOPERM this user may not write all keys");
+  EXPECT_TRUE(left_.pushes.empty());
+  for (const auto& [partition, replica] : replicas_) {
+    EXPECT_EQ(flush(partition, ""), "OK");
+    ASSERT_EQ(left_.pushes.size(), 1U);
+    const std::string& key = left_.pushes.front().second.key;
+    EXPECT_TRUE(storage::is_storage_key(key));
+    EXPECT_EQ(ring_.partition_of(storage::placement_of(key), 0), partition);
+  }
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(start({"GET", "k" + std::to_string(i)}), "nil");
+}
+
+TEST_F(CommandsTest, AScriptFlushesByOneWrite) {
+  use_whole_database_at(1);
+  for (auto& [partition, replica] : replicas_) replica.use_format(2, 2);
+  for (int i = 0; i < 50; ++i) ASSERT_EQ(start({"SET", "k" + std::to_string(i), "v"}), "OK");
+  left_.pushes.clear();
+  EXPECT_EQ(start({redis::kEval, "", "FLUSHDB", "0"}), "OK");
+  EXPECT_EQ(left_.pushes.size(), 1U);
+  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 0 nil])");
 }
 
 TEST_F(CommandsTest, EachPartitionOfAShardedDatabaseCountsItsOwnKeys) {

@@ -97,6 +97,8 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
     if (at_once && !progress.has_part()) return run_one(step, partition, database, args, true);
     return run_one(step, partition, database, args, false, &progress);
   }
+  if (args.front() == redis::kFlush)
+    if (auto reply = flush_at_once(step, partition, database); reply.has_value()) return reply;
   const bool may_take_steps = args.front() != redis::kExec && args.front() != redis::kEval;
   if (!may_take_steps ||
       (args.front() != redis::kFlush && args.size() <= orders_.leaves_at_once())) {
@@ -112,6 +114,14 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
       return error;
   begin_steps(args, progress);
   return take_steps(step, partition, database, progress);
+}
+
+std::optional<RedisReply> CommandRunner::flush_at_once(Step& step, Partition partition,
+                                                       const storage::Bucket& database) {
+  if (RedisReply error = redis::check_grant(grant_, "", true); error.is_error()) return error;
+  return redis::flush_at_once(
+      replicas_.at(partition), step.tx, hlc_, database, orders_,
+      [this](std::string_view key) { return partition_of(key); }, deltas_);
 }
 
 std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, const std::string& name,
@@ -315,11 +325,16 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
         error.is_error())
       return error;
     if (auto instead = intercepted(command); instead.has_value()) return *instead;
+    const auto flush = [&]() -> std::optional<RedisReply> {
+      if (together.is_put_off()) return together.put_off();
+      return flush_at_once(together.at.step, together.at.partition, database);
+    };
     return redis::run_about_all(command,
                                 {.keyspace = keyspace(step, together.at.partition, database),
                                  .counts = key_counts_,
                                  .run = [&](const Args& one) { return together.run(one); },
-                                 .rng = rng_});
+                                 .rng = rng_,
+                                 .flush_at_once = flush});
   }
   const bool is_several = database.is_single_partition && known->is_multi_key(command.size());
   const bool is_here = !known->has(redis::kUsesDatabase);  // answered above if its arguments fit

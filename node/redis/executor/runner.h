@@ -111,6 +111,9 @@ class CommandRunner {
   // Those who listen, of a command that has changed a key.
   void tell(Step& step, Partition partition, const storage::Bucket& database, const Args& args,
             const RedisReply& reply, redis::key_events::Wanted wanted);
+  // None: its keys are to be deleted one by one.
+  std::optional<RedisReply> flush_at_once(Step& step, Partition partition,
+                                          const storage::Bucket& database);
   RedisReply not_applied(Step& step, const absl::Status& status);
   // Commands about several keys that are too large for one step (steps.cc).
   static void begin_steps(const Args& args, Progress& progress);

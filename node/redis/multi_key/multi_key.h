@@ -25,7 +25,8 @@ struct Runner {
   std::function<void(std::vector<Args> commands, AllDone done)> run_all;
 };
 
-// A command that only nodes send: deletes all keys of a single-partition database. Its argument says nothing.
+// A command that only nodes send: deletes all keys that a database has in one partition. Its
+// argument says nothing. For a sharded database it is sent from format 2 on.
 constexpr char kFlush[] = "flush";
 
 // Null: it is about one key or none, as DEL is with one argument.

@@ -178,8 +178,23 @@ class Database {
 
  private:
   RedisReply run_as_script(const Args& args) {
+    const auto run_one = [&](const Args& one) { return run(one); };
+    const auto flush = [&] {
+      std::optional<RedisReply> reply;
+      deltas_.clear();
+      change_counted([&](Transaction& tx) {
+        reply = flush_at_once(
+            *replica_.operator->(), tx, replica_.hlc(), bucket_, orders_,
+            [](std::string_view) { return Partition{0}; }, deltas_);
+      });
+      return reply;
+    };
     return with_keys([&](const Keyspace& keys) {
-      return run_about_all(args, {keys, counts_, [&](const Args& one) { return run(one); }, rng_});
+      return run_about_all(args, {.keyspace = keys,
+                                  .counts = counts_,
+                                  .run = run_one,
+                                  .rng = rng_,
+                                  .flush_at_once = flush});
     });
   }
 

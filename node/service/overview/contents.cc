@@ -109,11 +109,12 @@ void BucketContents::count_objects(Partition partition, std::size_t most, All& a
         });
     if (!found.ok() || first.empty()) return;
     const std::string_view first_key = std::string_view(first).substr(prefix.size());
+    from = storage::prefix_end(prefix + std::string(bucket_prefix(first_key)));
+    if (storage::is_flush(first_key)) continue;
     const std::string name(storage::bucket_of(first_key));
     v1::Contents& contents = all.contents[{name, first_key.front()}];
     contents.set_bucket(name);
     contents.set_policy(std::string(policy(PolicyKind{first_key.front()}).name()));
-    from = storage::prefix_end(prefix + std::string(bucket_prefix(first_key)));
     // Mostly all keys of a database of Redis clients are in one partition.
     const bool has_all =
         PolicyKind{first_key.front()} == PolicyKind::kRedis && !storage::is_of_spread(first_key);
