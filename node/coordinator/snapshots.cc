@@ -36,7 +36,9 @@ Replica frozen(const Replica& replica) {
   state.actor = replica.actor();
   state.clock = replica.clock();
   state.floor = replica.floor();
-  return {replica.partition(), std::move(state), {}};
+  Replica copy(replica.partition(), std::move(state), {});
+  copy.use_format(1, replica.voted_format());
+  return copy;
 }
 
 }  // namespace

@@ -461,6 +461,8 @@ absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
 // What is left of a key that is not there, before it is written. Another replica may hold the key alive, so that is hidden, not deleted.
 absl::Status Key::put_aside(Replica& replica, Transaction& tx, HlcClock& hlc,
                             std::vector<Delta>& deltas) {
+  // Times that do not count may override that of a string which has yet to arrive.
+  if (expiry_ == 0 && replica.voted_format() >= 2) return status_;
   if (is_expired() && replica.may_end_provisionally(database_, name_)) {
     auto delta = replica.end_provisionally(tx, hlc, database_, name_, time_, WallMs{*expiry_});
     if (!delta.ok()) return delta.status();

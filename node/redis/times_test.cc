@@ -94,6 +94,54 @@ TEST(Times, OthersThanRedisClientsFindItInTheLeafOfTimes) {
   }
 }
 
+TEST(Times, ARangeOfTheLeafOfTimesAloneHasIt) {
+  Database db;
+  db.run("SET k 1 PX 5000");
+  const storage::KeyRange range = storage::leaves_under(db.bucket(), "k", {"e"});
+  std::vector<Item> items;
+  bool more = false;
+  ASSERT_TRUE(db.with_keys([&](const Keyspace& keys) {
+    return keys.replica.read_shown_range(keys.view, range.from, range.end, 9, 999, items, more)
+        .ok();
+  }));
+  ASSERT_EQ(items.size(), 1U);
+  EXPECT_EQ(items[0].object.versions.at(0).value, "1005000");
+}
+
+TEST(Times, AKeyThatIsDeletedInStepsDoesNotGetTheTimeOfAnotherString) {
+  Database a(0, 2);
+  Database b(1, 2);
+  a.run("SET k a EX 100");
+  b.apply(a.deltas());
+  a.run("PERSIST k");
+  b.set_wall(b.wall().ms + 10);
+  b.run("SET k b EX 5");
+  live_on(a, b, 10);
+  for (Database* db : {&a, &b}) db->set_wall(db->wall().ms + 10'000);
+  for (int turn = 0; turn < 30; ++turn) {
+    b.keep_up(1);
+    a.replica().repair_from(b.replica());
+    a.keep_up();
+    b.hear(a);
+    ASSERT_EQ(b.run("GET k"), "nil") << turn;
+  }
+  EXPECT_EQ(b.stored_objects(), 0U);
+}
+
+TEST(Times, AnOverrideThatArrivesBeforeItsStringStays) {
+  Database a(0, 3);
+  Database b(1, 3);
+  Database c(2, 3);
+  a.run("SET k 1 EX 5");
+  b.apply(a.deltas());
+  b.run("PERSIST k");
+  c.apply(b.deltas());
+  c.run("INCR k");
+  c.apply(a.deltas());
+  EXPECT_EQ(c.run("GET k"), "\"2\"");
+  EXPECT_EQ(c.run("TTL k"), "-1");
+}
+
 // Two replicas, which hear of each other now and then.
 class Pair {
  public:

@@ -95,14 +95,16 @@ bool Replica::is_to_expire(const storage::View& view, const std::string& expiry,
   return due.ok() && due->has_value();
 }
 
-// A time that has been replaced is none any more. `at`: as it was filed.
-void Replica::note_expired(const storage::View& view, const std::string& expiry, WallMs at) const {
+// A time that has been replaced is none any more. `leaf`, `at`: as it was filed.
+void Replica::note_expired(const storage::View& view, const std::string& leaf, WallMs at) const {
   if (news_ == nullptr || !news_->wants_expired) return;
+  const std::string expiry = storage::beside(leaf, storage::kExpiryField);
   // Whatever is written to the leaf that has the time notes it anew, such as what gives notice.
   const auto filed = view.get(Family::kMeta, storage::expiry_key(partition_, at, expiry));
   if (!filed.ok() || filed->has_value()) return;
   const auto times = times_of(view, expiry);
   if (!times.ok() || !times->counts.has_value()) return;
+  if (storage::is_string(leaf) && times->counts->until.ms == 0) return;  // it is overridden
   const std::int64_t time = storage::expiry_ms(times->counts->value.value_or(""));
   if (time == at.ms || time + kOthersDeleteAfterMs == at.ms)
     news_->expired.push_back({partition_, expiry, time == at.ms});
@@ -203,8 +205,7 @@ absl::Status Replica::read_shown_range(const storage::View& view, std::string_vi
     items.push_back(std::move(item));
   }
   // A range of that leaf alone.
-  const std::string first =
-      std::string(from).append({'\0', static_cast<char>(PolicyKind::kRegister)});
+  const std::string first = std::string(from) + static_cast<char>(PolicyKind::kRegister);
   if (!more && first < end && storage::is_leaf_key(first) && storage::is_expiry(first))
     add_time(first);
   if (status.ok()) status = hide_ended(view, items);
@@ -277,11 +278,13 @@ absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, Wa
     left -= std::min(left, kDeleteCosts);
     return write(tx, hlc, {.key = key, .token = Token{dead, {}}}).status();
   };
+  // Then the string goes last; and after it what keeps the times of other strings from counting.
+  const bool is_of_string = counts->until.ms != 0;
   for (const Item& item : items) {
     left -= std::min<std::size_t>(left, 1);
     // What hides the elements of an earlier life stays as long as they do.
     if (item.key == expiry || storage::is_end(item.key)) continue;
-    if (counts->until.ms != 0 && storage::is_string(item.key)) continue;
+    if (is_of_string && (storage::is_string(item.key) || storage::is_timed(item.key))) continue;
     const absl::Status deleted = delete_dead(item.key, item.object);
     if (!deleted.ok()) return deleted;
   }
@@ -290,15 +293,15 @@ absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, Wa
     delete_later(tx.batch, expiry, until);
     return absl::OkStatus();
   }
-  if (counts->until.ms != 0) {
-    const auto strings = read_strings(tx.view, expiry);
-    if (!strings.ok()) return strings.status();
-    const absl::Status deleted =
-        delete_dead(storage::beside(expiry, storage::kStringField), *strings);
-    if (!deleted.ok()) return deleted;
-  }
-  if (in_leaf.empty()) return absl::OkStatus();
-  return write(tx, hlc, {.key = expiry, .token = Token{in_leaf, {}}}).status();
+  const auto delete_leaf = [&](char field) {
+    const std::string key = storage::beside(expiry, field);
+    const auto found = read(tx.view, key);
+    return found.ok() ? delete_dead(key, *found) : found.status();
+  };
+  absl::Status status = is_of_string ? delete_leaf(storage::kStringField) : absl::OkStatus();
+  if (status.ok() && !in_leaf.empty())
+    status = write(tx, hlc, {.key = expiry, .token = Token{in_leaf, {}}}).status();
+  return status.ok() && is_of_string ? delete_leaf(storage::kTimedField) : status;
 }
 
 }  // namespace kv

@@ -505,7 +505,7 @@ class Replica {
   void unfile_time(storage::WriteBatch& batch, std::string_view key, KeyTime time) const;
   WallMs filed_at(KeyTime time) const;
   void delete_later(storage::WriteBatch& batch, const std::string& expiry, WallMs at);
-  void note_expired(const storage::View& view, const std::string& expiry, WallMs at) const;
+  void note_expired(const storage::View& view, const std::string& leaf, WallMs at) const;
   absl::Status give_notice(Transaction& tx, HlcClock& hlc, WallMs wall);
   absl::Status delete_expired_since(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs from,
                                     WallMs until, std::size_t& left);

@@ -267,10 +267,9 @@ absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, WallMs from, 
     --left;
     const std::string key(storage_key);
     if (storage::is_expiry(key) || storage::is_string(key)) {
-      const std::string expiry = storage::beside(key, storage::kExpiryField);
       tx.batch.erase(Family::kMeta, entry);
-      note_expired(tx.view, expiry, at);
-      delete_later(tx.batch, expiry, at);
+      note_expired(tx.view, key, at);
+      delete_later(tx.batch, storage::beside(key, storage::kExpiryField), at);
       continue;
     }
     auto object = read(tx.view, key);

@@ -24,7 +24,7 @@ void fill(const Version& version, v1::ExplainResponse::Version* out) {
   *out->mutable_dot() = to_proto(version.dot);
   out->set_hlc(version.hlc.bits);
   out->set_marker(!version.value.has_value());
-  out->set_expires_ms(version.expires.ms);
+  out->set_expires_ms(std::max(version.expires, version.until).ms);
   if (version.value.has_value()) out->set_value(*version.value);
 }
 
@@ -54,7 +54,7 @@ v1::ConflictsResponse::Conflict told(const NotedConflict& noted, bool with_value
   if (with_value && lost.value.has_value()) out.set_value(*lost.value);
   out.set_value_bytes(lost.value.has_value() ? lost.value->size() : conflict.left_out);
   out.set_value_kept(lost.value.has_value());
-  out.set_expires_ms(lost.expires.ms);
+  out.set_expires_ms(std::max(lost.expires, lost.until).ms);
   *out.mutable_winner() = to_proto(conflict.winner);
   out.set_winner_hlc(conflict.winner_hlc.bits);
   out.set_noted_ms(noted.at.ms);

@@ -32,7 +32,7 @@ void tell(const Watch& watch, const FeedEvent& event, v1::WatchResponse::Event* 
     auto* shown = out->add_shown();
     shown->set_value(*version.value);
     *shown->mutable_dot() = to_proto(version.dot);
-    shown->set_expires_ms(std::max(version.expires, version.until).ms);
+    shown->set_expires_ms(version.expires.ms);
   }
   out->set_token(watch.token_at(event.next));
 }

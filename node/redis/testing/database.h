@@ -126,12 +126,12 @@ class Database {
     return text + "| " + page->last;
   }
 
-  void keep_up() {
+  void keep_up(std::size_t deletes = 1000) {
     replica_->note_durable(replica_->clock());
     replica_.change([&](Transaction& tx) {
       KV_CHECK(replica_->prune_log(tx, wall_, 1000).ok(), "a disk without faults");
       KV_CHECK(replica_->drop_due(tx, wall_, 1000).ok(), "a disk without faults");
-      KV_CHECK(replica_->delete_expired(tx, replica_.hlc(), wall_, 1000).ok(),
+      KV_CHECK(replica_->delete_expired(tx, replica_.hlc(), wall_, deletes).ok(),
                "a disk without faults");
       KV_CHECK(replica_->delete_orphans(tx, replica_.hlc(), 1000).ok(), "a disk without faults");
       KV_CHECK(replica_->delete_ended(tx, replica_.hlc(), 1000).ok(), "a disk without faults");
