@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/messages/group_codec.h"
 #include "node/redis/testing/database.h"
 
 namespace kv::redis {
@@ -32,6 +33,23 @@ std::size_t values_shown(Database& db) {
 
 void sweep_all(Database& db) {
   for (int i = 0; i < 8; ++i) db.keep_up();
+}
+
+// As a replica that is in step does. Returns how many it has copied; it joins the others.
+std::size_t follow(Database& db, const std::vector<Delta>& deltas) {
+  std::size_t copied = 0;
+  for (const Delta& delta : deltas) {
+    Group group;
+    add_write(group, delta);
+    db.replica().change([&](Transaction& tx) {
+      ByteReader writes(group.writes);
+      if (db.replica()->copy(tx, group, next_write(writes)).value().has_value())
+        ++copied;
+      else
+        EXPECT_TRUE(db.replica()->apply(tx, delta).ok());
+    });
+  }
+  return copied;
 }
 
 TEST(Flush, IsOneWriteThatHidesEveryTypeAndIsForgottenLater) {
@@ -129,6 +147,86 @@ TEST(Flush, NoCommandAfterItReadsWhatIsHidden) {
   EXPECT_EQ(db.run("KEYS *"), R"(["queue"])");
   EXPECT_LT(db.take_costs().entries, 200U);
   EXPECT_EQ(db.turns(), turns);
+}
+
+TEST(Flush, NoCommandAtAnotherReplicaReadsWhatIsHidden) {
+  for (const bool is_overtaken : {false, true}) {
+    Database a(0, 2);
+    Database b(1, 2);
+    add_elements(a, "RPUSH", "queue", 3000);
+    b.apply(a.deltas());
+    a.run("FLUSHDB");
+    const std::vector<Delta> flush = a.deltas();
+    a.run("RPUSH queue a b");
+    b.apply(is_overtaken ? a.deltas() : flush);
+    b.apply(is_overtaken ? flush : a.deltas());
+    EXPECT_EQ(b.run("KEYS *"), R"(["queue"])");
+    EXPECT_EQ(b.run("LRANGE queue 0 -1"), R"(["a" "b"])");
+    EXPECT_LT(b.take_costs().entries, 200U) << is_overtaken;
+  }
+}
+
+TEST(Flush, ItsSweepChangesNothingForAReplicaThatCopiesWrites) {
+  Database a(0, 2);
+  Database b(1, 2);
+  for (Database* db : {&a, &b})
+    db->replica().change(
+        [&](Transaction& tx) { EXPECT_TRUE(db->replica().strip_contexts(tx, 10).ok()); });
+  add_elements(a, "RPUSH", "queue", 1000);
+  follow(b, a.deltas());
+  a.run("FLUSHDB");
+  follow(b, a.deltas());
+  a.run("RPUSH queue a");
+  ASSERT_EQ(follow(b, a.deltas()), 1U);
+  ASSERT_EQ(b.run("LLEN queue"), "1");
+  ASSERT_EQ(b.run("DBSIZE"), "1");
+  const std::string queue = storage::prefix_of(b.bucket(), "queue");
+  LeafWatch& watch = b.replica().news().leaves;
+  watch.await(queue);
+  a.keep_up();
+  follow(b, a.replica()->take_deletes());
+  EXPECT_FALSE(watch.has_woken()) << "nor are keys counted again";
+  ASSERT_LT(b.stored_objects(), 900U);
+  const KeyIndexes* const indexes = b.replica()->residents().find_indexes({Partition{0}, queue});
+  ASSERT_NE(indexes, nullptr);
+  EXPECT_EQ(indexes->find(storage::kListField)->changes(), 0U);
+  b.take_costs();
+  EXPECT_EQ(b.run("DBSIZE"), "1");
+  EXPECT_EQ(b.run("LLEN queue"), "1");
+  EXPECT_LT(b.take_costs().entries, 100U);
+}
+
+// While a replica is away, a deleted number leaves a record.
+TEST(Flush, ARandomKeyIsFoundWithoutReadingAllThatTheSweepHasLeft) {
+  Database db(0, 2);
+  db.bucket().is_single_partition = true;
+  for (std::size_t i = 0; i < kManyKeys; ++i) db.run(absl::StrCat("INCR n", i));
+  db.run("FLUSHDB");
+  db.run("SET a 1");
+  ASSERT_EQ(db.run("DBSIZE"), "1");
+  sweep_all(db);
+  ASSERT_GT(db.stored_objects(), kManyKeys);
+  ASSERT_EQ(db.run("DBSIZE"), "1");
+  db.take_costs();
+  EXPECT_EQ(db.run("RANDOMKEY"), "\"a\"");
+  EXPECT_LT(db.take_costs().entries, 100U);
+}
+
+TEST(Flush, OtherDatabasesAreNotCountedAgain) {
+  Database db;
+  add_strings(db, 100);
+  ASSERT_EQ(db.run("DBSIZE"), "100");
+  db.bucket().name = "redis1";
+  add_strings(db, kManyKeys);
+  ASSERT_EQ(db.run("DBSIZE"), "600");
+  db.run("FLUSHDB");
+  sweep_all(db);
+  db.bucket().name = "redis0";
+  db.take_costs();
+  EXPECT_EQ(db.run("DBSIZE"), "100");
+  EXPECT_EQ(db.take_costs().scans, 0U);
+  db.bucket().name = "redis1";
+  EXPECT_EQ(db.run("DBSIZE"), "0");
 }
 
 TEST(Flush, SmallKeysAreStillDeletedWithoutAnEndOfTheirOwn) {
@@ -238,6 +336,21 @@ TEST(Flush, IsSweptByAnotherReplicaIfItsWriterIsGone) {
   b.set_wall(b.wall().ms + 30'000);
   sweep_all(b);
   EXPECT_LE(b.stored_objects(), 1U);
+}
+
+TEST(Flush, IsLeftToAWriterThatHasAnotherToSweep) {
+  Database a(0, 2);
+  Database b(1, 2);
+  for (const int elements : {1500, 300}) {
+    a.bucket().name += "0";
+    add_elements(a, "RPUSH", "queue", elements);
+    b.apply(a.deltas());
+    a.run("FLUSHDB");
+    b.apply(a.deltas());
+  }
+  for (int turn = 0; turn < 20; ++turn) live_on(a, b, 10'000, 1);
+  EXPECT_EQ(b.stored_objects(), 0U);
+  EXPECT_EQ(b.replica()->clock().base(b.replica()->actor()), 0U) << "it has written nothing";
 }
 
 // Its number is hidden by the flush for good, though the key's own end may still be taken back.

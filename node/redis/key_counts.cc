@@ -84,11 +84,12 @@ KeyRanges& KeyCounts::ranges_of(const Keyspace& keys) {
   database.is_single_partition = keys.database.is_single_partition;
   const storage::KeyRange all = storage::keys_with_prefix(keys.database, "");
   const Partition partition = keys.replica.partition();
+  const std::uint64_t generation = keys.replica.flush_generation(all.from);
   if (const auto old = database.partitions.find(partition);
-      old != database.partitions.end() && old->second.generation != keys.replica.flush_generation())
+      old != database.partitions.end() && old->second.generation != generation)
     database.partitions.erase(old);
   OfPartition& known = database.partitions.try_emplace(partition, all).first->second;
-  known.generation = keys.replica.flush_generation();
+  known.generation = generation;
   known.changes = 0;
   return known.ranges;
 }

@@ -57,6 +57,8 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   // What is hidden depends on what was stored.
   if (!ended_.empty() && ended_.find(storage::collection_prefix(write.key)) != nullptr)
     return std::nullopt;
+  // The deletes of a sweep change nothing that is shown, which only a join finds out.
+  if (!plain.value.has_value() && ended_.flush_over(write.key) != nullptr) return std::nullopt;
   absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok() && !conflicts_.empty())
     ready = conflicts_.take_back_seen(tx, to_delta(group, write));

@@ -397,10 +397,15 @@ absl::StatusOr<std::size_t> Replica::delete_ended(Transaction& tx, HlcClock& hlc
     // Everybody has deleted the leaves before anybody hears that they are no longer hidden.
     if (ended.after.has_value() && stable.covers(*ended.after)) done.push_back(ended.end_key);
   }
+  // Every sweep goes on in every turn, or the other replicas would take it for stalled.
+  std::size_t sweeps = 0;
+  for (const auto& [prefix, flush] : ended_.flushes()) sweeps += flush.is_swept ? 0 : 1;
+  const std::size_t share = std::max<std::size_t>(left / std::max<std::size_t>(sweeps, 1), 1);
   for (auto& [prefix, flush] : ended_.flushes()) {
-    if (left == 0) break;
-    if (const absl::Status status = sweep(tx, hlc, flush, prefix, left); !status.ok())
+    std::size_t unused = share;
+    if (const absl::Status status = sweep(tx, hlc, flush, prefix, unused); !status.ok())
       return status;
+    left = unused == 0 ? 0 : left - std::min(left, share - unused);
     Ended::Delete& ended = flush.end;
     const bool is_overdue = tx.wall.ms >= ended.at.ms + kOthersDeleteLeavesAfterMs;
     if (flush.is_swept && is_overdue && !ended.after.has_value()) ended.after = state_.clock;

@@ -86,10 +86,12 @@ class Ended {
   // The same, if the key may have leaves that it hides.
   Flush* flush_over(std::string_view storage_key);
   std::map<std::string, Flush, std::less<>>& flushes() { return flushes_; }  // by what they hide
-  void note_written(std::string_view storage_key);
+  // Returns whether all other leaves of its key were known to be hidden until now.
+  bool note_written(std::string_view storage_key);
   void note_swept(Flush& flush, bool is_all);  // up to `end.next`, or all
-  // Changes when keys may have gone, or have become dear to list, without a change of their leaves.
-  std::uint64_t generation() const { return generation_; }
+  // Of the storage key's database. Changes when keys may have gone, or have become dear to list,
+  // without a change of their leaves.
+  std::uint64_t generation(std::string_view storage_key) const;
 
   void clear() { *this = Ended(partition_); }
 
@@ -103,7 +105,7 @@ class Ended {
   std::map<std::string, Delete, std::less<>> deletes_;
   std::map<std::string, Flush, std::less<>> flushes_;
   bool is_flushing_ = false;
-  std::uint64_t generation_ = 0;
+  std::map<std::string, std::uint64_t, std::less<>> generations_;  // they outlast the flushes
 };
 
 }  // namespace kv

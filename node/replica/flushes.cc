@@ -21,6 +21,10 @@ constexpr std::int64_t kSweepStallsMs = 30'000;
 
 std::size_t bytes_of_written(std::string_view prefix) { return 80 + prefix.size(); }
 
+std::string_view database_prefix(std::string_view storage_key) {
+  return storage_key.substr(0, storage_key.find('\0') + 1);
+}
+
 }  // namespace
 
 void Ended::add_flush(Delete end) {
@@ -28,9 +32,14 @@ void Ended::add_flush(Delete end) {
   Flush& flush = flushes_[prefix];
   if (flush.end.writes == end.writes) return;
   for (const Ending& ending : end.endings) end.hidden.join(ending.hidden);
+  ++generations_[prefix];
   flush = {std::move(end), std::move(prefix)};
-  ++generation_;
   note_flushes();
+}
+
+std::uint64_t Ended::generation(std::string_view storage_key) const {
+  const auto it = generations_.find(database_prefix(storage_key));
+  return it == generations_.end() ? 0 : it->second;
 }
 
 void Ended::note_flushes() {
@@ -40,7 +49,7 @@ void Ended::note_flushes() {
 
 Ended::Flush* Ended::flush_of(std::string_view storage_key) {
   if (!is_flushing_) return nullptr;
-  const auto it = flushes_.find(storage_key.substr(0, storage_key.find('\0') + 1));
+  const auto it = flushes_.find(database_prefix(storage_key));
   return it == flushes_.end() || it->second.is_swept ? nullptr : &it->second;
 }
 
@@ -49,17 +58,18 @@ Ended::Flush* Ended::flush_over(std::string_view storage_key) {
   return flush != nullptr && storage_key >= flush->first ? flush : nullptr;
 }
 
-void Ended::note_written(std::string_view storage_key) {
+bool Ended::note_written(std::string_view storage_key) {
   Flush* const flush = flush_over(storage_key);
-  if (flush == nullptr || !flush->written.has_value()) return;
-  if (KV_PLANTED(kFlushHidesNew)) return;
+  if (flush == nullptr || !flush->written.has_value()) return false;
+  if (KV_PLANTED(kFlushHidesNew)) return false;
   const std::string_view prefix = storage::collection_prefix(storage_key);
-  if (flush->written->contains(prefix)) return;
+  if (flush->written->contains(prefix)) return false;
   flush->written->emplace(prefix);
   flush->written_bytes += bytes_of_written(prefix);
-  if (flush->written_bytes <= kMostWrittenBytes) return;
+  if (flush->written_bytes <= kMostWrittenBytes) return true;
   flush->written.reset();
-  ++generation_;
+  ++generations_[std::string(database_prefix(storage_key))];
+  return true;
 }
 
 void Ended::note_swept(Flush& flush, bool is_all) {
@@ -99,7 +109,24 @@ void Replica::judge_flush(const storage::View& view, std::string_view flush_key)
   const std::optional<LeafWatch::Keys> unseen = unseen_by(view, flush->end, prefix);
   if (!unseen.has_value()) return;
   flush->written.emplace();
-  for (const std::string& leaf : *unseen) ended_.note_written(leaf);
+  for (auto it = unseen->begin(); it != unseen->end();) {
+    const std::string_view key = storage::collection_prefix(*it);
+    const bool is_new = ended_.note_written(*it);
+    std::vector<std::string_view> leaves;
+    for (; it != unseen->end() && storage::collection_prefix(*it) == key; ++it)
+      leaves.push_back(std::string_view(*it).substr(key.size()));
+    if (is_new) cut_flushed(key, leaves);
+  }
+}
+
+// So nobody reads the hidden leaves to find these. Strings are many, and need no index.
+void Replica::cut_flushed(std::string_view prefix,
+                          const std::vector<std::string_view>& leaves) const {
+  const auto is_string = [](std::string_view leaf) {
+    return leaf.starts_with(storage::kStringField);
+  };
+  if (residents_ != nullptr && !std::all_of(leaves.begin(), leaves.end(), is_string))
+    residents_->cut_indexes({partition_, prefix}, leaves);
 }
 
 absl::StatusOr<bool> Replica::is_worth_flush(const storage::View& view,

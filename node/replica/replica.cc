@@ -481,8 +481,9 @@ Replica::Traits Replica::traits_of(std::string_view key, const Object& object) c
 
 void Replica::save(storage::WriteBatch& batch, const std::string& key, Object object,
                    const Traits& before, bool is_shown) {
-  if (news_ != nullptr && is_shown) news_->leaves.note(key);
   strip(object, state_.clock);
+  // What is left of a hidden leaf shows nothing, but whoever lists keys has to read it.
+  if (news_ != nullptr && (is_shown || !object.empty())) news_->leaves.note(key);
   const Traits now = traits_of(key, object);
   bool had_value = before.value;
   if (KV_PLANTED(kKeysMiscounted) && !now.value) had_value = false;
@@ -533,7 +534,10 @@ void Replica::store(storage::WriteBatch& batch, std::string_view key, std::strin
     batch.erase(Family::kObjects, object_key(key));
   else
     batch.put(Family::kObjects, object_key(key), record);
-  if (ended_.is_flushing() && !record.empty()) ended_.note_written(key);
+  if (ended_.is_flushing() && !record.empty() && ended_.note_written(key)) {
+    const std::string_view prefix = storage::collection_prefix(key);
+    cut_flushed(prefix, {key.substr(prefix.size())});
+  }
   if (KV_PLANTED(kCacheStale)) return;
   if (residents_ != nullptr) residents_->put(partition_, key, record, is_shown);
 }

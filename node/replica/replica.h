@@ -272,7 +272,9 @@ class Replica {
   // The one that hides leaves of the storage key's database; or null.
   absl::StatusOr<const Ended::Flush*> flush_of(const storage::View& view,
                                                std::string_view storage_key) const;
-  std::uint64_t flush_generation() const { return ended_.generation(); }
+  std::uint64_t flush_generation(std::string_view storage_key) const {
+    return ended_.generation(storage_key);
+  }
 
   // Hides all that is known of a key whose `time` is over. The others need ended() to have been called for the key.
   bool may_end_provisionally(const storage::Bucket& database, const std::string& name) const;
@@ -528,6 +530,8 @@ class Replica {
   std::optional<LeafWatch::Keys> unseen_by(const storage::View& view, const Ended::Delete& ended,
                                            std::string_view prefix) const;
   void judge_flush(const storage::View& view, std::string_view flush_key) const;
+  // `leaves`: the names of all that the key may show.
+  void cut_flushed(std::string_view prefix, const std::vector<std::string_view>& leaves) const;
   void hide_flushed(std::string_view leaf, Object& object) const;
   absl::Status sweep(Transaction& tx, HlcClock& hlc, Ended::Flush& flush, const std::string& prefix,
                      std::size_t& left);

@@ -35,6 +35,11 @@ constexpr std::size_t kOthersShare = 4;    // is left beside indexes that have t
 // Commands wait while an index is read, so it stays for one more round each time that this doubles.
 constexpr std::size_t kIndexBytesPerRound = 4096;
 
+// One that was cut is small, but to read it anew walks all that is hidden. So it stays for long,
+// unless all of those take more than one in so many bytes.
+constexpr std::size_t kSpareRounds = 1024;
+constexpr std::size_t kCutShare = 8;
+
 std::string object_key(const Residents::Name& key, std::string_view leaf) {
   return storage::object_key(key.partition, key.prefix).append(leaf);
 }
@@ -286,7 +291,11 @@ std::shared_ptr<KeyIndexes> Residents::indexes(const Name& key) {
   Resident* resident = find(key);
   if (resident == nullptr) resident = add(key);
   if (resident == nullptr) return std::make_shared<KeyIndexes>();
-  if (resident->indexes == nullptr) resident->indexes = std::make_shared<Indexes>();
+  if (resident->indexes == nullptr) {
+    resident->indexes = std::make_shared<Indexes>();
+    resident->indexes->place = indexed_.size();
+    indexed_.push_back(resident);
+  }
   note_use_of_indexes(*resident);
   return resident->indexes;
 }
@@ -308,6 +317,11 @@ void Residents::cut_indexes(const Name& key, const std::vector<std::string_view>
   lose_indexes(key);  // which frees what they hold
   const std::shared_ptr<KeyIndexes> held = indexes(key);
   held->cut(left);
+  if (const Resident* const resident = find(key); resident != nullptr) {
+    Indexes& all = *resident->indexes;
+    if (!std::exchange(all.was_cut, true)) cut_bytes_ += all.charged;
+    all.spare_rounds = kSpareRounds;
+  }
   charge(key);
 }
 
@@ -319,11 +333,11 @@ void Residents::lose_indexes(const Name& key, bool only_cut) {
 }
 
 void Residents::lose_indexes_under(const Name& keys) {
-  for (const auto& resident : all_) {
+  // Backwards, for the last takes the place of one that goes.
+  for (std::size_t place = indexed_.size(); place-- > 0;) {
+    Resident* const resident = indexed_[place];
     const std::string_view prefix(resident->prefix.data(), resident->prefix.size());
-    if (resident->indexes == nullptr || resident->partition != keys.partition ||
-        !prefix.starts_with(keys.prefix))
-      continue;
+    if (resident->partition != keys.partition || !prefix.starts_with(keys.prefix)) continue;
     resident->indexes->lose(false);
     recount_indexes(*resident);
   }
@@ -336,9 +350,9 @@ void Residents::recount_indexes(Resident& resident) {
     if (all.empty()) return drop_indexes(resident);
   }
   constexpr std::size_t kShared = 24;
-  bytes_ -= all.charged;
-  all.charged = sizeof all + kShared + all.bytes();
-  bytes_ += all.charged;
+  const std::size_t before = std::exchange(all.charged, sizeof all + kShared + all.bytes());
+  bytes_ += all.charged - before;
+  if (all.was_cut) cut_bytes_ += all.charged - before;
 }
 
 void Residents::note_use_of_indexes(Resident& resident) {
@@ -357,7 +371,9 @@ bool Residents::keeps_indexes(Resident& resident) {
     if (std::find(held_.begin(), held_.end(), &resident) == held_.end()) held_.push_back(&resident);
     return true;
   }
-  if (resident.indexes->rounds-- > 0) return true;
+  Indexes& all = *resident.indexes;
+  const bool may_spare = all.rounds == 0 && cut_bytes_ <= most_bytes_ / kCutShare;
+  if ((may_spare ? all.spare_rounds : all.rounds)-- > 0) return true;
   drop_indexes(resident);
   return false;
 }
@@ -367,6 +383,11 @@ void Residents::drop_indexes(Resident& resident) {
   if (large_ == &resident) large_ = nullptr;
   std::erase(held_, &resident);
   bytes_ -= resident.indexes->charged;
+  if (resident.indexes->was_cut) cut_bytes_ -= resident.indexes->charged;
+  const std::size_t place = resident.indexes->place;
+  indexed_[place] = indexed_.back();
+  indexed_[place]->indexes->place = place;
+  indexed_.pop_back();
   resident.indexes->lose(false);  // whoever holds them hears of no more changes
   resident.indexes.reset();
 }

@@ -83,8 +83,11 @@ class Residents {
 
  private:
   struct Indexes : KeyIndexes {
-    std::size_t charged = 0;  // of bytes_
-    std::size_t rounds = 0;   // of the hand that they stay for, unless they are used again
+    std::size_t charged = 0;       // of bytes_
+    std::size_t rounds = 0;        // of the hand that they stay for, unless they are used again
+    std::size_t spare_rounds = 0;  // after those, if they were cut
+    std::size_t place = 0;         // in indexed_
+    bool was_cut = false;
   };
   struct Resident {
     std::uint64_t hash = 0;
@@ -120,9 +123,11 @@ class Residents {
   const std::size_t most_bytes_;
   std::size_t bytes_ = 0;
   std::vector<std::unique_ptr<Resident>> all_;
+  std::vector<Resident*> indexed_;                         // those that have indexes
   absl::flat_hash_map<std::uint64_t, Resident*> by_hash_;  // looked up, never walked
   FlatMap<Partition, KeyFilter> filters_;
   std::size_t filter_bytes_ = 0;  // of bytes_
+  std::size_t cut_bytes_ = 0;     // likewise: of the indexes that were cut
   Resident* last_ = nullptr;      // that was found: a command asks many times
   Resident* large_ = nullptr;     // used last of those whose indexes are too large
   std::vector<Resident*> held_;   // whose indexes the hand has found to be

@@ -208,6 +208,38 @@ TEST(Residents, AnIndexThatIsLostIsFreedOnceNobodyHoldsIt) {
   EXPECT_EQ(held->find(storage::kHashField)->state(), KeyIndex::State::kLost);
 }
 
+TEST(Residents, IndexesAreLostByTheirPrefixAfterOthersWereEvicted) {
+  constexpr std::size_t kBudget = 256 << 10;
+  Hashes hashes(kBudget);
+  Residents& residents = hashes.residents;
+  const auto kept = [&](std::uint64_t first) {
+    std::size_t count = 0;
+    for (std::uint64_t key = first; key < first + 1000; ++key)
+      if (residents.find_indexes({Hashes::kPartition, Hashes::prefix(key)}) != nullptr) ++count;
+    return count;
+  };
+  for (std::uint64_t key = 1000; key < 2000; ++key)
+    for (const std::uint64_t each : {key, key + 1000})
+      residents.cut_indexes({Hashes::kPartition, Hashes::prefix(each)}, {});
+  EXPECT_LE(residents.bytes(), kBudget);
+  ASSERT_GT(kept(1000), 10U);
+  const std::size_t others = kept(2000);
+  ASSERT_GT(others, 10U);
+  const std::string one = Hashes::prefix(1000);
+  const auto common = std::mismatch(one.begin(), one.end(), Hashes::prefix(1100).begin()).first;
+  residents.lose_indexes_under({Hashes::kPartition, std::string(one.begin(), common)});
+  EXPECT_EQ(kept(1000), 0U);
+  EXPECT_EQ(kept(2000), others);
+}
+
+TEST(Residents, AnIndexThatWasCutOutlastsManyOtherKeys) {
+  Hashes hashes(256 << 10);
+  const std::string cut = Hashes::prefix(0);
+  hashes.residents.cut_indexes({Hashes::kPartition, cut}, {});
+  for (std::uint64_t key = 1; key < 20'000; ++key) ASSERT_EQ(hashes.get(key, 0).value(), "");
+  EXPECT_NE(hashes.residents.find_indexes({Hashes::kPartition, cut}), nullptr);
+}
+
 TEST(Residents, ARecordThatIsDamagedIsNotLoaded) {
   Hashes hashes(1 << 20);
   hashes.put(1, 0, 10);
