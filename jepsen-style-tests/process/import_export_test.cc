@@ -189,6 +189,24 @@ TEST(Backup, EveryPolicyComesBackWithItsTimesToLive) {
     EXPECT_EQ(redis(to, line), redis(from, line)) << line;
 }
 
+TEST(Backup, AStringInSegmentsComesBackWithItsTimeToLive) {
+  const DirectCluster from({.nodes = 3, .name = "from", .with_redis = true});
+  redis(from, "SET large " + std::string(5000, 'a') + " EX 1800");
+  ASSERT_EQ(redis(from, "SETRANGE large 1023 bc"), "5000\n");
+  ASSERT_EQ(redis(from, "SETBIT large 159999 1"), "0\n");
+  const Result backup = from.kv()({"export", "--all"});
+  ASSERT_EQ(backup.code, 0) << backup;
+
+  const DirectCluster to({.nodes = 1, .name = "to", .with_redis = true});
+  const Result imported = to.kv()({"import", "-"}, backup.out);
+  ASSERT_EQ(imported.code, 0) << imported;
+  EXPECT_EQ(redis(to, "STRLEN large"), "20000\n");
+  EXPECT_EQ(redis(to, "GETRANGE large 1022 1025"), "abca\n");
+  EXPECT_EQ(redis(to, "GETBIT large 159999"), "1\n");
+  EXPECT_GT(std::stoi(redis(to, "TTL large")), 1000);
+  EXPECT_EQ(redis(to, "PEXPIRETIME large"), redis(from, "PEXPIRETIME large"));
+}
+
 // A key has what the backup has, whatever it was before; members and fields that were added since stay.
 TEST(Backup, RedisKeysThatAreThereGetWhatTheBackupHas) {
   const DirectCluster cluster({.nodes = 1, .with_redis = true});

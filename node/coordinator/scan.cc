@@ -37,19 +37,26 @@ ReadItem to_scan_item(std::string_view key, Joined joined, const Policy& policy,
 }
 
 // Each replica has folded the segments of a Redis string into it (Replica::read_shown_range), so one
-// version may have several values. The one counts that has segments which the others lack.
-void take_latest_fold(const std::vector<const Item*>& items, const std::vector<ScanAnswer>& answers,
-                      Version& joined) {
-  const Clock* known = nullptr;
+// version may have several values. The value counts whose replica has seen all segments that the
+// others have, for it has those or what replaced them. False: there is no such replica.
+bool take_complete_fold(const std::vector<const Item*>& items,
+                        const std::vector<ScanAnswer>& answers, Object& joined) {
+  const auto shown = std::max_element(joined.versions.begin(), joined.versions.end(), is_earlier);
+  if (shown == joined.versions.end()) return true;
+  Clock segments;
+  for (const Item* item : items)
+    if (item != nullptr && item->dots.contains(shown->dot)) segments.join(item->dots);
+  if (segments.empty()) return true;
+  segments = segments.minus(dots_of(joined));
   for (std::size_t i = 0; i < items.size(); ++i) {
-    if (items[i] == nullptr || items[i]->dots.empty()) continue;
-    if (known != nullptr && known->covers(items[i]->dots)) continue;
+    if (items[i] == nullptr || !answers[i].clock->covers(segments.minus(items[i]->dots))) continue;
     for (const Version& version : items[i]->object.versions) {
-      if (version.dot != joined.dot) continue;
-      joined.value = version.value;
-      known = answers[i].clock;
+      if (version.dot != shown->dot) continue;
+      shown->value = version.value;
+      return true;
     }
   }
+  return false;
 }
 
 }  // namespace
@@ -80,8 +87,13 @@ void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadRep
     const Policy& policy = storage::policy_of(key);
     Joined joined = join_answers(replicas, policy, now);
     reply.agreed &= joined.agreed;
-    if (!joined.agreed)
-      for (Version& version : joined.object.versions) take_latest_fold(slots, answers, version);
+    if (!joined.agreed && !take_complete_fold(slots, answers, joined.object)) {
+      reply.items.clear();
+      reply.code = absl::StatusCode::kUnavailable;
+      reply.message =
+          "no replica that answered has all changes of a large Redis string yet; try again";
+      return;
+    }
     ReadItem item = to_scan_item(key, std::move(joined), policy, now, merge);
     if (has_value(item)) reply.items.push_back(std::move(item));
   }

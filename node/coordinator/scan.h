@@ -25,7 +25,7 @@ using MergeStrings = std::string (*)(std::string latest, const std::vector<Versi
 
 // Joins them key by key into `reply`'s items, more and last. Keys beyond the end of the shortest
 // cut answer are left for the next page, since that replica has not told about them. Keys without a
-// value at `now` are left out.
+// value at `now` are left out. Fails the reply if no one answer has a whole segmented string.
 void join_scan(const std::vector<ScanAnswer>& answers, WallMs now, ClientReadReply& reply,
                MergeStrings merge = nullptr);
 

@@ -62,13 +62,42 @@ TEST(JoinScan, WhatAReplicaHasSeenGoIsGone) {
   EXPECT_EQ(keys_of(reply.items), "la ");
 }
 
+constexpr Dot kBase{kA, 1};
+
+// Of a replica that has these segments of kBase, and has seen `replaced` go. Without a value it
+// lacks the base.
+Chunk folded(std::optional<std::string> value, const Clock& segments, const Clock& replaced = {}) {
+  Chunk chunk{{item("la", kBase, value)}, false, segments};
+  chunk.clock.join(replaced);
+  chunk.items[0].dots = segments;
+  if (!segments.empty()) chunk.items[0].dots.add(kBase);
+  if (value.has_value())
+    chunk.clock.add(kBase);
+  else
+    chunk.items[0].object = {};
+  return chunk;
+}
+
+void expect_fold(const Chunk& one, const Chunk& other, const std::string& expected) {
+  for (const ClientReadReply& reply : {join_chunks({one, other}), join_chunks({other, one})}) {
+    const bool has_failed = reply.code == absl::StatusCode::kUnavailable && reply.items.empty();
+    EXPECT_EQ(has_failed ? "unavailable" : reply.items.at(0).versions.at(0).value.value_or(""),
+              expected);
+  }
+}
+
 TEST(JoinScan, OfAFoldedStringTheValueCountsThatHasTheLatestSegments) {
-  Chunk stale{{item("la", {kA, 1}, "stale")}, false, Clock{{kA, 1}, {kA, 2}}};
-  stale.items[0].dots = Clock{Dot{kA, 2}};
-  Chunk fresh{{item("la", {kA, 1}, "fresh")}, false, Clock{{kA, 1}, {kA, 2}, {kA, 3}}};
-  fresh.items[0].dots = Clock{Dot{kA, 3}};
-  EXPECT_EQ(join_chunks({stale, fresh}).items.at(0).versions.at(0).value, "fresh");
-  EXPECT_EQ(join_chunks({fresh, stale}).items.at(0).versions.at(0).value, "fresh");
+  const Chunk fresh = folded("fresh", {Dot{kA, 3}}, {Dot{kA, 2}});
+  expect_fold(fresh, folded("stale", {Dot{kA, 2}}), "fresh");
+  expect_fold(fresh, folded("stale", {}), "fresh");
+  expect_fold(fresh, folded(std::nullopt, {Dot{kA, 2}}), "fresh");
+  expect_fold(folded("old", {Dot{kA, 2}}), {{item("la", {kB, 1}, "new", 9)}, false, {Dot{kB, 1}}},
+              "new");
+}
+
+TEST(JoinScan, FailsIfNoReplicaWithTheBaseHasAllSegments) {
+  expect_fold(folded("one", {Dot{kA, 2}}), folded("other", {Dot{kA, 3}}), "unavailable");
+  expect_fold(folded("base", {}), folded(std::nullopt, {Dot{kA, 2}}), "unavailable");
 }
 
 TEST(JoinScan, MarkersAreLeftOut) {

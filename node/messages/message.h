@@ -80,7 +80,9 @@ struct Ack {
 struct Item {
   std::string key;
   Object object;
-  Clock dots;  // in a SyncPage: the missing dots that this object answers for
+  // In a SyncPage: the missing dots that this object answers for. In a scan, of a Redis string: its
+  // segments, and their bases.
+  Clock dots;
   std::vector<storage::RequestRecord> requests{};  // in a SyncPage: of those dots
   bool operator==(const Item&) const = default;
 };
@@ -347,8 +349,9 @@ struct CommandReply {
   RedisReply reply;
   Dot wrote{};  // as in ClientCommandReply, like the next
   std::uint32_t acks = 0;
-  Clock
-      has{};  // the replica clock: if that was asked for, or a read's answer is too large to be sent
+  // The replica clock, if that was asked for or a read's answer is too large to be sent. Of a
+  // write: ClientCommandReply::bases.
+  Clock has{};
   bool operator==(const CommandReply&) const = default;
 };
 

@@ -116,6 +116,7 @@ struct ClientCommandReply {
   bool is_elsewhere =
       false;  // not the node that was asked: the client's next commands must come after that write
   std::uint32_t acks = 0;  // replicas known to have its writes; 0: an older node does not say
+  Clock bases{};           // earlier writes without which its own show nothing (storage/segments.h)
 };
 
 struct ClientWriteReply {

@@ -431,13 +431,18 @@ absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
   const std::size_t most = writes_at_once();
   std::vector<std::string> gone;
   bool is_large = may_hide_many();
-  if (!is_large)
-    visit(storage::leaves_under(database_, name_, {}),
-          [&](std::string_view leaf, std::string_view) {
-            is_large = gone.size() == most;
-            if (!is_large) gone.push_back(storage_key({leaf, {}}));
-            return !is_large;
-          });
+  // Segments are left to garbage collection: some may be of a string that has yet to arrive.
+  bool has_segments = false;
+  const auto note = [&](std::string_view leaf, std::string_view) {
+    has_segments = leaf.front() == storage::kSegmentField;
+    if (has_segments) return false;
+    is_large = gone.size() == most;
+    if (!is_large) gone.push_back(storage_key({leaf, {}}));
+    return !is_large;
+  };
+  const storage::KeyRange all = storage::leaves_under(database_, name_, {});
+  if (!is_large) visit(all, note);
+  if (has_segments) visit({prefix_ + std::string(storage::kSegmentsEnd), all.end}, note);
   if (is_large) {
     gone.clear();
     for (const LeafName& leaf : {kTimeLeaf, kTimedLeaf, kStringLeaf, kSumLeaf})

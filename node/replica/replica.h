@@ -141,6 +141,9 @@ class Replica {
   const Clock& durable() const { return durable_; }
   const Clock& pruned() const { return state_.pruned; }
   Clock logged() const { return state_.clock.minus(state_.pruned); }  // what the dot log names
+  // Every replica has the dot on its disk, and nothing that was written before it is known can
+  // still arrive.
+  bool is_stable(Dot dot) const { return state_.pruned.contains(dot) && !state_.cut.contains(dot); }
   std::uint64_t live_keys() const { return state_.live_keys; }
   std::uint64_t markers() const { return state_.markers; }
   Hlc floor() const { return state_.floor; }  // see storage::ReplicaState
@@ -550,7 +553,12 @@ class Replica {
   // Moves the bytes of segments into their strings. What then exceeds `max_bytes` is cut off.
   absl::Status fold_segments(const storage::View& view, std::size_t max_bytes,
                              std::vector<Item>& items, bool& more) const;
-  absl::Status fold_into(const storage::View& view, Item& item, Version& base) const;
+  // Adds the dots of a base and of its segments to the item, if it has any. `value` may be null.
+  absl::Status fold_into(const storage::View& view, Item& item, Dot base, std::string* value) const;
+  // The same for bases that have yet to arrive, in the strings of a page of [from, end).
+  absl::Status name_early_segments(const storage::View& view, std::string_view from,
+                                   std::string_view end, std::vector<Item>& items, bool more) const;
+  absl::Status name_early_segments_of(const storage::View& view, Item& item) const;
   // Comes before a change of the object. Whether that may leave orphans.
   bool file_orphans(Transaction& tx, const std::string& key, const Object& before, bool is_own);
   absl::Status check_next_filed(Transaction& tx, std::size_t& left);
@@ -564,8 +572,6 @@ class Replica {
                               const Object& object);
   absl::Status prune_run(Transaction& tx, WallMs wall, Clock::Run run, std::size_t& left);
   absl::Status cut_run(Transaction& tx, const Clock::Run& run);
-  // Every replica has the dot on its disk, and nothing that was written before it is known can still arrive.
-  bool is_stable(Dot dot) const { return state_.pruned.contains(dot) && !state_.cut.contains(dot); }
   absl::Status apply_absent(Transaction& tx, const SyncPage& page);
   absl::Status answer_from_log(const storage::View& view, const Clock& missing,
                                const PageLimits& limits, SyncPage& page) const;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <set>
 
 #include "node/base/simulation.h"
 #include "node/replica/replica.h"
@@ -54,7 +55,7 @@ absl::Status Replica::fold_segments(const storage::View& view, std::size_t max_b
     if (storage::is_segment(item->key)) item->object.versions.clear();
     for (Version& version : item->object.versions) {
       if (storage::may_have_segments(version) && storage::is_string(item->key)) {
-        const absl::Status folded = fold_into(view, *item, version);
+        const absl::Status folded = fold_into(view, *item, version.dot, &*version.value);
         if (!folded.ok()) return folded;
         has_folded |= !item->dots.empty();
       }
@@ -64,9 +65,10 @@ absl::Status Replica::fold_segments(const storage::View& view, std::size_t max_b
   return absl::OkStatus();
 }
 
-absl::Status Replica::fold_into(const storage::View& view, Item& item, Version& base) const {
+absl::Status Replica::fold_into(const storage::View& view, Item& item, Dot base,
+                                std::string* value) const {
   const std::string_view prefix = storage::collection_prefix(item.key);
-  const std::string from = std::string(prefix) + storage::segments_of(base.dot);
+  const std::string from = std::string(prefix) + storage::segments_of(base);
   std::vector<Item> segments;
   bool more = false;
   absl::Status status =
@@ -78,10 +80,57 @@ absl::Status Replica::fold_into(const storage::View& view, Item& item, Version& 
     const std::vector<Version>& all = each.object.versions;
     const auto shown = std::max_element(all.begin(), all.end(), is_earlier);
     if (!segment.has_value() || shown == all.end() || !shown->value.has_value()) continue;
-    storage::lay_over(*base.value, segment->index, *shown->value);
+    if (value != nullptr) storage::lay_over(*value, segment->index, *shown->value);
+    item.dots.add(base);
     item.dots.add(shown->dot);
   }
   return absl::OkStatus();
+}
+
+absl::Status Replica::name_early_segments(const storage::View& view, std::string_view from,
+                                          std::string_view end, std::vector<Item>& items,
+                                          bool more) const {
+  if (voted_format_ < 2) return absl::OkStatus();
+  std::set<std::string> strings;
+  for (const Item& item : items) {
+    // The page may end between a string and its segments.
+    const bool is_last =
+        &item == &items.back() && PolicyKind{item.key.front()} == PolicyKind::kRedis;
+    if (!is_last && !storage::is_segment(item.key)) continue;
+    std::string key = storage::beside(item.key, storage::kStringField);
+    if (from <= key && key <= item.key) strings.insert(std::move(key));
+  }
+  // A range of that leaf alone.
+  const std::string first = std::string(from) + static_cast<char>(PolicyKind::kRegister);
+  if (!more && first < end && storage::is_leaf_key(first) && storage::is_string(first))
+    strings.insert(first);
+
+  for (const std::string& key : strings) {
+    const auto at = std::ranges::lower_bound(items, key, {}, &Item::key);
+    const bool is_stored = at != items.end() && at->key == key;
+    Item absent{key, {}, {}};
+    const absl::Status named = name_early_segments_of(view, is_stored ? *at : absent);
+    if (!named.ok()) return named;
+    if (!absent.dots.empty()) items.insert(at, std::move(absent));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Replica::name_early_segments_of(const storage::View& view, Item& item) const {
+  const std::string all = storage::object_key(partition_, storage::collection_prefix(item.key));
+  const std::string end = all + std::string(storage::kSegmentsEnd);
+  for (std::string from(storage::kSegmentsFrom);;) {
+    const auto leaf = first_key_in(view, Family::kObjects, all + from, end, all.size());
+    if (!leaf.ok()) return noted(leaf.status());
+    if (!leaf->has_value()) return absl::OkStatus();
+    from = storage::next_key(**leaf);
+    const auto segment = storage::segment_named(**leaf);
+    if (!segment.has_value()) continue;
+    from = std::max(from, storage::prefix_end(storage::segments_of(segment->base)));
+    if (state_.clock.contains(segment->base)) continue;  // it is here, or superseded
+    const absl::Status named = fold_into(view, item, segment->base, nullptr);
+    if (!named.ok()) return named;
+  }
 }
 
 // ---- Orphans ------------------------------------------------------------------------------------
@@ -126,7 +175,7 @@ absl::StatusOr<std::size_t> Replica::delete_orphans(Transaction& tx, HlcClock& h
         !orphans_.cursor.has_value() || orphans_.found.size() >= kMostOrphanRanges;
     if (is_complete && !orphans_.found.empty()) orphans_.after = state_.clock;
   }
-  if (orphans_.after.has_value() && state_.pruned.covers(*orphans_.after))
+  if (orphans_.after.has_value() && state_.pruned.minus(state_.cut).covers(*orphans_.after))
     while (status.ok() && left > 0 && !orphans_.found.empty()) status = delete_found(tx, hlc, left);
   if (orphans_.found.empty()) orphans_.after.reset();
   if (!status.ok()) return status;

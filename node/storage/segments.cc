@@ -53,12 +53,14 @@ std::optional<Segment> segment_named(std::string_view leaf) {
   return segment.index < kMaxValueBytes / kSegmentBytes ? std::optional(segment) : std::nullopt;
 }
 
-bool is_segment(std::string_view storage_key) {
-  if (storage_key.size() <= kSegmentNameBytes) return false;
+std::optional<Segment> segment_in(std::string_view storage_key) {
+  if (storage_key.size() <= kSegmentNameBytes ||
+      PolicyKind{storage_key.front()} != PolicyKind::kRedis)
+    return std::nullopt;
   const std::size_t at = storage_key.size() - kSegmentNameBytes;
-  return PolicyKind{storage_key.front()} == PolicyKind::kRedis &&
-         segment_named(storage_key.substr(at)).has_value() &&
-         collection_prefix(storage_key).size() == at;
+  const auto segment = segment_named(storage_key.substr(at));
+  return segment.has_value() && collection_prefix(storage_key).size() == at ? segment
+                                                                            : std::nullopt;
 }
 
 void lay_over(std::string& part, std::size_t from, std::size_t index, std::string_view bytes) {

@@ -38,7 +38,8 @@ std::string segments_of(Dot base);
 // Later segments come first, so that one seek finds the end of the string.
 std::string segment_name(const Segment& segment);
 std::optional<Segment> segment_named(std::string_view leaf);
-bool is_segment(std::string_view storage_key);
+std::optional<Segment> segment_in(std::string_view storage_key);
+inline bool is_segment(std::string_view storage_key) { return segment_in(storage_key).has_value(); }
 
 // Copies what a segment has of `part`, which begins at byte `from` of the string.
 void lay_over(std::string& part, std::size_t from, std::size_t index, std::string_view bytes);

@@ -172,17 +172,19 @@ Clock RedisCalls::seen(Partition partition) const {
   return it == seen_.end() ? Clock{} : it->second;
 }
 
-void RedisCalls::note(Partition partition, const storage::Bucket& database, Dot wrote,
-                      bool is_elsewhere) const {
-  const Clock::Run all{wrote.actor, 1, wrote.counter};
+void RedisCalls::note(Partition partition, const storage::Bucket& database,
+                      const ClientCommandReply& reply) const {
+  const Clock::Run all{reply.wrote.actor, 1, reply.wrote.counter};
   const MutexLock lock(mutex_);
-  if (is_elsewhere) {
+  if (reply.is_elsewhere) {
     seen_[partition].add_run(all);
     has_seen_ = true;
   }
   const auto [there, is_new] = wrote_.try_emplace(partition);
   if (is_new) there->second.database = database;
   there->second.dots.add_run(all);
+  for (const Clock::Run& run : reply.bases.runs())
+    there->second.dots.add_run({run.actor, 1, run.last});
 }
 
 // Every command passes here on its way to a replica. One that is made of several there takes the rights along.
@@ -261,8 +263,7 @@ void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Do
                    if (reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kLost &&
                        connection_ != 0 && has_parts_)
                      connection_ += kNextConnection;
-                   if (reply.wrote.counter > 0)
-                     note(partition, database, reply.wrote, reply.is_elsewhere);
+                   if (reply.wrote.counter > 0) note(partition, database, reply);
                    done(std::move(reply.reply));
                  });
 }

@@ -194,8 +194,8 @@ class RedisCalls {
   };
   Task<Databases> list_databases() const;
   Clock seen(Partition partition) const;
-  void note(Partition partition, const storage::Bucket& database, Dot wrote,
-            bool is_elsewhere) const;
+  void note(Partition partition, const storage::Bucket& database,
+            const ClientCommandReply& reply) const;
 
   const Shards& shards_;
   const Ring& ring_;

@@ -30,8 +30,22 @@ void CommandExecutor::await_quorum(Step& step, Task task, RedisReply reply, bool
   if (relies && !needs_disk) until = std::min(until, after_ms(step.now.mono, kDefaultDeadlineMs));
   Quorum quorum = own_quorum(task);
   std::vector<std::pair<NodeIndex, Clock>> lacking;
-  if (!quorum.has(neighbours_.self)) lacking.emplace_back(neighbours_.self, task.dots);
-  for (const auto& [peer, known] : here.peers()) lacking.emplace_back(peer, task.dots);
+  // A segment shows nothing without its base, so a replica counts only once it has both.
+  const Clock bases = task.bases.minus(task.dots);
+  const auto await = [&](NodeIndex node, const Clock& has) {
+    Clock& dots = lacking.emplace_back(node, task.dots).second;
+    if (!bases.empty()) dots.join(bases.minus(has));
+  };
+  if (!quorum.has(neighbours_.self)) await(neighbours_.self, here.durable());
+  NodeSet with_bases;
+  with_bases.add(neighbours_.self);
+  for (const auto& [peer, known] : here.peers()) {
+    const Clock& has = needs_disk ? known.durable : known.applied;
+    await(peer, has);
+    if (neighbours_.is_up(peer) && has.covers(bases)) with_bases.add(peer);
+  }
+  // Only its writer hears a base acknowledged, so the others are asked.
+  if (!bases.empty() && !quorum.would_suffice(with_bases)) fetch(step, partition);
   task.args.clear();
   const UnconfirmedKey key{partition, next_unconfirmed_++};
   unconfirmed_.add(key, Unconfirmed{std::move(task), std::move(reply), std::move(quorum),

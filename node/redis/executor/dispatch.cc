@@ -408,7 +408,8 @@ void CommandExecutor::on_result(Step& step, NodeIndex from, Task task, CommandRe
   } else if (!reply.reply.is_error() && task.sent_args > 0 && task.sent_args < task.args.size()) {
     task.last_piece = reply.request;
     lanes_.wait(std::move(task));
-  } else if (!reply.has.empty() && task.needs_primary && may_read_here(task.partition)) {
+  } else if (!task.writes && !reply.has.empty() && task.needs_primary &&
+             may_read_here(task.partition)) {
     // The answer is too large to be sent. It is made here, from at least what the primary had.
     task.after.join(reply.has);
     task.may_be_stale = true;
@@ -418,7 +419,8 @@ void CommandExecutor::on_result(Step& step, NodeIndex from, Task task, CommandRe
   } else {
     lanes_.end(task, End::kExecuted, reply.wrote);
     step.effects.replies.push_back(
-        ClientCommandReply{task.id, std::move(reply.reply), reply.wrote, from, true, reply.acks});
+        ClientCommandReply{task.id, std::move(reply.reply), reply.wrote, from, true, reply.acks,
+                           task.writes ? std::move(reply.has) : Clock{}});
   }
 }
 

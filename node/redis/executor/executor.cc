@@ -11,6 +11,7 @@
 #include "node/redis/commands.h"
 #include "node/redis/executor/traits.h"
 #include "node/redis/multi_key/multi_key.h"
+#include "node/storage/segments.h"
 
 namespace kv {
 namespace {
@@ -379,6 +380,10 @@ void CommandExecutor::push(Step& step, Task& task, bool is_enough) {
     Delta& delta = deltas[i];
     task.wrote = delta.version.dot;
     if (!is_enough) task.dots.add(task.wrote);
+    if (const auto segment = storage::segment_in(delta.key);
+        segment.has_value() && delta.version.value.has_value() &&
+        !replicas_.at(task.partition).is_stable(segment->base))
+      task.bases.add(segment->base);
     // Else the acknowledgement, or the client's next command, is waited for.
     delta.answered = is_enough && !task.route.from.has_value();
     delta.wants_durable = task.durability == Durability::kDisk;
@@ -498,10 +503,11 @@ void CommandExecutor::answer(Step& step, Task& task, RedisReply reply, std::uint
   if (std::exchange(task.is_answered, true)) return;
   const Dot wrote = is_unknown(reply) ? Dot{} : task.wrote;
   if (!task.route.from.has_value()) {
-    step.effects.replies.push_back(
-        ClientCommandReply{command.id, std::move(reply), wrote, neighbours_.self, false, acks});
+    step.effects.replies.push_back(ClientCommandReply{
+        command.id, std::move(reply), wrote, neighbours_.self, false, acks, std::move(task.bases)});
     return;
   }
+  if (task.writes) has.join(task.bases);
   peer_commands_.close(*task.route.from, command.id);
   send(step, *task.route.from, command.partition,
        {command.id, std::move(reply), wrote, acks, std::move(has)});

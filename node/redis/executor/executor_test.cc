@@ -318,6 +318,54 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
             "in time; it may still take effect");
 }
 
+TEST_F(CommandsTest, AtQuorumAReplicaCountsOnceItHasTheBaseOfASegmentToo) {
+  const std::string key = key_decided_by(1);
+  const Partition partition = partition_of(key);
+  Replica& replica = replicas_.at(partition);
+  replica.use_format(2, 2);
+  const Dot base{Actor{99}, 1};
+  const Delta set{
+      storage::leaf_key({PolicyKind::kRedis, "redis0"}, key, {{"v"}, PolicyKind::kRegister, ""}),
+      {base, Hlc{1}, std::string(8192, 'a')},
+      Clock{base}};
+  with_step([&](Step& step) { ASSERT_TRUE(replica.apply(step.tx, set).ok()); });
+  ASSERT_EQ(start({"APPEND", key, "x"}), "8193");
+  EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).bases, Clock{base}) << "for WAIT";
+
+  const auto append = [&] {
+    ClientCommand command{1, partition, "redis0", {"APPEND", key, "x"}, after_ms(now_.mono, 100)};
+    command.level = Level::kQuorum;
+    left_.exchanges.clear();
+    with_step([&](Step& step) {
+      ClientReadReply known;
+      known.id = commands_.start(step, command).value().id;
+      commands_.on_query_reply(step, std::move(known));
+    });
+    return left_.pushes.back().second.version.dot;
+  };
+  const auto confirm = [&](std::uint16_t node, Dot dot) {
+    replica.note_acknowledged(NodeIndex{node}, Clock{dot}, false);
+    return with_step(
+        [&](Step& step) { commands_.on_confirmed(step, NodeIndex{node}, partition, Clock{dot}); });
+  };
+  EXPECT_EQ(confirm(2, append()), "");
+  EXPECT_EQ(left_.exchanges.size(), 2U);
+  EXPECT_EQ(confirm(2, base), "8194");
+
+  const Dot next = append();
+  EXPECT_TRUE(left_.exchanges.empty());
+  EXPECT_EQ(confirm(0, next), "");
+  EXPECT_EQ(confirm(2, next), "8195") << "it is known to have the base";
+}
+
+TEST_F(CommandsTest, TheBasesOfAForwardedWriteReachItsClient) {
+  const Clock bases{Dot{Actor{99}, 1}};
+  start({"APPEND", key_decided_by(0), "x"});
+  const CommandReply reply{sent().request, RedisReply::of(8193), {Actor{7}, 1}, 1, bases};
+  ASSERT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }), "8193");
+  EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).bases, bases);
+}
+
 TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
   const std::string key = key_decided_by(1);
   const Partition partition = partition_of(key);

@@ -46,6 +46,7 @@ struct CommandTask : ClientCommand {
   CommandRunner::Progress progress{};
   Clock dots{};           // of what it has written
   Dot wrote{};            // the latest
+  Clock bases{};          // of the segments among them, unless every replica has these
   bool is_tried = false;  // in time
   bool has_told = false;  // the node that has forwarded it that it takes longer
   bool is_answered = false;

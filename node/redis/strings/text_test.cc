@@ -172,6 +172,59 @@ TEST(Segments, TheyStayUntilEveryReplicaKnowsThatTheirBaseIsGone) {
   EXPECT_EQ(b.stored_objects(), 1U);
 }
 
+TEST(Segments, TheyStayAlthoughTheLogIsCut) {
+  Database a(0, 2);
+  Database b(1, 2);
+  set_segments(a, 5);
+  live_on(a, b, 1);
+  a.run("SET k small");
+  a.cut_log(0);
+  for (int i = 0; i < 3; ++i) {
+    a.set_wall(a.wall().ms + 60'000);
+    a.keep_up();
+  }
+  EXPECT_EQ(a.stored_objects(), 6U);
+}
+
+TEST(Segments, ADeleteSparesThoseOfABaseThatItHasNotSeen) {
+  for (const std::size_t leaves_at_once : {2048, 1}) {
+    Database a(0, 2, leaves_at_once);
+    Database b(1, 2);
+    set_segments(a, 5);
+    live_on(a, b, 1);
+    set_text(b, 5000, 'b');
+    b.run("APPEND k x");
+    a.apply(b.deltas());
+    EXPECT_EQ(a.run("DEL k"), "1");
+    live_on(a, b, 1);
+    for (Database* db : {&a, &b}) {
+      EXPECT_EQ(db->run("GETRANGE k 4999 -1"), "\"bx\"");
+      EXPECT_EQ(db->stored_objects(), 2U);
+    }
+  }
+}
+
+TEST(Segments, ScansNameThoseWhoseBaseHasYetToArrive) {
+  for (const bool has_older : {false, true}) {
+    Database a(0, 2);
+    Database b(1, 2);
+    if (has_older) a.run("SET k small");
+    live_on(a, b, 1);
+    a.run("SETBIT k 100000 1");
+    const std::vector<Delta> deltas = a.deltas();
+    ASSERT_EQ(deltas.size(), 2U);
+    b.apply({deltas[1]});
+    for (const std::size_t page : {1, 1000})
+      for (Database* db : {&a, &b}) {
+        const Item first = db->items_shown(page).at(0);
+        EXPECT_EQ(first.key, deltas[0].key);
+        EXPECT_EQ(first.dots, (Clock{deltas[0].version.dot, deltas[1].version.dot}));
+      }
+    a.run("SET k later");
+    EXPECT_TRUE(a.items_shown().at(0).dots.empty()) << "orphans do not count";
+  }
+}
+
 TEST(Segments, OneThatArrivesBeforeItsBaseIsNoKeyAndWaits) {
   Database a(0, 2);
   Database b(1, 2);
