@@ -201,6 +201,7 @@ class RedisClient {
 
   // Messages (pubsub_commands.cc).
   void subscribe(const Args& args, const Done& done);
+  void subscribe_here(const Args& args, const Done& done);
   void unsubscribe(const Args& args, const Done& done);
   void publish(const Args& args, const Done& done);
   void pubsub(const Args& args, const Done& done);

@@ -22,10 +22,10 @@ constexpr char kListen[] = "keyspace events";
 
 }  // namespace
 
-PubSub::PubSub() {
+PubSub::PubSub() : unsure_until_us_(after_ms(monotonic_now(), kListenMs).us) {
   for (const Wanted what : {Wanted::kNothing, Wanted::kEnds, Wanted::kEverything}) {
     listeners_[what] = 0;
-    others_listen_until_us_[what] = after_ms(monotonic_now(), kListenMs).us;
+    others_listen_until_us_[what] = 0;
   }
 }
 
@@ -56,15 +56,17 @@ Wanted PubSub::listens_to() const {
   return Wanted::kNothing;
 }
 
+bool PubSub::is_unsure_of_listeners() const { return monotonic_now().us < unsure_until_us_; }
+
 Wanted PubSub::wants_key_events() const {
   const std::int64_t now_us = monotonic_now().us;
+  if (now_us < unsure_until_us_) return Wanted::kEverything;
   for (const Wanted what : {Wanted::kEverything, Wanted::kEnds})
     if (listeners_.at(what) > 0 || now_us < others_listen_until_us_.at(what)) return what;
   return Wanted::kNothing;
 }
 
-std::string PubSub::say_listeners() const {
-  const Wanted what = listens_to();
+std::string PubSub::say_listeners(Wanted what) {
   return what == Wanted::kEverything ? kListen : what == Wanted::kEnds ? kListenToEnds : "";
 }
 

@@ -36,8 +36,12 @@ class PubSub {
   // which says so again and again.
   redis::key_events::Wanted listens_to() const;  // this node's clients
   redis::key_events::Wanted wants_key_events() const;
-  // What a node tells the others, if its clients listen; empty: they do not.
-  std::string say_listeners() const;
+  // What a node tells the others, if its clients listen to that; empty: they do not.
+  static std::string say_listeners(redis::key_events::Wanted what);
+  // After a start all events are made: until the other nodes have said that nobody listens, or for
+  // as long as a node with listeners takes to say so.
+  bool is_unsure_of_listeners() const;
+  void note_nobody_listened() { unsure_until_us_ = 0; }
   // Precondition: they mean something (Classes::set).
   void set_event_classes(const std::string& letters);
   std::string event_classes() const;
@@ -62,8 +66,9 @@ class PubSub {
   std::map<std::string, Clients> patterns_ ABSL_GUARDED_BY(mutex_);
   Hear hear_ ABSL_GUARDED_BY(mutex_);
   redis::key_events::Classes classes_ ABSL_GUARDED_BY(mutex_);
-  // By what they want. Until a moment after the start it is not known what the other nodes' clients do.
   static constexpr std::int64_t kListenMs = 20'000;
+  std::atomic<std::int64_t> unsure_until_us_;
+  // By what they want.
   using Wanted = redis::key_events::Wanted;
   std::map<Wanted, std::atomic<std::size_t>> listeners_;
   mutable std::map<Wanted, std::atomic<std::int64_t>> others_listen_until_us_;

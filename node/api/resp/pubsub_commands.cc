@@ -29,8 +29,16 @@ Task<RedisReply> count_subscribers(Subscribers& subscribers, redis::Args args) {
 
 }  // namespace
 
-// Each name has an answer of its own.
+// A write that follows the answer has its event, whichever node executes it.
 void RedisClient::subscribe(const Args& args, const Done& done) {
+  auto wanted = redis::key_events::Wanted::kNothing;
+  for (std::size_t i = 1; i < args.size(); ++i)
+    wanted = std::max(wanted, redis::key_events::wanted_by(args[i]));
+  access_.subscribers.expect_listener(wanted, [this, args, done] { subscribe_here(args, done); });
+}
+
+// Each name has an answer of its own.
+void RedisClient::subscribe_here(const Args& args, const Done& done) {
   const bool by_pattern = args[0].starts_with('P');
   std::vector<RedisReply> replies;
   const MutexLock lock(subscribing_);

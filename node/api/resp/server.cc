@@ -176,6 +176,10 @@ absl::Status RedisServer::start(Options options) {
         });
       },
       impl_->access.after);
+  impl_->access.subscribers.ask_for_listeners([access = &impl_->access] {
+    const bool is_member = access->is_member == nullptr || access->is_member();
+    return access->nodes.ring.topology().members.size() - (is_member ? 1 : 0);
+  });
   impl_->accept();
   for (std::size_t i = 0; i < threads; ++i)
     impl_->threads.emplace_back([impl = impl_.get()] { impl->serve(); });

@@ -10,9 +10,14 @@
 namespace kv {
 namespace {
 
+using redis::key_events::Wanted;
+
 constexpr std::chrono::milliseconds kPatience{250};  // nodes of earlier versions do not answer
 constexpr char kAsks[] = "?";
 constexpr char kAnswers[] = "!";
+// In place of a channel: a node counts as 1 if none of its clients listens to keyspace events.
+// Earlier versions answer 0.
+constexpr char kWithoutListeners[] = "\1without listeners";
 
 // A node says that it has listeners after so many rounds again.
 constexpr std::chrono::milliseconds kRound{250};
@@ -47,8 +52,23 @@ void Subscribers::count(const std::string& channel, const Done& done) {
   });
 }
 
+void Subscribers::ask_for_listeners(const std::function<std::size_t()>& others) {
+  if (is_stopping_ || !pubsub_.is_unsure_of_listeners()) return;
+  count(kWithoutListeners, [this, others](std::size_t nodes) {
+    if (nodes >= others()) return pubsub_.note_nobody_listened();
+    after_(kRound, [this, others] { ask_for_listeners(others); });
+  });
+}
+
+// Whoever answers the question has heard what was sent before it.
+void Subscribers::expect_listener(Wanted what, const std::function<void()>& then) {
+  if (what <= pubsub_.listens_to()) return then();
+  tell_(PubSub::say_listeners(what), [](std::size_t) {});
+  count(kWithoutListeners, [this, then](std::size_t) { after_({}, then); });
+}
+
 void Subscribers::note_listeners() {
-  const std::string text = pubsub_.say_listeners();
+  const std::string text = PubSub::say_listeners(pubsub_.listens_to());
   if (text.empty()) return;
   tell_(text, [](std::size_t) {});
   if (!is_repeating_.exchange(true)) repeat_listeners(kRounds);
@@ -66,9 +86,13 @@ void Subscribers::repeat_listeners(int rounds) {
 void Subscribers::hear(const std::string& text) {
   const std::vector<std::string> words = absl::StrSplit(text, absl::MaxSplits(' ', 2));
   if (words.size() < 3) return;
-  if (words[0] == kAsks)
-    return tell_(absl::StrCat(kAnswers, " ", words[1], " ", pubsub_.subscribers(words[2])),
-                 [](std::size_t) {});
+  if (words[0] == kAsks) {
+    const std::size_t here =
+        words[2] == kWithoutListeners
+            ? static_cast<std::size_t>(pubsub_.listens_to() == Wanted::kNothing)
+            : pubsub_.subscribers(words[2]);
+    return tell_(absl::StrCat(kAnswers, " ", words[1], " ", here), [](std::size_t) {});
+  }
   std::size_t count = 0;
   if (words[0] != kAnswers || !absl::SimpleAtoi(words[2], &count)) return;
   note(words[1], [count](Question& question) {

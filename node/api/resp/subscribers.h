@@ -28,8 +28,14 @@ class Subscribers {
   void start(Tell tell, After after);
   void stop();
 
+  // A client of this node is about to listen to such events. Calls back once the other nodes make
+  // them, but for those that do not answer at once.
+  void expect_listener(redis::key_events::Wanted what, const std::function<void()>& then);
   // A client of this node has subscribed: if it listens to keyspace events, the other nodes have to make them.
   void note_listeners();
+
+  // Until all `others()` nodes have said that nobody listens there, or that no longer matters.
+  void ask_for_listeners(const std::function<std::size_t()>& others);
 
   // Without those of nodes that do not answer at once.
   void count(const std::string& channel, const Done& done);
