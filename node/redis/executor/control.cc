@@ -13,7 +13,9 @@ namespace {
 constexpr std::int64_t kHandOverMs = 15'000;
 
 void answer_control(Step& step, std::uint64_t id, RedisReply reply) {
-  step.effects.replies.push_back(ClientCommandReply{id, std::move(reply)});
+  auto& answer = step.effects.replies.emplace_back().emplace<ClientCommandReply>();
+  answer.id = id;
+  answer.reply = std::move(reply);
 }
 
 }  // namespace
