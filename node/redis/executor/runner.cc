@@ -248,7 +248,7 @@ bool CommandRunner::exists(Step& step, Partition partition, const storage::Bucke
   return found.type() != redis::Type::kNone;
 }
 
-RedisReply CommandRunner::call(Together& together, Args command) {
+RedisReply CommandRunner::call(Together& together, const Args& command) {
   if (command.front() == redis::kEval) return evaluate(together, command);
   const redis::Command* several = redis::find_multi_key(command);
   if (several != nullptr && together.at.database.is_single_partition)

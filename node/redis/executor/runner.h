@@ -126,7 +126,7 @@ class CommandRunner {
                            std::size_t most_bytes = SIZE_MAX);
   RedisReply execute(Together& together, const Args& args);
   RedisReply evaluate(Together& together, const Args& args);
-  RedisReply call(Together& together, Args command);
+  RedisReply call(Together& together, const Args& command);
   RedisReply call_from_script(Together& together, Args command);
   redis::Keyspace keyspace(const Step& step, Partition partition, const storage::Bucket& database) {
     return {replicas_.at(partition), step.tx.view, step.now.wall, database, &orders_};

@@ -170,6 +170,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
   objects.write_buffer_size = std::max(options.write_buffer_bytes, kMinWriteBufferBytes);
   // Most reads before a write find nothing: a filter tells that of what is in memory, too.
   objects.memtable_prefix_bloom_size_ratio = 0.02;
+  objects.memtable_whole_key_filtering = true;
   objects.prefix_extractor = std::make_shared<KeyPrefix>();
   // A table that holds mostly deletes is compacted soon: what they delete takes space until then.
   objects.table_properties_collector_factories.push_back(

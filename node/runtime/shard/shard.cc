@@ -46,9 +46,9 @@ constexpr int kRoundsForOthers = 8;
 constexpr std::size_t kBytesForOthers = 1 << 20;
 
 // Messages that nobody waits for leave at once when the last of their kind is this old; else they gather until then, or until
-// there are so many. Blocked Redis clients and WAIT do notice when those of a database come.
+// there are so many. One alone waits less: its client may be about to ask for it, as WAIT does.
 constexpr std::int64_t kGatherUs = 5000;
-constexpr std::int64_t kGatherOfDatabaseUs = 2000;
+constexpr std::int64_t kGatherOneUs = 2000;
 constexpr std::size_t kGatherBytes = 64 * 1024;
 
 thread_local Shard::Turn* current_turn = nullptr;
@@ -221,8 +221,9 @@ struct Shard::Impl {
   std::uint64_t anti_entropy_bytes_received = 0;
   struct Outgoing {
     std::string frames;
-    std::int64_t gather_us = kGatherUs;  // 0: one of them is urgent
-    Instant gathered_at{};               // when the last that could wait were sent
+    std::size_t messages = 0;
+    bool is_urgent = false;
+    Instant gathered_at{};  // when the last that could wait were sent
   };
   std::vector<Outgoing> outgoing;  // by receiver
 };
@@ -458,12 +459,11 @@ Instant Shard::Impl::send_all(const std::vector<Envelope>& messages) {
     const std::string bytes = encode_message(envelope.message);
     if (is_anti_entropy(envelope.message))
       anti_entropy_bytes_sent += bytes.size() * envelope.to.size();
-    const bool is_of_database = options.core.of_databases.contains(envelope.message.partition);
-    const std::int64_t gather_us = is_of_database ? kGatherOfDatabaseUs : kGatherUs;
     for (const NodeIndex to : envelope.to) {
       Outgoing& out = outgoing[to.value];
+      out.messages = out.frames.empty() ? 1 : out.messages + 1;
       append_frame(out.frames, bytes);
-      out.gather_us = envelope.can_wait ? std::min(out.gather_us, gather_us) : 0;
+      out.is_urgent |= !envelope.can_wait;
     }
   }
   Instant next = kNever;
@@ -471,15 +471,15 @@ Instant Shard::Impl::send_all(const std::vector<Envelope>& messages) {
     Outgoing& out = outgoing[i];
     if (out.frames.empty()) continue;
     const Instant at = monotonic_now();
-    const Instant due = after_us(out.gathered_at, out.gather_us);
-    if (out.frames.size() < kGatherBytes && due > at) {
+    const Instant due = after_us(out.gathered_at, out.messages > 1 ? kGatherUs : kGatherOneUs);
+    if (!out.is_urgent && out.frames.size() < kGatherBytes && due > at) {
       next = std::min(next, due);
       continue;
     }
-    if (out.gather_us > 0) out.gathered_at = at;
+    if (!out.is_urgent) out.gathered_at = at;
     send(NodeIndex{static_cast<std::uint16_t>(i)}, out.frames);
     out.frames.clear();
-    out.gather_us = kGatherUs;
+    out.is_urgent = false;
   }
   return next;
 }
