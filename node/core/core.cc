@@ -20,6 +20,7 @@ namespace {
 constexpr std::size_t kUpkeepPerChange = 3;
 constexpr std::size_t kLeastUpkeep = 2000;
 constexpr std::size_t kMostUpkeep = 8000;
+constexpr std::size_t kShorterForClients = 12;
 constexpr std::int64_t kUpkeepPauseUs = 1000;
 constexpr std::uint64_t kManyServed = 50;  // between two upkeeps: what can wait does so
 
@@ -526,6 +527,12 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
     if (!status.ok())
       step.effects.warnings.push_back(absl::StrCat("garbage collection: ", status.ToString()));
   };
+  // A flushed database takes many turns in a row, and each command would wait for one.
+  const auto delete_ended = [&]() -> absl::StatusOr<std::size_t> {
+    const std::size_t share = served_ > 0 ? limit / kShorterForClients + 1 : limit;
+    const auto done = replica.delete_ended(step.tx, hlc_, share);
+    return done.ok() && *done >= share ? limit : done;
+  };
   const WallMs in_use_since = commands_.oldest_time(replica.partition(), step.now.wall);
   for (const absl::StatusOr<std::size_t>& done :
        {replica.prune_log(step.tx, step.now.wall, limit),
@@ -534,7 +541,7 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
                                   : absl::StatusOr<std::size_t>(0),
         is_skewed(step.now) ? absl::StatusOr<std::size_t>(0)
                             : replica.delete_expired(step.tx, hlc_, in_use_since, limit),
-        replica.delete_ended(step.tx, hlc_, limit), replica.delete_orphans(step.tx, hlc_, limit),
+        delete_ended(), replica.delete_orphans(step.tx, hlc_, limit),
         replica.drop_requests(step.tx, step.now.wall, options_.requests, limit)})
     note(done.status(), done.ok() ? *done : 0);
   for (const Delta& delta : replica.take_deletes())
