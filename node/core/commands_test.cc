@@ -32,6 +32,17 @@ class RedisCluster : public testing::Test {
   Cluster cluster_{{}};
 };
 
+TEST(LowDisks, TakeTheDeleteOfALargeKey) {
+  sim::ClusterOptions options;
+  options.core.orders.leaves_at_once = 1;
+  Cluster cluster(options);
+  cluster.run_for(3000);
+  const std::vector<std::string> add{"SADD", "k", "1", "2", "3", "4", "5", "6", "7", "8"};
+  EXPECT_EQ(say(cluster.command_now(0, add, Level::kAll)), "8");
+  for (std::size_t node = 0; node < cluster.size(); ++node) cluster.set_low_disk(node, "full");
+  EXPECT_EQ(say(cluster.command_now(0, {"DEL", "k"}, Level::kAll)), "1");
+}
+
 // Replicas that copy a write do not read what it replaces.
 TEST(RenewedTimes, LeaveOneEntryInTheIndexOfEachReplica) {
   for (const std::uint32_t format : {1, 2}) {

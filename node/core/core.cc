@@ -9,6 +9,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/publish.h"
 #include "node/redis/leaves.h"
+#include "node/storage/database.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -265,7 +266,8 @@ bool Core::has_space_for(const Message& message, Instant now) const {
   }
   // The catalog is small, and a right that was taken away has to count here too.
   if (message.partition == ring_.catalog()) return true;
-  return delta != nullptr ? !is_value(delta->version) : !is_repair;
+  if (delta == nullptr) return !is_repair;
+  return !is_value(delta->version) || storage::is_end(delta->key);  // that deletes, too
 }
 
 void Core::take(Step& step, NodeIndex from, Message& message) {
