@@ -88,8 +88,10 @@ struct Permission {
     kKeys,          // to read or write each key that it names
     kDatabase,      // to read all keys of the selected database; with kWrite, to write them
     kAllDatabases,  // the same in every database
-    kPublish,       // as kDatabase; keyspace events are for admins
-    kSubscribe,     // as kDatabase, and to read each database whose events it names
+    kMatchingKeys,  // to read all keys that begin as its pattern does
+    kPublish,       // the channel; keyspace events are for admins
+    kSubscribe,     // each channel or pattern, and the keys whose events it names
+    kChannels,      // to use pub/sub; it is shown only its own channels
   };
   Kind kind = kAdmin;
   // Subcommands, with spaces between them, that have the other one of kAdmin and kAnyUser.

@@ -70,6 +70,8 @@ std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database) {
         return {{NeedKind::kAdmin, "publish keyspace events"}};
       [[fallthrough]];
     case Permission::kDatabase:
+    case Permission::kMatchingKeys:
+    case Permission::kChannels:
       return {all_keys_of(database, writes)};
     case Permission::kSubscribe:
       return needs_to_subscribe(args, database);
