@@ -189,6 +189,23 @@ void ConfigReader::read(const Section& section, const std::string& key, const ru
   out = std::move(found);
 }
 
+void ConfigReader::read(const Section& section, const std::string& key, const rule::Hosts& /*rule*/,
+                        std::set<std::string>& out) {
+  const TomlMember* member = consume(section, key);
+  if (member == nullptr) return;
+  std::set<std::string> found;
+  bool is_good = member->value.kind == TomlValue::Kind::kArray;
+  for (const TomlValue& each : member->value.elements) {
+    is_good = is_good && each.kind == TomlValue::Kind::kString && is_host_pattern(each.text);
+    found.insert(each.text);
+  }
+  if (!is_good)
+    return refuse(
+        section, *member,
+        R"(a list of host names without ports, such as ["example.com", "*.example.com"])");
+  out = std::move(found);
+}
+
 void ConfigReader::read(const Section& section, const std::string& key, const rule::Bytes& rule,
                         std::size_t& out) {
   const TomlMember* member = consume(section, key);

@@ -44,6 +44,8 @@ class ConfigReader {
             std::string& out);
   void read(const Section& section, const std::string& key, const rule::Numbers& rule,
             std::set<std::uint32_t>& out);
+  void read(const Section& section, const std::string& key, const rule::Hosts& rule,
+            std::set<std::string>& out);
   void read(const Section& section, const std::string& key, const rule::Flag& rule, bool& out);
   void read(const Section& section, const std::string& key, const rule::Bytes& rule,
             std::size_t& out);

@@ -48,6 +48,8 @@ std::string allowed(const Numbers& rule) {
   return absl::StrCat("a list of ", rule.min, " to ", rule.max);
 }
 
+std::string allowed(const Hosts& /*rule*/) { return "a list of host names"; }
+
 std::string allowed(const Flag& /*rule*/) { return "true, false"; }
 
 std::string allowed(const Text& rule) { return rule.allowed; }
@@ -64,6 +66,10 @@ std::string written(const Bytes& /*rule*/, std::uint64_t value) {
 
 std::string written(const Numbers& /*rule*/, const std::set<std::uint32_t>& value) {
   return absl::StrCat("[", absl::StrJoin(value, ", "), "]");
+}
+
+std::string written(const Hosts& /*rule*/, const std::set<std::string>& value) {
+  return value.empty() ? "[]" : absl::StrCat("[\"", absl::StrJoin(value, "\", \""), "\"]");
 }
 
 std::string written(const Flag& /*rule*/, bool value) { return value ? "true" : "false"; }

@@ -34,6 +34,8 @@ struct Numbers {  // a list
   std::uint32_t max = 0;
 };
 
+struct Hosts {};  // a list
+
 struct Flag {};
 
 template <typename Enum>
@@ -58,6 +60,7 @@ constexpr Bytes bytes(std::uint64_t min, std::uint64_t max, const char* absent =
   return {min, max, absent, example};
 }
 constexpr Numbers numbers(std::uint32_t min, std::uint32_t max) { return {min, max}; }
+constexpr Hosts hosts() { return {}; }
 constexpr Flag flag() { return {}; }
 
 template <typename Enum>
@@ -80,6 +83,7 @@ constexpr Text required(Text rule) {
 std::string allowed(const Number& rule);
 std::string allowed(const Bytes& rule);
 std::string allowed(const Numbers& rule);
+std::string allowed(const Hosts& rule);
 std::string allowed(const Flag& rule);
 std::string allowed(const Text& rule);
 std::string allowed(const std::vector<const char*>& names);
@@ -94,6 +98,7 @@ std::string allowed(const Choice<Enum>& rule) {
 std::string written(const Number& rule, std::int64_t value);
 std::string written(const Bytes& rule, std::uint64_t value);
 std::string written(const Numbers& rule, const std::set<std::uint32_t>& value);
+std::string written(const Hosts& rule, const std::set<std::string>& value);
 std::string written(const Flag& rule, bool value);
 std::string written(const Text& rule, const std::string& value);
 template <typename Enum>

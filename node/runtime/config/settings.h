@@ -111,7 +111,9 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
     rule::one_of<Durability>({{"os", Durability::kOs}, {"disk", Durability::kDisk}}), \
     "How durable a Redis write is before it is acknowledged.") \
   X(std::set<std::uint32_t>, strict_databases, {}, rule::numbers(0, 15), \
-    "The Redis databases that are strict.")
+    "The Redis databases that are strict.") \
+  X(std::set<std::string>, status_page_hosts, {}, rule::hosts(), \
+    "Further host names by which browsers may open the status page.")
 
 #define KV_TLS_SETTINGS(X) \
   X(std::string, certificate, "", rule::file("/etc/dunlin/tls/node.crt"), \

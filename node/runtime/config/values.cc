@@ -72,6 +72,10 @@ bool is_address(std::string_view text) {
   return number && *number <= 65535 && port.front() != '0';
 }
 
+bool is_host_pattern(std::string_view text) {
+  return is_host(text.starts_with("*.") ? text.substr(2) : text);
+}
+
 bool is_name(std::string_view text) {
   return !text.empty() && text.size() <= 64 &&
          std::all_of(text.begin(), text.end(), is_name_character);

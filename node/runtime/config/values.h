@@ -15,6 +15,9 @@ std::optional<std::uint64_t> parse_size(std::string_view text);
 // to 65535.
 bool is_address(std::string_view text);
 
+// The host of such an address, or "*." and a name: all names in that domain.
+bool is_host_pattern(std::string_view text);
+
 // 1 to 64 characters of A-Z, a-z, 0-9, '.', '_' and '-': names of clusters, nodes and zones.
 bool is_name(std::string_view text);
 
