@@ -34,6 +34,8 @@ constexpr Flags kFreesSpace = 1U << 4;   // accepted while the disk is full
 constexpr Flags kBlocking = 1U << 5;     // may wait for as long as its client says
 constexpr Flags kFast = 1U << 6;         // its key is a string, so it gets no extra time
 constexpr Flags kNoEvent = 1U << 7;      // writes without a keyspace event
+// A write that is accepted while its database is over its size limit, like those of kFreesSpace.
+constexpr Flags kAddsNoData = 1U << 28;
 
 // Which keys it uses, and how.
 constexpr Flags kWritesFirstKey = 1U << 8;   // and only reads the others

@@ -71,9 +71,14 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   count(state_.live_keys, write.replaces == Replaces::kValue, plain.value.has_value());
   if (news_ != nullptr) news_->leaves.note(write.key);
   if (write.replaced_time.at.ms != 0) unfile_time(tx.batch, write.key, write.replaced_time);
-  if (const WallMs due = storage::due_time(write.key, plain.value.value_or(""), plain.until);
-      due.ms != 0)
-    file_time(tx.batch, write.key, {due, plain.dot.actor});
+  const WallMs due = storage::due_time(write.key, plain.value.value_or(""), plain.until);
+  if (due.ms != 0) file_time(tx.batch, write.key, {due, plain.dot.actor});
+  if (news_ != nullptr && news_->leaves.meter() != nullptr) {
+    LeafWatch::Resize resize{std::nullopt, 0, due};
+    if (write.replaces == Replaces::kNothing) resize.before = 0;
+    if (plain.value.has_value()) resize.after = write.key.size() + plain.value->size();
+    news_->leaves.meter()->on_resize(partition_, write.key, resize);
+  }
   Residents* const residents = residents_;
   if (KV_PLANTED(kCopyLeavesResident)) residents_ = nullptr;
   store(tx.batch, write.key, plain.value.has_value() ? write.record : "");

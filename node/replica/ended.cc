@@ -350,6 +350,7 @@ void Replica::drop_watched(const std::string& end_key) const {
   residents().lose_indexes({partition_, prefix});
   for (const char kind : storage::kOrdered)
     news_->leaves.note(storage::ordered_prefix(prefix, kind));
+  if (news_->leaves.meter() != nullptr) news_->leaves.meter()->on_change_of_key(partition_, prefix);
 }
 
 // An end by expiry may have been taken back, and then its leaves are still there.

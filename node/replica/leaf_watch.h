@@ -5,10 +5,14 @@
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "node/base/time.h"
+#include "node/base/types.h"
 
 namespace kv {
 
@@ -24,6 +28,25 @@ class LeafWatch {
     virtual void on_change_of_all() = 0;
   };
   void listen(Listener* listener) { listener_ = listener; }  // null: nobody
+
+  // The size of an object is that of its storage key and its values; without a value, 0.
+  struct Resize {
+    std::optional<std::size_t> before;  // none: it was replaced without being read
+    std::size_t after = 0;
+    WallMs due{};  // the earliest time at which it makes its Redis key expire; 0: none
+  };
+  // Hears of every change too, with its sizes.
+  class Meter {
+   public:
+    virtual ~Meter() = default;
+    virtual void on_resize(Partition partition, std::string_view storage_key,
+                           const Resize& resize) = 0;
+    // Any leaf of the key with this prefix may have been hidden, or be shown again.
+    virtual void on_change_of_key(Partition partition, std::string_view prefix) = 0;
+    virtual void on_change_of_all() = 0;
+  };
+  void measure(Meter* meter) { meter_ = meter; }  // null: nobody
+  Meter* meter() const { return meter_; }
 
   // The next change under the prefix puts it among the woken, once.
   void await(const std::string& prefix) { awaited_.insert(prefix); }
@@ -46,6 +69,7 @@ class LeafWatch {
   }
   void note_all() {
     if (listener_ != nullptr) listener_->on_change_of_all();
+    if (meter_ != nullptr) meter_->on_change_of_all();
     woken_.merge(awaited_);
   }
 
@@ -53,6 +77,7 @@ class LeafWatch {
   Keys awaited_;
   Keys woken_;
   Listener* listener_ = nullptr;
+  Meter* meter_ = nullptr;
 };
 
 }  // namespace kv

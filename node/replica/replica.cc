@@ -462,7 +462,9 @@ void Replica::note_lost(const Item& item, const Clock& gone, const std::vector<V
 
 Replica::Traits Replica::traits_of(std::string_view key, const Object& object) const {
   Traits traits{has_value(object), false, !object.context.empty(), {}, {}};
+  if (traits.value) traits.bytes = key.size();
   for (const Version& version : object.versions) {
+    if (version.value.has_value()) traits.bytes += version.value->size();
     if (version.value.has_value())
       if (const WallMs due = storage::due_time(key, *version.value, version.until); due.ms != 0)
         traits.times.push_back({due, version.dot.actor});
@@ -485,6 +487,11 @@ void Replica::save(storage::WriteBatch& batch, const std::string& key, Object ob
   // What is left of a hidden leaf shows nothing, but whoever lists keys has to read it.
   if (news_ != nullptr && (is_shown || !object.empty())) news_->leaves.note(key);
   const Traits now = traits_of(key, object);
+  if (news_ != nullptr && news_->leaves.meter() != nullptr && is_shown) {
+    WallMs due{};
+    for (const KeyTime time : now.times) due = due.ms == 0 ? time.at : std::min(due, time.at);
+    news_->leaves.meter()->on_resize(partition_, key, {before.bytes, now.bytes, due});
+  }
   bool had_value = before.value;
   if (KV_PLANTED(kKeysMiscounted) && !now.value) had_value = false;
   count(state_.live_keys, had_value, now.value);

@@ -433,6 +433,7 @@ class Replica {
     Clock kept;                      // dots of versions whose log entries outlived a cut
     std::uint64_t perishables = 0;   // as in storage::ReplicaState
     std::vector<KeyTime> times{};    // of a key of a database: they are in the index, too
+    std::size_t bytes = 0;           // as in LeafWatch::Resize
   };
   Traits traits_of(std::string_view key, const Object& object) const;
   // Stores the object, stripped; keeps the counts and indexes. `before`: of what is stored. `is_shown`: whoever watches is told.

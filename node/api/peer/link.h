@@ -33,6 +33,8 @@ constexpr std::uint32_t kWholeProtocol = 4;
 // Likewise that clients may have to log in, and that keys may be strict.
 constexpr std::uint32_t kUsersProtocol = 5;
 constexpr std::uint32_t kStrictProtocol = 5;
+// Likewise that a Redis database may have a size limit.
+constexpr std::uint32_t kLimitsProtocol = 6;
 
 // The latest disk format that a node of this protocol knows.
 constexpr std::uint32_t format_known_by(std::uint32_t protocol) { return protocol >= 6 ? 2 : 1; }
