@@ -58,6 +58,7 @@ struct CoreOptions {
   ScrubOptions scrub;
   redis::RunScript run_script;             // none: scripts are refused
   redis::WantsKeyEvents wants_key_events;  // none: nobody listens
+  TimeDebts::CpuClock cpu_clock{};         // none: no time is charged
   bool votes = false;  // about the topology, if it is the first shard; else that never changes
   // Replicas that begin empty ask the others before they vote about strict keys
   // (node/strict/acceptor_recovery.h); else there must be none.
@@ -278,6 +279,7 @@ class Core {
   Router router_;
   Writes writes_;
   Reads reads_;
+  TimeDebts time_debts_;
   CommandExecutor commands_;
   StrictCommands strict_commands_;
   StrictKeys strict_;

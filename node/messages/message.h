@@ -16,6 +16,7 @@
 #include "node/causality/token_codec.h"
 #include "node/messages/election.h"
 #include "node/messages/outcome.h"
+#include "node/messages/payer.h"
 #include "node/messages/redis_reply.h"
 #include "node/resolution/object.h"
 #include "node/storage/record_codec.h"
@@ -320,6 +321,7 @@ struct CommandRequest : RequestHeader {
   bool is_passed_on = false;   // by a node that the client did not ask
   std::uint64_t follows = 0;   // the request after which it is to be executed; 0: none
   std::optional<Piece> piece{};
+  Payer payer{};
   bool operator==(const CommandRequest&) const = default;
 };
 
@@ -352,6 +354,7 @@ struct CommandReply {
   // The replica clock, if that was asked for or a read's answer is too large to be sent. Of a
   // write: ClientCommandReply::bases.
   Clock has{};
+  std::uint32_t busy_us = 0;  // as in ClientCommandReply
   bool operator==(const CommandReply&) const = default;
 };
 
@@ -458,6 +461,7 @@ struct StrictOperation {
   bool is_first_attempt = false;    // as in ClientWrite
   std::vector<std::string> args{};  // as in ClientCommand, like the next
   std::string grant{};
+  Payer payer{};
   bool operator==(const StrictOperation&) const = default;
 };
 
@@ -466,6 +470,7 @@ struct StrictResult {
   std::optional<Version> shown{};       // to a get
   RedisReply reply{};                   // to a command
   std::vector<std::string> replicas{};  // of a get: ids of those that agreed
+  std::uint32_t busy_us = 0;            // as in ClientCommandReply
   bool operator==(const StrictResult&) const = default;
 };
 

@@ -289,6 +289,8 @@ void encode(const CommandRequest& request, Record& out) {
   record->set_follows(request.follows);
   record->set_needs_home(request.needs_primary);
   record->set_patient(request.is_patient);
+  record->set_payer(request.payer.id);
+  record->set_payer_rate(request.payer.requests_per_s);
 }
 
 void encode(const ElectionMessage& message, Record& out) { encode(as_command(message), out); }
@@ -303,6 +305,7 @@ void encode(const CommandReply& reply, Record& out) {
   record->set_counter(reply.wrote.counter);
   record->set_acks(reply.acks);
   if (!reply.has.empty()) encode_clock(reply.has, record->mutable_has());
+  record->set_busy_us(reply.busy_us);
 }
 
 void encode(const StrictPrepare& ask, Record& out) {
@@ -356,6 +359,8 @@ void encode(const StrictRequest& request, Record& out) {
   record->set_adds(operation.write.adds);
   for (const std::string& arg : operation.args) record->add_args(arg);
   record->set_grant(operation.grant);
+  record->set_payer(operation.payer.id);
+  record->set_payer_rate(operation.payer.requests_per_s);
 }
 
 void encode(const StrictReply& reply, Record& out) {
@@ -366,6 +371,7 @@ void encode(const StrictReply& reply, Record& out) {
   if (result.shown.has_value()) storage::version_to_record(*result.shown, record->mutable_shown());
   encode(result.reply, record->mutable_reply());
   for (const std::string& id : result.replicas) record->add_replicas(id);
+  record->set_busy_us(result.busy_us);
 }
 
 // ---- decoding -----------------------------------------------------------------------------------
@@ -630,6 +636,7 @@ decltype(Message::body) decode(Reader& in, const Record::CommandRequest& record)
   request.follows = record.follows();
   request.needs_primary = record.needs_home();
   request.is_patient = record.patient();
+  request.payer = {record.payer(), record.payer_rate()};
   in.require(request.database.size() <= kMaxBucketBytes,
              "command: the database's name is too long");
   in.require(record.timeout_ms() <= kMaxDeadlineMs, "command: timeout out of range");
@@ -637,8 +644,9 @@ decltype(Message::body) decode(Reader& in, const Record::CommandRequest& record)
 }
 
 CommandReply decode(Reader& in, const Record::CommandReply& record) {
-  return {record.request(), decode(in, record.reply()),
-          Dot{Actor{record.actor()}, record.counter()}, record.acks(), in.clock(record.has())};
+  return {
+      record.request(), decode(in, record.reply()), Dot{Actor{record.actor()}, record.counter()},
+      record.acks(),    in.clock(record.has()),     record.busy_us()};
 }
 
 Ballot decode(const Record::Ballot& record) { return {record.round(), record.by()}; }
@@ -709,14 +717,16 @@ StrictRequest decode(Reader& in, const Record::StrictRequest& record) {
            std::move(forward.write),
            forward.asked,
            {record.args().begin(), record.args().end()},
-           record.grant()}};
+           record.grant(),
+           {record.payer(), record.payer_rate()}}};
 }
 
 StrictReply decode(Reader& in, const Record::StrictReply& record) {
   StrictResult result{decode(in, record.forward()).result,
                       {},
                       decode(in, record.reply()),
-                      {record.replicas().begin(), record.replicas().end()}};
+                      {record.replicas().begin(), record.replicas().end()},
+                      record.busy_us()};
   if (record.has_sum()) result.write.sum = record.sum();
   if (record.has_shown()) result.shown = in.version(record.shown());
   return {record.forward().request(), std::move(result)};

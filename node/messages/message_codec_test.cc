@@ -172,11 +172,11 @@ StrictRequest any_strict_request() {
   write.adds = coin();
   const auto kind = static_cast<StrictOperation::Kind>(1 + up_to(2));
   return {{up_to(9), 50, WallMs{9}},
-          {kind, write, coin(), {any_bytes(), any_bytes()}, any_bytes()}};
+          {kind, write, coin(), {any_bytes(), any_bytes()}, any_bytes(), {up_to(9), 7}}};
 }
 
 StrictReply any_strict_reply() {
-  StrictResult result{any_result(), any_strict_version(), any_reply(), {"n1", "n3"}};
+  StrictResult result{any_result(), any_strict_version(), any_reply(), {"n1", "n3"}, 1500};
   if (coin()) result.write.sum = 0;
   return {up_to(9), result};
 }
@@ -237,9 +237,11 @@ decltype(Message::body) any_body(std::size_t kind) {
           coin(),
           coin(),
           up_to(9),
-          coin() ? std::optional(CommandRequest::Piece{up_to(9), coin()}) : std::nullopt};
+          coin() ? std::optional(CommandRequest::Piece{up_to(9), coin()}) : std::nullopt,
+          {up_to(9), number()}};
     case 17:
-      return CommandReply{up_to(9), any_reply(), Dot{Actor{up_to(9)}, up_to(9)}, 2, any_clock()};
+      return CommandReply{up_to(9), any_reply(), Dot{Actor{up_to(9)}, up_to(9)},
+                          2,        any_clock(), number()};
     case 18:
       return VoteRequest{up_to(9), any_ballot(), any_bytes(), coin()};
     case 19:

@@ -27,6 +27,9 @@ enum class RedisFailure : std::uint8_t {
   kInPieces = 7,
   // Whoever had it has gone or is silent, so nobody can say whether it was executed.
   kLost = 8,
+  // Nothing was changed: its payer has yet to pay for earlier commands. Only a node that names a
+  // payer gets it.
+  kThrottled = 9,
 };
 
 inline RedisReply failed(RedisFailure failure, std::string text) {
@@ -36,7 +39,7 @@ inline RedisReply failed(RedisFailure failure, std::string text) {
 // Precondition: it is an error. What only later nodes know may be anything.
 inline RedisFailure failure_of(const RedisReply& error) {
   const bool is_known =
-      error.number >= 0 && error.number <= static_cast<std::int64_t>(RedisFailure::kLost);
+      error.number >= 0 && error.number <= static_cast<std::int64_t>(RedisFailure::kThrottled);
   return is_known ? static_cast<RedisFailure>(error.number) : RedisFailure::kUnknown;
 }
 
@@ -50,6 +53,7 @@ inline Outcome outcome_of(const RedisReply& reply) {
     case RedisFailure::kRefused:
     case RedisFailure::kTooFew:
     case RedisFailure::kInPieces:
+    case RedisFailure::kThrottled:
       return Outcome::kNotApplied;
     case RedisFailure::kUnknown:
     case RedisFailure::kLonger:

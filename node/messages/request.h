@@ -83,6 +83,7 @@ struct ClientCommand {
   // The database does not exist. The command runs in an empty one that is never stored, and the
   // reply names a write if it made one there.
   bool is_trial = false;
+  Payer payer{};
 };
 
 // What Redis clients and the node itself ask for besides commands. A ClientCommandReply answers.
@@ -117,6 +118,7 @@ struct ClientCommandReply {
       false;  // not the node that was asked: the client's next commands must come after that write
   std::uint32_t acks = 0;  // replicas known to have its writes; 0: an older node does not say
   Clock bases{};           // earlier writes without which its own show nothing (storage/segments.h)
+  std::uint32_t busy_us = 0;  // CPU time of the shard that executed it, if it has a payer
 };
 
 struct ClientWriteReply {

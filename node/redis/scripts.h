@@ -15,6 +15,10 @@ constexpr int kVersionNumber = 0x70000;
 // Only nodes send it: a key, the source, the number of keys, the keys, and what else the script is given.
 constexpr char kEval[] = "eval";
 
+// Before the arguments of a command, for redis.acl_check_cmd: RunCommand answers 1 if the script's
+// user may send it, or 0. A script cannot call it, since its commands are put in capitals.
+constexpr char kMayCall[] = "may call";
+
 using RunCommand = std::function<RedisReply(const Args& args)>;
 
 // Runs the source with these for KEYS and ARGV; `call` is its redis.call. An error: what the script raised, or would not end.

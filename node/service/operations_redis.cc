@@ -28,6 +28,7 @@ absl::StatusCode code_of(RedisFailure failure) {
     case RedisFailure::kInPieces:
       return absl::StatusCode::kUnavailable;
     case RedisFailure::kNoSpace:
+    case RedisFailure::kThrottled:
       return absl::StatusCode::kResourceExhausted;
     case RedisFailure::kWrongType:
       return absl::StatusCode::kFailedPrecondition;

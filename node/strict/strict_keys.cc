@@ -315,7 +315,10 @@ ClientReply StrictKeys::reply_to(Task task, StrictResult result) const {
   const bool is_done = write.outcome == Outcome::kApplied;
   if (task.operation.kind == OperationKind::kCommand)
     return ClientCommandReply{
-        task.id, is_done ? std::move(result.reply) : commands_.error_of(write), {}, coordinator};
+        .id = task.id,
+        .reply = is_done ? std::move(result.reply) : commands_.error_of(write),
+        .at = coordinator,
+        .busy_us = result.busy_us};
   if (task.operation.kind == OperationKind::kWrite) {
     if (write.outcome == Outcome::kNotApplied) write.message += "; not applied";
     return ClientWriteReply{task.id, coordinator, std::move(write)};

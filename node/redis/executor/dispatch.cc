@@ -1,6 +1,7 @@
 // Which node executes a command, and what comes back from there.
 #include <algorithm>
 #include <iterator>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
@@ -156,11 +157,16 @@ std::optional<ClientGet> CommandExecutor::start(Step& step, ClientCommand comman
 }
 
 void CommandExecutor::try_in_empty(Step& step, const ClientCommand& command) {
-  runner_.set_grant(command.grant);
-  auto [reply, wrote] = runner_.try_in_empty(step.now, command.database, command.args);
-  publish_events(step, command.partition);
-  step.effects.replies.push_back(
-      ClientCommandReply{command.id, std::move(reply), wrote, neighbours_.self});
+  ClientCommandReply tried{command.id, {}, {}, neighbours_.self};
+  if (is_script_or_exec(command)) tried.reply = debts_.check(command.payer, step.now.mono);
+  if (!tried.reply.is_error()) {
+    runner_.set_grant(command.grant);
+    std::tie(tried.reply, tried.wrote) = debts_.timed(
+        command.payer, step.now.mono, tried.busy_us,
+        [&] { return runner_.try_in_empty(step.now, command.database, command.args); });
+    publish_events(step, command.partition);
+  }
+  step.effects.replies.push_back(std::move(tried));
 }
 
 void CommandExecutor::on_query_reply(Step& step, ClientReadReply reply) {
@@ -275,6 +281,7 @@ CommandRequest CommandExecutor::message(Task& task, const RequestHeader& header)
   request.needs_primary = !task.may_be_stale;
   request.is_passed_on = task.route.from.has_value();
   request.follows = task.sent_after;
+  request.payer = task.payer;
   // The target must have what has been written here: the client may have seen it. The primary of a
   // single-partition database has waited for it.
   if (const auto here = replicas_.find(task.partition);
@@ -315,7 +322,8 @@ void CommandExecutor::on_request(Step& step, NodeIndex from, Partition partition
              .grant = std::move(request.grant),
              .may_be_stale = !request.needs_primary,
              .durability = request.durability,
-             .is_patient = request.is_patient},
+             .is_patient = request.is_patient,
+             .payer = request.payer},
             from);
   task.follows = request.follows;
   task.is_passed_on = request.is_passed_on;
@@ -402,6 +410,7 @@ Router::Retry CommandExecutor::retry_after_rejection(const Task& task) const {
 
 void CommandExecutor::on_result(Step& step, NodeIndex from, Task task, CommandReply reply) {
   task.wrote = reply.wrote;
+  task.busy_us += reply.busy_us;
   if (task.route.from.has_value()) {
     peer_commands_.executed(*task.route.from, task.id, task.follows, bytes_of(reply.reply));
     answer(step, task, std::move(reply.reply), reply.acks, std::move(reply.has));
@@ -420,7 +429,7 @@ void CommandExecutor::on_result(Step& step, NodeIndex from, Task task, CommandRe
     lanes_.end(task, End::kExecuted, reply.wrote);
     step.effects.replies.push_back(
         ClientCommandReply{task.id, std::move(reply.reply), reply.wrote, from, true, reply.acks,
-                           task.writes ? std::move(reply.has) : Clock{}});
+                           task.writes ? std::move(reply.has) : Clock{}, task.busy_us});
   }
 }
 

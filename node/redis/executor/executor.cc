@@ -29,16 +29,17 @@ constexpr std::int64_t kPutOffMs = 1000;
 }  // namespace
 
 CommandExecutor::CommandExecutor(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc,
-                                 LeafWatch& leaves, Router& router, std::size_t max_pending,
-                                 Rng rng, redis::RunScript run_script,
+                                 LeafWatch& leaves, Router& router, TimeDebts& debts,
+                                 std::size_t max_pending, Rng rng, redis::RunScript run_script,
                                  const redis::Orders::Limits& orders,
                                  redis::WantsKeyEvents wants_key_events)
     : neighbours_(neighbours),
       replicas_(replicas),
       max_pending_(max_pending),
       router_(router),
+      debts_(debts),
       election_(neighbours, replicas, router),
-      runner_(neighbours, replicas, hlc, leaves, rng, std::move(run_script), orders,
+      runner_(neighbours, replicas, hlc, leaves, rng, debts.limited(std::move(run_script)), orders,
               std::move(wants_key_events)),
       leaves_(leaves) {}
 
@@ -335,6 +336,9 @@ RedisReply CommandExecutor::refuse(const Step& step, const Task& task) const {
   if (command.deadline <= step.now.mono && task.writes && !task.is_tried)
     return unavailable("the command's deadline passed before it could begin");
   if (task.writes && is_abandoned(command, step.now.mono)) return abandoned();
+  if (command.payer.id != 0 && !task.is_tried && is_script_or_exec(command))
+    if (RedisReply error = debts_.check(command.payer, step.now.mono); error.is_error())
+      return error;
   if (neighbours_.reaches_enough(command.level, command.partition)) return {};
   return failed(RedisFailure::kTooFew,
                 absl::StrCat("NOREPLICAS ", neighbours_.too_few(command.partition, command.level),
@@ -359,10 +363,13 @@ bool CommandExecutor::run_turn(Step& step, Task& task, bool at_once) {
   }
   const bool is_enough = own_quorum(command).suffices();
   runner_.set_grant(command.grant);
-  std::optional<RedisReply> reply = command.args.front() == kCountOnDisk
-                                        ? count_on_disk(step, command)
-                                        : runner_.run(step, partition, database_of(command),
-                                                      command.args, task.progress, at_once);
+  std::optional<RedisReply> reply =
+      command.args.front() == kCountOnDisk
+          ? count_on_disk(step, command)
+          : debts_.timed(command.payer, step.now.mono, task.busy_us, [&] {
+              return runner_.run(step, partition, database_of(command), command.args, task.progress,
+                                 at_once);
+            });
   push(step, task, is_enough);
   publish_events(step, partition);
   if (!reply.has_value()) {
@@ -503,14 +510,15 @@ void CommandExecutor::answer(Step& step, Task& task, RedisReply reply, std::uint
   if (std::exchange(task.is_answered, true)) return;
   const Dot wrote = is_unknown(reply) ? Dot{} : task.wrote;
   if (!task.route.from.has_value()) {
-    step.effects.replies.push_back(ClientCommandReply{
-        command.id, std::move(reply), wrote, neighbours_.self, false, acks, std::move(task.bases)});
+    step.effects.replies.push_back(ClientCommandReply{command.id, std::move(reply), wrote,
+                                                      neighbours_.self, false, acks,
+                                                      std::move(task.bases), task.busy_us});
     return;
   }
   if (task.writes) has.join(task.bases);
   peer_commands_.close(*task.route.from, command.id);
   send(step, *task.route.from, command.partition,
-       {command.id, std::move(reply), wrote, acks, std::move(has)});
+       {command.id, std::move(reply), wrote, acks, std::move(has), task.busy_us});
 }
 
 }  // namespace kv

@@ -27,6 +27,7 @@
 #include "node/redis/executor/lanes.h"
 #include "node/redis/executor/peer_commands.h"
 #include "node/redis/executor/runner.h"
+#include "node/redis/executor/time_debts.h"
 #include "node/redis/executor/waits.h"
 #include "node/ring/quorum.h"
 
@@ -39,10 +40,11 @@ class CommandExecutor {
  public:
   using Task = CommandTask;
 
-  // `leaves`: of the replicas.
+  // `leaves`: of the replicas. `debts` outlives it.
   CommandExecutor(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc,
-                  LeafWatch& leaves, Router& router, std::size_t max_pending, Rng rng,
-                  redis::RunScript run_script = nullptr, const redis::Orders::Limits& orders = {},
+                  LeafWatch& leaves, Router& router, TimeDebts& debts, std::size_t max_pending,
+                  Rng rng, redis::RunScript run_script = nullptr,
+                  const redis::Orders::Limits& orders = {},
                   redis::WantsKeyEvents wants_key_events = nullptr);
 
   // Returns the query that the command's level needs. The command waits until on_query_reply() gets
@@ -213,6 +215,7 @@ class CommandExecutor {
   Replicas& replicas_;
   const std::size_t max_pending_;
   Router& router_;
+  TimeDebts& debts_;
   Instant resumed_at_{};
   Election election_;
   CommandRunner runner_;

@@ -150,9 +150,9 @@ class CommandsTest : public testing::Test {
     return call(command);
   };
   Router router_{neighbours_, 1, 10};
-  CommandExecutor commands_{neighbours_, replicas_,   hlc_,
-                            leaves_,     router_,     10,
-                            Rng(1),      run_script_, {.leaves_at_once = 8}};
+  TimeDebts debts_{nullptr};
+  CommandExecutor commands_{neighbours_, replicas_, hlc_,   leaves_,     router_,
+                            debts_,      10,        Rng(1), run_script_, {.leaves_at_once = 8}};
 };
 
 TEST_F(CommandsTest, WhatDecidesNothingIsCarriedOutHere) {

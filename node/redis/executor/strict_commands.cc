@@ -40,7 +40,8 @@ absl::StatusOr<StrictOperation> StrictCommands::operation_of(ClientCommand comma
       {.key = storage::storage_key({PolicyKind::kStrict, command.database}, name)},
       true,
       std::move(command.args),
-      std::move(command.grant)};
+      std::move(command.grant),
+      command.payer};
 }
 
 RedisReply StrictCommands::error_of(const WriteResult& result) const {
@@ -55,6 +56,19 @@ RedisReply StrictCommands::error_of(const WriteResult& result) const {
 
 StrictResult StrictCommands::run(Instant mono, const StrictOperation& operation,
                                  strict::Draft& draft, strict::Publications& published) {
+  if (operation.payer.id != 0 && is_compound(operation.args))
+    if (RedisReply error = debts_.check(operation.payer, mono); error.is_error())
+      return answered(std::move(error));
+  std::uint32_t busy_us = 0;
+  StrictResult result = debts_.timed(operation.payer, mono, busy_us, [&] {
+    return run_on_copy(mono, operation, draft, published);
+  });
+  result.busy_us = busy_us;
+  return result;
+}
+
+StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& operation,
+                                         strict::Draft& draft, strict::Publications& published) {
   const std::string& name = operation.args.at(1);
   storage::Bucket database{PolicyKind::kRedis,
                            std::string(storage::bucket_of(operation.write.key))};

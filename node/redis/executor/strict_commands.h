@@ -8,6 +8,7 @@
 #include <string>
 
 #include "node/redis/executor/runner.h"
+#include "node/redis/executor/time_debts.h"
 #include "node/storage/memory_engine.h"
 #include "node/strict/commands.h"
 
@@ -19,11 +20,12 @@ RedisReply one_key_only();
 class StrictCommands final : public strict::Commands {
  public:
   // What is given by reference outlives it.
-  StrictCommands(const Neighbours& neighbours, Rng rng, const redis::RunScript& run_script,
-                 const redis::WantsKeyEvents& wants_key_events)
+  StrictCommands(const Neighbours& neighbours, TimeDebts& debts, Rng rng,
+                 redis::RunScript run_script, const redis::WantsKeyEvents& wants_key_events)
       : neighbours_(neighbours),
+        debts_(debts),
         rng_(rng),
-        run_script_(run_script),
+        run_script_(debts.limited(std::move(run_script))),
         wants_key_events_(wants_key_events) {}
 
   absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const override;
@@ -40,9 +42,13 @@ class StrictCommands final : public strict::Commands {
   RedisReply error_of(const WriteResult& result) const override;
 
  private:
+  StrictResult run_on_copy(Instant mono, const StrictOperation& operation, strict::Draft& draft,
+                           strict::Publications& published);
+
   const Neighbours& neighbours_;
+  TimeDebts& debts_;
   Rng rng_;
-  const redis::RunScript& run_script_;
+  const redis::RunScript run_script_;
   const redis::WantsKeyEvents& wants_key_events_;
   const storage::MemoryEngine empty_;
 };

@@ -50,6 +50,7 @@ struct CommandTask : ClientCommand {
   bool is_tried = false;  // in time
   bool has_told = false;  // the node that has forwarded it that it takes longer
   bool is_answered = false;
+  std::uint32_t busy_us = 0;
 };
 
 }  // namespace kv
