@@ -1,5 +1,6 @@
 #include "node/peer_network.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -22,6 +23,11 @@ AddressBook::ById addresses_in(const Config& config) {
   AddressBook::ById all;
   for (const ConfigNode& node : config.nodes) all[node.id] = {node.client, node.peer};
   return all;
+}
+
+bool is_any_hung(const Shards& shards) {
+  const Instant at = monotonic_now();
+  return std::ranges::any_of(shards.all(), [at](const auto& shard) { return shard->is_hung(at); });
 }
 
 }  // namespace
@@ -48,7 +54,8 @@ PeerNetwork::PeerNetwork(const ServerOptions& options, const PeerIdentity& ident
       listener_(gate_,
                 {std::bind_front(&PeerNetwork::receive, this),
                  [this](int socket) { grpc_listener_.accept(socket); },
-                 std::bind_front(&PeerNetwork::handle_hello, this)},
+                 std::bind_front(&PeerNetwork::handle_hello, this),
+                 [&shards] { return is_any_hung(shards); }},
                 &setup) {
   if (!told_by.node.empty()) addresses_.note(told_by);
 }

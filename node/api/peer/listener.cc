@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "node/api/peer/connection.h"
 #include "node/api/peer/control.h"
 #include "node/api/peer/limits.h"
@@ -146,7 +147,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   }
 
   void hear(const std::vector<Frame>& frames) {
-    const Shard::Turn turn;
+    const Shard::Turn turn(Shard::Turn::Length::kBrief);
     for (const Frame& frame : frames) {
       if (is_refused) return;  // it is to read why
       if (!peer.has_value())
@@ -165,7 +166,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   void answer_heartbeat(std::uint64_t sent_us) {
     heartbeat_us = sent_us;
     answered = monotonic_now();
-    connection->send(heartbeat_frame(sent_us));
+    if (!listener.handlers.is_hung()) connection->send(heartbeat_frame(sent_us));
   }
 
   void greet(const Frame& frame) {
@@ -181,6 +182,11 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
     listener.handlers.on_hello(*control->hello);
     const auto found = listener.gate.check(*control->hello);
     if (!found.ok()) return refuse(control->hello->node, found.status().message());
+    if (listener.handlers.is_hung())
+      return refuse(
+          control->hello->node,
+          absl::StrCat("a shard of ", listener.gate.self().node, " has made no progress for ",
+                       Shard::kHungMs / 1000, " s: check that node's disk"));
     peer = *found;
     stop_waiting();
     listener.gate.enter(*peer, this,

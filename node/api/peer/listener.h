@@ -25,6 +25,8 @@ class PeerListener {
     std::function<void(int socket)> accept_older;
     // Who wants to be let in, before that is decided.
     std::function<void(const PeerIdentity&)> on_hello = [](const PeerIdentity&) {};
+    // While it says so, heartbeats get no answer and no peer is let in: others are to take over.
+    std::function<bool()> is_hung = [] { return false; };
   };
 
   // `gate` and `setup` outlive it.

@@ -21,6 +21,7 @@
 #include "node/messages/frames.h"
 #include "node/messages/message_codec.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/exec.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
 #include "node/storage/keys.h"
@@ -44,6 +45,10 @@ constexpr std::size_t kHeldTimes = 4;
 constexpr int kRoundsForOthers = 8;
 // So much at once is left to it, too: whoever brought it has others' requests to read.
 constexpr std::size_t kBytesForOthers = 1 << 20;
+
+// A script need not run when it is queued: it may wait in the core, and any later event may let it
+// go on. None waits longer than this.
+constexpr std::int64_t kScriptWaitsMs = 120'000;
 
 // Messages that nobody waits for leave at once when the last of their kind is this old; else they gather until then, or until
 // there are so many. One alone waits less: its client may be about to ask for it, as WAIT does.
@@ -116,6 +121,21 @@ bool is_bulk(const Message& message) {
          std::holds_alternative<ScrubReply>(message.body);
 }
 
+// A transaction may have some.
+bool is_script(const std::vector<std::string>& args) {
+  return !args.empty() && (args.front() == redis::kEval || args.front() == redis::kExec);
+}
+
+bool is_script(const Queued& item) {
+  const auto* received = std::get_if<Received>(&item);
+  if (received == nullptr) return false;
+  const auto& body = received->message.message.body;
+  if (const auto* strict = std::get_if<StrictRequest>(&body))
+    return is_script(strict->operation.args);
+  const auto* command = std::get_if<CommandRequest>(&body);
+  return command != nullptr && (is_script(command->args) || command->piece.has_value());
+}
+
 [[noreturn]] void die(const absl::Status& status) {
   log::error(absl::StrCat("cannot continue: ", status.ToString()));
   std::abort();
@@ -143,8 +163,9 @@ struct Shard::Impl {
     make_core();
   }
 
+  CoreOptions core_options();
   void make_core() {
-    core.emplace(options.core, ring, self, engine, Rng(rng.next()));
+    core.emplace(core_options(), ring, self, engine, Rng(rng.next()));
     ++core_number;
     follow_ring();
   }
@@ -159,9 +180,10 @@ struct Shard::Impl {
     return !queue.empty() || !bulk_queue.empty() || !backlog.empty();
   }
   void wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
-  void help();
+  bool may_execute(Turn::Length length) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void help(Turn::Length length);
   void run();
-  void execute_queue(int rounds) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void execute_queue(int rounds, Turn::Length length) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void execute_groups();
   void handle_backlog(Now at);
   void check_free_space(Now at);
@@ -198,12 +220,14 @@ struct Shard::Impl {
   std::atomic<std::size_t> held_bytes{0};  // of all requests that have no answer yet
   bool accepting ABSL_GUARDED_BY(mutex) = false;
   bool is_stopping ABSL_GUARDED_BY(mutex) = false;
-  bool is_busy ABSL_GUARDED_BY(mutex) = false;             // some thread executes the queue
-  bool is_woken ABSL_GUARDED_BY(mutex) = false;            // the shard's thread is to do so
-  Instant wake_at ABSL_GUARDED_BY(mutex);                  // when the core wants its next step
-  Instant sleeping_until ABSL_GUARDED_BY(mutex) = kNever;  // the shard's thread
+  bool is_busy ABSL_GUARDED_BY(mutex) = false;                  // some thread executes the queue
+  bool is_woken ABSL_GUARDED_BY(mutex) = false;                 // the shard's thread is to do so
+  Instant wake_at ABSL_GUARDED_BY(mutex);                       // when the core wants its next step
+  Instant sleeping_until ABSL_GUARDED_BY(mutex) = kNever;       // the shard's thread
+  std::optional<Instant> scripts_until ABSL_GUARDED_BY(mutex);  // the core may hold one till then
 
   std::atomic<std::uint64_t> catalog_changes{0};
+  std::atomic<Instant> busy_since{kNever};  // with this group or script
 
   // Of the thread that executes the queue.
   std::vector<Queued> taken;
@@ -228,6 +252,17 @@ struct Shard::Impl {
   std::vector<Outgoing> outgoing;  // by receiver
 };
 
+CoreOptions Shard::Impl::core_options() {
+  CoreOptions all = options.core;
+  if (all.cpu_clock == nullptr) all.cpu_clock = thread_cpu_us;
+  if (all.run_script != nullptr)
+    all.run_script = [this](const auto&... script) {
+      busy_since.store(monotonic_now(), std::memory_order_relaxed);
+      return options.core.run_script(script...);
+    };
+  return all;
+}
+
 // ---- Queueing, on any thread ------------------------------------------------------------------------------------------
 
 bool Shard::Impl::ask(Asked asked) {
@@ -242,6 +277,9 @@ bool Shard::Impl::ask(Asked asked) {
   ++load.requests;
   load.bytes += asked.bytes;
   if (auto* write = std::get_if<ClientWrite>(&asked.request)) write->is_bulk = submits_bulk;
+  if (const auto* command = std::get_if<ClientCommand>(&asked.request);
+      command != nullptr && is_script(command->args))
+    scripts_until = after_ms(monotonic_now(), kScriptWaitsMs);
   if (submits_bulk)
     bulk_queue.emplace_back(std::move(asked));
   else
@@ -252,6 +290,7 @@ bool Shard::Impl::ask(Asked asked) {
 
 void Shard::Impl::post(Queued item, bool bulk) {
   const MutexLock lock(mutex);
+  if (is_script(item)) scripts_until = after_ms(monotonic_now(), kScriptWaitsMs);
   if (bulk)
     bulk_queue.push_back(std::move(item));
   else
@@ -267,10 +306,16 @@ void Shard::Impl::wake() {
   changed.notify_one();
 }
 
-void Shard::Impl::help() {
+bool Shard::Impl::may_execute(Turn::Length length) {
+  if (length == Turn::Length::kAny) return true;
+  if (scripts_until.has_value() && *scripts_until <= monotonic_now()) scripts_until.reset();
+  return !scripts_until.has_value();
+}
+
+void Shard::Impl::help(Turn::Length length) {
   const MutexLock lock(mutex);
   if (is_busy || is_stopping || !has_queued()) return;
-  if (!is_much()) return execute_queue(kRoundsForOthers);
+  if (!is_much() && may_execute(length)) return execute_queue(kRoundsForOthers, length);
   is_woken = true;
   changed.notify_one();
 }
@@ -282,7 +327,7 @@ void Shard::Impl::run() {
     const Instant at = monotonic_now();
     const bool is_due = wake_at <= at;
     if (!is_busy && (is_woken || is_stopping || is_due)) {
-      execute_queue(INT_MAX);
+      execute_queue(INT_MAX, Turn::Length::kAny);
       if (is_stopping) return;
       continue;
     }
@@ -300,7 +345,7 @@ void Shard::Impl::run() {
 
 // Runs until nothing is queued; after `rounds` the shard's own thread continues.
 // Precondition: no thread is busy.
-void Shard::Impl::execute_queue(int rounds) {
+void Shard::Impl::execute_queue(int rounds, Turn::Length length) {
   is_busy = true;
   is_woken = false;
   do {
@@ -313,7 +358,9 @@ void Shard::Impl::execute_queue(int rounds) {
     mutex.unlock();
     execute_groups();
     mutex.lock();
-  } while (has_queued() && --rounds > 0 && (rounds > kRoundsForOthers || !is_much()));
+  } while (has_queued() && --rounds > 0 && (rounds > kRoundsForOthers || !is_much()) &&
+           may_execute(length));
+  busy_since.store(kNever, std::memory_order_relaxed);
   is_busy = false;
   is_woken = has_queued();
   if (is_woken || is_stopping || wake_at < sleeping_until) changed.notify_one();
@@ -324,6 +371,7 @@ void Shard::Impl::execute_groups() {
   do {
     const std::size_t first = last;
     const Now at = now();
+    busy_since.store(at.mono, std::memory_order_relaxed);
     group_first_id = next_id;
     for (std::size_t bytes = 0;
          last < taken.size() && last < first + kMaxGroup && bytes < kMaxGroupBytes; ++last)
@@ -598,11 +646,11 @@ Shard::Bulk::Bulk() : outer_(std::exchange(submits_bulk, true)) {}
 
 Shard::Bulk::~Bulk() { submits_bulk = outer_; }
 
-Shard::Turn::Turn() : outer_(std::exchange(current_turn, this)) {}
+Shard::Turn::Turn(Length length) : outer_(std::exchange(current_turn, this)), length_(length) {}
 
 Shard::Turn::~Turn() {
   current_turn = outer_;
-  for (Impl* shard : shards_) shard->help();
+  for (Impl* shard : shards_) shard->help(length_);
 }
 
 void Shard::Turn::add(Impl& shard) {
@@ -658,6 +706,10 @@ void Shard::look(std::function<void(const Core&)> callback) {
 }
 
 std::uint64_t Shard::catalog_changes() const { return impl_->catalog_changes; }
+
+bool Shard::is_hung(Instant now) const {
+  return impl_->busy_since.load(std::memory_order_relaxed) <= after_ms(now, -kHungMs);
+}
 
 void Shard::inspect(std::function<void(const CoreStatus&)> callback) {
   Inspect inspect{.callback = std::move(callback)};

@@ -59,7 +59,9 @@ class Shard {
   // executes it, unless another is at it.
   class Turn {
    public:
-    Turn();
+    // kBrief: the thread answers heartbeats, so a shard that has scripts to run uses its own.
+    enum class Length : std::uint8_t { kAny, kBrief };
+    explicit Turn(Length length = Length::kAny);
     ~Turn();
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
@@ -69,6 +71,7 @@ class Shard {
     void add(Impl& shard);
 
     Turn* const outer_;
+    const Length length_;
     std::vector<Impl*> shards_;  // that this thread has queued something at
   };
 
@@ -113,6 +116,10 @@ class Shard {
 
   // How often a commit has changed the catalog, if this shard has it. It counts before anybody hears of the commit.
   std::uint64_t catalog_changes() const;
+
+  // Whether it has finished neither a group nor a script for kHungMs, as when its disk hangs.
+  bool is_hung(Instant now) const;
+  static constexpr std::int64_t kHungMs = 10'000;
 
   // Calls back with the state of the shard.
   void inspect(std::function<void(const CoreStatus&)> callback);

@@ -28,7 +28,7 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
     if (!peer_.has_value()) {
       if (!accept()) return;
     } else {
-      const Shard::Turn turn;
+      const Shard::Turn turn(Shard::Turn::Length::kBrief);
       for (const std::string& message : incoming_.messages()) service_.receive_(*peer_, message);
       if (incoming_.has_heartbeat()) answer_heartbeat();
     }
