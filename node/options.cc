@@ -91,6 +91,7 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.core.process_pause_ms = std::min(
       options.core.process_pause_ms,
       std::max(config.replication.failure_timeout_ms - 2 * heartbeat_ms, heartbeat_ms * 3 / 2));
+  options.core.expiry_grace_ms = config.storage.expiry_grace_ms;
   options.core.max_pending = config.limits.max_pending_requests;
   options.core.max_log_entries = config.limits.max_dot_log_entries;
   options.core.replication.probe_interval_ms = config.replication.probe_interval_ms;

@@ -402,6 +402,8 @@ Plan make_plan(std::uint64_t seed) {
   plan.redis = seed % 100 >= 92 && seed % 100 < 98;  // some, so that all others keep their meaning
   if (plan.redis) {
     plan.cluster.redis_is_single_partition = seed % 100 >= 95;
+    if (Rng grace = stream(seed, "grace"); grace.below(2) == 0)
+      plan.cluster.core.expiry_grace_ms = grace.between(1, 3000);
     plan.policies = {""};
     plan.max_ttl_ms = 0;
     plan.sessions = plan.history = false;

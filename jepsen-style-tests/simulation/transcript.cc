@@ -135,6 +135,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "strict") options.core.recalls = true;
     if (option == "window") options.core.requests.window_ms = value;
     if (option == "upkeep") options.core.maintenance_interval_ms = value;
+    if (option == "grace") options.core.expiry_grace_ms = value;
     if (option == "kept") options.kept_changes = value;
     if (option == "skew") options.core.max_clock_skew_ms = number_of(word.substr(at + 1));
   }
@@ -184,7 +185,8 @@ std::string Scene::describe(const std::vector<Version>& versions) {
   if (versions.empty()) return "nothing";
   std::string out;
   for (const Version& version : versions)
-    absl::StrAppend(&out, out.empty() ? "" : ", ", version.value.value_or("a marker"), " (",
+    absl::StrAppend(&out, out.empty() ? "" : ", ",
+                    is_emptied(version) ? "emptied" : version.value.value_or("a marker"), " (",
                     name(version.dot), ")");
   return out;
 }

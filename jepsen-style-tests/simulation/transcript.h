@@ -11,7 +11,7 @@
 //   watch NODE [again: with the token of the last watcher]   events NODE (since the last time)
 //   strict keys: cluster strict=1 window=MS upkeep=MS   put NODE strict:KEY VALUE [absent] [adds] [patient] [&: `answers` shows it]
 //     hold NODE NODE asks|takes|answers|pages|others... (such messages wait)   release NODE NODE   link NODE NODE (ends a cut)
-//   Redis: cluster whole=1 large=LEAVES format=2   redis NODE COMMAND ARGUMENT... [&]   hold NODE NODE replies
+//   Redis: cluster whole=1 large=LEAVES format=2 grace=MS   redis NODE COMMAND ARGUMENT... [&]   hold NODE NODE replies
 //   clock NODE OFFSET_MS   run MS   show KEY   converge   warnings   clocks   logs   conflicts
 #pragma once
 

@@ -247,7 +247,24 @@ void Truth::issued(const Delta& delta) {
                          to_string(delta.context)));
 }
 
+// Unknown is only what a replica has written again, as it was, when it took back a late attempt.
+void Truth::take_emptied(OfKey& key, const Version& version) {
+  const auto known = writes_.find(version.dot);
+  if (known == writes_.end()) {
+    Version whole = version;
+    whole.value.reset();
+    whole.expires = {};
+    return take_version(key, whole);
+  }
+  const Written& written = known->second;
+  if (written.key != &key || written.hlc != version.hlc || version.value != "" ||
+      !may_be_gone(version.dot))
+    violate(Check::kOneVersionPerDot, absl::StrCat(to_string(version.dot), " of ", *key.name,
+                                                   " is emptied, and is not what has expired"));
+}
+
 void Truth::take_version(OfKey& key, const Version& version) {
+  if (is_emptied(version)) return take_emptied(key, version);
   const auto [it, is_new] = writes_.try_emplace(
       version.dot, Written{&key, version.hlc, version.value, version.expires, writes_.size()});
   if (!is_new) {

@@ -198,6 +198,7 @@ class Truth {
   void take_clock(std::size_t node, Partition partition, std::string_view bytes);
   void take_object(std::size_t node, std::string_view key, std::optional<std::string_view> bytes);
   void issued(const Delta& delta);
+  void take_emptied(OfKey& key, const Version& version);
   void take_version(OfKey& key, const Version& version);
   void note_delta(std::size_t node, const Event& event);
   void take_conflict(std::size_t node, std::string_view key, std::optional<std::string_view> bytes);

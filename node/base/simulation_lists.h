@@ -60,6 +60,8 @@
   X(kConditionBehind, "a replica had to catch up before it could decide a condition")            \
   X(kConditionNotMet, "a put was refused, for it was to be the first and the key had a value")   \
   X(kExistsAlready, "a put was refused, for the first write had won")                            \
+  X(kExpiredEmptied, "an expired version that a replica lacked lost its bytes")                  \
+  X(kExpiredByMajority, "a majority deleted an expired key after the grace")                     \
   X(kExpiredDropped, "an expired version became stable and was dropped")                         \
   X(kForwardedSkewed, "a replica whose clock was off forwarded a write")                         \
   X(kForwardedOn, "a forwarded write that one replica refused was taken to the next")            \
@@ -220,6 +222,8 @@
   X(kExpiredShown, "a read returns what has expired")                                           \
   X(kExpiredDroppedUnstable, "what has expired is dropped though older writes may arrive")      \
   X(kExpiredLeavesNoFloor, "a write's time may be before that of a dropped expired version")    \
+  X(kEmptiedByOwnClock, "one clock decides that a value has expired and loses its bytes")       \
+  X(kGraceWithoutMajority, "an expired key is deleted after the grace, whoever has heard")      \
   X(kExpiredUnheard, "a key that has expired is deleted though others may have given it time")  \
   X(kHalfOfACommand, "what one command has written is taken elsewhere one after the other")     \
   X(kTimeOfAnyValue, "a time counts for a value that was set without knowledge of it")          \

@@ -43,6 +43,60 @@ TEST(LowDisks, TakeTheDeleteOfALargeKey) {
   EXPECT_EQ(say(cluster.command_now(0, {"DEL", "k"}, Level::kAll)), "1");
 }
 
+std::size_t bytes_of_values(const Cluster& cluster, std::size_t node) {
+  std::size_t bytes = 0;
+  for (std::uint32_t p = 0; p < cluster.ring().partitions(); ++p)
+    for (const auto& [key, versions] :
+         cluster.objects(node, Partition{static_cast<std::uint16_t>(p)}))
+      for (const Version& version : versions) bytes += version.value.value_or("").size();
+  return bytes;
+}
+
+TEST(NodeDown, ExpiredKeysStayUnlessThereIsAGrace) {
+  for (const std::uint32_t format : {1, 2})
+    for (const std::int64_t grace_ms : {0, 5000}) {
+      SCOPED_TRACE(absl::StrCat("format ", format, ", grace ", grace_ms));
+      sim::ClusterOptions options;
+      options.voted_format = format;
+      options.core.expiry_grace_ms = grace_ms;
+      Cluster cluster(options);
+      cluster.run_for(3000);
+      cluster.isolate(2);
+      cluster.run_for(5000);
+      const std::string page(1000, 'p');
+      EXPECT_EQ(say(cluster.command_now(0, {"SET", "s", page, "PX", "1000"})), "OK");
+      EXPECT_EQ(say(cluster.command_now(0, {"HSET", "h", "f", page})), "1");
+      EXPECT_EQ(say(cluster.command_now(0, {"PEXPIRE", "h", "1000"})), "1");
+      cluster.run_for(5000);
+      EXPECT_GE(bytes_of_values(cluster, 0), 2000U) << "the grace is not over";
+      cluster.run_for(10'000);
+      for (const std::size_t node : {0, 1})
+        EXPECT_EQ(bytes_of_values(cluster, node) == 0, grace_ms > 0) << node;
+      cluster.heal_all();
+      EXPECT_TRUE(cluster.run_until([&] { return cluster.is_quiet(); }, 120'000));
+    }
+}
+
+TEST(NodeDown, ExpiredValuesOfOtherBucketsLoseTheirBytes) {
+  Cluster cluster({});
+  cluster.run_for(3000);
+  cluster.isolate(2);
+  cluster.run_for(5000);
+  sim::WriteOptions options;
+  options.ttl_ms = 2000;
+  for (const char* key : {"k", "siblings:k", "fww:k", "register:k", "map:k"})
+    cluster.write(0, key, std::string(1000, 'p'), options);
+  cluster.run_for(1000);
+  EXPECT_EQ(bytes_of_values(cluster, 1), 5000U);
+  cluster.run_for(3000);
+  for (const std::size_t node : {0, 1}) {
+    EXPECT_EQ(bytes_of_values(cluster, node), 0U);
+    EXPECT_EQ(cluster.expired(node), 5U) << "their versions stay";
+  }
+  cluster.heal_all();
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.is_quiet(); }, 120'000));
+}
+
 // Replicas that copy a write do not read what it replaces.
 TEST(RenewedTimes, LeaveOneEntryInTheIndexOfEachReplica) {
   for (const std::uint32_t format : {1, 2}) {

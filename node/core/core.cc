@@ -11,6 +11,7 @@
 #include "node/redis/leaves.h"
 #include "node/storage/database.h"
 #include "node/storage/keys.h"
+#include "node/strict/majority_time.h"
 
 namespace kv {
 namespace {
@@ -537,13 +538,20 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
     return done.ok() && *done >= share ? limit : done;
   };
   const WallMs in_use_since = commands_.oldest_time(replica.partition(), step.now.wall);
+  std::optional<WallMs> agreed;
+  if (const auto time = strict::majority_time(neighbours_, replica.partition(), step.now))
+    agreed = time->earliest;
+  std::optional<Replica::Grace> grace;
+  if (options_.expiry_grace_ms > 0 && agreed.has_value())
+    grace = {WallMs{agreed->ms - options_.expiry_grace_ms},
+             Quorum(ring_, replica.partition(), Level::kQuorum), neighbours_.self};
   for (const absl::StatusOr<std::size_t>& done :
        {replica.prune_log(step.tx, step.now.wall, limit),
         replica.cut_log(step.tx, neighbours_.up, shares * options_.max_log_entries, limit),
-        strict_.can_expire_more() ? replica.drop_due(step.tx, step.now.wall, limit)
+        strict_.can_expire_more() ? replica.drop_due(step.tx, step.now.wall, limit, agreed)
                                   : absl::StatusOr<std::size_t>(0),
         is_skewed(step.now) ? absl::StatusOr<std::size_t>(0)
-                            : replica.delete_expired(step.tx, hlc_, in_use_since, limit),
+                            : replica.delete_expired(step.tx, hlc_, in_use_since, limit, grace),
         delete_ended(), replica.delete_orphans(step.tx, hlc_, limit),
         replica.drop_requests(step.tx, step.now.wall, options_.requests, limit)})
     note(done.status(), done.ok() ? *done : 0);

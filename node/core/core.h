@@ -41,6 +41,7 @@ struct CoreOptions {
   // What was committed is synced after this time at the latest.
   std::int64_t sync_interval_ms = 100;
   std::int64_t maintenance_interval_ms = 250;  // what nobody needs is looked for so often
+  std::int64_t expiry_grace_ms = 0;            // see Replica::Grace; 0: none
   std::int64_t spare_read_after_ms = 50;
   std::int64_t repair_bytes_per_s = Reads::kRepairBytesPerS;  // sent by reads to replicas behind
   std::size_t max_pending = 10'000;         // requests under way, reads and writes each

@@ -3,6 +3,8 @@
 // Until then they are hidden. A key is deleted like any other, by a write that names what it has seen; so nobody may have given it more
 // time unseen. Every other replica must know its time, and must have heard of a write that was made here after it. By then the key is
 // hidden there, too, and whatever was done to it before has come here.
+//
+// With a grace, a majority takes the place of all once that has passed. It has every time that was acknowledged at QUORUM.
 #include <algorithm>
 
 #include "node/base/limits.h"
@@ -28,6 +30,12 @@ std::int64_t skew_ms(const HlcClock& hlc) { return hlc.latest_elsewhere(WallMs{}
 
 }  // namespace
 
+struct Replica::Expiring {
+  WallMs wall;
+  WallMs until;  // keys that have expired by then may go
+  const std::optional<Grace>& grace;
+};
+
 WallMs Replica::filed_at(KeyTime time) const {
   const std::int64_t wait_ms = time.by == state_.actor ? 0 : kOthersDeleteAfterMs;
   return WallMs{std::max<std::int64_t>(time.at.ms + wait_ms, 2)};
@@ -48,36 +56,53 @@ void Replica::delete_later(storage::WriteBatch& batch, const std::string& expiry
   next_expiry_ = std::min(next_expiry_, at);
 }
 
+bool Replica::is_settled_at_majority(const Grace& grace, const Clock& dots) const {
+  if (KV_PLANTED(kGraceWithoutMajority)) return true;
+  return grace.majority.would_suffice([&](NodeIndex node) {
+    if (node == grace.self) return is_fit() && durable_.covers(dots);
+    const auto peer = peers_.find(node);
+    return peer != peers_.end() && peer->second.is_fit && peer->second.settled.covers(dots);
+  });
+}
+
 absl::StatusOr<std::size_t> Replica::delete_expired(Transaction& tx, HlcClock& hlc, WallMs wall,
-                                                    std::size_t limit) {
-  if (notice_.has_value() && state_.pruned.contains(notice_->dot)) {
-    noticed_ = notice_->at;
-    notice_.reset();
-  }
-  WallMs until = peers_.empty() ? wall : noticed_;
+                                                    std::size_t limit,
+                                                    const std::optional<Grace>& grace) {
+  const auto hear = [](Notices& notices, const auto& is_heard) {
+    if (!notices.pending.has_value() || !is_heard(notices.pending->first)) return;
+    notices.heard = notices.pending->second;
+    notices.pending.reset();
+  };
+  hear(to_all_, [&](Dot dot) { return state_.pruned.contains(dot); });
+  if (grace.has_value())
+    hear(to_majority_, [&](Dot dot) { return is_settled_at_majority(*grace, Clock{dot}); });
+  WallMs until = peers_.empty() ? wall : to_all_.heard;
+  if (grace.has_value()) until = std::max(until, to_majority_.heard);
   if (KV_PLANTED(kExpiredUnheard)) until = wall;
   std::size_t left = limit;
   if (next_expiry_ <= until) {
     const WallMs from = std::exchange(next_expiry_, WallMs{INT64_MAX});
-    const absl::Status status = delete_expired_since(tx, hlc, wall, from, until, left);
+    const absl::Status status = delete_expired_since(tx, hlc, {wall, until, grace}, from, left);
     if (!status.ok()) next_expiry_ = std::min(next_expiry_, from);
     if (!status.ok()) return status;
     if (next_expiry_ <= until) return limit;
   }
-  const absl::Status noticed = give_notice(tx, hlc, wall);
+  const WallMs everywhere{wall.ms - skew_ms(hlc)};
+  absl::Status noticed = give_notice(tx, hlc, to_all_, everywhere);
+  if (noticed.ok() && grace.has_value())
+    noticed = give_notice(tx, hlc, to_majority_, std::min(everywhere, grace->over));
   if (!noticed.ok()) return noticed;
   return limit - left;
 }
 
 // Once for all keys that have expired meanwhile. Most often some write is made anyway until upkeep looks again.
-absl::Status Replica::give_notice(Transaction& tx, HlcClock& hlc, WallMs wall) {
-  const WallMs everywhere{wall.ms - skew_ms(hlc)};
-  if (peers_.empty() || next_expiry_ > everywhere) return absl::OkStatus();
-  if (!notice_.has_value()) {
-    notice_ = {{state_.actor, state_.clock.base(state_.actor) + 1}, everywhere};
+absl::Status Replica::give_notice(Transaction& tx, HlcClock& hlc, Notices& notices, WallMs at) {
+  if (peers_.empty() || next_expiry_ > at) return absl::OkStatus();
+  if (!notices.pending.has_value()) {
+    notices.pending = {next_dot(), at};
     return absl::OkStatus();
   }
-  if (state_.clock.contains(notice_->dot)) return absl::OkStatus();
+  if (state_.clock.contains(notices.pending->first)) return absl::OkStatus();
   std::string key;
   const std::string end = storage::prefix_end(storage::expiry_prefix(partition_));
   const absl::Status scanned =
@@ -111,8 +136,9 @@ void Replica::note_expired(const storage::View& view, const std::string& leaf, W
 }
 
 // Nothing expires before `from`: so what was deleted lately, which the engine still skips one by one, is left out.
-absl::Status Replica::delete_expired_since(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs from,
-                                           WallMs until, std::size_t& left) {
+absl::Status Replica::delete_expired_since(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
+                                           WallMs from, std::size_t& left) {
+  const WallMs until = expiring.until;
   std::vector<std::string> entries;
   const std::string end = storage::prefix_end(storage::expiry_prefix(partition_));
   const absl::Status scanned =
@@ -130,7 +156,7 @@ absl::Status Replica::delete_expired_since(Transaction& tx, HlcClock& hlc, WallM
     }
     --left;
     tx.batch.erase(Family::kMeta, entry);
-    const absl::Status deleted = delete_key(tx, hlc, wall, until, std::string(key), left);
+    const absl::Status deleted = delete_key(tx, hlc, expiring, std::string(key), left);
     if (!deleted.ok()) tx.batch.put(Family::kMeta, entry, "");
     if (!deleted.ok()) return deleted;
   }
@@ -161,6 +187,15 @@ absl::StatusOr<Object> Replica::read_strings(const storage::View& view,
   return Object{{storage::to_version(*plain)}, {}};
 }
 
+bool Replica::Times::are_over(WallMs by) const {
+  const auto is_over = [&](const Version& time) {
+    const std::int64_t at = storage::due_ms(time.value.value_or(""));
+    return at != 0 && at <= by.ms;
+  };
+  if (counts.has_value()) return is_over(*counts);
+  return !all.versions.empty() && std::all_of(all.versions.begin(), all.versions.end(), is_over);
+}
+
 absl::StatusOr<Replica::Times> Replica::times_of(const storage::View& view,
                                                  std::string_view leaf) const {
   auto expiry = read_shown(view, storage::beside(leaf, storage::kExpiryField));
@@ -183,54 +218,20 @@ absl::StatusOr<Replica::Times> Replica::times_of(const storage::View& view,
   return times;
 }
 
-absl::Status Replica::read_shown_range(const storage::View& view, std::string_view from,
-                                       std::string_view end, std::size_t max_items,
-                                       std::size_t max_bytes, std::vector<Item>& items,
-                                       bool& more) const {
-  absl::Status status = read_range(view, from, end, max_items, max_bytes, items, more);
-  if (!status.ok()) return status;
-  std::vector<Item> stored = std::exchange(items, {});
-  // Makes room for the time, which hide_ended() fills in.
-  const auto add_time = [&](const std::string& expiry) {
-    if (!status.ok() || expiry < from || (!items.empty() && items.back().key >= expiry)) return;
-    const auto strings = read_strings(view, expiry);
-    status = strings.status();
-    if (strings.ok() && !storage::times_of({}, *strings).empty()) items.push_back({expiry, {}, {}});
-  };
-  for (Item& item : stored) {
-    if (PolicyKind{item.key.front()} == PolicyKind::kRedis)
-      if (const std::string expiry = storage::beside(item.key, storage::kExpiryField);
-          expiry < item.key)
-        add_time(expiry);
-    items.push_back(std::move(item));
-  }
-  // A range of that leaf alone.
-  const std::string first = std::string(from) + static_cast<char>(PolicyKind::kRegister);
-  if (!more && first < end && storage::is_leaf_key(first) && storage::is_expiry(first))
-    add_time(first);
-  if (status.ok()) status = hide_ended(view, items);
-  if (status.ok()) status = name_early_segments(view, from, end, items, more);
-  return status.ok() ? fold_segments(view, max_bytes, items, more) : status;
-}
-
 // What is written at the same time elsewhere stays. A large key is deleted in steps, its time last, which hides the rest until then.
-absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs until,
+absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
                                  const std::string& expiry, std::size_t& left) {
+  const auto& [wall, until, grace] = expiring;
   const auto begun = half_deleted_.extract(expiry);
   const auto times = times_of(tx.view, expiry);
   if (!times.ok()) return times.status();
   const auto& [all, counts] = *times;
-  // It may have been set anew since.
-  const auto is_over = [&](const Version& time) {
-    const std::int64_t at = storage::due_ms(time.value.value_or(""));
-    return at != 0 && at <= until.ms;
-  };
-  const bool is_due =
-      counts.has_value()
-          ? is_over(*counts)
-          : !all.versions.empty() && std::all_of(all.versions.begin(), all.versions.end(), is_over);
-  if (!is_due) return absl::OkStatus();
+  if (!times->are_over(until)) return absl::OkStatus();  // it has been set anew
   bool is_known = peers_.empty() || state_.pruned.covers(dots_of(all));
+  if (!is_known && grace.has_value() && times->are_over(to_majority_.heard)) {
+    is_known = is_settled_at_majority(*grace, dots_of(all));
+    if (is_known) KV_MARK(kExpiredByMajority);
+  }
   if (KV_PLANTED(kExpiredUnheard)) is_known = true;
   if (!is_known) {
     delete_later(tx.batch, expiry, wall);

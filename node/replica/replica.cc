@@ -475,7 +475,8 @@ Replica::Traits Replica::traits_of(std::string_view key, const Object& object) c
     bool may_go = is_stable(version.dot);
     if (KV_PLANTED(kExpiredDroppedUnstable)) may_go = true;
     if (may_go && is_needed(version, object.versions)) continue;
-    if (may_go || (version.lineage && version.value.has_value())) traits.drop_times.push_back(*at);
+    if (may_go || may_be_emptied(version) || (version.lineage && version.value.has_value()))
+      traits.drop_times.push_back(*at);
     if (!may_go && state_.cut.contains(version.dot)) traits.kept.add(version.dot);
   }
   return traits;
@@ -671,8 +672,7 @@ bool Replica::is_behind_itself(const Clock& clock) const {
 
 void Replica::renew_actor(Rng& rng) {
   state_.actor = fresh_actor(rng);
-  notice_.reset();
-  noticed_ = {};
+  to_all_ = to_majority_ = {};
   has_caught_up_ = false;
   touch();
   for (const auto& [peer, clock] : peers_) unheard_.insert(peer);

@@ -35,6 +35,7 @@
 #include "node/replica/residents.h"
 #include "node/replica/step.h"
 #include "node/resolution/policy.h"
+#include "node/ring/quorum.h"
 #include "node/storage/keys.h"
 #include "node/storage/plain_record.h"
 #include "node/storage/record_codec.h"
@@ -335,13 +336,22 @@ class Replica {
   absl::StatusOr<std::size_t> cut_log(Transaction& tx, const std::vector<bool>& up,
                                       std::uint64_t max_entries, std::size_t limit);
 
-  // Stable versions whose time had not come when their log entry was pruned.
-  absl::StatusOr<std::size_t> drop_due(Transaction& tx, WallMs wall, std::size_t limit);
+  // Stable versions whose time had not come when their log entry was pruned; and the bytes of others
+  // that have expired by `agreed`, the time of a majority's clocks, if that is known.
+  absl::StatusOr<std::size_t> drop_due(Transaction& tx, WallMs wall, std::size_t limit,
+                                       std::optional<WallMs> agreed = {});
 
+  // What has expired by this time waits for a majority only.
+  struct Grace {
+    WallMs over;
+    Quorum majority;
+    NodeIndex self;
+  };
   // Keys of databases that have expired, once every replica knows of it: or of those that the log is kept for (cut_log), so no more
   // of them wait than it has entries. Precondition: this node's clock is right (expired_keys.cc).
   absl::StatusOr<std::size_t> delete_expired(Transaction& tx, HlcClock& hlc, WallMs wall,
-                                             std::size_t limit);
+                                             std::size_t limit,
+                                             const std::optional<Grace>& grace = {});
 
   // Whether upkeep has yet to find that this time of a key of a database is over.
   bool is_to_expire(const storage::View& view, const std::string& expiry, WallMs at) const;
@@ -429,7 +439,7 @@ class Replica {
     bool value = false;
     bool marker = false;
     bool context = false;
-    std::vector<WallMs> drop_times;  // of stable versions and strict values: they are in the index
+    std::vector<WallMs> drop_times;  // of those that are in the index: see traits_of()
     Clock kept;                      // dots of versions whose log entries outlived a cut
     std::uint64_t perishables = 0;   // as in storage::ReplicaState
     std::vector<KeyTime> times{};    // of a key of a database: they are in the index, too
@@ -505,26 +515,33 @@ class Replica {
   void drop_perished(Transaction& tx, WallMs wall, const std::string& key, Object object);
   void ask_to_expire(storage::WriteBatch& batch, const std::string& key, const Version& version,
                      WallMs now);
-  absl::Status drop_due_since(Transaction& tx, WallMs wall, WallMs from, std::size_t& left);
+  void empty_expired(Transaction& tx, WallMs wall, std::optional<WallMs> agreed,
+                     const std::string& key, Object& object);
+  absl::Status drop_due_since(Transaction& tx, WallMs wall, std::optional<WallMs> agreed,
+                              WallMs from, std::size_t& left);
   // A version of the leaf `key` has this time from now on, or no more.
   void file_time(storage::WriteBatch& batch, std::string_view key, KeyTime time);
   void unfile_time(storage::WriteBatch& batch, std::string_view key, KeyTime time) const;
   WallMs filed_at(KeyTime time) const;
   void delete_later(storage::WriteBatch& batch, const std::string& expiry, WallMs at);
   void note_expired(const storage::View& view, const std::string& leaf, WallMs at) const;
-  absl::Status give_notice(Transaction& tx, HlcClock& hlc, WallMs wall);
-  absl::Status delete_expired_since(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs from,
-                                    WallMs until, std::size_t& left);
+  struct Notices;
+  absl::Status give_notice(Transaction& tx, HlcClock& hlc, Notices& notices, WallMs at);
+  bool is_settled_at_majority(const Grace& grace, const Clock& dots) const;
+  struct Expiring;
+  absl::Status delete_expired_since(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
+                                    WallMs from, std::size_t& left);
   absl::Status forget_times(Transaction& tx, HlcClock& hlc, const std::string& expiry);
   // Of the key that a leaf belongs to (storage/database.h), without what is hidden.
   struct Times {
     Object all;
     std::optional<Version> counts;
+    bool are_over(WallMs by) const;
   };
   absl::StatusOr<Times> times_of(const storage::View& view, std::string_view leaf) const;
   // Its leaf v, perhaps without the values; with what is hidden.
   absl::StatusOr<Object> read_strings(const storage::View& view, std::string_view leaf) const;
-  absl::Status delete_key(Transaction& tx, HlcClock& hlc, WallMs wall, WallMs until,
+  absl::Status delete_key(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
                           const std::string& expiry, std::size_t& left);
   // Of the leaves whose storage keys begin with `prefix`.
   absl::Status delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended,
@@ -607,14 +624,14 @@ class Replica {
   std::set<std::string> announced_;  // keys of objects that are ahead for good: once is enough
   WallMs next_due_{};                // no stable version is due before; found out by looking
   WallMs next_expiry_{};             // the same of keys of databases that are to be deleted
-  // A write of this replica that others have yet to hear of. What expires until then will have expired by every node's clock.
-  struct Notice {
-    Dot dot;
-    WallMs at;
+  // A notice is a write of this replica. Whoever has heard of it hides what expired by its time, and
+  // what it had written before is here.
+  struct Notices {
+    std::optional<std::pair<Dot, WallMs>> pending;
+    WallMs heard{};  // the time of the last one that was
   };
-  std::optional<Notice> notice_;
-  // That of the last one that all have heard of; whatever they had written before is here.
-  WallMs noticed_{};
+  Notices to_all_;
+  Notices to_majority_;
   // Expired keys that are being deleted, by the storage key of their time.
   struct HalfDeleted {
     Dot time;          // by which it has expired

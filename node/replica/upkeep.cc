@@ -19,6 +19,10 @@ namespace {
 // To read so much of a value takes as long as all else that is done for an entry.
 constexpr std::size_t kBytesAsAnEntry = 4096;
 
+// An expired value that cannot be emptied yet is looked at again within these times.
+constexpr std::int64_t kSoonestAgainToEmptyMs = 250;
+constexpr std::int64_t kLatestAgainToEmptyMs = 30'000;
+
 // What it costs to read it, beyond the entry that names it.
 std::size_t cost_in_entries(const Object& object) {
   std::size_t entries = 0;
@@ -164,6 +168,29 @@ void Replica::drop_perished(Transaction& tx, WallMs wall, const std::string& key
   if (gone > 0) save(tx.batch, key, std::move(object), before);
 }
 
+// By the clocks of a majority, since other replicas may get the version from here.
+void Replica::empty_expired(Transaction& tx, WallMs wall, std::optional<WallMs> agreed,
+                            const std::string& key, Object& object) {
+  if (KV_PLANTED(kEmptiedByOwnClock)) agreed = wall;
+  std::optional<Traits> before;
+  for (Version& version : object.versions) {
+    if (!may_be_emptied(version) || !is_expired(version, wall) || is_stable(version.dot)) continue;
+    if (!agreed.has_value() || !is_expired(version, *agreed)) {
+      const std::int64_t wait_ms =
+          agreed.has_value() ? version.expires.ms - agreed->ms : kLatestAgainToEmptyMs;
+      drop_later(
+          tx.batch, key,
+          WallMs{wall.ms + std::clamp(wait_ms, kSoonestAgainToEmptyMs, kLatestAgainToEmptyMs)});
+      continue;
+    }
+    if (!before.has_value()) before = traits_of(key, object);
+    KV_MARK(kExpiredEmptied);
+    version.value = "";
+    version.expires = kEmptiedTime;
+  }
+  if (before.has_value()) save(tx.batch, key, object, *before);
+}
+
 absl::StatusOr<std::size_t> Replica::cut_log(Transaction& tx, const std::vector<bool>& up,
                                              std::uint64_t max_entries, std::size_t limit) {
   if (KV_PLANTED(kLogUnbounded)) return 0;
@@ -235,19 +262,21 @@ void Replica::drop_later(storage::WriteBatch& batch, std::string_view key, WallM
   next_due_ = std::min(next_due_, at);
 }
 
-absl::StatusOr<std::size_t> Replica::drop_due(Transaction& tx, WallMs wall, std::size_t limit) {
+absl::StatusOr<std::size_t> Replica::drop_due(Transaction& tx, WallMs wall, std::size_t limit,
+                                              std::optional<WallMs> agreed) {
   if (wall < next_due_) return 0;
   // What comes in meanwhile may be due before the rest.
   const WallMs from = std::exchange(next_due_, WallMs{kMaxExpiresMs});
   std::size_t left = limit;
-  const absl::Status status = drop_due_since(tx, wall, from, left);
+  const absl::Status status = drop_due_since(tx, wall, agreed, from, left);
   if (!status.ok()) next_due_ = std::min(next_due_, from);
   if (!status.ok()) return status;
   return next_due_ > wall ? limit - left : limit;
 }
 
 // Nothing is due before `from`: so what was dropped lately, which the engine still skips one by one, is left out.
-absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, WallMs from, std::size_t& left) {
+absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, std::optional<WallMs> agreed,
+                                     WallMs from, std::size_t& left) {
   const std::string end = storage::prefix_end(storage::due_prefix(partition_));
   const WallMs first = std::max(from, WallMs{2});  // before that are the entries of Ended
   std::vector<std::string> due;                    // and the next one that will be
@@ -275,6 +304,7 @@ absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, WallMs from, 
     auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
     left -= std::min(left, cost_in_entries(*object));
+    empty_expired(tx, wall, agreed, key, *object);
     drop_perished(tx, wall, key, *std::move(object));
     tx.batch.erase(Family::kMeta, entry);
   }

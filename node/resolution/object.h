@@ -35,6 +35,15 @@ inline bool is_value(const Version& version) {
   return version.value.has_value() && !is_reset(version);
 }
 
+// An expired version that a replica still lacks is *emptied*: it contends as before, without its bytes.
+// It gets a time that is over by every clock, so that no node ever shows the empty value.
+constexpr WallMs kEmptiedTime{2};
+inline bool is_emptied(const Version& version) { return version.expires == kEmptiedTime; }
+inline bool may_be_emptied(const Version& version) {
+  return version.expires > kEmptiedTime && !version.lineage && version.value.has_value() &&
+         !version.value->empty();
+}
+
 // Of a strict version that is a value; else 0.
 inline Hlc fence_of(const Version& version) {
   return version.lineage && version.value.has_value() ? version.lineage->fence : Hlc{};

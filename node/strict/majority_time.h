@@ -1,5 +1,5 @@
-// What time it is for a strict key: by the clocks of a majority of its replicas, as heartbeats tell
-// them.
+// What time it is by the clocks of a majority of a partition's replicas, as heartbeats tell them: for
+// strict keys, and for whatever else one wrong clock must not expire.
 //
 // If only a minority of the clocks is wrong, by whatever amount, the true time is between
 // `earliest` and `latest`. A time to live starts at the latest and is over by the earliest, so it

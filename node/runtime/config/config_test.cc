@@ -86,6 +86,7 @@ block_cache_bytes = "1GiB"
 write_buffer_bytes = 2000000
 change_log_bytes = 5000000
 sync_interval_ms = 7
+expiry_grace_ms = 8
 expect_data = true
 [limits]
 max_pending_requests = 11
@@ -122,6 +123,7 @@ level = "error"
   EXPECT_EQ(config.storage.change_log_bytes, 5'000'000u);
   EXPECT_EQ(config.limits.max_watchers, 9u);
   EXPECT_EQ(config.storage.sync_interval_ms, 7);
+  EXPECT_EQ(config.storage.expiry_grace_ms, 8);
   EXPECT_TRUE(config.storage.expect_data);
   EXPECT_EQ(config.limits.max_pending_requests, 11u);
   EXPECT_EQ(config.limits.max_pending_bytes, 9u << 20);

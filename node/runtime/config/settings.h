@@ -68,6 +68,8 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   /* Promised: what was acknowledged at durability `os` is on disk after 100 ms. */ \
   X(std::int64_t, sync_interval_ms, 100, rule::ms(1, 100), \
     "How long a write at durability `os` may wait until it is on disk.") \
+  X(std::int64_t, expiry_grace_ms, 0, (rule::Number{1, 8760 * kHourMs, " ms", "never", kMinuteMs}), \
+    "How long an expired Redis key waits for a replica that is down, before a majority deletes it.") \
   X(bool, expect_data, false, rule::flag(), \
     "Whether the nodes have data, so that none may start on an empty directory.")
 
