@@ -85,6 +85,14 @@ class Router {
   // For any message that is answered, or must not be handled twice.
   std::uint64_t next_number() { return next_number_++; }
 
+  // The numbers of the last publications that were sent and received (publish.h).
+  struct LastPublished {
+    using Series = std::pair<Partition, PublicationKind>;
+    std::map<Series, std::uint64_t> sent;
+    std::map<std::pair<NodeIndex, Series>, std::uint64_t> received;
+  };
+  LastPublished& last_published() { return last_published_; }
+
   // ---- Sending ----
 
   template <Routable Kind>
@@ -207,6 +215,7 @@ class Router {
 
   std::set<std::pair<NodeIndex, std::uint64_t>> seen_;
   std::deque<std::pair<NodeIndex, std::uint64_t>> seen_order_;  // the oldest first
+  LastPublished last_published_;
   Instant last_turn_{};
   Instant resumed_at_{};
 };

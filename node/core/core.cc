@@ -324,7 +324,7 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
   else if (auto* election = std::get_if<ElectionMessage>(&message.body))
     commands_.on_election(step, from, partition, *election);
   else if (auto* published = std::get_if<Published>(&message.body))
-    on_published(step, router_, from, std::move(*published));
+    on_published(step, router_, from, partition, std::move(*published));
   else
     return strict_.handle(step, from, message);
   return true;
@@ -400,6 +400,7 @@ void Core::handle(Step& step, PeerUp& event) {
   replication_->on_peer_up(step, event.peer);
   commands_.on_peer_up(step, event.peer);
   strict_.on_peer_up(event.peer);
+  name_last_published(step, router_, event.peer);
   if (membership_.has_value()) membership_->on_peer_up(step, event.peer);
 }
 

@@ -122,8 +122,10 @@ CommandRequest as_command(const ElectionMessage& message) {
 }
 
 CommandRequest as_command(const Published& message) {
-  return carrying(message.request,
-                  {kPublished, message.publication.channel, message.publication.payload});
+  CommandRequest request = carrying(
+      message.request, {kPublished, message.publication.channel, message.publication.payload});
+  request.follows = message.previous;  // earlier versions ignore it
+  return request;
 }
 
 CommandRequest as_command(const ProgressQuery& message) {
@@ -156,7 +158,8 @@ absl::StatusOr<decltype(Message::body)> decode_words(CommandRequest request) {
   if (auto said = election_in(words); said.has_value())
     return Body(ElectionMessage{request.request, *std::move(said), std::move(request.after)});
   if (words.size() == 3 && words.front() == kPublished)
-    return Body(Published{request.request, {std::move(words[1]), std::move(words[2])}});
+    return Body(
+        Published{request.request, {std::move(words[1]), std::move(words[2])}, request.follows});
   if (words.front() == kProgressQuery)
     return Body(ProgressQuery{request.request, request.follows, request.is_patient});
   decode_options(request);

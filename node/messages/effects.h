@@ -33,7 +33,8 @@ struct Effects {
   std::vector<ClientReply> replies;
   std::vector<Publication>
       published;  // by other nodes' Redis clients, and by scripts, for the clients of this one
-  std::vector<std::string> warnings;  // for the log: things that an operator should know
+  std::vector<PublicationKind> missed;  // some were lost on their way here, before `published`
+  std::vector<std::string> warnings;    // for the log: things that an operator should know
   std::string
       topology;  // a later version of it, which all shards of the node are to be told of (NewTopology); or empty
   Instant wake_at = kNever;
@@ -53,6 +54,7 @@ struct Effects {
     messages.clear();
     replies.clear();
     published.clear();
+    missed.clear();
     warnings.clear();
     topology.clear();
     wake_at = kNever;

@@ -333,6 +333,12 @@ struct ProgressQuery {
   bool operator==(const ProgressQuery&) const = default;
 };
 
+// What nodes say to each other is a message on this channel, which no client hears.
+constexpr char kChannelOfNodes[] = "\1nodes";
+
+// Subscribers of one kind lose nothing when publications of the other are lost.
+enum class PublicationKind : std::uint8_t { kMessage, kKeyEvent };
+
 // A message for the subscribers of a channel.
 struct Publication {
   std::string channel;
@@ -343,6 +349,9 @@ struct Publication {
 struct Published {
   std::uint64_t request = 0;
   Publication publication;
+  // The `request` of the sender's last publication of this kind in this partition; 0: there was
+  // none, or the sender's version does not say. It shows the receiver what it has missed.
+  std::uint64_t previous = 0;
   bool operator==(const Published&) const = default;
 };
 

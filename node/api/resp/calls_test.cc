@@ -70,10 +70,8 @@ TEST(RedisCalls, AFullNodeRejectsNothingThatAConnectionWaitsFor) {
       const RedisReply reply = CallsAtNode::answer_to(call);
       EXPECT_FALSE(reply.is_error()) << reply.text;
     }
-    if (options.max_queued_requests > 0) continue;
-    EXPECT_TRUE(CallsAtNode::answer_to([&](const Done& done) {
-                  calls.publish("c", "m", done);
-                }).is_error());
+    const auto publish = [&](const Done& done) { calls.publish("c", "m", done); };
+    EXPECT_FALSE(CallsAtNode::answer_to(publish).is_error()) << "subscribers would miss it";
   }
 }
 

@@ -103,6 +103,7 @@ bool is_bounded(const Asked& asked) {
     return command->connection != 0 || command->is_paced;
   const auto* control = std::get_if<ClientControl>(&asked.request);
   return control != nullptr && (std::holds_alternative<ClientControl::FindPrimary>(control->what) ||
+                                std::holds_alternative<Publication>(control->what) ||
                                 std::holds_alternative<ClientControl::HandOver>(control->what));
 }
 
@@ -487,6 +488,7 @@ void Shard::Impl::execute(Effects& effects) {
   }
   const Instant next_send = send_all(effects.messages);
   for (ClientReply& reply : effects.replies) answer(reply);
+  for (const PublicationKind kind : effects.missed) options.on_missed(kind);
   for (const auto& [channel, payload] : effects.published) options.on_published(channel, payload);
   for (const std::string& warning : effects.warnings) log::warn(warning);
   if (!effects.topology.empty()) options.on_topology(effects.topology);
@@ -710,6 +712,8 @@ std::uint64_t Shard::catalog_changes() const { return impl_->catalog_changes; }
 bool Shard::is_hung(Instant now) const {
   return impl_->busy_since.load(std::memory_order_relaxed) <= after_ms(now, -kHungMs);
 }
+
+std::size_t Shard::held_bytes() const { return impl_->held_bytes; }
 
 void Shard::inspect(std::function<void(const CoreStatus&)> callback) {
   Inspect inspect{.callback = std::move(callback)};

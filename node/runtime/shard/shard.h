@@ -43,6 +43,8 @@ class Shard {
     std::function<void()> on_commit = [] {};  // after each; does not block
     std::function<void(const std::string& channel, const std::string& payload)> on_published =
         [](const std::string&, const std::string&) {};  // likewise
+    // Publications of another node were lost on their way here. Does not block.
+    std::function<void(PublicationKind)> on_missed = [](PublicationKind) {};
     // A later version of the topology is on the disk; all shards are to be told of it (NewTopology).
     std::function<void(const std::string& document)> on_topology = [](const std::string&) {};
     std::function<void(std::uint64_t version)> on_shown = [](std::uint64_t) {
@@ -120,6 +122,8 @@ class Shard {
   // Whether it has finished neither a group nor a script for kHungMs, as when its disk hangs.
   bool is_hung(Instant now) const;
   static constexpr std::int64_t kHungMs = 10'000;
+
+  std::size_t held_bytes() const;  // of the requests that have no answer yet
 
   // Calls back with the state of the shard.
   void inspect(std::function<void(const CoreStatus&)> callback);
