@@ -73,8 +73,9 @@ struct Node {
       : rings(checked(make_ring(options.config)), 1) {
     storage::RocksdbOptions rocksdb;
     rocksdb.data_dir = options.data_dir;
-    rocksdb.block_cache_bytes = block_cache_bytes(options.config);
-    rocksdb.write_buffer_bytes = options.config.storage.write_buffer_bytes;
+    const MemoryPlan memory = memory_plan(options.config);
+    rocksdb.block_cache_bytes = memory.block_cache;
+    rocksdb.write_buffer_bytes = memory.write_buffer_bytes;
     engine = checked(storage::RocksdbEngine::open(rocksdb));
     CoreOptions of_core = shard_options(options, rings.latest(), 0).core;
     of_core.format = kLatestFormat;  // as in a new directory

@@ -36,8 +36,9 @@ absl::Status DataDirectory::open_engine() {
   identity_.boot_id = boot_id();
   storage::RocksdbOptions rocksdb;
   rocksdb.data_dir = options_.data_dir;
-  rocksdb.block_cache_bytes = block_cache_bytes(options_.config);
-  rocksdb.write_buffer_bytes = options_.config.storage.write_buffer_bytes;
+  const MemoryPlan memory = memory_plan(options_.config);
+  rocksdb.block_cache_bytes = memory.block_cache;
+  rocksdb.write_buffer_bytes = memory.write_buffer_bytes;
   rocksdb.change_log_bytes = options_.config.storage.change_log_bytes;
   rocksdb.boot_id = identity_.boot_id;
   rocksdb.expects_data = options_.config.storage.expect_data && !told_by_.has_value();

@@ -19,22 +19,6 @@ namespace {
 
 constexpr std::int64_t kScrubRestMs = 3600 * 1000;  // between two passes through everything
 
-// By default a quarter of the cores. Half of a request's work is done outside its shard, and nodes
-// may share a machine: with three on two cores, two shards each are up to a fifth slower than one.
-std::uint32_t wanted_shards(const Config& config) {
-  if (config.server.shards > 0) return config.server.shards;
-  return std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
-}
-
-std::uint64_t cache_bytes(const Config& config) {
-  const std::uint64_t given = config.storage.block_cache_bytes;
-  return given > 0 ? given : storage::default_cache_bytes(wanted_shards(config));
-}
-
-// A key is found here at a fraction of what it costs in a block, and so are its indexes; blocks
-// serve scans as well.
-std::uint64_t resident_bytes(const Config& config) { return cache_bytes(config) / 2; }
-
 // The partitions of the single-partition Redis databases.
 std::set<Partition> partitions_of_databases(const Ring& ring) {
   std::set<Partition> partitions;
@@ -71,20 +55,21 @@ const ConfigNode& own_entry(const ServerOptions& options) {
 }
 
 std::uint32_t shard_count(const Config& config, const Ring& ring) {
-  return std::min(wanted_shards(config), ring.partitions());
+  return std::min(memory_plan(config).shards, ring.partitions());
 }
 
-std::uint64_t block_cache_bytes(const Config& config) {
-  return cache_bytes(config) - resident_bytes(config);
+MemoryPlan memory_plan(const Config& config) {
+  return plan_memory(config, {storage::usable_memory_bytes(), std::thread::hardware_concurrency()});
 }
 
 Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard) {
   const Config& config = node.config;
   const std::uint32_t shards = shard_count(config, ring);
+  const MemoryPlan memory = memory_plan(config);
   Shard::Options options;
   options.core.shard = shard;
   options.core.shards = shards;
-  options.core.resident_bytes = resident_bytes(config) / shards;
+  options.core.resident_bytes = memory.key_cache / shards;
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;
   options.core.sync_interval_ms = config.storage.sync_interval_ms;
   const std::int64_t heartbeat_ms = config.replication.heartbeat_interval_ms;
@@ -95,13 +80,13 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.core.max_pending = config.limits.max_pending_requests;
   options.core.max_log_entries = config.limits.max_dot_log_entries;
   options.core.replication.probe_interval_ms = config.replication.probe_interval_ms;
-  options.core.replication.max_in_flight_bytes = config.limits.max_replication_in_flight_bytes;
+  options.core.replication.max_in_flight_bytes = memory.max_replication_in_flight_bytes;
   options.core.scrub.bytes_per_s =
       static_cast<std::int64_t>(config.replication.scrub_bytes_per_s / shards);
   options.core.scrub.rest_ms = kScrubRestMs;
   options.core.replication.page.bytes = config.replication.page_bytes;
   options.max_queued_requests = config.limits.max_pending_requests;
-  options.max_queued_bytes = config.limits.max_pending_bytes;
+  options.max_queued_bytes = memory.max_pending_bytes;
   options.seed = random_bits();
   options.core.run_script = scripts::run_redis_script;
   options.core.of_databases = partitions_of_databases(ring);

@@ -7,6 +7,7 @@
 
 #include "node/ring/ring.h"
 #include "node/runtime/config/config.h"
+#include "node/runtime/config/memory_plan.h"
 #include "node/runtime/shard/shard.h"
 #include "node/server.h"
 
@@ -15,7 +16,7 @@ namespace kv {
 const ConfigNode& own_entry(const ServerOptions& options);  // it has been checked to be there
 
 std::uint32_t shard_count(const Config& config, const Ring& ring);
-std::uint64_t block_cache_bytes(const Config& config);
+MemoryPlan memory_plan(const Config& config);  // on this machine
 
 // All but the callbacks.
 Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard);

@@ -308,7 +308,7 @@ absl::Status Server::Impl::start_clients() {
   return client_listener.start(
       {own().listen_client.empty() ? own().client : own().listen_client, options.client_netns,
        kMaxClientMessageBytes, true, storage::lowest_client_socket(),
-       4 * options.config.limits.max_pending_bytes, tls_setup.get()},
+       4 * memory_plan(options.config).max_pending_bytes, tls_setup.get()},
       {key_value_service.get(), admin_service.get()});
 }
 
@@ -327,7 +327,7 @@ absl::Status Server::Impl::start_redis() {
   redis.is_member = [this] { return ring().is_member(self); };
   redis.address_of = [this](const std::string& id) { return network->redis_address_of(id); };
   redis.max_commands = options.config.limits.max_pending_requests / 2;
-  redis.max_held_bytes = options.config.limits.max_pending_bytes;
+  redis.max_held_bytes = memory_plan(options.config).max_pending_bytes;
   redis.was_paused = [this] { return pause_detector.is_just_over(monotonic_now()); };
   if (const std::string& path = options.config.server.redis_password_file; !path.empty()) {
     absl::StatusOr<std::string> password = read_password(path);

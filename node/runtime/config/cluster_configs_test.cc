@@ -76,7 +76,7 @@ TEST(Sample, IsAConfigurationAsItIsAndWithEverySettingSwitchedOn) {
     const auto config = parse_config(text, "sample.toml");
     ASSERT_TRUE(config.ok()) << config.status().message() << "\n" << text;
     EXPECT_EQ(config->limits.max_watchers, Config().limits.max_watchers);
-    EXPECT_EQ(config->storage.write_buffer_bytes, Config().storage.write_buffer_bytes);
+    EXPECT_EQ(config->storage.change_log_bytes, Config().storage.change_log_bytes);
   }
   EXPECT_NE(parse_config(switched_on(sample, "#"), "sample.toml")->nodes.front().redis, "");
 }

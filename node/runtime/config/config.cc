@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/runtime/config/config_reader.h"
+#include "node/runtime/config/memory_plan.h"
 #include "node/runtime/config/toml_tree.h"
 
 namespace kv {
@@ -129,7 +130,23 @@ void check_tls(ConfigReader& reader, const Config::Tls& tls) {
                      "certificate, key and authority, which dunlin-certificates makes");
 }
 
+void check_memory(ConfigReader& reader, const Config& config) {
+  const std::uint64_t given = config.limits.memory_bytes;
+  if (given == 0 || plan_memory(config, {}).total() <= given) return;
+  Config larger = config;  // some parts grow with the budget
+  for (std::uint64_t total = 0;
+       (total = plan_memory(larger, {}).total()) > larger.limits.memory_bytes;)
+    larger.limits.memory_bytes = (total + kMiB - 1) / kMiB * kMiB;
+  reader.add_error(reader.line_of("limits", "memory_bytes"),
+                   absl::StrCat("limits.memory_bytes = ", given / kMiB,
+                                " MiB, too little for the other settings"),
+                   absl::StrCat("at least \"", larger.limits.memory_bytes / kMiB,
+                                "MiB\"; or lower or remove block_cache_bytes, write_buffer_bytes, "
+                                "max_pending_bytes, max_replication_in_flight_bytes or shards"));
+}
+
 void check_together(ConfigReader& reader, const Config& config) {
+  check_memory(reader, config);
   check_tls(reader, config.tls);
   if (config.replication.failure_timeout_ms < 2 * config.replication.heartbeat_interval_ms)
     reader.add_error(

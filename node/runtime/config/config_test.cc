@@ -62,7 +62,7 @@ TEST(Config, TheLeastThatAFileMustSayGetsTheDefaults) {
   EXPECT_EQ(config.nodes[0].zone, "");
   EXPECT_EQ(config.storage.block_cache_bytes, 0u) << "chosen by the machine's memory";
   EXPECT_EQ(config.server.shards, 0u) << "chosen by the machine's cores";
-  EXPECT_EQ(config.limits.max_pending_bytes, 64u << 20);
+  EXPECT_EQ(config.limits.max_pending_bytes, 0u) << "chosen by the budget";
   EXPECT_EQ(config.log.level, log::Level::kInfo);
 }
 

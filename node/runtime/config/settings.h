@@ -59,9 +59,9 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
     "Where Redis clients connect to it.")
 
 #define KV_STORAGE_SETTINGS(X) \
-  X(std::size_t, block_cache_bytes, 0, rule::bytes(kMiB, kTiB, "1/16 of the memory, at least 128 MiB per shard", kGiB), \
+  X(std::size_t, block_cache_bytes, 0, rule::bytes(kMiB, kTiB, "what is left of the budget", kGiB), \
     "Memory for data read from disk.") \
-  X(std::size_t, write_buffer_bytes, 16 * kMiB, rule::bytes(kMiB, 4 * kGiB), \
+  X(std::size_t, write_buffer_bytes, 0, rule::bytes(kMiB, 4 * kGiB, "16 MiB, less with a small budget", 16 * kMiB), \
     "Memory for data not yet in tables.") \
   X(std::size_t, change_log_bytes, 128 * kMiB, rule::bytes(kMiB, kTiB), \
     "Log of writes that is kept for watchers that return with a token.") \
@@ -74,11 +74,13 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
     "Whether the nodes have data, so that none may start on an empty directory.")
 
 #define KV_LIMITS_SETTINGS(X) \
+  X(std::size_t, memory_bytes, 0, rule::bytes(192 * kMiB, 4 * kTiB, "1/8 of the memory, more if that is small", 4 * kGiB), \
+    "The memory budget, to which all buffers and caches are charged.") \
   X(std::size_t, max_pending_requests, 10'000, rule::number(1, 1'000'000), \
     "Requests that a shard holds at once.") \
-  X(std::size_t, max_pending_bytes, 64 * kMiB, rule::bytes(kMinQueueBytes, 64 * kGiB), \
+  X(std::size_t, max_pending_bytes, 0, rule::bytes(kMinQueueBytes, 64 * kGiB, "64 MiB, less with a small budget", 64 * kMiB), \
     "Size of the requests that a shard holds at once.") \
-  X(std::size_t, max_replication_in_flight_bytes, 16 * kMiB, rule::bytes(kMinQueueBytes, 4 * kGiB), \
+  X(std::size_t, max_replication_in_flight_bytes, 0, rule::bytes(kMinQueueBytes, 4 * kGiB, "16 MiB, less with a small budget", 16 * kMiB), \
     "Bytes sent to one peer and not yet acknowledged.") \
   X(std::uint64_t, max_dot_log_entries, 250'000, rule::number(100, 1'000'000'000), \
     "Writes of a partition that its log names for replicas that lack them.") \

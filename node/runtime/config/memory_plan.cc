@@ -1,0 +1,83 @@
+#include "node/runtime/config/memory_plan.h"
+
+#include <algorithm>
+
+namespace kv {
+namespace {
+
+constexpr std::uint64_t kProgramBytes = 40 * kMiB;
+constexpr std::uint64_t kBytesOfShard = 32 * kMiB;  // a group commit, in its several forms
+constexpr std::uint64_t kLeastCacheBytes = 8 * kMiB;
+constexpr std::uint64_t kBudgetForShard = 256 * kMiB;  // with less, another shard does not pay
+constexpr std::uint64_t kUsualPendingBytes = 64 * kMiB;
+// A shard holds up to four times max_pending_bytes; one more is for requests that arrive.
+constexpr std::uint64_t kClientsPerPending = 5;
+// Four families, each with a second buffer while the first is written out.
+constexpr std::uint64_t kWriteBuffers = 3;
+
+std::uint64_t given_or(std::uint64_t given, std::uint64_t derived) {
+  return given > 0 ? given : derived;
+}
+
+std::uint64_t left_of(std::uint64_t all, std::uint64_t taken) { return all - std::min(all, taken); }
+
+// Several nodes may share a machine, and the kernel caches files too. A small one is a container.
+std::uint64_t default_budget(const Machine& machine, std::uint32_t shards) {
+  const std::uint64_t comfortable = 512 * kMiB * (shards + 1);
+  return std::max(machine.memory_bytes / 8, std::min(machine.memory_bytes / 4 * 3, comfortable));
+}
+
+MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shards) {
+  MemoryPlan plan;
+  plan.shards = shards;
+  plan.spare = std::clamp(budget / 16, 8 * kMiB, 64 * kMiB);
+  plan.process = kProgramBytes + shards * kBytesOfShard + plan.spare;
+  plan.write_buffer_bytes =
+      given_or(config.storage.write_buffer_bytes, std::clamp(budget / 32, 4 * kMiB, 16 * kMiB));
+  plan.write_buffers = kWriteBuffers * plan.write_buffer_bytes;
+  plan.max_replication_in_flight_bytes =
+      given_or(config.limits.max_replication_in_flight_bytes,
+               std::clamp(budget / 32 / shards, kMinQueueBytes, 16 * kMiB));
+  plan.replication = plan.max_replication_in_flight_bytes * shards * (config.replicas - 1);
+  const std::uint64_t rest = left_of(budget, plan.total());
+
+  // Without a given budget, a large cache makes the total grow instead of taking from clients.
+  const bool is_given = config.limits.memory_bytes > 0;
+  const std::uint64_t given_cache = config.storage.block_cache_bytes;
+  const std::uint64_t given_pending = config.limits.max_pending_bytes;
+  const std::uint64_t least = kClientsPerPending * given_or(given_pending, kMinQueueBytes);
+  const std::uint64_t enough =
+      given_pending > 0 ? least * shards
+                        : std::max(kClientsPerPending * kUsualPendingBytes * shards, budget / 8);
+  plan.clients = std::max(
+      least, is_given && given_cache > 0 ? left_of(rest, given_cache) : std::min(rest / 2, enough));
+  plan.max_pending_bytes = given_or(
+      given_pending,
+      std::clamp(plan.clients / kClientsPerPending / shards, kMinQueueBytes, kUsualPendingBytes));
+
+  const std::uint64_t for_cache =
+      left_of(rest, is_given ? plan.clients : std::min(rest / 2, enough));
+  const std::uint64_t cache = given_or(given_cache, std::max(for_cache, kLeastCacheBytes));
+  // A key is found in the key cache at a fraction of what it costs in a block; blocks serve scans.
+  plan.key_cache = cache / 2;
+  plan.block_cache = cache - plan.key_cache;
+  return plan;
+}
+
+}  // namespace
+
+// By default a shard for every four cores. Half of a request's work is done outside its shard, and
+// nodes may share a machine: with three on two cores, two shards each are up to a fifth slower.
+MemoryPlan plan_memory(const Config& config, const Machine& machine) {
+  const std::uint32_t given = config.server.shards;
+  std::uint32_t shards = given > 0 ? given : std::clamp(machine.cores / 4, 1U, 8U);
+  shards = std::max(std::min(shards, config.partitions), 1U);
+  const std::uint64_t budget = config.limits.memory_bytes;
+  if (budget == 0) return divide(config, default_budget(machine, shards), shards);
+  while (given == 0 && shards > 1 &&
+         (shards * kBudgetForShard > budget || divide(config, budget, shards).total() > budget))
+    --shards;
+  return divide(config, budget, shards);
+}
+
+}  // namespace kv

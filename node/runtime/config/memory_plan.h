@@ -1,0 +1,41 @@
+// How a node divides its memory budget (`memory_bytes`). Sizes that the configuration names are
+// taken as they are; the others follow from the budget. Pure functions.
+#pragma once
+
+#include <cstdint>
+
+#include "node/runtime/config/config.h"
+
+namespace kv {
+
+struct Machine {
+  std::uint64_t memory_bytes = 0;  // that the process may use
+  std::uint32_t cores = 1;
+};
+
+struct MemoryPlan {
+  std::uint32_t shards = 1;
+
+  // The parts of the budget.
+  std::uint64_t process = 0;  // the program, the writes being stored, and `spare`
+  std::uint64_t block_cache = 0;
+  std::uint64_t key_cache = 0;
+  std::uint64_t write_buffers = 0;
+  std::uint64_t replication = 0;
+  std::uint64_t clients = 0;  // shared by all that is held for clients
+
+  // The sizes that keep to them.
+  std::uint64_t spare = 0;  // freed, and kept for reuse
+  std::uint64_t write_buffer_bytes = 0;
+  std::uint64_t max_pending_bytes = 0;
+  std::uint64_t max_replication_in_flight_bytes = 0;
+
+  std::uint64_t total() const {
+    return process + block_cache + key_cache + write_buffers + replication + clients;
+  }
+};
+
+// total() exceeds a given `memory_bytes` only if that is too small for the other settings.
+MemoryPlan plan_memory(const Config& config, const Machine& machine);
+
+}  // namespace kv
