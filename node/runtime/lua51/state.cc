@@ -1,10 +1,8 @@
 #include "node/runtime/lua51/state.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 #include <random>
 #include <stdexcept>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "node/base/check.h"
 #include "node/base/rng.h"
 #include "node/runtime/lua51/patches.h"
+#include "node/runtime/shard/thread_cpu.h"
 #include "node/runtime/shard/thread_stacks.h"
 
 namespace kv::scripts {
@@ -24,19 +23,6 @@ constexpr std::int64_t kSteps = 10'000;
 constexpr std::size_t kBytesPerStep = 16;
 
 thread_local State* running = nullptr;
-
-// Up to a millisecond old: this clock takes a system call, which costs as much as a short script.
-std::int64_t processor_us() {
-  thread_local std::chrono::steady_clock::time_point good_until;
-  thread_local std::int64_t last_us = 0;
-  const auto now = std::chrono::steady_clock::now();
-  if (now < good_until) return last_us;
-  timespec time{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  last_us = std::int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1000;
-  good_until = now + std::chrono::milliseconds(1);
-  return last_us;
-}
 
 // Each call has other numbers, and so has each node.
 std::uint64_t next_seed() {
@@ -62,7 +48,7 @@ State::~State() { lua_close(lua_); }
 State::Call::Call(State& state, std::int64_t max_processor_ms) {
   state.random = next_seed();
   state.max_processor_ms_ = max_processor_ms;
-  state.started_us_ = processor_us();
+  state.started_us_ = thread_cpu_us();
   state.heap_before_ = state.heap_;
   state.charged_ = 0;
   state.has_collected_ = false;
@@ -130,7 +116,7 @@ void State::note(std::size_t steps) {
 void State::check_time() {
   steps_ = 0;
   if (is_ended_) luaL_error(running_, "it has been ended");
-  is_late_ |= processor_us() - started_us_ > max_processor_ms_ * 1000;
+  is_late_ |= thread_cpu_us() - started_us_ > max_processor_ms_ * 1000;
   if (is_late_)
     luaL_error(running_, "it takes longer than %d ms, the limit",
                static_cast<int>(max_processor_ms_));

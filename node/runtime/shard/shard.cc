@@ -24,6 +24,7 @@
 #include "node/redis/exec.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/shard/thread_cpu.h"
 #include "node/storage/keys.h"
 
 namespace kv {
