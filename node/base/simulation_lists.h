@@ -266,6 +266,7 @@
   X(kForwardForgetsRequest, "a forwarded write does not say which request it is")               \
   X(kPageForgetsRequests, "a page does not name the requests of its dots")                      \
   X(kLaterAttemptCounts, "an attempt that is made late hides what was written since the first") \
+  X(kAttemptTakesNumbers, "a second attempt at a max is removed with all that it had seen")     \
   X(kDeleteTakesOneAttempt, "a delete of one attempt leaves the other")                         \
   X(kDuplicateKept, "what a request has added twice stays so")                                  \
   X(kDuplicateTakenAgain, "what was added twice is taken back each time that is found out")     \

@@ -153,6 +153,10 @@ void Replica::drop_deleted(storage::WriteBatch& batch, const std::string& key, c
   const Policy& policy = storage::policy_of(key);
   if (KV_PLANTED(kDeleteTakesOneAttempt)) return;
   if (policy.is_ordered() || policy.adds()) return;
+  // An attempt at a max or min also stands for the numbers that it had seen: a put does not remove those.
+  bool is_replaced_number = policy.takes_numbers() && !before.empty();
+  if (KV_PLANTED(kAttemptTakesNumbers)) is_replaced_number = false;
+  if (is_replaced_number) return;
   for (const auto& [own, other] : requested.also_own) {
     const Clock held = dots_of(object);
     if (before.contains(own)) continue;  // it goes only now: the other attempt has seen it
