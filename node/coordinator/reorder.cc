@@ -11,15 +11,6 @@
 #include "node/storage/keys.h"
 
 namespace kv {
-namespace {
-
-// Of an object where the latest version is shown.
-const Version* latest_of(const Object& object) {
-  const auto latest = std::max_element(object.versions.begin(), object.versions.end(), is_earlier);
-  return latest == object.versions.end() ? nullptr : &*latest;
-}
-
-}  // namespace
 
 // A condition has been decided on the versions of a majority. At ONE nobody else is asked.
 bool Writes::may_be_superseded(const ClientWrite& write) {
@@ -74,7 +65,7 @@ void Writes::on_exchanged(Step& step, NodeIndex node, const Replica& here, const
     if (!pending.again.has_value()) return true;
     if (!stated.contains(dot) || !here.clock().covers(stated)) return false;
     const auto object = here.read(step.tx.view, pending.again->key);
-    const Version* const latest = object.ok() ? latest_of(*object) : nullptr;
+    const Version* const latest = object.ok() ? latest_of(object->versions) : nullptr;
     if (latest == nullptr || !stated.contains(latest->dot)) return false;
     // What one node writes is in the order in which it does so.
     return latest->dot.actor == dot.actor && latest->dot.counter >= dot.counter;
@@ -116,7 +107,7 @@ bool Writes::is_in_order(Step& step, PendingReorder reorder) {
   const auto here = replicas_.find(reorder.partition);
   if (here == replicas_.end() || here->second.is_damaged()) return false;
   const auto object = here->second.read(step.tx.view, superseded.again->key);
-  const Version* const latest = object.ok() ? latest_of(*object) : nullptr;
+  const Version* const latest = object.ok() ? latest_of(object->versions) : nullptr;
   if (latest == nullptr || is_skewed_for(step.now, superseded.again->key)) return false;
   const bool is_replaced =
       !dots_of(*object).contains(lost.dot) && !here->second.has_lost_to(lost.dot, latest->dot);

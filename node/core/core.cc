@@ -409,8 +409,7 @@ void Core::handle(Step& step, PeerDown& event) {
   handle_held(step, event.peer);
   neighbours_.up[event.peer.value] = false;
   neighbours_.clocks.lose(event.peer, step.now);
-  if (!has_first_members(ring_.topology()) && ring_.topology().members.size() < 3)
-    neighbours_.clocks.acquit();
+  neighbours_.acquit_if_too_few();
   std::erase_if(early_, [&](const FromPeer& early) { return early.from == event.peer; });
   replication_->on_peer_down(event.peer);
   router_.on_peer_down(step, event.peer);

@@ -99,8 +99,7 @@ void Core::show_next(Step& step) {
   const Ring before(ring_);
   ring_.take(*next);
   neighbours_.up.resize(ring_.nodes().size());
-  if (!has_first_members(ring_.topology()) && ring_.topology().members.size() < 3)
-    neighbours_.clocks.acquit();
+  neighbours_.acquit_if_too_few();
   std::set<Partition> changed = follow_ring(step, before);
   replication_->follow(step, ring_, neighbours_.up);
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {

@@ -118,9 +118,7 @@ std::optional<RedisReply> flush_at_once(Replica& replica, Transaction& tx, HlcCl
                                         const storage::Bucket& database, const Orders& orders,
                                         const KeyCounts::PartitionOf& partition_of,
                                         std::vector<Delta>& deltas) {
-  // As many as the delete of one key takes one by one.
-  const std::size_t few = orders.leaves_at_once() / 8 + 4;
-  const auto is_worth = replica.is_worth_flush(tx.view, database, few);
+  const auto is_worth = replica.is_worth_flush(tx.view, database, orders.writes_at_once());
   if (!is_worth.ok()) return error_of(is_worth.status());
   if (!*is_worth) return std::nullopt;
   std::uint32_t number = 0;

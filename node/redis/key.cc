@@ -13,9 +13,6 @@
 namespace kv::redis {
 namespace {
 
-// Writing a leaf takes as long as reading so many.
-constexpr std::size_t kWriteCosts = 8;
-
 absl::Status size_status(const char* what, std::size_t bytes, std::size_t limit) {
   if (bytes <= limit) return absl::OkStatus();
   return absl::InvalidArgumentError(
@@ -161,8 +158,8 @@ std::optional<std::string> Key::shown_string() {
   if (const auto plain = shown_plain(stored); plain.has_value() && plain->value.has_value())
     return with_segments(plain->dot, std::string(*plain->value));
   const std::vector<Version> all = decode(kStringLeaf.policy, stored).versions;
-  const auto set = std::max_element(all.begin(), all.end(), is_earlier);
-  if (set == all.end() || !set->value.has_value()) return std::nullopt;
+  const Version* set = latest_of(all);
+  if (set == nullptr || !set->value.has_value()) return std::nullopt;
   std::string latest = with_segments(set->dot, *set->value);
   if (all.size() < 2) return latest;
   return merged_string(std::move(latest), all);
@@ -407,8 +404,8 @@ void Key::change_expiry() {
   if (is_string_set) return change(kTimeLeaf, absl::StrCat(*new_expiry_));
   const bool has_string = !is_cleared_ && type() == Type::kString;
   const Object all = has_string ? strings() : Object{};
-  const auto set = std::max_element(all.versions.begin(), all.versions.end(), is_earlier);
-  const bool is_set = set != all.versions.end();
+  const Version* set = latest_of(all.versions);
+  const bool is_set = set != nullptr;
   const std::int64_t own = is_set ? set->until.ms : 0;
   if (*new_expiry_ == 0 && (own == 0 || expires_ms() == 0)) {
     if (own == 0) remove_times(true);
@@ -527,8 +524,7 @@ absl::Status Key::resume(std::vector<Change> rest, Replica& replica, Transaction
 
 // What a small command changes is never made in parts: readers at other nodes would see half of it.
 std::size_t Key::writes_at_once() const {
-  constexpr std::size_t kSmall = 4;
-  return orders_ == nullptr ? kAll : orders_->leaves_at_once() / kWriteCosts + kSmall;
+  return orders_ == nullptr ? kAll : orders_->writes_at_once();
 }
 
 absl::Status Key::write_some(Replica& replica, Transaction& tx, HlcClock& hlc,

@@ -110,6 +110,8 @@ class Orders {
   };
 
   std::size_t leaves_at_once() const { return limits_.leaves_at_once; }
+  // A write costs as much as 8 reads. A small key always takes one turn.
+  std::size_t writes_at_once() const { return limits_.leaves_at_once / 8 + 4; }
   // How many leaves may still be read in this turn: some always, for most keys are small.
   std::size_t left() const { return std::max(left_, limits_.leaves_at_once / 32 + 1); }
   void spend(std::size_t leaves) { left_ -= std::min(left_, leaves); }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/ring/plan.h"
 #include "node/ring/quorum.h"
 
 namespace kv {
@@ -15,6 +16,10 @@ std::vector<NodeIndex> Neighbours::connected_peers() const {
     if (const NodeIndex node{static_cast<std::uint16_t>(i)}; node != self && is_up(node))
       peers.push_back(node);
   return peers;
+}
+
+void Neighbours::acquit_if_too_few() {
+  if (!has_first_members(ring.topology()) && ring.topology().members.size() < 3) clocks.acquit();
 }
 
 std::vector<NodeIndex> Neighbours::reachable(Partition partition) const {

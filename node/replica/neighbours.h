@@ -32,6 +32,9 @@ struct Neighbours {
 
   std::vector<NodeIndex> connected_peers() const;
 
+  // Forgets that this node's clock was outvoted, if the cluster has shrunk below a size that could say otherwise.
+  void acquit_if_too_few();
+
   // The partition's replicas that can be reached, this node first if it is one, else in order of preference.
   std::vector<NodeIndex> reachable(Partition partition) const;
   std::size_t count_reachable(Partition partition) const;  // how many those are

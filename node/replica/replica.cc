@@ -106,7 +106,7 @@ const Version* undone_by(const std::vector<std::pair<Dot, Hlc>>& late, const Obj
                          const Object& joined) {
   if (late.empty() || before.versions.empty() || joined.versions.empty()) return nullptr;
   const Version& was = before.versions.front();
-  const auto latest = std::max_element(joined.versions.begin(), joined.versions.end(), is_earlier);
+  const Version* latest = latest_of(joined.versions);
   const bool is_undone = std::any_of(late.begin(), late.end(), [&](const auto& attempt) {
     return attempt.first == latest->dot && attempt.second < was.hlc;
   });
@@ -456,7 +456,7 @@ void Replica::note_lost(const Item& item, const Clock& gone, const std::vector<V
   if (item.object.versions.size() != 1 || left.empty()) return;
   if (!storage::policy_of(item.key).latest_wins()) return;
   const Dot came = item.object.versions.front().dot;
-  const auto latest = std::max_element(left.begin(), left.end(), is_earlier);
+  const Version* latest = latest_of(left);
   if (latest->dot != came && !gone.contains(came)) lost_ = {came, latest->dot, latest->hlc};
 }
 

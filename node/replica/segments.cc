@@ -78,8 +78,8 @@ absl::Status Replica::fold_into(const storage::View& view, Item& item, Dot base,
   for (const Item& each : segments) {
     const auto segment = storage::segment_named(std::string_view(each.key).substr(prefix.size()));
     const std::vector<Version>& all = each.object.versions;
-    const auto shown = std::max_element(all.begin(), all.end(), is_earlier);
-    if (!segment.has_value() || shown == all.end() || !shown->value.has_value()) continue;
+    const Version* shown = latest_of(all);
+    if (!segment.has_value() || shown == nullptr || !shown->value.has_value()) continue;
     if (value != nullptr) storage::lay_over(*value, segment->index, *shown->value);
     item.dots.add(base);
     item.dots.add(shown->dot);

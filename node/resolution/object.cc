@@ -17,6 +17,11 @@ bool is_earlier(const Version& a, const Version& b) {
   return std::tie(a.hlc, a.dot) < std::tie(b.hlc, b.dot);
 }
 
+const Version* latest_of(const std::vector<Version>& versions) {
+  return versions.empty() ? nullptr
+                          : &*std::max_element(versions.begin(), versions.end(), is_earlier);
+}
+
 void sort_by_dot(std::vector<Version>& versions) {
   std::sort(versions.begin(), versions.end(),
             [](const Version& a, const Version& b) { return a.dot < b.dot; });

@@ -63,6 +63,8 @@ struct Object {
 
 // The order of time: by HLC, and at the same HLC by dot. Total.
 bool is_earlier(const Version& a, const Version& b);
+const Version* latest_of(
+    const std::vector<Version>& versions);  // by that order; null if there is none
 
 void sort_by_dot(std::vector<Version>& versions);
 

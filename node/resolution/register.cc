@@ -24,8 +24,7 @@ class Register final : public Policy {
 
   std::vector<Version> shown(std::vector<Version> versions) const override {
     if (versions.size() < 2) return versions;
-    const auto latest = std::max_element(versions.begin(), versions.end(), is_earlier);
-    return {*latest};
+    return {*latest_of(versions)};
   }
 };
 

@@ -116,8 +116,8 @@ Object times_of(Object expiry, const Object& strings) {
 
 const Version* time_of(const Object& times, const Object& strings,
                        absl::FunctionRef<Object()> timed) {
-  const auto shown = std::max_element(strings.versions.begin(), strings.versions.end(), is_earlier);
-  const bool has_string = shown != strings.versions.end();
+  const Version* shown = latest_of(strings.versions);
+  const bool has_string = shown != nullptr;
   std::optional<Object> names;
   const auto is_for_shown = [&](const Version& time) {
     if (time.until.ms != 0) return has_string && time.dot == shown->dot;

@@ -70,8 +70,8 @@ std::string Key::with_segments(Dot base, std::string set) {
 
 std::string Key::shown_segments() {
   const Object set = strings();
-  const auto shown = std::max_element(set.versions.begin(), set.versions.end(), is_earlier);
-  return prefix_ + storage::segments_of(shown == set.versions.end() ? Dot{} : shown->dot);
+  const Version* shown = latest_of(set.versions);
+  return prefix_ + storage::segments_of(shown == nullptr ? Dot{} : shown->dot);
 }
 
 std::uint64_t Key::digest_of_other_segments() {
