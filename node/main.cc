@@ -24,6 +24,7 @@
 #include "absl/synchronization/mutex.h"
 #include "cmake/version.h"
 #include "node/api/grpc/health/health_probe.h"
+#include "node/private_data.h"
 #include "node/runtime/config/config.h"
 #include "node/runtime/config/sample.h"
 #include "node/runtime/config/values.h"
@@ -317,6 +318,7 @@ int run(const char* program, const Flags& flags, const kv::Config& config) {
     std::cerr << "kvnode: " << log.message() << "\n";
     return kFailed;
   }
+  kv::keep_data_private(flags.data_dir);
   signals.start();
   raise_open_files();
   const kv::SpareMemory spare_memory;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -330,6 +331,70 @@ TEST(Start, LogRotationLeavesTheNodeRunningAndTheNewFileInUse) {
   EXPECT_EQ(stopped->code, 0);
   EXPECT_THAT(read_file(log), HasSubstr("stopped cleanly"));
   EXPECT_THAT(read_file(log + ".1"), testing::Not(HasSubstr("stopped cleanly")));
+}
+
+// Under the usual umask.
+class Modes : public testing::Test {
+ protected:
+  ~Modes() override { ::umask(before_); }
+
+  // In the node's folder.
+  std::string shell(const std::string& command) const {
+    const Result result =
+        run({.argv = {"/bin/sh", "-ec", "cd \"$0\"; " + command, cluster_.folder("n1")}});
+    EXPECT_EQ(result.code, 0) << result;
+    return result.out;
+  }
+
+  const mode_t before_ = ::umask(022);
+  DirectCluster cluster_{{.nodes = 1}};
+};
+
+TEST_F(Modes, NewDataIsForTheNodesUserAndTheLogForAll) {
+  ASSERT_EQ(cluster_.kv()({"put", "key", "value"}).code, 0);
+  cluster_.stop("n1");
+  cluster_.start("n1");
+  EXPECT_EQ(shell("find data -printf '%y %m\\n' | sort -u"), "d 700\nf 600\n");
+  EXPECT_EQ(shell("stat -c %a log; mv log log.1"), "644\n");
+  cluster_.process("n1").signal(SIGHUP);
+  EXPECT_TRUE(eventually([&] { return shell("find . -name log -printf %m") == "644"; }));
+}
+
+TEST_F(Modes, DataOfAnEarlierReleaseIsClosedToOthersAndIsNotTakenForACopy) {
+  shell("chmod 644 data/BOOT");  // the next commit hides that
+  ASSERT_EQ(cluster_.kv()({"put", "key", "value"}).code, 0);
+  cluster_.stop("n1");
+  shell(
+      "cp -r data data.damaged; cp -r data.damaged data/damaged; rm log; "
+      "find data data.damaged ! -name BOOT -exec chmod go+rX {} +");
+  cluster_.start("n1");
+  EXPECT_EQ(cluster_.kv().get("key"), "value");
+  EXPECT_EQ(shell("find data data.damaged ! -name BOOT -printf '%y %m\\n' | sort -u"),
+            "d 750\nf 640\n");
+  EXPECT_THAT(cluster_.log("n1"), testing::Not(HasSubstr("taking new actors")));
+}
+
+TEST_F(Modes, WhatIsNotTheNodesStaysAsItIs) {
+  cluster_.stop("n1");
+  shell(
+      "mkdir data/other; touch data/README data/other/1.log data/mail.log; chmod 755 data; chmod "
+      "644 data/MANIFEST-* data/[0-9]*");
+  cluster_.start("n1");
+  EXPECT_EQ(shell("find data -perm -o=r | LC_ALL=C sort"),
+            "data\ndata/README\ndata/mail.log\ndata/other\ndata/other/1.log\n");
+}
+
+TEST_F(Modes, ABackupWithUsersIsClosedToOthers) {
+  const auto mode_of_backup = [&] {
+    return shell("rm -f backup; '" + std::filesystem::absolute(kv_binary()).string() +
+                 "' --endpoints " + cluster_.node("n1").client +
+                 " --timeout 30s export --all > backup; stat -c %a backup");
+  };
+  EXPECT_EQ(mode_of_backup(), "644\n");
+  const Result added = cluster_.kv()({"user", "add", "ada", "--admin", "--new-password-file", "-"},
+                                     "a long secret\n");
+  ASSERT_EQ(added.code, 0) << added;
+  EXPECT_EQ(mode_of_backup(), "640\n");
 }
 
 TEST(Start, ANodeOutlivesTheReaderOfItsLog) {

@@ -1,7 +1,10 @@
 #include <absl/strings/str_cat.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
+#include <iostream>
 #include <utility>
 
 #include "client/cli/commands/command.h"
@@ -57,6 +60,15 @@ class Exporter {
   }
 
   void remark(const std::string& what) { screen_.message(remark_line(what, options_.output)); }
+
+  // The shell has made the file, by a umask that knows nothing of password hashes.
+  void hide_from_others() {
+    struct stat file = {};
+    if (&console_.out != &std::cout || ::fstat(STDOUT_FILENO, &file) != 0) return;
+    if (!S_ISREG(file.st_mode) || (file.st_mode & S_IRWXO) == 0) return;
+    if (::fchmod(STDOUT_FILENO, file.st_mode & (S_IRWXU | S_IRWXG)) != 0)
+      remark("this backup has password hashes, and other users may read its file: chmod o-rwx");
+  }
 
   void lacks_snapshot(const std::string& why) {
     if (std::exchange(lacks_snapshot_, true)) return;
@@ -220,6 +232,7 @@ class Export : public ClientCommand {
     if (!buckets.ok()) return buckets.failure();
     const auto users = users_to_save(nodes, options, client, exporter);
     if (!users.ok()) return users.failure();
+    if (!users->users.empty()) exporter.hide_from_others();
     exporter.write_line(BackupEdge{});
     if (users->login_required) exporter.write_line(LoginRule{.is_required = true});
     for (const client::User& user : users->users) exporter.write_line(user);
@@ -320,7 +333,7 @@ Clients may keep writing: each partition is exported from a snapshot. If a node
 that holds one fails meanwhile, the export fails; start it again.
 
 Examples
-  kv export --all | gzip > backup.jsonl.gz
+  (umask 077; kv export --all | gzip > backup.jsonl.gz)
   kv --bucket carts export > carts.jsonl
   kv export --prefix user: --format csv > users.csv
   kv export --format tsv | kv --endpoints other:7101 import -

@@ -1,6 +1,7 @@
 #include "node/runtime/log/log.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -107,11 +108,27 @@ class File {
   int descriptor_;
 };
 
+// By the umask that the process was started with: the node narrows it later, for its data.
+mode_t mode_of_new_log() {
+  static const mode_t kMode = [] {
+    const mode_t mask = ::umask(S_IRWXG | S_IRWXO);
+    ::umask(mask);
+    return 0644 & ~mask;
+  }();
+  return kMode;
+}
+
 absl::StatusOr<File> open_log(const std::string& path) {
   if (path.empty()) return File(STDERR_FILENO);
   std::error_code ignored;  // opening the file says what is wrong
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
-  const int file = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+  constexpr int kFlags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC;
+  const mode_t mode = mode_of_new_log();
+  int file = ::open(path.c_str(), kFlags | O_EXCL, mode);
+  if (file >= 0)
+    ::fchmod(file, mode);
+  else
+    file = ::open(path.c_str(), kFlags, mode);
   if (file < 0) return cannot_write(path, errno);
   return File(file);
 }
