@@ -15,7 +15,8 @@
 namespace kv::client {
 
 struct Credentials {
-  // Who has signed the certificates of the nodes. With it all connections are TLS, and never anything else; empty: they are plain.
+  // The CA of the nodes' certificates, a root or an intermediate. With it all connections are TLS,
+  // and never anything else; empty: they are plain.
   std::string authority_file{};
   // Both or neither: a login as the user whom the certificate names.
   std::string certificate_file{};

@@ -74,7 +74,7 @@ std::shared_ptr<grpc::ChannelCredentials> Identity::for_channel() {
   if (!has_tls()) return grpc::InsecureChannelCredentials();
   load().IgnoreError();
   const std::lock_guard lock(mutex_);
-  return grpc::SslCredentials({.pem_root_certs = files_.authority,
+  return grpc::SslCredentials({.pem_root_certs = roots_for_grpc(files_.authority),
                                .pem_private_key = files_.key,
                                .pem_cert_chain = files_.certificate});
 }

@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <array>
 #include <cerrno>
@@ -85,6 +86,26 @@ absl::StatusOr<TlsFiles> read_tls_files(const Credentials& names) {
   return files;
 }
 
+// OpenSSL ends a chain at a certificate that is marked as trusted, but does not check its dates.
+// The marked copies come first, because of two equal certificates it keeps the first.
+std::string roots_for_grpc(const std::string& authority) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> marked(BIO_new(BIO_s_mem()), BIO_free);
+  if (marked == nullptr) return authority;
+  for (const Certificate& each : certificates_in(authority)) {
+    const bool is_intermediate =
+        X509_check_ca(each.get()) != 0 && X509_self_signed(each.get(), 0) != 1;
+    const bool is_current = X509_cmp_current_time(X509_get0_notBefore(each.get())) < 0 &&
+                            X509_cmp_current_time(X509_get0_notAfter(each.get())) > 0;
+    if (is_intermediate && is_current &&
+        X509_add1_trust_object(each.get(), OBJ_nid2obj(NID_server_auth)) == 1)
+      PEM_write_bio_X509_AUX(marked.get(), each.get());
+  }
+  std::string text(BIO_ctrl_pending(marked.get()), '\0');
+  BIO_read(marked.get(), text.data(), static_cast<int>(text.size()));
+  ERR_clear_error();
+  return text + authority;
+}
+
 absl::StatusOr<TlsContext> make_tls_context(const TlsFiles& files, const Credentials& names) {
   TlsContext context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
   if (context == nullptr) return absl::InternalError("OpenSSL cannot be started");
@@ -93,6 +114,7 @@ absl::StatusOr<TlsContext> make_tls_context(const TlsFiles& files, const Credent
     return bad_file("CA", names.authority_file, "holds no certificate in PEM");
   for (const Certificate& authority : authorities)
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context.get()), authority.get());
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context.get()), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   if (names.certificate_file.empty()) return context;
   const absl::Status status = use_identity(context.get(), files, names);

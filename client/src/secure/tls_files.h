@@ -27,6 +27,9 @@ struct TlsFiles {
 
 absl::StatusOr<TlsFiles> read_tls_files(const Credentials& names);
 
+// The text of a CA file, such that gRPC also trusts an intermediate CA without its root.
+std::string roots_for_grpc(const std::string& authority);
+
 // For OpenSSL. kInvalidArgument names the file that is of no use, and says why.
 using TlsContext = std::shared_ptr<ssl_ctx_st>;
 absl::StatusOr<TlsContext> make_tls_context(const TlsFiles& files, const Credentials& names);

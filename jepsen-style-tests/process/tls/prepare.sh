@@ -5,7 +5,7 @@ PATH=$KV_SOURCE_DIR/scripts:$PATH
 
 for dir in . strange; do
   dunlin-certificates --dir $dir authority
-  dunlin-certificates --dir $dir node n1 127.0.0.1 localhost
+  dunlin-certificates --dir $dir node n1 127.0.0.1 localhost n1.example.test
 done
 dunlin-certificates --days 7 node renewed 127.0.0.1 localhost
 dunlin-certificates user ada
@@ -19,6 +19,20 @@ openssl req -x509 -key ada.key -subj /CN=between -CA ca.crt -CAkey ca.key -days 
 openssl req -x509 -newkey rsa:2048 -nodes -keyout chained.key -subj /CN=node -CA between.crt -CAkey ada.key -days 90 \
   -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1 -out chained.crt
 cat between.crt >>chained.crt
+
+# Two clusters with intermediates below one root, and a third whose CA has the name of the first.
+for each in ours:ours theirs:theirs namesake:ours; do
+  dir=${each%:*}
+  mkdir "$dir"
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$dir/ca.key" -subj "/CN=${each#*:}" \
+    -CA ca.crt -CAkey ca.key -out "$dir/ca.crt"
+  dunlin-certificates --dir "$dir" node n1 127.0.0.1
+done
+openssl x509 -in ours/ca.crt -x509toreq -key ours/ca.key -copy_extensions copy |
+  openssl x509 -req -copy_extensions copy -CA ca.crt -CAkey ca.key -days -1 -out ours/expired.crt
+
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-384 -nodes -keyout p384.key -subj /CN=node -CA ca.crt -CAkey ca.key \
+  -addext basicConstraints=CA:FALSE -out p384.crt
 
 # An authority whose key is too short for any handshake.
 openssl req -x509 -newkey rsa:1024 -nodes -keyout short.key -subj /CN=short -out short.crt

@@ -33,6 +33,7 @@ class Tls : public testing::Test {
     return run({.argv = {"/bin/bash", "-c", "cd \"$0\" && exec " + command, dir_->path()},
                 .env = {{"HERE", here},
                         {"PYTHONPATH", here},
+                        {"KV", std::filesystem::absolute(kv_binary())},
                         {"NODE_PATH", "node_modules"},
                         {"NODE", node.dump()},
                         {"GRPC_DNS_RESOLVER", "native"}}},
@@ -115,6 +116,41 @@ TEST_F(Tls, PortsClientsAndReplacedFiles) {
   reload(cluster, "n1", "TLS is required for: nothing");
   expect_python(cluster, "ports clients replacing fleet");
   EXPECT_THAT(cluster.process("n1").err(), testing::Not(HasSubstr("Handshake failed")));
+}
+
+TEST_F(Tls, AnIntermediateCaAdmitsOnlyItsOwnCertificates) {
+  const DirectCluster cluster(secured(1));
+  expect_python(cluster, "intermediates");
+}
+
+TEST_F(Tls, NodesNeedNoRoot) {
+  ClusterOptions options = secured(2);
+  options.settings = kPatient + section("nodes", "ours");
+  DirectCluster cluster(options);
+  expect_whole(cluster);
+  // They ask each other for the page by gRPC.
+  EXPECT_TRUE(eventually([&] {
+    const Result page = with_n1(
+        cluster,
+        "/usr/bin/python3 -B -c 'from under_test import page; print(page(\"/status.json\"))'");
+    const Json shown = Json::parse(page.out, nullptr, false);
+    return shown.is_object() && shown.at("nodes").at(1).value("state", "") == "up";
+  }));
+
+  Command check = cluster.command("n1");
+  check.argv.emplace_back("--check-health");
+  configure(cluster, section("everything", "ours"));
+  EXPECT_EQ(run(check).code, 0);
+  configure(cluster, section("everything", "theirs"));
+  EXPECT_EQ(run(check).code, 1);
+
+  restart(cluster, "n2", section("nothing", "theirs"));
+  await_log(cluster, "n1", cluster.node("n2").peer + ": its certificate is not valid");
+}
+
+TEST_F(Tls, TheNodeChoosesAFastGroup) {
+  const DirectCluster cluster(secured(1));
+  expect_python(cluster, "groups");
 }
 
 TEST_F(Tls, WhatIsOpenWhenLoginsAreRequired) {

@@ -16,6 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/runtime/tls/origin.h"
+#include "node/runtime/tls/policy.h"
 
 namespace kv::tls {
 namespace {
@@ -91,6 +92,7 @@ absl::StatusOr<std::int64_t> verify_own(const Files& files, SSL_CTX* context) {
     const std::shared_ptr<X509_STORE_CTX> check(X509_STORE_CTX_new(), X509_STORE_CTX_free);
     X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context),
                         SSL_CTX_get0_certificate(context), between);
+    X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(check.get()), SSL_CTX_get0_param(context));
     X509_STORE_CTX_set_purpose(check.get(), purpose);
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()),
                                      SSL_CTX_get_security_level(context));
@@ -103,6 +105,10 @@ absl::StatusOr<std::int64_t> verify_own(const Files& files, SSL_CTX* context) {
                                       X509_verify_cert_error_string(error)));
     }
     const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(check.get());
+    if (X509_STORE_CTX_get_num_untrusted(check.get()) == 0 &&
+        X509_self_signed(sk_X509_value(chain, 0), 0) != 1)
+      return unfit(files.authority,
+                   "has the node's own certificate, and not the CA that issued it");
     for (int i = 0; i < sk_X509_num(chain); ++i) {
       std::tm end{};
       ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &end);
@@ -110,6 +116,24 @@ absl::StatusOr<std::int64_t> verify_own(const Files& files, SSL_CTX* context) {
     }
   }
   return ends_ms;
+}
+
+// Of files that have been checked. A CA above the cluster's own may also have signed that of
+// another cluster.
+std::string warning_about(const Files& files) {
+  const auto trusted = certificates_in(files.authority).value();
+  auto known = certificates_in(files.certificate).value();
+  known.insert(known.end(), trusted.begin(), trusted.end());
+  for (const auto& lower : known)
+    for (const auto& upper : trusted)
+      if (X509_check_ca(lower.get()) != 0 && X509_self_signed(lower.get(), 0) != 1 &&
+          X509_check_issued(upper.get(), lower.get()) == X509_V_OK)
+        return absl::StrCat(
+            files.authority.path, " has the CA \"", common_name_in(upper.get()),
+            "\", which is above the intermediate CA \"", common_name_in(lower.get()),
+            "\". Every other CA below it can issue certificates for this cluster's nodes and "
+            "admins. Unless that is intended, keep only the cluster's own CA in the file");
+  return "";
 }
 
 // A node without TLS takes the first four bytes of TLS for the length of a frame, and waits for the rest. If the greeting has 512
@@ -168,8 +192,7 @@ absl::StatusOr<File> File::read(const std::string& path) {
 }
 
 absl::StatusOr<std::shared_ptr<const Certificates>> Certificates::make(Files files) {
-  // The machine's settings are for its own OpenSSL, not for the one in this program. And threads of gRPC outlive main().
-  OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT, nullptr);
+  start_openssl();
   const auto made = std::make_shared<Certificates>();
   made->context_.reset(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   if (made->context_ == nullptr)
@@ -181,8 +204,17 @@ absl::StatusOr<std::shared_ptr<const Certificates>> Certificates::make(Files fil
   const auto ends_ms = verify_own(files, made->context());
   if (!ends_ms.ok()) return ends_ms.status();
   made->ends_ms_ = *ends_ms;
+  made->warning_ = warning_about(files);
+  ERR_clear_error();
   made->files_ = std::move(files);
   return made;
+}
+
+bool Certificates::is_for_host(std::string_view host) const {
+  // To OpenSSL, a leading dot stands for any name in that domain.
+  return !host.empty() && !host.starts_with('.') &&
+         X509_check_host(SSL_CTX_get0_certificate(context()), host.data(), host.size(),
+                         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
 }
 
 std::string common_name_in(const X509* certificate) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 
@@ -37,10 +38,14 @@ class Certificates {
   // When the first ends of those from the node's up to the authority's, since 1970-01-01 UTC.
   std::int64_t ends_ms() const { return ends_ms_; }
   ssl_ctx_st* context() const { return context_.get(); }
+  // For the log, if the files trust more CAs than is probably meant; else empty.
+  const std::string& warning() const { return warning_; }
+  bool is_for_host(std::string_view host) const;  // by the DNS names in the node's certificate
 
  private:
   Files files_;
   std::int64_t ends_ms_ = 0;
+  std::string warning_;
   std::shared_ptr<ssl_ctx_st> context_;
 };
 

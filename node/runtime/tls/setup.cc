@@ -82,6 +82,7 @@ absl::Status Setup::read(const Config::Tls& settings) {
     certificates_ = *made;
   }
   log::info("new connections use the certificate " + described(**made));
+  if (!(*made)->warning().empty()) log::warn((*made)->warning());
   return absl::OkStatus();
 }
 

@@ -11,6 +11,7 @@
 
 #include "node/base/check.h"
 #include "node/runtime/tls/origin.h"
+#include "node/runtime/tls/policy.h"
 
 namespace kv {
 namespace {
@@ -81,6 +82,7 @@ std::shared_ptr<grpc::ServerCredentials> credentials_of_server(const tls::Setup&
 }
 
 std::shared_ptr<grpc::ChannelCredentials> credentials_to_call_node(const tls::Files* files) {
+  if (files != nullptr) tls::start_openssl();
   auto plain = grpc::InsecureChannelCredentials();  // also starts gRPC, which the options do not
   if (files == nullptr) return plain;
   grpc::experimental::TlsChannelCredentialsOptions options;
