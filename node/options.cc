@@ -1,6 +1,10 @@
 #include "node/options.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
+#include <climits>
 #include <memory>
 #include <random>
 #include <set>
@@ -102,6 +106,17 @@ std::vector<std::string> strict_database_names(const Config& config) {
   names.reserve(config.server.strict_databases.size());
   for (const std::uint32_t number : config.server.strict_databases)
     names.push_back(redis_database(static_cast<int>(number)));
+  return names;
+}
+
+HostNames host_names(const Config& config) {
+  HostNames names;
+  for (const std::string& name : config.server.status_page_hosts) names.add(name);
+  for (const ConfigNode& node : config.nodes)
+    for (const std::string& address : {node.client, node.peer, node.metrics, node.redis})
+      if (!address.empty()) names.add(address);
+  std::array<char, HOST_NAME_MAX + 1> machine{};
+  if (::gethostname(machine.data(), machine.size()) == 0) names.add(machine.data());
   return names;
 }
 

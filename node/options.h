@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "node/api/http/host_names.h"
 #include "node/ring/ring.h"
 #include "node/runtime/config/config.h"
 #include "node/runtime/config/memory_plan.h"
@@ -22,6 +23,8 @@ MemoryPlan memory_plan(const Config& config);  // on this machine
 Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard);
 
 std::vector<std::string> strict_database_names(const Config& config);
+
+HostNames host_names(const Config& config);  // for the status page
 
 std::uint64_t random_bits();
 

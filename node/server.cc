@@ -125,7 +125,8 @@ struct Server::Impl {
 absl::Status Server::Impl::start_monitoring() {
   const std::string& address = own().metrics;
   if (address.empty()) return absl::OkStatus();
-  monitoring.set_entrance({tls_setup.get(), std::bind_front(&Impl::admit_to_page, this)});
+  monitoring.set_entrance(
+      {tls_setup.get(), std::bind_front(&Impl::admit_to_page, this), host_names(options.config)});
   monitoring.set_obstacle([this] { return readiness->obstacle(authorizer->refuses_everybody()); });
   const absl::Status listening = monitoring.start(address, options.client_netns);
   if (!listening.ok())

@@ -13,8 +13,12 @@ namespace {
 
 using testing::HasSubstr;
 
+int port_of(const Node& node) {
+  return std::stoi(node.metrics.substr(node.metrics.rfind(':') + 1));
+}
+
 HttpClient::Answer fetch(const Node& node, const std::string& path) {
-  return HttpClient(std::stoi(node.metrics.substr(node.metrics.rfind(':') + 1))).get(path);
+  return HttpClient(port_of(node)).get(path);
 }
 
 TEST(Metrics, ANodeAnswersAlsoWhileTheOthersAreDown) {
@@ -39,6 +43,47 @@ TEST(Metrics, ANodeAnswersAlsoWhileTheOthersAreDown) {
   EXPECT_EQ(fetch(n1, "/alive").status, 200U);
   EXPECT_EQ(fetch(n1, "/ready").status, 200U);
   EXPECT_EQ(fetch(n1, "/other").status, 404U);
+}
+
+TEST(Metrics, BrowsersAreServedOnlyUnderTheNodesNames) {
+  DirectCluster cluster(
+      {.nodes = 1,
+       .settings = "[server]\nstatus_page_hosts = [\"Dunlin.example.test\", \"*.ops.test\"]\n",
+       .with_metrics = true});
+  const Node& n1 = cluster.node("n1");
+  Command named = cluster.command("n1");
+  named.env = {{"DUNLIN_NODE_1_CLIENT", "n1.example.test:7101"},
+               {"DUNLIN_NODE_1_LISTEN_CLIENT", n1.client}};
+  cluster.stop("n1");
+  const Process node(named);
+  cluster.await_answer("n1");
+  ASSERT_TRUE(eventually([&] { return fetch(n1, "/ready").status == 200; }));
+  HttpClient client(port_of(n1));
+  const std::string browser = "User-Agent: Mozilla/5.0\r\n";
+
+  for (const char* host :
+       {"127.0.0.1:7401", "192.0.2.7", "[::1]", "[2001:db8::7]:80", "localhost:1", "n1.localhost",
+        "n1.example.test:7401", "dunlin.EXAMPLE.test.", "a.b.ops.test"})
+    for (const char* path : {"/", "/status.json", "/metrics"})
+      EXPECT_EQ(client.get_as(host, path, browser).status, 200U) << host << path;
+
+  for (const char* host :
+       {"other.test", "other.test:7401", "127.0.0.1.other.test", "localhost.other.test",
+        "n1.example.test.other.test", "example.test", "ops.test", "devops.test", "[other.test]"}) {
+    for (const char* path : {"/", "/status.json"})
+      EXPECT_EQ(client.get_as(host, path).status, 403U) << host << path;
+    EXPECT_EQ(client.get_as(host, "/metrics", browser).status, 403U) << host;
+  }
+  EXPECT_EQ(client.get_as("other.test", "/metrics", "Accept-Language:\r\n").status, 403U);
+  EXPECT_THAT(client.get_as("other.test:7401", "/").body,
+              testing::AllOf(HasSubstr("\"other.test\""), HasSubstr("status_page_hosts")));
+
+  EXPECT_EQ(client.get_as("other.test", "/metrics", "User-Agent: Prometheus/2.42\r\n").status,
+            200U);
+  for (const char* probe : {"/alive", "/ready"})
+    EXPECT_EQ(client.get_as("other.test", probe, browser).status, 200U) << probe;
+  client.send("GET /status.json HTTP/1.0\r\n\r\n");
+  EXPECT_EQ(client.read().status, 200U);
 }
 
 TEST(Metrics, ANodeThatHasLeftTheClusterIsNotReady) {

@@ -3,6 +3,7 @@ import itertools
 import json
 import ssl
 import unittest
+from urllib.error import HTTPError
 
 from under_test import PORTS, TALK, answers, await_log, connect, eventually, hear, is_served, log, metric, page, require, tls
 
@@ -96,3 +97,10 @@ class Ports(unittest.TestCase):
 
     def test_the_page_shows_the_other_nodes(self):
         eventually(lambda: [node["state"] for node in json.loads(page("/status.json"))["nodes"]] == ["up"] * 3, "three nodes")
+
+    def test_the_page_is_served_under_the_names_in_the_certificate(self):
+        self.assertIn("<html", page("/", headers={"Host": "n1.example.test:7401"}))
+        for other in ["n2.example.test", ".example.test", "node"]:
+            with self.assertRaises(HTTPError) as refused:
+                page("/", headers={"Host": other})
+            self.assertEqual(refused.exception.code, 403)

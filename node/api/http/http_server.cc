@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/peer/listen.h"
 #include "node/runtime/tls/handshake.h"
+#include "node/runtime/tls/setup.h"
 
 namespace kv {
 
@@ -40,6 +41,19 @@ unsigned http_status_of(const absl::Status& refusal) {
   return absl::IsResourceExhausted(refusal) ? 429 : 503;
 }
 
+// A script can change these two fields in some browsers, but cannot remove both.
+bool is_from_browser(const http::fields& header) {
+  return header[http::field::user_agent].starts_with("Mozilla/") ||
+         header.count(http::field::accept_language) > 0;
+}
+
+HttpServer::Answer unknown_host(const std::string& host) {
+  return {403, absl::StrCat("This node does not serve this page under the name \"", host,
+                            "\", to prevent DNS rebinding. Use its IP address, or add the name to "
+                            "status_page_hosts in the section [server] of its configuration, and "
+                            "restart it.\n")};
+}
+
 }  // namespace
 
 struct HttpServer::Impl {
@@ -51,6 +65,7 @@ struct HttpServer::Impl {
 
   void accept();
   Answer not_found(const std::string& path) const;
+  bool is_own(const std::string& host) const;
 
   const std::map<std::string, Page> pages;
   const Options options;
@@ -124,7 +139,15 @@ struct HttpServer::Impl::Connection : std::enable_shared_from_this<Connection> {
     const auto page = server.pages.find(path);
     if (page == server.pages.end()) return send(server.not_found(path));
     limit_time();
-    if (!page->second.is_guarded || server.entrance.admit == nullptr) return get(page->second);
+    const Audience audience = page->second.audience;
+    const bool needs_own_name = audience == Audience::kUsers ||
+                                (audience == Audience::kPrograms && is_from_browser(header));
+    // Browsers always name a host.
+    if (needs_own_name && header.count(http::field::host) > 0)
+      if (const std::string host = host_in(std::string(header[http::field::host]));
+          !server.is_own(host))
+        return send(unknown_host(host));
+    if (audience != Audience::kUsers || server.entrance.admit == nullptr) return get(page->second);
     server.entrance.admit(
         begun.origin, std::string(header[http::field::authorization]),
         [me = shared_from_this(), page](const absl::Status& verdict) {
@@ -224,6 +247,12 @@ HttpServer::Answer HttpServer::Impl::not_found(const std::string& path) const {
   std::string text = absl::StrCat("There is no ", path, " here. There is\n");
   for (const auto& [name, page] : pages) absl::StrAppend(&text, "  ", name, "  ", page.about, "\n");
   return {404, std::move(text)};
+}
+
+bool HttpServer::Impl::is_own(const std::string& host) const {
+  return entrance.names.contains(host) ||
+         (entrance.tls != nullptr && entrance.tls->has_certificates() &&
+          entrance.tls->certificates()->is_for_host(host));
 }
 
 HttpServer::HttpServer(std::map<std::string, Page> pages) : HttpServer(std::move(pages), {}) {}

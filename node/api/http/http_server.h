@@ -8,12 +8,14 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 
 #include "absl/status/status.h"
+#include "node/api/http/host_names.h"
 #include "node/runtime/tls/origin.h"
 
 namespace kv {
@@ -33,18 +35,24 @@ class HttpServer {
   };
   // Called at most once, on any thread. The answer is made on the server's. Without one in time the connection ends.
   using Respond = std::function<void(std::function<Answer()>)>;
+  enum class Audience : std::uint8_t {
+    kEverybody,
+    kPrograms,  // by any name; browsers only by a name of this node
+    kUsers,     // only by a name of this node, and if Entrance::admit agrees
+  };
   struct Page {
     std::string about;  // for a person who asks for something else
     std::function<void(Respond)> get;
-    bool is_guarded = false;
+    Audience audience = Audience::kEverybody;
   };
   struct Entrance {
     tls::Setup* tls = nullptr;  // outlives the server
-    // Whether somebody may see a guarded page; none: everybody. Calls back once, on any thread. After UNAUTHENTICATED a browser asks for
-    // name and password.
+    // Whether somebody may see a page for users; none: everybody. Calls back once, on any thread.
+    // After UNAUTHENTICATED a browser asks for name and password.
     std::function<void(const tls::Origin&, const std::string& authorization,
                        std::function<void(absl::Status)>)>
         admit{};
+    HostNames names{};  // of this node, besides those in its certificate
   };
   struct Options {
     std::size_t max_connections = 32;

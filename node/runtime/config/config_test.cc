@@ -66,6 +66,17 @@ TEST(Config, TheLeastThatAFileMustSayGetsTheDefaults) {
   EXPECT_EQ(config.log.level, log::Level::kInfo);
 }
 
+TEST(Config, HostsOfTheStatusPageAreNamesOrDomains) {
+  const auto with = [](const char* value) {
+    return minimal_and(absl::StrCat("[server]\nstatus_page_hosts = ", value));
+  };
+  EXPECT_EQ(parsed(with(R"(["a.test", "*.b.test"])")).server.status_page_hosts,
+            (std::set<std::string>{"a.test", "*.b.test"}));
+  for (const char* bad :
+       {R"("a.test")", R"(["a.test:7401"])", R"(["http://a.test"])", R"(["*"])", R"([""])", "[1]"})
+    EXPECT_THAT(refusal(with(bad)), HasSubstr("a list of host names without ports")) << bad;
+}
+
 TEST(Config, EverySettingIsTaken) {
   const Config config = parsed(R"(
 cluster = "shop"

@@ -25,6 +25,11 @@ class HttpClient {
   };
 
   Answer get(const std::string& path) { return ask("GET", path); }
+  // `fields`: further lines of the header.
+  Answer get_as(const std::string& host, const std::string& path, const std::string& fields = "") {
+    send("GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\n" + fields + "\r\n");
+    return read();
+  }
   Answer ask(const std::string& method, const std::string& path) {
     send(method + " " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
     return read(method == "HEAD");
