@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <optional>
+#include <span>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "node/runtime/rocksdb/boot_file.h"
 #include "node/runtime/rocksdb/change_log.h"
 #include "node/runtime/rocksdb/damaged_directory.h"
+#include "node/runtime/rocksdb/dead_data.h"
 #include "node/runtime/rocksdb/directory_lock.h"
 #include "node/runtime/rocksdb/disk_reserve.h"
 #include "node/runtime/rocksdb/format_mark.h"
@@ -32,7 +34,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kBeginEmpty = "/BEGIN_EMPTY";
-constexpr std::ptrdiff_t kLongRun = 8;  // from here on one delete of a range costs less
+constexpr std::ptrdiff_t kLongRun = 8;              // from here on one delete of a range costs less
+constexpr std::uint64_t kEntriesOfRange = 1 << 30;  // an erased range may have held any number
 
 rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
@@ -123,6 +126,7 @@ struct RocksdbEngine::Impl {
 
   rocksdb::Status open(const RocksdbOptions& options, LogHoles holes);
   void reclaim_space();
+  bool tick();
   void close();
 
   // `moment`: null for now.
@@ -165,6 +169,7 @@ struct RocksdbEngine::Impl {
   Mutex sync_mutex;
   // Once open. It trims under sync_mutex, but commits call wrote() without that lock.
   std::optional<ChangeLogTrimmer> trimmer;
+  std::optional<DeadData> dead_data;  // once open
   mutable Mutex mutex;
   absl::Status failure ABSL_GUARDED_BY(mutex);  // the first one
   std::uint64_t flushed_at = 0;                 // position at the last reclaim_space()
@@ -191,7 +196,9 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   trimmer.emplace(*db, data_dir, change_log_bytes);
   trimmer->remove_stale();
   trimmer->trim();
-  space_maker = std::make_unique<SpaceMaker>([this] { reclaim_space(); });
+  dead_data.emplace(*db, std::span(handles).subspan(1, kFamilies));
+  space_maker = std::make_unique<SpaceMaker>(
+      options.tick_interval, [this] { tick(); }, [this] { reclaim_space(); });
   return status;
 }
 
@@ -205,8 +212,18 @@ void RocksdbEngine::Impl::reclaim_space() {
   trimmer->trim_to(0);
 }
 
+bool RocksdbEngine::Impl::tick() {
+  if (!failed().ok() || !dead_data->tick()) return false;
+  // The compaction has flushed, which may have moved logs to the archive.
+  const MutexLock syncing(sync_mutex);
+  trimmer->trim();
+  return true;
+}
+
 void RocksdbEngine::Impl::close() {
+  if (dead_data.has_value()) dead_data->stop();
   space_maker.reset();
+  dead_data.reset();
   for (auto* handle : handles) db->DestroyColumnFamilyHandle(handle);
   handles.clear();
   trimmer.reset();
@@ -380,6 +397,8 @@ absl::Status RocksdbEngine::commit(const WriteBatch& batch) {
   const rocksdb::Status status = impl_->db->Write(options, &changes);
   if (status.ok()) {
     impl_->trimmer->wrote(changes.GetDataSize());
+    impl_->dead_data->wrote(batch.changes().size() + batch.ranges().size() * kEntriesOfRange,
+                            changes.GetDataSize());
     if (impl_->boot_file != nullptr)
       impl_->boot_file->committed(impl_->db->GetLatestSequenceNumber());
     return batch.ranges().empty() ? absl::OkStatus() : drop_erased_tables(batch);
@@ -453,6 +472,8 @@ absl::Status RocksdbEngine::room() const {
 }
 
 void RocksdbEngine::reclaim_space() { impl_->reclaim_space(); }
+
+bool RocksdbEngine::tick() { return impl_->tick(); }
 
 std::uint32_t RocksdbEngine::format() const { return impl_->format_mark.format(); }
 

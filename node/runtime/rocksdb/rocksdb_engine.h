@@ -19,6 +19,7 @@
 // is released by the destructor, which syncs nothing.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -44,6 +45,8 @@ struct RocksdbOptions {
   std::string boot_id;
   // An empty directory is refused, unless the file BEGIN_EMPTY in it says that it is meant, or it replaces one that was put aside.
   bool expects_data = false;
+  // How often a thread of the engine calls tick(). Only tests change it.
+  std::chrono::milliseconds tick_interval{1000};
 };
 
 class RocksdbEngine final : public Engine {
@@ -86,6 +89,10 @@ class RocksdbEngine final : public Engine {
 
   // Gives the file system back what was deleted, and the log that is kept for changes(). Not while another thread does.
   void reclaim_space();
+
+  // Compacts what is dead, if that is due (dead_data.h), and says whether it has. Not while another
+  // thread does.
+  bool tick();
 
   // The greatest that any batch has required (WriteBatch::require_format); at first 1.
   std::uint32_t format() const;

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "node/runtime/rocksdb/machine_memory.h"
+#include "node/runtime/rocksdb/table_samples.h"
 #include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
@@ -165,6 +166,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const RocksdbOption
   // nodes have to give, so scripts/engine builds none.
   family.compression = rocksdb::kLZ4Compression;
   family.level_compaction_dynamic_level_bytes = true;
+  family.table_properties_collector_factories.push_back(table_sampler());
 
   rocksdb::ColumnFamilyOptions objects = family;
   objects.write_buffer_size = std::max(options.write_buffer_bytes, kMinWriteBufferBytes);

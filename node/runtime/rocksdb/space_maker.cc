@@ -1,12 +1,16 @@
 #include "node/runtime/rocksdb/space_maker.h"
 
-#include <chrono>
+#include <algorithm>
 #include <utility>
 
 namespace kv::storage {
 
-SpaceMaker::SpaceMaker(std::function<void()> reclaim_space)
-    : reclaim_space_(std::move(reclaim_space)), thread_([this] { run(); }) {}
+SpaceMaker::SpaceMaker(std::chrono::milliseconds interval, std::function<void()> tick,
+                       std::function<void()> reclaim_space)
+    : interval_(interval),
+      tick_(std::move(tick)),
+      reclaim_space_(std::move(reclaim_space)),
+      thread_([this] { run(); }) {}
 
 SpaceMaker::~SpaceMaker() {
   {
@@ -24,18 +28,25 @@ void SpaceMaker::want() {
 
 void SpaceMaker::run() {
   constexpr std::chrono::seconds kPause{3};
+  const auto now = [] { return std::chrono::steady_clock::now(); };
+  auto tick_at = now() + interval_;
+  auto reclaim_at = now();  // at the earliest
   MutexLock lock(mutex_);
-  while (true) {
-    while (!is_wanted_ && !is_stopping_) changed_.wait(lock.native());
-    if (is_stopping_) return;
-    lock.unlock();
-    reclaim_space_();
-    lock.lock();
-    changed_.wait_for(lock.native(), kPause, [this] {
-      mutex_.assert_held();
-      return is_stopping_;
-    });
-    is_wanted_ = false;
+  while (!is_stopping_) {
+    if (is_wanted_ && now() >= reclaim_at) {
+      lock.unlock();
+      reclaim_space_();
+      reclaim_at = now() + kPause;
+      lock.lock();
+      is_wanted_ = false;
+    } else if (now() >= tick_at) {
+      lock.unlock();
+      tick_();
+      tick_at = now() + interval_;
+      lock.lock();
+    } else {
+      changed_.wait_until(lock.native(), is_wanted_ ? std::min(tick_at, reclaim_at) : tick_at);
+    }
   }
 }
 

@@ -1,7 +1,7 @@
-// Reclaims space on a full disk, on a thread of its own that sleeps while there is enough.
-// Thread-safe.
+// The thread that gives disk space back. Thread-safe.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <thread>
@@ -12,8 +12,10 @@ namespace kv::storage {
 
 class SpaceMaker {
  public:
-  // `reclaim_space` is called on that thread, some seconds apart, as long as somebody wants it.
-  explicit SpaceMaker(std::function<void()> reclaim_space);
+  // Both are called on that thread: `tick` with pauses of `interval`, and `reclaim_space`, which is
+  // for a full disk, some seconds apart as long as somebody wants it.
+  SpaceMaker(std::chrono::milliseconds interval, std::function<void()> tick,
+             std::function<void()> reclaim_space);
   ~SpaceMaker();
   SpaceMaker(const SpaceMaker&) = delete;
   SpaceMaker& operator=(const SpaceMaker&) = delete;
@@ -23,6 +25,8 @@ class SpaceMaker {
  private:
   void run();
 
+  const std::chrono::milliseconds interval_;
+  const std::function<void()> tick_;
   const std::function<void()> reclaim_space_;
   Mutex mutex_;
   std::condition_variable changed_;
