@@ -29,6 +29,7 @@ namespace kv::lua {
 constexpr std::int64_t kMaxSteps = 10'000'000;  // instructions of one call
 constexpr std::size_t kMaxMemoryBytes = 32 * 1024 * 1024;
 constexpr std::size_t kMaxBlockBytes = 4 * 1024 * 1024;
+constexpr std::size_t kMaxPeakBytes = kMaxMemoryBytes + kMaxBlockBytes;  // with a buffer
 constexpr std::int64_t kMaxProcessorMs = 1000;
 
 // What one call used.

@@ -29,7 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string b(bytes);
   kv::lua::Usage usage;
   const auto merged = kv::lua::run_merge(source, a, b, &usage);
-  KV_CHECK(usage.peak_bytes <= kv::lua::kMaxMemoryBytes, "memory is bounded");
+  KV_CHECK(usage.peak_bytes <= kv::lua::kMaxPeakBytes, "memory is bounded");
   if (!merged.ok()) {
     KV_CHECK(merged.status().code() == absl::StatusCode::kInvalidArgument, "refused by name");
     return 0;

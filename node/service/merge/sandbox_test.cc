@@ -199,10 +199,22 @@ TEST(Sandbox, MemoryIsBounded) {
     Usage usage;
     const auto result = run_merge(merge_of(code), "", "", &usage);
     ASSERT_FALSE(result.ok()) << code;
-    EXPECT_LE(usage.peak_bytes, kMaxMemoryBytes) << code;
+    EXPECT_LE(usage.peak_bytes, kMaxPeakBytes) << code;
   }
   EXPECT_THAT(error_of("local s = 'x' while true do s = s .. s end"), HasSubstr("memory"));
   EXPECT_THAT(error_of("return ('x'):rep(5 << 20)"), HasSubstr("too long"));
+}
+
+TEST(Sandbox, GarbageIsNoMemoryOfTheCall) {
+  const std::string holds =
+      "local s, t = ('x'):rep(1 << 20), {} for i = 1, tonumber(a) do t[i] = s .. i end ";
+  for (int garbage = 0; garbage < 16; ++garbage) {
+    const auto result =
+        run(holds + "for i = 1, tonumber(b) do local g = i .. s end return #s:rep(3) .. ''", "20",
+            std::to_string(garbage));
+    EXPECT_TRUE(result.ok()) << garbage << " MiB: " << result.status();
+  }
+  EXPECT_THAT(std::string(run(holds + "return a", "32").status().message()), HasSubstr("memory"));
 }
 
 // What instructions do not tell is told by the processor's time.

@@ -49,7 +49,11 @@ void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_
   }
   // Lua counts on it that a block can always be made smaller.
   const bool grows = new_bytes > had;
-  if (grows && (new_bytes > kMaxBlockBytes || state.used_ - had + new_bytes > kMaxMemoryBytes))
+  // If an object is refused, Lua collects its garbage and asks again. The buffer of a function such
+  // as string.rep just fails. So that may exceed the limit, and the string made of it may not.
+  const bool is_object = block == nullptr && old_bytes != 0;
+  const std::size_t limit = is_object ? kMaxMemoryBytes : kMaxPeakBytes;
+  if (grows && (new_bytes > kMaxBlockBytes || state.used_ - had + new_bytes > limit))
     return nullptr;
   void* moved = std::realloc(block, new_bytes);
   KV_CHECK(moved != nullptr || grows, "a block can be made smaller");
