@@ -27,6 +27,7 @@
 #include "node/ring/topology_codec.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
+#include "node/runtime/lua51/script_log.h"
 #include "node/runtime/rocksdb/machine_memory.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/pause_detector.h"
@@ -392,6 +393,7 @@ void Server::Impl::handle_topology(const std::string& document) {
 }
 
 void Server::Impl::tick() {
+  scripts::ScriptLog::of_node().tick();
   const std::vector<ClusterView::Peer> peers = network->peers();
   readiness->check_data(
       std::any_of(peers.begin(), peers.end(), [](const auto& peer) { return peer.is_connected; }));

@@ -8,7 +8,7 @@ namespace kv {
 
 struct Payer {
   std::uint64_t id = 0;  // of the user's limit at the node that it asked; 0: nobody pays
-  std::uint32_t requests_per_s = 0;
+  std::uint32_t requests_per_s = 0;  // 0: the command runs again, and no debt may stop it now
   bool operator==(const Payer&) const = default;
 };
 

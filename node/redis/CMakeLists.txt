@@ -5,7 +5,7 @@ kv_library(kv_redis SRCS all_keys.cc arguments.cc strings/bitmaps.cc command_tab
                 streams/stream_claims.cc streams/stream_group.cc streams/stream_groups.cc streams/stream_id.cc streams/stream_info.cc streams/stream_parts.cc streams/stream_whole.cc streams/streams.cc strings/strings.cc
                 strings/key_segments.cc strings/text.cc
            DEPS kv_replica PRIVATE_DEPS absl::str_format absl::strings)
-kv_library(kv_redis_executor SRCS executor/acknowledgements.cc executor/control.cc executor/dispatch.cc executor/executor.cc executor/lanes.cc
+kv_library(kv_redis_executor SRCS executor/acknowledgements.cc executor/control.cc executor/dispatch.cc executor/executor.cc executor/lanes.cc executor/may_call.cc
                 executor/peer_commands.cc executor/replica_reads.cc executor/runner.cc executor/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
            DEPS kv_coordinator kv_redis kv_strict)
 kv_test(executor_test SRCS executor/executor_test.cc DEPS kv_redis_executor)

@@ -406,6 +406,7 @@ Draft Rounds::draft(Step& step, Key& key) {
       round.until = std::min(round.until, place);
     if (place >= round.until) break;
     waiting.answer = execute(step, waiting, next, round.ballot);
+    if (waiting.answer->result.busy_us > 0) waiting.task.operation.payer.requests_per_s = 0;
     weight += weight_of(commands_, waiting.task.operation, waiting.answer->result, next);
     if (has_expired && count == 1) commands_.tell_expired(*key.name, waiting.answer->published);
   }
@@ -437,6 +438,7 @@ Rounds::Attempt Rounds::execute(Step& step, const Waiting& waiting, Draft& draft
       break;
     case StrictOperation::Kind::kCommand:
       attempt.result = commands_.run(step.now.mono, operation, draft, attempt.published);
+      if (waiting.answer.has_value()) attempt.result.busy_us += waiting.answer->result.busy_us;
       break;
   }
   attempt.changes = draft.changes() > before;

@@ -207,6 +207,8 @@ With -o json one object: nodes[], each with
   tls, tls_required, certificate_expires_ms (from now), connections (by port)
   access               failed authentications, rejected requests, and anonymous
                        requests
+  scripts              Lua scripts that met the limit of time or memory, and
+                       lines of redis.log that were left out
   strict               operations on strict keys that it coordinated
   peers[]              id, alive, tls, unreachable_ms, debt_dots, debt_age_ms,
                        transfers_owed (partitions that the peer will get as a

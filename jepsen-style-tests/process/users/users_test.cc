@@ -126,6 +126,26 @@ TEST_F(Users, RedisClientsLogInABackupKeepsPasswordsAndTheLogTellsOfIt) {
   EXPECT_THAT(log, AllOf(Not(HasSubstr("of-ada")), Not(HasSubstr("scrypt"))));
 }
 
+// At least two of these nodes forward the script.
+TEST_F(Users, ALoopingScriptIsPaidForAtTheNodeThatWasAsked) {
+  must(kv("root", "n1", "user add bo --read redis0 --rate 100 --new-password-file - --level all",
+          "of-bo"));
+  ASSERT_EQ(cli("n1", "--user ada --pass of-ada SET ada:1 x"), "OK\n");
+  for (const char* id : {"n1", "n2", "n3"}) {
+    const std::string as_bo = "--user bo --pass of-bo ";
+    EXPECT_THAT(cli(id, as_bo + "EVAL_RO 'while true do end' 0"), HasSubstr("takes longer")) << id;
+    EXPECT_THAT(cli(id, as_bo + "GET ada:1"), HasSubstr("THROTTLED bo is over")) << id;
+    EXPECT_EQ(cli(id, "--user ada --pass of-ada GET ada:1"), "x\n") << id;
+  }
+  const Json status = Json::parse(must(kv("root", "n1", "-o json status")).out);
+  int out_of_time = 0;
+  for (const Json& node : status.at("nodes")) {
+    EXPECT_EQ(node.at("access").at("charged_for_time"), 6000);
+    out_of_time += node.at("scripts").at("out_of_time").get<int>();
+  }
+  EXPECT_EQ(out_of_time, 3);
+}
+
 TEST_F(Users, PasswordFilesAreTakenAsWindowsSavesThem) {
   const std::string marked = "\xef\xbb\xbfof-bo\r\n";
   must(kv("root", "n1", "user add bo --new-password-file -", marked));

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
@@ -17,6 +19,46 @@ namespace kv {
 namespace {
 
 using boost::asio::ip::tcp;
+
+TEST(PeerListener, ANodeWithAHungShardAnswersNoHeartbeatAndLetsNoPeerIn) {
+  const Ring ring = Ring::make({{"n1", ""}, {"n2", ""}}, 4, 2).value();
+  PeerGate gate({.cluster = "c", .node = "n1", .ring_digest = ring.digest()}, ring);
+  std::atomic<bool> is_hung = false;
+  PeerListener::Handlers handlers{
+      [&](NodeIndex, std::string_view what) { is_hung = what == "hang"; }, [](int) {}};
+  handlers.is_hung = [&] { return is_hung.load(); };
+  PeerListener listener(gate, handlers);
+  ASSERT_TRUE(listener.start("127.0.0.1:0").ok());
+  // To a hello and these frames: the first answer that `is_last`, and all bytes until then.
+  const auto answers_to = [&](const std::string& frames, const auto& is_last) {
+    boost::asio::io_context io;
+    tcp::socket peer(io);
+    peer.connect(
+        {boost::asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(listener.port())});
+    boost::asio::write(
+        peer,
+        boost::asio::buffer(
+            hello_frame({.cluster = "c", .node = "n2", .ring_digest = ring.digest()}) + frames));
+    std::string heard;
+    for (std::array<char, 4096> some{};;) {
+      heard.append(some.data(), peer.read_some(boost::asio::buffer(some)));
+      std::string_view left(heard);
+      while (const std::optional<Frame> frame = take_frame(left))
+        if (const auto control = decode_control(frame->bytes).value(); is_last(control))
+          return std::pair(control, heard);
+    }
+  };
+  std::string frames;
+  append_frame(frames, "hang");
+  frames += heartbeat_frame(1);
+  append_frame(frames, "go on");
+  frames += heartbeat_frame(2);
+  const auto is_heartbeat = [](const auto& control) { return control.heartbeat.has_value(); };
+  EXPECT_EQ(answers_to(frames, is_heartbeat).first.heartbeat->sent_us, 2U);
+  is_hung = true;
+  EXPECT_THAT(answers_to("", [](const auto&) { return true; }).second,
+              testing::HasSubstr("a shard of n1 has made no progress for 10 s"));
+}
 
 // A message of some MiB takes longer on a slow line than a peer may be silent.
 TEST(PeerListener, AnswersHeartbeatsWhileALargeMessageIsStillComing) {

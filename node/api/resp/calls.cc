@@ -144,6 +144,7 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
       return done(kv::unavailable("the database has just been created as another kind"));
     ClientCommand again = make(found, std::move(asked->args));  // with all of its time
     again.grant = asked->grant;
+    again.payer = asked->payer;
     again.is_wanted = asked->is_wanted;
     if (asked->connection == 0) again.connection = 0;
     send(found, std::move(again), done);
@@ -159,7 +160,9 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
     ClientCommand trial = *asked;
     trial.is_trial = true;
     submit_command(shards_, std::move(trial), [=, this](ClientCommandReply tried) {
+      charge(tried);
       if (tried.wrote.counter == 0) return done(std::move(tried.reply));
+      asked->payer.requests_per_s = 0;
       buckets_.create(definition(database.name), deadline(), made);
     });
   });
@@ -187,10 +190,18 @@ void RedisCalls::note(Partition partition, const storage::Bucket& database,
     there->second.dots.add_run({run.actor, 1, run.last});
 }
 
+void RedisCalls::charge(const ClientCommandReply& reply) const {
+  if (reply.busy_us > 0 && login_ != nullptr) login_->charge_time(reply.busy_us, has_parts_);
+  if (reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kThrottled &&
+      login_ != nullptr)
+    login_->note_throttled();
+}
+
 // Every command passes here on its way to a replica. One that is made of several there takes the rights along.
 RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   if (login_ == nullptr || login_->is_free()) return {};
   const Args& args = command.args;
+  command.payer = login_->payer();
   if (command.database == kept_scripts().name) return {};  // about no key of a database
   if (redis::has_flag(args, redis::kPreauthorized)) return {};
   if (args[0] == kListKeys || args[0] == kCountKeys)
@@ -263,6 +274,7 @@ void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Do
                    if (reply.reply.is_error() && failure_of(reply.reply) == RedisFailure::kLost &&
                        connection_ != 0 && has_parts_)
                      connection_ += kNextConnection;
+                   charge(reply);
                    if (reply.wrote.counter > 0) note(partition, database, reply);
                    done(std::move(reply.reply));
                  });

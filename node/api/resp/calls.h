@@ -184,6 +184,7 @@ class RedisCalls {
   Task<RedisReply> clear_partitions(storage::Bucket database) const;
   Task<RedisReply> clear_by_pages(storage::Bucket database) const;
   RedisReply check_rights(ClientCommand& command) const;  // an error, or null
+  void charge(const ClientCommandReply& reply) const;     // to the user's rate limit
   // As kListKeys answers it.
   void list_strict(const storage::Bucket& database, const ClientCommand& command,
                    const Done& done) const;

@@ -146,6 +146,7 @@ RedisReply RedisLogin::check_command(const redis::Args& args, int database) cons
 RedisReply RedisLogin::check_rate(std::size_t requests) const {
   const Known known = caller();
   if (authorizer_ == nullptr || !known->ok() || is_free()) return {};
+  time_of_parts_.begin(requests);
   return error_of("THROTTLED",
                   authorizer_->check_rate(**known, static_cast<std::uint32_t>(requests)));
 }

@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "node/api/resp/time_of_parts.h"
 #include "node/base/mutex.h"
 #include "node/redis/arguments.h"
 #include "node/service/auth/authorizer.h"
@@ -45,6 +46,13 @@ class RedisLogin {
   void note_denied(const RedisReply& error) const;       // by a replica, for want of a grant
   void note_made(const std::string& database) const;
 
+  // The time of commands (login_time.cc).
+  Payer payer() const;
+  // `is_part`: of the command that check_rate() has admitted last.
+  void charge_time(std::uint64_t busy_us, bool is_part) const;
+  RedisReply check_time() const;  // whether what has been charged is paid for
+  void note_throttled() const;    // by a replica
+
  private:
   using Known = std::shared_ptr<const absl::StatusOr<auth::Caller>>;
   // What AUTH has proved.
@@ -66,6 +74,7 @@ class RedisLogin {
   const std::string& password_;
   const tls::Origin origin_;
   mutable std::atomic<std::uint64_t> free_at_{0};  // a version of the users
+  mutable TimeOfParts time_of_parts_;
   mutable Mutex mutex_;
   Proof proof_ ABSL_GUARDED_BY(mutex_);
   mutable Known caller_ ABSL_GUARDED_BY(mutex_);

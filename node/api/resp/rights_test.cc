@@ -193,6 +193,38 @@ TEST_F(RedisRights, CommandsAboutNoKeyNeedWhatTheTableSays) {
   }
 }
 
+TEST_F(RedisRights, AScriptIsToldWhatItsUserMayDo) {
+  start_guarded();
+  const auto asked = [&](const std::string& command) {
+    return as_ada("EVAL return({tostring(redis.acl_check_cmd(unpack(ARGV)))}) 0 " + command);
+  };
+  constexpr char kYes[] = "*1|$4|true|";
+  constexpr char kNo[] = "*1|$5|false|";
+  set("ada", "w=redis0/mine r=redis0/shown");
+  for (const std::string& entry : entries_in(kAboutKeys)) {
+    if (entry.starts_with("EVAL")) continue;  // what a script will use cannot be told
+    EXPECT_EQ(asked(with_keys(entry)), entry.starts_with("MOVE") ? kNo : kYes) << entry;
+    for (std::size_t at = 1; at < entry.size(); ++at) {
+      if (entry[at - 1] != ' ' || (entry[at] != '<' && entry[at] != '>')) continue;
+      EXPECT_EQ(asked(with_keys(entry, at)), kNo) << with_keys(entry, at);
+    }
+  }
+  for (std::size_t has = 0; has < kAboutNoKey.size(); ++has) {
+    if (kAboutNoKey[has][0] == std::string("w=*")) continue;  // it knows only its own database
+    set("ada", kAboutNoKey[has][0]);
+    for (std::size_t needs = 0; needs < kAboutNoKey.size(); ++needs)
+      for (const std::string& command : entries_in(kAboutNoKey[needs][1])) {
+        if (command.starts_with("EVAL") || command == "INFO keyspace") continue;
+        EXPECT_EQ(asked(command), has < needs ? kNo : kYes)
+            << command << " with " << kAboutNoKey[has][0];
+      }
+  }
+  EXPECT_EQ(asked("get mine"), kYes);
+  EXPECT_THAT(asked("nothing"), StartsWith("-ERR Invalid command passed to redis.acl_check_cmd()"));
+  EXPECT_THAT(asked("GET"), StartsWith("-ERR Wrong number of args"));
+  EXPECT_THAT(asked(""), StartsWith("-ERR Please specify at least one argument"));
+}
+
 TEST_F(RedisRights, TheyHoldInAStrictDatabase) {
   v1::Bucket strict;
   strict.set_name(redis_database(0));

@@ -6,8 +6,22 @@
 #include "node/api/resp/client.h"
 #include "node/redis/scripts.h"
 #include "node/runtime/lua51/redis_script.h"
+#include "node/runtime/shard/thread_cpu.h"
 
 namespace kv {
+namespace {
+
+// An error, or null. A transaction is admitted as a whole, so each of its scripts asks again.
+RedisReply compile_script(const RedisLogin& login, const std::string& source) {
+  if (RedisReply error = login.check_time(); error.is_error()) return error;
+  const std::int64_t began_us = thread_cpu_us();
+  RedisReply error = scripts::check_redis_script(source);
+  if (const std::int64_t us = thread_cpu_us() - began_us; us > 0)
+    login.charge_time(static_cast<std::uint64_t>(us), true);
+  return error;
+}
+
+}  // namespace
 
 void RedisClient::eval(const Args& args, const Done& done) {
   const auto send = [this](const Args& given, const Done& answer) {
@@ -65,7 +79,7 @@ void RedisClient::script(const Args& args, const Done& done) {
   if (is_load ? args.size() != 3 : what == "EXISTS" && args.size() < 3)
     return done(redis::wrong_number_of_arguments("script|" + absl::AsciiStrToLower(what)));
   if (is_load) {
-    if (RedisReply error = scripts::check_redis_script(args[2]); error.is_error())
+    if (RedisReply error = compile_script(*login_, args[2]); error.is_error())
       return done(std::move(error));
     const std::string sha1 = access_.scripts.add(args[2]);
     if (!login_->may_write_somewhere()) return done(RedisReply::of(sha1));  // it fills no disk

@@ -150,10 +150,50 @@ class CommandsTest : public testing::Test {
     return call(command);
   };
   Router router_{neighbours_, 1, 10};
-  TimeDebts debts_{nullptr};
+  std::int64_t cpu_us_ = 0;
+  TimeDebts debts_{[this] { return cpu_us_ += 31'000; }};  // each reading is so much later
   CommandExecutor commands_{neighbours_, replicas_, hlc_,   leaves_,     router_,
                             debts_,      10,        Rng(1), run_script_, {.leaves_at_once = 8}};
 };
+
+TEST_F(CommandsTest, AForwardedCommandNamesItsPayerAndBringsItsTimeBack) {
+  const std::string key = key_decided_by(0);
+  with_step([&](Step& step) {
+    ClientCommand command{1, partition_of(key), database_, {"INCR", key}, after_ms(now_.mono, 100)};
+    command.payer = {7, 100};
+    commands_.start(step, std::move(command));
+  });
+  EXPECT_EQ(sent().payer, (Payer{7, 100}));
+  const CommandReply reply{.request = sent().request, .reply = RedisReply::of(1), .busy_us = 5000};
+  EXPECT_EQ(with_step([&](Step& step) { commands_.on_reply(step, NodeIndex{0}, reply); }), "1");
+  EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).busy_us, 5000);
+}
+
+TEST_F(CommandsTest, ThePrimaryBeginsNoScriptOfAPayerWhoOwesTime) {
+  const std::string key = key_decided_by(1);
+  ASSERT_EQ(start({"INCR", key}), "1");
+  const auto run_for = [&](Payer payer) {
+    CommandRequest request{{++messages_, 1000}, database_, {redis::kEval, key, "INCR", "0", key}};
+    request.payer = payer;
+    with_step(
+        [&](Step& step) { commands_.on_request(step, NodeIndex{0}, partition_of(key), request); });
+    return std::get<CommandReply>(left_.messages.back().message.body);
+  };
+  EXPECT_EQ(run_for({}).busy_us, 0);
+  EXPECT_EQ(cpu_us_, 0) << "no clock is read without a payer";
+  EXPECT_EQ(run_for({7, 100}).busy_us, 62'000);  // 610 requests, of which 100 may come at once
+  const RedisReply rejected = run_for({7, 100}).reply;
+  EXPECT_EQ(failure_of(rejected), RedisFailure::kThrottled);
+  EXPECT_TRUE(rejected.text.ends_with("try again in 5100 ms")) << rejected.text;
+  EXPECT_EQ(run_for({8, 100}).reply, RedisReply::of(4));
+  turns(1);
+  for (int i = 0; i < 62; ++i) {
+    now_.mono = after_ms(now_.mono, 100);
+    turns(1);
+  }
+  EXPECT_EQ(run_for({7, 100}).reply, RedisReply::of(5));
+  EXPECT_EQ(debts_.size(), 1) << "who has paid is forgotten";
+}
 
 TEST_F(CommandsTest, WhatDecidesNothingIsCarriedOutHere) {
   const std::string key = key_decided_by(0);

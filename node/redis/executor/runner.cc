@@ -10,6 +10,7 @@
 #include "node/redis/all_keys.h"
 #include "node/redis/commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/executor/may_call.h"
 #include "node/redis/executor/traits.h"
 #include "node/redis/grant.h"
 #include "node/redis/key_events.h"
@@ -300,6 +301,8 @@ RedisReply CommandRunner::evaluate(Together& together, const Args& args) {
 RedisReply CommandRunner::call_from_script(Together& together, Args command) {
   const storage::Bucket& database = together.at.database;
   const Step& step = together.at.step;
+  if (command.front() == redis::kMayCall)
+    return redis::may_call(grant_, database.name, {command.begin() + 1, command.end()});
   const std::string given = command.front();
   command.front() = absl::AsciiStrToUpper(given);
   const redis::Command* known = redis::find_command(command.front());

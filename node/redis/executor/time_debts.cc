@@ -14,7 +14,7 @@ constexpr std::int64_t kMostUsOfTransaction = 1'000'000;
 
 RedisReply TimeDebts::check(const Payer& payer, Instant now) const {
   const auto it = paid_until_.find(payer.id);
-  if (it == paid_until_.end() || it->second <= now) return {};
+  if (it == paid_until_.end() || it->second <= now || payer.requests_per_s == 0) return {};
   return failed(RedisFailure::kThrottled,
                 absl::StrCat("THROTTLED long commands have used up this user's rate limit of ",
                              payer.requests_per_s, " requests per second; try again in ",

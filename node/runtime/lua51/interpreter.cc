@@ -87,7 +87,7 @@ int Interpreter::load(std::string_view source) {
     return LUA_ERRSYNTAX;
   }
   state_.charge(static_cast<std::int64_t>(source.size()) / 4);
-  const int result = luaL_loadbuffer(lua, source.data(), source.size(), "@user_script");
+  const int result = state_.compile(source, "@user_script");
   if (result != 0) return result;
   lua_pushvalue(lua, -1);
   functions_.emplace(source, luaL_ref(lua, LUA_REGISTRYINDEX));

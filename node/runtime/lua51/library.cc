@@ -74,7 +74,8 @@ int load_source(lua_State* lua, std::string_view source, const char* name) {
     lua_pushliteral(lua, "attempt to load chunk with wrong mode");
     return 2;
   }
-  if (luaL_loadbuffer(lua, source.data(), source.size(), name) == 0) return 1;
+  if (State::of(lua).compile(source, name) == 0) return 1;
+  State::of(lua).charge(1);  // what a bound has ended goes on ending
   lua_pushnil(lua);
   lua_insert(lua, -2);
   return 2;
@@ -113,7 +114,7 @@ int load_pieces(lua_State* lua) {
   }
 }
 
-// What is in use, where it is asked; there is nothing to be gained by collecting.
+// What is in use, where it is asked. Collecting gains nothing: garbage counts against no bound.
 int collect_garbage(lua_State* lua) {
   const std::string what = luaL_optstring(lua, 1, "collect");
   const std::size_t bytes = what == "count" ? State::of(lua).used_bytes() : 0;

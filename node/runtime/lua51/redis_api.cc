@@ -15,6 +15,7 @@
 #include "node/redis/all_keys.h"
 #include "node/redis/command_table.h"
 #include "node/runtime/log/log.h"
+#include "node/runtime/lua51/script_log.h"
 #include "node/runtime/lua51/state.h"
 #include "node/runtime/tls/sha1.h"
 
@@ -210,16 +211,22 @@ void read_arguments(lua_State* lua, redis::Args& args) {
   absl::AsciiStrToUpper(&args.front());
 }
 
-RedisReply run_command(lua_State* lua) {
+// An error unless the stack holds a command. `bytes`: what its copy takes.
+RedisReply measure_arguments(lua_State* lua, std::size_t& bytes) {
   const int count = lua_gettop(lua);
   if (count == 0)
     return RedisReply::error("ERR Please specify at least one argument for this redis lib call");
-  std::size_t bytes = 0;
   for (int i = 1; i <= count; ++i) {
     if (lua_isstring(lua, i) == 0)
       return RedisReply::error("ERR Lua redis lib command arguments must be strings or integers");
     bytes += sizeof(std::string) + (lua_type(lua, i) == LUA_TSTRING ? lua_objlen(lua, i) : 0);
   }
+  return {};
+}
+
+RedisReply run_command(lua_State* lua) {
+  std::size_t bytes = 0;
+  if (RedisReply error = measure_arguments(lua, bytes); error.is_error()) return error;
   State& state = State::of(lua);
   state.charge_memory(bytes);
   Script& script = script_of(lua);
@@ -236,7 +243,7 @@ RedisReply run_command(lua_State* lua) {
   // The clock is looked at now and then, and after each command that may take long.
   constexpr std::int64_t kStepsOfKey = 100;
   constexpr std::int64_t kStepsOfAllKeys = 10'000;
-  state.charge(redis::is_about_all(args) ? kStepsOfAllKeys : kStepsOfKey * count);
+  state.charge(redis::is_about_all(args) ? kStepsOfAllKeys : kStepsOfKey * lua_gettop(lua));
   RedisReply reply = (*script.call)(args);
   if (is_read)
     state.give_back(bytes);  // what is written or sent stays in memory until the script has ended
@@ -258,6 +265,32 @@ int redis_pcall(lua_State* lua) {
   return 1;
 }
 int redis_call(lua_State* lua) { return push_answer(lua) ? 1 : lua_error(lua); }
+
+// The replica answers, by what decides redis.call.
+RedisReply ask_for_rights(lua_State* lua) {
+  std::size_t bytes = 0;
+  if (RedisReply error = measure_arguments(lua, bytes); error.is_error()) return error;
+  State& state = State::of(lua);
+  constexpr std::int64_t kStepsOfWord = 20;
+  state.charge(kStepsOfWord * lua_gettop(lua));
+  state.charge_memory(bytes);
+  redis::Args args;
+  read_arguments(lua, args);
+  args.insert(args.begin(), redis::kMayCall);
+  RedisReply reply = (*script_of(lua).call)(args);
+  state.give_back(bytes);
+  return reply;
+}
+
+int acl_check_cmd(lua_State* lua) {
+  const RedisReply reply = ask_for_rights(lua);
+  if (reply.is_error()) {
+    push_named(lua, "err", reply.text);
+    return lua_error(lua);
+  }
+  lua_pushboolean(lua, reply.number == 1 ? 1 : 0);
+  return 1;
+}
 
 // ---- The other functions --------------------------------------------------------------------------------------------
 
@@ -299,17 +332,26 @@ int write_log(lua_State* lua) {
   if (lua_isnumber(lua, 1) == 0) return raise(lua, "First argument must be a number (log level).");
   const double level = std::trunc(lua_tonumber(lua, 1));
   if (!(level >= 0 && level <= 3)) return raise(lua, "Invalid debug level.");
-  constexpr std::size_t kMost = 1024;
-  std::string text = "script:";
-  for (int i = 2; i <= count && text.size() < kMost; ++i) {
+  const auto severity = level < 2   ? log::Level::kDebug
+                        : level < 3 ? log::Level::kInfo
+                                    : log::Level::kWarn;
+  if (!log::enabled(severity)) return 0;
+  constexpr std::int64_t kStepsOfLine = 1000;
+  State::of(lua).charge(kStepsOfLine + count);
+  std::string text;
+  std::size_t bytes = 0;
+  const auto add = [&](std::string_view more) {
+    text += more.substr(0, ScriptLog::kBytesOfLine - text.size());
+    bytes += more.size();
+  };
+  for (int i = 2; i <= count; ++i) {
     std::size_t size = 0;
     const char* word = lua_tolstring(lua, i, &size);
-    if (word != nullptr) text.append(" ").append(word, std::min(size, kMost));
+    if (word == nullptr) continue;
+    if (bytes > 0) add(" ");
+    add({word, size});
   }
-  if (text.size() > kMost) text.resize(kMost);
-  constexpr std::int64_t kStepsOfLine = 1000;
-  State::of(lua).charge(kStepsOfLine);
-  level < 2 ? log::debug(text) : level < 3 ? log::info(text) : log::warn(text);
+  ScriptLog::of_node().write(severity, text, bytes);
   return 0;
 }
 
@@ -396,7 +438,7 @@ void open_redis(lua_State* lua, Script& script) {
                                                  {"setresp", set_protocol},
                                                  {"set_repl", set_replication},
                                                  {"replicate_commands", always},
-                                                 {"acl_check_cmd", always},
+                                                 {"acl_check_cmd", acl_check_cmd},
                                                  {"breakpoint", ignore},
                                                  {"debug", ignore},
                                                  {nullptr, nullptr}}};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -20,6 +21,9 @@ namespace {
 
 // Before a script that must not write. Nodes that know such first lines, but not this one, take it for what it says.
 constexpr char kOnlyReading[] = "#!lua flags=no-writes flags=\n";
+
+std::atomic<std::uint64_t> late_scripts{0};
+std::atomic<std::uint64_t> scripts_without_memory{0};
 
 struct Run {
   std::string_view whole_source;
@@ -167,6 +171,8 @@ std::optional<std::string> interpret(std::int64_t max_processor_ms, lua_CFunctio
     const State::Call call(interpreter->state(), max_processor_ms);
     why = run_protected(interpreter->state().lua(), function, run);
   }
+  if (interpreter->state().was_late()) ++late_scripts;
+  if (interpreter->state().was_refused_memory()) ++scripts_without_memory;
   if (!why.has_value()) Interpreter::give_back(std::move(interpreter));
   return why;
 }
@@ -204,5 +210,7 @@ RedisReply check_redis_script(const std::string& source) {
     return error_of_compiling(*why);
   return std::move(of_this.result);
 }
+
+BoundsMet bounds_met() { return {late_scripts, scripts_without_memory}; }
 
 }  // namespace kv::scripts

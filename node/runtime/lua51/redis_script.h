@@ -23,4 +23,11 @@ std::string only_reading(const std::string& source);
 // An error if that is no script; else null.
 RedisReply check_redis_script(const std::string& source);
 
+// Scripts that have met a bound, since the process started.
+struct BoundsMet {
+  std::uint64_t time = 0;
+  std::uint64_t memory = 0;
+};
+BoundsMet bounds_met();
+
 }  // namespace kv::scripts

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <ctime>
 #include <map>
 #include <memory>
@@ -15,6 +16,7 @@
 #include "node/messages/redis_failure.h"
 #include "node/redis/testing/say.h"
 #include "node/runtime/lua51/interpreter.h"
+#include "node/runtime/lua51/script_log.h"
 #include "node/runtime/lua51/state.h"
 
 namespace kv::scripts {
@@ -574,6 +576,83 @@ TEST_F(RedisScript, EndsWithinItsTime) {
     EXPECT_THAT(run(source), HasSubstr("it takes longer than 20 ms, the limit")) << source;
 }
 
+// Each `and` walks through the jumps of all before it. To the end, this would take many minutes.
+TEST_F(RedisScript, CompilingEndsWithinItsTime) {
+  std::string slow = "local a return a";
+  for (int i = 0; i < 120'000; ++i) slow += " and a";
+  const std::uint64_t before = bounds_met().time;
+  constexpr char kWhy[] = "ERR Error compiling script (new function): it takes longer than ";
+  EXPECT_THAT(say(check_redis_script(slow)), StartsWith(kWhy));
+  max_ms_ = 50;
+  EXPECT_THAT(run(slow), StartsWith(kWhy));
+  for (const char* source : {"return loadstring(ARGV[1])", "return pcall(loadstring, ARGV[1])",
+                             "return load(function() return table.remove(ARGV) end)"})
+    EXPECT_THAT(run(source, {slow}), HasSubstr("it takes longer than 50 ms")) << source;
+  EXPECT_EQ(bounds_met().time - before, 5);
+}
+
+TEST_F(RedisScript, ItsGarbageIsNotItsMemory) {
+  max_ms_ = 60'000;
+  const std::string holds =
+      "local s, kept = ('x'):rep(1e6), {} for i = 1, tonumber(ARGV[1]) do kept[i] = s .. i end ";
+  for (const char* garbage :
+       {"local log = '' for i = 1, 1000 do log = log .. s:sub(1, 2000) end",
+        "for i = 1, 200 do local g = s .. s .. i end",
+        "for i = 1, 200 do local g = {} for j = 1, 5000 do g[j] = j end end",
+        "for i = 1, 100 do cjson.encode({s, i}) end",
+        "local t = {} for i = 1, 1000 do t[i] = s:sub(1, 2000) end "
+        "for i = 1, 20 do t[1] = i table.concat(t) end",
+        "coroutine.wrap(function() for i = 1, 200 do local g = i .. s end end)()"})
+    for (const char* megabytes : {"1", "50"}) {
+      drop_interpreters();
+      EXPECT_EQ(run(holds + garbage + " return #kept", {megabytes}), megabytes) << garbage;
+    }
+  drop_interpreters();
+  EXPECT_EQ(run(holds + "for i = 1, 20000 do kept[i] = {i} end "
+                        "for i = 1, 500 do local g = s .. i end return 1",
+                {"0"}),
+            "1")
+      << "it holds 3 MB";
+  drop_interpreters();
+  const std::uint64_t before = bounds_met().memory;
+  EXPECT_EQ(run(holds + "kept = {} for i = 1, 60 do kept[i] = i .. s end return 1", {"60"}), "1");
+  EXPECT_THAT(run(holds + "return #kept", {"68"}), HasSubstr("not enough memory"));
+  EXPECT_THAT(run("return #cjson.decode('[' .. ('{},'):rep(2e6) .. '{}]')"),
+              HasSubstr("not enough memory"));
+  EXPECT_EQ(bounds_met().memory - before, 2);
+}
+
+TEST_F(RedisScript, ItsLogIsBoundedAndTellsWhatIsLeftOut) {
+  max_ms_ = 60'000;
+  ScriptLog& log = ScriptLog::of_node();
+  auto minute = ScriptLog::Clock::now();
+  const auto logged_by = [&](const char* source) {
+    log.tick(minute += std::chrono::hours(1));
+    testing::internal::CaptureStderr();
+    run(source);
+    log.tick(minute += std::chrono::hours(1));
+    return testing::internal::GetCapturedStderr();
+  };
+  const std::uint64_t before = log.lines_left_out();
+  const std::string many =
+      logged_by("for i = 1, 3000 do redis.log(redis.LOG_NOTICE, 'a', 'b') end");
+  EXPECT_EQ(std::count(many.begin(), many.end(), '\n'), ScriptLog::kLinesAMinute + 1);
+  EXPECT_THAT(many, HasSubstr("script: a b\n"));
+  EXPECT_THAT(many, HasSubstr("left out 2000 lines of redis.log (6000 bytes)"));
+  EXPECT_EQ(log.lines_left_out() - before, 2000);
+
+  const std::string large =
+      logged_by("for i = 1, 900 do redis.log(redis.LOG_WARNING, ('x'):rep(5000)) end");
+  EXPECT_LT(large.size(), 2 * ScriptLog::kBytesAMinute);
+  EXPECT_THAT(large, HasSubstr("x... (3976 more bytes)\n"));
+  EXPECT_THAT(large, HasSubstr("left out 772 lines"));
+
+  EXPECT_THAT(logged_by("for i = 1, 3000 do redis.log(redis.LOG_DEBUG, 'a') end "
+                        "redis.log(redis.LOG_NOTICE, 'shown')"),
+              testing::EndsWith("script: shown\n"))
+      << "lines below the log's level use up nothing";
+}
+
 TEST_F(RedisScript, EndsWithinItsMemory) {
   max_ms_ = 100;
   for (const char* source :
@@ -601,7 +680,7 @@ TEST_F(RedisScript, EndsWithinItsMemory) {
   EXPECT_THAT(run("return unpack({}, 0, 2^31 - 1)"), HasSubstr("too many results to unpack"));
 }
 
-// Until not even a text of two characters fits.
+// Until not even a text of two characters fits. KEYS keeps it all from becoming garbage.
 constexpr char kFill[] =
     "local t, kept, n = {where = 1}, {'@user_script' .. ':' .. 1, '@user_script', ':', '1', ''}, "
     "5 "
@@ -609,7 +688,7 @@ constexpr char kFill[] =
     "for size = 22, 5, -1 do repeat n = n + 1 local ok, s = pcall(string.rep, 'x', 2 ^ size + n) "
     "kept[n] = ok and s until not ok end "
     "repeat n = n + 1 local ok, s = pcall(string.char, n % 256, 7) kept[n] = ok and s until not "
-    "ok ";
+    "ok KEYS[1] = kept pcall(function() for i = 1001, 9999 do kept[i] = 0 end end) ";
 
 // In C++, beside what Lua itself counts.
 TEST_F(RedisScript, WhatItMakesTheNodeCopyIsItsMemory) {
@@ -630,8 +709,9 @@ TEST_F(RedisScript, WhatItMakesTheNodeCopyIsItsMemory) {
 
 TEST_F(RedisScript, EndsWithAnErrorWhenNoMemoryIsLeft) {
   max_ms_ = 5000;
-  for (const char* then : {"error(t)", "error({err = 'MY ' .. n})", "return t"})
+  for (const char* then : {"error(n)", "error({err = 'MY ' .. n})", "return t"})
     EXPECT_THAT(run(std::string(kFill) + then), HasSubstr(", not enough memory")) << then;
+  EXPECT_THAT(run(std::string(kFill) + "error(t)"), StartsWith("ERR "));
   redis::Args arguments;
   for (char c = 'a'; c < 'u'; ++c) arguments.emplace_back(4'000'000, c);
   EXPECT_THAT(run("return 1", arguments), HasSubstr("not enough memory"));

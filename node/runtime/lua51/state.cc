@@ -22,6 +22,18 @@ constexpr std::int64_t kSteps = 10'000;
 
 constexpr std::size_t kBytesPerStep = 16;
 
+// Lua's steps of collection do not keep pace with long strings. Whole cycles do, but would make
+// small scripts wait for the garbage of others.
+constexpr std::size_t kLargeBytes = 8 * 1024 * 1024;
+// Beyond the bound, Lua is urged to collect after so many bytes: a function such as table.concat
+// makes much garbage before it returns.
+constexpr std::size_t kUrgeEveryBytes = 4 * 1024 * 1024;
+// With garbage. It leaves room for those bytes, a string, its pieces and Lua's buffer.
+constexpr std::size_t kMaxHeapBytes = kMaxMemoryBytes + 4 * kMaxBlockBytes;
+
+// Of a source, between two looks at the clock.
+constexpr std::size_t kPieceBytes = 256;
+
 thread_local State* running = nullptr;
 
 // Each call has other numbers, and so has each node.
@@ -56,7 +68,10 @@ State::Call::Call(State& state, std::int64_t max_processor_ms) {
   state.looks_soon_ = false;
   state.is_ended_ = false;
   state.running_ = state.lua_;
-  lua_sethook(state.lua_, count, LUA_MASKCOUNT, kInstructions);
+  state.may_hold_too_much_ = false;
+  state.was_refused_memory_ = false;
+  if (std::exchange(state.is_large_, false)) lua_gc(state.lua_, LUA_GCSETSTEPMUL, LUAI_GCMUL);
+  state.set_hook(state.lua_);
   running = &state;
 }
 
@@ -73,8 +88,30 @@ std::size_t State::used_bytes() {
 }
 
 // What the heap held before the call is not the script's.
-bool State::has_room(std::size_t bytes) const {
-  return bytes <= kMaxMemoryBytes && heap_ + charged_ + bytes <= heap_before_ + kMaxMemoryBytes;
+bool State::has_room(std::size_t bytes, std::size_t limit) const {
+  return bytes <= limit && heap_ + charged_ + bytes <= heap_before_ + limit;
+}
+
+// Precondition: Lua is not in the midst of its own work.
+bool State::make_room(std::size_t bytes) {
+  if (has_room(bytes)) return true;
+  lua_gc(running_, LUA_GCCOLLECT, 0);
+  note(kSteps);
+  return has_room(bytes);
+}
+
+// These two requests only set numbers, so Lua may be in the midst of anything.
+void State::note_growth(std::size_t bytes) {
+  note(bytes / kBytesPerStep);
+  if (has_room(0, kLargeBytes) || running_ == nullptr) return;
+  if (!std::exchange(is_large_, true)) lua_gc(lua_, LUA_GCSETSTEPMUL, 0);
+  if (has_room(0)) return;
+  may_hold_too_much_ = true;
+  set_hook(running_);
+  grown_beyond_ += bytes;
+  if (grown_beyond_ < kUrgeEveryBytes) return;
+  grown_beyond_ = 0;
+  lua_gc(lua_, LUA_GCRESTART, 0);
 }
 
 State& State::of(lua_State* lua) {
@@ -93,33 +130,63 @@ void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_
   // Lua counts on it that a block can always be made smaller.
   const bool grows = new_bytes > old_bytes;
   void* moved = nullptr;
-  if (!grows || (new_bytes <= kMaxBlockBytes && state.has_room(new_bytes - old_bytes)))
+  if (!grows ||
+      (new_bytes <= kMaxBlockBytes && state.has_room(new_bytes - old_bytes, kMaxHeapBytes)))
     moved = block == nullptr ? std::malloc(new_bytes) : std::realloc(block, new_bytes);
   KV_CHECK(moved != nullptr || grows, "a block can be made smaller");
   if (moved == nullptr) {
     state.was_out_of_memory_ = true;
+    state.was_refused_memory_ = true;
     return nullptr;
   }
-  if (grows) state.note((new_bytes - old_bytes) / kBytesPerStep);
   state.heap_ = state.heap_ - old_bytes + new_bytes;
+  if (grows) state.note_growth(new_bytes - old_bytes);
   return moved;
 }
 
 // lua_sethook() may be called at any time, also from a signal's handler.
+void State::set_hook(lua_State* lua) const {
+  lua_sethook(lua, look, LUA_MASKCOUNT | (may_hold_too_much_ ? LUA_MASKRET : 0),
+              looks_soon_ || may_hold_too_much_ ? 1 : kInstructions);
+}
+
 void State::note(std::size_t steps) {
   steps_ += static_cast<std::int64_t>(steps);
   if (steps_ < kSteps || looks_soon_ || running_ == nullptr) return;
   looks_soon_ = true;
-  lua_sethook(running_, count, LUA_MASKCOUNT, 1);
+  set_hook(running_);
+}
+
+bool State::is_out_of_time() {
+  is_late_ |= thread_cpu_us() - started_us_ > max_processor_ms_ * 1000;
+  return is_late_;
+}
+
+const char* State::push_why_late() {
+  return lua_pushfstring(running_, "it takes longer than %d ms, the limit",
+                         static_cast<int>(max_processor_ms_));
+}
+
+// A source that is cut short may still be valid, so what it was compiled to is dropped.
+int State::compile(std::string_view source, const char* name) {
+  const lua_Reader read = [](lua_State* lua, void* rest, std::size_t* size) {
+    std::string_view& left = *static_cast<std::string_view*>(rest);
+    const char* const piece = left.data();
+    *size = of(lua).is_out_of_time() ? 0 : std::min(left.size(), kPieceBytes);
+    left.remove_prefix(*size);
+    return piece;
+  };
+  const int result = lua_load(running_, read, &source, name);
+  if (!is_late_) return result;
+  lua_pop(running_, 1);
+  push_why_late();
+  return LUA_ERRSYNTAX;
 }
 
 void State::check_time() {
   steps_ = 0;
   if (is_ended_) luaL_error(running_, "it has been ended");
-  is_late_ |= thread_cpu_us() - started_us_ > max_processor_ms_ * 1000;
-  if (is_late_)
-    luaL_error(running_, "it takes longer than %d ms, the limit",
-               static_cast<int>(max_processor_ms_));
+  if (is_out_of_time()) luaL_error(running_, "%s", push_why_late());
 }
 
 void State::end(const char* why) {
@@ -129,7 +196,10 @@ void State::end(const char* why) {
 
 void State::charge_memory(std::size_t bytes) {
   charge_bytes(bytes);
-  if (!has_room(bytes)) luaL_error(running_, "not enough memory");
+  if (!make_room(bytes)) {
+    was_refused_memory_ = true;
+    luaL_error(running_, "not enough memory");
+  }
   charged_ += bytes;
 }
 
@@ -147,19 +217,26 @@ State::Within::Within(State& state, lua_State* coroutine) : state_(state), befor
   if (state.coroutines_ == kMostCoroutines) luaL_error(before_, "C stack overflow");
   ++state.coroutines_;
   state.running_ = coroutine;
-  lua_sethook(coroutine, count, LUA_MASKCOUNT, state.looks_soon_ ? 1 : kInstructions);
+  state.set_hook(coroutine);
 }
 
 State::Within::~Within() {
   --state_.coroutines_;
   state_.running_ = before_;
-  if (state_.looks_soon_) lua_sethook(before_, count, LUA_MASKCOUNT, 1);
+  if (state_.looks_soon_ || state_.may_hold_too_much_) state_.set_hook(before_);
 }
 
-void State::count(lua_State* lua, lua_Debug*) {
+void State::look(lua_State* lua, lua_Debug* event) {
   State& state = of(lua);
-  if (std::exchange(state.looks_soon_, false))
-    lua_sethook(lua, count, LUA_MASKCOUNT, kInstructions);
+  if (state.may_hold_too_much_) {
+    const bool fits = state.make_room(0);
+    state.may_hold_too_much_ = false;
+    state.set_hook(lua);
+    if (!fits) lua_newuserdata(lua, kMaxBlockBytes + 1);  // raises Lua's own error about memory
+  }
+  if (event->event != LUA_HOOKCOUNT) return;
+  state.looks_soon_ = false;
+  if (lua_gethookcount(lua) != kInstructions) state.set_hook(lua);
   state.check_time();
 }
 

@@ -2,6 +2,9 @@
 // The clock is looked at after so many steps: Lua's instructions, and what functions charge for the
 // work that they do beside them. Beyond a bound the script ends, also if it catches errors. An
 // error that no protected call catches is a std::runtime_error: Lua itself would end the node.
+//
+// Garbage is no memory of the script. Lua 5.1 cannot collect it while it allocates, so the heap may
+// exceed the bound until the next instruction or return, where it is collected and judged.
 // Not thread-safe; a thread has one call at a time.
 #pragma once
 
@@ -9,6 +12,7 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "node/runtime/lua51/lua51.h"
@@ -31,6 +35,9 @@ class State {
   // A script has run into a bound, perhaps in the midst of Lua's own work; or it has changed
   // what the next one would find.
   bool is_spoiled() const { return is_late_ || was_out_of_memory_ || is_changed_; }
+  // Of the last call.
+  bool was_late() const { return is_late_; }
+  bool was_refused_memory() const { return was_refused_memory_; }
 
   // While it lives, a script runs on this thread, with its own bounds and random numbers.
   class Call {
@@ -55,6 +62,9 @@ class State {
   std::size_t used_bytes();
 
   static State& of(lua_State* lua);
+
+  // As luaL_loadbuffer(), but it fails once the call's time is over: some sources take quadratic time.
+  int compile(std::string_view source, const char* name);
 
   // A step is about as long as one of Lua's instructions. An error once the time is over.
   void charge(std::int64_t steps);
@@ -92,9 +102,14 @@ class State {
 
  private:
   static void* allocate(void* self, void* block, std::size_t old_bytes, std::size_t new_bytes);
-  static void count(lua_State* lua, lua_Debug*);
+  static void look(lua_State* lua, lua_Debug* event);
+  void set_hook(lua_State* lua) const;
+  bool is_out_of_time();
+  const char* push_why_late();
   void check_time();
-  bool has_room(std::size_t bytes) const;
+  bool has_room(std::size_t bytes, std::size_t limit = kMaxMemoryBytes) const;
+  bool make_room(std::size_t bytes);
+  void note_growth(std::size_t bytes);
 
   static constexpr std::size_t kFilterBits = 1024;
   static std::size_t filter_bit(const void* table) {
@@ -114,6 +129,10 @@ class State {
   std::size_t heap_before_ = 0;
   std::size_t charged_ = 0;  // bytes beside the heap
   bool has_collected_ = false;
+  bool is_large_ = false;           // the collector works in whole cycles
+  bool may_hold_too_much_ = false;  // the next hook finds out
+  std::size_t grown_beyond_ = 0;    // bytes beyond the bound, since the collector was last urged
+  bool was_refused_memory_ = false;
   std::int64_t steps_ = 0;  // since the last look at the clock
   bool looks_soon_ = false;
   bool is_late_ = false;

@@ -15,6 +15,7 @@
 
 #include "node/messages/frames.h"
 #include "node/messages/message_codec.h"
+#include "node/redis/exec.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/testing/gated_engine.h"
 #include "node/storage/keys.h"
@@ -269,6 +270,73 @@ TEST_F(ShardTest, ATurnLeavesItsWorkToTheThreadThatIsBusy) {
   engine_.commits().open();
   EXPECT_NE(await(answered_by.get_future()), std::this_thread::get_id());
   await(std::move(first));
+}
+
+// Whoever has sent the script, and whatever the thread that answers heartbeats brings.
+TEST_F(ShardTest, ABriefTurnLeavesScriptsToTheShardsOwnThread) {
+  const std::thread::id here = std::this_thread::get_id();
+  std::atomic<int> ran = 0;
+  std::atomic<int> ran_here = 0;
+  Shard::Options options;
+  options.core.run_script = [&](const auto&...) {
+    ran_here += std::this_thread::get_id() == here ? 1 : 0;
+    ++ran;
+    return RedisReply::ok();
+  };
+  const redis::Args script{redis::kEval, "k", "source", "0"};
+  for (const bool is_forwarded : {false, true}) {
+    start(1, options);
+    for (std::uint64_t i = 1; i <= 100; ++i) {
+      const int before = ran;
+      {
+        const Shard::Turn turn(Shard::Turn::Length::kBrief);
+        if (is_forwarded)
+          shard_->post(FromPeer{kSelf, {kP, CommandRequest{{i, 10'000}, "redis0", script}}}, 0);
+        else
+          ASSERT_TRUE(shard_->submit(
+              ClientCommand{0, kP, "redis0", script, after_ms(monotonic_now(), kLongMs)},
+              [](const ClientCommandReply&) {}));
+      }
+      settle();
+      ASSERT_EQ(ran, before + 1);
+    }
+    shard_.reset();
+  }
+  EXPECT_EQ(ran_here, 0);
+}
+
+TEST_F(ShardTest, ItIsHungWhileACommitDoesNotEndButNotWhileScriptsDo) {
+  const auto later = [](Instant from) { return after_ms(from, Shard::kHungMs); };
+  std::atomic<int> hung_in_scripts = 0;
+  Instant last_end = monotonic_now();
+  Shard::Options options;
+  options.core.run_script = [&](const auto&...) {
+    hung_in_scripts += shard_->is_hung(after_us(later(last_end), -1)) ? 1 : 0;
+    for (const Instant began = monotonic_now(); monotonic_now() < after_us(began, 10);)
+      std::this_thread::yield();
+    last_end = monotonic_now();
+    return RedisReply::ok();
+  };
+  start(1, options);
+  const redis::Args script{redis::kEval, "k", "source", "0"};
+  std::promise<std::size_t> replies;
+  ASSERT_TRUE(shard_->submit(
+      ClientCommand{0, kP, "redis0", redis::encode({{}, {script, script, script}}),
+                    after_ms(monotonic_now(), kLongMs)},
+      [&](const ClientCommandReply& all) { replies.set_value(all.reply.items.size()); }));
+  EXPECT_EQ(await(replies.get_future()), 3);
+  EXPECT_EQ(hung_in_scripts, 0);
+
+  engine_.commits().hold();
+  const Instant before = monotonic_now();
+  auto written = submit(write_of("a"));
+  engine_.commits().await_waiting();
+  EXPECT_FALSE(shard_->is_hung(before));
+  EXPECT_TRUE(shard_->is_hung(later(monotonic_now())));
+  engine_.commits().open();
+  await(std::move(written));
+  shard_->stop();
+  EXPECT_FALSE(shard_->is_hung(later(monotonic_now())));
 }
 
 TEST_F(ShardTest, AQueueThatIsFullRefusesAndTakesAgain) {

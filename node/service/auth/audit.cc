@@ -19,11 +19,14 @@ void Audit::logged_in(const std::string& name, const std::string& host, bool by_
                          by_certificate ? "certificate" : "password"));
 }
 
-void Audit::refused(const std::string& who, const std::string& why) {
-  const std::string line = absl::StrCat("audit: ", who, ": rejected: ", why);
+void Audit::refused(const Caller& caller, Kind kind, const std::string& why) {
+  const std::string line = absl::StrCat("audit: ", caller.who(), ": rejected: ", why);
   {
     const MutexLock lock(mutex_);
-    if (refusals_.size() >= kRefusalsAMinute || !refusals_.insert(line).second) {
+    Share& share = refusals_[{caller.name(), kind}];
+    if (share.lines.size() >= kRefusalsAMinute ||
+        !share.lines.insert(std::hash<std::string>{}(line)).second) {
+      ++share.left_out;
       ++left_out_;
       return;
     }
@@ -46,12 +49,19 @@ void Audit::tick(Instant now) {
     logins_until_ = after_ms(now, 60 * kMinuteMs);
   }
   if (now < refusals_until_) return;
-  refusals_.clear();
   refusals_until_ = after_ms(now, kMinuteMs);
-  const std::uint64_t left_out = std::exchange(left_out_, 0);
+  const Shares shares = std::exchange(refusals_, {});
   lock.unlock();
-  if (left_out > 0)
-    log::warn(absl::StrCat("audit: ", left_out, " more rejections in the last minute"));
+  for (const auto& [whose, share] : shares)
+    if (share.left_out > 0)
+      log::warn(absl::StrCat(
+          "audit: ", share.left_out, " more rejections in the last minute: ",
+          whose.second == Kind::kRequest ? "requests of " : "authentications as ", whose.first));
+}
+
+std::uint64_t Audit::left_out() const {
+  const MutexLock lock(mutex_);
+  return left_out_;
 }
 
 }  // namespace kv::auth

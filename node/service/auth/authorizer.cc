@@ -164,7 +164,7 @@ void Authorizer::conclude(const Caller& claimed, PasswordChecks::Verdict verdict
   if (verdict == PasswordChecks::Verdict::kWrong) return done({}, refuse(claimed, wrong_login()));
   if (verdict == PasswordChecks::Verdict::kBusy) {
     ++logins_put_off_;
-    audit_.refused(claimed.who(), kTooManyPasswords);
+    audit_.refused(claimed, Audit::Kind::kAuthentication, kTooManyPasswords);
     return done({}, too_many_logins());
   }
   audit_.logged_in(claimed.account->user.name(), claimed.host, false);
@@ -222,19 +222,36 @@ v1::Failure Authorizer::check_rate(const Caller& caller, std::uint32_t requests)
   if (caller.account == nullptr && !user_cache_.is_empty()) anonymous_ += requests;
   if (caller.account == nullptr || caller.account->rate == nullptr || requests == 0) return {};
   const std::uint64_t wait_ms = caller.account->rate->take(requests, monotonic_now());
-  if (wait_ms == 0) return {};
+  return wait_ms == 0 ? v1::Failure() : wait_for(wait_ms, note_limited(caller));
+}
+
+void Authorizer::charge_for_time(const Caller& caller, std::uint32_t requests) {
+  charged_for_time_ += requests;
+  caller.account->rate->charge_for_time(requests, monotonic_now());
+}
+
+v1::Failure Authorizer::check_time(const Caller& caller) {
+  if (caller.payer().id == 0) return {};
+  const std::uint64_t wait_ms = caller.account->rate->wait_for_time_ms(monotonic_now());
+  return wait_ms == 0 ? v1::Failure() : wait_for(wait_ms, note_limited(caller));
+}
+
+std::string Authorizer::note_limited(const Caller& caller) {
   ++limited_;
-  const v1::User& user = caller.account->user;
-  const std::string why = absl::StrCat(user.name(), " is over its rate limit of ",
-                                       user.permissions().requests_per_s(), " requests per second");
-  audit_.refused(caller.who(), why);
-  return wait_for(wait_ms, why);
+  const bool owes_time = caller.account->rate->wait_for_time_ms(monotonic_now()) > 0;
+  std::string why = absl::StrCat(caller.name(), " is over its rate limit of ",
+                                 caller.payer().requests_per_s, " requests per second",
+                                 owes_time ? ", since a long command counts as many" : "");
+  audit_.refused(caller, Audit::Kind::kRequest, why);
+  return why;
 }
 
 v1::Failure Authorizer::refuse(const Caller& caller, const absl::Status& why) {
   if (absl::IsUnauthenticated(why)) ++logins_refused_;
   if (absl::IsPermissionDenied(why)) ++denied_;
-  audit_.refused(caller.who(), std::string(why.message()));
+  audit_.refused(
+      caller, absl::IsUnauthenticated(why) ? Audit::Kind::kAuthentication : Audit::Kind::kRequest,
+      std::string(why.message()));
   return not_applied(why);
 }
 
@@ -249,6 +266,8 @@ void Authorizer::fill(v1::StatusResponse* status) const {
   counters.set_logins_put_off(logins_put_off_);
   counters.set_denied(denied_);
   counters.set_limited(limited_);
+  counters.set_charged_for_time(charged_for_time_);
+  counters.set_audit_left_out(audit_.left_out());
   counters.set_anonymous(anonymous_);
 }
 

@@ -59,6 +59,10 @@ class Authorizer {
   absl::StatusOr<Caller> renewed(Caller caller) const;  // with the rights that it has now
   v1::Failure check_permission(const Caller& caller, const Permission& permission);
   v1::Failure check_rate(const Caller& caller, std::uint32_t requests);
+  // Precondition of the next two: the caller has a rate limit.
+  void charge_for_time(const Caller& caller, std::uint32_t requests);
+  std::string note_limited(const Caller& caller);  // counts and logs it; returns why
+  v1::Failure check_time(const Caller& caller);    // whether its long commands are paid for
   v1::Failure refuse(const Caller& caller, const absl::Status& why);  // counts and logs it
   absl::Status check_private(const tls::Origin& origin) const;        // enough for a password
 
@@ -83,6 +87,7 @@ class Authorizer {
   std::atomic<std::uint64_t> logins_put_off_{0};
   std::atomic<std::uint64_t> denied_{0};
   std::atomic<std::uint64_t> limited_{0};
+  std::atomic<std::uint64_t> charged_for_time_{0};
   std::atomic<std::uint64_t> anonymous_{0};
   log::Lasting gaps_;
   std::optional<bool> told_required_;  // in the log; by the thread of the user cache

@@ -39,6 +39,19 @@ TEST(Rate, TakesThoseOfASecondAtOnceAndNamesTheWaitForTheNext) {
   EXPECT_EQ(rate.take(1, after_ms({}, 60'000)), 4100U);
 }
 
+TEST(Rate, TimeIsPaidForByLaterRequests) {
+  EXPECT_EQ(requests_for_time(1000, 10), 0U);
+  EXPECT_EQ(requests_for_time(4000, 10), 30U);
+  EXPECT_EQ(requests_for_time(1'000'000, 10), 600U) << "a minute's worth";
+  Rate rate(10);
+  EXPECT_EQ(rate.take(1, {}), 0U);
+  rate.charge_for_time(30, {});
+  EXPECT_EQ(rate.take(1, {}), 2200U);
+  EXPECT_EQ(rate.wait_for_time_ms({}), 2000U);
+  EXPECT_EQ(rate.take(1, after_ms({}, 2200)), 0U);
+  EXPECT_EQ(rate.wait_for_time_ms(after_ms({}, 2200)), 0U);
+}
+
 TEST(Password, HasItsOwnSaltAndNoOtherIsRight) {
   const std::string hash = hash_password("secret");
   EXPECT_NE(hash, hash_password("secret"));
@@ -120,14 +133,23 @@ TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecondAndThenFewer) {
   EXPECT_EQ(hashed_in(3), 3U) << "a pause makes up for it";
 }
 
+Caller caller_named(const std::string& name) {
+  v1::User user;
+  user.set_name(name);
+  return {std::make_shared<Account>(Account{user}), "here"};
+}
+
 TEST(Audit, CountsTheRefusalsThatItLeavesOut) {
   Audit audit;
   testing::internal::CaptureStderr();
-  for (int i = 0; i < 1000; ++i) audit.refused("ada", std::to_string(i / 2));
+  for (int i = 0; i < 1000; ++i)
+    audit.refused(caller_named("ada"), Audit::Kind::kRequest, std::to_string(i / 2));
   audit.tick({});
   const std::string lines = testing::internal::GetCapturedStderr();
   EXPECT_EQ(std::count(lines.begin(), lines.end(), '\n'), 101);
-  EXPECT_THAT(lines, testing::HasSubstr("audit: 900 more rejections"));
+  EXPECT_THAT(lines,
+              testing::HasSubstr("audit: 900 more rejections in the last minute: requests of ada"));
+  EXPECT_EQ(audit.left_out(), 900U);
 }
 
 struct GuardedNode {
@@ -172,6 +194,27 @@ TEST(Authorizer, TakesPasswordsWhereNobodyListensAndCertificatesOfUsers) {
   for (const char* wrong : {"ada:", "bo:secret", "node:", "ada"})
     EXPECT_EQ(node.admit({}, wrong), Code::kUnauthenticated) << wrong;
   EXPECT_EQ(node.authorizer.passwords().hashed(), 4U) << "a wrong name costs as much";
+}
+
+TEST(Authorizer, AFloodOfRejectionsHidesNoWrongPasswordAndNoOtherUser) {
+  GuardedNode node({.has_tls = true});
+  for (const char* name : {"ada", "bo"}) ASSERT_EQ(node.set(user_with(name, "")), Code::kOk);
+  testing::internal::CaptureStderr();
+  const auto read = [&](const char* name, int key) {
+    node.authorizer.check_permission(caller_named(name),
+                                     {Permission::Kind::kKey, "default", std::to_string(key)});
+  };
+  for (int key = 0; key < 1000; ++key) read("ada", key);
+  read("bo", 0);
+  for (const char* login : {"ada:wrong", "bo:wrong"})
+    node.admit({.address = "there:1", .is_tls = true}, login);
+  const std::string lines = testing::internal::GetCapturedStderr();
+  for (const char* line :
+       {"bo at here: rejected: bo may not read", "ada at there: rejected: wrong name or password",
+        "bo at there: rejected: wrong name or password"})
+    EXPECT_THAT(lines, testing::HasSubstr(line));
+  EXPECT_LT(std::count(lines.begin(), lines.end(), '\n'), 220)
+      << "a minute may have ended meanwhile";
 }
 
 TEST(Authorizer, WhoIsRemovedIsNotTakenForAClientWithoutALogin) {

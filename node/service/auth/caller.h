@@ -17,8 +17,10 @@ struct Caller {
 
   // Who is let in without a login may do everything.
   bool may_do_all() const { return account == nullptr || account->user.permissions().admin(); }
-  std::string who() const {
-    return (account == nullptr ? "(anonymous)" : account->user.name()) + " at " + host;
+  std::string name() const { return account == nullptr ? "(anonymous)" : account->user.name(); }
+  std::string who() const { return name() + " at " + host; }
+  Payer payer() const {
+    return account == nullptr || account->rate == nullptr ? Payer{} : account->rate->payer();
   }
 };
 

@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "cmake/version.h"
+#include "node/runtime/lua51/redis_script.h"
+#include "node/runtime/lua51/script_log.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/gather.h"
 #include "node/service/status.h"
@@ -48,6 +50,13 @@ void describe_tls(tls::Setup& setup, v1::StatusResponse* out) {
   out->set_certificate_expires_ms(setup.certificates()->ends_ms() - wall_now().ms);
 }
 
+void describe_scripts(v1::StatusResponse::Scripts* out) {
+  const scripts::BoundsMet met = scripts::bounds_met();
+  out->set_out_of_time(met.time);
+  out->set_out_of_memory(met.memory);
+  out->set_log_lines_left_out(scripts::ScriptLog::of_node().lines_left_out());
+}
+
 }  // namespace
 
 void StatusReport::collect(const std::function<void(MakeStatus)>& done) const {
@@ -83,6 +92,7 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
   out.set_cpu_ms(cpu_ms());
   parts_.authorizer.fill(&out);
   describe_tls(parts_.tls, &out);
+  describe_scripts(out.mutable_scripts());
   const CoreStatus core = sum_of(statuses);
   to_proto(core, &out);
   to_proto(parts_.operations.merge_counters(), out.mutable_merges());
