@@ -224,6 +224,7 @@ void Server::Impl::start_authorizer() {
     return tls_setup->connections().accepts_plain(tls::Port::kPeer);
   };
   node.older_member = [this] { return member_before(kUsersProtocol); };
+  node.voted_format = [this] { return ring().format(); };
   node.address = own().client;
   readiness->set_lacks_users(node.has_tls || node.plain_passwords());  // until it has read them
   node.on_look = [this](bool refuses) { readiness->set_lacks_users(refuses); };
@@ -492,6 +493,7 @@ void Server::stop() {
   impl.ticker.stop();
   if (impl.operations != nullptr) impl.monitoring.enter(Monitoring::Stage::kStopping);
   if (impl.watch_hub != nullptr) impl.watch_hub->stop();  // or watches would go on for ever
+  if (impl.authorizer != nullptr) impl.authorizer->passwords().stop();  // a queue may take a minute
   if (impl.redis_server != nullptr) impl.redis_server->stop();
   // First: requests under way may still need the peers and the disk.
   impl.client_listener.stop(kStopGraceMs);

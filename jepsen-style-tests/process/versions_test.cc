@@ -471,6 +471,19 @@ TEST_P(VersionsWithSecurity, NodesSpeakTlsAndEnforceTheUsersThatTheOtherMade) {
   }
 }
 
+TEST_P(VersionsWithSecurity, ChannelsAreRejectedUntilNoNodeCanIgnoreThem) {
+  DirectCluster cluster({.nodes = 2, .settings = kPatient, .program = released_});
+  restart_as(cluster, "n1", kvnode_binary());
+  const Arguments add = {"user", "add", "ada", "--read", "*", "--channel", "a:*", "--no-password"};
+  for (const Node& node : cluster.nodes())
+    EXPECT_THAT(cluster.at(node.id)(add).err, HasSubstr("run `kv cluster upgrade`")) << node.id;
+  EXPECT_THAT(cluster.at("n1")({"user", "ls"}).out, testing::Not(HasSubstr("ada")));
+  restart_as(cluster, "n2", kvnode_binary());
+  cluster.await_votes();
+  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 2);
+  EXPECT_THAT(cluster.at("n1")(add).err, HasSubstr("ok ada: read *, channel a:*"));
+}
+
 std::string name_of(const testing::TestParamInfo<const char*>& release) {
   return "Of" + std::string(release.param);
 }

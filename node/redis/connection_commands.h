@@ -23,7 +23,7 @@
   X(function, "FUNCTION", -2, 0, {Permission::kAdmin, "LIST HELP"}) \
   X(hello, "HELLO", -1, kNoAuth | kUnmetered, {Permission::kAnyUser}) \
   X(info, "INFO", -1, 0, {Permission::kAnyUser}) \
-  X(keys, "KEYS", 2, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kDatabase}) \
+  X(keys, "KEYS", 2, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kMatchingKeys}) \
   X(memory, "MEMORY", -2, kUsesDatabase, {Permission::kKeys}, kKeyOfSubcommand) \
   X(move, "MOVE", 3, kWrite | kUsesDatabase, {Permission::kKeys}, kOneKey) \
   X(multi, "MULTI", 1, kNotQueued | kUnmetered, {Permission::kAnyUser}) \
@@ -31,14 +31,14 @@
   X(ping, "PING", -1, kAllowedInScripts | kAllowedSubscribed | kUnmetered, {Permission::kAnyUser}) \
   X(subscribe, "PSUBSCRIBE", -2, kAllowedSubscribed, {Permission::kSubscribe}) \
   X(publish, "PUBLISH", 3, kWrite | kAllowedInScripts, {Permission::kPublish}) \
-  X(pubsub, "PUBSUB", -2, 0, {Permission::kDatabase}) \
+  X(pubsub, "PUBSUB", -2, 0, {Permission::kChannels}) \
   X(unsubscribe, "PUNSUBSCRIBE", -1, kAllowedSubscribed | kUnmetered, {Permission::kAnyUser}) \
   X(quit, "QUIT", -1, kNoAuth | kNotQueued | kAllowedSubscribed | kUnmetered, {Permission::kAnyUser}) \
   X(randomkey, "RANDOMKEY", 1, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kDatabase}) \
   X(read_only, "READONLY", 1, kUnmetered, {Permission::kAnyUser}) \
   X(read_only, "READWRITE", 1, kUnmetered, {Permission::kAnyUser}) \
   X(reset, "RESET", 1, kNoAuth | kNotQueued | kAllowedSubscribed | kUnmetered, {Permission::kAnyUser}) \
-  X(scan, "SCAN", -2, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kDatabase}) \
+  X(scan, "SCAN", -2, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kMatchingKeys}) \
   X(script, "SCRIPT", -2, 0, {Permission::kAdmin, "LOAD EXISTS HELP"}) \
   X(select, "SELECT", 2, kUnmetered, {Permission::kAnyUser}) \
   X(sentinel, "SENTINEL", -2, kUnmetered, {Permission::kAnyUser}) \

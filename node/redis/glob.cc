@@ -37,6 +37,17 @@ bool take_one(std::string_view& pattern, char byte) {
   return is_among != is_negated;
 }
 
+// Takes the bytes that stand for themselves off the front of the pattern.
+std::string take_literal(std::string_view& pattern, std::size_t most) {
+  std::string text;
+  for (; !pattern.empty() && text.size() < most; pattern.remove_prefix(1)) {
+    if (pattern.front() == '*' || pattern.front() == '?' || pattern.front() == '[') break;
+    if (pattern.front() == '\\' && pattern.size() > 1) pattern.remove_prefix(1);
+    text.push_back(pattern.front());
+  }
+  return text;
+}
+
 }  // namespace
 
 // Only the last star need be tried again: an earlier one could take no more than it leaves for this one. So it takes at most
@@ -65,14 +76,14 @@ bool matches(std::string_view pattern, std::string_view text) {
   return true;
 }
 
-std::string literal_prefix(std::string_view pattern) {
-  std::string prefix;
-  for (std::size_t i = 0; i < pattern.size() && prefix.size() < kMaxKeyBytes; ++i) {
-    if (pattern[i] == '*' || pattern[i] == '?' || pattern[i] == '[') break;
-    if (pattern[i] == '\\' && i + 1 < pattern.size()) ++i;
-    prefix.push_back(pattern[i]);
-  }
-  return prefix;
+std::string literal_prefix(std::string_view pattern) { return take_literal(pattern, kMaxKeyBytes); }
+
+bool covers(std::string_view pattern, std::string_view other) {
+  if (pattern == other) return true;
+  const std::string start = take_literal(other, kMaxKeyBytes);
+  if (other.empty()) return matches(pattern, start);
+  const std::string text = take_literal(pattern, kMaxKeyBytes);
+  return pattern == "*" && start.starts_with(text);
 }
 
 }  // namespace kv::redis

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
 namespace kv::redis {
 namespace {
@@ -40,6 +41,22 @@ TEST(Glob, TheLiteralPrefixEndsAtTheFirstWildcard) {
   EXPECT_EQ(literal_prefix("*a"), "");
   EXPECT_EQ(literal_prefix("a\\*b*"), "a*b");
   EXPECT_EQ(literal_prefix("a\\"), "a\\");
+}
+
+TEST(Glob, APatternCoversAnotherOnlyIfItMatchesAllThatTheOtherDoes) {
+  std::vector<std::string> all{""};
+  for (std::size_t i = 0; all[i].size() < 3; ++i)
+    for (const char c : std::string("ab*?[]\\")) all.push_back(all[i] + c);
+  for (const std::string& pattern : all)
+    for (const std::string& other : all) {
+      if (!covers(pattern, other)) continue;
+      for (const std::string& text : all)
+        ASSERT_TRUE(matches(pattern, text) || !matches(other, text))
+            << pattern << " " << other << " " << text;
+    }
+  EXPECT_TRUE(covers("a:*", "a:[bc]?*"));
+  EXPECT_TRUE(covers("*:a", "*:a"));
+  EXPECT_TRUE(covers("*:a", "b\\*:a"));
 }
 
 // By trying every star again, this would take longer than anybody waits.

@@ -198,7 +198,8 @@ void Admission::admit(const AdmissionRule& rule, UnaryCall<Response>& call,
       call.origin(), call.authorization(), rule.permission,
       [start, until = *deadline, done](const auth::Caller& caller, const v1::Failure& failure) {
         failure.code() == 0 ? start(caller, until, done) : done({}, failure);
-      });
+      },
+      *deadline);
 }
 
 }  // namespace kv

@@ -194,6 +194,17 @@ TEST(JsonLine, UsersComeBackAndADamagedRightIsNoWiderOne) {
     EXPECT_FALSE(parse_line(R"({"user":"ada","rights":)" + rights + "}").ok()) << rights;
 }
 
+TEST(JsonLine, ChannelsComeBackAndDamagedOnesAreNotAll) {
+  using Patterns = std::vector<std::string>;
+  for (const Patterns& channels : {Patterns{}, Patterns{"a:*", "b"}, Patterns{every_byte()}}) {
+    const client::User ada{.name = "ada", .permissions = {.channels = channels}};
+    EXPECT_EQ(parse_line(format_json_line(ada)).value(), JsonLine(ada));
+  }
+  for (const std::string channels : {"null", "7", "[7]", "{}", "\"a\""})
+    EXPECT_FALSE(parse_line(R"({"user":"ada","rights":[],"channels":)" + channels + "}").ok())
+        << channels;
+}
+
 TEST(Tsv, EscapesWhatWouldBreakALine) {
   EXPECT_EQ(escape(std::string("a\tb\nc\rd\\e\0f\x7f\xff", 13)),
             "a\\tb\\nc\\rd\\\\e\\x00f\\x7f\\xff");

@@ -253,7 +253,7 @@ absl::Status first_error(std::initializer_list<absl::Status> statuses) {
 
 bool is_binary(absl::string_view name) {
   return name == "key" || name == "value" || name == "element" || name == "path" ||
-         name == "merge" || name == "prefix";
+         name == "merge" || name == "prefix" || name == "channels";
 }
 
 std::string member(absl::string_view name, const std::string& bytes, bool base64) {
@@ -395,13 +395,21 @@ absl::StatusOr<JsonLine> parse_user(const Members& members) {
   client::User user;
   absl::StatusOr<std::vector<client::Right>> rights = parse_rights(members.find("rights")->text);
   absl::Status status = first_error(
-      {members.check_names({"user", "admin", "rights", "requests_per_s", "password_hash"}),
+      {members.check_names(
+           {"user", "admin", "rights", "requests_per_s", "password_hash", "channels"}),
        rights.status(), take_text(members, "user", user.name),
        take_flag(members, "admin", user.permissions.admin),
        take_number(members, "requests_per_s", UINT32_MAX, user.permissions.requests_per_s),
        take_text(members, "password_hash", user.password_hash)});
   if (!status.ok()) return status;
   user.permissions.rights = *std::move(rights);
+  if (const Member* channels = members.find("channels"); channels != nullptr) {
+    const bool is_none = nlohmann::json::parse(channels->text.begin(), channels->text.end()) ==
+                         nlohmann::json::array();
+    auto patterns = is_none ? std::vector<std::string>() : decode_list(*channels);
+    if (!patterns.ok()) return patterns.status();
+    user.permissions.channels = *std::move(patterns);
+  }
   user.has_password = !user.password_hash.empty();
   return user;
 }
@@ -493,6 +501,7 @@ std::string format_json_line(const client::User& user) {
       "{", member("user", user.name, false), ",\"admin\":", may.admin ? "true" : "false",
       ",\"rights\":[", absl::StrJoin(may.rights, ",", add_right),
       "],\"requests_per_s\":", may.requests_per_s,
+      may.channels.has_value() ? "," + list_member("channels", *may.channels, false) : "",
       user.has_password ? "," + member("password_hash", user.password_hash, false) : "", "}");
 }
 

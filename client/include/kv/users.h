@@ -24,6 +24,9 @@ struct Permissions {
   std::vector<Right> rights{};
   bool admin = false;                // everything: all keys, buckets, users and members
   std::uint32_t requests_per_s = 0;  // at each node; 0: no limit
+  // Patterns of the pub/sub channels of Redis clients. Not set: all channels, to subscribe if it
+  // may read the whole selected database, and to publish if it may write it.
+  std::optional<std::vector<std::string>> channels{};
 
   friend bool operator==(const Permissions&, const Permissions&) = default;
 };
@@ -54,6 +57,9 @@ struct UserChange {
   std::optional<std::string> password{};
   std::optional<std::string> password_hash{};  // of a User, from any cluster
   bool no_password = false;
+  // At most one of these two. Channels need a cluster with disk format 2.
+  std::optional<std::vector<std::string>> channels{};  // in place of all that it has
+  bool default_channels = false;                       // unsets Permissions::channels
 };
 
 struct UserOptions {

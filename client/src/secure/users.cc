@@ -1,6 +1,8 @@
 // Users, and whether they have to log in.
 #include "kv/users.h"
 
+#include <chrono>
+#include <thread>
 #include <utility>
 
 #include "client/src/cluster.h"
@@ -36,6 +38,9 @@ Permissions to_permissions(const v1::Permissions& message) {
   Permissions permissions{.admin = message.admin(), .requests_per_s = message.requests_per_s()};
   for (const v1::Right& right : message.rights())
     permissions.rights.push_back({right.bucket(), right.prefix(), right.write()});
+  if (message.has_channels())
+    permissions.channels.emplace(message.channels().patterns().begin(),
+                                 message.channels().patterns().end());
   return permissions;
 }
 
@@ -52,12 +57,32 @@ User to_user(const v1::User& message) {
 absl::Status check_change(const UserChange& change) {
   if (change.password.has_value() + change.password_hash.has_value() + change.no_password > 1)
     return absl::InvalidArgumentError("only one of password, password_hash and no_password");
+  if (change.channels.has_value() && change.default_channels)
+    return absl::InvalidArgumentError("only one of channels and default_channels");
   absl::Status status = check_text("user's name", change.name);
   status.Update(check_text("hash of a password", change.password_hash.value_or("")));
   if (change.rights.has_value())
     for (const Right& right : *change.rights)
       status.Update(check_text("bucket name", right.bucket));
   return status;
+}
+
+// A node of an earlier release would make the change without them. None is left after the vote.
+std::optional<Failure> check_knows_channels(Cluster& cluster, std::chrono::milliseconds timeout) {
+  constexpr std::chrono::milliseconds kPause{50};
+  for (const auto until = std::chrono::steady_clock::now() + timeout;;) {
+    const auto state = ask_admin(cluster, {RequestKind::kRead, timeout}, &v1::Admin::Stub::Cluster,
+                                 v1::ClusterRequest());
+    if (!state.ok()) return state.failure();
+    if (state->voted_format() >= 2) return std::nullopt;
+    const bool may_be_new = state->format() >= 2;  // then it is about to vote
+    if (!may_be_new || std::chrono::steady_clock::now() + kPause >= until) break;
+    std::this_thread::sleep_for(kPause);
+  }
+  return Failure{.code = absl::StatusCode::kFailedPrecondition,
+                 .message =
+                     "channels need disk format 2, because a node of an earlier release "
+                     "would ignore them: upgrade all nodes, and run `kv cluster upgrade`"};
 }
 
 Result<User> set_user(Cluster& cluster, v1::SetUserRequest::Mode mode, const UserChange& change,
@@ -68,6 +93,13 @@ Result<User> set_user(Cluster& cluster, v1::SetUserRequest::Mode mode, const Use
       status.Update(cluster.identity()->check_password_to(node->address()));
   if (!status.ok()) return to_failure(status);
   v1::SetUserRequest request;
+  if (change.channels.has_value()) {
+    if (auto failure = check_knows_channels(cluster, options.timeout); failure.has_value())
+      return *std::move(failure);
+    request.mutable_channels()->mutable_patterns()->Add(change.channels->begin(),
+                                                        change.channels->end());
+  }
+  if (change.default_channels) request.set_default_channels(true);
   request.set_name(change.name);
   request.set_mode(mode);
   request.set_level(to_message(options.level));

@@ -218,7 +218,7 @@ TEST_F(Security, UsersComeBackFromABackupButNotByImport) {
   EXPECT_THAT(as("", {"status"}), Ends(0, "open to everybody"));
   EXPECT_EQ(as("", {"user", "ls"}).out, as_root("kv user ls").out);
   EXPECT_THAT(as("shop", {"--bucket", "carts", "get", "ada"}), Ends(0, "apples"));
-  EXPECT_THAT(as("boss", {"user", "set", "shop", "--no-rights"}), Ends(0, ""));
+  EXPECT_THAT(as("boss", {"user", "set", "shop", "--no-rights", "--no-channels"}), Ends(0, ""));
   EXPECT_THAT(as("boss", {"user", "restore", file("backup.gz")}), Ends(0, ""));
   EXPECT_THAT(as("shop", {"whoami"}), Ends(0, "no permissions"));
   EXPECT_THAT(as("", {"get", "hello"}), Ends(4, ""));

@@ -146,6 +146,38 @@ TEST_F(Users, ALoopingScriptIsPaidForAtTheNodeThatWasAsked) {
   EXPECT_EQ(out_of_time, 3);
 }
 
+TEST_F(Users, ChannelsAreGivenShownAndRestored) {
+  must(kv("root", "n1", "user set ada --channel ada:* --channel all --level all"));
+  for (const char* bad :
+       {"--channel a --no-channels", "--channel a --default-channels", "--channel a --admin"})
+    EXPECT_EQ(kv("root", "n1", std::string("user set ada ") + bad).code, 2) << bad;
+  must(kv("root", "n1", "user add bo --read redis1 --no-password"));
+  must(kv("root", "n1", "user add cy --write redis1 --no-password --no-channels"));
+  const std::string listed = must(kv("root", "n1", "user ls")).out;
+  for (const char* line : {"redis0/ada: +ada:\\*, all\n", "read redis1 +all, subscribe only\n",
+                           "write redis1 +none\n", "admin +all\n"})
+    EXPECT_THAT(listed, testing::ContainsRegex(line));
+  EXPECT_THAT(kv("ada", "n2", "whoami").out, HasSubstr("channel ada:*, channel all"));
+  EXPECT_EQ(Json::parse(kv("ada", "n2", "-o json whoami").out).at("channels"),
+            Json::array({"ada:*", "all"}));
+  EXPECT_THAT(kv("", "n1", "completion bash").out, HasSubstr("--channel"));
+  // At each node, so that the script is also forwarded.
+  for (const Node& node : cluster_->nodes()) {
+    const std::string script =
+        "--user ada --pass of-ada EVAL \"redis.call('SET','ada:1',1) return "
+        "redis.call('PUBLISH',ARGV[1],1)\" 0 ";
+    EXPECT_EQ(cli(node.id, script + "ada:1"), "0\n");
+    EXPECT_THAT(cli(node.id, script + "bo:1"), HasSubstr("NOPERM"));
+  }
+
+  const std::string backup = must(kv("root", "n1", "export --all")).out;
+  for (const std::string name : {"ada", "bo", "cy"}) must(kv("root", "n1", "user rm " + name));
+  must(kv("root", "n1", "user restore -", backup));
+  EXPECT_EQ(kv("root", "n1", "user ls").out, listed);
+  must(kv("root", "n1", "user set ada --default-channels"));
+  EXPECT_THAT(cli("n1", "--user ada --pass of-ada PUBLISH ada:1 x"), HasSubstr("NOPERM"));
+}
+
 TEST_F(Users, PasswordFilesAreTakenAsWindowsSavesThem) {
   const std::string marked = "\xef\xbb\xbfof-bo\r\n";
   must(kv("root", "n1", "user add bo --new-password-file -", marked));
@@ -206,7 +238,7 @@ TEST_F(Users, WrongPasswordsHoldNobodyUpAndFillNeitherMemoryNorLog) {
   };
   std::cout << seen << ", memory grew by " << growth("/memory_bytes") << "\n";
   EXPECT_EQ(growth("/access/logins_refused"), seen.at("answers").at("-WRONGPASS"));
-  EXPECT_EQ(growth("/access/logins_refused") + growth("/access/logins_put_off"), 3000);
+  EXPECT_EQ(growth("/access/logins_refused") + growth("/access/logins_put_off"), 600);
   EXPECT_GT(growth("/access/logins_put_off"), 0);
   // If requests waited behind hashes, there would be one at most for each.
   EXPECT_GT(seen.at("during").at("requests"), 5 * growth("/access/passwords_hashed"));

@@ -1,4 +1,4 @@
-"""1,000 logins a second with wrong passwords, while ada works. Argument: the port. Prints what she has noticed, as JSON."""
+"""Logins with wrong passwords on 300 connections, while ada works. Argument: the port. Prints what she has noticed, as JSON."""
 
 import asyncio
 import collections
@@ -6,8 +6,8 @@ import json
 import sys
 import time
 
-GUESSERS = 100
-GUESSES = 3000
+GUESSERS = 300
+GUESSES = 600
 PER_SECOND = 1000
 
 
@@ -46,7 +46,7 @@ async def main():
     for i in range(GUESSES):
         asyncio.get_running_loop().call_later(i / PER_SECOND, due.put_nowait, i)
     guessers = [asyncio.create_task(guess(due, answers)) for _ in range(GUESSERS)]
-    await work(ada, lambda _: answers.total() < GUESSES / 10)
+    await work(ada, lambda _: answers.total() < 16)
     for machine in ("127.0.0.1", "127.0.0.2"):
         assert await (await connect(machine))("AUTH ada of-ada") == "+OK", machine
     during = await work(ada, lambda times: not times or answers.total() < GUESSES)

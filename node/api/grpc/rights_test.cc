@@ -3,6 +3,8 @@
 #include <grpcpp/support/sync_stream.h>
 #include <gtest/gtest.h>
 
+#include <deque>
+#include <latch>
 #include <set>
 
 #include "absl/strings/escaping.h"
@@ -146,6 +148,20 @@ TEST_F(RpcRights, EachOperationOfABatchIsCheckedByItself) {
               testing::MatchesRegex("results . write (.*failure . code: 7 ){4}.*results . get .*"));
   EXPECT_THAT(call("", "KeyValue.Get", "key: 'b'").next().value(),
               testing::Not(testing::HasSubstr("dots")));
+}
+
+TEST_F(RpcRights, CallsOfManyUsersWaitForTheirPasswordsToBeChecked) {
+  constexpr int kUsers = 30;
+  for (int i = 0; i < kUsers; ++i) set("app" + std::to_string(i), "");
+  std::latch may_begin(1);
+  node_.authorizer().passwords().hash("holds the thread", "",
+                                      [&](const std::string&) { may_begin.wait(); });
+  std::deque<AnyCall> calls;
+  for (int i = 0; i < kUsers; ++i)
+    calls.emplace_back(*channel_, "app" + std::to_string(i) + ":secret", "Admin.WhoAmI", "");
+  EXPECT_TRUE(call("", "Admin.WhoAmI", "").first().ok()) << "behind them, on the same connection";
+  may_begin.count_down();
+  for (AnyCall& each : calls) EXPECT_EQ(each.first().error_code(), grpc::OK);
 }
 
 TEST_F(RpcRights, AWatchEndsWithItsRight) {

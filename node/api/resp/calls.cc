@@ -204,6 +204,8 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   command.payer = login_->payer();
   if (command.database == kept_scripts().name) return {};  // about no key of a database
   if (redis::has_flag(args, redis::kPreauthorized)) return {};
+  if (args[0] == kListKeys && args.size() > 3)
+    return login_->check({auth::Permission::Kind::kPrefix, command.database, args[3]});
   if (args[0] == kListKeys || args[0] == kCountKeys)
     return login_->check({auth::Permission::Kind::kPrefix, command.database});
   if (!redis::is_multi_key(args, command.is_single_partition))

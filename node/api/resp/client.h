@@ -174,7 +174,7 @@ class RedisClient {
   RedisReply check_known(const std::string& command);
   RedisReply check_rate(const Args& args);
   RedisReply check_to_queue(const Args& args);
-  PubSub::Push push_if_permitted() const;
+  void subscribe_while_permitted(const Args& command);  // SUBSCRIBE or PSUBSCRIBE, and one name
   void auth(const Args& args, const Done& done);
   void acl(const Args& args, const Done& done);
 

@@ -20,6 +20,17 @@ RedisReply error_of(const char* word, const v1::Failure& failure) {
                              : RedisReply::error(absl::StrCat(word, " ", failure.message()));
 }
 
+bool is_wrong_login(const v1::Failure& failure) {
+  return failure.code() == static_cast<int>(absl::StatusCode::kUnauthenticated);
+}
+
+// Null: the user has the default, or is none.
+const v1::Channels* channels_of(const absl::StatusOr<auth::Caller>& caller) {
+  if (!caller.ok() || caller->may_do_all()) return nullptr;
+  const v1::Permissions& permissions = caller->account->user.permissions();
+  return permissions.has_channels() ? &permissions.channels() : nullptr;
+}
+
 }  // namespace
 
 // Or had one: removing it must not give all rights to the password of the file.
@@ -33,29 +44,37 @@ bool RedisLogin::has_default_password() const { return !password_.empty() || has
 
 void RedisLogin::log_in(const std::string& name, const std::string& password,
                         const std::function<void(RedisReply)>& done) {
-  if (name == kDefaultUser && !has_default_user()) {
-    // Where no password is asked for, Redis takes any.
-    const Proof proof{.has_password_of_file = !password_.empty()};
-    const bool is_right =
-        password_.empty() || auth::fingerprint({password}) == auth::fingerprint({password_});
-    if (!is_right || !caller_by(proof).ok()) {
-      note_refused(absl::UnauthenticatedError("wrong password of the user default"));
-      return done(wrong_password());
-    }
-    if (authorizer_ != nullptr && !password_.empty())
-      authorizer_->audit().logged_in(name, auth::host_of(origin_), false);
-    set_proof(proof);
-    return done({});
-  }
+  if (name == kDefaultUser && !has_default_user()) return log_in_by_file(password, done);
   if (authorizer_ == nullptr || authorizer_->is_open()) return done(wrong_password());
   authorizer_->log_in(
       origin_, name, password, [this, done](const auth::Caller& user, const v1::Failure& failure) {
         if (failure.code() == 0) set_proof({.user = user});
-        if (failure.code() != static_cast<int>(absl::StatusCode::kUnauthenticated))
-          return done(error_of("TRYAGAIN", failure));
+        if (!is_wrong_login(failure)) return done(error_of("TRYAGAIN", failure));
         done(authorizer_->check_private(origin_).ok() ? wrong_password()
                                                       : error_of("WRONGPASS", failure));
       });
+}
+
+void RedisLogin::log_in_by_file(const std::string& password,
+                                const std::function<void(RedisReply)>& done) {
+  const auto conclude = [this, done](const v1::Failure& failure) {
+    if (failure.code() != 0)
+      return done(is_wrong_login(failure) ? wrong_password() : error_of("TRYAGAIN", failure));
+    const Proof proof{.has_password_of_file = !password_.empty()};
+    if (!caller_by(proof).ok()) {
+      note_refused(absl::UnauthenticatedError("wrong password of the user default"));
+      return done(wrong_password());
+    }
+    if (authorizer_ != nullptr && !password_.empty())
+      authorizer_->audit().logged_in(kDefaultUser, auth::host_of(origin_), false);
+    set_proof(proof);
+    done({});
+  };
+  if (password_.empty()) return conclude({});  // where no password is asked for, Redis takes any
+  if (authorizer_ != nullptr)
+    return authorizer_->check_password_of_file(origin_, password_, password, conclude);
+  if (auth::fingerprint({password}) == auth::fingerprint({password_})) return conclude({});
+  done(wrong_password());
 }
 
 void RedisLogin::log_out() { set_proof({}); }
@@ -136,7 +155,8 @@ RedisReply RedisLogin::check(const auth::Permission& need) const {
 
 RedisReply RedisLogin::check_command(const redis::Args& args, int database) const {
   if (is_free() || may_do_all()) return {};
-  for (const RedisNeed& need : needs_of_command(args, database))
+  const bool has_channels = channels_of(*caller()) != nullptr;
+  for (const RedisNeed& need : needs_of_command(args, database, has_channels))
     if (RedisReply error = check({need.kind, need.subject, need.key, need.writes});
         error.is_error())
       return error;
@@ -156,10 +176,28 @@ RedisReply RedisLogin::check_uses(const std::string& database) const {
   return check({auth::Permission::Kind::kPrefix, database});
 }
 
-bool RedisLogin::may_read_all(const std::string& database) const {
+bool RedisLogin::may_see(const std::string& name, bool is_pattern) const {
+  if (is_free()) return true;
   const Known known = caller();
-  return known->ok() && ((*known)->may_do_all() ||
-                         auth::permits((*known)->account->user.permissions(), database, "", false));
+  const v1::Channels* own = channels_of(*known);
+  if (own != nullptr &&
+      !(is_pattern ? auth::has_pattern(*own, name) : auth::has_channel(*own, name)))
+    return false;
+  const auto key = key_in_channel(name);
+  return known->ok() &&
+         (is_pattern || !key.has_value() || may_read(database_of_events(name), *key));
+}
+
+bool RedisLogin::may_hear(const std::string& channel, const std::string& payload) const {
+  const std::string database = database_of_events(channel);
+  return database.empty() || may_read(database, key_in_channel(channel).value_or(payload));
+}
+
+bool RedisLogin::may_read(const std::string& database, std::string_view key) const {
+  const Known known = caller();
+  return known->ok() &&
+         ((*known)->may_do_all() ||
+          auth::permits((*known)->account->user.permissions(), database, key, false));
 }
 
 std::string RedisLogin::grant(const std::string& database) const {
@@ -170,6 +208,10 @@ std::string RedisLogin::grant(const std::string& database) const {
   for (const v1::Right& right : (*known)->account->user.permissions().rights())
     if (auth::is_about(right, database))
       redis::add_to_grant(granted, right.prefix(), right.write());
+  const v1::Channels* own = channels_of(*known);
+  if (own == nullptr || granted == redis::kGrantOfNothing) return granted;
+  redis::limit_channels(granted);
+  for (const std::string& pattern : own->patterns()) redis::add_channels(granted, pattern);
   return granted;
 }
 

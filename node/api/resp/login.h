@@ -40,8 +40,11 @@ class RedisLogin {
   RedisReply check_command(const redis::Args& args, int database) const;  // needs.h
   RedisReply check_rate(std::size_t requests) const;
   RedisReply check_uses(const std::string& database) const;  // has some right there
-  // These two neither count nor log.
-  bool may_read_all(const std::string& database) const;
+  // These three neither count nor log.
+  bool may_see(const std::string& name,
+               bool is_pattern) const;  // that others have subscribed to it
+  // Of a channel that it has subscribed to. False for an event of a key that it may not read.
+  bool may_hear(const std::string& channel, const std::string& payload) const;
   std::string grant(const std::string& database) const;  // node/redis/grant.h
   void note_denied(const RedisReply& error) const;       // by a replica, for want of a grant
   void note_made(const std::string& database) const;
@@ -64,7 +67,9 @@ class RedisLogin {
   std::uint64_t version() const {
     return authorizer_ == nullptr ? 1 : authorizer_->user_cache().version();
   }
+  void log_in_by_file(const std::string& password, const std::function<void(RedisReply)>& done);
   bool has_default_user() const;
+  bool may_read(const std::string& database, std::string_view key) const;
   Known caller() const;
   absl::StatusOr<auth::Caller> caller_by(const Proof& proof) const;
   void set_proof(Proof proof);

@@ -46,6 +46,18 @@ Needs needs_to_subscribe(const redis::Args& args, int database) {
   return needs;
 }
 
+// The events of a channel or pattern that names no single key are filtered when they come.
+Needs needs_to_subscribe_to_own(const redis::Args& args) {
+  const bool by_pattern = args[0] == "PSUBSCRIBE";
+  Needs needs;
+  for (std::size_t i = 1; i < args.size(); ++i) {
+    needs.push_back({by_pattern ? NeedKind::kChannelPattern : NeedKind::kChannel, "", args[i]});
+    if (const auto key = key_in_channel(args[i]); key.has_value() && !by_pattern)
+      needs.push_back({NeedKind::kKey, database_of_events(args[i]), std::string(*key)});
+  }
+  return needs;
+}
+
 Needs needs_of_subcommand(const redis::Args& args, const Permission& permission) {
   std::string what = args.size() > 1 ? absl::AsciiStrToUpper(args[1].substr(0, 32)) : "";
   const std::vector<std::string> except =
@@ -58,7 +70,7 @@ Needs needs_of_subcommand(const redis::Args& args, const Permission& permission)
 
 }  // namespace
 
-std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database) {
+std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database, bool has_channels) {
   const redis::Command* command = redis::find_command(args[0]);
   if (command == nullptr) return needs_of_subcommand(args, {Permission::kAdmin});
   const bool writes = command->has(redis::kWrite);
@@ -68,13 +80,16 @@ std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database) {
     case Permission::kPublish:
       if (redis::is_channel_of_events(args[1]))
         return {{NeedKind::kAdmin, "publish keyspace events"}};
+      if (has_channels) return {{NeedKind::kChannel, "", args[1]}};
       [[fallthrough]];
     case Permission::kDatabase:
-    case Permission::kMatchingKeys:
-    case Permission::kChannels:
       return {all_keys_of(database, writes)};
+    case Permission::kMatchingKeys:
+      return {{NeedKind::kPrefix, redis_database(database), redis::prefix_used_by(args)}};
     case Permission::kSubscribe:
-      return needs_to_subscribe(args, database);
+      return has_channels ? needs_to_subscribe_to_own(args) : needs_to_subscribe(args, database);
+    case Permission::kChannels:
+      return has_channels ? Needs{} : Needs{all_keys_of(database, false)};
     case Permission::kAllDatabases: {
       Needs needs;
       needs.reserve(kRedisDatabases);
@@ -102,6 +117,15 @@ std::string database_of_events(std::string_view channel) {
   const auto number = redis::to_number(std::string(channel.substr(0, channel.find('_'))));
   if (!number.has_value() || *number < 0 || *number >= kRedisDatabases) return "";
   return redis_database(static_cast<int>(*number));
+}
+
+std::optional<std::string_view> key_in_channel(std::string_view channel) {
+  constexpr std::string_view kBeforeKey = "__:";
+  const std::size_t at = channel.find(kBeforeKey);
+  if (!channel.starts_with("__keyspace@") || at == std::string_view::npos ||
+      database_of_events(channel).empty())
+    return std::nullopt;
+  return channel.substr(at + kBeforeKey.size());
 }
 
 }  // namespace kv

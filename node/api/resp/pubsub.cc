@@ -29,10 +29,12 @@ PubSub::PubSub() : unsure_until_us_(after_ms(monotonic_now(), kListenMs).us) {
   }
 }
 
-void PubSub::subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push) {
+void PubSub::subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push,
+                       Review review) {
   const MutexLock lock(mutex_);
+  Clients& clients = (by_pattern ? patterns_ : channels_)[name];
   const bool is_new =
-      (by_pattern ? patterns_ : channels_)[name].insert_or_assign(client, std::move(push)).second;
+      clients.insert_or_assign(client, Subscription{std::move(push), std::move(review)}).second;
   if (is_new) ++listeners_.at(redis::key_events::wanted_by(name));
 }
 
@@ -43,6 +45,14 @@ void PubSub::unsubscribe(std::uint64_t client, bool by_pattern, const std::strin
   if (it == all.end()) return;
   if (it->second.erase(client) > 0) --listeners_.at(redis::key_events::wanted_by(name));
   if (it->second.empty()) all.erase(it);
+}
+
+void PubSub::review_all() const {
+  const MutexLock lock(mutex_);
+  for (const auto* all : {&channels_, &patterns_})
+    for (const auto& [name, clients] : *all)
+      for (const auto& [client, subscription] : clients)
+        if (subscription.review) subscription.review();
 }
 
 void PubSub::hear_nodes(Hear hear) {
@@ -101,14 +111,14 @@ std::size_t PubSub::deliver(const std::string& channel, const std::string& paylo
 std::size_t PubSub::hand_out(const std::string& channel, const std::string& payload) const {
   std::size_t receivers = 0;
   if (const auto it = channels_.find(channel); it != channels_.end())
-    for (const auto& [client, push] : it->second) {
-      push(message({"message", channel, payload}));
+    for (const auto& [client, subscription] : it->second) {
+      subscription.push(message({"message", channel, payload}));
       ++receivers;
     }
   for (const auto& [pattern, subscribers] : patterns_) {
     if (!redis::matches(pattern, channel)) continue;
-    for (const auto& [client, push] : subscribers) {
-      push(message({"pmessage", pattern, channel, payload}));
+    for (const auto& [client, subscription] : subscribers) {
+      subscription.push(message({"pmessage", pattern, channel, payload}));
       ++receivers;
     }
   }
@@ -142,6 +152,14 @@ std::size_t PubSub::subscribers(const std::string& channel) const {
 std::size_t PubSub::patterns() const {
   const MutexLock lock(mutex_);
   return patterns_.size();
+}
+
+std::vector<std::string> PubSub::pattern_names() const {
+  const MutexLock lock(mutex_);
+  std::vector<std::string> names;
+  names.reserve(patterns_.size());
+  for (const auto& [name, subscribers] : patterns_) names.push_back(name);
+  return names;
 }
 
 }  // namespace kv

@@ -21,10 +21,13 @@ class PubSub {
   PubSub();
 
   using Push = std::function<void(RedisReply message)>;  // does not block
+  using Review = std::function<void()>;                  // nor does this
 
   // `by_pattern`: the name is a pattern of channels (node/redis/glob.h).
-  void subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push);
+  void subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push,
+                 Review review = nullptr);
   void unsubscribe(std::uint64_t client, bool by_pattern, const std::string& name);
+  void review_all() const;  // calls the `review` of each subscription
 
   // What nodes say to each other is a message on a channel of this name, which no client hears.
   static constexpr char kAmongNodes[] = "\1nodes";
@@ -52,9 +55,14 @@ class PubSub {
   std::vector<std::string> channels() const;
   std::size_t subscribers(const std::string& channel) const;
   std::size_t patterns() const;
+  std::vector<std::string> pattern_names() const;
 
  private:
-  using Clients = std::map<std::uint64_t, Push>;
+  struct Subscription {
+    Push push;
+    Review review;
+  };
+  using Clients = std::map<std::uint64_t, Subscription>;
 
   std::size_t hand_out(const std::string& channel, const std::string& payload) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

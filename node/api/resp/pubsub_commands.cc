@@ -1,4 +1,5 @@
 // SUBSCRIBE, PUBLISH and the like.
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -14,12 +15,14 @@ using Kind = RedisReply::Kind;
 
 RedisReply number(std::size_t n) { return RedisReply::of(static_cast<std::int64_t>(n)); }
 
-// PUBSUB NUMSUB channel ...
-Task<RedisReply> count_subscribers(Subscribers& subscribers, redis::Args args) {
+// PUBSUB NUMSUB channel ... A channel that the user may not see has no subscribers.
+Task<RedisReply> count_subscribers(Subscribers& subscribers, const RedisLogin& login,
+                                   redis::Args args) {
   std::vector<RedisReply> items;
   for (std::size_t i = 2; i < args.size(); ++i) {
-    Task<std::size_t> counting(
-        [&](const Subscribers::Done& done) { subscribers.count(args[i], done); });
+    Task<std::size_t> counting([&](const Subscribers::Done& done) {
+      login.may_see(args[i], false) ? subscribers.count(args[i], done) : done(0);
+    });
     const std::size_t count = co_await counting;
     items.push_back(RedisReply::of(args[i]));
     items.push_back(number(count));
@@ -45,8 +48,7 @@ void RedisClient::subscribe_here(const Args& args, const Done& done) {
   auto& names = by_pattern ? patterns_ : channels_;
   if (is_ended_) return done({});
   for (std::size_t i = 1; i < args.size(); ++i) {
-    if (names.insert(args[i]).second)
-      access_.pubsub.subscribe(id_, by_pattern, args[i], push_if_permitted());
+    if (names.insert(args[i]).second) subscribe_while_permitted({args[0], args[i]});
     replies.push_back(subscription(args[0], RedisReply::of(args[i])));
   }
   note_subscriptions();
@@ -109,15 +111,18 @@ void RedisClient::publish(const Args& args, const Done& done) {
 void RedisClient::pubsub(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   std::vector<RedisReply> items;
-  if (what == "NUMPAT" && args.size() == 2) return done(number(access_.pubsub.patterns()));
+  if (what == "NUMPAT" && args.size() == 2) {
+    const auto is_seen = [this](const std::string& name) { return login_->may_see(name, true); };
+    return done(RedisReply::of(std::ranges::count_if(access_.pubsub.pattern_names(), is_seen)));
+  }
   if (what == "CHANNELS" && args.size() <= 3) {
     for (std::string& name : access_.pubsub.channels())
-      if (args.size() == 2 || redis::matches(args[2], name))
+      if (login_->may_see(name, false) && (args.size() == 2 || redis::matches(args[2], name)))
         items.push_back(RedisReply::of(std::move(name)));
     return done(RedisReply::list(Kind::kArray, std::move(items)));
   }
   if (what != "NUMSUB") return done(no_such_subcommand(args, {"CHANNELS", "NUMPAT", "NUMSUB"}));
-  count_subscribers(access_.subscribers, args).start(done);
+  count_subscribers(access_.subscribers, *login_, args).start(done);
 }
 
 }  // namespace kv

@@ -1,3 +1,5 @@
+#include <deque>
+#include <latch>
 #include <set>
 
 #include "absl/strings/str_join.h"
@@ -49,19 +51,22 @@ constexpr std::array<std::array<const char*, 2>, 5> kAboutNoKey = {{
      "ACL WHOAMI; AUTH default x; CLIENT LIST; CLIENT SETNAME x; COMMAND COUNT; CONFIG GET save; "
      "DISCARD; ECHO x; EXEC; FUNCTION LIST; HELLO; INFO; MULTI; PING; PUNSUBSCRIBE; QUIT; RESET; "
      "SCRIPT LOAD return; SELECT 1; SENTINEL MASTERS; TIME; UNSUBSCRIBE; UNWATCH; WAIT 0 1; "
-     "WAITAOF 0 0 1; READONLY; READWRITE"},
+     "WAITAOF 0 0 1; READONLY; READWRITE; KEYS mine*; SCAN 0 MATCH mine*"},
     {"r=redis0",
-     "DBSIZE; INFO keyspace; KEYS mine*; PSUBSCRIBE x*; PUBSUB CHANNELS; RANDOMKEY; SCAN 0; "
+     "DBSIZE; INFO keyspace; KEYS min*; PSUBSCRIBE x*; PUBSUB CHANNELS; RANDOMKEY; SCAN 0; "
      "SUBSCRIBE x; EVAL return(redis.call(ARGV[1])) 0 DBSIZE"},
     {"w=redis0",
      "FLUSHDB; PUBLISH x y; EVAL return(redis.call(unpack(ARGV))) 0 PUBLISH x y; "
      "EVAL return(redis.call(ARGV[1])) 0 FLUSHDB"},
     {"w=*", "FLUSHALL; SUBSCRIBE __keyevent@1__:del; MOVE mine 1; COPY mine mine DB 1"},
     {"admin",
-     "ACL LIST; ACL USERS; CLIENT KILL ID 99999; CLIENT PAUSE 0; CLIENT UNPAUSE; CONFIG RESETSTAT; "
+     "ACL GETUSER ada; ACL LIST; ACL USERS; CLIENT KILL ID 99999; CLIENT PAUSE 0; CLIENT UNPAUSE; "
+     "CONFIG RESETSTAT; "
      "CONFIG SET timeout 0; FUNCTION FLUSH; SCRIPT FLUSH; PUBLISH __keyevent@0__:del x; "
      "EVAL return(redis.call(unpack(ARGV))) 0 PUBLISH __keyspace@1__:x del"},
 }};
+
+constexpr char kInScript[] = "EVAL return(redis.call(unpack(ARGV))) 0 ";
 
 // "n" and "m" have no value.
 constexpr char kKeysOfEachType[] =
@@ -133,6 +138,36 @@ class RedisRights : public RedisServerTest {
       EXPECT_TRUE(answer[0] != '-' || answer.starts_with("-ERR DUMP payload")) << entry << answer;
       if (entry.find('>') != std::string::npos) fill("mine");
     }
+  }
+
+  // `command` has one channel or pattern, and is the client's first subscription.
+  static void subscribe(SocketClient& client, const std::string& user, const std::string& command) {
+    client.send(absl::StrCat("AUTH ", user, " secret\r\n", command, "\r\n"));
+    client.hear(":1");
+  }
+
+  void try_to_list_own_keys() {
+    start_guarded();
+    set("ada", "r=redis0/own: r=redis0/a*");
+    ASSERT_EQ(once("SET own 1|SET own:1 1|SET own; 1|SET a*1 1|SET ab 1"), "+OK|+OK|+OK|+OK|+OK|");
+    EXPECT_EQ(as_ada("KEYS own:*|KEYS a\\**"), "*1|$5|own:1|*1|$3|a*1|");
+    EXPECT_EQ(as_ada("SCAN 0 MATCH * MATCH own:?"), "*2|$1|0|*1|$5|own:1|");
+    for (const std::string more : {"KEYS *", "KEYS own*", "KEYS own[:;]*", "KEYS a*", "SCAN 0",
+                                   "SCAN 0 MATCH own:* MATCH *", "SCAN 0 TYPE own:", "DBSIZE"}) {
+      EXPECT_THAT(as_ada(more), StartsWith("-NOPERM")) << more;
+      EXPECT_THAT(as_ada(kInScript + more), testing::ContainsRegex("^-(NOPERM|ERR.* from script)"))
+          << more;
+    }
+  }
+  void make_strict() {
+    v1::Bucket strict;
+    strict.set_name(redis_database(0));
+    strict.set_policy("strict");
+    std::promise<int> made;
+    node_.operations().buckets().create(
+        strict, after_ms(monotonic_now(), 30'000),
+        [&](const storage::Bucket&, const v1::Failure& why) { made.set_value(why.code()); });
+    ASSERT_EQ(made.get_future().get(), 0);
   }
 
   auth::Authorizer authorizer_{node_.shards(), node_.ring(), NodeIndex{0}, {.has_tls = true}};
@@ -220,20 +255,21 @@ TEST_F(RedisRights, AScriptIsToldWhatItsUserMayDo) {
       }
   }
   EXPECT_EQ(asked("get mine"), kYes);
+  for (const std::string keys : {"w=redis0", "r=redis0/k"}) {
+    set("ada", keys + " c=own:* c=__keyspace@0__:*");
+    for (const char* command :
+         {"SUBSCRIBE own:1", "SUBSCRIBE own:1 other", "PSUBSCRIBE own:1*", "PSUBSCRIBE own*",
+          "PUBLISH own:1 x", "PUBLISH other x", "PUBSUB NUMPAT", "SUBSCRIBE __keyspace@0__:k",
+          "SUBSCRIBE __keyspace@0__:other"})
+      EXPECT_EQ(asked(command), as_ada(command).starts_with("-NOPERM") ? kNo : kYes) << command;
+  }
   EXPECT_THAT(asked("nothing"), StartsWith("-ERR Invalid command passed to redis.acl_check_cmd()"));
   EXPECT_THAT(asked("GET"), StartsWith("-ERR Wrong number of args"));
   EXPECT_THAT(asked(""), StartsWith("-ERR Please specify at least one argument"));
 }
 
 TEST_F(RedisRights, TheyHoldInAStrictDatabase) {
-  v1::Bucket strict;
-  strict.set_name(redis_database(0));
-  strict.set_policy("strict");
-  std::promise<int> made;
-  node_.operations().buckets().create(
-      strict, after_ms(monotonic_now(), 30'000),
-      [&](const storage::Bucket&, const v1::Failure& why) { made.set_value(why.code()); });
-  ASSERT_EQ(made.get_future().get(), 0);
+  make_strict();
   start_guarded();
   set("ada", "w=redis0/a r=redis0/b");
   ASSERT_EQ(once("SET b 1|SET - 2"), "+OK|+OK|");
@@ -376,6 +412,178 @@ TEST_F(RedisRights, APatternBringsNoEventsOfOtherDatabases) {
   client.hear(":1");
   once("CONFIG SET notify-keyspace-events KEA|SELECT 1|SET hidden 1|SELECT 0|SET shown 1");
   EXPECT_THAT(client.hear("\nshown"), Not(HasSubstr("hidden")));
+}
+
+TEST_F(RedisRights, AUserWithAPrefixListsItsOwnKeys) {
+  try_to_list_own_keys();
+  EXPECT_EQ(as_ada(kInScript + std::string("KEYS own:*")), "*1|$5|own:1|");
+  EXPECT_EQ(as_ada(kInScript + std::string("SCAN 0 MATCH own:*")), "*2|$1|0|*1|$5|own:1|");
+  EXPECT_EQ(as_ada("MULTI|KEYS own:*|EXEC"), "+OK|+QUEUED|*1|*1|$5|own:1|");
+}
+
+TEST_F(RedisRights, AUserWithAPrefixListsItsOwnKeysInASpreadDatabase) {
+  make_spread();
+  try_to_list_own_keys();
+}
+
+TEST_F(RedisRights, AUserWithAPrefixListsItsOwnKeysInAStrictDatabase) {
+  make_strict();
+  try_to_list_own_keys();
+}
+
+TEST_F(RedisRights, AUserWithChannelsHasExactlyThoseWhicheverKeysItHas) {
+  start_guarded();
+  for (const std::string keys : {"w=*", "r=redis0", "w=redis0/k"}) {
+    SCOPED_TRACE(keys);
+    set("ada", keys + " c=own:* c=*:all");
+    for (const std::string own :
+         {"SUBSCRIBE own:1 x:all", "PSUBSCRIBE own:* own:[ab]* *:all x:all", "PUBLISH own:1 x"})
+      EXPECT_THAT(as_ada(own), Not(HasSubstr("-"))) << own;
+    for (const std::string other : {"SUBSCRIBE own:1 other", "SUBSCRIBE own", "PSUBSCRIBE *",
+                                    "PSUBSCRIBE own*", "PSUBSCRIBE own?*", "PUBLISH other x"}) {
+      EXPECT_THAT(as_ada(other), StartsWith("-NOPERM ada may not use")) << other;
+      EXPECT_THAT(as_ada("MULTI|" + other + "|EXEC"), HasSubstr("-EXECABORT")) << other;
+    }
+  }
+  EXPECT_THAT(as_ada(kInScript + std::string("GET own:1")), StartsWith("-NOPERM")) << "no prefix";
+  set("ada", "w=* c=");
+  for (const char* any : {"SUBSCRIBE x", "PSUBSCRIBE *", "PUBLISH x y"})
+    EXPECT_THAT(as_ada(any), StartsWith("-NOPERM")) << any;
+  set("ada", "w=* c=*");
+  EXPECT_THAT(as_ada("PUBLISH __keyevent@0__:del k"), StartsWith("-NOPERM"));
+  EXPECT_THAT(as_ada(kInScript + std::string("PUBLISH __keyevent@0__:del k")),
+              StartsWith("-NOPERM"));
+}
+
+TEST_F(RedisRights, ScriptsAndTransactionsPublishOnlyToTheUsersChannels) {
+  start_guarded();
+  set("root", "admin");
+  SocketClient all = connect();
+  subscribe(all, "root", "PSUBSCRIBE o*");
+  const std::string script = kInScript;
+  for (const std::string keys : {"w=redis0", "w=redis0/k"}) {
+    set("ada", keys + " c=own:*");
+    for (const std::string& way :
+         {std::string("@"), script + "@", std::string("MULTI|SET k 1|@|EXEC"),
+          "MULTI|SET k 1|" + script + "@|EXEC"}) {
+      EXPECT_THAT(as_ada(absl::StrReplaceAll(way, {{"@", "PUBLISH other x"}})),
+                  HasSubstr("-NOPERM"));
+      as_ada(absl::StrReplaceAll(way, {{"@", "PUBLISH own:1 hello"}}));
+      EXPECT_EQ(all.hear("hello"), "*4|$8|pmessage|$2|o*|$5|own:1|$5|hello|") << way;
+    }
+  }
+  set("ada", "w=redis0 c=");
+  EXPECT_THAT(as_ada(script + "PUBLISH own:1 x"), StartsWith("-NOPERM"));
+}
+
+TEST_F(RedisRights, PubsubShowsNeitherChannelsNorKeysOfOthers) {
+  start_guarded();
+  SocketClient other = connect();
+  other.send(
+      "SUBSCRIBE other own:1 __keyspace@0__:hidden __keyspace@0__:k __keyspace@1__:k\r\n"
+      "PSUBSCRIBE other* own:1*\r\n");
+  other.hear(":7");
+  set("ada", "r=redis0/k c=own:* c=__keyspace@*");
+  EXPECT_EQ(as_ada("PUBSUB CHANNELS"), "*2|$16|__keyspace@0__:k|$5|own:1|");
+  EXPECT_EQ(as_ada("PUBSUB NUMSUB own:1 other __keyspace@0__:hidden|PUBSUB NUMPAT"),
+            "*6|$5|own:1|:1|$5|other|:0|$21|__keyspace@0__:hidden|:0|:1|");
+  set("ada", "r=redis0");
+  EXPECT_THAT(as_ada("PUBSUB CHANNELS"),
+              AllOf(HasSubstr("|other|"), HasSubstr("hidden"), Not(HasSubstr("@1"))));
+  EXPECT_THAT(as_ada("PUBSUB NUMSUB __keyspace@1__:k|PUBSUB NUMPAT"), testing::EndsWith(":0|:2|"));
+}
+
+TEST_F(RedisRights, EventsShowOnlyKeysThatTheUserMayRead) {
+  start_guarded();
+  set("ada", "r=redis0/shown c=*");
+  EXPECT_THAT(as_ada("SUBSCRIBE __keyspace@0__:hidden"), StartsWith("-NOPERM"));
+  SocketClient by_pattern = connect();
+  SocketClient by_name = connect();
+  subscribe(by_pattern, "ada", "PSUBSCRIBE *");
+  subscribe(by_name, "ada", "SUBSCRIBE __keyevent@0__:set");
+  once("SELECT 1|SET shown 1|SELECT 0|SET hidden 1|SET shown 1");
+  EXPECT_EQ(by_pattern.hear("\nshown"),
+            "*4|$8|pmessage|$1|*|$20|__keyspace@0__:shown|$3|set|"
+            "*4|$8|pmessage|$1|*|$18|__keyevent@0__:set|$5|shown|");
+  EXPECT_EQ(by_name.hear("\nshown"), "*3|$7|message|$18|__keyevent@0__:set|$5|shown|");
+  set("ada", "r=redis0 c=own:*");
+  EXPECT_THAT(as_ada("SUBSCRIBE __keyevent@0__:set"), StartsWith("-NOPERM"));
+}
+
+TEST_F(RedisRights, ASubscriberIsDisconnectedWhenItLosesItsChannel) {
+  start_guarded();
+  set("ada", "r=redis0");
+  SocketClient stays = connect();
+  SocketClient by_name = connect();
+  SocketClient by_pattern = connect();
+  subscribe(stays, "ada", "SUBSCRIBE own:1");
+  subscribe(by_name, "ada", "SUBSCRIBE other");
+  subscribe(by_pattern, "ada", "PSUBSCRIBE o*");
+  set("ada", "c=own:*");
+  EXPECT_EQ(by_name.read_to_end(), "") << "without a message";
+  EXPECT_EQ(by_pattern.read_to_end(), "");
+  once("PUBLISH own:1 hello");
+  EXPECT_THAT(stays.hear("hello"), HasSubstr("own:1"));
+  ASSERT_EQ(remove_named(authorizer_, "ada"), absl::StatusCode::kOk);
+  EXPECT_EQ(stays.read_to_end(), "");
+}
+
+TEST_F(RedisRights, AclShowsChannels) {
+  start_guarded();
+  set("ada", "w=redis0 c=a:* c=b");
+  set("bo", "w=redis0");
+  EXPECT_THAT(once("ACL LIST"),
+              AllOf(HasSubstr("|user ada on ~* resetchannels &a:* &b +@all -@admin|"),
+                    HasSubstr("|user bo on ~* &* +@all -@admin|"),
+                    HasSubstr("|user default on nopass ~* &* +@all|")));
+  EXPECT_EQ(once("ACL GETUSER ada|ACL GETUSER nobody"),
+            "*12|$5|flags|*1|$2|on|$9|passwords|*0|$8|commands|$13|+@all -@admin|$4|keys|$2|~*|"
+            "$8|channels|$7|&a:* &b|$9|selectors|*0|$-1|");
+}
+
+TEST_F(RedisRights, TheSamePasswordAgainEndsNoConnection) {
+  start_guarded();
+  set("ada", "w=redis0");
+  SocketClient client = connect();
+  ASSERT_EQ(client.ask("AUTH ada secret"), "+OK|");
+  v1::SetUserRequest same = auth::user_with("ada", "w=redis0");
+  same.set_password("secret");
+  ASSERT_EQ(as_admin(authorizer_, auth::set_user, same), absl::StatusCode::kOk);
+  client.send("GET k\r\nQUIT\r\n");
+  EXPECT_EQ(client.read_to_end(), "$-1\r\n+OK\r\n");
+}
+
+TEST_F(RedisRights, ManyUsersLogInAtOnce) {
+  start_guarded();
+  std::deque<SocketClient> clients;
+  for (int i = 0; i < 30; ++i) set(absl::StrCat("app", i), "");
+  ASSERT_EQ(once("PING"), "+PONG|");  // the users have been read
+  std::latch may_begin(1);
+  authorizer_.passwords().hash("holds the thread", "",
+                               [&](const std::string&) { may_begin.wait(); });
+  for (int i = 0; i < 30; ++i)
+    begin(clients.emplace_back(server_.port()), absl::StrCat("AUTH app", i, " secret\r\nPING\r\n"));
+  may_begin.count_down();
+  for (SocketClient& client : clients) EXPECT_EQ(client.answer(), "+OK|");
+}
+
+TEST_F(RedisRights, GuessesOfThePasswordOfTheFileAreHeldBack) {
+  start_guarded("of-file");
+  ASSERT_EQ(once("AUTH of-file"), "+OK|");
+  constexpr int kConnections = 100;
+  std::deque<SocketClient> guessers;
+  for (int i = 0; i < kConnections; ++i)
+    begin(guessers.emplace_back(server_.port()),
+          absl::StrCat("AUTH a", i, "\r\nHELLO 2 AUTH default b", i, "\r\nQUIT\r\n"));
+  EXPECT_EQ(once("AUTH of-file"), "+OK|");
+  authorizer_.passwords().stop();  // or they would be rejected only after their wait
+  int checked = 0;
+  for (SocketClient& guesser : guessers) {
+    const std::string answers = guesser.read_to_end();
+    EXPECT_THAT(answers, testing::MatchesRegex("(-(WRONGPASS|TRYAGAIN)[^\n]*\n){2}.OK.."));
+    checked += answers.starts_with("-WRONGPASS") + (answers.find("\n-WRONGPASS") != answers.npos);
+  }
+  EXPECT_LE(checked, static_cast<int>(auth::PasswordChecks::kMostMistakes));
 }
 
 TEST_F(RedisRights, ThePasswordOfTheFileCountsUntilThereIsAUserDefault) {

@@ -149,6 +149,8 @@ absl::Status RedisServer::start(Options options) {
   impl_->access.nodes.strict_databases = options.strict_databases;
   impl_->access.password = options.password;
   impl_->access.authorizer = options.authorizer;
+  if (options.authorizer != nullptr)
+    options.authorizer->on_change([pubsub = &impl_->access.pubsub] { pubsub->review_all(); });
   impl_->access.version = options.version;
   impl_->access.max_clients = options.max_clients;
   impl_->access.max_commands = options.max_commands;
@@ -190,6 +192,7 @@ void RedisServer::stop() {
   if (impl_->threads.empty()) return;
   impl_->access.is_stopping = true;
   impl_->access.subscribers.stop();
+  if (impl_->access.authorizer != nullptr) impl_->access.authorizer->on_change(nullptr);
   std::promise<void> closed;
   const std::future<void> is_closed = closed.get_future();
   boost::asio::post(impl_->acceptor.get_executor(),

@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "node/api/resp/client.h"
 #include "node/api/resp/needs.h"
@@ -13,19 +14,58 @@
 namespace kv {
 namespace {
 
-// In Redis' notation, which knows no databases: of the client's.
-std::string acl_line(const v1::User& user, const std::string& database) {
-  std::string line = absl::StrCat("user ", user.name(), " on");
-  if (user.permissions().admin()) return line + " ~* &* +@all";
-  for (const v1::Right& right : user.permissions().rights())
+// A user in Redis' notation, which knows no databases: in the client's.
+struct AclRules {
+  bool needs_password = true;
+  std::string keys = "~*";
+  std::string channels = "&*";
+  std::string commands = "+@all";
+};
+
+std::string acl_word(const std::string& bytes) {
+  return absl::StrReplaceAll(absl::CHexEscape(bytes), {{" ", "\\x20"}});
+}
+
+AclRules acl_rules(const v1::Permissions& permissions, const std::string& database) {
+  if (permissions.admin()) return {};
+  std::vector<std::string> keys;
+  for (const v1::Right& right : permissions.rights())
     if (auth::is_about(right, database))
-      absl::StrAppend(
-          &line, right.write() ? " ~" : " %R~",
-          absl::StrReplaceAll(absl::CHexEscape(right.prefix()),
-                              {{"*", "\\*"}, {"?", "\\?"}, {"[", "\\["}, {" ", "\\x20"}}),
-          "*");
-  const bool has_channels = auth::permits(user.permissions(), database, "", false);
-  return absl::StrCat(line, has_channels ? " &*" : " resetchannels", " +@all -@admin");
+      keys.push_back(absl::StrCat(
+          right.write() ? "~" : "%R~",
+          absl::StrReplaceAll(acl_word(right.prefix()), {{"*", "\\*"}, {"?", "\\?"}, {"[", "\\["}}),
+          "*"));
+  std::vector<std::string> channels;
+  for (const std::string& pattern : permissions.channels().patterns())
+    channels.push_back("&" + acl_word(pattern));
+  if (!permissions.has_channels() && auth::permits(permissions, database, "", false))
+    channels.emplace_back("&*");
+  return {.keys = absl::StrJoin(keys, " "),
+          .channels = absl::StrJoin(channels, " "),
+          .commands = "+@all -@admin"};
+}
+
+std::string acl_line(const std::string& name, const AclRules& rules) {
+  std::vector<std::string> words{"user",         name,
+                                 "on",           rules.needs_password ? "" : "nopass",
+                                 rules.keys,     rules.channels == "&*" ? "" : "resetchannels",
+                                 rules.channels, rules.commands};
+  std::erase(words, "");
+  return absl::StrJoin(words, " ");
+}
+
+// Hashes of passwords are only for backups.
+RedisReply acl_fields(const AclRules& rules) {
+  const RedisReply none = RedisReply::list(RedisReply::Kind::kArray, {});
+  std::vector<std::string> flags{"on"};
+  if (!rules.needs_password) flags.emplace_back("nopass");
+  return RedisReply::list(
+      RedisReply::Kind::kMap,
+      {RedisReply::of("flags"), RedisReply::texts(RedisReply::Kind::kSet, std::move(flags)),
+       RedisReply::of("passwords"), none, RedisReply::of("commands"),
+       RedisReply::of(rules.commands), RedisReply::of("keys"), RedisReply::of(rules.keys),
+       RedisReply::of("channels"), RedisReply::of(rules.channels), RedisReply::of("selectors"),
+       none});
 }
 
 }  // namespace
@@ -75,15 +115,18 @@ RedisReply RedisClient::check_to_queue(const Args& args) {
 }
 
 // Who has lost the right to subscribe is disconnected, so that it does not take silence for the absence of messages.
-PubSub::Push RedisClient::push_if_permitted() const {
-  return [login = login_, transport = transport_,
-          own = redis_database(database_)](RedisReply message) {
-    if (login->is_free()) return transport.push(std::move(message));
-    if (login->check({auth::Permission::Kind::kPrefix, own}).is_error())
-      return transport.info->close();
-    const std::string other = database_of_events(message.items.at(message.items.size() - 2).text);
-    if (other.empty() || login->may_read_all(other)) transport.push(std::move(message));
+void RedisClient::subscribe_while_permitted(const Args& command) {
+  const auto goes_on = [login = login_, info = info_, command, database = database_] {
+    const bool is_permitted = !login->check_command(command, database).is_error();
+    if (!is_permitted) info->close();
+    return is_permitted;
   };
+  const auto push = [goes_on, login = login_, send = transport_.push](RedisReply message) {
+    if (login->is_free()) return send(std::move(message));
+    const std::string& channel = message.items.at(message.items.size() - 2).text;
+    if (goes_on() && login->may_hear(channel, message.items.back().text)) send(std::move(message));
+  };
+  access_.pubsub.subscribe(id_, command[0] == "PSUBSCRIBE", command[1], push, goes_on);
 }
 
 void RedisClient::auth(const Args& args, const Done& done) {
@@ -102,20 +145,22 @@ void RedisClient::acl(const Args& args, const Done& done) {
   if (what == "WHOAMI" && args.size() == 2) return done(RedisReply::of(login_->name()));
   if (what == "SETUSER" || what == "DELUSER")
     return done(RedisReply::error("ERR users belong to the whole cluster: use kv user"));
-  if ((what != "LIST" && what != "USERS") || args.size() != 2)
-    return done(no_such_subcommand(args, {"LIST", "USERS", "WHOAMI"}));
+  const bool is_of_one = what == "GETUSER";
+  if (is_of_one ? args.size() != 3 : (what != "LIST" && what != "USERS") || args.size() != 2)
+    return done(no_such_subcommand(args, {"GETUSER", "LIST", "USERS", "WHOAMI"}));
   const auto users = access_.authorizer != nullptr ? access_.authorizer->user_cache().get()
                                                    : std::make_shared<const auth::UserSnapshot>();
-  std::map<std::string, std::string> lines;  // by name
+  std::map<std::string, AclRules> all;  // by name
   if (access_.password.empty() ? !users->is_login_required
                                : !users->removed.contains(RedisLogin::kDefaultUser))
-    lines[RedisLogin::kDefaultUser] =
-        absl::StrCat("user default on", access_.password.empty() ? " nopass" : "", " ~* &* +@all");
+    all[RedisLogin::kDefaultUser] = {.needs_password = !access_.password.empty()};
   for (const auto& [name, account] : users->accounts)
-    lines[name] = acl_line(account->user, redis_database(database_));
+    all[name] = acl_rules(account->user.permissions(), redis_database(database_));
+  if (is_of_one) return done(all.contains(args[2]) ? acl_fields(all.at(args[2])) : RedisReply{});
   std::vector<std::string> texts;
-  texts.reserve(lines.size());
-  for (const auto& [name, line] : lines) texts.push_back(what == "LIST" ? line : name);
+  texts.reserve(all.size());
+  for (const auto& [name, rules] : all)
+    texts.push_back(what == "LIST" ? acl_line(name, rules) : name);
   done(RedisReply::texts(RedisReply::Kind::kArray, std::move(texts)));
 }
 

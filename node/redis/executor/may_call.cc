@@ -48,7 +48,12 @@ bool has_events_of_other(std::string_view database, std::string_view channel) {
 
 bool may_subscribe(std::string_view grant, std::string_view database, const Args& args) {
   return std::all_of(args.begin() + 1, args.end(), [&](const std::string& name) {
-    return !check_grant(grant, "", false).is_error() && !has_events_of_other(database, name);
+    if (has_events_of_other(database, name)) return false;
+    if (!limits_channels(grant)) return !check_grant(grant, "", false).is_error();
+    if (args[0] == "PSUBSCRIBE") return grants_channel(grant, name, true);
+    const std::size_t at = name.starts_with("__keyspace@") ? name.find("__:") : std::string::npos;
+    return grants_channel(grant, name, false) &&
+           (at == std::string::npos || !check_grant(grant, name.substr(at + 3), false).is_error());
   });
 }
 
@@ -70,8 +75,9 @@ bool permits(std::string_view grant, std::string_view database, const Command& c
              (!command.has(kKeyPatterns) || may_read_patterns(grant, args));
     case Permission::kDatabase:
     case Permission::kMatchingKeys:
+      return !check_grant_about_all(grant, args).is_error();
     case Permission::kChannels:
-      return !check_grant(grant, "", command.has(kWrite)).is_error();
+      return limits_channels(grant) || !check_grant(grant, "", false).is_error();
     case Permission::kPublish:
       return !check_grant_to_publish(grant, args[1]).is_error();
     case Permission::kSubscribe:

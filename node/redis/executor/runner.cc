@@ -324,8 +324,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
     return RedisReply::of(0);  // it is sent once the script's writes are stored
   }
   if (database.is_single_partition && redis::is_about_all(command)) {
-    if (RedisReply error = redis::check_grant(grant_, "", known->has(redis::kWrite));
-        error.is_error())
+    if (RedisReply error = redis::check_grant_about_all(grant_, command); error.is_error())
       return error;
     if (auto instead = intercepted(command); instead.has_value()) return *instead;
     const auto flush = [&]() -> std::optional<RedisReply> {

@@ -1,5 +1,6 @@
 #include "node/service/auth/authorizer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -43,9 +44,33 @@ v1::Failure wait_for(std::uint64_t ms, const std::string& why) {
   return failure;
 }
 
+bool is_permitted(const v1::Permissions& permissions, const Permission& asked) {
+  switch (asked.kind) {
+    case Permission::Kind::kStatus:
+    case Permission::Kind::kAnyUser:
+      return true;
+    case Permission::Kind::kKey:
+    case Permission::Kind::kPrefix:
+      return permits(permissions, asked.subject, asked.key, asked.writes);
+    case Permission::Kind::kChannel:
+      return has_channel(permissions.channels(), asked.key);
+    case Permission::Kind::kChannelPattern:
+      return has_pattern(permissions.channels(), asked.key);
+    case Permission::Kind::kAdmin:
+      break;
+  }
+  return permissions.admin();
+}
+
 std::string what_is_denied(const Permission& permission) {
   if (permission.kind == Permission::Kind::kAdmin)
     return absl::StrCat(std::string(permission.subject), ": only an admin may");
+  if (permission.kind == Permission::Kind::kChannel)
+    return absl::StrCat("use the channel ", in_quotes(permission.key),
+                        ": an admin grants channels with `kv user set --channel`");
+  if (permission.kind == Permission::Kind::kChannelPattern)
+    return absl::StrCat("use all channels that match ", in_quotes(permission.key),
+                        ": subscribe to one of the patterns that `kv whoami` shows");
   const std::string keys =
       permission.kind == Permission::Kind::kKey ? "the key " + in_quotes(permission.key)
       : permission.key.empty()                  ? "all keys"
@@ -77,17 +102,17 @@ void Authorizer::stop() {
 }
 
 void Authorizer::admit(const tls::Origin& origin, std::string_view authorization,
-                       const Permission& permission, const Done& done) {
+                       const Permission& permission, const Done& done, Instant deadline) {
   if (permission.kind == Permission::Kind::kStatus ? user_cache_.is_current() : is_ready())
-    return admit_now(origin, authorization, permission, done);
+    return admit_now(origin, authorization, permission, done, deadline);
   const bool waits = user_cache_.after_reading([=, this, header = std::string(authorization)] {
-    admit_now(origin, header, permission, done);
+    admit_now(origin, header, permission, done, deadline);
   });
   if (!waits) done({}, not_applied(queue_full()));
 }
 
 void Authorizer::admit_now(const tls::Origin& origin, std::string_view authorization,
-                           const Permission& permission, const Done& done) {
+                           const Permission& permission, const Done& done, Instant deadline) {
   if (permission.kind == Permission::Kind::kStatus && !user_cache_.is_known()) return done({}, {});
   const absl::Status is_private =
       permission.sends_password ? check_private(origin) : absl::OkStatus();
@@ -118,7 +143,7 @@ void Authorizer::admit_now(const tls::Origin& origin, std::string_view authoriza
     return done({}, refuse({.host = host_of(origin)},
                            absl::UnauthenticatedError(
                                "authorization: after \"Basic\" comes name:password in base64")));
-  log_in(origin, both.substr(0, colon), both.substr(colon + 1), check);
+  log_in(origin, both.substr(0, colon), both.substr(colon + 1), check, deadline);
 }
 
 void Authorizer::admit_again(const Caller& caller, const Permission& permission, const Done& done) {
@@ -137,7 +162,7 @@ absl::Status Authorizer::check_private(const tls::Origin& origin) const {
 }
 
 void Authorizer::log_in(const tls::Origin& origin, const std::string& name,
-                        const std::string& password, const Done& done) {
+                        const std::string& password, const Done& done, Instant deadline) {
   const auto users = user_cache_.get();
   const Caller claimed{users->find(name), host_of(origin)};
   if (!users->is_known) return done({}, not_applied(users_unknown(*users)));
@@ -147,7 +172,7 @@ void Authorizer::log_in(const tls::Origin& origin, const std::string& name,
     return done({}, refuse(claimed, absl::UnauthenticatedError(
                                         "this cluster has no users: leave name and password out")));
   if (password.size() > kMaxPasswordBytes) return done({}, refuse(claimed, wrong_login()));
-  PasswordChecks::Attempt attempt{claimed.host, name, "", password};
+  PasswordChecks::Attempt attempt{claimed.host, name, "", password, false, deadline};
   if (claimed.account != nullptr) attempt.hash = claimed.account->user.password_hash();
   if (const auto verdict = passwords_.remembered(attempt); verdict.has_value())
     return conclude(claimed, *verdict, done);
@@ -158,15 +183,33 @@ void Authorizer::log_in(const tls::Origin& origin, const std::string& name,
   });
 }
 
+void Authorizer::check_password_of_file(const tls::Origin& origin, const std::string& right,
+                                        const std::string& password,
+                                        const std::function<void(const v1::Failure&)>& done) {
+  const Caller claimed{.host = host_of(origin)};
+  const auto answer = [this, claimed, done](PasswordChecks::Verdict verdict) {
+    if (verdict == PasswordChecks::Verdict::kBusy) return done(put_off(claimed));
+    if (verdict == PasswordChecks::Verdict::kRight) return done({});
+    done(refuse(claimed, absl::UnauthenticatedError("wrong password of the user default")));
+  };
+  if (password.size() > std::max(kMaxPasswordBytes, right.size()))
+    return answer(PasswordChecks::Verdict::kWrong);
+  const PasswordChecks::Attempt attempt{claimed.host, "", right, password, true};
+  const auto verdict = passwords_.remembered(attempt);
+  verdict.has_value() ? answer(*verdict) : passwords_.check(attempt, answer);
+}
+
+v1::Failure Authorizer::put_off(const Caller& claimed) {
+  ++logins_put_off_;
+  audit_.refused(claimed, Audit::Kind::kAuthentication, kTooManyPasswords);
+  return too_many_logins();
+}
+
 // A name that is no user's stays out of the log: it may be a password.
 void Authorizer::conclude(const Caller& claimed, PasswordChecks::Verdict verdict,
                           const Done& done) {
   if (verdict == PasswordChecks::Verdict::kWrong) return done({}, refuse(claimed, wrong_login()));
-  if (verdict == PasswordChecks::Verdict::kBusy) {
-    ++logins_put_off_;
-    audit_.refused(claimed, Audit::Kind::kAuthentication, kTooManyPasswords);
-    return done({}, too_many_logins());
-  }
+  if (verdict == PasswordChecks::Verdict::kBusy) return done({}, put_off(claimed));
   audit_.logged_in(claimed.account->user.name(), claimed.host, false);
   done(claimed, {});
 }
@@ -207,13 +250,9 @@ absl::StatusOr<Caller> Authorizer::renewed(Caller caller) const {
 }
 
 v1::Failure Authorizer::check_permission(const Caller& caller, const Permission& permission) {
-  if (caller.may_do_all() || permission.kind == Permission::Kind::kStatus ||
-      permission.kind == Permission::Kind::kAnyUser)
-    return {};
+  if (caller.may_do_all()) return {};
   const v1::User& user = caller.account->user;
-  if (permission.kind != Permission::Kind::kAdmin &&
-      permits(user.permissions(), permission.subject, permission.key, permission.writes))
-    return {};
+  if (is_permitted(user.permissions(), permission)) return {};
   return refuse(caller, absl::PermissionDeniedError(
                             absl::StrCat(user.name(), " may not ", what_is_denied(permission))));
 }
@@ -271,8 +310,19 @@ void Authorizer::fill(v1::StatusResponse* status) const {
   counters.set_anonymous(anonymous_);
 }
 
+void Authorizer::on_change(std::function<void()> then) {
+  const MutexLock lock(mutex_);
+  on_change_ = std::move(then);
+}
+
+void Authorizer::note_change(const UserSnapshot& users) {
+  const MutexLock lock(mutex_);
+  if (std::exchange(changed_at_, users.version) != users.version && on_change_) on_change_();
+}
+
 // Tells the operator who gets in.
 void Authorizer::look(const UserSnapshot& users) {
+  note_change(users);
   options_.on_look(!users.is_known && expects_users());
   audit_.tick(monotonic_now());
   if (!users.is_known) return;

@@ -25,6 +25,8 @@ class Authorizer {
     std::function<bool()> plain_passwords = [] { return false; };
     // A connected node whose version knows no users; empty: there is none.
     std::function<std::string()> older_member = [] { return std::string(); };
+    // The disk format that every member knows.
+    std::function<std::uint32_t()> voted_format = [] { return kLatestFormat; };
     std::function<bool()> accepts_plain_peers = [] { return false; };
     std::string address{};  // for clients, as the log names it
     std::function<void(bool refuses_everybody)> on_look = [](bool) {};  // often, until stop()
@@ -46,15 +48,20 @@ class Authorizer {
   bool is_open() const { return is_ready() && user_cache_.is_empty(); }
 
   // Checks login, permission and rate of a request with the header `authorization`, which may be
-  // empty. What `permission` refers to lives until `done`.
+  // empty. What `permission` refers to lives until `done`. Its password waits to be checked until
+  // `deadline`, if there is one.
   void admit(const tls::Origin& origin, std::string_view authorization,
-             const Permission& permission, const Done& done);
+             const Permission& permission, const Done& done, Instant deadline = {});
   // Whether what was admitted earlier may go on.
   void admit_again(const Caller& caller, const Permission& permission, const Done& done);
 
   // The parts of that, for connections that log in once.
   void log_in(const tls::Origin& origin, const std::string& name, const std::string& password,
-              const Done& done);
+              const Done& done, Instant deadline = {});
+  // Of redis_password_file, which is `right`. Guesses are slowed down as those of a user's.
+  void check_password_of_file(const tls::Origin& origin, const std::string& right,
+                              const std::string& password,
+                              const std::function<void(const v1::Failure&)>& done);
   absl::StatusOr<Caller> without_password(const tls::Origin& origin);
   absl::StatusOr<Caller> renewed(Caller caller) const;  // with the rights that it has now
   v1::Failure check_permission(const Caller& caller, const Permission& permission);
@@ -66,6 +73,10 @@ class Authorizer {
   v1::Failure refuse(const Caller& caller, const absl::Status& why);  // counts and logs it
   absl::Status check_private(const tls::Origin& origin) const;        // enough for a password
 
+  // `then` is called on another thread soon after the users may have changed. It replaces the
+  // previous one, which does not run any more once this returns.
+  void on_change(std::function<void()> then);
+
   void fill(v1::StatusResponse* status) const;
 
   const Options& options() const { return options_; }
@@ -76,8 +87,10 @@ class Authorizer {
 
  private:
   void admit_now(const tls::Origin& origin, std::string_view authorization,
-                 const Permission& permission, const Done& done);
+                 const Permission& permission, const Done& done, Instant deadline);
+  v1::Failure put_off(const Caller& claimed);
   void conclude(const Caller& claimed, PasswordChecks::Verdict verdict, const Done& done);
+  void note_change(const UserSnapshot& users);
   void look(const UserSnapshot& users);
 
   const Options options_;
@@ -91,6 +104,9 @@ class Authorizer {
   std::atomic<std::uint64_t> anonymous_{0};
   log::Lasting gaps_;
   std::optional<bool> told_required_;  // in the log; by the thread of the user cache
+  Mutex mutex_;
+  std::function<void()> on_change_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t changed_at_ ABSL_GUARDED_BY(mutex_) = 0;  // a version of the users
   PasswordChecks passwords_;
   UserCache user_cache_;
 };

@@ -61,76 +61,129 @@ TEST(Password, HasItsOwnSaltAndNoOtherIsRight) {
   EXPECT_NE(fingerprint({"ab", "c"}), fingerprint({"a", "bc"}));
 }
 
-TEST(PasswordChecks, AMachineThatGuessesFillsOnlyItsOwnQueue) {
-  std::latch may_begin(1);
+// With a clock that the test moves. The right password is "secret", and checking it takes no time.
+class PasswordQueue : public testing::Test {
+ protected:
+  using Checks = PasswordChecks;
+
+  std::future<Verdict> ask(const char* host, const std::string& name, const std::string& password,
+                           Instant deadline = {}) {
+    const auto verdict = std::make_shared<std::promise<Verdict>>();
+    auto given = verdict->get_future();
+    checks_.check({host, name, "secret", password, true, deadline},
+                  [verdict](Verdict one) { verdict->set_value(one); });
+    return given;
+  }
+  std::future<Verdict> guess() { return ask("guesser", "ada", std::to_string(++guesses_)); }
+  void use_up_places() {
+    for (std::size_t i = 0; i < Checks::kPlacesOfHost; ++i)
+      ASSERT_EQ(guess().get(), Verdict::kWrong);
+  }
+  // Machines take turns, so it would have had its own before another one has had two.
+  bool waits(const std::future<Verdict>& verdict) {
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(ask("other", "ada", "secret").get(), Verdict::kRight);
+    return verdict.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+  }
+  void hold_thread() {
+    checks_.hash("x", "", [this](const std::string&) {
+      is_held_.count_down();
+      may_begin_.wait();
+    });
+    is_held_.wait();
+  }
+
+  std::atomic<std::int64_t> ms_{1};
+  int guesses_ = 0;
+  std::latch is_held_{1};
+  std::latch may_begin_{1};
+  Checks checks_{[this] { return after_ms(Instant{}, ms_); }};
+};
+
+TEST_F(PasswordQueue, RightPasswordsOfOneMachineWaitForTheirTurnUpToItsBound) {
+  hold_thread();
+  std::vector<std::future<Verdict>> verdicts;
+  verdicts.reserve(Checks::kMostAttemptsOfHost + 1);
+  for (std::size_t i = 0; i < Checks::kMostJobsOfHost; ++i)
+    verdicts.push_back(ask("one", std::to_string(i), "secret"));
+  EXPECT_EQ(ask("one", "one too many", "secret").get(), Verdict::kBusy);
+  while (verdicts.size() < Checks::kMostAttemptsOfHost)
+    verdicts.push_back(ask("one", "0", "secret"));
+  EXPECT_EQ(ask("one", "0", "secret").get(), Verdict::kBusy);
+  verdicts.push_back(ask("two", "0", "secret"));
+  ms_ += 60'000;
+  may_begin_.count_down();
+  for (auto& verdict : verdicts) ASSERT_EQ(verdict.get(), Verdict::kRight);
+  EXPECT_EQ(ask("one", "one too many", "secret").get(), Verdict::kRight);
+}
+
+TEST_F(PasswordQueue, ARightPasswordBehindOutdatedOnesWaitsForAPlace) {
+  use_up_places();
+  auto outdated = guess();
+  auto right = ask("guesser", "bo", "secret");
+  EXPECT_TRUE(waits(outdated));
+  ms_ += Checks::kWrongMs;
+  EXPECT_EQ(outdated.get(), Verdict::kWrong);
+  EXPECT_TRUE(waits(right));
+  ms_ += Checks::kWrongMs;
+  EXPECT_EQ(right.get(), Verdict::kRight);
+}
+
+TEST_F(PasswordQueue, AMachineThatGuessesGetsOneCheckASecondAndThenFewer) {
+  use_up_places();
+  for (std::size_t i = Checks::kPlacesOfHost; i <= Checks::kMostMistakes; ++i) {
+    auto next = guess();
+    ASSERT_TRUE(waits(next));
+    ms_ += Checks::kWrongMs;
+    ASSERT_EQ(next.get(), Verdict::kWrong);
+  }
+  auto right = ask("guesser", "ada", "secret");
+  ms_ += Checks::kHoldMs - 1;
+  EXPECT_TRUE(waits(right)) << "rejections come slowly, too";
+  ms_ += 100;
+  EXPECT_EQ(right.get(), Verdict::kBusy);
+  ms_ += Checks::kGuessMs - Checks::kHoldMs;
+  EXPECT_EQ(guess().get(), Verdict::kWrong);
+  EXPECT_TRUE(waits(guess()));
+  ms_ += 60'000;
+  EXPECT_EQ(ask("guesser", "ada", "secret").get(), Verdict::kRight) << "a pause makes up for it";
+}
+
+TEST_F(PasswordQueue, GuessesThatComeAtOnceGetNoMoreChecks) {
+  hold_thread();
+  std::vector<std::future<Verdict>> verdicts(2000);
+  for (auto& verdict : verdicts) verdict = guess();
+  may_begin_.count_down();
+  for (std::size_t i = 0; i < Checks::kPlacesOfHost; ++i)
+    EXPECT_EQ(verdicts[i].get(), Verdict::kWrong);
+  EXPECT_TRUE(waits(verdicts[Checks::kPlacesOfHost]));
+  checks_.stop();
+  for (std::size_t i = Checks::kPlacesOfHost; i < verdicts.size(); ++i)
+    ASSERT_EQ(verdicts[i].get(), Verdict::kBusy);
+}
+
+TEST_F(PasswordQueue, ACallIsAnsweredByItsDeadlineAndTheCheckGoesOn) {
+  use_up_places();
+  auto hurried = ask("guesser", "ada", "secret", after_ms(Instant{}, ms_ + 100));
+  auto patient = ask("guesser", "ada", "secret");
+  ms_ += 100;
+  EXPECT_EQ(hurried.get(), Verdict::kBusy);
+  ms_ += Checks::kWrongMs;
+  EXPECT_EQ(patient.get(), Verdict::kRight);
+}
+
+TEST(PasswordChecks, APasswordIsHashedOnceAndRememberedForTheMachinesThatGaveIt) {
   std::latch logged_in(101);
-  std::atomic<std::size_t> busy{0};
-  std::atomic<std::uint64_t> hashed_by_then{0};
   PasswordChecks checks;
-  checks.hash("holds the thread", [&](const std::string&) { may_begin.wait(); });
-  for (int i = 0; i < 1000; ++i)
-    checks.check({"guesser", "ada", kHashOfSecret, std::to_string(i)},
-                 [&](Verdict verdict) { busy += verdict == Verdict::kBusy ? 1 : 0; });
-  EXPECT_EQ(busy, 1000 - PasswordChecks::kMostOfHost);
   for (int i = 0; i < 101; ++i)
     checks.check({i < 100 ? "one" : "two", "ada", kHashOfSecret, "secret"}, [&](Verdict verdict) {
       EXPECT_EQ(verdict, Verdict::kRight);
-      hashed_by_then = checks.hashed();
       logged_in.count_down();
     });
-  may_begin.count_down();
   logged_in.wait();
-  EXPECT_LE(hashed_by_then, 2U) << "one guess, and one for all who know it";
+  EXPECT_EQ(checks.hashed(), 1U);
   EXPECT_EQ(checks.remembered({"one", "ada", kHashOfSecret, "secret"}), Verdict::kRight);
   EXPECT_EQ(checks.remembered({"guesser", "ada", kHashOfSecret, "secret"}), std::nullopt);
   EXPECT_EQ(checks.remembered({"one", "ada", "changed", "secret"}), std::nullopt);
-}
-
-TEST(PasswordChecks, AMachineThatGuessesGetsOneHashASecondAndThenFewer) {
-  std::atomic<std::int64_t> ms{0};
-  PasswordChecks checks([&] { return after_ms(Instant{}, ms); });
-  const auto verdict_on = [&](const char* host, const std::string& password) {
-    const auto verdict = std::make_shared<std::promise<Verdict>>();
-    auto given = verdict->get_future();
-    checks.check({host, "ada", kHashOfSecret, password},
-                 [verdict](Verdict one) { verdict->set_value(one); });
-    return given.get();
-  };
-  for (std::size_t i = 0; i < PasswordChecks::kMostOfHost; ++i)
-    ASSERT_EQ(verdict_on("guesser", std::to_string(i)), Verdict::kWrong);
-  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
-  EXPECT_EQ(verdict_on("another", "secret"), Verdict::kRight);
-  ms += PasswordChecks::kWrongMs;
-  EXPECT_EQ(verdict_on("guesser", "one more"), Verdict::kWrong);
-  EXPECT_EQ(verdict_on("guesser", "and another"), Verdict::kBusy);
-  ms += PasswordChecks::kWrongMs;
-  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kRight);
-
-  int guess = 0;
-  const auto hashed_in = [&](int seconds) {
-    const std::uint64_t before = checks.hashed();
-    for (int i = 0; i < seconds; ++i, ms += 1000)
-      verdict_on("guesser", "guess " + std::to_string(++guess));
-    return checks.hashed() - before;
-  };
-  EXPECT_EQ(hashed_in(48), 48U) << "which makes 65";
-  EXPECT_EQ(hashed_in(30), 3U);
-
-  ms += 14'000;  // some places are free, not all
-  std::latch may_begin(1);
-  std::latch judged(PasswordChecks::kMostOfHost);
-  checks.hash("holds the thread", [&](const std::string&) { may_begin.wait(); });
-  for (std::size_t i = 0; i < PasswordChecks::kMostOfHost; ++i)
-    checks.check({"guesser", "ada", kHashOfSecret, "at once " + std::to_string(i)},
-                 [&](Verdict) { judged.count_down(); });
-  may_begin.count_down();
-  judged.wait();
-  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kBusy);
-  ms += PasswordChecks::kGuessMs;
-  EXPECT_EQ(verdict_on("guesser", "secret"), Verdict::kRight) << "however many came at once";
-
-  ms += 30'000;
-  EXPECT_EQ(hashed_in(3), 3U) << "a pause makes up for it";
 }
 
 Caller caller_named(const std::string& name) {
@@ -268,6 +321,41 @@ TEST(UserAdmin, BadRequestsChangeNothingAndTheLastAdminStays) {
   EXPECT_EQ(node.authorizer.catalog().changes(), changes);
   ASSERT_EQ(node.set(user_with("next", "admin")), Code::kOk);
   EXPECT_EQ(remove_named(node.authorizer, "root"), Code::kOk);
+}
+
+TEST(UserAdmin, ChannelsNeedTheVotedFormatAndOutlastOtherChanges) {
+  std::atomic<std::uint32_t> format{1};
+  GuardedNode node({.voted_format = [&] { return format.load(); }});
+  const auto ada = [&] {
+    EXPECT_EQ(node.admit({}, ""), Code::kOk);  // waits until the users are read
+    return in_words(node.authorizer.user_cache().get()->find("ada")->user.permissions());
+  };
+  ASSERT_EQ(node.set(user_with("ada", "r=redis0")), Code::kOk);
+  for (const char* words : {"w=redis0 c=a:*", "w=redis0 c="})
+    EXPECT_EQ(node.set(user_with("ada", words)), Code::kFailedPrecondition);
+  EXPECT_EQ(ada(), "read redis0");
+  format = 2;
+  v1::SetUserRequest change;
+  change.set_name("ada");
+  change.mutable_channels()->add_patterns("a:*");
+  ASSERT_EQ(node.set(change), Code::kOk);
+  v1::SetUserRequest others = user_with("ada", "w=redis0");
+  others.clear_pubsub();
+  ASSERT_EQ(node.set(others), Code::kOk);
+  EXPECT_EQ(ada(), "write redis0, channel a:*");
+
+  for (const std::size_t bytes : {0U, 257U}) {
+    change.mutable_channels()->set_patterns(0, std::string(bytes, 'x'));
+    EXPECT_EQ(node.set(change), Code::kInvalidArgument);
+  }
+  change.clear_channels();
+  for (int i = 0; i < 257; ++i) change.mutable_channels()->add_patterns("x");
+  EXPECT_EQ(node.set(change), Code::kInvalidArgument);
+  change.set_default_channels(false);
+  EXPECT_EQ(node.set(change), Code::kInvalidArgument);
+  change.set_default_channels(true);
+  ASSERT_EQ(node.set(change), Code::kOk);
+  EXPECT_EQ(ada(), "write redis0");
 }
 
 TEST(UserAdmin, BesideAnOlderNodeRightsCanBeTakenButNoUsersMade) {

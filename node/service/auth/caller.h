@@ -29,7 +29,9 @@ struct Permission {
     kStatus,  // as the next, but a node that cannot know the users tells anybody: operators must see why
     kAnyUser,
     kKey,
-    kPrefix,  // all keys that begin with `key`
+    kPrefix,   // all keys that begin with `key`
+    kChannel,  // `key`, by a user who is limited to some channels
+    kChannelPattern,
     kAdmin,
   };
   Kind kind = Kind::kAdmin;

@@ -1,6 +1,7 @@
 #include "node/service/auth/permissions.h"
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -9,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "node/base/limits.h"
 #include "node/coordinator/validate.h"
+#include "node/redis/glob.h"
 #include "node/runtime/tls/origin.h"
 #include "node/storage/keys.h"
 
@@ -17,6 +19,8 @@ namespace {
 
 constexpr std::size_t kMaxNameBytes = 64;
 constexpr int kMaxRights = 256;
+constexpr int kMaxChannels = 256;
+constexpr std::size_t kMaxChannelBytes = 256;
 
 void add_overlap(const v1::Right& a, const v1::Right& b, v1::Permissions& to) {
   const std::string& bucket = a.bucket() == kEveryBucket ? b.bucket() : a.bucket();
@@ -31,7 +35,43 @@ void add_overlap(const v1::Right& a, const v1::Right& b, v1::Permissions& to) {
   both.set_write(writes);
 }
 
+// By default a user subscribes and publishes to every channel if it may write a whole database.
+bool has_all_channels(const v1::Permissions& permissions) {
+  if (permissions.admin()) return true;
+  constexpr int kDatabases = 16;
+  for (int i = 0; i < kDatabases && !permissions.has_channels(); ++i)
+    if (permits(permissions, absl::StrCat("redis", i), "", true)) return true;
+  return false;
+}
+
+// None: the default.
+std::optional<v1::Channels> common_channels(const v1::Permissions& a, const v1::Permissions& b) {
+  const auto is_limited = [](const v1::Permissions& one) {
+    return one.has_channels() && !one.admin();
+  };
+  if (!is_limited(a) && !is_limited(b)) return std::nullopt;
+  if (has_all_channels(a)) return b.channels();
+  if (has_all_channels(b)) return a.channels();
+  v1::Channels both;
+  for (const std::string& pattern : a.channels().patterns())
+    if (has_pattern(b.channels(), pattern)) both.add_patterns(pattern);
+  for (const std::string& pattern : b.channels().patterns())
+    if (has_pattern(a.channels(), pattern) && !has_pattern(both, pattern))
+      both.add_patterns(pattern);
+  return both;
+}
+
 }  // namespace
+
+bool has_channel(const v1::Channels& channels, std::string_view channel) {
+  return std::any_of(channels.patterns().begin(), channels.patterns().end(),
+                     [channel](const std::string& own) { return redis::matches(own, channel); });
+}
+
+bool has_pattern(const v1::Channels& channels, std::string_view pattern) {
+  return std::any_of(channels.patterns().begin(), channels.patterns().end(),
+                     [pattern](const std::string& own) { return redis::covers(own, pattern); });
+}
 
 bool permits(const v1::Permissions& permissions, std::string_view bucket, std::string_view key,
              bool writes) {
@@ -59,6 +99,8 @@ v1::Permissions common(const v1::Permissions& a, const v1::Permissions& b) {
     for (const v1::Right& of_a : a.rights())
       for (const v1::Right& of_b : b.rights()) add_overlap(of_a, of_b, both);
   }
+  if (auto channels = common_channels(a, b); channels.has_value())
+    *both.mutable_channels() = *std::move(channels);
   both.set_admin(a.admin() && b.admin());
   const std::uint32_t lower = std::min(a.requests_per_s(), b.requests_per_s());
   both.set_requests_per_s(lower > 0 ? lower : std::max(a.requests_per_s(), b.requests_per_s()));
@@ -98,6 +140,17 @@ absl::Status check_rights(const v1::SetUserRequest::Rights& rights) {
   return absl::OkStatus();
 }
 
+absl::Status check_channels(const v1::Channels& channels) {
+  if (channels.patterns_size() > kMaxChannels)
+    return absl::InvalidArgumentError(
+        absl::StrCat(channels.patterns_size(), " channel patterns; the limit is ", kMaxChannels));
+  for (const std::string& pattern : channels.patterns())
+    if (pattern.empty() || pattern.size() > kMaxChannelBytes)
+      return absl::InvalidArgumentError(absl::StrCat("channel pattern of ", pattern.size(),
+                                                     " bytes; it has 1 to ", kMaxChannelBytes));
+  return absl::OkStatus();
+}
+
 std::string in_words(const v1::Permissions& permissions) {
   std::vector<std::string> parts;
   if (permissions.admin()) parts.emplace_back("admin");
@@ -105,7 +158,11 @@ std::string in_words(const v1::Permissions& permissions) {
     parts.push_back(absl::StrCat(right.write() ? "write " : "read ", right.bucket(),
                                  right.prefix().empty() ? "" : "/",
                                  absl::CHexEscape(right.prefix())));
+  for (const std::string& pattern : permissions.channels().patterns())
+    parts.push_back("channel " + absl::CHexEscape(pattern));
   if (parts.empty()) parts.emplace_back("no permissions");
+  if (permissions.has_channels() && permissions.channels().patterns().empty())
+    parts.emplace_back("no channels");
   if (permissions.requests_per_s() > 0)
     parts.push_back(absl::StrCat(permissions.requests_per_s(), " requests per second"));
   return absl::StrJoin(parts, ", ");

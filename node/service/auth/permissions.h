@@ -19,15 +19,20 @@ inline bool is_about(const v1::Right& right, std::string_view bucket) {
 bool permits(const v1::Permissions& permissions, std::string_view bucket, std::string_view key,
              bool writes);
 
+bool has_channel(const v1::Channels& channels, std::string_view channel);
+// Whether one of them covers the pattern (redis::covers).
+bool has_pattern(const v1::Channels& channels, std::string_view pattern);
+
 // What all keys in [start, end) begin with: a part of `start`. An empty `end` is none.
 std::string_view prefix_of_range(std::string_view start, std::string_view end);
 
-// Permits exactly what both do.
+// Permits exactly what both do; of channels less, where no patterns can say that.
 v1::Permissions common(const v1::Permissions& a, const v1::Permissions& b);
 
 // INVALID_ARGUMENT, and why.
 absl::Status check_user_name(std::string_view name);
 absl::Status check_rights(const v1::SetUserRequest::Rights& rights);
+absl::Status check_channels(const v1::Channels& channels);
 
 // For people: `write carts, read profiles/eu:, 100 requests a second`.
 std::string in_words(const v1::Permissions& permissions);

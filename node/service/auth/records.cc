@@ -122,8 +122,10 @@ absl::StatusOr<Records::Change> Records::set(const v1::SetUserRequest& request,
   if (request.has_rights()) *permissions.mutable_rights() = request.rights().rights();
   if (request.has_admin()) permissions.set_admin(request.admin());
   if (request.has_requests_per_s()) permissions.set_requests_per_s(request.requests_per_s());
+  if (request.has_channels()) *permissions.mutable_channels() = request.channels();
+  if (request.has_default_channels()) permissions.clear_channels();
   if (is_new || request.has_rights() || request.has_admin() || request.has_requests_per_s() ||
-      !user.conflicting().empty())
+      request.pubsub_case() != v1::SetUserRequest::PUBSUB_NOT_SET || !user.conflicting().empty())
     change.writes.push_back(write(kRightsOf + name, permissions.SerializeAsString()));
   user.clear_conflicting();
   if (absl::Status stays = check_admin_stays(user, has_tls); !stays.ok()) return stays;

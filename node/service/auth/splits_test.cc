@@ -1,6 +1,7 @@
 // Changes of users in a simulated cluster whose network splits and whose nodes die.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <bitset>
 #include <set>
 
@@ -74,6 +75,29 @@ TEST(Splits, ARightTakenOnOneSideIsGoneAndSoIsAnOldPassword) {
   cluster.set(2, user_with("ada", "r=profiles"));
   EXPECT_EQ(in_words(cluster.ada_at(2).permissions()), "read profiles");
   EXPECT_EQ(cluster.ada_at(2).conflicting_size(), 0);
+}
+
+TEST(Splits, AUserKeepsOnlyTheChannelsThatBothSidesGive) {
+  SplitCluster cluster(1);
+  for (const auto& [one, other, both] : std::vector<std::array<const char*, 3>>{
+           {"c=a:* c=b:1 c=c", "c=a:1* c=b:* c=d", "channel a:1*, channel b:1"},
+           {"c=a", "c=b", "no permissions, no channels"},
+           {"w=redis0 c=a", "w=redis0", "write redis0, channel a"},
+           {"w=redis0/k c=a", "w=redis0/k", "write redis0/k, no channels"},
+           {"r=redis0 c=a", "r=redis0", "read redis0, no channels"},
+           {"r=redis0 c=a", "admin c=b", "read redis0, channel a"},
+           {"r=redis0", "admin c=b", "read redis0"}}) {
+    cluster.isolate(0);
+    cluster.set(0, user_with("ada", one));
+    cluster.set(1, user_with("ada", other));
+    cluster.settle();
+    v1::Permissions merged = cluster.ada_at(2).permissions();
+    if (merged.has_channels()) {
+      auto& patterns = *merged.mutable_channels()->mutable_patterns();
+      std::sort(patterns.begin(), patterns.end());
+    }
+    EXPECT_EQ(in_words(merged), both) << one << " and " << other;
+  }
 }
 
 TEST(Splits, ALoginIsRequiredIfOneSideSaysSoAndAnEmptyNodeDoesNotSayOtherwise) {

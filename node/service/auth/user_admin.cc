@@ -43,8 +43,45 @@ absl::Status check_request(const v1::SetUserRequest& request) {
         "the hash of the password was not made by a node: take it from a backup of users");
   if (request.has_no_password() && !request.no_password())
     return absl::InvalidArgumentError("no_password is true, or not set");
-  const absl::Status named = check_user_name(request.name());
-  return named.ok() ? check_rights(request.rights()) : named;
+  if (request.has_default_channels() && !request.default_channels())
+    return absl::InvalidArgumentError("default_channels is true, or not set");
+  absl::Status status = check_user_name(request.name());
+  status.Update(check_rights(request.rights()));
+  status.Update(check_channels(request.channels()));
+  return status;
+}
+
+// Once the format is voted, no node that would ignore channels can be a member, or become one.
+absl::Status check_format(const Authorizer& authorizer, const v1::SetUserRequest& request) {
+  if (!request.has_channels() || authorizer.options().voted_format() >= 2) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "channels need disk format 2, because a node of an earlier release would ignore them: "
+      "upgrade all nodes, and run `kv cluster upgrade`");
+}
+
+// A connection lasts as long as the hash by which it logged in, so the same password keeps it.
+void set_with_password(Authorizer& authorizer, const Caller& caller,
+                       const v1::SetUserRequest& request, Instant deadline,
+                       const Answer<v1::User>& done) {
+  const auto go_on = [=, &authorizer](const std::string& hash) {
+    if (hash.empty()) return done({}, too_many_logins());
+    v1::SetUserRequest hashed = request;
+    hashed.set_password_hash(hash);
+    set_user(authorizer, caller, hashed, deadline, done);
+  };
+  if (request.mode() == v1::SetUserRequest::ADD)
+    return authorizer.passwords().hash(request.password(), "", go_on);
+  authorizer.catalog().read(to_level(request.level()), deadline,
+                            [request, go_on, done, &authorizer](const ClientReadReply& reply) {
+                              if (reply.code != absl::StatusCode::kOk)
+                                return done({},
+                                            not_applied(absl::Status(reply.code, reply.message)));
+                              const Records records(reply.items);
+                              const auto old = records.users().find(request.name());
+                              const std::string old_hash =
+                                  old == records.users().end() ? "" : old->second.password_hash();
+                              authorizer.passwords().hash(request.password(), old_hash, go_on);
+                            });
 }
 
 absl::Status check_versions(const Authorizer& authorizer) {
@@ -75,14 +112,9 @@ void set_user(Authorizer& authorizer, const Caller& caller, const v1::SetUserReq
               Instant deadline, const Answer<v1::User>& done) {
   if (const absl::Status checked = check_request(request); !checked.ok())
     return done({}, not_applied(checked));
-  if (request.has_password())
-    return authorizer.passwords().hash(request.password(),
-                                       [=, &authorizer](const std::string& hash) {
-                                         if (hash.empty()) return done({}, too_many_logins());
-                                         v1::SetUserRequest hashed = request;
-                                         hashed.set_password_hash(hash);
-                                         set_user(authorizer, caller, hashed, deadline, done);
-                                       });
+  if (const absl::Status known = check_format(authorizer, request); !known.ok())
+    return done({}, not_applied(known));
+  if (request.has_password()) return set_with_password(authorizer, caller, request, deadline, done);
   // Beside an older node rights can still be taken away.
   const auto plan = [request, versions = check_versions(authorizer),
                      has_tls = authorizer.options().has_tls](

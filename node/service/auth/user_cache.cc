@@ -99,9 +99,10 @@ bool UserCache::read() {
   const ClientReadReply reply = ask();
   const bool is_read = reply.code == absl::StatusCode::kOk;
   if (is_read || !is_known_) {
-    auto next =
-        std::make_shared<const UserSnapshot>(is_read ? snapshot_of(Records(reply.items), *get())
-                                                     : UserSnapshot{.why_unknown = reply.message});
+    UserSnapshot made = is_read ? snapshot_of(Records(reply.items), *get())
+                                : UserSnapshot{.why_unknown = reply.message};
+    made.version = version_ + 1;
+    auto next = std::make_shared<const UserSnapshot>(std::move(made));
     const MutexLock lock(mutex_);
     users_.swap(next);
     is_empty_ = users_->accounts.empty() && users_->removed.empty() && !users_->is_login_required;

@@ -26,6 +26,7 @@ struct Account {
 
 // Never changes.
 struct UserSnapshot {
+  std::uint64_t version = 0;  // of the cache that has made it
   bool is_known = false;
   std::string why_unknown{};  // empty before the first attempt to read it
   bool is_login_required = false;

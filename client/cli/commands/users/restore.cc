@@ -50,7 +50,8 @@ client::UserChange as_saved(const client::User& user) {
           .rights = user.permissions.rights,
           .admin = user.permissions.admin,
           .requests_per_s = user.permissions.requests_per_s,
-          .password_hash = user.has_password ? std::optional(user.password_hash) : std::nullopt};
+          .password_hash = user.has_password ? std::optional(user.password_hash) : std::nullopt,
+          .channels = user.permissions.channels};
 }
 
 }  // namespace

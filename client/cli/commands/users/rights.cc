@@ -2,9 +2,24 @@
 
 #include <absl/strings/str_cat.h>
 
+#include <algorithm>
+
 #include "client/cli/records/tsv.h"
 
 namespace kv::cli {
+namespace {
+
+bool has_all_channels(const client::Permissions& permissions, bool to_publish) {
+  if (permissions.admin || permissions.channels.has_value()) return permissions.admin;
+  return std::ranges::any_of(permissions.rights, [to_publish](const client::Right& right) {
+    constexpr int kDatabases = 16;
+    bool is_database = right.bucket == "*";
+    for (int i = 0; i < kDatabases; ++i) is_database |= right.bucket == absl::StrCat("redis", i);
+    return is_database && right.prefix.empty() && (right.write || !to_publish);
+  });
+}
+
+}  // namespace
 
 absl::StatusOr<client::Right> parse_right(const std::string& text, bool write) {
   const auto refuse = [&](absl::string_view why) {
@@ -33,10 +48,23 @@ std::string permissions_text(const client::Permissions& permissions) {
   for (const client::Right& right : permissions.rights)
     parts.push_back(absl::StrCat(right.write ? "write " : "read ", right.bucket,
                                  right.prefix.empty() ? "" : "/", escape(right.prefix)));
+  const auto& channels = permissions.channels;
+  if (channels.has_value())
+    for (const std::string& pattern : *channels) parts.push_back("channel " + escape(pattern));
   if (parts.empty()) parts.emplace_back("no permissions");
+  if (channels.has_value() && channels->empty()) parts.emplace_back("no channels");
   if (permissions.requests_per_s > 0)
     parts.push_back(absl::StrCat(permissions.requests_per_s, " requests/s"));
   return joined(parts);
+}
+
+std::string channels_text(const client::Permissions& permissions) {
+  if (has_all_channels(permissions, true)) return "all";
+  if (has_all_channels(permissions, false)) return "all, subscribe only";
+  if (!permissions.channels.has_value() || permissions.channels->empty()) return "none";
+  std::vector<std::string> patterns = *permissions.channels;
+  for (std::string& pattern : patterns) pattern = escape(pattern);
+  return joined(patterns);
 }
 
 Json permissions_json(const client::Permissions& permissions) {
@@ -46,9 +74,13 @@ Json permissions_json(const client::Permissions& permissions) {
     add_bytes(added, "prefix", right.prefix, false);
     added["write"] = right.write;
   }
-  return {{"admin", permissions.admin},
-          {"rights", rights},
-          {"requests_per_s", permissions.requests_per_s}};
+  Json json = {{"admin", permissions.admin},
+               {"rights", rights},
+               {"requests_per_s", permissions.requests_per_s},
+               {"all_channels", has_all_channels(permissions, false)}};
+  if (permissions.channels.has_value())
+    add_bytes_list(json, "channels", *permissions.channels, false);
+  return json;
 }
 
 std::string login_text(bool is_required) {

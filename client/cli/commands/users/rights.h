@@ -15,6 +15,8 @@ absl::StatusOr<client::Right> parse_right(const std::string& text, bool write);
 
 // "write carts, read profiles/eu:, 100 requests/s"
 std::string permissions_text(const client::Permissions& permissions);
+// With pub/sub: the patterns, "all", "all, subscribe only" or "none".
+std::string channels_text(const client::Permissions& permissions);
 Json permissions_json(const client::Permissions& permissions);
 
 // For a sentence of its own.

@@ -35,9 +35,12 @@ ExitCode list_users(const Options& options, client::Client& client, Console& con
     for (const client::User& user : list->users) console.out << to_line(user_json(user));
     return kOk;
   }
-  Table table({"USER", "PASSWORD", "PERMISSIONS"});
+  Table table({"USER", "PASSWORD", "PERMISSIONS", "CHANNELS"});
   for (const client::User& user : list->users) {
-    table.add({user.name, user.has_password ? "yes" : "no", permissions_text(user.permissions)});
+    client::Permissions others = user.permissions;
+    others.channels.reset();
+    table.add({user.name, user.has_password ? "yes" : "no", permissions_text(others),
+               channels_text(user.permissions)});
     if (!user.conflicting.empty()) console.err << conflict_remark(user);
   }
   if (!list->login_required) console.err << remark_line(login_text(false), options.output);
@@ -62,6 +65,11 @@ class UserCommand : public ClientCommand {
                    "May read and write these keys; can be repeated");
     flags.on("--no-permissions,--no-rights", no_rights_,
              "Revoke all that --read and --write granted");
+    flags.repeated("--channel", "PATTERN", channels_,
+                   "May use these pub/sub channels, and no others; can be repeated");
+    flags.on("--no-channels", no_channels_, "May use no pub/sub channel");
+    flags.on("--default-channels", change_.default_channels,
+             "May use all channels if it has a whole Redis database");
     flags.on("--admin", admin_, "May do everything");
     flags.on("--no-admin", no_admin_, "Revoke that");
     rate_given_ = flags.number("--rate", rate_, 0, 1'000'000'000,
@@ -79,8 +87,9 @@ class UserCommand : public ClientCommand {
                                             : "needs a name");
     const int passwords = asks_ + file_given_.given() + change_.no_password;
     const bool has_rights = !reads_.empty() || !writes_.empty();
-    const bool changes =
-        passwords > 0 || has_rights || no_rights_ || admin_ || no_admin_ || rate_given_.given();
+    const int channels = !channels_.empty() + no_channels_ + change_.default_channels;
+    const bool changes = passwords > 0 || channels > 0 || has_rights || no_rights_ || admin_ ||
+                         no_admin_ || rate_given_.given();
     if (changes && action_ != "add" && action_ != "set")
       return misused("takes no permissions, rate or password; kv user set changes them");
     if (!changes && action_ == "set")
@@ -90,6 +99,11 @@ class UserCommand : public ClientCommand {
     if (admin_ && no_admin_) return misused("takes --admin or --no-admin, not both");
     if (has_rights && no_rights_)
       return misused("takes --no-permissions or --read and --write, not both");
+    if (channels > 1)
+      return misused("takes one of --channel, --no-channels and --default-channels");
+    if (!channels_.empty() || no_channels_) change_.channels = channels_;
+    if (admin_ && change_.channels.has_value())
+      return misused("cannot limit the channels of an admin: leave out --admin");
     if (admin_ || no_admin_) change_.admin = admin_;
     if (rate_given_.given()) change_.requests_per_s = static_cast<std::uint32_t>(rate_);
     if (has_rights || no_rights_) change_.rights.emplace();
@@ -153,9 +167,11 @@ class UserCommand : public ClientCommand {
   client::UserChange change_;
   std::vector<std::string> reads_;
   std::vector<std::string> writes_;
+  std::vector<std::string> channels_;
   std::string file_;
   std::uint64_t rate_ = 0;
   bool no_rights_ = false;
+  bool no_channels_ = false;
   bool admin_ = false;
   bool no_admin_ = false;
   bool asks_ = false;
@@ -169,9 +185,11 @@ CommandEntry user_command() {
   constexpr const char* kHelp = R"help(
   add NAME      a new user; exit code 8 if there is one
   set NAME      changes what the flags name; exit code 1 if there is none.
-                --read and --write together replace all key permissions
+                --read and --write together replace all key permissions,
+                and --channel replaces all channels
   ls            all users; with -o json a line each: name, has_password, admin,
-                rights[] (bucket, prefix, write), requests_per_s
+                rights[] (bucket, prefix, write), requests_per_s, all_channels,
+                and channels[] if it is limited to some
   rm NAME       its password and its certificates no longer authenticate it
   restore FILE  adds the users of a backup (kv export --all) that are not there,
                 and requires authentication if the backup's cluster did
@@ -182,12 +200,16 @@ everything, including adding the first user. docs/security.md shows the steps.
 The bucket '*' means every bucket. The databases of Redis clients are the buckets
 redis0, redis1 and so on. In a prefix, \xNN stands for any byte.
 
+All Redis databases share the pub/sub channels. Without --channel, a user who may
+read a whole database hears all of them. A pattern is a glob, as in PSUBSCRIBE.
+
 A change is answered when most nodes have it; with --level all, when all have.
 
 Examples
   kv user add root --admin
   kv user add ada --write carts --read profiles/eu:
   kv user add shop --write carts --rate 1000 --new-password-file shop.password
+  kv user add mail --write redis0/mail: --channel 'mail:*'
   kv user set ada --new-password
 )help";
   return {"user", "Add, change, list and remove users", kHelp, make_command<UserCommand>};

@@ -34,7 +34,7 @@ CommandEntry whoami_command() {
   constexpr const char* kHelp = R"help(
 Asks a node which user you are authenticated as. Exit code 4: authentication
 failed, or is required. With -o json: name (empty if anonymous), by_certificate,
-login_required, admin, rights[], requests_per_s.
+login_required, admin, rights[], requests_per_s, all_channels, channels[].
 
 Examples
   kv --user ada whoami

@@ -16,7 +16,8 @@ constexpr char kHashOfSecret[] =
     "scrypt$14$8$1$000102030405060708090a0b0c0d0e0f$"
     "9544e48979da3c896dfb7f7f5bc015fb320e810f8372f88d66d9921da5a2aa65";
 
-// `words`: "admin", "w=carts r=profiles/eu:", "rate=10". Its password is "secret".
+// `words`: "admin", "w=carts r=profiles/eu:", "rate=10", "c=news:*", "c=" for no channels.
+// Its password is "secret".
 inline v1::SetUserRequest user_with(const std::string& name, const std::string& words) {
   v1::SetUserRequest request;
   request.set_name(name);
@@ -24,6 +25,7 @@ inline v1::SetUserRequest user_with(const std::string& name, const std::string& 
   request.set_admin(false);
   request.set_requests_per_s(0);
   request.mutable_rights();
+  request.set_default_channels(true);
   for (const absl::string_view word : absl::StrSplit(words, ' ', absl::SkipEmpty())) {
     const std::pair<std::string, std::string> sides = absl::StrSplit(word, '=');
     const std::pair<std::string, std::string> place = absl::StrSplit(sides.second, '/');
@@ -31,6 +33,9 @@ inline v1::SetUserRequest user_with(const std::string& name, const std::string& 
       request.set_admin(true);
     } else if (sides.first == "rate") {
       request.set_requests_per_s(static_cast<std::uint32_t>(std::stoul(sides.second)));
+    } else if (sides.first == "c") {
+      request.mutable_channels();
+      if (!sides.second.empty()) request.mutable_channels()->add_patterns(sides.second);
     } else {
       v1::Right& right = *request.mutable_rights()->add_rights();
       right.set_bucket(place.first);
