@@ -108,6 +108,7 @@ struct Server::Impl {
   std::unique_ptr<auth::Authorizer> authorizer;
   std::unique_ptr<Admission> admission;
   std::unique_ptr<Operations> operations;
+  std::atomic<const Buckets*> buckets_for_shards{nullptr};  // they start before `operations`
   std::unique_ptr<Watching> watching;
   std::unique_ptr<Inspection> inspection;
   std::unique_ptr<Layout> layout;
@@ -187,6 +188,8 @@ absl::Status Server::Impl::recover_shards() {
     shard.on_commit = [this] {
       watch_hub->committed();
       if (readiness->lacks_data()) ticker.poke();
+      if (const Buckets* const buckets = buckets_for_shards; buckets != nullptr)
+        buckets->follow_limits();
     };
     shard.on_topology = [this](const std::string& document) { handle_topology(document); };
     shard.on_shown = [this, i](std::uint64_t version) {
@@ -235,8 +238,10 @@ void Server::Impl::start_authorizer() {
 void Server::Impl::make_services() {
   operations = std::make_unique<Operations>(*shards, ring(), [this](Buckets::Novelty what) {
     if (what == Buckets::Novelty::kStrict) return member_before(kStrictProtocol);
+    if (what == Buckets::Novelty::kLimits) return member_before(kLimitsProtocol);
     return member_before(what == Buckets::Novelty::kWhole ? kWholeProtocol : kTopologyProtocol);
   });
+  buckets_for_shards = &operations->buckets();
   inspection = std::make_unique<Inspection>(*shards, ring(), operations->buckets(), self);
   const auto client_address_of = [this](const std::string& id) {
     return network->addresses().of(id).client;
@@ -398,6 +403,7 @@ void Server::Impl::tick() {
   const std::vector<ClusterView::Peer> peers = network->peers();
   readiness->check_data(
       std::any_of(peers.begin(), peers.end(), [](const auto& peer) { return peer.is_connected; }));
+  operations->buckets().follow_limits();
   const Ring now(ring());  // one version
   if (!readiness->lacks_data() && now.is_member(self))
     strict_databases.create(operations->buckets(), strict_database_names(options.config));

@@ -92,7 +92,9 @@ Bucket to_bucket(const v1::Bucket& message) {
           .ttl = std::chrono::milliseconds(message.ttl_ms()),
           .merge = message.merge(),
           .n = message.n(),
-          .spread = message.spread()};
+          .spread = message.spread(),
+          .max_bytes = message.max_bytes(),
+          .eviction = message.eviction()};
 }
 
 v1::Bucket to_message(const Bucket& bucket) {
@@ -238,6 +240,24 @@ Result<Bucket> Client::try_bucket(const Bucket& bucket, std::chrono::millisecond
   v1::Bucket request = to_message(bucket);
   request.set_dry_run(true);
   return make_bucket(*cluster_, request, timeout);
+}
+
+Result<Bucket> Client::set_bucket_limit(const std::string& name, const BucketLimit& limit,
+                                        std::chrono::milliseconds timeout) {
+  for (const absl::Status& status : {check_timeout(timeout), check_text("bucket name", name),
+                                     check_text("eviction policy", limit.eviction.value_or(""))})
+    if (!status.ok()) return to_failure(status);
+  v1::SetBucketLimitRequest request;
+  request.set_name(name);
+  if (limit.max_bytes.has_value()) request.set_max_bytes(*limit.max_bytes);
+  if (limit.eviction.has_value()) request.set_eviction(*limit.eviction);
+  v1::Bucket response;
+  std::optional<Failure> failure = cluster_->run(
+      {RequestKind::kWrite, timeout}, [&](Node::Stubs& stubs, grpc::ClientContext& context) {
+        return stubs.admin->SetBucketLimit(&context, request, &response);
+      });
+  if (failure.has_value()) return *std::move(failure);
+  return to_bucket(response);
 }
 
 Result<BucketDrop> Client::drop_bucket(const std::string& name, std::chrono::milliseconds timeout) {

@@ -80,6 +80,51 @@ TEST_F(RedisClients, RedisCliWritesAtOneNodeAndReadsAtAnother) {
   EXPECT_EQ(cli("n2", {"-3", "--json", "HGETALL", "user:2"}).out, "{\"name\":\"Bo\"}\n");
 }
 
+TEST(RedisCache, ItsLimitHoldsAtAllNodesAfterRestartsAndInABackup) {
+  DirectCluster cluster({.with_metrics = true, .with_redis = true});
+  const auto ask = [&](const std::string& id, const std::string& lines) {
+    const std::string& address = cluster.node(id).redis;
+    return run({.argv = {"redis-cli", "-p", address.substr(address.rfind(':') + 1)},
+                .input = lines})
+        .out;
+  };
+  const auto shown = [&] { return cluster.kv()({"bucket", "show", "redis0", "-o", "json"}).out; };
+  const auto evicts = [&](const std::string& id) {
+    std::string sets;
+    for (int i = 0; i < 200; ++i)
+      sets += "SET " + id + ":" + std::to_string(i) + " " + std::string(1000, 'v') + "\n";
+    EXPECT_THAT(ask(id, sets), Not(HasSubstr("OOM")));
+    return eventually([&] { return std::stoi(ask(id, "DBSIZE\n")) <= 50; });
+  };
+  ASSERT_EQ(ask("n1", "CONFIG SET maxmemory-policy allkeys-lru\n"), "OK\n");
+  EXPECT_EQ(cluster.at("n2")({"bucket", "limit", "redis0", "--max-size", "50k"}).out,
+            "redis0\tredis\t-\t50000\tallkeys-lru\n");
+  EXPECT_EQ(cluster.kv()({"bucket", "limit", "default", "--max-size", "50k"}).code, 2);
+  EXPECT_EQ(cluster.kv()({"bucket", "limit", "redis0", "--max-size", "much"}).code, 2);
+  EXPECT_TRUE(
+      eventually([&] { return ask("n3", "CONFIG GET maxmemory\n") == "maxmemory\n50000\n"; }));
+  EXPECT_TRUE(evicts("n3"));
+  for (const Node& node : cluster.nodes())
+    EXPECT_THAT(ask(node.id, "INFO stats\n"), HasSubstr("evicted_keys:15")) << node.id;
+
+  for (const char* id : {"n1", "n2", "n3"}) cluster.stop(id);
+  for (const char* id : {"n1", "n2", "n3"}) cluster.start(id);
+  cluster.await_connected();
+  EXPECT_TRUE(evicts("n1"));
+  EXPECT_THAT(run({.argv = {"curl", "-s", cluster.node("n2").metrics + "/metrics"}}).out,
+              HasSubstr("dunlin_database_max_bytes{database=\"redis0\"} 50000\n"));
+
+  const std::string with_limit = shown();
+  EXPECT_THAT(with_limit, HasSubstr(R"("max_bytes":50000,"eviction":"allkeys-lru")"));
+  const std::string keys = ask("n1", "DBSIZE\n");
+  const std::string backup = cluster.kv()({"export", "--all"}).out;
+  ASSERT_EQ(cluster.kv()({"bucket", "drop", "redis0"}).code, 0);
+  EXPECT_TRUE(eventually([&] { return ask("n2", "CONFIG GET maxmemory\n") == "maxmemory\n0\n"; }));
+  ASSERT_EQ(cluster.kv()({"import", "-"}, backup).code, 0);
+  EXPECT_EQ(shown(), with_limit);
+  EXPECT_EQ(ask("n1", "DBSIZE\n"), keys);
+}
+
 // It ends at the first error.
 TEST_F(RedisClients, RedisBenchmarkRunsItsWholeList) {
   const Result result = run(

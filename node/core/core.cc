@@ -1,6 +1,7 @@
 #include "node/core/core.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <limits>
 
@@ -88,7 +89,9 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
                 options.max_pending, Rng(Rng(rng_).next()), options.run_script, options.orders,
                 options.wants_key_events),
       strict_commands_(neighbours_, time_debts_, Rng(Rng(rng_).next() ^ 2), options_.run_script,
-                       options_.wants_key_events),
+                       options_.wants_key_events,
+                       {std::bind_front(&CommandExecutor::is_strict_full, &commands_),
+                        std::bind_front(&CommandExecutor::note_rejected, &commands_)}),
       strict_(neighbours_, replicas_, router_, strict_commands_, Rng(Rng(rng_).next() ^ 2),
               options.max_pending, options.requests.window_ms),
       scrub_(options.scrub, neighbours_, replicas_, Rng(rng_).next()) {}
@@ -323,10 +326,10 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
     commands_.on_progress_query(step, from, partition, *progress);
   else if (auto* election = std::get_if<ElectionMessage>(&message.body))
     commands_.on_election(step, from, partition, *election);
-  else if (auto* published = std::get_if<Published>(&message.body))
-    on_published(step, router_, from, partition, std::move(*published));
-  else
+  else if (auto* published = std::get_if<Published>(&message.body); published == nullptr)
     return strict_.handle(step, from, message);
+  else if (!commands_.on_uses(step, published->publication))
+    on_published(step, router_, from, partition, std::move(*published));
   return true;
 }
 
@@ -760,6 +763,7 @@ CoreStatus Core::status(Now now) const {
   if (membership_.has_value() && ring_.is_member(neighbours_.self) && !remembers_votes())
     status.membership_waiting = 1;
   status.redis_homes = commands_.primaries();
+  status.databases = commands_.sizes();
   status.reads = reads_.counters();
   status.scrub = scrub_.counters();
   status.strict = strict_.counters();

@@ -98,11 +98,14 @@ struct NewTopology {
 struct TopologyHeard {
   std::string document;
 };
+struct NewSizeLimits {
+  redis::SizeLimits limits;  // of all databases, as the catalog has them now
+};
 struct Synced {};  // the sync that the last effects with `sync` asked for has succeeded
 struct Tick {};    // time has passed
 using Event = std::variant<ClientWrite, ClientGet, ClientScan, ClientCommand, ClientControl,
                            ClientChange, FromPeer, PeerUp, PeerDown, WallHeard, DiskSpaceChanged,
-                           NewTopology, TopologyHeard, Synced, Tick>;
+                           NewTopology, TopologyHeard, NewSizeLimits, Synced, Tick>;
 
 // How much is held now of what has a limit among the options, for whoever watches that it keeps
 // within.
@@ -226,6 +229,7 @@ class Core {
   void handle(Step& step, TopologyHeard& event) {
     if (membership_.has_value()) membership_->hear(step, event.document);
   }
+  void handle(Step&, NewSizeLimits& event) { commands_.set_size_limits(event.limits); }
   void handle(Step& step, Synced&);
   void handle(Step&, Tick&) {}
 

@@ -13,6 +13,13 @@ CoreStatus sum_of(const std::vector<CoreStatus>& shards) {
     sum.reads += one->reads;
     sum.scrub += one->scrub;
     sum.strict += one->strict;
+    for (const auto& [name, part] : one->databases) {
+      redis::DatabaseStatus& database = sum.databases[name];
+      database.max_bytes = part.max_bytes;
+      database.used_bytes += part.used_bytes;
+      database.evicted_keys += part.evicted_keys;
+      database.rejected_commands += part.rejected_commands;
+    }
     sum.skewed |= one->skewed;
     // A shard may know of a later version of the topology, with more nodes.
     sum.peers.resize(std::max(sum.peers.size(), one->peers.size()));

@@ -3,10 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "node/base/counter.h"
 #include "node/coordinator/reads.h"
+#include "node/redis/eviction/size_limit.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
 #include "node/strict/rounds.h"
@@ -36,6 +39,7 @@ struct CoreStatus : CoreCounters {
   ReadCounters reads;
   ScrubCounters scrub;
   StrictCounters strict;
+  std::map<std::string, redis::DatabaseStatus> databases;  // that have a size limit, by name
 };
 
 // Of a whole node. All zero if there is none.

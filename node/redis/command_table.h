@@ -36,6 +36,7 @@ constexpr Flags kFast = 1U << 6;         // its key is a string, so it gets no e
 constexpr Flags kNoEvent = 1U << 7;      // writes without a keyspace event
 // A write that is accepted while its database is over its size limit, like those of kFreesSpace.
 constexpr Flags kAddsNoData = 1U << 28;
+constexpr Flags kNoTouch = 1U << 29;  // a read that does not count as a use for eviction
 
 // Which keys it uses, and how.
 constexpr Flags kWritesFirstKey = 1U << 8;   // and only reads the others

@@ -56,12 +56,22 @@ constexpr char kConfirmed[] = "confirmed";
 // replaced; other fields, members and elements stay.
 constexpr char kRestore[] = "restore";
 
+// A DEL by the primary of a database that is over its size limit.
+constexpr char kEvict[] = "evict";
+// LPUSH, RPUSH and ZADD of what was popped for a client that has gone: a full database takes it too.
+constexpr char kPutBackLeft[] = "lpush";
+constexpr char kPutBackRight[] = "rpush";
+constexpr char kPutBackScored[] = "zadd";
+
 // The keys of one partition, args[2] of them after args[1]. The answer is the last one looked at, empty at the end, and then names and types.
 // With args[3], only keys that begin with it; older nodes reject that.
 constexpr char kListKeys[] = "list keys";
 // KeyCounts::count() of one partition, from the cursor args[1]. The answer is the next cursor, the
 // number, and one of these keys or null; it picks one if args[2] is 1. Older nodes reject it.
 constexpr char kCountKeys[] = "count keys";
+// Of one partition: the bytes that count against the database's size limit, the keys that its primary
+// has evicted, and the limit and policy as that node knows them; 0 and "" if it knows no limit.
+constexpr char kCountBytes[] = "count bytes";
 // The clock of the primary, and its wall time, for a replica that serves reads.
 constexpr char kReadClock[] = "read clock";
 // Whether the primary has the command's `after` on its disk, and how many other replicas have.

@@ -292,6 +292,8 @@ const std::map<std::string, std::vector<std::string>>& unmeasured() {
       {"is COPY and DEL, across databases", {"MOVE"}},
       {"reads the size and one page, by commands that have a case", {"MEMORY", "OBJECT"}},
       {"costs what its arguments hold", {"RESTORE", kRestore}},
+      {"is DEL, LPUSH, RPUSH or ZADD", {kEvict, kPutBackLeft, kPutBackRight, kPutBackScored}},
+      {"reads a bounded number of leaves", {kCountBytes}},
       {"is about clocks", {kConfirmed, kCountOnDisk, kReadClock}},
       {"is a step of a command that has a case",
        {kChangeGroup, kCountKeys, kDescribeStream, kDigest, kDump, kFill, kFindGroup, kFindPlaces,

@@ -74,6 +74,11 @@ class Key {
   // The storage key of its time, if that is over, and clients have not been told yet (ReplicaNews); or "".
   std::string newly_expired();
   std::int64_t expires_ms();  // since 1970; 0: never, or there is no key
+  // The same, whether or not that time has come and anything is left of the key.
+  std::int64_t stored_expiry_ms() {
+    load_expiry();
+    return *expiry_;
+  }
   // Whether to remove its last element takes clear(), so that its time goes too. Otherwise the next write deletes that.
   bool is_cleared_when_empty() { return expires_ms() > 0 && !may_return(); }
 

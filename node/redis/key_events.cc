@@ -43,8 +43,9 @@ std::string name_of(const Args& args, const Args& whole) {
 // A pattern such as * does not ask for events, but gets those that others have asked for.
 Wanted wanted_by(std::string_view channel) {
   if (!channel.starts_with("__key")) return Wanted::kNothing;
-  const bool is_about_ends = channel.starts_with("__keyevent@") &&
-                             (channel.ends_with(":expired") || channel.ends_with(":del"));
+  const bool is_about_ends =
+      channel.starts_with("__keyevent@") &&
+      (channel.ends_with(":expired") || channel.ends_with(":del") || channel.ends_with(":evicted"));
   return is_about_ends ? Wanted::kEnds : Wanted::kEverything;
 }
 
@@ -55,7 +56,7 @@ std::vector<std::string> names(const Args& args, const Args& whole, const RedisR
   const bool adds_only = name == "sadd" || name == "pfadd";
   if (name.empty() || (adds_only && reply.kind == RedisReply::Kind::kNumber && reply.number == 0))
     return {};
-  if (name == "rename_from") return {name};
+  if (name == "rename_from" || name == kEvicted) return {name};
   const bool only_deletes = begins_with(name, {"del", "expire", "set"});
   if (!is_there)
     return only_deletes ? std::vector<std::string>{kDeleted}
@@ -85,6 +86,7 @@ Event decode(std::string_view text) {
 
 char Classes::class_of(std::string_view name) {
   if (name == kExpired) return 'x';
+  if (name == kEvicted) return 'e';
   if (begins_with(name, {"del", "expire", "persist", "rename", "copy", "move", "restore"}))
     return 'g';
   if (begins_with(name, {"set", "append", "incr", "pf"})) return '$';

@@ -135,6 +135,7 @@ AdmissionRule rule_for(const v1::SafeToStopRequest&) { return kForAnyUser; }
 AdmissionRule rule_for(const v1::WhoAmIRequest&) { return kForAnyUser; }
 AdmissionRule rule_for(const v1::Bucket&) { return for_admin("create buckets"); }
 AdmissionRule rule_for(const v1::DropBucketRequest&) { return for_admin("drop buckets"); }
+AdmissionRule rule_for(const v1::SetBucketLimitRequest&) { return for_admin("set size limits"); }
 AdmissionRule rule_for(const v1::ConflictsRequest&) { return for_admin("see lost writes"); }
 AdmissionRule rule_for(const v1::ClusterChange& request) {
   return for_admin(request.upgrade() ? "upgrade the disk format" : "change the members");

@@ -89,6 +89,7 @@ AdmissionRule rule_for(const v1::StatusRequest& request);
 AdmissionRule rule_for(const v1::Bucket& request);  // to create it
 AdmissionRule rule_for(const v1::ListBucketsRequest& request);
 AdmissionRule rule_for(const v1::DropBucketRequest& request);
+AdmissionRule rule_for(const v1::SetBucketLimitRequest& request);
 AdmissionRule rule_for(const v1::ClocksRequest& request);
 AdmissionRule rule_for(const v1::HoldsRequest& request);
 AdmissionRule rule_for(const v1::ExplainRequest& request);

@@ -39,6 +39,15 @@ void drop_bucket(const Buckets& buckets, const auth::Caller& caller,
                audited(caller, "drop bucket " + auth::in_quotes(request.name()), done));
 }
 
+void set_bucket_limit(const Buckets& buckets, const auth::Caller& caller,
+                      const v1::SetBucketLimitRequest& request, Instant deadline,
+                      const auth::Answer<v1::Bucket>& done) {
+  const auth::Answer<v1::Bucket> answer = audited(caller, limit_change_in_words(request), done);
+  buckets.set_limit(request, deadline).start([answer](ValueOrFailure<v1::Bucket> set) {
+    answer(std::move(set.value), set.failure);
+  });
+}
+
 void change_cluster(const ClusterControl& cluster, const auth::Caller& caller,
                     const v1::ClusterChange& request, Instant deadline,
                     const auth::Answer<v1::ClusterResponse>& done) {

@@ -15,6 +15,9 @@ void create_bucket(const Buckets& buckets, const auth::Caller& caller, const v1:
 void drop_bucket(const Buckets& buckets, const auth::Caller& caller,
                  const v1::DropBucketRequest& request, Instant deadline,
                  const auth::Answer<v1::DropBucketResponse>& done);
+void set_bucket_limit(const Buckets& buckets, const auth::Caller& caller,
+                      const v1::SetBucketLimitRequest& request, Instant deadline,
+                      const auth::Answer<v1::Bucket>& done);
 void change_cluster(const ClusterControl& cluster, const auth::Caller& caller,
                     const v1::ClusterChange& request, Instant deadline,
                     const auth::Answer<v1::ClusterResponse>& done);

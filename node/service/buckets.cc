@@ -394,6 +394,9 @@ Task<ValueOrFailure<v1::DropBucketResponse>> Buckets::mark_dropped(std::string n
   if (!is_ok(seen)) co_return {.failure = to_failure(seen)};
   const ReadItem& item = seen.items.at(0);
   if (has_definition_or_proposal(item)) {
+    // First, so that a later bucket of that name cannot inherit it.
+    const v1::Failure kept = co_await remove_limit(name, deadline);
+    if (kept.code() != 0) co_return {.failure = kept};
     const WriteResult marked = co_await write(name, drop_mark(name), item.token, deadline);
     if (!is_ok(marked)) co_return {.failure = to_failure(marked, "")};
   } else if (!has_drop_mark(item)) {
@@ -431,8 +434,9 @@ void Buckets::list(Instant deadline, BucketsDone done, Level level) const {
 Task<ValueOrFailure<std::vector<storage::Bucket>>> Buckets::read_all(Level level,
                                                                      Instant deadline) const {
   std::vector<storage::Bucket> all(1, storage::default_bucket());
+  const std::string end = storage::prefix_end(key_of(""));
   for (std::string from = key_of("");;) {
-    const ClientReadReply page = co_await scan(from, level, deadline);
+    const ClientReadReply page = co_await scan(from, end, level, deadline);
     if (!is_ok(page)) co_return {.failure = to_failure(page)};
     for (const ReadItem& item : page.items)
       if (auto bucket = definition_in(item); bucket.has_value()) all.push_back(*bucket);
@@ -448,16 +452,23 @@ Task<ClientReadReply> Buckets::read(const std::string& name, Level level, Instan
                    ClientGet{0, ring_.catalog(), key_of(name), level, deadline});
 }
 
-Task<ClientReadReply> Buckets::scan(std::string from, Level level, Instant deadline) const {
+Task<ClientReadReply> Buckets::scan(std::string from, std::string end, Level level,
+                                    Instant deadline) const {
   return read_from(shards_.of(ring_.catalog()),
-                   ClientScan{0, ring_.catalog(), std::move(from), storage::prefix_end(key_of("")),
+                   ClientScan{0, ring_.catalog(), std::move(from), std::move(end),
                               static_cast<std::uint32_t>(kMaxScanPageItems),
                               static_cast<std::uint32_t>(kMaxScanPageBytes), level, deadline});
 }
 
 Task<WriteResult> Buckets::write(const std::string& name, std::optional<std::string> value,
                                  std::optional<Token> token, Instant deadline, Level level) const {
-  const ClientWrite request{{.key = key_of(name),
+  return write_key(key_of(name), std::move(value), std::move(token), deadline, level);
+}
+
+Task<WriteResult> Buckets::write_key(std::string storage_key, std::optional<std::string> value,
+                                     std::optional<Token> token, Instant deadline,
+                                     Level level) const {
+  const ClientWrite request{{.key = std::move(storage_key),
                              .value = std::move(value),
                              .token = std::move(token),
                              .level = level,

@@ -1,5 +1,5 @@
 // The buckets of the cluster: their definitions live in the catalog, the partition that every node holds (ring.h), one key
-// each, and never change.
+// each, and never change. The size limits of Redis databases are entries of their own (bucket_limits.cc).
 //
 // A definition is an object of policy siblings, so that nothing decides silently between two that are made at the same time:
 // whoever makes one *proposes* it at QUORUM and reads at QUORUM. Of two at least one sees the other's. Who sees another takes its
@@ -15,6 +15,7 @@
 // Each function calls back exactly once, on any thread, at the latest at its deadline. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <optional>
@@ -45,7 +46,7 @@ struct ValueOrFailure {
 
 class Buckets {
  public:
-  enum class Novelty { kRedis, kWhole, kStrict };
+  enum class Novelty { kRedis, kWhole, kStrict, kLimits };
   // A connected node that runs an older version, which does not know this; empty: there is none.
   using OlderNode = std::function<std::string(Novelty)>;
 
@@ -69,6 +70,19 @@ class Buckets {
 
   // Ascending by name. At level ONE only this node's own copy of the catalog is read, which may lack the latest.
   void list(Instant deadline, BucketsDone done, Level level = Level::kQuorum) const;
+
+  // The same, as clients see them.
+  Task<ValueOrFailure<v1::ListBucketsResponse>> list_with_limits(Level level,
+                                                                 Instant deadline) const;
+
+  // This node's shards know the limit when it ends. Those of other nodes follow their catalogs.
+  Task<ValueOrFailure<v1::Bucket>> set_limit(v1::SetBucketLimitRequest request,
+                                             Instant deadline) const;
+  // As this node's shards know it. Its database may be without a name if it has none.
+  redis::SizeLimit limit_of(const std::string& name) const;
+  // Tells the shards the limits, if the catalog has changed or the last attempt has failed. Otherwise
+  // it costs next to nothing.
+  void follow_limits() const;
 
   // What find() has told stands as long as this number does.
   std::uint64_t catalog_changes() const;
@@ -107,12 +121,22 @@ class Buckets {
   Task<absl::Status> free_name(std::string name, Instant deadline) const;
   Task<ValueOrFailure<std::vector<storage::Bucket>>> read_all(Level level, Instant deadline) const;
 
+  Task<ClientReadReply> read_limits(Level level, Instant deadline) const;
+  Task<v1::Failure> remove_limit(std::string name, Instant deadline) const;
+  Task<bool> tell_limits() const;  // false: they could not be read
+  // `changes`: of the catalog, before they were read.
+  void post_limits(const redis::SizeLimits& limits, std::uint64_t changes) const;
+
   // Requests to the catalog.
   Task<ClientReadReply> read(const std::string& name, Level level, Instant deadline) const;
-  Task<ClientReadReply> scan(std::string from, Level level, Instant deadline) const;
+  Task<ClientReadReply> scan(std::string from, std::string end, Level level,
+                             Instant deadline) const;
   Task<WriteResult> write(const std::string& name, std::optional<std::string> value,
                           std::optional<Token> token, Instant deadline,
                           Level level = Level::kQuorum) const;
+  Task<WriteResult> write_key(std::string storage_key, std::optional<std::string> value,
+                              std::optional<Token> token, Instant deadline,
+                              Level level = Level::kQuorum) const;
   Task<WriteResult> withdraw(const std::string& name, Dot own, Instant deadline) const;
 
   const Shards& shards_;
@@ -123,8 +147,13 @@ class Buckets {
   mutable std::map<std::string, Known> known_ ABSL_GUARDED_BY(mutex_);
   mutable Mutex making_mutex_;
   mutable std::map<std::string, Making> making_ ABSL_GUARDED_BY(making_mutex_);  // by name
+  mutable Mutex limits_mutex_;
+  mutable redis::SizeLimits limits_ ABSL_GUARDED_BY(limits_mutex_);
+  mutable std::uint64_t limits_changes_ ABSL_GUARDED_BY(limits_mutex_) = 0;
+  mutable std::atomic<std::uint64_t> limits_asked_{0};  // catalog_changes() then, plus 1
 };
 
 v1::Bucket to_proto(const storage::Bucket& bucket);
+std::string limit_change_in_words(const v1::SetBucketLimitRequest& request);  // for the audit log
 
 }  // namespace kv

@@ -25,6 +25,14 @@ void to_proto(const CoreStatus& from, v1::StatusResponse* out) {
   copy(from.reads, out->mutable_reads());
   copy(from.scrub, out->mutable_scrub());
   copy(from.strict, out->mutable_strict());
+  for (const auto& [name, status] : from.databases) {
+    v1::StatusResponse::Database* const database = out->add_databases();
+    database->set_name(name);
+    database->set_max_bytes(status.max_bytes);
+    database->set_used_bytes(status.used_bytes);
+    database->set_evicted_keys(status.evicted_keys);
+    database->set_rejected_commands(status.rejected_commands);
+  }
 }
 
 void to_proto(const PeerStatus& from, v1::StatusResponse::Peer* out) {

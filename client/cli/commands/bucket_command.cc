@@ -1,5 +1,6 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_format.h>
+#include <absl/strings/str_join.h>
 #include <absl/strings/str_replace.h>
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 #include "client/cli/text/human.h"
 #include "kv/limits.h"
 #include "proto/policies.h"
+#include "proto/size_text.h"
 
 namespace kv::cli {
 namespace {
@@ -24,6 +26,8 @@ Json bucket_json(const client::Bucket& bucket) {
   json["ttl_ms"] = bucket.ttl.count();
   if (bucket.n > 0) json["n"] = bucket.n;
   if (bucket.spread) json["spread"] = true;
+  if (bucket.max_bytes > 0) json["max_bytes"] = bucket.max_bytes;
+  if (!bucket.eviction.empty()) json["eviction"] = bucket.eviction;
   if (!bucket.merge.empty()) json["merge"] = bucket.merge;
   return json;
 }
@@ -32,17 +36,35 @@ std::string ttl_of(const client::Bucket& bucket) {
   return bucket.ttl.count() == 0 ? "-" : absl::StrCat(bucket.ttl.count(), "ms");
 }
 
+bool has_size_limit(const client::Bucket& bucket) {
+  return bucket.max_bytes > 0 || !bucket.eviction.empty();
+}
+
+// The columns of a size limit appear only where there is one.
 void print(const std::vector<client::Bucket>& buckets, const Options& options, Console& console) {
-  Table table({"NAME", "POLICY", "TTL"});
+  const bool is_table = options.output == OutputFormat::kTable;
+  const bool has_limits = std::any_of(buckets.begin(), buckets.end(), has_size_limit);
+  std::vector<std::string> header{"NAME", "POLICY", "TTL"};
+  if (has_limits) header.insert(header.end(), {"MAX SIZE", "EVICTION"});
+  Table table(std::move(header));
   for (const client::Bucket& bucket : buckets) {
+    std::vector<std::string> row{bucket.name, bucket.policy, ttl_of(bucket)};
+    if (has_size_limit(bucket)) {
+      row.push_back(bucket.max_bytes == 0 ? "-"
+                    : is_table            ? human_bytes(bucket.max_bytes)
+                                          : absl::StrCat(bucket.max_bytes));
+      row.push_back(bucket.eviction.empty() ? "noeviction" : bucket.eviction);
+    } else if (is_table && has_limits) {
+      row.insert(row.end(), {"-", "-"});
+    }
     if (options.output == OutputFormat::kJson)
       console.out << to_line(bucket_json(bucket));
-    else if (options.output == OutputFormat::kTable)
-      table.add({bucket.name, bucket.policy, ttl_of(bucket)});
+    else if (is_table)
+      table.add(std::move(row));
     else
-      console.out << bucket.name << "\t" << bucket.policy << "\t" << ttl_of(bucket) << "\n";
+      console.out << absl::StrJoin(row, "\t") << "\n";
   }
-  if (options.output == OutputFormat::kTable) console.out << table.take();
+  if (is_table) console.out << table.take();
 }
 
 // A value a line; blank ones are none.
@@ -60,9 +82,9 @@ absl::Status read_samples(const std::string& path, Console& console,
 class BucketCommand : public ClientCommand {
  public:
   void declare(Flags& flags) override {
-    flags.choice("ACTION", action_, names({"create", "ls", "show", "drop"}), "What to do")
+    flags.choice("ACTION", action_, names({"create", "ls", "show", "drop", "limit"}), "What to do")
         .required();
-    flags.text("NAME", "", bucket_.name, "For create, show and drop");
+    flags.text("NAME", "", bucket_.name, "For all actions except ls");
     flags.choice("--policy", bucket_.policy, names(policies_that()),
                  "How concurrent writes are resolved; create needs it");
     flags.duration("--ttl", bucket_.ttl,
@@ -73,6 +95,18 @@ class BucketCommand : public ClientCommand {
     flags.on(
         "--sharded,--spread", bucket_.spread,
         "For create --policy redis: shard it over all partitions, for data larger than a machine");
+    flags.parsed(
+        "--max-size", "SIZE",
+        [this](const std::string& text) {
+          limit_.max_bytes = size_in(text);
+          return limit_.max_bytes.has_value()
+                     ? absl::OkStatus()
+                     : absl::InvalidArgumentError("it takes a size such as 100mb or 2gb, or 0");
+        },
+        "For limit: the most bytes of live keys, such as 100mb; 0: no limit");
+    flags.choice("--eviction", limit_.eviction,
+                 names({"noeviction", "allkeys-lru", "volatile-lru", "volatile-ttl"}),
+                 "For limit: which keys a full database deletes");
     flags.on("--yes", is_sure_, "For drop: do not ask, also on a terminal");
     flags.text("--merge", "FILE", merge_file_,
                "For policy custom: Lua that defines function merge(a, b)");
@@ -93,6 +127,10 @@ class BucketCommand : public ClientCommand {
                    "concurrent writes: --policy lww keeps the last "
                    "one, and kv bucket --help explains all"
                  : "--policy goes with bucket create only");
+    if ((action_ == "limit") != (limit_.max_bytes.has_value() || limit_.eviction.has_value()))
+      return absl::InvalidArgumentError(
+          action_ == "limit" ? "bucket limit needs --max-size, --eviction or both"
+                             : "--max-size and --eviction go with bucket limit only");
     if (!create && bucket_.ttl.count() > 0)
       return absl::InvalidArgumentError("--ttl goes with bucket create only");
     if (!create && replicas_ > 0)
@@ -115,6 +153,12 @@ class BucketCommand : public ClientCommand {
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     if (action_ == "create") return create(options, client, console);
     if (action_ == "drop") return drop_bucket(bucket_.name, is_sure_, options, client, console);
+    if (action_ == "limit") {
+      const auto set = client.set_bucket_limit(bucket_.name, limit_, options.timeout);
+      if (!set.ok()) return report(set.failure(), true, options.output, console);
+      print({*set}, options, console);
+      return finish_output(kOk, options.output, console);
+    }
     auto buckets = client.buckets(options.timeout);
     if (!buckets.ok()) return report(buckets.failure(), false, options.output, console);
     if (action_ == "show")
@@ -183,6 +227,7 @@ class BucketCommand : public ClientCommand {
 
   std::string action_;
   client::Bucket bucket_;
+  client::BucketLimit limit_;
   std::uint64_t replicas_ = 0;  // 0: as the cluster's
   bool is_sure_ = false;
   std::string merge_file_;
@@ -231,6 +276,13 @@ data larger than a machine. Without it they are in one, and commands on several
 keys are executed in isolation. If the database exists, create without --sharded
 accepts either kind.
 
+limit gives a Redis database (redis0 to redis15) a size, like maxmemory of
+Redis. When it is full, it deletes the least recently used keys (allkeys-lru),
+the least recently used of those with a TTL (volatile-lru), or those that expire
+first (volatile-ttl). With noeviction, the default, or with nothing left to
+delete, it rejects commands that add data. A flag that is not given changes
+nothing. ls and show print both after the TTL.
+
 --merge FILE defines function merge(a, b), up to 16 KiB. It returns the result
 of two values that were put at the same time. A get shows all values merged. A
 put without a token is merged with the current value; a put with a token
@@ -252,6 +304,7 @@ Examples
   kv bucket create carts --policy siblings
   kv bucket ls
   kv bucket drop carts
+  kv bucket limit redis0 --max-size 2gb --eviction allkeys-lru
   kv --bucket carts put cart:1 apples
   kv bucket create baskets --policy custom --merge client/examples/cart.lua
 )help";

@@ -16,6 +16,7 @@
 
 #include "client/cli/text/utf8.h"
 #include "kv/codec.h"
+#include "proto/size_text.h"
 
 namespace kv::cli {
 namespace {
@@ -343,10 +344,13 @@ absl::StatusOr<JsonLine> parse_bucket(const Members& members) {
   std::int64_t ttl_ms = 0;
   constexpr std::uint64_t kLongest = std::uint64_t{1} << 48;
   absl::Status status = first_error(
-      {members.check_names({"name", "policy", "ttl_ms", "n", "merge", "spread"}),
+      {members.check_names(
+           {"name", "policy", "ttl_ms", "n", "merge", "spread", "max_bytes", "eviction"}),
        take_text(members, "name", bucket.name), take_text(members, "policy", bucket.policy),
        take_text(members, "merge", bucket.merge), take_number(members, "ttl_ms", kLongest, ttl_ms),
-       take_number(members, "n", 1000, bucket.n), take_flag(members, "spread", bucket.spread)});
+       take_number(members, "n", 1000, bucket.n), take_flag(members, "spread", bucket.spread),
+       take_number(members, "max_bytes", kLargestSize, bucket.max_bytes),
+       take_text(members, "eviction", bucket.eviction)});
   if (!status.ok()) return status;
   bucket.ttl = std::chrono::milliseconds(ttl_ms);
   return bucket;
@@ -478,11 +482,13 @@ std::string format_json_line(const Record& record, bool base64) {
 }
 
 std::string format_json_line(const client::Bucket& bucket) {
-  return absl::StrCat("{", member("name", bucket.name, false), ",",
-                      member("policy", bucket.policy, false), ",\"ttl_ms\":", bucket.ttl.count(),
-                      bucket.n == 0 ? "" : absl::StrCat(",\"n\":", bucket.n),
-                      bucket.spread ? ",\"spread\":true" : "",
-                      bucket.merge.empty() ? "" : "," + member("merge", bucket.merge, false), "}");
+  return absl::StrCat(
+      "{", member("name", bucket.name, false), ",", member("policy", bucket.policy, false),
+      ",\"ttl_ms\":", bucket.ttl.count(), bucket.n == 0 ? "" : absl::StrCat(",\"n\":", bucket.n),
+      bucket.spread ? ",\"spread\":true" : "",
+      bucket.max_bytes == 0 ? "" : absl::StrCat(",\"max_bytes\":", bucket.max_bytes),
+      bucket.eviction.empty() ? "" : "," + member("eviction", bucket.eviction, false),
+      bucket.merge.empty() ? "" : "," + member("merge", bucket.merge, false), "}");
 }
 
 std::string format_json_line(const BackupEdge& edge) {

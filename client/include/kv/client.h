@@ -114,6 +114,9 @@ class Client {
   // What create_bucket() would answer; makes nothing. Nodes of version 0.1.0 make it.
   Result<Bucket> try_bucket(const Bucket& bucket,
                             std::chrono::milliseconds timeout = kDefaultTimeout);
+  // Sets the size limit or the eviction policy of a Redis database (docs/redis.md).
+  Result<Bucket> set_bucket_limit(const std::string& name, const BucketLimit& limit,
+                                  std::chrono::milliseconds timeout = kDefaultTimeout);
   // Removes a bucket's definition, and nothing else: delete its keys first. kNotFound: there is none.
   Result<BucketDrop> drop_bucket(const std::string& name,
                                  std::chrono::milliseconds timeout = kDefaultTimeout);

@@ -135,7 +135,7 @@ struct WriteResult {
   std::optional<std::int64_t> sum{};  // of an addition to a strict key: the number that it made
 };
 
-// None of it ever changes.
+// None of it ever changes, except for the size limit.
 struct Bucket {
   std::string name{};
   std::string policy{};  // what becomes of concurrent writes to a key: a name of docs/policies.md
@@ -146,8 +146,17 @@ struct Bucket {
   // Of policy redis: its keys are spread over all partitions, for data larger than a machine. Otherwise they are together, and commands
   // about several of them are carried out as a whole.
   bool spread = false;
+  // Of a Redis database, as Client::set_bucket_limit() has set them; create_bucket() ignores both.
+  std::uint64_t max_bytes = 0;  // 0: no limit
+  std::string eviction{};       // empty: noeviction
 
   friend bool operator==(const Bucket&, const Bucket&) = default;
+};
+
+// What is not set stays as it is.
+struct BucketLimit {
+  std::optional<std::uint64_t> max_bytes{};  // of live keys; 0: no limit
+  std::optional<std::string> eviction{};  // noeviction, allkeys-lru, volatile-lru or volatile-ttl
 };
 
 // A bucket that is gone. Its name is free once every node has confirmed; until then, drop it again to ask them again.

@@ -39,18 +39,13 @@ grpc::ServerUnaryReactor* AdminService::CreateBucket(grpc::CallbackServerContext
 grpc::ServerUnaryReactor* AdminService::ListBuckets(grpc::CallbackServerContext* context,
                                                     const v1::ListBucketsRequest* request,
                                                     v1::ListBucketsResponse* response) {
-  return serve(
-      admission_, context, request, response,
-      [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-        buckets_.list(
-            deadline,
-            [done](const std::vector<storage::Bucket>& buckets, const v1::Failure& failure) {
-              v1::ListBucketsResponse all;
-              for (const storage::Bucket& bucket : buckets) *all.add_buckets() = to_proto(bucket);
-              done(std::move(all), failure);
-            },
-            to_level(request->level()));
-      });
+  return serve(admission_, context, request, response,
+               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
+                 buckets_.list_with_limits(to_level(request->level()), deadline)
+                     .start([done](ValueOrFailure<v1::ListBucketsResponse> all) {
+                       done(std::move(all.value), all.failure);
+                     });
+               });
 }
 
 grpc::ServerUnaryReactor* AdminService::DropBucket(grpc::CallbackServerContext* context,
@@ -59,6 +54,15 @@ grpc::ServerUnaryReactor* AdminService::DropBucket(grpc::CallbackServerContext* 
   return serve(admission_, context, request, response,
                [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
                  drop_bucket(buckets_, caller, *request, deadline, done);
+               });
+}
+
+grpc::ServerUnaryReactor* AdminService::SetBucketLimit(grpc::CallbackServerContext* context,
+                                                       const v1::SetBucketLimitRequest* request,
+                                                       v1::Bucket* response) {
+  return serve(admission_, context, request, response,
+               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
+                 set_bucket_limit(buckets_, caller, *request, deadline, done);
                });
 }
 

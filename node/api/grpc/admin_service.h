@@ -39,6 +39,9 @@ class AdminService final : public v1::Admin::CallbackService {
   grpc::ServerUnaryReactor* DropBucket(grpc::CallbackServerContext* context,
                                        const v1::DropBucketRequest* request,
                                        v1::DropBucketResponse* response) override;
+  grpc::ServerUnaryReactor* SetBucketLimit(grpc::CallbackServerContext* context,
+                                           const v1::SetBucketLimitRequest* request,
+                                           v1::Bucket* response) override;
   grpc::ServerUnaryReactor* Clocks(grpc::CallbackServerContext* context, const v1::ClocksRequest*,
                                    v1::ClocksResponse* response) override;
   grpc::ServerUnaryReactor* Holds(grpc::CallbackServerContext* context,

@@ -53,6 +53,7 @@ constexpr RpcEntry kRpcEntries[] = {
     {"Admin.WhoAmI", "", "", nullptr},
     {"Admin.CreateBucket", "name: 'x' policy: 'lww'", "admin", "w=*"},
     {"Admin.DropBucket", "name: 'x'", "admin", "w=*"},
+    {"Admin.SetBucketLimit", "name: 'x'", "admin", "w=*"},
     {"Admin.Conflicts", "", "admin", "w=*"},
     {"Admin.ChangeCluster", "", "admin", "w=*"},
     {"Admin.SetUser", "name: 'ada' admin: true", "admin", "w=*"},

@@ -139,6 +139,18 @@ void add_status(Page& page, const v1::StatusResponse& status) {
              peers);
 }
 
+void add_databases(Page& page, const v1::StatusResponse& status) {
+  std::vector<Source> databases;
+  for (const auto& database : status.databases())
+    databases.push_back({{{"database", database.name()}}, &database});
+  const auto& fields = *v1::StatusResponse::Database::descriptor();
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const bool is_size = absl::EndsWith(fields.field(i)->name(), "_bytes");
+    add_field(page, "dunlin_database_", is_size ? MetricType::kGauge : MetricType::kCounter,
+              *fields.field(i), databases);
+  }
+}
+
 void add_connections(Page& page, const v1::StatusResponse& status) {
   for (const auto& port : status.connections())
     for (const bool is_tls : {false, true})
@@ -196,6 +208,7 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
                          std::uint64_t memory_limit_bytes) {
   Page page;
   add_status(page, status);
+  add_databases(page, status);
   add_connections(page, status);
   if (memory_limit_bytes > 0)
     page.add("dunlin_memory_limit_bytes",

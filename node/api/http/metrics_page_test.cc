@@ -27,6 +27,10 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
   status.set_clock_skew_ms(-2);
   status.set_replicas_discarded(4);
   status.mutable_reads()->set_hedges(8);
+  auto* database = status.add_databases();
+  database->set_name("redis0");
+  database->set_used_bytes(900);
+  database->set_evicted_keys(3);
   for (const char* id : {"n2", "n3"}) {
     auto* peer = status.add_peers();
     peer->set_id(id);
@@ -44,6 +48,9 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
                    "# TYPE dunlin_scrub_passes_total counter", "# TYPE dunlin_peer_alive gauge",
                    "dunlin_peer_alive{peer=\"n2\"} 1", "dunlin_peer_alive{peer=\"n3\"} 0",
                    "dunlin_peer_debt_age_seconds{peer=\"n3\"} 12.4"}));
+  EXPECT_THAT(page,
+              AllOf(HasSubstr("\ndunlin_database_used_bytes{database=\"redis0\"} 900\n"),
+                    HasSubstr("\ndunlin_database_evicted_keys_total{database=\"redis0\"} 3\n")));
   EXPECT_THAT(page, Not(HasSubstr("incarnation")));
   EXPECT_THAT(page, Not(HasSubstr("\ndunlin_certificate_expires"))) << "it has none";
 }

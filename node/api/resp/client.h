@@ -210,13 +210,28 @@ class RedisClient {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(subscribing_);
   void note_subscriptions() ABSL_EXCLUSIVE_LOCKS_REQUIRED(subscribing_);  // after each change
 
+  // About the size limit of the selected database (limit_commands.cc).
+  struct Usage {  // as its primaries tell
+    std::int64_t bytes = 0;
+    std::int64_t evicted_keys = 0;
+    bool is_complete = true;  // all of them have answered
+    bool is_enforced = true;  // they know the same limit as this node
+  };
+  redis::SizeLimit size_limit() const;
+  Task<Usage> usage_of(redis::SizeLimit limit) const;
+  Task<Usage> usage_for_info(const redis::SizeLimit& limit) const;
+  Task<v1::Failure> create_for_limit(std::string name) const;
+  Task<RedisReply> set_size_limit(v1::SetBucketLimitRequest request) const;
+
   // About the server (server_commands.cc).
   void command(const Args& args, const Done& done);  // introspection_commands.cc
   void function(const Args& args, const Done& done);
   void info(const Args& args, const Done& done);
+  void answer_info(const Args& args, const redis::SizeLimit& limit, const Usage& usage,
+                   const Done& done);
   std::string server_section() const;
   void config(const Args& args, const Done& done);
-  RedisReply set_config(const Args& args) const;
+  void set_config(const Args& args, const Done& done) const;
   void time(const Args& args, const Done& done);
   // `known`: subcommands that were given with a wrong number of arguments, if they are given.
   static RedisReply no_such_subcommand(const Args& args,

@@ -222,10 +222,12 @@ void RedisLogin::note_denied(const RedisReply& error) const {
 }
 
 void RedisLogin::note_made(const std::string& database) const {
+  note_changed(absl::StrCat("create bucket \"", database, "\" by its first write"), {});
+}
+
+void RedisLogin::note_changed(const std::string& what, const v1::Failure& failure) const {
   const Known known = caller();
-  if (authorizer_ != nullptr && known->ok())
-    auth::Audit::changed((*known)->who(),
-                         absl::StrCat("create bucket \"", database, "\" by its first write"), {});
+  if (authorizer_ != nullptr && known->ok()) auth::Audit::changed((*known)->who(), what, failure);
 }
 
 }  // namespace kv

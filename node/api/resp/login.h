@@ -48,6 +48,7 @@ class RedisLogin {
   std::string grant(const std::string& database) const;  // node/redis/grant.h
   void note_denied(const RedisReply& error) const;       // by a replica, for want of a grant
   void note_made(const std::string& database) const;
+  void note_changed(const std::string& what, const v1::Failure& failure) const;
 
   // The time of commands (login_time.cc).
   Payer payer() const;

@@ -131,6 +131,15 @@ TEST_F(WithScripts, WhoListensHearsWhatHappensToKeys) {
   EXPECT_EQ(events(reader, "end!"), "lpush end!");
 }
 
+TEST_F(WithScripts, WhoListensHearsOfEvictedKeys) {
+  start();
+  SocketClient reader = connect();
+  SocketClient writer = connect();
+  reader.ask("HELLO 3|PSUBSCRIBE __keyevent@0__:*");
+  writer.ask("CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru|SET gone! v");
+  EXPECT_EQ(events(reader, "evicted\r\n$5\r\ngone!"), "set gone!, evicted gone!");
+}
+
 TEST_F(WithScripts, WhatOnlyReadsMayNotWrite) {
   start();
   SocketClient client = connect();

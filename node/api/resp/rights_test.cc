@@ -61,7 +61,7 @@ constexpr std::array<std::array<const char*, 2>, 5> kAboutNoKey = {{
     {"w=*", "FLUSHALL; SUBSCRIBE __keyevent@1__:del; MOVE mine 1; COPY mine mine DB 1"},
     {"admin",
      "ACL GETUSER ada; ACL LIST; ACL USERS; CLIENT KILL ID 99999; CLIENT PAUSE 0; CLIENT UNPAUSE; "
-     "CONFIG RESETSTAT; "
+     "CONFIG RESETSTAT; CONFIG SET maxmemory 0; "
      "CONFIG SET timeout 0; FUNCTION FLUSH; SCRIPT FLUSH; PUBLISH __keyevent@0__:del x; "
      "EVAL return(redis.call(unpack(ARGV))) 0 PUBLISH __keyspace@1__:x del"},
 }};

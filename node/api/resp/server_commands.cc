@@ -17,6 +17,7 @@
 #include "node/redis/glob.h"
 #include "node/redis/scripts.h"
 #include "node/runtime/shard/clock.h"
+#include "proto/size_text.h"
 
 namespace kv {
 namespace {
@@ -29,14 +30,14 @@ std::vector<std::pair<std::string, std::string>> fixed_settings(Durability durab
           {"appendonly", "yes"},
           {"cluster-enabled", "no"},
           {"databases", "16"},
-          {"maxmemory", "0"},
-          {"maxmemory-policy", "noeviction"},
           {"save", ""},
           {"tcp-keepalive", "300"},
           {"timeout", "0"}};
 }
 
 constexpr char kKeyEvents[] = "notify-keyspace-events";
+constexpr char kMaxMemory[] = "maxmemory";
+constexpr char kMaxMemoryPolicy[] = "maxmemory-policy";
 
 std::string in_units(std::uint64_t bytes) {
   constexpr std::array<char, 4> kUnits = {'K', 'M', 'G', 'T'};
@@ -63,8 +64,13 @@ std::string memory_section() {
                       "\r\nused_memory_rss:", used, "\r\nused_memory_rss_human:", in_units(used),
                       "\r\nused_memory_peak:", peak, "\r\nused_memory_peak_human:", in_units(peak),
                       "\r\ntotal_system_memory:", total,
-                      "\r\ntotal_system_memory_human:", in_units(total),
-                      "\r\nmaxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n");
+                      "\r\ntotal_system_memory_human:", in_units(total), "\r\n");
+}
+
+std::string limit_lines(const redis::SizeLimit& limit) {
+  return absl::StrCat("maxmemory:", limit.max_bytes,
+                      "\r\nmaxmemory_human:", in_units(limit.max_bytes),
+                      "\r\nmaxmemory_policy:", redis::name_of(limit.eviction), "\r\n");
 }
 
 std::string cpu_section() {
@@ -90,20 +96,38 @@ std::string RedisClient::server_section() const {
 }
 
 void RedisClient::info(const Args& args, const Done& done) {
+  const redis::SizeLimit limit = size_limit();
+  const bool shows_usage =
+      args.size() == 1 || std::any_of(args.begin() + 1, args.end(), [](const std::string& word) {
+        return std::ranges::any_of(std::array{"ALL", "DEFAULT", "EVERYTHING", "MEMORY", "STATS"},
+                                   [&](const char* name) { return redis::is_word(word, name); });
+      });
+  if (!shows_usage) return answer_info(args, limit, {}, done);
+  usage_for_info(limit).start(
+      [this, args, limit, done](const Usage& usage) { answer_info(args, limit, usage, done); });
+}
+
+// Figures that a primary has not told are left out.
+void RedisClient::answer_info(const Args& args, const redis::SizeLimit& limit, const Usage& usage,
+                              const Done& done) {
+  const std::string dataset = limit.max_bytes > 0 && usage.is_complete
+                                  ? absl::StrCat("used_memory_dataset:", usage.bytes, "\r\n")
+                                  : "";
+  const std::string evicted =
+      usage.is_complete ? absl::StrCat("\r\nevicted_keys:", usage.evicted_keys) : "";
   const std::vector<std::pair<std::string, std::string>> sections = {
       {"Server", server_section()},
       {"Clients", absl::StrCat("connected_clients:", access_.clients.load(),
                                "\r\nmaxclients:", access_.max_clients,
                                "\r\nblocked_clients:", access_.blocked.load(), "\r\n")},
-      {"Memory", memory_section()},
+      {"Memory", memory_section() + dataset + limit_lines(limit)},
       {"Persistence",
        "loading:0\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"},
-      {"Stats",
-       absl::StrCat("total_connections_received:", access_.client_list.connections(),
-                    "\r\ntotal_commands_processed:", access_.commands.load(),
-                    "\r\ntotal_error_replies:", access_.errors.count(),
-                    "\r\nevicted_keys:0\r\npubsub_channels:", access_.pubsub.channels().size(),
-                    "\r\npubsub_patterns:", access_.pubsub.patterns(), "\r\n")},
+      {"Stats", absl::StrCat("total_connections_received:", access_.client_list.connections(),
+                             "\r\ntotal_commands_processed:", access_.commands.load(),
+                             "\r\ntotal_error_replies:", access_.errors.count(), evicted,
+                             "\r\npubsub_channels:", access_.pubsub.channels().size(),
+                             "\r\npubsub_patterns:", access_.pubsub.patterns(), "\r\n")},
       {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
       {"CPU", cpu_section()},
       {"Errorstats", access_.errors.lines()},
@@ -130,33 +154,53 @@ void RedisClient::info(const Args& args, const Done& done) {
   });
 }
 
-// Which keyspace events this node's clients get. Of anything else only what is so already can be set.
-RedisReply RedisClient::set_config(const Args& args) const {
-  const auto refused = [&](std::size_t at, const std::string& why) {
-    return RedisReply::error(absl::StrCat("ERR CONFIG SET failed (possibly related to argument '",
-                                          args[at], "') - ", why));
+// Which keyspace events this node's clients get, and the size limit of the selected database. Of
+// anything else only what is so already can be set.
+void RedisClient::set_config(const Args& args, const Done& done) const {
+  const auto refuse = [&](std::size_t at, const std::string& why) {
+    done(RedisReply::error(absl::StrCat("ERR CONFIG SET failed (possibly related to argument '",
+                                        args[at], "') - ", why)));
   };
   const auto settings = fixed_settings(access_.durability);
   std::optional<std::string> classes;
+  v1::SetBucketLimitRequest limit;
   for (std::size_t i = 2; i < args.size(); i += 2) {
     const std::string name = absl::AsciiStrToLower(args[i]);
     if (name == kKeyEvents) {
       classes = args[i + 1];
       if (redis::key_events::Classes().set(*classes)) continue;
-      return refused(i, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+      return refuse(i, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+    }
+    if (name == kMaxMemory) {
+      const std::optional<std::uint64_t> bytes = size_in(args[i + 1]);
+      if (!bytes.has_value()) return refuse(i, "argument must be a memory value");
+      limit.set_max_bytes(*bytes);
+      continue;
+    }
+    if (name == kMaxMemoryPolicy) {
+      const auto eviction = redis::eviction_named(absl::AsciiStrToLower(args[i + 1]));
+      if (!eviction.has_value())
+        return refuse(
+            i, absl::StrCat("argument(s) must be one of the following: ", redis::kEvictionNames));
+      limit.set_eviction(redis::name_of(*eviction));
+      continue;
     }
     // Setup scripts send it, and lose nothing if their data is logged anyway.
     if (name == "appendonly" && redis::is_word(args[i + 1], "NO")) continue;
     const auto known = std::find_if(settings.begin(), settings.end(),
                                     [&](const auto& each) { return each.first == name; });
     if (known == settings.end())
-      return RedisReply::error(absl::StrCat(
-          "ERR Unknown option or number of arguments for CONFIG SET - '", args[i], "'"));
+      return done(RedisReply::error(absl::StrCat(
+          "ERR Unknown option or number of arguments for CONFIG SET - '", args[i], "'")));
     if (!absl::EqualsIgnoreCase(args[i + 1], known->second))
-      return refused(i, "can't set immutable config");
+      return refuse(i, "can't set immutable config");
   }
-  if (classes.has_value()) access_.pubsub.set_event_classes(*classes);
-  return RedisReply::ok();
+  const auto set_rest = [this, classes, done](RedisReply reply) {
+    if (classes.has_value() && !reply.is_error()) access_.pubsub.set_event_classes(*classes);
+    done(std::move(reply));
+  };
+  if (!limit.has_max_bytes() && !limit.has_eviction()) return set_rest(RedisReply::ok());
+  set_size_limit(std::move(limit)).start(set_rest);
 }
 
 RedisReply RedisClient::no_such_subcommand(const Args& args,
@@ -182,6 +226,9 @@ void RedisClient::config(const Args& args, const Done& done) {
   if (what == "GET" && args.size() > 2) {
     std::vector<RedisReply> found;
     auto settings = fixed_settings(access_.durability);
+    const redis::SizeLimit limit = size_limit();
+    settings.emplace_back(kMaxMemory, absl::StrCat(limit.max_bytes));
+    settings.emplace_back(kMaxMemoryPolicy, redis::name_of(limit.eviction));
     settings.emplace_back(kKeyEvents, access_.pubsub.event_classes());
     for (const auto& [name, value] : settings) {
       bool is_asked = false;
@@ -193,7 +240,7 @@ void RedisClient::config(const Args& args, const Done& done) {
     }
     return done(RedisReply::list(Kind::kMap, std::move(found)));
   }
-  if (what == "SET" && args.size() > 3 && args.size() % 2 == 0) return done(set_config(args));
+  if (what == "SET" && args.size() > 3 && args.size() % 2 == 0) return set_config(args, done);
   if (what == "RESETSTAT" && args.size() == 2) {
     access_.commands = 0;
     access_.errors.clear();

@@ -337,9 +337,9 @@ TEST_F(RedisServerTest, WhatProgramsReadAboutTheServer) {
   EXPECT_EQ(client.ask("HELLO 3|INFO replication").substr(0, 2), "%7");
   EXPECT_EQ(client.ask("INFO replication"),
             "=52|txt:# Replication|role:master|connected_slaves:0||");
-  EXPECT_EQ(client.ask("CONFIG SET save \"\" maxmemory 0|CONFIG SET maxmemory 5|CONFIG SET x y|"
+  EXPECT_EQ(client.ask("CONFIG SET save \"\" maxmemory 0|CONFIG SET databases 5|CONFIG SET x y|"
                        "CONFIG SET save|CONFIG x|COMMAND DOCS"),
-            "+OK|-ERR CONFIG SET failed (possibly related to argument 'maxmemory') - can't set "
+            "+OK|-ERR CONFIG SET failed (possibly related to argument 'databases') - can't set "
             "immutable config|-ERR Unknown option or number of arguments for CONFIG SET - 'x'|"
             "-ERR wrong number of arguments for 'config|set' command|"
             "-ERR unknown subcommand 'x'. Try CONFIG HELP.|"

@@ -212,6 +212,8 @@ class Cluster {
   void stop(std::size_t node);  // an orderly stop: synced, and recorded as clean
   // Of disk space; "": none. For `full_ms` there is no space at all.
   void set_low_disk(std::size_t node, const std::string& why, std::int64_t full_ms = 0);
+  // Of the database redis0, at every node from now on.
+  void set_size_limit(std::uint64_t max_bytes, redis::Eviction eviction);
   void pause(std::size_t node, std::int64_t ms);  // takes no turn for so long; its connections stay
 
   void backup(std::size_t node);  // remembers the disk as it is
@@ -446,6 +448,7 @@ class Cluster {
   std::uint64_t bytes_sent_ = 0;
   std::uint64_t heartbeats_sent_ = 0;
   std::vector<std::string> warnings_;
+  redis::SizeLimits size_limits_;
 };
 
 }  // namespace kv::sim

@@ -301,6 +301,7 @@ void Cluster::make_cores(std::size_t node, bool keep_actors, bool is_same_disk) 
         std::make_unique<Core>(options, ring, index_of(node), *body.engine, Rng(body.rng.next()));
     if (!made.core->recover(keep_actors, is_same_disk).ok()) return crash(node, Disk::kKept);
     deliver(node, shard, Tick{});
+    if (!size_limits_.empty()) deliver(node, shard, NewSizeLimits{size_limits_});
   }
   const bool synced = body.engine->unsynced() == 0;  // recover() sees to it
   if (synced && observer_ != nullptr) observer_->on_synced(node);
@@ -309,6 +310,15 @@ void Cluster::make_cores(std::size_t node, bool keep_actors, bool is_same_disk) 
 void Cluster::set_low_disk(std::size_t node, const std::string& why, std::int64_t full_ms) {
   for (std::size_t shard = 0; shard < nodes_[node].shards.size(); ++shard)
     deliver(node, shard, DiskSpaceChanged{why, after_ms(now_at(node).mono, full_ms)});
+}
+
+void Cluster::set_size_limit(std::uint64_t max_bytes, redis::Eviction eviction) {
+  storage::Bucket database{PolicyKind::kRedis, "redis0"};
+  database.is_single_partition = options_.redis_is_single_partition;
+  size_limits_ = {{database.name, {database, max_bytes, eviction}}};
+  for (std::size_t node = 0; node < nodes_.size(); ++node)
+    for (std::size_t shard = 0; shard < nodes_[node].shards.size(); ++shard)
+      deliver(node, shard, NewSizeLimits{size_limits_});
 }
 
 void Cluster::pause(std::size_t node, std::int64_t ms) {

@@ -138,6 +138,7 @@ std::optional<ClientGet> CommandExecutor::start(Step& step, ClientCommand comman
   Task task(std::move(command));
   task.number = ++last_number_;
   task.came_at = step.now.mono;
+  route_by_limit(task);
   if (is_full(task)) {
     answer(step, task, unavailable(kTooMany));
     return std::nullopt;
@@ -327,6 +328,7 @@ void CommandExecutor::on_request(Step& step, NodeIndex from, Partition partition
             from);
   task.follows = request.follows;
   task.is_passed_on = request.is_passed_on;
+  route_by_limit(task);
   if (task.writes && arrival->is_stale) return answer(step, task, unavailable("the node stalled"));
   peer_commands_.open(from, request.request);
   execute(step, std::move(task));

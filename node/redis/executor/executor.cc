@@ -124,7 +124,7 @@ bool CommandExecutor::advance(Step& step, Deferred& deferred, bool is_new, bool 
     }
     if (turn == PeerCommands::Turn::kLater) return wait_on(step, deferred, Wait::kForTurn);
     if ((task.route.from.has_value() || !is_new) && !stays(step, task, is_new)) return true;
-    if (const Wait wait = why_wait(deferred); wait != Wait::kNo)
+    if (const Wait wait = why_wait(step, deferred); wait != Wait::kNo)
       return wait_on(step, deferred, wait);
   }
   if (is_new_turn || !deferred.is_long) {
@@ -186,7 +186,7 @@ void CommandExecutor::reject_deferred(Step& step, std::optional<NodeIndex> sende
   note_all_deferred();
 }
 
-CommandExecutor::Wait CommandExecutor::why_wait(const Deferred& deferred) {
+CommandExecutor::Wait CommandExecutor::why_wait(const Step& step, const Deferred& deferred) {
   const ClientCommand& command = deferred.task;
   const Replica& here = replicas_.at(command.partition);
   if (deferred.task.needs_primary &&
@@ -195,7 +195,8 @@ CommandExecutor::Wait CommandExecutor::why_wait(const Deferred& deferred) {
   bool lacks = !here.clock().covers(command.after);
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
   if (lacks) return Wait::kForWrites;
-  return is_held_up(deferred) ? Wait::kForKey : Wait::kNo;
+  if (is_held_up(deferred)) return Wait::kForKey;
+  return !sizes_.empty() && waits_for_room(step, deferred) ? Wait::kForRoom : Wait::kNo;
 }
 
 // By another one that takes several turns. One that has done a part holds its keys against all,
@@ -319,6 +320,9 @@ RedisReply CommandExecutor::too_late(const Deferred& deferred, Wait wait) const 
   if (wait == Wait::kForPrimary)
     return unavailable(absl::StrCat(
         self, " is to be the primary, and has yet to hear what the other replicas have"));
+  if (wait == Wait::kForRoom)
+    return unavailable(absl::StrCat("the database is over its size limit, and ", self,
+                                    " has not made room in time"));
   if (wait != Wait::kForWrites) return unavailable("commands that came earlier take long");
   RedisReply lacks = unavailable(
       absl::StrCat("the replica at ", self,
@@ -361,8 +365,13 @@ bool CommandExecutor::run_turn(Step& step, Task& task, bool at_once) {
     tell_clock(step, task);
     return true;
   }
+  if (command.args.front() == redis::kCountBytes) {
+    finish(step, task, count_bytes(step, command), true);
+    return true;
+  }
   const bool is_enough = own_quorum(command).suffices();
   runner_.set_grant(command.grant);
+  runner_.set_full(!sizes_.empty() && room_for(step, task) == redis::Room::kNone);
   std::optional<RedisReply> reply =
       command.args.front() == kCountOnDisk
           ? count_on_disk(step, command)
@@ -370,6 +379,7 @@ bool CommandExecutor::run_turn(Step& step, Task& task, bool at_once) {
               return runner_.run(step, partition, database_of(command), command.args, task.progress,
                                  at_once);
             });
+  if (runner_.take_rejected()) note_rejected(command.database, partition);
   push(step, task, is_enough);
   publish_events(step, partition);
   if (!reply.has_value()) {
@@ -475,6 +485,7 @@ void CommandExecutor::expire(Step& step) {
   runner_.begin_turn();
   election_.tick(step);
   serve_reads(step);
+  if (!sizes_.empty()) enforce_limits(step);
   resume(step, true);
   hand_over_when_ready(step);
   while (!gathering_.empty()) {
@@ -486,11 +497,13 @@ void CommandExecutor::expire(Step& step) {
   expire_waits(step);
   expire_unconfirmed(step);
   answer_hand_over(step);
+  plan_sizes(step);
 }
 
 Instant CommandExecutor::next_deadline() const {
-  Instant next = std::min({waits_.next_deadline(), election_.next_deadline(),
-                           lanes_.next_deadline(), unconfirmed_.next_deadline(), deferred_wake_});
+  Instant next =
+      std::min({waits_.next_deadline(), election_.next_deadline(), lanes_.next_deadline(),
+                unconfirmed_.next_deadline(), deferred_wake_, next_sizes_, next_report_});
   for (const auto& [request, group] : asked_) next = std::min(next, group.until);
   for (const ClientControl& leave : leaving_) next = std::min(next, leave.deadline);
   return next;

@@ -95,6 +95,15 @@ class CommandExecutor {
   std::size_t primaries() const { return election_.count_here(); }
   void set_low_disk(std::string why) { runner_.set_low_disk(std::move(why)); }
 
+  // Size limits (eviction.cc).
+  void set_size_limits(const redis::SizeLimits& limits);
+  std::map<std::string, redis::DatabaseStatus> sizes() const {
+    return sizes_.status(neighbours_.self);
+  }
+  bool on_uses(const Step& step, const Publication& publication);  // false: it is no such report
+  bool is_strict_full(std::string_view database, Partition partition);
+  void note_rejected(std::string_view database, Partition partition);
+
   // For the router (Routable).
   static constexpr RouteKind kKind = RouteKind::kCommand;
   Candidates candidates(const Step& step, const Task& task) const;
@@ -129,7 +138,15 @@ class CommandExecutor {
     bool is_long = false;          // it has what it needs, and goes on in every turn
     std::set<std::string> keys{};  // that it holds meanwhile
   };
-  enum class Wait : std::uint8_t { kNo, kForTurn, kForKey, kForPrimary, kForWrites, kForCopy };
+  enum class Wait : std::uint8_t {
+    kNo,
+    kForTurn,
+    kForKey,
+    kForPrimary,
+    kForWrites,
+    kForCopy,
+    kForRoom
+  };
 
   struct Unconfirmed {
     Task task;  // without its arguments
@@ -184,7 +201,7 @@ class CommandExecutor {
   bool stays(Step& step, Task& task, bool is_new);
   void reject(Step& step, Task& task, const std::string& why);
   void reject_deferred(Step& step, std::optional<NodeIndex> sender, const std::string& why);
-  Wait why_wait(const Deferred& deferred);
+  Wait why_wait(const Step& step, const Deferred& deferred);
   bool is_held_up(const Deferred& deferred) const;
   bool ends_waiting(Step& step, Deferred& deferred, Wait wait);
   bool wait_on(Step& step, Deferred& deferred, Wait wait);
@@ -200,6 +217,21 @@ class CommandExecutor {
   RedisReply count_on_disk(Step& step, const ClientCommand& command);
   void answer(Step& step, Task& task, RedisReply reply, std::uint32_t acks = 0, Clock has = {});
   static void send(Step& step, NodeIndex to, Partition partition, CommandReply reply);
+
+  // Size limits (eviction.cc).
+  void route_by_limit(Task& task);
+  redis::Room room_for(const Step& step, const Task& task);
+  bool waits_for_room(const Step& step, const Deferred& deferred);
+  RedisReply count_bytes(Step& step, const ClientCommand& command);
+  bool may_evict_here(const Step& step, Partition partition);
+  bool is_held(Partition partition, const std::string& database, const std::string& key) const;
+  bool evict(Step& step, Partition partition, const storage::Bucket& database,
+             const std::string& key);
+  void look_at_sizes(Step& step);
+  std::int64_t enforce_limit(Step& step, redis::DatabaseSizes::Database& database,
+                             Partition partition, bool is_due, std::size_t& budget);
+  void enforce_limits(Step& step);
+  void plan_sizes(Step& step);
 
   // What is not a command (control.cc).
   void await(Step& step, const ClientControl& control);
@@ -251,6 +283,12 @@ class CommandExecutor {
   std::vector<Partition> handed_over_;
   LeafWatch& leaves_;
   Waits waits_;
+
+  redis::DatabaseSizes sizes_{leaves_, neighbours_.ring};
+  Instant next_sizes_ = kNever;  // the next turn of counting and evicting
+  Instant next_look_at_sizes_ = kNever;
+  Instant next_report_ = kNever;  // of the keys that were used here
+  std::size_t first_size_ = 0;    // among the counts: where the next turn begins
 };
 
 }  // namespace kv

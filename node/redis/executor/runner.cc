@@ -89,6 +89,10 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
                                              Progress& progress, bool at_once) {
   KV_CHECK(replicas_.contains(partition), "only a replica of the partition carries a command out");
   client_command_ = &args;
+  if (is_full_ && redis::adds_data(args)) {
+    has_rejected_ = true;
+    return redis::out_of_memory(args);
+  }
   if (progress.steps != nullptr) return take_steps(step, partition, database, progress);
   if (progress.has_begun()) return resume(step, partition, database, args, progress);
   if (args.front() == kListKeys) return redis::list_keys(args, keyspace(step, partition, database));
@@ -184,6 +188,11 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
   const absl::Status applied = key.apply(replica, step.tx, hlc_, deltas_, progress != nullptr);
   if (key.is_being_read()) return std::nullopt;
   if (!applied.ok()) return not_applied(step, applied);
+  // A string that was set has the time of its use in its version.
+  if (sizes_ != nullptr && !command->has(redis::kNoTouch | redis::kFreesSpace) &&
+      (deltas_.size() == written || !storage::is_string(deltas_.back().key)) &&
+      key.type() != redis::Type::kNone)
+    sizes_->note_use(partition, database.name, args.at(1), step.now.wall);
   if (deltas_.size() > written && !expired.empty()) tell_expired(expired);
   std::vector<redis::Key::Change> rest = key.take_rest();
   if (rest.empty()) {
@@ -224,7 +233,9 @@ void CommandRunner::tell(Step& step, Partition partition, const storage::Bucket&
   const std::string& key = args.at(1);
   const bool is_there = exists(step, partition, database, key);
   for (std::string& name : redis::key_events::names(args, *client_command_, reply, is_there)) {
-    if (wanted == KeyEvents::kEnds && name != redis::key_events::kDeleted) continue;
+    if (wanted == KeyEvents::kEnds && name != redis::key_events::kDeleted &&
+        name != redis::key_events::kEvicted)
+      continue;
     published_.push_back({redis::key_events::kChannel,
                           redis::key_events::encode({database.name, std::move(name), key})});
   }
@@ -322,6 +333,12 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
     if (command[1].starts_with('\1')) return RedisReply::of(0);  // among nodes
     published_.push_back({std::move(command[1]), std::move(command[2])});
     return RedisReply::of(0);  // it is sent once the script's writes are stored
+  }
+  // As in Redis, a script that has written goes on: it would be left half done.
+  if (is_full_ && !together.has_written() && redis::adds_data(command) &&
+      !known->has(redis::kAllKeys)) {
+    has_rejected_ = true;
+    return RedisReply::error(redis::kOutOfMemory);
   }
   if (database.is_single_partition && redis::is_about_all(command)) {
     if (RedisReply error = redis::check_grant_about_all(grant_, command); error.is_error())

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "node/base/rng.h"
+#include "node/redis/eviction/database_sizes.h"
 #include "node/redis/executor/traits.h"
 #include "node/redis/key.h"
 #include "node/redis/key_counts.h"
@@ -79,6 +80,11 @@ class CommandRunner {
   void set_low_disk(std::string why) { low_disk_ = std::move(why); }
   bool is_low_on_disk() const { return !low_disk_.empty(); }
 
+  // The database of the next run() is over its size limit, and has nothing to evict.
+  void set_full(bool is_full) { is_full_ = is_full; }
+  bool take_rejected() { return std::exchange(has_rejected_, false); }  // a command, for that
+  void track_uses(redis::DatabaseSizes* sizes) { sizes_ = sizes; }      // null: nobody does
+
   // It is asked before each command about one key or all keys, also in scripts, and may answer in
   // its place.
   using Intercept = std::function<std::optional<RedisReply>(const Args&)>;
@@ -144,6 +150,9 @@ class CommandRunner {
   redis::ScanCursors cursors_;
   redis::KeyCounts key_counts_;
   std::string low_disk_;
+  bool is_full_ = false;
+  bool has_rejected_ = false;
+  redis::DatabaseSizes* sizes_ = nullptr;
   std::string grant_;
   Intercept intercept_;
   std::vector<Delta> deltas_;

@@ -103,7 +103,10 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
     if (args.front() == redis::kDigest) return RedisReply::of(std::to_string(draft.fence().bits));
     return std::nullopt;
   });
+  const Partition of_key = neighbours_.ring.partition_of(operation.write.key);
+  runner.set_full(limits_.is_full(database.name, of_key));
   RedisReply reply = run_there(operation.args);
+  if (runner.take_rejected()) limits_.note_rejected(database.name, of_key);
   if (uses_others) return answered(one_key_only());
   if (bytes_of(reply) > kMaxSentBytes)
     return answered(RedisReply::error(

@@ -5,7 +5,10 @@
 // Not thread-safe: one shard owns it.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "node/redis/executor/runner.h"
 #include "node/redis/executor/time_debts.h"
@@ -19,14 +22,22 @@ RedisReply one_key_only();
 
 class StrictCommands final : public strict::Commands {
  public:
+  // About the size limit of a database, in one partition.
+  struct Limits {
+    std::function<bool(std::string_view database, Partition)> is_full;
+    std::function<void(std::string_view database, Partition)> note_rejected;
+  };
+
   // What is given by reference outlives it.
   StrictCommands(const Neighbours& neighbours, TimeDebts& debts, Rng rng,
-                 redis::RunScript run_script, const redis::WantsKeyEvents& wants_key_events)
+                 redis::RunScript run_script, const redis::WantsKeyEvents& wants_key_events,
+                 Limits limits)
       : neighbours_(neighbours),
         debts_(debts),
         rng_(rng),
         run_script_(debts.limited(std::move(run_script))),
-        wants_key_events_(wants_key_events) {}
+        wants_key_events_(wants_key_events),
+        limits_(std::move(limits)) {}
 
   absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const override;
   bool writes(const redis::Args& args) const override { return is_write(args); }
@@ -50,6 +61,7 @@ class StrictCommands final : public strict::Commands {
   Rng rng_;
   const redis::RunScript run_script_;
   const redis::WantsKeyEvents& wants_key_events_;
+  const Limits limits_;
   const storage::MemoryEngine empty_;
 };
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/parts.h"
@@ -34,6 +35,18 @@ Args undoing(const Args& taking, const RedisReply& taken) {
   for (auto item = taken.items.rbegin(); item != taken.items.rend(); ++item)
     back.push_back(item->text);
   return back;
+}
+
+// The internal commands are the second choice, since older nodes do not know them.
+void put_back(const Runner& runner, const Args& back, const Done& done) {
+  runner.run(back, [runner, back, done](const RedisReply& reply) {
+    if (!reply.is_error() || failure_of(reply) != RedisFailure::kNoSpace) return done({});
+    Args again = back;
+    again[0] = back[0] == "ZADD"    ? kPutBackScored
+               : back[0] == "LPUSH" ? kPutBackLeft
+                                    : kPutBackRight;
+    runner.run(std::move(again), [done](const RedisReply&) { done({}); });
+  });
 }
 
 // [key, element] or [key, member, score].
@@ -274,28 +287,28 @@ void take_any(const Runner& runner, const Waiting& waiting, const std::function<
         if (is_nothing(taken)) return done(no_array());
         const Args& take = waiting.takes[replies.size() - 1];
         if (is_wanted()) return done(waiting.show(take[1], std::move(taken)));
-        runner.run(undoing(take, taken), [done](const RedisReply&) { done({}); });
+        put_back(runner, undoing(take, taken), done);
       },
       is_last);
 }
 
 std::vector<Command> move_commands() {
   return {
-      {"RENAME", 3, kReadModifyWrite, rename, kTwoKeys, "rename_to"},
-      {"RENAMENX", 3, kReadModifyWrite, rename, kTwoKeys, "rename_to"},
+      {"RENAME", 3, kReadModifyWrite | kAddsNoData, rename, kTwoKeys, "rename_to"},
+      {"RENAMENX", 3, kReadModifyWrite | kAddsNoData, rename, kTwoKeys, "rename_to"},
       {"COPY", -3, kReadModifyWrite | kReadsFirstKey, copy, kTwoKeys, "copy_to"},
       {"LMOVE", 5, kReadModifyWrite, move_element, kTwoKeys},
       {"RPOPLPUSH", 3, kReadModifyWrite, move_element, kTwoKeys},
-      {"LMPOP", -4, kReadModifyWrite, pop_any, kCountedKeys},
-      {"ZMPOP", -4, kReadModifyWrite, pop_any, kCountedKeys},
-      {"BLPOP", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
-      {"BRPOP", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
+      {"LMPOP", -4, kReadModifyWrite | kAddsNoData, pop_any, kCountedKeys},
+      {"ZMPOP", -4, kReadModifyWrite | kAddsNoData, pop_any, kCountedKeys},
+      {"BLPOP", -3, kReadModifyWrite | kBlocking | kAddsNoData, take_at_once, kKeysAndTimeout},
+      {"BRPOP", -3, kReadModifyWrite | kBlocking | kAddsNoData, take_at_once, kKeysAndTimeout},
       {"BLMOVE", 6, kReadModifyWrite | kBlocking, take_at_once, kTwoKeys},
       {"BRPOPLPUSH", 4, kReadModifyWrite | kBlocking, take_at_once, kTwoKeys},
-      {"BLMPOP", -5, kReadModifyWrite | kBlocking, take_at_once, kWordAndCountedKeys},
-      {"BZPOPMIN", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
-      {"BZPOPMAX", -3, kReadModifyWrite | kBlocking, take_at_once, kKeysAndTimeout},
-      {"BZMPOP", -5, kReadModifyWrite | kBlocking, take_at_once, kWordAndCountedKeys},
+      {"BLMPOP", -5, kReadModifyWrite | kBlocking | kAddsNoData, take_at_once, kWordAndCountedKeys},
+      {"BZPOPMIN", -3, kReadModifyWrite | kBlocking | kAddsNoData, take_at_once, kKeysAndTimeout},
+      {"BZPOPMAX", -3, kReadModifyWrite | kBlocking | kAddsNoData, take_at_once, kKeysAndTimeout},
+      {"BZMPOP", -5, kReadModifyWrite | kBlocking | kAddsNoData, take_at_once, kWordAndCountedKeys},
   };
 }
 

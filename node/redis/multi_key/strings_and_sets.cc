@@ -198,7 +198,7 @@ std::vector<Command> multi_string_and_set_commands() {
       {"SUNIONSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
       {"SDIFFSTORE", -3, kReadModifyWrite | kWritesFirstKey, store_sets, kOnlyKeys},
       {"SINTERCARD", -3, kRead, sintercard, kCountedKeys},
-      {"SMOVE", 4, kReadModifyWrite, smove, kTwoKeys},
+      {"SMOVE", 4, kReadModifyWrite | kAddsNoData, smove, kTwoKeys},
   };
 }
 

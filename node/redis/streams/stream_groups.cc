@@ -204,12 +204,12 @@ bool may_take_many(Key& key, const Args& args, std::size_t most) {
 
 std::vector<Command> stream_group_commands() {
   return {
-      {"XACK", -4, kReadModifyWrite | kNoEvent, xack},
+      {"XACK", -4, kReadModifyWrite | kNoEvent | kAddsNoData, xack},
       {"XPENDING", -3, kRead, xpending},
-      {"XCLAIM", -6, kReadModifyWrite | kNoEvent, xclaim},
-      {"XAUTOCLAIM", -6, kReadModifyWrite | kNoEvent, xautoclaim},
-      {kReadGroup, 7, kReadModifyWrite | kNoEvent, read_group},
-      {kFindGroup, 4, kReadModifyWrite, find_group},
+      {"XCLAIM", -6, kReadModifyWrite | kNoEvent | kAddsNoData, xclaim},
+      {"XAUTOCLAIM", -6, kReadModifyWrite | kNoEvent | kAddsNoData, xautoclaim},
+      {kReadGroup, 7, kReadModifyWrite | kNoEvent | kAddsNoData, read_group},
+      {kFindGroup, 4, kReadModifyWrite | kAddsNoData, find_group},
       {kChangeGroup, -4, kReadModifyWrite, change_group},
       {kDescribeStream, -3, kRead, describe_stream},
   };

@@ -90,7 +90,7 @@ struct SyncEnded {
   std::uint64_t core = 0;  // the one that asked for it
 };
 using Queued = std::variant<Asked, Received, PeerUp, PeerDown, WallHeard, NewTopology,
-                            TopologyHeard, SyncEnded, Inspect, Look>;
+                            TopologyHeard, NewSizeLimits, SyncEnded, Inspect, Look>;
 
 std::size_t bytes_of(const Queued& item) {
   if (const auto* asked = std::get_if<Asked>(&item)) return asked->bytes;
@@ -235,6 +235,7 @@ struct Shard::Impl {
   std::vector<Queued> taken;
   std::deque<Queued> backlog;  // taken from bulk_queue
   bool is_disk_low = false;    // as the core was told
+  NewSizeLimits size_limits;   // likewise
   Instant log_failed_commit_from{};
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
@@ -433,6 +434,9 @@ void Shard::Impl::handle(Queued& item, Now at) {
     core->step(std::move(*topology), at);
   } else if (auto* heard = std::get_if<TopologyHeard>(&item)) {
     core->step(std::move(*heard), at);
+  } else if (auto* limits = std::get_if<NewSizeLimits>(&item)) {
+    size_limits = *limits;
+    core->step(std::move(*limits), at);
   } else if (auto* sync = std::get_if<SyncEnded>(&item)) {
     // A core that started over meanwhile has synced by itself, and has asked for none of these.
     if (sync->core == core_number) core->step(Synced{}, at);
@@ -597,6 +601,7 @@ void Shard::Impl::start_over(const absl::Status& why) {
   if (!recovered.ok()) die(recovered);
   for (std::size_t i = 0; i < up.size(); ++i)
     if (up[i]) core->step(PeerUp{NodeIndex{static_cast<std::uint16_t>(i)}}, now());
+  core->step(NewSizeLimits{size_limits}, now());
   const absl::Status space = engine.room();
   is_disk_low = !space.ok();
   if (is_disk_low)
@@ -702,6 +707,7 @@ void Shard::post(PeerUp event) { impl_->post(event); }
 void Shard::post(PeerDown event) { impl_->post(event); }
 void Shard::post(WallHeard event) { impl_->post(event); }
 void Shard::post(NewTopology event) { impl_->post(std::move(event)); }
+void Shard::post(NewSizeLimits event) { impl_->post(std::move(event)); }
 void Shard::post(TopologyHeard event) { impl_->post(std::move(event)); }
 
 void Shard::look(std::function<void(const Core&)> callback) {

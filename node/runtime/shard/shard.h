@@ -116,6 +116,8 @@ class Shard {
   void post(NewTopology event);
   void post(TopologyHeard event);  // to the first shard
 
+  void post(NewSizeLimits event);
+
   // How often a commit has changed the catalog, if this shard has it. It counts before anybody hears of the commit.
   std::uint64_t catalog_changes() const;
 

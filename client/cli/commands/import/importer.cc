@@ -78,7 +78,12 @@ ExitCode Importer::run() {
     log_.interrupted(*ended_early_at_);
   } else {
     check_end();
+    for (const client::Failure& failure : targets_.set_limits()) log_.failed(failure);
   }
+  if (targets_.has_limits())
+    log_.remarked(
+        "the size limits of the backup are not set yet. Once all records are stored: zgrep "
+        "'^{\"name\"' FILE | kv import -");
   const ExitCode code = log_.finish();
   return interrupt_.seen() ? kInterrupted : code;
 }

@@ -15,6 +15,10 @@ client::Failure named(const std::string& bucket, client::Failure failure) {
   return failure;
 }
 
+bool has_limit(const client::Bucket& bucket) {
+  return bucket.max_bytes > 0 || !bucket.eviction.empty();
+}
+
 }  // namespace
 
 std::optional<client::Failure> Targets::load() {
@@ -46,6 +50,8 @@ std::optional<client::Failure> Targets::obstacle(const client::Bucket& wanted) {
   client::Bucket same = there->second;
   same.n = wanted.n;
   same.spread = wanted.spread;  // a database takes the keys of either kind
+  same.max_bytes = wanted.max_bytes;
+  same.eviction = wanted.eviction;
   if (same == wanted) return std::nullopt;
   return named(wanted.name, {.code = absl::StatusCode::kAlreadyExists,
                              .message = absl::StrCat(
@@ -64,12 +70,30 @@ std::vector<client::Failure> Targets::make(const std::vector<client::Bucket>& wa
       failures.push_back(*std::move(failure));
   if (!failures.empty()) return failures;
   for (const client::Bucket& bucket : wanted) {
-    if (buckets_.contains(bucket.name)) continue;
+    // A database that has a limit of its own keeps that.
+    const auto there = buckets_.find(bucket.name);
+    if (has_limit(bucket) && (there == buckets_.end() || !has_limit(there->second)))
+      limited_.push_back(bucket);
+    if (there != buckets_.end()) continue;
     const client::Result<client::Bucket> made = client_.create_bucket(bucket, options_.timeout);
     if (!made.ok()) return {named(bucket.name, made.failure())};
     buckets_[bucket.name] = bucket;
   }
   return {};
+}
+
+std::vector<client::Failure> Targets::set_limits() {
+  std::vector<client::Failure> failures;
+  for (const client::Bucket& bucket : std::exchange(limited_, {})) {
+    client::BucketLimit limit{.max_bytes = bucket.max_bytes};
+    if (!bucket.eviction.empty()) limit.eviction = bucket.eviction;
+    const auto set = client_.set_bucket_limit(bucket.name, limit, options_.timeout);
+    if (set.ok()) continue;
+    client::Failure failure = set.failure();
+    failure.message = absl::StrCat("its size limit is not restored: ", failure.message);
+    failures.push_back(named(bucket.name, std::move(failure)));
+  }
+  return failures;
 }
 
 client::Result<std::string> Targets::policy_of(const std::string& bucket) {

@@ -24,6 +24,11 @@ class Targets {
   // same values.
   std::vector<client::Failure> make(const std::vector<client::Bucket>& wanted);
 
+  // Gives them the size limits of the backup. That comes after the records, or some of those could
+  // be evicted or rejected.
+  std::vector<client::Failure> set_limits();
+  bool has_limits() const { return !limited_.empty(); }  // that are yet to be set
+
   // "": of the bucket that the command names. kNotFound: there is no such bucket.
   client::Result<std::string> policy_of(const std::string& bucket);
 
@@ -40,6 +45,7 @@ class Targets {
   client::Client& client_;
   bool loaded_ = false;
   std::map<std::string, client::Bucket> buckets_;
+  std::vector<client::Bucket> limited_;
 };
 
 }  // namespace kv::cli
