@@ -111,7 +111,10 @@ TEST(RedisCache, ItsLimitHoldsAtAllNodesAfterRestartsAndInABackup) {
   for (const char* id : {"n1", "n2", "n3"}) cluster.start(id);
   cluster.await_connected();
   EXPECT_TRUE(evicts("n1"));
-  EXPECT_THAT(run({.argv = {"curl", "-s", cluster.node("n2").metrics + "/metrics"}}).out,
+  const std::string fetch =
+      "import urllib.request as r; print(r.build_opener(r.ProxyHandler({})).open('http://" +
+      cluster.node("n2").metrics + "/metrics').read().decode())";
+  EXPECT_THAT(run({.argv = {"/usr/bin/python3", "-c", fetch}}).out,
               HasSubstr("dunlin_database_max_bytes{database=\"redis0\"} 50000\n"));
 
   const std::string with_limit = shown();
