@@ -122,6 +122,8 @@ TEST_P(SizeLimit, WritesKeepTheCountThatReadingAllKeysGives) {
       run(rng.below(3), commands[rng.below(commands.size())]);
     }
     cluster_.run_for(2000);
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.is_quiet(); }, 30'000));
+    cluster_.run_for(5000);  // garbage collection goes on in several rounds
     const std::uint64_t kept = settled();
     EXPECT_GT(kept, 10'000U);
     EXPECT_EQ(kept, counted_anew()) << "round " << round;

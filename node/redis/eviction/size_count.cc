@@ -42,6 +42,7 @@ std::string cut_after(std::vector<Item>& items) {
   return prefix;
 }
 
+// As LeafWatch::Resize has it, or the count would drift with each change.
 std::size_t bytes_of_leaf(const Item& leaf, const Hidden& hidden) {
   std::size_t bytes = 0;
   bool is_there = false;
@@ -49,7 +50,7 @@ std::size_t bytes_of_leaf(const Item& leaf, const Hidden& hidden) {
     if (!version.value.has_value()) continue;
     if (!hidden.empty() && hidden.has(storage::policy_of(leaf.key), version)) continue;
     bytes += version.value->size();
-    is_there |= is_value(version);
+    is_there = true;
   }
   return bytes + (is_there ? leaf.key.size() : 0);
 }

@@ -65,11 +65,13 @@ void SizeRanges::note_resize(std::string_view storage_key, const LeafWatch::Resi
   size.leaves = minus_or_zero(size.leaves, before > 0 ? 1 : 0) + (resize.after > 0 ? 1 : 0);
   if (resize.due.ms != 0) size.until_ms = std::min(size.until_ms, resize.due.ms);
   size.rank = std::min(size.rank, rank);
-  // Counting it again cuts a large one, and joins an empty one with its neighbours.
   const bool is_large =
       size.leaves > 2 * width_ || (size.leaves > 1 && size.stored > 8 * width_ * kBytesPerLeaf);
-  next.is_stale |= size.leaves == 0 || (is_large && resize.after > before);
+  next.is_stale |= is_large && resize.after > before;  // counting it again cuts it
+  const bool is_emptied = size.leaves == 0 && size.stored == 0 && !next.is_stale;
+  if (is_emptied) size = {};
   assign(range, next);
+  if (is_emptied) join_around(storage_key);
 }
 
 void SizeRanges::note_change(const storage::KeyRange& span, bool is_gone) {
@@ -119,19 +121,20 @@ void SizeRanges::lower_rank(std::string_view storage_key, std::int64_t rank) {
   assign(range, next);
 }
 
-bool SizeRanges::join_next(Ranges::iterator range) {
+bool SizeRanges::join_next(Ranges::iterator range, std::size_t most_leaves) {
   const auto next = std::next(range);
   if (next == ranges_.end() || range->second.is_stale || next->second.is_stale) return false;
   Size both = range->second.size;
   const Size& other = next->second.size;
-  const bool is_one_empty = both.leaves == 0 || other.leaves == 0;
+  // An empty range may span many of the engine's tombstones, which each read would have to skip.
+  if ((both.leaves == 0) != (other.leaves == 0) && most_leaves < width_) return false;
   if (both.leaves == 0) both.begins_expired |= other.begins_expired;
   both.live += other.live;
   both.stored += other.stored;
   both.leaves += other.leaves;
   both.until_ms = std::min(both.until_ms, other.until_ms);
   both.rank = std::min(both.rank, other.rank);
-  if (!is_one_empty && (both.leaves > width_ || both.stored > width_ * kBytesPerLeaf)) return false;
+  if (both.leaves > most_leaves || both.stored > most_leaves * kBytesPerLeaf) return false;
   assign(range, {both, false});
   assign(next, {});
   memory_ -= memory_of_range(next->first);
@@ -141,14 +144,14 @@ bool SizeRanges::join_next(Ranges::iterator range) {
 
 void SizeRanges::join_around(std::string_view storage_key) {
   const auto range = holding(storage_key);
-  join_next(range);
-  if (range != ranges_.begin()) join_next(std::prev(range));
+  join_next(range, width_ / 2);
+  if (range != ranges_.begin()) join_next(std::prev(range), width_ / 2);
 }
 
 void SizeRanges::widen() {
   width_ *= 2;
   for (auto range = ranges_.begin(); range != ranges_.end();)
-    if (!join_next(range)) ++range;
+    if (!join_next(range, width_)) ++range;
 }
 
 }  // namespace kv::redis

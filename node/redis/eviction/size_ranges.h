@@ -79,7 +79,7 @@ class SizeRanges {
   Ranges::iterator holding(std::string_view storage_key);
   void add(const std::string& from, const Size& size);
   void assign(Ranges::iterator range, const Range& next);
-  bool join_next(Ranges::iterator range);
+  bool join_next(Ranges::iterator range, std::size_t most_leaves);
 
   const storage::KeyRange all_;
   std::size_t width_;

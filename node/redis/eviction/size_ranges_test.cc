@@ -41,6 +41,16 @@ TEST_F(FourSizeRanges, ALargeKeyStopsCountingBeforeItIsRead) {
   EXPECT_EQ(ranges_.certainly_live(), 0U);
 }
 
+TEST_F(FourSizeRanges, EmptiedOnesAreJoinedOnlyWithEachOther) {
+  const std::size_t before = ranges_.memory();
+  for (const char* key : {"k1", "k3"})
+    for (int i = 0; i < 4; ++i) ranges_.note_resize(key, {100, 0}, SizeRanges::kNoRank);
+  EXPECT_FALSE(ranges_.has_stale());
+  EXPECT_LT(ranges_.memory(), before);
+  ranges_.lower_rank("k5", 1);
+  EXPECT_EQ(ranges_.lowest_ranked().from, "k4") << "to evict from it skips no tombstones";
+}
+
 TEST_F(FourSizeRanges, WiderOnesTakeLessMemory) {
   const std::size_t before = ranges_.memory();
   ranges_.widen();
