@@ -43,6 +43,7 @@ set(KV_FOLDERS
     node/core
     node/runtime/config
     node/runtime/log
+    node/runtime/memory
     node/runtime/tls
     node/runtime/lua51
     node/runtime/rocksdb

@@ -19,6 +19,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B, more than 90 % of the memory that it may use. At the limit the kernel OOM-kills it."
 
+      - alert: DunlinClientMemory
+        expr: increase(dunlin_client_memory_disconnected_total[15m]) > 0
+        annotations:
+          summary: "{{ $labels.instance }} has disconnected clients because memory was short. Its log names them."
+
       - alert: DunlinPeerUnreachable
         expr: dunlin_peer_alive == 0
         for: 2m

@@ -32,7 +32,6 @@
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/stop_limit.h"
 #include "node/server.h"
-#include "node/spare_memory.h"
 
 namespace {
 
@@ -321,7 +320,6 @@ int run(const char* program, const Flags& flags, const kv::Config& config) {
   kv::keep_data_private(flags.data_dir);
   signals.start();
   raise_open_files();
-  const kv::SpareMemory spare_memory;
   auto server = kv::Server::start({config, flags.node, flags.data_dir, flags.client_netns,
                                    flags.join, [&] { signals.ask_to_rejoin(); }});
   absl::Status status = server.status();

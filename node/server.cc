@@ -27,7 +27,9 @@
 #include "node/ring/topology_codec.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
+#include "node/runtime/lua51/redis_script.h"
 #include "node/runtime/lua51/script_log.h"
+#include "node/runtime/memory/budget.h"
 #include "node/runtime/rocksdb/machine_memory.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/pause_detector.h"
@@ -36,6 +38,7 @@
 #include "node/service/overview/overview_report.h"
 #include "node/service/overview/status_report.h"
 #include "node/service/strict_databases.h"
+#include "node/spare_memory.h"
 #include "node/ticker.h"
 
 namespace kv {
@@ -49,6 +52,15 @@ constexpr std::chrono::milliseconds kTickPeriod{1000};
 // Above every limit of ours, so that ours give the error.
 constexpr int kMaxClientMessageBytes = 16 << 20;
 
+MemoryBudget::Options budget_of(const MemoryPlan& plan) {
+  return {.client_bytes = plan.clients,
+          .reserved = {{"process", plan.process},
+                       {"block_cache", plan.block_cache},
+                       {"key_cache", plan.key_cache},
+                       {"write_buffers", plan.write_buffers},
+                       {"replication", plan.replication}}};
+}
+
 }  // namespace
 
 struct Server::Impl {
@@ -60,6 +72,7 @@ struct Server::Impl {
   absl::Status start_on_disk();
   absl::Status open_storage();
   absl::Status recover_shards();
+  absl::Status start_budget();
   absl::Status start_peers();
   void start_authorizer();
   void make_services();
@@ -90,6 +103,9 @@ struct Server::Impl {
   NodeIndex self;
 
   // Later ones use earlier ones.
+  const MemoryPlan plan = memory_plan(options.config);
+  const SpareMemory spare_memory{plan.spare};
+  MemoryBudget memory{budget_of(plan)};
   const std::unique_ptr<tls::Setup> tls_setup = std::make_unique<tls::Setup>();
   PauseDetector pause_detector;
   RequestMeter request_meter;
@@ -103,6 +119,7 @@ struct Server::Impl {
   std::unique_ptr<WatchHub> watch_hub;
   PubSub pubsub;
   std::unique_ptr<Shards> shards;
+  std::vector<std::shared_ptr<void>> memory_sources;
   std::unique_ptr<Readiness> readiness;
   std::unique_ptr<PeerNetwork> network;
   std::unique_ptr<auth::Authorizer> authorizer;
@@ -176,6 +193,7 @@ absl::Status Server::Impl::open_storage() {
 absl::Status Server::Impl::recover_shards() {
   WatchHub::Options watch;
   watch.max_watchers = options.config.limits.max_watchers;
+  watch.should_wait = [this] { return memory.should_wait(MemoryKind::kGrpcResponses); };
   watch_hub = std::make_unique<WatchHub>(directory.engine(), ring().catalog(), watch);
   std::vector<std::unique_ptr<Shard>> all;
   for (std::uint32_t i = 0; i < shard_count(options.config, ring()); ++i) {
@@ -185,6 +203,7 @@ absl::Status Server::Impl::recover_shards() {
     shard.on_published = [this](const std::string& channel, const std::string& payload) {
       pubsub.deliver(channel, payload);
     };
+    shard.on_missed = [this](PublicationKind kind) { pubsub.note_missed(kind); };
     shard.on_commit = [this] {
       watch_hub->committed();
       if (readiness->lacks_data()) ticker.poke();
@@ -206,6 +225,21 @@ absl::Status Server::Impl::recover_shards() {
     if (!recovered.ok()) return recovered;
   }
   return record_recovered(directory.engine(), directory.identity());
+}
+
+absl::Status Server::Impl::start_budget() {
+  for (const auto& shard : shards->all())
+    memory_sources.push_back(
+        memory.add_source(MemoryKind::kRequests, [of = shard.get()] { return of->held_bytes(); }));
+  memory_sources.push_back(
+      memory.add_source(MemoryKind::kWatchers, [this] { return watch_hub->bytes(); }));
+  memory_sources.push_back(memory.add_source(MemoryKind::kLuaStates, scripts::idle_state_bytes,
+                                             scripts::drop_idle_state));
+  memory.start();
+  log::info(absl::StrCat("the memory budget is ", plan.total() / kMiB,
+                         " MiB, of which caches have ", (plan.block_cache + plan.key_cache) / kMiB,
+                         " and clients ", plan.clients / kMiB));
+  return absl::OkStatus();
 }
 
 absl::Status Server::Impl::start_peers() {
@@ -285,6 +319,7 @@ void Server::Impl::make_status_report() {
       .authorizer = *authorizer,
       .operations = *operations,
       .meter = request_meter,
+      .memory = memory,
       .links = [this] { return network->links(); },
       .client_address_of = [this](const auto& id) { return network->addresses().of(id).client; },
       .can_rejoin = [this](const Ring& now) { return member_to_name(options, now) == nullptr; },
@@ -313,10 +348,11 @@ absl::Status Server::Impl::start_clients() {
       },
       operations->buckets(), *inspection, *layout, *cluster_control);
   ticker.start(kTickPeriod, [this] { tick(); });
+  const ClientConnections::Options clients{
+      .memory = &memory, .requires_login = [this] { return authorizer->is_login_required(); }};
   return client_listener.start(
       {own().listen_client.empty() ? own().client : own().listen_client, options.client_netns,
-       kMaxClientMessageBytes, true, storage::lowest_client_socket(),
-       4 * memory_plan(options.config).max_pending_bytes, tls_setup.get()},
+       kMaxClientMessageBytes, true, storage::lowest_client_socket(), clients, tls_setup.get()},
       {key_value_service.get(), admin_service.get()});
 }
 
@@ -335,7 +371,7 @@ absl::Status Server::Impl::start_redis() {
   redis.is_member = [this] { return ring().is_member(self); };
   redis.address_of = [this](const std::string& id) { return network->redis_address_of(id); };
   redis.max_commands = options.config.limits.max_pending_requests / 2;
-  redis.max_held_bytes = memory_plan(options.config).max_pending_bytes;
+  redis.memory = &memory;
   redis.was_paused = [this] { return pause_detector.is_just_over(monotonic_now()); };
   if (const std::string& path = options.config.server.redis_password_file; !path.empty()) {
     absl::StatusOr<std::string> password = read_password(path);
@@ -449,8 +485,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(const ServerOptions& optio
 }
 
 absl::Status Server::open() {
-  for (const auto step : {&Impl::start_tls, &Impl::start_monitoring, &Impl::start_on_disk,
-                          &Impl::start_peers, &Impl::start_clients, &Impl::start_redis}) {
+  for (const auto step :
+       {&Impl::start_tls, &Impl::start_monitoring, &Impl::start_on_disk, &Impl::start_budget,
+        &Impl::start_peers, &Impl::start_clients, &Impl::start_redis}) {
     const absl::Status status = ((*impl_).*step)();
     if (!status.ok()) return status;
   }

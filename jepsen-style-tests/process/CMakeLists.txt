@@ -50,7 +50,7 @@ unset(arg_TIMEOUT)
 set(around_the_core kvnode kv_server kv_access kv_admission kv_grpc kv_metrics kv_overview kv_reports kv_redis_server kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_sha1 kv_shards kv_rocksdb_engine kv_config)
 list(TRANSFORM around_the_core REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>")
 kv_binary(kvnode_planted SRCS planted_bug.cc ${around_the_core}
-          DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_version kv_log kv_tls OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
+          DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_version kv_log kv_memory kv_tls OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
                kv_rocksdb gRPC::grpc++_reflection)
 kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted_test.cc DEPS kv_e2e_harness)
 

@@ -571,5 +571,51 @@ TEST_F(OneCore, ADebtThatIsAlwaysPaidDoesNotAge) {
   }
 }
 
+// The core plays both ends: what it has sent to a peer, it hears from that peer.
+class Publications : public OneCore {
+ protected:
+  Publications() { connect_all(); }
+
+  std::vector<Published> publish(const std::string& channel) {
+    return sent<Published>(
+        step(ClientControl{++requests_, kP, after_ms(now_, 1000), Publication{channel, "text"}}),
+        kPeer);
+  }
+  std::vector<PublicationKind> missed_by(const std::vector<Published>& messages) {
+    std::vector<PublicationKind> missed;
+    for (const Published& message : messages)
+      for (const PublicationKind kind : hear(kPeer, message).missed) missed.push_back(kind);
+    return missed;
+  }
+  std::vector<Published> reconnect() { return sent<Published>(step(PeerUp{kPeer}), kPeer); }
+};
+
+TEST_F(Publications, OneThatWasLostIsNoticedWithTheNext) {
+  EXPECT_THAT(missed_by(publish("news")), ElementsAre());
+  publish(kChannelOfNodes);  // no client would have heard it
+  EXPECT_THAT(missed_by(publish("news")), ElementsAre());
+  publish("news");
+  EXPECT_THAT(missed_by(publish("news")), ElementsAre(PublicationKind::kMessage));
+  EXPECT_THAT(missed_by(publish("news")), ElementsAre());
+}
+
+TEST_F(Publications, ThoseOfAnOutageAreNoticedAtItsEnd) {
+  EXPECT_THAT(missed_by(publish("news")), ElementsAre());
+  step(PeerDown{kPeer});
+  const std::vector<Published> last = reconnect();
+  ASSERT_EQ(last.size(), 1U);
+  const Effects heard = hear(kPeer, last.front());
+  EXPECT_TRUE(heard.missed.empty() && heard.published.empty()) << "nothing was lost";
+
+  step(PeerDown{kPeer});
+  EXPECT_TRUE(publish("\1event").empty());
+  EXPECT_THAT(missed_by(reconnect()), ElementsAre(PublicationKind::kKeyEvent));
+  EXPECT_THAT(missed_by(publish("\1event")), ElementsAre()) << "it is reported once";
+}
+
+TEST_F(Publications, AnEarlierVersionNamesNoneAndSeemsToLoseNone) {
+  EXPECT_THAT(missed_by({Published{1, {"news", "a"}}, Published{5, {"news", "b"}}}), ElementsAre());
+}
+
 }  // namespace
 }  // namespace kv

@@ -19,6 +19,7 @@ namespace kv {
 namespace {
 
 constexpr std::int64_t kMaxLookEveryMs = 1000;  // for who is due a sign of life
+constexpr std::chrono::milliseconds kWaitForMemory{20};
 
 void tell(const Watch& watch, const FeedEvent& event, v1::WatchResponse::Event* out) {
   if (storage::is_collection(PolicyKind{event.key.front()})) {
@@ -67,19 +68,23 @@ struct WatchHub::Impl {
   void serve(Watcher& watcher, bool& more);
   void close(std::uint64_t id);
   void look_later();
+  void wait_for_memory();
 
   const Options options;
   std::atomic<bool> is_watched{false};
   std::atomic<bool> is_woken{false};
+  std::atomic<std::size_t> tail_bytes{0};
 
   // On the hub's thread only.
   Feed feed;
   log::Lasting troubles;
   std::map<std::uint64_t, Watcher> watchers;
   bool is_stopping = false;
+  bool waits_for_memory = false;
 
   boost::asio::io_context io;
   boost::asio::steady_timer timer;
+  boost::asio::steady_timer memory_timer{io};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{io.get_executor()};
   std::thread thread;
 };
@@ -114,6 +119,7 @@ void WatchHub::Impl::serve() {
                  absl::StrCat("the log of changes cannot be followed: ", advanced.ToString()));
   else
     troubles.ended("log", "the log of changes can be followed again");
+  tail_bytes = feed.tail_bytes();
   bool more = false;
   for (auto& [id, watcher] : watchers) serve(watcher, more);
   if (more) boost::asio::post(io, [this] { serve(); });
@@ -127,9 +133,10 @@ void WatchHub::Impl::serve(Watcher& watcher, bool& more) {
   };
   if (*watcher.gone) return answer(absl::CancelledError("the client is gone"));
   if (is_stopping) return answer(stopping());
+  const bool is_due = elapsed_us(watcher.told, monotonic_now()) >= options.heartbeat_ms * 1000;
+  if (!is_due && options.should_wait()) return wait_for_memory();
   const auto page = feed.read(watcher.watch, now().wall);
   if (!page.ok()) return answer(page.status());
-  const bool is_due = elapsed_us(watcher.told, monotonic_now()) >= options.heartbeat_ms * 1000;
   if (!page->events.empty() || is_due) return answer(to_response(watcher.watch, *page));
   more |= page->more;
 }
@@ -139,6 +146,7 @@ void WatchHub::Impl::close(std::uint64_t id) {
   if (!watchers.empty()) return;
   is_watched = false;
   feed.forget_tail();
+  tail_bytes = 0;
   timer.cancel();
 }
 
@@ -152,6 +160,15 @@ void WatchHub::Impl::look_later() {
   });
 }
 
+void WatchHub::Impl::wait_for_memory() {
+  if (std::exchange(waits_for_memory, true)) return;
+  memory_timer.expires_after(kWaitForMemory);
+  memory_timer.async_wait([this](const boost::system::error_code&) {
+    waits_for_memory = false;
+    serve();
+  });
+}
+
 WatchHub::WatchHub(const storage::Engine& engine, Partition hidden, const Options& options)
     : impl_(std::make_unique<Impl>(engine, hidden, options)) {
   impl_->thread = std::thread([impl = impl_.get()] { impl->io.run(); });
@@ -161,6 +178,8 @@ WatchHub::~WatchHub() {
   impl_->io.stop();
   impl_->thread.join();
 }
+
+std::size_t WatchHub::bytes() const { return impl_->tail_bytes; }
 
 void WatchHub::committed() {
   if (!impl_->is_watched || impl_->is_woken.exchange(true)) return;

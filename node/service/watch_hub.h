@@ -28,6 +28,8 @@ class WatchHub {
     std::size_t max_watchers = 1000;
     std::int64_t heartbeat_ms = kWatchHeartbeatMs;
     FeedLimits limits;
+    // Memory for responses is short: watchers fall behind, but for a page with each heartbeat.
+    std::function<bool()> should_wait = [] { return false; };
   };
 
   // `hidden`: a partition that nobody may watch. The engine outlives it.
@@ -37,6 +39,8 @@ class WatchHub {
   WatchHub& operator=(const WatchHub&) = delete;
 
   void committed();  // something has been, on any shard
+
+  std::size_t bytes() const;  // of the latest changes, which all watchers share
 
   using Deliver = std::function<void(absl::StatusOr<v1::WatchResponse>)>;
 

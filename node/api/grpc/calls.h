@@ -10,6 +10,7 @@
 #include <memory>
 #include <utility>
 
+#include "node/api/grpc/listener/client_connections.h"
 #include "node/api/grpc/listener/origin.h"
 #include "node/service/admission.h"
 
@@ -29,6 +30,9 @@ std::size_t metadata_limit(const grpc::CallbackServerContext& context, std::size
 
 std::string_view authorization_of(const grpc::CallbackServerContext& context);
 std::optional<std::int64_t> time_left_us_of(const grpc::CallbackServerContext& context);
+
+// False: it may have ended before its login was checked, or because of that.
+bool was_admitted(const v1::Failure& failure);
 
 template <typename Call = ClientCall>
 class GrpcCall : public Call {
@@ -58,9 +62,11 @@ class GrpcUnaryCall final : public GrpcCall<UnaryCall<Response>> {
  private:
   void respond(Response&& response, const v1::Failure& failure) override {
     const std::unique_ptr<GrpcUnaryCall> me(this);
+    if (was_admitted(failure)) ClientConnections::note_admitted(this->context_);
     if (failure.code() != 0)
       return reactor_->Finish(to_grpc(failure, metadata_limit(this->context_, sent_bytes_)));
     *response_ = std::move(response);
+    ClientConnections::hold_response(this->context_, response_->ByteSizeLong());
     reactor_->Finish(grpc::Status::OK);
   }
 
@@ -85,6 +91,7 @@ grpc::ServerUnaryReactor* serve(const Admission& admission, grpc::CallbackServer
                                 const Request* request, Response* response, const Start& start,
                                 std::size_t sent_bytes = 0) {
   auto* reactor = context->DefaultReactor();
+  ClientConnections::note_request(*context, request->ByteSizeLong());
   admission.run(*request, *new GrpcUnaryCall<Response>(*context, reactor, response, sent_bytes),
                 start);
   return reactor;

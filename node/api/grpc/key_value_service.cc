@@ -17,9 +17,11 @@ class StreamReactor final : public grpc::ServerWriteReactor<Response> {
  public:
   template <typename... Args>
   explicit StreamReactor(const grpc::CallbackServerContext& context, const Args&... args)
-      : stream_(args..., [this](Response message, const v1::Failure& failure) {
+      : context_(context), stream_(args..., [this](Response message, const v1::Failure& failure) {
+          if (was_admitted(failure)) ClientConnections::note_admitted(context_);
           if (failure.code() != 0) return this->Finish(to_grpc(failure));
           message_ = std::move(message);
+          ClientConnections::hold_response(context_, message_.ByteSizeLong());
           this->StartWrite(&message_);
         }) {
     stream_.start(GrpcCall<>(context));
@@ -27,6 +29,8 @@ class StreamReactor final : public grpc::ServerWriteReactor<Response> {
 
   void OnWriteDone(bool ok) override {
     if (!ok) return this->Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client is gone"));
+    Response().Swap(&message_);  // an idle watcher holds nothing
+    ClientConnections::hold_response(context_, 0);
     stream_.has_next() ? stream_.next() : this->Finish(grpc::Status::OK);
   }
 
@@ -37,6 +41,7 @@ class StreamReactor final : public grpc::ServerWriteReactor<Response> {
   void OnDone() override { delete this; }
 
  private:
+  const grpc::CallbackServerContext& context_;
   Response message_;
   Stream stream_;
 };
@@ -104,6 +109,7 @@ grpc::ServerUnaryReactor* KeyValueService::Batch(grpc::CallbackServerContext* co
                                                  const v1::BatchRequest* request,
                                                  v1::BatchResponse* response) {
   auto* reactor = context->DefaultReactor();
+  ClientConnections::note_request(*context, request->ByteSizeLong());
   admission_.run_batch(own(request),
                        *new GrpcUnaryCall<v1::BatchResponse>(*context, reactor, response),
                        operations_);
@@ -112,6 +118,7 @@ grpc::ServerUnaryReactor* KeyValueService::Batch(grpc::CallbackServerContext* co
 
 grpc::ServerWriteReactor<v1::ScanResponse>* KeyValueService::Scan(
     grpc::CallbackServerContext* context, const v1::ScanRequest* request) {
+  ClientConnections::note_request(*context, request->ByteSizeLong());
   return new StreamReactor<ScanStream, v1::ScanResponse>(*context, admission_, operations_,
                                                          *request);
 }
@@ -145,6 +152,7 @@ grpc::ServerUnaryReactor* KeyValueService::RaiseFenceFloor(
 
 grpc::ServerWriteReactor<v1::WatchResponse>* KeyValueService::Watch(
     grpc::CallbackServerContext* context, const v1::WatchRequest* request) {
+  ClientConnections::note_request(*context, request->ByteSizeLong());
   return new StreamReactor<WatchStream, v1::WatchResponse>(*context, admission_, watching_,
                                                            *request);
 }

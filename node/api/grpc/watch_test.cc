@@ -1,6 +1,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <thread>
+
 #include "node/api/grpc/testing/service_in_process.h"
 
 namespace kv {
@@ -302,6 +305,29 @@ TEST(WatchService, AStopEndsWatchesWithWhatToDo) {
   EXPECT_THAT(status.error_message(), HasSubstr("token"));
   Watcher late(node, of_key("k"));
   EXPECT_EQ(late.finish().error_code(), grpc::UNAVAILABLE);
+}
+
+TEST(Watch, WhileMemoryIsShortAWatcherFallsBehindAndLosesNothing) {
+  std::atomic<bool> is_short = true;
+  std::atomic<int> asked = 0;
+  WatchHub::Options options;
+  options.heartbeat_ms = 3'600'000;
+  options.should_wait = [&] {
+    ++asked;
+    return is_short.load();
+  };
+  ServiceInProcess node(1, {}, options);
+  Watcher watcher(node, of_key("k"));
+  watcher.next();
+  v1::PutRequest put;
+  put.set_key("k");
+  for (const char* value : {"a", "b"}) {
+    put.set_value(value);
+    ASSERT_TRUE(node.put(put).first.ok());
+  }
+  for (const int before = asked; asked < before + 3;) std::this_thread::yield();
+  is_short = false;
+  EXPECT_EQ(watcher.next().events_size(), 2) << "in one page, since none was made meanwhile";
 }
 
 }  // namespace

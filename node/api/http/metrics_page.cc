@@ -210,6 +210,10 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
   add_status(page, status);
   add_databases(page, status);
   add_connections(page, status);
+  for (const auto& use : status.memory_uses())
+    page.add("dunlin_memory_charged_bytes",
+             "what is charged to the memory budget; a cache counts with its full size",
+             MetricType::kGauge, {{"kind", use.kind()}}, static_cast<double>(use.bytes()));
   if (memory_limit_bytes > 0)
     page.add("dunlin_memory_limit_bytes",
              "memory that the process may use: the machine's, or less if a container or a systemd "

@@ -31,6 +31,9 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
   database->set_name("redis0");
   database->set_used_bytes(900);
   database->set_evicted_keys(3);
+  auto* use = status.add_memory_uses();
+  use->set_kind("messages");
+  use->set_bytes(512);
   for (const char* id : {"n2", "n3"}) {
     auto* peer = status.add_peers();
     peer->set_id(id);
@@ -51,6 +54,7 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
   EXPECT_THAT(page,
               AllOf(HasSubstr("\ndunlin_database_used_bytes{database=\"redis0\"} 900\n"),
                     HasSubstr("\ndunlin_database_evicted_keys_total{database=\"redis0\"} 3\n")));
+  EXPECT_THAT(page, HasSubstr("\ndunlin_memory_charged_bytes{kind=\"messages\"} 512\n"));
   EXPECT_THAT(page, Not(HasSubstr("incarnation")));
   EXPECT_THAT(page, Not(HasSubstr("\ndunlin_certificate_expires"))) << "it has none";
 }

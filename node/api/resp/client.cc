@@ -127,9 +127,15 @@ void RedisClient::execute(Args args, Instant now, Done done) {
   if (queued_.has_value() && !row->has(redis::kNotQueued)) {
     if (RedisReply error = check_to_queue(args); error.is_error()) return refuse(std::move(error));
     queued_->push_back(args);
+    queued_bytes_ += sizeof(Args);
+    for (const std::string& arg : args) queued_bytes_ += sizeof(std::string) + arg.size();
+    charge_transaction();
     return with_script(args, [done] { done({Kind::kStatus, "QUEUED"}); });
   }
-  if (RedisReply error = check_rate(args); error.is_error()) return done(std::move(error));
+  if (RedisReply error = check_rate(args); error.is_error()) {
+    charge_transaction();
+    return done(std::move(error));
+  }
   calls_.set_has_parts(!row->is_single_key(args.size()));
   run(std::move(args), std::move(done));
 }
@@ -237,6 +243,29 @@ void RedisClient::move(const Args& args, const Done& done) {
         if (database.policy == PolicyKind::kStrict) return done(one_key_only());
         redis::move_key(from, calls_.runner(database), key, done);
       });
+}
+
+std::string RedisClient::try_script(const Args& args) const {
+  const bool has_source = args[0] == "EVAL" || args[0] == "EVAL_RO";
+  return has_source ? access_.scripts.add_on_trial(args[1]) : std::string();
+}
+
+bool RedisClient::is_denied(const RedisReply& reply) {
+  const auto says_so = [](const RedisReply& one) {
+    return one.is_error() && one.text.starts_with("NOPERM");
+  };
+  return says_so(reply) || std::ranges::any_of(reply.items, says_so);
+}
+
+std::string RedisClient::budget_lines() const {
+  const MemoryBudget& budget = memory_.budget();
+  std::string lines =
+      absl::StrCat("memory_budget:", budget.total(), "\r\nclient_memory:", budget.used(),
+                   "\r\nmax_client_memory:", budget.limit(), "\r\nslowed_clients:", budget.slowed(),
+                   "\r\nevicted_clients:", budget.disconnected(), "\r\n");
+  for (const MemoryBudget::Use& use : budget.uses())
+    absl::StrAppend(&lines, "charged_", use.kind, ":", use.bytes, "\r\n");
+  return lines;
 }
 
 // ---- About the connection -----------------------------------------------------------------------------------------------
@@ -377,6 +406,7 @@ void RedisClient::reset(const Args&, const Done& done) {
   database_ = 0;
   queued_.reset();
   watched_.clear();
+  charge_transaction();
   is_queue_broken_ = false;
   show_state();
   done({Kind::kStatus, "RESET"});
@@ -389,6 +419,15 @@ void RedisClient::quit(const Args&, const Done& done) {
 
 // ---- Transactions ---------------------------------------------------------------------------------------------------------
 
+void RedisClient::charge_transaction() {
+  if (!queued_.has_value()) queued_bytes_ = 0;
+  if (watched_.empty()) {
+    watched_.shrink_to_fit();
+    watched_bytes_ = 0;
+  }
+  memory_.set(MemoryKind::kTransactions, queued_bytes_ + watched_bytes_);
+}
+
 void RedisClient::multi(const Args&, const Done& done) {
   if (queued_.has_value()) return done(RedisReply::error("ERR MULTI calls can not be nested"));
   queued_.emplace();
@@ -400,24 +439,29 @@ void RedisClient::discard(const Args&, const Done& done) {
   if (!queued_.has_value()) return done(RedisReply::error("ERR DISCARD without MULTI"));
   queued_.reset();
   watched_.clear();
+  charge_transaction();
   done(RedisReply::ok());
 }
 
 void RedisClient::watch(const Args& args, const Done& done) {
   std::vector<Args> digests;
   for (std::size_t i = 1; i < args.size(); ++i) digests.push_back({redis::kDigest, args[i]});
-  calls_.run_all(database(), std::move(digests),
-                 [this, args, done](std::vector<RedisReply> replies) {
-                   for (RedisReply& reply : replies)
-                     if (reply.is_error()) return done(std::move(reply));
-                   for (std::size_t i = 0; i < replies.size(); ++i)
-                     watched_.push_back({database(), args[i + 1], std::move(replies[i].text)});
-                   done(RedisReply::ok());
-                 });
+  calls_.run_all(
+      database(), std::move(digests), [this, args, done](std::vector<RedisReply> replies) {
+        for (RedisReply& reply : replies)
+          if (reply.is_error()) return done(std::move(reply));
+        for (std::size_t i = 0; i < replies.size(); ++i) {
+          watched_bytes_ += sizeof(Watched) + args[i + 1].size() + replies[i].text.size();
+          watched_.push_back({database(), args[i + 1], std::move(replies[i].text)});
+        }
+        charge_transaction();
+        done(RedisReply::ok());
+      });
 }
 
 void RedisClient::unwatch(const Args&, const Done& done) {
   watched_.clear();
+  charge_transaction();
   done(RedisReply::ok());
 }
 
@@ -479,12 +523,23 @@ void RedisClient::exec(const Args&, const Done& done) {
   if (!queued_.has_value()) return done(RedisReply::error("ERR EXEC without MULTI"));
   std::vector<Args> queued = *std::exchange(queued_, std::nullopt);
   std::vector<Watched> watched = std::exchange(watched_, {});
+  charge_transaction();
   if (is_queue_broken_)
     return done(RedisReply::error("EXECABORT Transaction discarded because of previous errors."));
   // The kind of database tells whether the keys are in one partition.
   with_database(done,
                 [this, queued = std::move(queued), watched = std::move(watched), done]() mutable {
-                  run_transaction(std::move(queued), std::move(watched)).start(done);
+                  std::vector<std::string> tried;
+                  for (const Args& each : queued)
+                    if (std::string sha1 = try_script(each); !sha1.empty())
+                      tried.push_back(std::move(sha1));
+                  run_transaction(std::move(queued), std::move(watched))
+                      .start([this, tried = std::move(tried), done](RedisReply reply) {
+                        const bool is_kept = tried.empty() || !is_denied(reply);
+                        for (const std::string& sha1 : tried)
+                          access_.scripts.conclude(sha1, is_kept);
+                        done(std::move(reply));
+                      });
                 });
 }
 

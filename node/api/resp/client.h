@@ -18,7 +18,6 @@
 #include "node/api/resp/client_list.h"
 #include "node/api/resp/command_counts.h"
 #include "node/api/resp/error_counts.h"
-#include "node/api/resp/input_budget.h"
 #include "node/api/resp/login.h"
 #include "node/api/resp/pubsub.h"
 #include "node/api/resp/queues.h"
@@ -26,6 +25,8 @@
 #include "node/api/resp/subscribers.h"
 #include "node/base/mutex.h"
 #include "node/redis/commands.h"
+#include "node/runtime/log/lasting.h"
+#include "node/runtime/memory/budget.h"
 #include "node/runtime/tls/origin.h"
 
 namespace kv {
@@ -38,7 +39,9 @@ struct RedisAccess {
   ScriptCache scripts{};
   Cursors cursors{};
   Queues queues{};  // of blocked clients, by their key or group
-  InputBudget input_budget{};
+  MemoryBudget* memory = nullptr;
+  std::chrono::milliseconds login_time{};
+  log::Lasting late_logins{};
   auth::Authorizer* authorizer = nullptr;  // null: there are no users
   std::string password{};                  // of redis_password_file; empty: none
   std::string version{};                   // of the node
@@ -84,9 +87,10 @@ class RedisClient {
     tls::Origin origin{};
   };
 
-  // `access` outlives it.
-  RedisClient(RedisAccess& access, std::uint64_t id, Transport transport)
+  // `access` and `account` outlive it.
+  RedisClient(RedisAccess& access, MemoryAccount& account, std::uint64_t id, Transport transport)
       : access_(access),
+        memory_(account),
         login_(std::make_shared<RedisLogin>(access.authorizer, access.password, transport.origin)),
         calls_(access.nodes, access.level, access.is_stopping, login_.get()),
         id_(id),
@@ -153,6 +157,7 @@ class RedisClient {
   void discard(const Args& args, const Done& done);
   void watch(const Args& args, const Done& done);
   void unwatch(const Args& args, const Done& done);
+  void charge_transaction();  // after each change of queued_ or watched_
   struct Transaction {
     Args command;  // executes what is about keys, as a whole
     std::vector<std::size_t>
@@ -192,7 +197,10 @@ class RedisClient {
   // Scripts (script_commands.cc).
   void eval(const Args& args, const Done& done);
   RedisReply read_script(const Args& args, Args& command) const;  // an error, or null
-  bool lacks_script(const Args& args) const;  // this node, the one that an EVALSHA names
+  // Makes the script of an EVAL known, on trial. Returns as ScriptCache::add_on_trial().
+  std::string try_script(const Args& args) const;
+  static bool is_denied(const RedisReply& reply);  // or a command of that transaction
+  bool lacks_script(const Args& args) const;       // this node, the one that an EVALSHA names
   // Once this node knows the script that an EVALSHA names, if any does.
   void with_script(const Args& args, const std::function<void()>& then);
   void script_exists(const Args& args, const Done& done);
@@ -230,6 +238,7 @@ class RedisClient {
   void answer_info(const Args& args, const redis::SizeLimit& limit, const Usage& usage,
                    const Done& done);
   std::string server_section() const;
+  std::string budget_lines() const;  // of INFO memory (client.cc)
   void config(const Args& args, const Done& done);
   void set_config(const Args& args, const Done& done) const;
   void time(const Args& args, const Done& done);
@@ -257,6 +266,7 @@ class RedisClient {
   void flushall(const Args& args, const Done& done);
 
   RedisAccess& access_;
+  MemoryAccount& memory_;
   const std::shared_ptr<RedisLogin> login_;
   RedisCalls calls_;
   const std::uint64_t id_;
@@ -278,11 +288,15 @@ class RedisClient {
   bool is_queue_broken_ = false;                  // it holds a command that cannot be
   std::atomic<bool> is_executing_{false};         // what was queued
   std::vector<Watched> watched_;                  // by WATCH
+  std::size_t queued_bytes_ = 0;
+  std::size_t watched_bytes_ = 0;
+  std::size_t published_bytes_ = 0;  // since it last waited for the shard
   std::atomic<bool> is_ended_{false};
   std::atomic<bool> is_subscribed_{false};  // every command asks, so this needs no lock
   Mutex subscribing_;
   std::set<std::string> channels_ ABSL_GUARDED_BY(subscribing_);
   std::set<std::string> patterns_ ABSL_GUARDED_BY(subscribing_);
+  std::size_t subscribed_bytes_ ABSL_GUARDED_BY(subscribing_) = 0;
 };
 
 }  // namespace kv

@@ -87,8 +87,11 @@ RedisReply RedisClient::set_client_library(const Args& args) {
     return RedisReply::error(
         absl::StrCat("ERR ", absl::AsciiStrToLower(args[2]),
                      " cannot contain spaces, newlines or special characters."));
-  const MutexLock lock(info_->mutex);
-  (is_name ? info_->library : info_->library_version) = args[3];
+  {
+    const MutexLock lock(info_->mutex);
+    (is_name ? info_->library : info_->library_version) = args[3];
+  }
+  show_state();
   return RedisReply::ok();
 }
 
@@ -175,6 +178,9 @@ void RedisClient::show_state() {
   info_->name = name_;
   info_->database = database_;
   info_->protocol = protocol_;
+  memory_.set(MemoryKind::kClientNames, name_.capacity() + info_->name.capacity() +
+                                            info_->library.capacity() +
+                                            info_->library_version.capacity());
 }
 
 void RedisClient::show_command(const std::string& name, Instant now) {
@@ -195,7 +201,7 @@ void RedisClient::other_clients(const std::string& what, const Args& args, const
     access_.client_list.pause({}, false);
     return done(RedisReply::ok());
   }
-  // No client is disconnected for its memory, and no times of access are kept.
+  // No client is exempt from the memory budget, and no times of access are kept.
   const bool is_switch =
       size == 3 && (redis::is_word(args[2], "ON") || redis::is_word(args[2], "OFF"));
   if ((what == "NO-EVICT" || what == "NO-TOUCH") && size == 3)

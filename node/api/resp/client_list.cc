@@ -23,6 +23,13 @@ std::string RedisClientInfo::line(Instant now) const {
                       " lib-ver=", library_version, "\n");
 }
 
+std::string RedisClientInfo::description() const {
+  constexpr std::size_t kLongestName = 64;
+  const MutexLock lock(mutex);
+  return absl::StrCat("Redis client ", id, " at ", address, " (user ", user(),
+                      name.empty() ? "" : ", name ", name.substr(0, kLongestName), ")");
+}
+
 void RedisClientList::add(const std::shared_ptr<RedisClientInfo>& client) {
   const MutexLock lock(mutex_);
   clients_[client->id] = client;

@@ -46,6 +46,7 @@ struct RedisClientInfo {
 
   bool is_subscribed() const;
   std::string line(Instant now) const;
+  std::string description() const;  // for the log
 };
 
 class RedisClientList {

@@ -29,9 +29,12 @@ constexpr std::size_t kReadBytes = 64 * 1024;
 constexpr std::size_t kMostCommands = 1000;  // of one group
 constexpr std::size_t kCommandsAtOnce =
     128;  // so much is started before the size of the answers is looked at
-constexpr std::size_t kMostPushedBytes = 32 * 1024 * 1024;
+// At once from a client without a login: what it sends behind AUTH is not charged as a stranger's.
+constexpr std::size_t kReadBytesUnknown = 4 * 1024;
+constexpr std::size_t kMessageBytes = 64 * 1024;  // that one subscriber copies at once
+constexpr int kSendsInTurn = 64;
+constexpr std::size_t kChargedAtOnce = 4 * 1024;  // a smaller answer only when it is written
 constexpr std::chrono::milliseconds kCheckBudgetAfter{10};
-constexpr std::chrono::seconds kStuckAfter{5};
 constexpr std::size_t kWriteBytes = 1024 * 1024;  // of answers, after which those to come wait
 
 // A client whose machine has gone without a word is noticed after ten minutes, as by Redis.
@@ -74,6 +77,7 @@ RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, RedisAcces
       descriptor_(socket_.native_handle()),
       access_(access),
       id_(id),
+      memory_(*access.memory),
       on_end_(std::move(on_end)) {
   boost::system::error_code ignored;
   socket_.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
@@ -82,6 +86,9 @@ RedisConnection::RedisConnection(boost::asio::ip::tcp::socket socket, RedisAcces
 }
 
 void RedisConnection::start(tls::Setup* setup) {
+  if (!access_.password.empty() ||
+      (access_.authorizer != nullptr && access_.authorizer->is_login_required()))
+    time_login();  // the handshake counts
   tls::answer(socket_, setup, tls::Port::kRedis,
               "-ERR this node requires TLS: connect with rediss://, or redis-cli --tls\r\n",
               [me = shared_from_this()](absl::StatusOr<tls::Begun> begun) {
@@ -99,20 +106,22 @@ void RedisConnection::serve(tls::Begun begun) {
       [weak] {
         if (const auto me = weak.lock(); me != nullptr) me->close();
       });
-  client_.emplace(access_, id_,
-                  RedisClient::Transport{[weak] {
-                                           const auto me = weak.lock();
-                                           return me != nullptr && me->is_connected();
-                                         },
-                                         [weak](RedisReply message) {
-                                           const auto me = weak.lock();
-                                           if (me == nullptr) return;
-                                           boost::asio::post(me->socket_.get_executor(),
-                                                             [me, message = std::move(message)] {
-                                                               me->push(message);
-                                                             });
-                                         },
-                                         info, std::move(begun.origin)});
+  const auto is_connected = [weak] {
+    const auto me = weak.lock();
+    return me != nullptr && me->is_connected();
+  };
+  const auto push = [weak](const SharedMessage& message) {
+    if (const auto me = weak.lock(); me != nullptr) me->push(message);
+  };
+  client_.emplace(access_, memory_, id_,
+                  RedisClient::Transport{is_connected, push, info, std::move(begun.origin)});
+  memory_.set_owner(
+      [id = id_, known = std::weak_ptr(info)] {
+        const auto still = known.lock();
+        return still == nullptr ? absl::StrCat("Redis client ", id) : still->description();
+      },
+      info->close);
+  set_known(client_->is_known());
   wait();
 }
 
@@ -126,8 +135,41 @@ bool RedisConnection::is_connected() const {
   return !is_ended_ && poll(&ends, 1, 0) == 0;
 }
 
+void RedisConnection::set_known(bool is_known) {
+  is_known_ = is_known;
+  if (!is_known) return time_login();
+  is_login_late_ = false;
+  if (std::exchange(is_login_timed_, false)) login_timer_.cancel();
+}
+
+void RedisConnection::time_login() {
+  if (std::exchange(is_login_timed_, true)) return;
+  login_timer_.expires_after(access_.login_time);
+  login_timer_.async_wait([me = shared_from_this()](const boost::system::error_code& cancelled) {
+    if (cancelled || me->is_ended_ || !me->is_login_timed_) return;
+    me->is_login_late_ = true;
+    // A password that waits to be checked was sent in time.
+    if (!me->is_executing_) me->end_if_unknown();
+  });
+}
+
+void RedisConnection::end_if_unknown() {
+  if (client_.has_value() && client_->is_known()) return set_known(true);
+  access_.late_logins.met(
+      "", absl::StrCat("closing connections of Redis clients that have not logged in within ",
+                       access_.login_time.count() / 1000, " s"));
+  end();
+}
+
 void RedisConnection::hold(std::size_t bytes) {
-  access_.input_budget.change(id_, std::exchange(held_, bytes), bytes);
+  held_ = bytes;
+  memory_.set(MemoryKind::kRedisCommands, is_known_ ? bytes : 0);
+  memory_.set(MemoryKind::kWithoutLogin, is_known_ ? 0 : bytes);
+}
+
+// While commands are executed, their answers add to it on other threads.
+void RedisConnection::charge_replies() {
+  if (!is_executing_) memory_.set(MemoryKind::kRedisReplies, outgoing_.size() + writing_.size());
 }
 
 // For more input, with nothing under way.
@@ -148,15 +190,6 @@ void RedisConnection::listen() {
   if (is_ended_ || is_listening_ || has_sent_all_ || (!wants_input_ && writing_.empty())) return;
   if (is_far_ahead()) return;
   is_listening_ = true;
-  if (!access_.input_budget.has_more_for(id_, held_)) {
-    const auto timer =
-        std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kCheckBudgetAfter);
-    return timer->async_wait([timer, me = shared_from_this()](const boost::system::error_code&) {
-      me->is_listening_ = false;
-      me->has_moved_ = true;  // it is not to blame
-      me->listen();
-    });
-  }
   socket_.async_wait(boost::asio::socket_base::wait_read,
                      [me = shared_from_this()](const boost::system::error_code& error) {
                        me->is_listening_ = false;
@@ -164,31 +197,25 @@ void RedisConnection::listen() {
                      });
 }
 
+// Then the budget is exceeded, and ends the client unless it reads its answers.
 bool RedisConnection::is_far_ahead() const {
-  return ahead_bytes_ >= (client_->is_known() ? access_.input_budget.most_unread() : kReadBytes);
-}
-
-// While a write waits. A client that reads nothing would wait for ever once no more is read ahead,
-// and may use up the input budget of all.
-void RedisConnection::end_if_stuck() {
-  has_moved_ = false;
-  stuck_timer_.expires_after(kStuckAfter);
-  stuck_timer_.async_wait([me = shared_from_this()](const boost::system::error_code& cancelled) {
-    if (cancelled || me->is_ended_ || me->writing_.empty()) return;
-    const bool is_in_the_way = me->ahead_bytes_ > kReadBytes && me->access_.input_budget.is_full();
-    if (me->has_moved_ || (!me->is_far_ahead() && !is_in_the_way)) return me->end_if_stuck();
-    log::warn(absl::StrCat("closed the connection of Redis client ", me->id_, ": it has sent ",
-                           me->ahead_bytes_ >> 20,
-                           " MiB without reading its answers. Send shorter pipelines, or raise "
-                           "max_pending_bytes"));
-    me->end();
-  });
+  return ahead_bytes_ >= (is_known_ ? memory_.budget().limit() + kReadBytes : kReadBytes);
 }
 
 void RedisConnection::read() {
   if (is_ended_) return;
+  if (!memory_.may_read()) {
+    is_listening_ = true;
+    const auto timer =
+        std::make_shared<boost::asio::steady_timer>(socket_.get_executor(), kCheckBudgetAfter);
+    return timer->async_wait([timer, me = shared_from_this()](const boost::system::error_code&) {
+      me->is_listening_ = false;
+      me->listen();
+    });
+  }
   thread_local std::array<char, kReadBytes> buffer;
-  const ssize_t bytes = recv(socket_.native_handle(), buffer.data(), buffer.size(), 0);
+  const ssize_t bytes =
+      recv(socket_.native_handle(), buffer.data(), is_known_ ? kReadBytes : kReadBytesUnknown, 0);
   if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) return listen();
   if (bytes < 0 || (bytes == 0 && wants_input_)) return end();
   has_sent_all_ = bytes == 0;
@@ -196,10 +223,10 @@ void RedisConnection::read() {
   std::string& into = wants_input_ ? incoming_ : ahead_.emplace_back();
   const std::size_t before = into.size();
   if (!open({buffer.data(), static_cast<std::size_t>(bytes)}, into)) return end();
+  memory_.note_moved(static_cast<std::size_t>(bytes));
   hold(held_ + into.size() - before);
   if (std::exchange(wants_input_, false)) return resume();
   ahead_bytes_ += into.size();
-  has_moved_ = true;
   listen();
 }
 
@@ -221,10 +248,9 @@ bool RedisConnection::open(std::string_view come, std::string& into) {
 
 void RedisConnection::parse() {
   std::string_view left = incoming_;
-  const bool is_known =
-      client_->is_known();  // what comes behind AUTH is looked at after its answer
-  while (commands_.size() < (is_known ? kMostCommands : 1)) {
-    auto taken = parser_.pop_command(left, is_known);
+  // What comes behind AUTH is looked at after its answer.
+  while (commands_.size() < (is_known_ ? kMostCommands : 1)) {
+    auto taken = parser_.pop_command(left, is_known_);
     if (!taken.ok()) {
       encode_resp(RedisReply::error(std::string(taken.status().message())), 2, last_words_);
       ends_after_these_ = true;
@@ -239,15 +265,18 @@ void RedisConnection::parse() {
     }
     commands_.push_back(*std::move(*taken));
   }
-  incoming_.erase(0, incoming_.size() - left.size());
-  if (incoming_.empty()) std::string().swap(incoming_);
+  const std::size_t parsed = incoming_.size() - left.size();
+  incoming_.erase(0, parsed);
+  if (incoming_.empty() || parsed > kWriteBytes) incoming_.shrink_to_fit();
 }
 
 // With nothing under way: takes what has come, or waits for more.
 void RedisConnection::resume() {
+  if (is_login_late_ && !is_ended_) end_if_unknown();
   if (is_ended_) return;
   if (next_ == commands_.size()) {
     commands_.clear();
+    set_known(client_->is_known());
     hold(incoming_.size() + parser_.bytes() + ahead_bytes_);
     next_ = 0;
     first_ = 0;
@@ -266,9 +295,12 @@ void RedisConnection::start_some() {
     const bool may_have_gone =
         std::exchange(has_waited_, false) || (access_.was_paused && access_.was_paused());
     if (may_have_gone && !is_connected()) return end();
+    mailbox_.admit();  // those messages come before these answers
+    is_executing_ = true;
     under_way_ = 1;  // this loop
     // A node that is busy slows its clients down, so that it need not reject what they send.
-    const bool is_busy = access_.under_way >= access_.max_commands + access_.blocked;
+    const bool is_busy = access_.under_way >= access_.max_commands + access_.blocked ||
+                         (had_large_replies_ && memory_.budget().is_short());
     const std::size_t end = std::min(next_ + (is_busy ? 1 : kCommandsAtOnce), commands_.size());
     while (next_ < end) {
       const bool is_alone = client_->must_wait(commands_[next_]);
@@ -290,6 +322,7 @@ void RedisConnection::start_some() {
                        });
       if (is_alone) break;
     }
+    memory_.set_served(!has_waited_);
     // Who brings it to 0 goes on: this loop, or the last answer.
     if (--under_way_ > 0) return;
     if (is_to_write()) return write();
@@ -318,6 +351,8 @@ void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
     }
   }
   encode_resp(reply, client_->protocol(), answers_[command]);
+  if (const std::size_t bytes = answers_[command].size(); bytes >= kChargedAtOnce)
+    memory_.add(MemoryKind::kRedisReplies, static_cast<std::ptrdiff_t>(bytes));
   if (--under_way_ > 0) return;
   boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
     if (!me->is_ended_) me->is_to_write() ? me->write() : me->start_some();
@@ -326,6 +361,8 @@ void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
 
 void RedisConnection::write() {
   if (is_ended_) return;
+  is_executing_ = false;
+  memory_.set_served(false);
   access_.counts.add(samples_.data() + first_, samples_.data() + next_);
   const std::size_t last = std::min(next_, lost_.load());
   if (first_ + 1 == last && outgoing_.empty()) outgoing_.swap(answers_[first_++]);
@@ -335,46 +372,72 @@ void RedisConnection::write() {
   for (; first_ < last; ++first_) outgoing_ += std::exchange(answers_[first_], {});
   const bool ends = is_last() || (next_ == commands_.size() && ends_after_these_);
   if (ends && lost_ == kNone) outgoing_ += last_words_;
+  had_large_replies_ = outgoing_.size() > kWriteBytes;
+  mailbox_.mark_replies();
   after_write_ = [this, ends] { ends ? end() : resume(); };
   flush();
 }
 
-// Who subscribes and does not read is disconnected, as Redis does it.
-void RedisConnection::push(const RedisReply& message) {
-  if (is_ended_) return;
-  encode_resp(message, client_->protocol(), outgoing_);
-  outgoing_.size() > kMostPushedBytes ? end() : flush();
+void RedisConnection::push(const SharedMessage& message) {
+  if (!mailbox_.add(message)) return;
+  boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
+    me->mailbox_.admit();
+    me->flush();
+  });
 }
 
+// Writes answers and messages, in the order in which they became ready.
 void RedisConnection::flush() {
-  if (!writing_.empty() || is_ended_) return;
-  if (!outgoing_.empty()) {
-    if (tls_stream_ != nullptr) outgoing_ = tls_stream_->seal(outgoing_);
-    // Mostly the kernel takes it all.
-    const ssize_t sent = send(socket_.native_handle(), outgoing_.data(), outgoing_.size(),
-                              MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent > 0) outgoing_.erase(0, static_cast<std::size_t>(sent));
-    if (outgoing_.empty()) std::string().swap(outgoing_);
+  for (int sends = 0; writing_.empty() && !is_ended_; ++sends) {
+    std::function<void()> next;
+    if (mailbox_.pass_mark()) {
+      writing_.swap(outgoing_);
+      next = std::exchange(after_write_, nullptr);
+    } else if (mailbox_.is_empty()) {
+      return;
+    } else if (sends >= kSendsInTurn) {
+      return boost::asio::post(socket_.get_executor(), [me = shared_from_this()] { me->flush(); });
+    } else {
+      mailbox_.take(client_->protocol(), kMessageBytes, writing_);
+    }
+    const bool is_sent = send_at_once();
+    charge_replies();
+    if (!is_sent) return send_rest(std::move(next));
+    if (next) next();
   }
-  if (outgoing_.empty()) {
-    if (const auto next = std::exchange(after_write_, nullptr); next) next();
-    return;
+  charge_replies();
+}
+
+// Mostly the kernel takes it all.
+bool RedisConnection::send_at_once() {
+  if (writing_.empty()) return true;
+  if (tls_stream_ != nullptr) writing_ = tls_stream_->seal(writing_);
+  const ssize_t sent =
+      send(socket_.native_handle(), writing_.data(), writing_.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  if (sent > 0) {
+    memory_.note_moved(static_cast<std::size_t>(sent));
+    writing_.erase(0, static_cast<std::size_t>(sent));
   }
-  writing_.swap(outgoing_);
-  const auto note_progress = [this](const boost::system::error_code& error, std::size_t) {
-    has_moved_ = true;
+  if (writing_.empty()) std::string().swap(writing_);
+  return writing_.empty();
+}
+
+void RedisConnection::send_rest(std::function<void()> next) {
+  const auto note_progress = [this, before = std::size_t{0}](const boost::system::error_code& error,
+                                                             std::size_t sent) mutable {
+    memory_.note_moved(sent - std::exchange(before, sent));
     return error ? 0 : kWriteBytes;
   };
   boost::asio::async_write(socket_, boost::asio::buffer(writing_), note_progress,
-                           [me = shared_from_this(), next = std::exchange(after_write_, nullptr)](
+                           [me = shared_from_this(), next = std::move(next)](
                                const boost::system::error_code& error, std::size_t) {
                              std::string().swap(me->writing_);
-                             me->stuck_timer_.cancel();
                              if (error) return me->end();
+                             me->charge_replies();
                              if (next) next();
                              me->flush();
                            });
-  end_if_stuck();
+  if (is_login_late_) end_if_unknown();
   listen();
 }
 
@@ -382,10 +445,15 @@ void RedisConnection::end() {
   if (is_ended_.exchange(true)) return;
   if (client_.has_value()) client_->end();
   if (tls_stream_ != nullptr && writing_.empty()) tls_stream_->say_goodbye(descriptor_);
+  // A command that waits may keep this object for long.
+  mailbox_.close();
+  ahead_.clear();
+  std::string().swap(incoming_);
+  parser_ = {};
   hold(0);
   boost::system::error_code ignored;
   socket_.close(ignored);
-  stuck_timer_.cancel();
+  login_timer_.cancel();
   on_end_();
 }
 

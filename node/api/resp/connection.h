@@ -3,8 +3,8 @@
 // All commands that one read has brought are handed over together, share a commit, and are answered
 // by one write. Nothing more is executed before that write has been taken, so a client that reads
 // slowly holds no more than one group of answers. What it sends meanwhile is read ahead, for it may
-// read nothing until it has sent everything. An idle connection has no buffer, and all connections
-// share one budget (input_budget.h).
+// read nothing until it has sent everything. An idle connection has no buffer; what the others
+// hold is charged to the memory budget. A client that has to log in gets a deadline for it.
 // After the end nothing begins: a command that was under way is finished, and those that came behind it are dropped.
 // Runs on the executor of its socket, one handler at a time.
 #pragma once
@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "node/api/resp/client.h"
+#include "node/api/resp/mailbox.h"
 #include "node/api/resp/resp.h"
 #include "node/runtime/tls/handshake.h"
 
@@ -46,8 +47,11 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   void wait();
   void listen();
   bool is_far_ahead() const;
-  void end_if_stuck();
+  void set_known(bool is_known);
+  void time_login();
+  void end_if_unknown();
   void hold(std::size_t bytes);
+  void charge_replies();
   void read();
   bool open(std::string_view come, std::string& into);
   void parse();
@@ -57,8 +61,10 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   bool is_last() const;  // what is under way: then the connection ends
   void answered(std::size_t command, const RedisReply& reply);
   void write();
-  void push(const RedisReply& message);
+  void push(const SharedMessage& message);  // from any thread
   void flush();
+  bool send_at_once();
+  void send_rest(std::function<void()> next);
   void end();
 
   const std::shared_ptr<void> life_;  // first, to go last
@@ -66,6 +72,8 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   const int descriptor_;  // of the socket, for other threads
   RedisAccess& access_;
   const std::uint64_t id_;
+  MemoryAccount memory_;
+  Mailbox mailbox_{memory_};
   std::optional<RedisClient> client_;        // from serve() on
   std::unique_ptr<tls::Stream> tls_stream_;  // none: it is plain
   bool has_spoken_ = false;
@@ -75,13 +83,16 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   std::list<std::string> ahead_;  // what was read behind that
   std::size_t ahead_bytes_ = 0;
   bool wants_input_ = false;   // nothing is under way
-  bool is_listening_ = false;  // for the socket, or for the input budget
+  bool is_listening_ = false;  // for the socket, or for memory
   bool has_sent_all_ = false;  // as was found by reading ahead
-  bool has_moved_ = false;     // some bytes, in either direction
-  boost::asio::steady_timer stuck_timer_{socket_.get_executor()};
-  std::size_t held_ = 0;  // bytes of what was sent and has not been answered
-  std::string outgoing_;  // to be written next
-  std::string writing_;   // not empty: a write is under way
+  bool is_known_ = true;       // the client, when that was last asked
+  bool is_login_timed_ = false;
+  bool is_login_late_ = false;
+  boost::asio::steady_timer login_timer_{socket_.get_executor()};
+  std::size_t held_ = 0;            // bytes of what was sent and has not been answered
+  bool had_large_replies_ = false;  // at the last write
+  std::string outgoing_;            // answers to be written next
+  std::string writing_;             // not empty: a write is under way
   std::function<void()> after_write_;
 
   std::vector<Args> commands_;  // of one group
@@ -89,6 +100,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   std::size_t first_ = 0;       // not yet in outgoing_
   std::vector<std::string> answers_;
   std::vector<CommandCounts::Sample> samples_;  // likewise
+  bool is_executing_ = false;  // from the start of commands until their answers are written
   std::atomic<std::size_t> under_way_{0};
   std::atomic<std::size_t> lost_{kNone};  // the first of which nobody knows what has become of it
   // A command that may block has been executed since the last look at the client.

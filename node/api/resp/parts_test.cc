@@ -271,17 +271,6 @@ TEST_F(RedisServerTest, APipelineMayBeSentWholeBeforeAnythingIsRead) {
   EXPECT_EQ(client.read_to_end().size(), 100 * (page.size() + 11) + 100 * 5);
 }
 
-TEST_F(RedisServerTest, AClientThatNeverReadsIsDisconnectedAtTheLimit) {
-  start({.max_held_bytes = 1 << 20});
-  SocketClient client = connect();
-  const std::string echo = command("ECHO " + std::string(200'000, 'x'));
-  const auto send_much = [&] {
-    for (int i = 0; i < 1000; ++i) client.send(echo);
-  };
-  EXPECT_THROW(send_much(), boost::system::system_error);
-  EXPECT_EQ(connect().ask("ECHO a"), "$1|a|");
-}
-
 TEST_F(RedisServerTest, AClientWaitsForTheDisk) {
   start();
   SocketClient client = connect();

@@ -11,10 +11,6 @@
 namespace kv {
 namespace {
 
-RedisReply message(std::vector<std::string> texts) {
-  return RedisReply::texts(RedisReply::Kind::kPush, std::move(texts));
-}
-
 using redis::key_events::Wanted;
 
 constexpr char kListenToEnds[] = "keyspace events: ends";
@@ -97,6 +93,23 @@ std::string PubSub::event_classes() const {
   return classes_.letters();
 }
 
+void PubSub::on_missed(Missed missed) {
+  const MutexLock lock(mutex_);
+  missed_ = std::move(missed);
+}
+
+void PubSub::note_missed(PublicationKind kind) const {
+  const MutexLock lock(mutex_);
+  std::set<std::uint64_t> clients;
+  for (const auto* all : {&channels_, &patterns_})
+    for (const auto& [name, subscribers] : *all) {
+      const bool is_of_events = redis::key_events::wanted_by(name) != Wanted::kNothing;
+      if (is_of_events != (kind == PublicationKind::kKeyEvent)) continue;
+      for (const auto& subscriber : subscribers) clients.insert(subscriber.first);
+    }
+  if (missed_ && !clients.empty()) missed_(clients);
+}
+
 std::size_t PubSub::deliver(const std::string& channel, const std::string& payload) const {
   const MutexLock lock(mutex_);
   if (channel == kAmongNodes) {
@@ -110,17 +123,16 @@ std::size_t PubSub::deliver(const std::string& channel, const std::string& paylo
 
 std::size_t PubSub::hand_out(const std::string& channel, const std::string& payload) const {
   std::size_t receivers = 0;
-  if (const auto it = channels_.find(channel); it != channels_.end())
-    for (const auto& [client, subscription] : it->second) {
-      subscription.push(message({"message", channel, payload}));
-      ++receivers;
-    }
+  if (const auto it = channels_.find(channel); it != channels_.end()) {
+    const SharedMessage message = std::make_shared<PushedMessage>(nullptr, channel, payload);
+    for (const auto& [client, subscription] : it->second) subscription.push(message);
+    receivers += it->second.size();
+  }
   for (const auto& [pattern, subscribers] : patterns_) {
     if (!redis::matches(pattern, channel)) continue;
-    for (const auto& [client, subscription] : subscribers) {
-      subscription.push(message({"pmessage", pattern, channel, payload}));
-      ++receivers;
-    }
+    const SharedMessage message = std::make_shared<PushedMessage>(&pattern, channel, payload);
+    for (const auto& [client, subscription] : subscribers) subscription.push(message);
+    receivers += subscribers.size();
   }
   return receivers;
 }

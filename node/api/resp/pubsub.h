@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "node/api/resp/mailbox.h"
 #include "node/base/mutex.h"
-#include "node/messages/redis_reply.h"
+#include "node/messages/message.h"
 #include "node/redis/key_events.h"
 
 namespace kv {
@@ -20,8 +22,8 @@ class PubSub {
  public:
   PubSub();
 
-  using Push = std::function<void(RedisReply message)>;  // does not block
-  using Review = std::function<void()>;                  // nor does this
+  using Push = std::function<void(const SharedMessage&)>;  // does not block
+  using Review = std::function<void()>;                    // nor does this
 
   // `by_pattern`: the name is a pattern of channels (node/redis/glob.h).
   void subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push,
@@ -30,7 +32,7 @@ class PubSub {
   void review_all() const;  // calls the `review` of each subscription
 
   // What nodes say to each other is a message on a channel of this name, which no client hears.
-  static constexpr char kAmongNodes[] = "\1nodes";
+  static constexpr const char* kAmongNodes = kChannelOfNodes;
   static bool is_of_nodes(std::string_view channel) { return channel.starts_with('\1'); }
   using Hear = std::function<void(const std::string& text)>;
   void hear_nodes(Hear hear);
@@ -48,6 +50,11 @@ class PubSub {
   // Precondition: they mean something (Classes::set).
   void set_event_classes(const std::string& letters);
   std::string event_classes() const;
+
+  // Publications of another node were lost. `Missed` gets the clients that they may have been for.
+  using Missed = std::function<void(const std::set<std::uint64_t>& clients)>;
+  void on_missed(Missed missed);
+  void note_missed(PublicationKind kind) const;
 
   // Returns how many clients got it.
   std::size_t deliver(const std::string& channel, const std::string& payload) const;
@@ -72,6 +79,7 @@ class PubSub {
   mutable Mutex mutex_;
   std::map<std::string, Clients> channels_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, Clients> patterns_ ABSL_GUARDED_BY(mutex_);
+  Missed missed_ ABSL_GUARDED_BY(mutex_);
   Hear hear_ ABSL_GUARDED_BY(mutex_);
   redis::key_events::Classes classes_ ABSL_GUARDED_BY(mutex_);
   static constexpr std::int64_t kListenMs = 20'000;

@@ -15,6 +15,9 @@ using Kind = RedisReply::Kind;
 
 RedisReply number(std::size_t n) { return RedisReply::of(static_cast<std::int64_t>(n)); }
 
+// The client and PubSub keep the name, and what checks the permission for each message.
+std::size_t bytes_of_subscription(const std::string& name) { return 4 * name.size() + 768; }
+
 // PUBSUB NUMSUB channel ... A channel that the user may not see has no subscribers.
 Task<RedisReply> count_subscribers(Subscribers& subscribers, const RedisLogin& login,
                                    redis::Args args) {
@@ -48,6 +51,7 @@ void RedisClient::subscribe_here(const Args& args, const Done& done) {
   auto& names = by_pattern ? patterns_ : channels_;
   if (is_ended_) return done({});
   for (std::size_t i = 1; i < args.size(); ++i) {
+    if (!names.contains(args[i])) subscribed_bytes_ += bytes_of_subscription(args[i]);
     if (names.insert(args[i]).second) subscribe_while_permitted({args[0], args[i]});
     replies.push_back(subscription(args[0], RedisReply::of(args[i])));
   }
@@ -64,6 +68,7 @@ void RedisClient::unsubscribe(const Args& args, const Done& done) {
   if (gone.empty()) gone.assign(names.begin(), names.end());
   std::vector<RedisReply> replies;
   for (const std::string& name : gone) {
+    if (names.contains(name)) subscribed_bytes_ -= bytes_of_subscription(name);
     if (names.erase(name) > 0) access_.pubsub.unsubscribe(id_, by_pattern, name);
     replies.push_back(subscription(args[0], RedisReply::of(name)));
   }
@@ -80,6 +85,8 @@ RedisReply RedisClient::subscription(const std::string& command, RedisReply name
 
 void RedisClient::note_subscriptions() {
   is_subscribed_ = !channels_.empty() || !patterns_.empty();
+  if (!is_subscribed_) subscribed_bytes_ = 0;
+  memory_.set(MemoryKind::kSubscriptions, subscribed_bytes_);
   const MutexLock lock(info_->mutex);
   info_->channels = channels_.size();
   info_->patterns = patterns_.size();
@@ -103,8 +110,18 @@ void RedisClient::unsubscribe_all() {
 // To the clients of this node, which are counted, and to the other nodes, which hand it to theirs.
 void RedisClient::publish(const Args& args, const Done& done) {
   if (PubSub::is_of_nodes(args[1])) return done(number(0));
-  calls_.publish(args[1], args[2], [](const RedisReply&) {});
-  done(number(access_.pubsub.deliver(args[1], args[2])));
+  const std::size_t receivers = access_.pubsub.deliver(args[1], args[2]);
+  // The shard takes every message, so a publisher waits for it now and then.
+  constexpr std::size_t kMostAhead = 256 * 1024;
+  constexpr std::size_t kBytesOfRequest = 512;
+  published_bytes_ += args[1].size() + args[2].size() + kBytesOfRequest;
+  if (published_bytes_ < kMostAhead) {
+    calls_.publish(args[1], args[2], [](const RedisReply&) {});
+    return done(number(receivers));
+  }
+  published_bytes_ = 0;
+  calls_.publish(args[1], args[2],
+                 [done, receivers](const RedisReply&) { done(number(receivers)); });
 }
 
 // What this node knows, but for NUMSUB: by that programs tell how many of their kind there are.

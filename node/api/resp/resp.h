@@ -28,7 +28,10 @@ class RespParser {
                                                                       bool is_known = true);
 
   bool is_idle() const { return missing_ == 0; }
-  std::size_t bytes() const { return missing_ == 0 ? 0 : size_; }  // of the arguments that it holds
+  // Of the arguments that it holds.
+  std::size_t bytes() const {
+    return missing_ == 0 ? 0 : size_ + args_.size() * sizeof(std::string);
+  }
 
  private:
   std::vector<std::string> args_;  // so far

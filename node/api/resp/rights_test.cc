@@ -268,6 +268,18 @@ TEST_F(RedisRights, AScriptIsToldWhatItsUserMayDo) {
   EXPECT_THAT(asked(""), StartsWith("-ERR Please specify at least one argument"));
 }
 
+TEST_F(RedisRights, AScriptThatWasRefusedIsNotKept) {
+  start_guarded();
+  set("ada", "w=redis1");
+  const std::string exists = "SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+  for (const char* lines : {"EVAL \"return 1\" 0", "MULTI|EVAL \"return 1\" 0|EXEC"}) {
+    EXPECT_THAT(as_ada(lines), HasSubstr("-NOPERM"));
+    EXPECT_EQ(once(exists), "*1|:0|") << lines;
+  }
+  EXPECT_EQ(as_ada("SELECT 1|MULTI|EVAL \"return 1\" 0|EXEC|" + exists),
+            "+OK|+OK|+QUEUED|*1|:1|*1|:1|");
+}
+
 TEST_F(RedisRights, TheyHoldInAStrictDatabase) {
   make_strict();
   start_guarded();

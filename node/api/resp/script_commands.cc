@@ -30,6 +30,11 @@ void RedisClient::eval(const Args& args, const Done& done) {
       return answer(std::move(error));
     calls_.run(database(), std::move(command), answer);
   };
+  if (std::string sha1 = try_script(args); !sha1.empty())
+    return send(args, [this, sha1 = std::move(sha1), done](RedisReply reply) {
+      access_.scripts.conclude(sha1, !is_denied(reply));
+      done(std::move(reply));
+    });
   if (!lacks_script(args)) return send(args, done);  // without a copy of the arguments
   with_script(args, [send, args, done] { send(args, done); });
 }
@@ -59,8 +64,6 @@ RedisReply RedisClient::read_script(const Args& args, Args& command) const {
   if (args[0].starts_with("EVALSHA")) {
     known = access_.scripts.find(args[1]);
     if (known == nullptr) return RedisReply::error("NOSCRIPT No matching script. Please use EVAL.");
-  } else {
-    access_.scripts.add(args[1]);
   }
   const std::string& source = known == nullptr ? args[1] : *known;
   command.clear();

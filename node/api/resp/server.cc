@@ -11,6 +11,7 @@
 #include <condition_variable>
 #include <future>
 #include <map>
+#include <set>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -55,8 +56,11 @@ struct RedisServer::Impl {
   void serve();
   void accept();
   void handle_accepted(tcp::socket socket);
+  void charge_to(MemoryBudget& memory);
+  void drop_subscribers(const std::set<std::uint64_t>& ids);
 
   RedisAccess access;
+  std::shared_ptr<void> charge_of_scripts;
   Options options;
   boost::asio::io_context io;
   const boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{
@@ -69,6 +73,7 @@ struct RedisServer::Impl {
   std::uint64_t next_id = 1;
 
   log::Lasting refused;
+  log::Lasting missed;
   Mutex mutex;
   std::map<std::uint64_t, std::weak_ptr<RedisConnection>> open ABSL_GUARDED_BY(mutex);
 };
@@ -127,6 +132,23 @@ void RedisServer::Impl::handle_accepted(tcp::socket socket) {
   connection->start(options.tls);
 }
 
+void RedisServer::Impl::charge_to(MemoryBudget& memory) {
+  access.memory = &memory;
+  access.scripts.set_limit(memory.limit() / 8);
+  charge_of_scripts = memory.add_source(
+      MemoryKind::kScripts, [this] { return access.scripts.bytes(); },
+      [this] { access.scripts.shrink(); });
+}
+
+// So that they do not take silence for the absence of messages.
+void RedisServer::Impl::drop_subscribers(const std::set<std::uint64_t>& ids) {
+  missed.met("", "disconnecting subscribers: messages of another node were lost on their way here");
+  boost::asio::post(io, [this, ids] {
+    for (const auto& client : access.client_list.all())
+      if (ids.contains(client->id)) client->close();
+  });
+}
+
 RedisServer::RedisServer(const Shards& shards, const Ring& ring, const Buckets& buckets,
                          PubSub& pubsub)
     : impl_(std::make_unique<Impl>(shards, ring, buckets, pubsub)) {}
@@ -158,7 +180,9 @@ absl::Status RedisServer::start(Options options) {
   impl_->access.durability = options.durability;
   impl_->access.is_member = options.is_member;
   impl_->access.address_of = options.address_of;
-  impl_->access.input_budget.set_limit(options.max_held_bytes);
+  impl_->access.login_time = options.login_time;
+  impl_->charge_to(*options.memory);
+  impl_->access.pubsub.on_missed(std::bind_front(&Impl::drop_subscribers, impl_.get()));
   impl_->access.was_paused = options.was_paused;
   impl_->access.started = monotonic_now();
   const std::size_t threads = options.threads;
@@ -191,6 +215,7 @@ absl::Status RedisServer::start(Options options) {
 void RedisServer::stop() {
   if (impl_->threads.empty()) return;
   impl_->access.is_stopping = true;
+  impl_->access.pubsub.on_missed(nullptr);
   impl_->access.subscribers.stop();
   if (impl_->access.authorizer != nullptr) impl_->access.authorizer->on_change(nullptr);
   std::promise<void> closed;

@@ -1,6 +1,7 @@
 // Where Redis clients connect. Thread-safe but for start() and stop().
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -18,8 +19,8 @@ class Setup;
 class RedisServer {
  public:
   struct Options {
-    std::size_t max_held_bytes = 64 << 20;  // of commands, together; see input_budget.h
-    std::string address{};                  // "host:port"
+    MemoryBudget* memory = &MemoryBudget::unlimited();  // outlives it
+    std::string address{};                              // "host:port"
     std::string netns{};  // listens in this network namespace; empty: in that of the process
     std::string password{};
     std::string version{};                    // of the node
@@ -34,8 +35,9 @@ class RedisServer {
     std::size_t max_commands = 5'000;  // as in RedisAccess
     int lowest_socket = 0;             // for clients; who gets none from there on is refused, too
     std::size_t threads = 1;
-    tls::Setup* tls = nullptr;               // outlives it
-    auth::Authorizer* authorizer = nullptr;  // likewise; none: there are no users
+    std::chrono::milliseconds login_time{10'000};  // for a client that has to log in
+    tls::Setup* tls = nullptr;                     // outlives it
+    auth::Authorizer* authorizer = nullptr;        // likewise; none: there are no users
   };
 
   // All outlive it.

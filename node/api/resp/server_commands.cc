@@ -120,7 +120,7 @@ void RedisClient::answer_info(const Args& args, const redis::SizeLimit& limit, c
       {"Clients", absl::StrCat("connected_clients:", access_.clients.load(),
                                "\r\nmaxclients:", access_.max_clients,
                                "\r\nblocked_clients:", access_.blocked.load(), "\r\n")},
-      {"Memory", memory_section() + dataset + limit_lines(limit)},
+      {"Memory", memory_section() + dataset + limit_lines(limit) + budget_lines()},
       {"Persistence",
        "loading:0\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"},
       {"Stats", absl::StrCat("total_connections_received:", access_.client_list.connections(),

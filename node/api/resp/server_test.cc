@@ -437,29 +437,6 @@ TEST_F(RedisServerTest, WithoutAPasswordOnlyThisMachineMayConnect) {
   EXPECT_THAT(std::string(refused.message()), HasSubstr("redis_password_file"));
 }
 
-// Each client would have the node hold more than it may for all of them.
-TEST_F(RedisServerTest, ClientsWithLargeCommandsTakeTurns) {
-  start({.max_held_bytes = 100'000});
-  std::string value;
-  value.resize(40'000'000, 'x');  // more than the buffers of a connection
-  const std::string set =
-      absl::StrCat("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$40000000\r\n", value, "\r\n");
-  SocketClient first = connect();
-  SocketClient second = connect();
-  first.send(set.substr(0, 25'000'000));  // has been read, but for what the buffers hold
-  std::atomic<bool> is_sent = false;
-  std::thread sending([&] {
-    second.send(set);
-    is_sent = true;
-  });
-  EXPECT_EQ(connect().ask("SET small v|GET small"), "+OK|$1|v|") << "others are served meanwhile";
-  EXPECT_FALSE(is_sent);
-  first.send(set.substr(25'000'000));
-  EXPECT_THAT(first.ask(""), StartsWith("-ERR")) << "too long a value, which only the end shows";
-  sending.join();
-  EXPECT_THAT(second.ask(""), StartsWith("-ERR"));
-}
-
 TEST_F(RedisServerTest, WhatIsNoCommandEndsTheConnectionAfterTheAnswersBeforeIt) {
   start();
   SocketClient client = connect();

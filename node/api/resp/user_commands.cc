@@ -121,10 +121,10 @@ void RedisClient::subscribe_while_permitted(const Args& command) {
     if (!is_permitted) info->close();
     return is_permitted;
   };
-  const auto push = [goes_on, login = login_, send = transport_.push](RedisReply message) {
-    if (login->is_free()) return send(std::move(message));
-    const std::string& channel = message.items.at(message.items.size() - 2).text;
-    if (goes_on() && login->may_hear(channel, message.items.back().text)) send(std::move(message));
+  const auto push = [goes_on, login = login_,
+                     send = transport_.push](const SharedMessage& message) {
+    if (login->is_free() || (goes_on() && login->may_hear(message->channel(), message->payload())))
+      send(message);
   };
   access_.pubsub.subscribe(id_, command[0] == "PSUBSCRIBE", command[1], push, goes_on);
 }

@@ -198,6 +198,10 @@ RedisReply run_within(std::int64_t max_processor_ms, const std::string& source,
   return std::move(of_this.result);
 }
 
+std::size_t idle_state_bytes() { return Interpreter::idle_bytes(); }
+
+void drop_idle_state() { Interpreter::take(); }
+
 std::string only_reading(const std::string& source) { return kOnlyReading + source; }
 
 RedisReply check_redis_script(const std::string& source) {

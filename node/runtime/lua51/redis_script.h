@@ -3,6 +3,7 @@
 // bounds of state.h. Compiled scripts are kept (interpreter.h). Thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "node/redis/scripts.h"
@@ -16,6 +17,10 @@ RedisReply run_redis_script(const std::string& source, const redis::Args& keys,
 RedisReply run_within(std::int64_t max_processor_ms, const std::string& source,
                       const redis::Args& keys, const redis::Args& arguments,
                       const redis::RunCommand& call);
+
+// Of the Lua states that wait for their next script.
+std::size_t idle_state_bytes();
+void drop_idle_state();
 
 // The same script, which may not write any more.
 std::string only_reading(const std::string& source);

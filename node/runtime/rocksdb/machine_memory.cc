@@ -53,11 +53,6 @@ std::uint64_t usable_memory_bytes(const std::string& root) {
   return bytes;
 }
 
-std::uint64_t default_cache_bytes(std::uint32_t shards, std::uint64_t memory) {
-  constexpr std::uint64_t kPerShard = 128 << 20;  // half of it holds the indexes of large keys
-  return std::max(memory / 16, std::min(shards * kPerShard, memory / 4));
-}
-
 int most_open_tables() { return std::clamp(open_files_limit() / 2, 64, 4096); }
 
 int lowest_client_socket() {

@@ -29,14 +29,6 @@ TEST_F(MachineMemory, IsAllThereIsWithoutAControlGroup) {
   EXPECT_GT(usable(), 64U << 20);
 }
 
-TEST(DefaultCache, HasRoomForTheIndexesOfEachShardUnlessMemoryIsScarce) {
-  constexpr std::uint64_t kMiB = 1 << 20;
-  EXPECT_EQ(default_cache_bytes(1, 8192 * kMiB), 512 * kMiB);
-  EXPECT_EQ(default_cache_bytes(8, 8192 * kMiB), 1024 * kMiB);
-  EXPECT_EQ(default_cache_bytes(1, 1024 * kMiB), 128 * kMiB);
-  EXPECT_EQ(default_cache_bytes(8, 256 * kMiB), 64 * kMiB);
-}
-
 TEST_F(MachineMemory, IsTheLeastLimitOfAllGroupsAround) {
   write("/proc/self/cgroup", "0::/limited/service");
   write("/sys/fs/cgroup/limited/service/memory.max", "5000000");

@@ -78,7 +78,7 @@ class KeyPrefix final : public rocksdb::SliceTransform {
 };
 
 std::shared_ptr<rocksdb::Cache> block_cache(std::uint64_t bytes) {
-  if (bytes == 0) bytes = default_cache_bytes();
+  if (bytes == 0) bytes = usable_memory_bytes() / 16;
   rocksdb::LRUCacheOptions cache;
   cache.capacity = bytes;
   cache.num_shard_bits = static_cast<int>(std::bit_width(bytes / kCachePartBytes / 2));

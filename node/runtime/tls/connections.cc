@@ -12,7 +12,14 @@ namespace {
 
 constexpr std::size_t kCountedEachTime = 500;  // each takes a system call
 
-// 0: it is no socket.
+bool allows(TlsRequired required, Connections::Kind kind) {
+  const auto [port, is_tls] = kind;
+  return is_tls ||
+         required < (port == Port::kPeer ? TlsRequired::kNodes : TlsRequired::kEverything);
+}
+
+}  // namespace
+
 std::uint64_t inode_of(int descriptor) {
   struct stat found = {};
   return ::fstatat(descriptor, "", &found, AT_EMPTY_PATH) == 0 && S_ISSOCK(found.st_mode)
@@ -28,14 +35,6 @@ void cut(int descriptor, std::uint64_t inode) {
   if (inode_of(socket) == inode) ::shutdown(socket, SHUT_RDWR);
   if (copy >= 0) ::close(copy);
 }
-
-bool allows(TlsRequired required, Connections::Kind kind) {
-  const auto [port, is_tls] = kind;
-  return is_tls ||
-         required < (port == Port::kPeer ? TlsRequired::kNodes : TlsRequired::kEverything);
-}
-
-}  // namespace
 
 const char* name_of(Port port) {
   return std::array{"client", "peer", "redis", "metrics"}.at(static_cast<std::size_t>(port));

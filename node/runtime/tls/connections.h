@@ -20,6 +20,10 @@ constexpr Port kPorts[] = {Port::kClient, Port::kPeer, Port::kRedis, Port::kMetr
 const char* name_of(Port port);
 const char* name_of(TlsRequired required);
 
+std::uint64_t inode_of(int descriptor);  // 0: it is no socket
+// Shuts another owner's socket down, if the descriptor still names it.
+void cut(int descriptor, std::uint64_t inode);
+
 class Connections {
  public:
   using Kind = std::pair<Port, bool>;  // and whether it has TLS

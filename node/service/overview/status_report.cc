@@ -36,6 +36,19 @@ std::uint64_t cpu_ms() {
   return static_cast<std::uint64_t>(std::clock()) / (CLOCKS_PER_SEC / 1000);
 }
 
+void describe_memory(const MemoryBudget& memory, v1::StatusResponse* out) {
+  out->set_memory_budget_bytes(memory.total());
+  out->set_client_memory_bytes(memory.used());
+  out->set_max_client_memory_bytes(memory.limit());
+  out->mutable_client_memory()->set_slowed(memory.slowed());
+  out->mutable_client_memory()->set_disconnected(memory.disconnected());
+  for (const MemoryBudget::Use& use : memory.uses()) {
+    auto* shown = out->add_memory_uses();
+    shown->set_kind(use.kind);
+    shown->set_bytes(use.bytes);
+  }
+}
+
 void describe_tls(tls::Setup& setup, v1::StatusResponse* out) {
   const tls::Connections::Counts counts = setup.connections().count();
   for (const tls::Port port : tls::kPorts) {
@@ -89,6 +102,7 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
   out.set_disk_format(parts_.disk_format());
   out.set_disk_free_bytes(free_bytes(parts_.data_dir));
   out.set_memory_bytes(resident_bytes());
+  describe_memory(parts_.memory, &out);
   out.set_cpu_ms(cpu_ms());
   parts_.authorizer.fill(&out);
   describe_tls(parts_.tls, &out);

@@ -10,6 +10,7 @@
 
 #include "kv/v1/admin.pb.h"
 #include "kv/v1/overview.pb.h"
+#include "node/runtime/memory/budget.h"
 #include "node/runtime/tls/setup.h"
 #include "node/service/auth/authorizer.h"
 #include "node/service/operations.h"
@@ -39,6 +40,7 @@ class StatusReport {
     const auth::Authorizer& authorizer;
     const Operations& operations;
     const RequestMeter& meter;
+    const MemoryBudget& memory;
     std::function<std::vector<Link>()> links;  // by NodeIndex
     std::function<std::string(const std::string& id)> client_address_of;
     std::function<bool(const Ring&)> can_rejoin;  // after the loss of its disk

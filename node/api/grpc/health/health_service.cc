@@ -1,5 +1,7 @@
 #include "node/api/grpc/health/health_service.h"
 
+#include "node/api/grpc/listener/client_connections.h"
+
 namespace kv {
 
 using grpc::health::v1::HealthCheckRequest;
@@ -92,6 +94,8 @@ grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* cont
                                                const HealthCheckRequest* request,
                                                HealthCheckResponse* response) {
   auto* reactor = context->DefaultReactor();
+  ClientConnections::note_request(*context, request->ByteSizeLong());
+  ClientConnections::note_admitted(*context);  // a load balancer has no login
   if (!services_.contains(request->service())) {
     reactor->Finish(grpc::Status(grpc::StatusCode::NOT_FOUND,
                                  "there is no service \"" + request->service() + "\" here"));
@@ -104,7 +108,9 @@ grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* cont
 }
 
 grpc::ServerWriteReactor<HealthCheckResponse>* HealthService::Watch(
-    grpc::CallbackServerContext* /*context*/, const HealthCheckRequest* request) {
+    grpc::CallbackServerContext* context, const HealthCheckRequest* request) {
+  ClientConnections::note_request(*context, request->ByteSizeLong());
+  ClientConnections::note_admitted(*context);
   auto* watch = new HealthWatch(*this);
   const MutexLock lock(mutex_);
   watch->show(services_.contains(request->service()) ? status()

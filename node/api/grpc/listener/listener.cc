@@ -5,6 +5,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -33,6 +34,22 @@ constexpr std::chrono::milliseconds kAcceptAgain{100};
 // After so long without an acknowledgement a client counts as gone, as where gRPC itself listens.
 constexpr int kUnacknowledgedMs = 20'000;
 
+// Null without a budget.
+ClientConnections* charge_clients(const ClientConnections::Options& options,
+                                  grpc::ServerBuilder& builder) {
+  if (options.memory == nullptr) return nullptr;
+  // The quota resets calls of any client, so it must not be reached before the budget has acted.
+  constexpr std::size_t kLeastLead = 256 << 20;
+  const std::size_t limit = options.memory->limit();
+  builder.SetResourceQuota(grpc::ResourceQuota().Resize(limit + std::max(limit, kLeastLead)));
+  // A connection keeps a buffer of the size of its last reads, by default up to 4 MiB.
+  builder.AddChannelArgument(GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE, 256 * 1024);
+  auto clients = std::make_unique<ClientConnections>(options);
+  ClientConnections* const owned_by_server = clients.get();
+  builder.SetContextAllocator(std::move(clients));
+  return owned_by_server;
+}
+
 }  // namespace
 
 // Takes connections and hands them to gRPC, which would never listen again after it found no free file descriptor.
@@ -40,18 +57,20 @@ class Listener::Acceptor {
  public:
   using Handover = grpc::experimental::ExternalConnectionAcceptor;
 
-  Acceptor(const Options& options, grpc::ServerBuilder& builder)
-      : lowest_socket_(options.lowest_socket), setup_(options.tls) {
+  // `clients` may be null.
+  Acceptor(const Options& options, grpc::ServerBuilder& builder, ClientConnections* clients)
+      : lowest_socket_(options.lowest_socket), setup_(options.tls), clients_(clients) {
     const auto add = [&](std::shared_ptr<grpc::ServerCredentials> credentials) {
       return builder.experimental().AddExternalConnectionAcceptor(
           grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
           std::move(credentials));
     };
+    // It covers the greeting of HTTP/2, so a silent plain connection too.
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                               static_cast<int>(tls::kHandshakeTime.count()));
     plain_ = add(grpc::InsecureServerCredentials());
     if (setup_ == nullptr || !setup_->has_certificates()) return;
     with_tls_ = add(credentials_of_server(*setup_));
-    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
-                               static_cast<int>(tls::kHandshakeTime.count()));
   }
 
   ~Acceptor() {
@@ -114,12 +133,14 @@ class Listener::Acceptor {
   void hand_over(tcp::socket& socket, const tls::Origin& origin) {
     Handover::NewConnectionParameters connection;
     connection.fd = socket.release();
+    if (clients_ != nullptr) clients_->add(connection.fd, origin.address);
     if (!origin.is_tls) return plain_->HandleNewConnection(&connection);
     tls::oversee_handshake(origin.address, [&] { with_tls_->HandleNewConnection(&connection); });
   }
 
   const int lowest_socket_;
   tls::Setup* const setup_;
+  ClientConnections* const clients_;  // the server owns it
   std::unique_ptr<Handover> plain_;
   std::unique_ptr<Handover> with_tls_;
   log::Lasting refused_;
@@ -137,8 +158,7 @@ absl::Status Listener::start(const Options& options, const std::vector<grpc::Ser
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(options.max_message_bytes);
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, static_cast<int>(kMaxMetadataBytes));
-  if (options.max_held_bytes != 0)
-    builder.SetResourceQuota(grpc::ResourceQuota().Resize(options.max_held_bytes));
+  ClientConnections* const clients = charge_clients(options.clients, builder);
   // Of other nodes, which call often. A client that has mistaken the port must not stay.
   constexpr int kIdleMs = 10'000;
   if (options.address.empty()) builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kIdleMs);
@@ -146,7 +166,7 @@ absl::Status Listener::start(const Options& options, const std::vector<grpc::Ser
   builder.RegisterService(&health_);
   std::unique_ptr<Acceptor> acceptor;
   if (!options.address.empty()) {
-    acceptor = std::make_unique<Acceptor>(options, builder);
+    acceptor = std::make_unique<Acceptor>(options, builder, clients);
     const absl::Status listening = acceptor->listen(options.address, options.netns);
     if (!listening.ok()) return listening;
   }

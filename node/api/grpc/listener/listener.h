@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "node/api/grpc/health/health_service.h"
+#include "node/api/grpc/listener/client_connections.h"
 
 namespace kv {
 
@@ -27,10 +28,9 @@ class Listener {
     std::string netns;    // path of the network namespace to listen in; empty: the process's own
     int max_message_bytes = 0;
     bool with_reflection = false;
-    int lowest_socket = 0;  // for clients; who gets none from there on is refused
-    // Of messages that are not whole yet, and of connections; 0: no limit. Beyond it, gRPC breaks calls off, and closes idle connections.
-    std::size_t max_held_bytes = 0;
-    tls::Setup* tls = nullptr;  // for connections to `address`; outlives it
+    int lowest_socket = 0;                 // for clients; who gets none from there on is refused
+    ClientConnections::Options clients{};  // without a budget, nothing is charged
+    tls::Setup* tls = nullptr;             // for connections to `address`; outlives it
   };
 
   Listener();

@@ -10,12 +10,17 @@
 
 namespace kv {
 
+// "host:port"
+inline std::string peer_address_of(const grpc::ServerContextBase& context) {
+  std::string address = context.peer();  // "ipv4:127.0.0.1:50000", "ipv6:%5B::1%5D:50000"
+  address.erase(0, address.find(':') + 1);
+  if (address.starts_with('%')) absl::StrReplaceAll({{"%5B", "["}, {"%5D", "]"}}, &address);
+  return address;
+}
+
 inline tls::Origin origin_of(const grpc::ServerContextBase& context) {
   tls::Origin origin;
-  origin.address = context.peer();  // "ipv4:127.0.0.1:50000", "ipv6:%5B::1%5D:50000"
-  origin.address.erase(0, origin.address.find(':') + 1);
-  if (origin.address.starts_with('%'))
-    absl::StrReplaceAll({{"%5B", "["}, {"%5D", "]"}}, &origin.address);
+  origin.address = peer_address_of(context);
   origin.is_loopback = tls::is_loopback(origin.address);
   const auto known = context.auth_context();
   if (known == nullptr) return origin;

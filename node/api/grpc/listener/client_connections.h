@@ -1,0 +1,81 @@
+// Charges the memory that gRPC holds for each client to the budget, and ends connections that do
+// not log in. Thread-safe.
+//
+// gRPC's own quota cannot do that. It does not say who holds what, and when it is used up it resets
+// a call of each connection in turn, idle watchers too. It only backs this up.
+//
+// gRPC shows a request only once it is whole. So what a connection holds of unfinished ones is
+// estimated: the bytes that the kernel has received on it, less the requests that were shown. A
+// request that its client cancels halfway stays in the estimate until later ones have worn it off.
+#pragma once
+
+#include <grpcpp/server_context.h>
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <thread>
+
+#include "node/base/limits.h"
+#include "node/base/mutex.h"
+#include "node/runtime/log/lasting.h"
+#include "node/runtime/memory/budget.h"
+
+namespace kv {
+
+// As the allocator of a server's contexts, it is found from each call, and hears of the call's end.
+class ClientConnections final : public grpc::ContextAllocator {
+ public:
+  struct Options {
+    MemoryBudget* memory = nullptr;  // outlives it
+    std::function<bool()> requires_login = [] { return false; };
+    // A login comes with a request, which may take so long to send.
+    std::chrono::milliseconds login_time{kMaxDeadlineMs};
+  };
+
+  explicit ClientConnections(Options options);
+  ~ClientConnections() override;
+
+  // Before gRPC gets the socket. `address`: of the client.
+  void add(int socket, const std::string& address);
+
+  // These do nothing for a call of a server without this allocator.
+  static void note_request(const grpc::CallbackServerContext& context, std::size_t bytes);
+  // The client has logged in, or has asked for something that needs no login.
+  static void note_admitted(const grpc::CallbackServerContext& context);
+  // Of the response that is being sent; it counts until the next call of this, or the call's end.
+  static void hold_response(const grpc::CallbackServerContext& context, std::size_t bytes);
+
+  grpc::CallbackServerContext* NewCallbackServerContext() override;
+  grpc::GenericCallbackServerContext* NewGenericCallbackServerContext() override;
+  void Release(grpc::CallbackServerContext* context) override;
+  void Release(grpc::GenericCallbackServerContext* context) override;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Client;
+  class Call;
+  using Clients = std::set<std::shared_ptr<Client>>;
+
+  static const Call* call_of(const grpc::CallbackServerContext& context);
+  void run(const std::stop_token& over);
+  void add_active(Clients& clients, int timeout_ms);
+  bool measure(const std::shared_ptr<Client>& client, bool requires_login);
+  void sweep(bool requires_login, Clients& holders);
+  void remove(const std::shared_ptr<Client>& client);
+
+  const Options options_;
+  const int events_;  // epoll: which sockets have received something
+  const int stop_;    // an eventfd among those
+  log::Lasting late_;
+  SharedMutex mutex_;
+  std::map<int, std::shared_ptr<Client>> by_socket_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, std::shared_ptr<Client>> by_address_ ABSL_GUARDED_BY(mutex_);
+  std::jthread thread_;
+};
+
+}  // namespace kv
