@@ -1,11 +1,16 @@
 #include "node/redis/glob.h"
 
 #include <algorithm>
+#include <cstddef>
 
 #include "node/base/limits.h"
 
 namespace kv::redis {
 namespace {
+
+// Shards match patterns, so one that needs more steps than these matches nothing.
+constexpr std::size_t kStepsOfAnyMatch = 1 << 18;
+constexpr std::size_t kStepsPerByte = 16;  // of the text
 
 // Takes what stands for one byte off the pattern, and says whether it stands for this one. An open bracket that is never closed ends
 // with the pattern, as in Redis.
@@ -53,10 +58,14 @@ std::string take_literal(std::string_view& pattern, std::size_t most) {
 // Only the last star need be tried again: an earlier one could take no more than it leaves for this one. So it takes at most
 // pattern times text.
 bool matches(std::string_view pattern, std::string_view text) {
+  if (pattern.size() > kStepsOfAnyMatch) return false;
+  const std::size_t most_steps = kStepsOfAnyMatch + kStepsPerByte * text.size();
+  std::size_t steps = 0;
   std::string_view after_star;
   std::string_view text_at_star;
   bool has_star = false;
   while (!text.empty() || !pattern.empty()) {
+    if (steps > most_steps) return false;
     if (!pattern.empty() && pattern.front() == '*') {
       pattern.remove_prefix(1);
       after_star = pattern;
@@ -64,7 +73,10 @@ bool matches(std::string_view pattern, std::string_view text) {
       has_star = true;
       continue;
     }
-    if (!pattern.empty() && !text.empty() && take_one(pattern, text.front())) {
+    const std::size_t before = pattern.size();
+    const bool fits = !pattern.empty() && !text.empty() && take_one(pattern, text.front());
+    steps += before - pattern.size();
+    if (fits) {
       text.remove_prefix(1);
       continue;
     }

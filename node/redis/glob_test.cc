@@ -66,5 +66,12 @@ TEST(Glob, ManyStarsTakeNoTime) {
   EXPECT_FALSE(matches(pattern + "b", std::string(10'000, 'a')));
 }
 
+TEST(Glob, APatternThatNeedsTooManyStepsMatchesNothing) {
+  const std::string text = std::string(4000, 'a') + "b";
+  EXPECT_TRUE(matches("*" + std::string(50, 'a') + "b", text));
+  EXPECT_FALSE(matches("*" + std::string(2000, 'a') + "b", text));
+  EXPECT_FALSE(matches("[" + std::string(1 << 20, 'a') + "]", "a"));
+}
+
 }  // namespace
 }  // namespace kv::redis
