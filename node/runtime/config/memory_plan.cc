@@ -7,6 +7,8 @@ namespace {
 
 constexpr std::uint64_t kProgramBytes = 40 * kMiB;
 constexpr std::uint64_t kBytesOfShard = 32 * kMiB;  // a group commit, in its several forms
+// The most that counts of keys and sizes take, and the times of use for eviction (node/redis/).
+constexpr std::uint64_t kCountsOfShard = 28 * kMiB;
 constexpr std::uint64_t kLeastCacheBytes = 8 * kMiB;
 constexpr std::uint64_t kBudgetForShard = 256 * kMiB;  // with less, another shard does not pay
 constexpr std::uint64_t kUsualPendingBytes = 64 * kMiB;
@@ -31,7 +33,7 @@ MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shar
   MemoryPlan plan;
   plan.shards = shards;
   plan.spare = std::clamp(budget / 16, 8 * kMiB, 64 * kMiB);
-  plan.process = kProgramBytes + shards * kBytesOfShard + plan.spare;
+  plan.process = kProgramBytes + shards * (kBytesOfShard + kCountsOfShard) + plan.spare;
   plan.write_buffer_bytes =
       given_or(config.storage.write_buffer_bytes, std::clamp(budget / 32, 4 * kMiB, 16 * kMiB));
   plan.write_buffers = kWriteBuffers * plan.write_buffer_bytes;
