@@ -121,6 +121,7 @@ class RedisClient {
   int protocol() const { return protocol_; }
   bool is_known() const { return login_->is_known(); }
   bool is_over() const { return is_over_; }  // once its last answer has been written
+  bool is_subscribed() const { return is_subscribed_; }
 
  private:
   using Handler = void (RedisClient::*)(const Args& args, const Done& done);

@@ -295,7 +295,7 @@ void RedisConnection::start_some() {
     const bool may_have_gone =
         std::exchange(has_waited_, false) || (access_.was_paused && access_.was_paused());
     if (may_have_gone && !is_connected()) return end();
-    mailbox_.admit();  // those messages come before these answers
+    if (first_ == next_) mailbox_.admit();  // those messages come before these answers
     is_executing_ = true;
     under_way_ = 1;  // this loop
     // A node that is busy slows its clients down, so that it need not reject what they send.
@@ -335,6 +335,7 @@ bool RedisConnection::is_to_write() {
   for (std::size_t i = first_; i < next_; ++i) bytes += answers_[i].size();
   // What has been answered does not wait with a command that waits itself: a job that was taken would be lost with its client.
   return next_ == commands_.size() || bytes > kWriteBytes || is_last() ||
+         client_->is_subscribed() != was_subscribed_ ||
          (bytes > 0 && RedisClient::may_block(commands_[next_]));
 }
 
@@ -373,6 +374,9 @@ void RedisConnection::write() {
   const bool ends = is_last() || (next_ == commands_.size() && ends_after_these_);
   if (ends && lost_ == kNone) outgoing_ += last_words_;
   had_large_replies_ = outgoing_.size() > kWriteBytes;
+  // No message may follow the end of the last subscription.
+  if (was_subscribed_ && !client_->is_subscribed()) mailbox_.admit();
+  was_subscribed_ = client_->is_subscribed();
   mailbox_.mark_replies();
   after_write_ = [this, ends] { ends ? end() : resume(); };
   flush();

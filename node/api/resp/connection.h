@@ -74,6 +74,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   const std::uint64_t id_;
   MemoryAccount memory_;
   Mailbox mailbox_{memory_};
+  bool was_subscribed_ = false;              // at the last write
   std::optional<RedisClient> client_;        // from serve() on
   std::unique_ptr<tls::Stream> tls_stream_;  // none: it is plain
   bool has_spoken_ = false;
