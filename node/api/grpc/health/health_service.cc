@@ -95,7 +95,7 @@ grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* cont
                                                HealthCheckResponse* response) {
   auto* reactor = context->DefaultReactor();
   ClientConnections::note_request(*context, request->ByteSizeLong());
-  ClientConnections::note_admitted(*context);  // a load balancer has no login
+  ClientConnections::note_probe(*context);  // a load balancer has no login
   if (!services_.contains(request->service())) {
     reactor->Finish(grpc::Status(grpc::StatusCode::NOT_FOUND,
                                  "there is no service \"" + request->service() + "\" here"));
@@ -110,7 +110,7 @@ grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* cont
 grpc::ServerWriteReactor<HealthCheckResponse>* HealthService::Watch(
     grpc::CallbackServerContext* context, const HealthCheckRequest* request) {
   ClientConnections::note_request(*context, request->ByteSizeLong());
-  ClientConnections::note_admitted(*context);
+  ClientConnections::note_probe(*context);
   auto* watch = new HealthWatch(*this);
   const MutexLock lock(mutex_);
   watch->show(services_.contains(request->service()) ? status()

@@ -67,6 +67,7 @@ struct ClientConnections::Client {
   std::atomic<std::size_t> shown{0};  // bytes of requests, since the last measurement
   std::atomic<std::size_t> calls{0};  // in progress
   std::atomic<bool> is_admitted{false};
+  std::atomic<bool> is_probe{false};
 
   // Of the thread that measures.
   TcpCounters counters;
@@ -183,6 +184,11 @@ void ClientConnections::note_admitted(const grpc::CallbackServerContext& context
     call->client->is_admitted.store(true, std::memory_order_relaxed);
 }
 
+void ClientConnections::note_probe(const grpc::CallbackServerContext& context) {
+  if (const Call* call = call_of(context); call != nullptr)
+    call->client->is_probe.store(true, std::memory_order_relaxed);
+}
+
 void ClientConnections::hold_response(const grpc::CallbackServerContext& context,
                                       std::size_t bytes) {
   if (const Call* call = call_of(context); call != nullptr) call->hold(bytes);
@@ -255,7 +261,7 @@ void ClientConnections::sweep(bool requires_login, Clients& holders) {
     if (tls::inode_of(client->socket) != client->inode) {
       remove(client);
       holders.erase(client);
-    } else if (requires_login && client->calls == 0 && !client->is_admitted &&
+    } else if (requires_login && client->calls == 0 && !client->is_admitted && !client->is_probe &&
                now - client->since > options_.login_time) {
       late_.met("",
                 absl::StrCat("closing connections of gRPC clients that have not logged in within ",

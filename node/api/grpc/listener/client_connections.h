@@ -47,6 +47,8 @@ class ClientConnections final : public grpc::ContextAllocator {
   static void note_request(const grpc::CallbackServerContext& context, std::size_t bytes);
   // The client has logged in, or has asked for something that needs no login.
   static void note_admitted(const grpc::CallbackServerContext& context);
+  // A health check lifts the deadline for the login, and gives no share of the memory.
+  static void note_probe(const grpc::CallbackServerContext& context);
   // Of the response that is being sent; it counts until the next call of this, or the call's end.
   static void hold_response(const grpc::CallbackServerContext& context, std::size_t bytes);
 
