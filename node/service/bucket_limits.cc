@@ -135,8 +135,9 @@ Task<ValueOrFailure<v1::Bucket>> Buckets::set_limit(v1::SetBucketLimitRequest re
     changes.emplace_back(limit_key(request.name(), kEvictionEntry), request.eviction());
   if (request.has_max_bytes())
     changes.emplace_back(limit_key(request.name(), kBytesEntry), absl::StrCat(after->max_bytes));
-  // No command is to meet a size without its eviction policy.
-  if (after->eviction == redis::Eviction::kNone) std::ranges::reverse(changes);
+  // Between the two writes the larger size holds, so that half a change evicts nothing more.
+  if (after->max_bytes == 0 || (before.max_bytes != 0 && after->max_bytes > before.max_bytes))
+    std::ranges::reverse(changes);
   bool has_written = false;
   for (const auto& change : changes) {
     const ReadItem* const entry = find_entry(entries.items, change.first);
