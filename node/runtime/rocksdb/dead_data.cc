@@ -224,7 +224,9 @@ bool DeadData::reclaim(Family& family, bool is_quiet) {
   bool has_compacted = false;
   for (const Stretch stretch :
        worth_compacting(*is_dead, parts.bytes_each, is_quiet ? kQuietCost : kBusyCost)) {
-    std::uint64_t live_bytes = 0;
+    // The upper levels and the tables across its ends are rewritten too.
+    std::uint64_t live_bytes = std::min<std::uint64_t>(
+        (is_dead->size() - (stretch.end - stretch.first)) * parts.bytes_each, kOverheadBytes);
     for (std::size_t part = stretch.first; part < stretch.end; ++part)
       live_bytes += (*is_dead)[part] ? 0 : parts.bytes_each;
     if (!has_room_to_rewrite(db_, live_bytes)) return has_compacted;

@@ -174,6 +174,7 @@ struct RocksdbEngine::Impl {
   absl::Status failure ABSL_GUARDED_BY(mutex);  // the first one
   std::uint64_t flushed_at = 0;                 // position at the last reclaim_space()
   std::unique_ptr<SpaceMaker> space_maker{};    // while open; goes first: its thread uses the rest
+  std::unique_ptr<SpaceMaker> compactor{};  // likewise; a full disk cannot wait for a compaction
 };
 
 rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHoles holes) {
@@ -198,7 +199,9 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   trimmer->trim();
   dead_data.emplace(*db, std::span(handles).subspan(1, kFamilies));
   space_maker = std::make_unique<SpaceMaker>(
-      options.tick_interval, [this] { tick(); }, [this] { reclaim_space(); });
+      std::chrono::hours(1), [] {}, [this] { reclaim_space(); });
+  compactor = std::make_unique<SpaceMaker>(
+      options.tick_interval, [this] { tick(); }, [] {});
   return status;
 }
 
@@ -222,6 +225,7 @@ bool RocksdbEngine::Impl::tick() {
 
 void RocksdbEngine::Impl::close() {
   if (dead_data.has_value()) dead_data->stop();
+  compactor.reset();
   space_maker.reset();
   dead_data.reset();
   for (auto* handle : handles) db->DestroyColumnFamilyHandle(handle);

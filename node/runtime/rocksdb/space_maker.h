@@ -1,4 +1,4 @@
-// The thread that gives disk space back. Thread-safe.
+// A thread that gives disk space back. Thread-safe.
 #pragma once
 
 #include <chrono>
