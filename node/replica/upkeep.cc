@@ -19,9 +19,8 @@ namespace {
 // To read so much of a value takes as long as all else that is done for an entry.
 constexpr std::size_t kBytesAsAnEntry = 4096;
 
-// An expired value that cannot be emptied yet is looked at again within these times.
+// An expired value that cannot be emptied yet is looked at again no sooner than this.
 constexpr std::int64_t kSoonestAgainToEmptyMs = 250;
-constexpr std::int64_t kLatestAgainToEmptyMs = 30'000;
 
 // What it costs to read it, beyond the entry that names it.
 std::size_t cost_in_entries(const Object& object) {
@@ -176,11 +175,10 @@ void Replica::empty_expired(Transaction& tx, WallMs wall, std::optional<WallMs> 
   for (Version& version : object.versions) {
     if (!may_be_emptied(version) || !is_expired(version, wall) || is_stable(version.dot)) continue;
     if (!agreed.has_value() || !is_expired(version, *agreed)) {
+      // Ever more rarely, or all that has expired would be read again and again during an outage.
       const std::int64_t wait_ms =
-          agreed.has_value() ? version.expires.ms - agreed->ms : kLatestAgainToEmptyMs;
-      drop_later(
-          tx.batch, key,
-          WallMs{wall.ms + std::clamp(wait_ms, kSoonestAgainToEmptyMs, kLatestAgainToEmptyMs)});
+          agreed.has_value() ? version.expires.ms - agreed->ms : wall.ms - version.expires.ms;
+      drop_later(tx.batch, key, WallMs{wall.ms + std::max(wait_ms, kSoonestAgainToEmptyMs)});
       continue;
     }
     if (!before.has_value()) before = traits_of(key, object);
