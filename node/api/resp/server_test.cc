@@ -229,6 +229,14 @@ TEST_F(RedisServerTest, MessagesReachThoseWhoHaveSubscribed) {
   EXPECT_EQ(writer.ask("PUBLISH news hello"), ":0|");
 }
 
+TEST_F(RedisServerTest, NoMessageOvertakesTheConfirmationOfItsSubscription) {
+  start();
+  SocketClient client = connect();
+  client.ask("HELLO 3");
+  const std::string heard = client.ask("ECHO first|SUBSCRIBE a|PUBLISH a m|SUBSCRIBE b");
+  EXPECT_THAT(heard, testing::StartsWith("$5|first|>3|$9|subscribe|$1|a|:1|"));
+}
+
 TEST_F(RedisServerTest, SortedSetsPutTogether) {
   start();
   SocketClient client = connect();
