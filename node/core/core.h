@@ -200,6 +200,8 @@ class Core {
   Held held() const;
   ReadCounters reads() const { return reads_.counters(); }
   bool is_skewed(Now now) const { return neighbours_.clocks.is_off(now); }
+  // A core that replaces this one in a running node takes it over, before it hears of its peers.
+  Router::LastPublished& last_published() { return router_.last_published(); }
 
  private:
   Step step_at(Now now);

@@ -479,7 +479,12 @@ void Shard::Impl::execute(Effects& effects) {
   follow_ring();
   if (!effects.batch.empty()) {
     const absl::Status committed = engine.commit(effects.batch);
-    if (absl::IsResourceExhausted(committed)) return start_over(committed);
+    if (absl::IsResourceExhausted(committed)) {
+      if (!effects.published.empty() || !effects.missed.empty())
+        for (const auto kind : {PublicationKind::kMessage, PublicationKind::kKeyEvent})
+          options.on_missed(kind);
+      return start_over(committed);
+    }
     if (!committed.ok()) die(committed);
     if (changes_catalog(effects.batch)) ++catalog_changes;
     options.on_commit();
@@ -596,7 +601,9 @@ void Shard::Impl::start_over(const absl::Status& why) {
       reads.push_back({std::get<ClientScan>(std::move(started.read)), std::move(started.answer), 0,
                        started.restarts});
   }
+  Router::LastPublished published = std::move(core->last_published());
   make_core();
+  core->last_published() = std::move(published);
   const absl::Status recovered = core->recover(true);
   if (!recovered.ok()) die(recovered);
   for (std::size_t i = 0; i < up.size(); ++i)

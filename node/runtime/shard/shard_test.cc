@@ -577,6 +577,39 @@ TEST_F(ShardTest, AReadAtAFullDiskDoesWithoutItsRepair) {
   EXPECT_EQ(engine_.commits().arrived(), commits);
 }
 
+TEST_F(ShardTest, AFailedCommitIsReportedAsMissedMessagesOnlyIfItHeldSome) {
+  const auto missed = std::make_shared<std::atomic<int>>(0);
+  Shard::Options options;
+  options.on_missed = [missed](PublicationKind) { ++*missed; };
+  start(2, options);
+  const auto publish = [&](std::uint64_t number) {
+    shard_->post(FromPeer{kPeer, {kP, Published{number, {"news", "text"}, number - 1}}}, 0);
+  };
+  publish(1);
+  settle();
+  set_full(true);
+  ASSERT_EQ(await(submit(write_of("refused"))).outcome, Outcome::kNotApplied);
+  set_full(false);
+  publish(2);
+  settle();
+  EXPECT_EQ(*missed, 0);
+
+  // The message and the write share the group after the one that is held.
+  engine_.commits().hold();
+  auto first = submit(write_of("first"));
+  engine_.commits().await_waiting();
+  publish(3);
+  storage::MemoryEngine::Faults faults;
+  faults.capacity_bytes = 1 << 16;
+  engine_.memory().set_faults(faults);
+  ClientWrite large = write_of("large");
+  large.value = std::string(1 << 16, 'v');
+  auto second = submit(std::move(large));
+  engine_.commits().open();
+  EXPECT_EQ(await(std::move(second)).outcome, Outcome::kNotApplied);
+  EXPECT_GT(*missed, 0);
+}
+
 TEST_F(ShardTest, AfterACommitHasFailedPeersCauseNoMoreOfThem) {
   start(2);
   ASSERT_EQ(await(submit(write_of("k"))).outcome, Outcome::kApplied);
