@@ -1,10 +1,15 @@
 // Gives the allocator its memory in huge pages, where the kernel has them. A node looks up keys all
 // over its memory, and with small pages each lookup waits for the page tables, too.
+#include "node/huge_pages.h"
+
 #include <gperftools/malloc_extension.h>
 #include <sys/mman.h>
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
+#include <utility>
+#include <vector>
 
 namespace kv {
 namespace {
@@ -39,5 +44,39 @@ class HugePages final : public SysAllocator {
 
 [[maybe_unused]] const bool is_installed = HugePages::install();
 
+constexpr std::size_t kChangeWorthALook = 4 << 20;
+constexpr std::size_t kMostExempt = 1000;  // ranges: each splits a mapping, and those are limited
+
+using Ranges = std::vector<base::MallocRange>;
+
+Ranges largest_released() {
+  Ranges ranges;
+  MallocExtension::instance()->Ranges(&ranges, [](void* found, const base::MallocRange* range) {
+    if (range->type == base::MallocRange::UNMAPPED) static_cast<Ranges*>(found)->push_back(*range);
+  });
+  std::ranges::sort(ranges, std::greater<>(), &base::MallocRange::length);
+  ranges.resize(std::min(ranges.size(), kMostExempt));
+  ranges.shrink_to_fit();
+  return ranges;
+}
+
+void advise(const Ranges& ranges, int advice) {
+  for (const base::MallocRange& range : ranges)
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the allocator names it by a number
+    madvise(reinterpret_cast<void*>(range.address), range.length, advice);
+}
+
 }  // namespace
+
+void exempt_released_memory() {
+  static Ranges exempt;
+  static std::size_t exempt_at = 0;
+  std::size_t released = 0;
+  MallocExtension::instance()->GetNumericProperty("tcmalloc.pageheap_unmapped_bytes", &released);
+  if (std::max(released, exempt_at) - std::min(released, exempt_at) < kChangeWorthALook) return;
+  exempt_at = released;
+  advise(std::exchange(exempt, largest_released()), MADV_HUGEPAGE);
+  advise(exempt, MADV_NOHUGEPAGE);
+}
+
 }  // namespace kv

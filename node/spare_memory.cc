@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "node/base/mutex.h"
+#include "node/huge_pages.h"
 
 // Of gperftools; not there where a sanitizer brings its own allocator.
 extern "C" {
@@ -48,6 +49,7 @@ void keep_spare(const std::stop_token& over, std::size_t kept) {
       unused = std::min(unused, free_in_allocator());
     }
     if (!over.stop_requested() && unused > kAlwaysKept) release(unused - kAlwaysKept);
+    if (exempt_released_memory != nullptr) exempt_released_memory();
   }
 }
 
