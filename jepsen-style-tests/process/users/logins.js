@@ -12,11 +12,17 @@ async function main() {
   assert.equal(await ada.set("ada:io", "1"), "OK");
   await assert.rejects(ada.get("bo:1"), /NOPERM/);
 
-  // The same password with a new salt ends the login, and the library makes a new one.
-  execFileSync(`${process.env.KV_BIN_DIR}/kv`, ["user", "set", "ada", "--new-password-file", "-", "--level", "all"], {
-    input: "of-ada",
-    env: { KV_ENDPOINTS: process.argv[3], KV_USER: "root", KV_PASSWORD: "of-root" },
-  });
+  const setPassword = (input) =>
+    execFileSync(`${process.env.KV_BIN_DIR}/kv`, ["user", "set", "ada", "--new-password-file", "-", "--level", "all"], {
+      input,
+      env: { KV_ENDPOINTS: process.argv[3], KV_USER: "root", KV_PASSWORD: "of-root" },
+    });
+  setPassword("of-ada");
+  assert.equal(await ada.get("ada:io"), "1");
+
+  // A change ends the login, and the library makes a new one.
+  setPassword("another");
+  setPassword("of-ada");
   await assert.rejects(ada.get("ada:io"), /NOAUTH/);
   assert.equal(await ada.get("ada:io"), "1");
   ada.disconnect();

@@ -33,7 +33,13 @@ async def work(ada, goes_on):
 async def guess(due, answers):
     ask = await connect()
     while True:
-        answers[await ask(f"AUTH ada wrong-{await due.get()}")] += 1
+        number = await due.get()
+        try:
+            answer = await ask(f"AUTH ada wrong-{number}")
+        except (ConnectionError, IndexError):  # closed, since it has not logged in in time
+            ask = await connect()
+            answer = await ask(f"AUTH ada wrong-{number}")
+        answers[answer] += 1
 
 
 async def main():
