@@ -7,8 +7,8 @@ namespace {
 
 constexpr std::uint64_t kProgramBytes = 40 * kMiB;
 constexpr std::uint64_t kBytesOfShard = 32 * kMiB;  // a group commit, in its several forms
-// The most that counts of keys and sizes take, and the times of use for eviction (node/redis/).
-constexpr std::uint64_t kCountsOfShard = 28 * kMiB;
+// Counts of keys and sizes, and the times of use for eviction (node/redis/), near their limits.
+constexpr std::uint64_t kCountsOfShard = 24 * kMiB;
 constexpr std::uint64_t kLeastCacheBytes = 8 * kMiB;
 constexpr std::uint64_t kBudgetForShard = 256 * kMiB;  // with less, another shard does not pay
 constexpr std::uint64_t kUsualPendingBytes = 64 * kMiB;
