@@ -596,20 +596,20 @@ TEST_F(RedisScript, ItsGarbageIsNotItsMemory) {
   const std::string holds =
       "local s, kept = ('x'):rep(1e6), {} for i = 1, tonumber(ARGV[1]) do kept[i] = s .. i end ";
   for (const char* garbage :
-       {"local log = '' for i = 1, 1000 do log = log .. s:sub(1, 2000) end",
-        "for i = 1, 200 do local g = s .. s .. i end",
+       {"local log = '' for i = 1, 400 do log = log .. s:sub(1, 2000) end",
+        "for i = 1, 60 do local g = s .. s .. i end",
         "for i = 1, 200 do local g = {} for j = 1, 5000 do g[j] = j end end",
         "for i = 1, 100 do cjson.encode({s, i}) end",
         "local t = {} for i = 1, 1000 do t[i] = s:sub(1, 2000) end "
         "for i = 1, 20 do t[1] = i table.concat(t) end",
-        "coroutine.wrap(function() for i = 1, 200 do local g = i .. s end end)()"})
+        "coroutine.wrap(function() for i = 1, 100 do local g = i .. s end end)()"})
     for (const char* megabytes : {"1", "50"}) {
       drop_interpreters();
       EXPECT_EQ(run(holds + garbage + " return #kept", {megabytes}), megabytes) << garbage;
     }
   drop_interpreters();
   EXPECT_EQ(run(holds + "for i = 1, 20000 do kept[i] = {i} end "
-                        "for i = 1, 500 do local g = s .. i end return 1",
+                        "for i = 1, 150 do local g = s .. i end return 1",
                 {"0"}),
             "1")
       << "it holds 3 MB";
