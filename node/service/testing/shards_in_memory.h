@@ -33,7 +33,8 @@ class ShardsInMemory {
       shard->start();
     }
   }
-  ~ShardsInMemory() {
+  ~ShardsInMemory() { stop(); }
+  void stop() {
     engine_.commits().open();
     engine_.syncs().open();
     for (const auto& shard : shards_.all()) shard->stop();

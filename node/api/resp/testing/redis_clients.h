@@ -83,6 +83,11 @@ class RedisServerTest : public testing::Test {
  protected:
   explicit RedisServerTest(std::size_t nodes = 1, const Shard::Options& options = {})
       : node_(nodes, options) {}
+  // As in a node, the shards stop before the server goes: their answers call into it.
+  ~RedisServerTest() override {
+    server_.stop();
+    node_.stop();
+  }
 
   void start(RedisServer::Options options = {}) {
     options.address = "127.0.0.1:0";
