@@ -599,7 +599,7 @@ TEST_F(RedisScript, ItsGarbageIsNotItsMemory) {
        {"local log = '' for i = 1, 400 do log = log .. s:sub(1, 2000) end",
         "for i = 1, 60 do local g = s .. s .. i end",
         "for i = 1, 200 do local g = {} for j = 1, 5000 do g[j] = j end end",
-        "for i = 1, 100 do cjson.encode({s, i}) end",
+        "for i = 1, 100 do cmsgpack.pack({s, i}) end",
         "local t = {} for i = 1, 1000 do t[i] = s:sub(1, 2000) end "
         "for i = 1, 20 do t[1] = i table.concat(t) end",
         "coroutine.wrap(function() for i = 1, 100 do local g = i .. s end end)()"})
