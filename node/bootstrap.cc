@@ -89,7 +89,7 @@ std::optional<Heard> ask_configured(const Config& config, const PeerIdentity& se
 absl::StatusOr<Ring> make_ring(const Config& config) {
   std::vector<RingNode> nodes;
   nodes.reserve(config.nodes.size());
-  for (const auto& node : config.nodes) nodes.push_back({node.id, node.zone});
+  for (const auto& node : config.nodes) nodes.push_back({node.id, node.zone, node.region});
   return Ring::make(std::move(nodes), config.partitions, config.replicas, config.bucket_replicas);
 }
 

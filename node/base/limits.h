@@ -58,7 +58,7 @@ constexpr std::size_t kMaxNodes = 1024;
 // Of the members, who vote about the next version of the topology: enough to lose four, and few enough to ask at once.
 constexpr std::size_t kMaxVoters = 9;
 constexpr std::size_t kMaxPartitions = 4096;
-constexpr std::size_t kMaxReplicas = 7;
+constexpr std::size_t kMaxReplicas = 9;
 // The key space, the catalog, and a key space for each number of replicas that a bucket may have (node/ring/ring.h).
 constexpr std::size_t kMaxAllPartitions = kMaxPartitions + 1 + kMaxReplicas * kMaxPartitions;
 

@@ -9,6 +9,7 @@ std::size_t needed(Level level, std::size_t n) {
     case Level::kOne:
       return 1;
     case Level::kQuorum:
+    case Level::kLocal:
       if (KV_PLANTED(kQuorumOffByOne) && n > 1) return n / 2;
       return n / 2 + 1;
     case Level::kAll:

@@ -18,7 +18,8 @@ struct Partition {
   auto operator<=>(const Partition&) const = default;
 };
 
-enum class Level : std::uint8_t { kOne = 1, kQuorum = 2, kAll = 3 };
+// kLocal: a majority of the replicas in the coordinator's region. The numbers are sent to peers, and say nothing about strength.
+enum class Level : std::uint8_t { kOne = 1, kQuorum = 2, kAll = 3, kLocal = 4 };
 enum class Durability : std::uint8_t { kOs = 1, kDisk = 2 };
 
 // What names a write that its client may send again (node/coordinator/request_id.h).
@@ -35,7 +36,7 @@ struct Ballot {
   auto operator<=>(const Ballot&) const = default;
 };
 
-// How many of n replicas a level needs.
+// How many of n replicas a level needs. For kLocal, n counts those of one region.
 std::size_t needed(Level level, std::size_t n);
 
 constexpr const char* to_string(Level level) {
@@ -46,6 +47,8 @@ constexpr const char* to_string(Level level) {
       return "QUORUM";
     case Level::kAll:
       return "ALL";
+    case Level::kLocal:
+      return "LOCAL";
   }
   return "?";
 }

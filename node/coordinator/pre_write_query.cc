@@ -59,7 +59,7 @@ bool Writes::answer_known(Step& step, const Task& write) {
 void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
   const Replica& here = replicas_.at(write.partition);
   const bool disk = write.durability == Durability::kDisk;
-  Quorum quorum(neighbours_.ring, write.partition, write.level, write.durability);
+  Quorum quorum = neighbours_.quorum(write.partition, write.level, write.durability);
   // The request may have come before what it has written.
   if ((disk ? here.durable() : here.clock()).contains(made.dot))
     quorum.acknowledge(neighbours_.self, write.durability);

@@ -46,22 +46,23 @@ ReadCounters Reads::counters() const {
 }
 
 void Reads::start(Step& step, ClientGet get) {
-  begin(step, Pending{get.id,
-                      get.partition,
-                      false,
-                      std::move(get.key),
-                      "",
-                      0,
-                      0,
-                      get.level,
-                      get.deadline,
-                      get.deadline,
-                      spare_after_ms_,
-                      Quorum::for_read(neighbours_.ring, get.partition, get.level),
-                      {},
-                      {},
-                      {},
-                      std::move(get.session)});
+  begin(step,
+        Pending{get.id,
+                get.partition,
+                false,
+                std::move(get.key),
+                "",
+                0,
+                0,
+                get.level,
+                get.deadline,
+                get.deadline,
+                spare_after_ms_,
+                Quorum::for_read(neighbours_.ring, get.partition, get.level, neighbours_.self),
+                {},
+                {},
+                {},
+                std::move(get.session)});
 }
 
 void Reads::start(Step& step, ClientScan scan) {
@@ -70,24 +71,25 @@ void Reads::start(Step& step, ClientScan scan) {
     to_take = scan;
   else if (scan.use != SnapshotUse::kNone)
     return snapshots_.start(step, std::move(scan));
-  begin(step, Pending{scan.id,
-                      scan.partition,
-                      true,
-                      std::move(scan.from),
-                      std::move(scan.end),
-                      scan.max_items,
-                      scan.max_bytes,
-                      scan.level,
-                      scan.deadline,
-                      scan.deadline,
-                      spare_after_ms_,
-                      Quorum::for_read(neighbours_.ring, scan.partition, scan.level),
-                      {},
-                      {},
-                      {},
-                      {},
-                      kNever,
-                      std::move(to_take)});
+  begin(step,
+        Pending{scan.id,
+                scan.partition,
+                true,
+                std::move(scan.from),
+                std::move(scan.end),
+                scan.max_items,
+                scan.max_bytes,
+                scan.level,
+                scan.deadline,
+                scan.deadline,
+                spare_after_ms_,
+                Quorum::for_read(neighbours_.ring, scan.partition, scan.level, neighbours_.self),
+                {},
+                {},
+                {},
+                {},
+                kNever,
+                std::move(to_take)});
 }
 
 std::vector<NodeIndex> Reads::askable(Partition partition, Instant now) const {
@@ -133,7 +135,7 @@ void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
                  old.deadline,
                  old.deadline,
                  spare_after_ms_,
-                 Quorum::for_read(neighbours_.ring, old.partition, old.level),
+                 Quorum::for_read(neighbours_.ring, old.partition, old.level, neighbours_.self),
                  {},
                  {},
                  {},

@@ -229,7 +229,7 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
 // Effects are executed in order: by the time anybody hears of what was written here, the commit has
 // been made.
 Quorum Writes::own_quorum(const ClientWrite& write) const {
-  Quorum quorum(neighbours_.ring, write.partition, write.level, write.durability);
+  Quorum quorum = neighbours_.quorum(write.partition, write.level, write.durability);
   if (KV_PLANTED(kDurableAtOnce)) quorum.acknowledge(neighbours_.self, Durability::kDisk);
   quorum.acknowledge(neighbours_.self);
   return quorum;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,12 @@ struct PeerStatus : PeerCounters {
   bool up = false;
 };
 
+// Another region. StatusResponse.Region explains the numbers.
+struct RegionStatus {
+  std::int64_t lag_ms = 0;
+  std::optional<std::int64_t> full_transfer_in_ms{};  // none: nothing is written
+};
+
 // clang-format off
 #define KV_CORE_COUNTERS(X)                                                            \
   X(partitions) X(keys) X(markers) X(dot_log_entries) X(max_dot_log_entries)           \
@@ -34,7 +41,8 @@ KV_COUNTERS(CoreCounters, KV_CORE_COUNTERS);  // what is queued is counted by wh
 struct CoreStatus : CoreCounters {
   bool skewed = false;
   std::int64_t clock_skew_ms = 0;
-  std::vector<PeerStatus> peers;  // by NodeIndex
+  std::vector<PeerStatus> peers;                // by NodeIndex
+  std::map<std::string, RegionStatus> regions;  // the others, by name
   AntiEntropyCounters anti_entropy;
   ReadCounters reads;
   ScrubCounters scrub;

@@ -493,7 +493,7 @@ ForwardRequest decode(Reader& in, const Record::ForwardRequest& record) {
   if (record.has_value()) write.value = in.value(record.value());
   if (record.has_token())
     write.token = Token{in.clock(record.token_context()), in.hlc(record.token_hlc())};
-  write.level = in.choice(record.level(), Level::kAll);
+  write.level = in.choice(record.level(), Level::kLocal);
   write.durability = in.choice(record.durability(), Durability::kDisk);
   in.require(record.timeout_ms() <= kMaxDeadlineMs, "forward: timeout out of range");
   request.timeout_ms = record.timeout_ms();
@@ -630,7 +630,7 @@ decltype(Message::body) decode(Reader& in, const Record::CommandRequest& record)
   CommandRequest request{{record.request(), record.timeout_ms(), WallMs{record.until_ms()}},
                          record.database(),
                          {record.args().begin(), record.args().end()},
-                         in.choice(record.level(), Level::kAll),
+                         in.choice(record.level(), Level::kLocal),
                          in.clock(record.after())};
   request.is_passed_on = record.passed_on();
   request.follows = record.follows();

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/ring/plan.h"
-#include "node/ring/quorum.h"
 
 namespace kv {
 
@@ -38,7 +37,7 @@ std::size_t Neighbours::count_reachable(Partition partition) const {
 }
 
 bool Neighbours::reaches_enough(Level level, Partition partition, bool with_self) const {
-  return Quorum(ring, partition, level).would_suffice([&](NodeIndex node) {
+  return quorum(partition, level).would_suffice([&](NodeIndex node) {
     return is_up(node) && (with_self || node != self);
   });
 }

@@ -8,6 +8,7 @@
 #include "node/base/types.h"
 #include "node/membership/skew_guard.h"
 #include "node/replica/replica.h"
+#include "node/ring/quorum.h"
 #include "node/ring/ring.h"
 
 namespace kv {
@@ -29,6 +30,13 @@ struct Neighbours {
 
   // Who is no member, or was given up as lost, answers for nothing: also this node.
   bool is_up(NodeIndex node) const { return up[node.value] && ring.is_member(node); }
+
+  bool is_near(NodeIndex node) const { return ring.is_near(node, self); }
+
+  // For a request that this node coordinates.
+  Quorum quorum(Partition partition, Level level, Durability durability = Durability::kOs) const {
+    return {ring, partition, level, durability, self};
+  }
 
   std::vector<NodeIndex> connected_peers() const;
 

@@ -52,7 +52,8 @@ namespace kv {
 
 struct RingNode {
   std::string id;
-  std::string zone;  // what fails together: a rack, a data centre. Empty: a zone of its own
+  std::string zone;      // what fails together: a rack, a data centre. Empty: a zone of its own
+  std::string region{};  // empty: the cluster has no regions
   bool operator==(const RingNode&) const = default;
 };
 

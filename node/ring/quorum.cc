@@ -1,5 +1,6 @@
 #include "node/ring/quorum.h"
 
+#include "node/base/check.h"
 #include "node/base/simulation.h"
 
 namespace kv {
@@ -15,15 +16,25 @@ std::size_t NodeSet::count_of(const std::vector<NodeIndex>& list) const {
   }));
 }
 
-Quorum::Quorum(const Ring& ring, Partition partition, Level level, Durability durability)
+Quorum::Quorum(const Ring& ring, Partition partition, Level level, Durability durability,
+               std::optional<NodeIndex> origin)
     : ring_(&ring),
       partition_(partition),
       level_(level),
       durability_(durability),
-      needed_(kv::needed(level, ring.replicas(partition).size())) {}
+      origin_(origin.value_or(NodeIndex{})),
+      needed_(needed_of(ring.replicas(partition))) {
+  KV_CHECK(level != Level::kLocal || origin.has_value(), "LOCAL is local to some node");
+}
 
-Quorum Quorum::for_read(const Ring& ring, Partition partition, Level level) {
-  Quorum quorum(ring, partition, level);
+std::size_t Quorum::needed_of(const std::vector<NodeIndex>& list) const {
+  return kv::needed(level_,
+                    level_ == Level::kLocal ? ring_->near(list, origin_).size() : list.size());
+}
+
+Quorum Quorum::for_read(const Ring& ring, Partition partition, Level level,
+                        std::optional<NodeIndex> origin) {
+  Quorum quorum(ring, partition, level, Durability::kOs, origin);
   quorum.is_read_ = true;
   if (KV_PLANTED(kReadQuorumOffByOne) && level == Level::kQuorum && quorum.needed_ > 1)
     --quorum.needed_;
@@ -31,20 +42,18 @@ Quorum Quorum::for_read(const Ring& ring, Partition partition, Level level) {
 }
 
 void Quorum::acknowledge(NodeIndex node, Durability reached) {
-  if (counts(reached)) nodes_.add(node);
+  if (counts(reached) && is_counted(node)) nodes_.add(node);
 }
 
 bool Quorum::would_suffice(const NodeSet& nodes) const {
   if (is_read_) return nodes.count() >= needed_;
-  const auto enough_of = [&](const std::vector<NodeIndex>& list, std::size_t n) {
-    return nodes.count_of(list) >= kv::needed(level_, n);
+  const auto enough_of = [&](const std::vector<NodeIndex>& list) {
+    return nodes.count_of(list) >= needed_of(list);
   };
   const Move* const move = ring_->move_of(partition_);
-  if (move == nullptr)
-    return enough_of(ring_->replicas(partition_), ring_->replicas(partition_).size());
-  const bool is_old_enough =
-      enough_of(ring_->sources(partition_), ring_->topology().replicas[move->partition].size());
-  const bool is_new_enough = enough_of(ring_->targets(partition_), move->to.size());
+  if (move == nullptr) return enough_of(ring_->replicas(partition_));
+  const bool is_old_enough = enough_of(ring_->sources(partition_));
+  const bool is_new_enough = enough_of(ring_->targets(partition_));
   if (move->phase == Phase::kCopying) return is_old_enough;
   if (KV_PLANTED(kWriteToOldOnly)) return is_old_enough;
   if (KV_PLANTED(kWriteToNewOnly)) return is_new_enough;
@@ -55,7 +64,7 @@ bool Quorum::would_suffice(const NodeSet& nodes) const {
 bool Quorum::would_suffice(absl::FunctionRef<bool(NodeIndex)> would) const {
   NodeSet nodes;
   for (const NodeIndex node : ring_->holders(partition_))
-    if (would(node)) nodes.add(node);
+    if (is_counted(node) && would(node)) nodes.add(node);
   return would_suffice(nodes);
 }
 

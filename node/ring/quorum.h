@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -30,15 +31,22 @@ class NodeSet {
 class Quorum {
  public:
   // `ring` outlives it. The acknowledgements are judged by the version that the ring shows when somebody asks.
+  // `origin`: whose region counts at Level::kLocal, which needs it.
   Quorum(const Ring& ring, Partition partition, Level level,
-         Durability durability = Durability::kOs);
+         Durability durability = Durability::kOs, std::optional<NodeIndex> origin = {});
   // A read asks one set of replicas, and begins again when the ring shows another.
-  static Quorum for_read(const Ring& ring, Partition partition, Level level);
+  static Quorum for_read(const Ring& ring, Partition partition, Level level,
+                         std::optional<NodeIndex> origin = {});
 
   // `reached`: where the node has the write. The page cache does not count if the disk was asked for.
   void acknowledge(NodeIndex node, Durability reached = Durability::kOs);
   bool counts(Durability reached) const {
     return reached == Durability::kDisk || durability_ == Durability::kOs;
+  }
+
+  // Whether the level counts that node at all: LOCAL counts none of other regions.
+  bool is_counted(NodeIndex node) const {
+    return level_ != Level::kLocal || ring_->is_near(node, origin_);
   }
 
   bool suffices() const { return would_suffice(nodes_); }
@@ -57,10 +65,13 @@ class Quorum {
   Level level() const { return level_; }
 
  private:
+  std::size_t needed_of(const std::vector<NodeIndex>& list) const;
+
   const Ring* ring_;
   Partition partition_;
   Level level_;
   Durability durability_;
+  NodeIndex origin_;
   bool is_read_ = false;
   std::size_t needed_;
   NodeSet nodes_;

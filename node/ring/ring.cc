@@ -32,6 +32,8 @@ std::uint64_t digest_of(const Topology& topology, const std::set<std::uint32_t>&
       absl::StrCat("ring 1 ", topology.partitions, " ", n, " ", topology.members.size(), ";");
   for (const Member& member : topology.members)
     absl::StrAppend(&bytes, member.id.size(), ":", member.id, member.zone.size(), ":", member.zone);
+  for (const Member& member : topology.members)
+    if (!member.region.empty()) absl::StrAppend(&bytes, "/", member.region);
   if (offered.size() > 1)
     for (const std::uint32_t each : offered) absl::StrAppend(&bytes, " ", each);
   return stable_hash(bytes);
@@ -76,7 +78,8 @@ absl::StatusOr<Ring> Ring::make(std::vector<RingNode> nodes, std::uint32_t parti
   topology.replicas_wished = n;
   topology.bucket_n = bucket_n;
   for (RingNode& node : nodes)
-    topology.members.push_back({std::move(node.id), std::move(node.zone)});
+    topology.members.push_back(
+        {.id = std::move(node.id), .zone = std::move(node.zone), .region = std::move(node.region)});
   choose_voters(topology.members);
   topology.replicas = place_replicas(topology);
   return Ring(std::move(topology));
@@ -88,14 +91,18 @@ std::shared_ptr<const Ring::State> Ring::make_state(Topology topology,
   state.topology = std::move(topology);
   const Topology& now = state.topology;
   state.nodes = std::move(nodes);
+  std::set<std::string> regions;
   for (const Member& member : now.members) {
     auto known = std::find_if(state.nodes.begin(), state.nodes.end(),
                               [&](const RingNode& node) { return node.id == member.id; });
     if (known == state.nodes.end()) known = state.nodes.insert(known, RingNode{member.id, ""});
     known->zone = member.zone;
+    known->region = member.region;
+    if (!member.is_lost) regions.insert(member.region);
     state.of_place.push_back(NodeIndex{static_cast<std::uint16_t>(known - state.nodes.begin())});
     if (member.votes) state.voters.push_back(state.of_place.back());
   }
+  state.regions.assign(regions.begin(), regions.end());
   state.places.assign(state.nodes.size(), -1);
   for (std::size_t place = 0; place < state.of_place.size(); ++place)
     state.places[state.of_place[place].value] = static_cast<int>(place);
@@ -190,6 +197,13 @@ const Member* Ring::member(NodeIndex node) const {
   if (node.value >= state.places.size() || state.places[node.value] < 0) return nullptr;
   const Member& member = state.topology.members[static_cast<std::size_t>(state.places[node.value])];
   return member.is_lost ? nullptr : &member;
+}
+
+NearNodes Ring::near(const std::vector<NodeIndex>& list, NodeIndex node) const {
+  NearNodes found;
+  for (const NodeIndex each : list)
+    if (is_near(each, node)) found.push_back(each);
+  return found;
 }
 
 Partition Ring::partition_of(std::string_view storage_key, std::uint32_t bucket_n) const {

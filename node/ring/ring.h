@@ -21,6 +21,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/status/statusor.h"
 #include "node/base/mutex.h"
 #include "node/base/types.h"
@@ -28,6 +29,8 @@
 #include "node/ring/topology.h"
 
 namespace kv {
+
+using NearNodes = absl::InlinedVector<NodeIndex, 8>;
 
 class Ring {
  public:
@@ -63,6 +66,17 @@ class Ring {
   // Who votes about the next version.
   const std::vector<NodeIndex>& voters() const { return now().voters; }
   NodeIndex node_at(std::uint16_t place) const { return now().of_place.at(place); }
+
+  // Sorted. Without regions there is one, whose name is empty.
+  const std::vector<std::string>& regions() const { return now().regions; }
+  bool has_regions() const { return regions().size() > 1; }
+  const std::string& region_of(NodeIndex node) const { return nodes()[node.value].region; }
+  // In the same region; always, without regions.
+  bool is_near(NodeIndex a, NodeIndex b) const {
+    return !has_regions() || region_of(a) == region_of(b);
+  }
+  // Those of `list` that are near `node`, in their order.
+  NearNodes near(const std::vector<NodeIndex>& list, NodeIndex node) const;
 
   // Of the key space.
   std::uint32_t partitions() const { return topology().partitions; }
@@ -123,6 +137,7 @@ class Ring {
     std::vector<NodeIndex> of_place;  // by place in Topology::members
     std::vector<int> places;          // by NodeIndex: its place there, or -1
     std::vector<NodeIndex> voters;
+    std::vector<std::string> regions;
     std::size_t n = 0;
     std::set<std::uint32_t> offered;               // n among them
     std::vector<std::vector<NodeIndex>> replicas;  // by partition

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,6 +28,7 @@ struct Member {
   bool votes = true;     // about the next version
   bool leaves = false;   // once others have its partitions
   bool is_lost = false;  // it will not return, somebody says: nobody waits for it
+  std::string region{};  // of all members or of none
   bool operator==(const Member&) const = default;
 };
 
@@ -69,6 +72,13 @@ struct Plan {
   bool operator==(const Plan&) const = default;
 };
 
+// A Redis database whose only primary is in one region.
+struct Pin {
+  std::string region;
+  std::uint64_t since = 0;  // the version that made or moved it
+  bool operator==(const Pin&) const = default;
+};
+
 struct Topology {
   std::uint64_t version = 1;
   std::uint32_t partitions = 1;  // of each key space
@@ -81,6 +91,7 @@ struct Topology {
   std::vector<std::string> removed{};
   Plan plan{};
   std::uint32_t format = 1;  // the disk format that every member knows and writes; it never falls
+  std::map<std::string, Pin, std::less<>> pins{};  // by the name of the bucket
   bool operator==(const Topology&) const = default;
 };
 

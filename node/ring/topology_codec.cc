@@ -23,11 +23,13 @@ void encode(const Member& member, Record::Member* out) {
   out->set_votes(member.votes);
   out->set_leaves(member.leaves);
   out->set_is_lost(member.is_lost);
+  out->set_region(member.region);
 }
 
 Member decode(const Record::Member& record) {
-  return {record.id(),    record.zone(),  record.client_address(), record.peer_address(),
-          record.since(), record.votes(), record.leaves(),         record.is_lost()};
+  return {record.id(),           record.zone(),    record.client_address(),
+          record.peer_address(), record.since(),   record.votes(),
+          record.leaves(),       record.is_lost(), record.region()};
 }
 
 void encode(const Plan& plan, Record::Plan* out) {
@@ -115,6 +117,12 @@ std::string encode_topology(const Topology& topology) {
   }
   for (const std::string& id : topology.removed) record.add_removed(id);
   if (topology.plan.state != Plan::State::kNone) encode(topology.plan, record.mutable_plan());
+  for (const auto& [bucket, pin] : topology.pins) {
+    auto* out = record.add_pins();
+    out->set_bucket(bucket);
+    out->set_region(pin.region);
+    out->set_since(pin.since);
+  }
   if (topology.format > 1) record.set_format(topology.format);
   std::string bytes = seal(record.SerializeAsString());
   bytes.front() = static_cast<char>(topology.format);
@@ -151,6 +159,7 @@ absl::StatusOr<Topology> decode_topology(std::string_view bytes) {
                               static_cast<Phase>(move.phase()), move.since(),
                               places_in(move.to())});
   topology.removed.assign(record.removed().begin(), record.removed().end());
+  for (const auto& pin : record.pins()) topology.pins[pin.bucket()] = {pin.region(), pin.since()};
   if (record.has_plan()) topology.plan = decode(record.plan());
   if (const char* wrong = what_is_wrong(topology); wrong != nullptr)
     return absl::DataLossError(std::string("the topology has ") + wrong);

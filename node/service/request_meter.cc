@@ -51,7 +51,7 @@ RequestMeter::Latencies RequestMeter::latencies(RequestKind kind, Level level) c
 
 RequestMeter::Latencies RequestMeter::latencies(RequestKind kind) const {
   Latencies sum;
-  for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll}) {
+  for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll, Level::kLocal}) {
     const Latencies some = latencies(kind, level);
     for (std::size_t i = 0; i < sum.requests.size(); ++i) sum.requests[i] += some.requests[i];
     sum.sum_us += some.sum_us;

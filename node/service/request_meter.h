@@ -46,7 +46,7 @@ class RequestMeter {
   };
   // Threads take turns at these, so that two rarely share one.
   struct alignas(64) Stripe {
-    std::array<std::array<Times, 3>, kRequestKinds.size()> times{};  // by kind and level
+    std::array<std::array<Times, 4>, kRequestKinds.size()> times{};  // by kind and level
     std::array<std::array<Counter, kCodes>, kRequestKinds.size()> ended{};
   };
 

@@ -189,8 +189,10 @@ void add_histogram(Page& page, Labels labels, const RequestMeter::Latencies& lat
 
 // Of what has been asked for: the others would be most of the page.
 void add_latencies(Page& page, const RequestMeter& requests) {
-  const std::pair<Level, const char*> levels[] = {
-      {Level::kOne, "one"}, {Level::kQuorum, "quorum"}, {Level::kAll, "all"}};
+  const std::pair<Level, const char*> levels[] = {{Level::kOne, "one"},
+                                                  {Level::kQuorum, "quorum"},
+                                                  {Level::kAll, "all"},
+                                                  {Level::kLocal, "local"}};
   for (std::size_t kind = 0; kind < kRequestKinds.size(); ++kind) {
     for (const auto& [level, name] : levels) {
       const auto latencies = requests.latencies(static_cast<RequestKind>(kind), level);

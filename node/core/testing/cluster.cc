@@ -34,7 +34,8 @@ std::vector<std::string> ids_of(const ClusterOptions& options) {
 Ring make_ring(const ClusterOptions& options) {
   std::vector<RingNode> nodes;
   for (const std::string& id : ids_of(options))
-    if (options.members == 0 || nodes.size() < options.members) nodes.push_back({id, ""});
+    if (options.members == 0 || nodes.size() < options.members)
+      nodes.push_back({id, "", options.regions.empty() ? "" : options.regions[nodes.size()]});
   const auto ring = Ring::make(std::move(nodes), options.partitions, options.n, options.bucket_n);
   KV_CHECK(ring.ok(), "a test's ring is valid");
   Topology topology = ring->topology();

@@ -50,6 +50,8 @@ struct ClusterOptions {
   std::set<std::uint32_t> bucket_n{};  // other numbers of replicas that buckets have
   std::size_t members =
       0;  // at first: so many nodes from the first on; the others may be added. 0: all
+  std::vector<std::string> regions{};  // one entry per node; none: the cluster has no regions
+  std::int64_t region_delay_us = 0;    // one way between two of them, on top of LinkFaults
   std::uint64_t seed = 1;
   CoreOptions core;                      // shard and shards are set for each core
   std::int64_t max_turn_delay_us = 100;  // from an event's arrival to its step
@@ -250,6 +252,13 @@ class Cluster {
   bool has_reformed() const { return !has_first_members(ring_.topology()); }
   bool is_settled() const;  // all members show the latest version, and nothing moves
   std::size_t size() const { return nodes_.size(); }
+  // Where the machine stands, whatever the topology says.
+  std::string site(std::size_t node) const {
+    return options_.regions.empty() ? "" : options_.regions[node];
+  }
+  std::int64_t distance_us(std::size_t a, std::size_t b) const {
+    return site(a) == site(b) ? 0 : options_.region_delay_us;
+  }
   bool is_up(std::size_t node) const { return nodes_[node].up; }
   storage::MemoryEngine& engine(std::size_t node) { return *nodes_[node].engine; }
   const storage::MemoryEngine& engine(std::size_t node) const { return *nodes_[node].engine; }

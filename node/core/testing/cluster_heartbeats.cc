@@ -33,8 +33,8 @@ void Cluster::carry_heartbeat(std::size_t from, std::size_t to, std::uint64_t co
   const Direction& way = direction(from, to);
   const LinkFaults& faults = way.faults;
   if (way.is_blocked || way.is_clogged || heartbeats_.below(1000) < faults.lost_permille) return;
-  const Instant arrives =
-      after_us(now_, heartbeats_.between(faults.min_delay_us, faults.max_delay_us));
+  const Instant arrives = after_us(
+      now_, distance_us(from, to) + heartbeats_.between(faults.min_delay_us, faults.max_delay_us));
   at(arrives, [this, from, to, connection, then] {
     at(std::max(now_, nodes_[to].paused_until), [this, from, to, connection, then] {
       if (link(from, to).connected && link(from, to).connection == connection) then();

@@ -71,7 +71,8 @@ void Cluster::maybe_replay(std::size_t from, std::size_t to, const std::string& 
 
 void Cluster::arrive_later(std::size_t from, std::size_t to, std::string bytes) {
   Direction& way = direction(from, to);
-  Instant when = after_us(now_, network_.between(way.faults.min_delay_us, way.faults.max_delay_us));
+  Instant when = after_us(now_, distance_us(from, to) + network_.between(way.faults.min_delay_us,
+                                                                         way.faults.max_delay_us));
   if (!way.faults.reordered) when = std::max(when, way.arrived);
   way.arrived = std::max(way.arrived, when);
   arrive_at(when, from, to, std::move(bytes));

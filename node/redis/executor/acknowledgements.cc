@@ -12,7 +12,7 @@ namespace kv {
 // Effects are executed in order: by the time anybody hears of a write, this replica has committed
 // it.
 Quorum CommandExecutor::own_quorum(const ClientCommand& command) const {
-  Quorum quorum(neighbours_.ring, command.partition, command.level, command.durability);
+  Quorum quorum = neighbours_.quorum(command.partition, command.level, command.durability);
   quorum.acknowledge(neighbours_.self);
   return quorum;
 }

@@ -347,7 +347,7 @@ TEST(Config, UnknownKeysAreRefusedWithAdvice) {
            Bad{"[log]\ncolour = true\n",
                "7: found unknown key log.colour; expected one of format, level"},
            Bad{"adress = \"h:1\"\n",
-               "6: found unknown key node.adress; expected one of id, client, peer, zone, "
+               "6: found unknown key node.adress; expected one of id, client, peer, zone, region, "
                "listen_client, listen_peer, metrics, redis"},
            Bad{"pere = \"h:1\"\n",
                "6: found unknown key node.pere; expected peer, if that is meant"},

@@ -37,18 +37,23 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   X(std::uint32_t, replicas, 3, rule::number(1, kMaxReplicas), \
     "Nodes that hold each key (N).") \
   X(std::set<std::uint32_t>, bucket_replicas, {}, rule::numbers(1, kMaxReplicas), \
-    "Other numbers of replicas that buckets may have.")
+    "Other numbers of replicas that buckets may have.") \
+  X(Level, default_level, Level::kQuorum, \
+    rule::one_of<Level>({{"quorum", Level::kQuorum}, {"local", Level::kLocal}}), \
+    "The consistency level of plain reads and writes that name none.")
 
 // [[node]], once for each.
 #define KV_NODE_SETTINGS(X) \
   X(std::string, id, "", rule::required(rule::name("n1")), \
-    "Decides, with the zone, what the node holds.") \
+    "Decides, with zone and region, what the node holds.") \
   X(std::string, client, "", rule::required(rule::address("127.0.0.1:7101")), \
     "Where clients connect to it.") \
   X(std::string, peer, "", rule::required(rule::address("127.0.0.1:7201")), \
     "Where the other nodes connect to it.") \
   X(std::string, zone, "", rule::zone("rack1"), \
-    "The failure domain: a rack, an availability zone or a region.") \
+    "The failure domain: a rack or an availability zone.") \
+  X(std::string, region, "", rule::zone("eu"), \
+    "Nodes that are near each other. All nodes have one, or none.") \
   X(std::string, listen_client, "", rule::address("0.0.0.0:7101", "client"), \
     "Where it listens for clients, if that is not where they reach it.") \
   X(std::string, listen_peer, "", rule::address("0.0.0.0:7201", "peer"), \
@@ -109,7 +114,7 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   X(std::string, redis_password_file, "", rule::file("/etc/dunlin/redis-password"), \
     "The first line is the password of Redis clients.") \
   X(Level, redis_level, Level::kOne, \
-    rule::one_of<Level>({{"one", Level::kOne}, {"quorum", Level::kQuorum}, {"all", Level::kAll}}), \
+    rule::one_of<Level>({{"one", Level::kOne}, {"local", Level::kLocal}, {"quorum", Level::kQuorum}, {"all", Level::kAll}}), \
     "The default consistency level of Redis clients.") \
   X(Durability, redis_durability, Durability::kOs, \
     rule::one_of<Durability>({{"os", Durability::kOs}, {"disk", Durability::kDisk}}), \
