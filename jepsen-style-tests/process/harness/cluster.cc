@@ -42,12 +42,17 @@ bool owes_nothing(const Json& node) {
 
 Cluster::Cluster(const ClusterOptions& options) {
   std::string text = "cluster = \"" + options.name + "\"\n" + options.root;
+  if (!options.default_level.empty()) text += "default_level = \"" + options.default_level + "\"\n";
   for (std::size_t i = 1; i <= options.nodes; ++i) {
     Node node = {
         .id = "n" + std::to_string(i), .client = reserve_address(), .peer = reserve_address()};
     text += "[[node]]\nid = \"" + node.id + "\"\nclient = \"" + node.client + "\"\npeer = \"" +
             node.peer + "\"\n";
     if (!options.zones.empty()) text += "zone = \"" + options.zones.at(i - 1) + "\"\n";
+    if (!options.regions.empty()) {
+      node.region = options.regions.at(i - 1);
+      text += "region = \"" + node.region + "\"\n";
+    }
     if (options.with_metrics) {
       node.metrics = reserve_address();
       text += "metrics = \"" + node.metrics + "\"\n";

@@ -28,11 +28,14 @@ struct Node {
   std::string peer{};
   std::string metrics{};  // empty, unless ClusterOptions::with_metrics
   std::string redis{};    // likewise with_redis
+  std::string region{};
 };
 
 struct ClusterOptions {
   std::size_t nodes = 3;
-  std::vector<std::string> zones{};  // of the nodes, in order; empty: none
+  std::vector<std::string> zones{};    // of the nodes, in order; empty: none
+  std::vector<std::string> regions{};  // of the nodes, in order; empty: none
+  std::string default_level{};         // the setting; empty: its default
   std::string name = "e2e";
   std::string root{};      // further lines of the configuration, before its first section
   std::string settings{};  // further sections
@@ -115,7 +118,8 @@ class DirectCluster : public Cluster {
   void resume(const std::string& id) override;
 
   // Starts one more node, that no file names; `member` tells it of the cluster. It is no member yet. Returns when it answers.
-  void join(const std::string& id, const std::string& member, const std::string& zone = "");
+  void join(const std::string& id, const std::string& member, const std::string& zone = "",
+            const std::string& region = "");
 
   // With own_clocks: sets the node's wall clock so far ahead of the machine's, within a second or so.
   void set_clock(const std::string& id, int ahead_s) const;

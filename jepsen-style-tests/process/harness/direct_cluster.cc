@@ -62,12 +62,14 @@ void DirectCluster::set_clock(const std::string& id, int ahead_s) const {
   std::filesystem::rename(file + ".new", file);
 }
 
-void DirectCluster::join(const std::string& id, const std::string& member,
-                         const std::string& zone) {
-  const Node added{.id = id, .client = reserve_address(), .peer = reserve_address()};
+void DirectCluster::join(const std::string& id, const std::string& member, const std::string& zone,
+                         const std::string& region) {
+  const Node added{
+      .id = id, .client = reserve_address(), .peer = reserve_address(), .region = region};
   joining_[id] = {"--join",     node(member).peer, "--client-address",
                   added.client, "--peer-address",  id + "=" + added.peer};
   if (!zone.empty()) joining_[id].insert(joining_[id].end(), {"--zone", zone});
+  if (!region.empty()) joining_[id].insert(joining_[id].end(), {"--region", region});
   add(added);
   std::filesystem::create_directories(folder(id));
   programs_[id] = kvnode_binary();
