@@ -16,6 +16,10 @@ v1::Level to_message(Level level) {
       return v1::LEVEL_QUORUM;
     case Level::kAll:
       return v1::LEVEL_ALL;
+    case Level::kLocal:
+      return v1::LEVEL_LOCAL;
+    case Level::kDefault:
+      break;
   }
   return v1::LEVEL_UNSPECIFIED;
 }

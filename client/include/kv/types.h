@@ -28,8 +28,14 @@ namespace kv::client {
 
 inline constexpr std::chrono::milliseconds kDefaultTimeout{2'000};
 
-// How many of a key's N replicas must answer a read or hold a write: 1, floor(N / 2) + 1, or N.
-enum class Level { kOne, kQuorum, kAll };
+// How many of a key's N replicas must answer a read or hold a write.
+enum class Level {
+  kOne,
+  kQuorum,  // floor(N / 2) + 1
+  kAll,
+  kLocal,  // a majority of those in the region of the node that is asked; without regions, kQuorum
+  kDefault,  // the node chooses: its setting default_level for plain reads and writes, else kQuorum
+};
 
 // What an acknowledged write survives at each replica counted: the death of the process, or power
 // loss.
@@ -362,6 +368,7 @@ struct NodeReport {
     std::string id{};
     std::string client_address{};
     std::string zone{};
+    std::string region{};  // empty: the cluster has no regions
   };
   struct AntiEntropy {
     std::uint64_t pages_sent = 0;
