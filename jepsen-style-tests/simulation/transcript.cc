@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "node/coordinator/session.h"
 #include "node/core/testing/cluster.h"
 #include "node/feed/feed.h"
@@ -51,6 +52,7 @@ std::int64_t number_of(const std::string& word) {
 }
 
 Level level_of(const Words& words) {
+  if (has(words, "local")) return Level::kLocal;
   return has(words, "one") ? Level::kOne : has(words, "all") ? Level::kAll : Level::kQuorum;
 }
 
@@ -66,7 +68,7 @@ const char* kind_of(const Message& message) {
 
 class Scene {
  public:
-  std::string command(const Words& words);
+  std::string command(const Words& line);
 
  private:
   std::string write(const Words& words);
@@ -86,6 +88,7 @@ class Scene {
   std::string about_strict(const WriteResult& result);
   std::string describe(const ClientReadReply& reply);
   std::string fault(const Words& words);
+  std::string region_fault(const Words& words);
   std::string life(const Words& words);
   void make_cluster(const Words& words);
   void learn_actors();
@@ -108,6 +111,8 @@ class Scene {
   std::optional<Hlc> fence_;  // the greatest so far, where keys are strict
   Clock redis_seen_;          // what one client has written through all nodes
   std::size_t warnings_shown_ = 0;
+  std::int64_t round_trip_us_ = 0;                            // between regions
+  std::uint64_t bytes_shown_ = 0;                             // of those between regions
   std::vector<std::pair<std::string, std::uint64_t>> begun_;  // requests that nobody waits for yet
 };
 
@@ -121,6 +126,11 @@ void Scene::make_cluster(const Words& words) {
     const auto value = static_cast<std::uint32_t>(number_of(word.substr(at + 1)));
     const std::string option = word.substr(0, at);
     if (option == "nodes") options.shards.assign(value, 1);
+    if (option == "regions") {
+      options.regions = absl::StrSplit(word.substr(at + 1), ',');
+      options.shards.assign(options.regions.size(), 1);
+    }
+    if (option == "delay") options.region_delay_us = std::int64_t{value} * 1000 / 2;
     if (option == "n") options.n = value;
     if (option == "members") options.members = value;
     options.core.votes |= option == "members";
@@ -148,7 +158,9 @@ void Scene::make_cluster(const Words& words) {
   fence_ = options.core.recalls ? std::optional(Hlc{}) : std::nullopt;
   redis_seen_ = {};
   warnings_shown_ = 0;
-  cluster_->run_for(100);
+  round_trip_us_ = 2 * options.region_delay_us;
+  bytes_shown_ = 0;
+  cluster_->run_for(100 + 10 * round_trip_us_ / 1000);
 }
 
 // Actors are named after their nodes: n1 for the first of n1, n1' for the next. Those of the catalog are left out.
@@ -477,13 +489,31 @@ std::string Scene::answers() {
   return out;
 }
 
+std::string Scene::region_fault(const Words& words) {
+  if (words[0] == "isolate") {
+    cluster_->isolate_region(words[1]);
+    return "";
+  }
+  if (!has(cluster_->sites(), words.at(2)) || words[1] == words[2])
+    return "name two different regions\n";
+  if (words[0] == "cut")
+    cluster_->cut_regions(words[1], words[2]);
+  else if (words[0] == "link")
+    cluster_->heal_regions(words[1], words[2]);
+  else
+    return absl::StrCat(words[0], " takes nodes, not regions\n");
+  return "";
+}
+
 std::string Scene::fault(const Words& words) {
   const std::string& what = words[0];
   if (what == "heal") {
     cluster_->heal_all();
     cluster_->set_faults({});
+    cluster_->set_region_bandwidth(0);
     return "";
   }
+  if (has(cluster_->sites(), words.at(1))) return region_fault(words);
   const std::size_t a = node_of(words.at(1));
   if (what == "isolate") cluster_->isolate(a);
   if (what == "clock") cluster_->set_wall_offset(a, number_of(words.at(2)));
@@ -541,13 +571,16 @@ std::string Scene::life(const Words& words) {
                                       : "the process died\n";
 }
 
-std::string Scene::command(const Words& words) {
+std::string Scene::command(const Words& line) {
+  const bool is_timed = line.at(0) == "timed";
+  const Words words(line.begin() + (is_timed ? 1 : 0), line.end());
   const std::string& what = words.at(0);
   if (what == "cluster") {
     make_cluster(words);
     return "";
   }
   if (cluster_ == nullptr) return "no cluster yet\n";
+  const Instant began = cluster_->now();
   std::string out;
   if (what == "put" || what == "del")
     out = write(words);
@@ -577,7 +610,12 @@ std::string Scene::command(const Words& words) {
     out = shown();
   else if (what == "answers")
     out = answers();
-  else if (what == "run")
+  else if (what == "narrow")
+    cluster_->set_region_bandwidth(number_of(words.at(1)));
+  else if (what == "across") {
+    const std::uint64_t before = std::exchange(bytes_shown_, cluster_->bytes_across());
+    out = absl::StrCat((bytes_shown_ - before) / 1000, " kB between regions\n");
+  } else if (what == "run")
     cluster_->run_for(number_of(words.at(1)));
   else if (what == "warnings") {
     for (; warnings_shown_ < cluster_->warnings().size(); ++warnings_shown_)
@@ -592,6 +630,9 @@ std::string Scene::command(const Words& words) {
     out = fault(words);
   else
     out = absl::StrCat("unknown command ", what, "\n");
+  if (is_timed && round_trip_us_ > 0)
+    absl::StrAppend(&out, "round trips between regions: ",
+                    elapsed_us(began, cluster_->now()) / round_trip_us_, "\n");
   if (what != "run" && what != "show" && what != "warnings" && what != "clocks" && what != "logs" &&
       what != "get" && what != "conflicts" && what != "watch" && what != "events" &&
       what != "until" && what != "shown" && words.back() != "&" && words.back() != "now")

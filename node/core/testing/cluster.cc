@@ -32,10 +32,11 @@ std::vector<std::string> ids_of(const ClusterOptions& options) {
 }
 
 Ring make_ring(const ClusterOptions& options) {
+  const bool has_regions = options.topology_has_regions && !options.regions.empty();
   std::vector<RingNode> nodes;
   for (const std::string& id : ids_of(options))
     if (options.members == 0 || nodes.size() < options.members)
-      nodes.push_back({id, "", options.regions.empty() ? "" : options.regions[nodes.size()]});
+      nodes.push_back({id, "", has_regions ? options.regions.at(nodes.size()) : ""});
   const auto ring = Ring::make(std::move(nodes), options.partitions, options.n, options.bucket_n);
   KV_CHECK(ring.ok(), "a test's ring is valid");
   Topology topology = ring->topology();
@@ -61,6 +62,7 @@ Cluster::Cluster(ClusterOptions options, Observer* observer)
       links_(nodes_.size() * nodes_.size()),
       directions_(nodes_.size() * nodes_.size()),
       peer_clocks_(directions_.size()) {
+  place_in_sites();
   for (std::size_t node = 0; node < nodes_.size(); ++node) {
     nodes_[node].engine = std::make_unique<storage::MemoryEngine>();
     nodes_[node].engine->keep_changes(options_.kept_changes);
@@ -177,6 +179,10 @@ void Cluster::carry_out(std::size_t node, std::size_t shard, Effects& effects) {
     effects.replies.clear();
   }
   if (!commit(node, effects.batch)) return crash(node, Disk::kKept);
+  if (dies_after_commit_ && dies_after_commit_(node, effects)) {
+    dies_after_commit_ = nullptr;
+    return crash(node, Disk::kKept);
+  }
   if (effects.sync) start_sync(node, shard);
   if (!nodes_[node].up) return;  // the disk failed: nobody hears of what may not have been done
   speak();

@@ -52,6 +52,7 @@ struct ClusterOptions {
       0;  // at first: so many nodes from the first on; the others may be added. 0: all
   std::vector<std::string> regions{};  // one entry per node; none: the cluster has no regions
   std::int64_t region_delay_us = 0;    // one way between two of them, on top of LinkFaults
+  bool topology_has_regions = true;    // false: `regions` only says where the machines stand
   std::uint64_t seed = 1;
   CoreOptions core;                      // shard and shards are set for each core
   std::int64_t max_turn_delay_us = 100;  // from an event's arrival to its step
@@ -205,7 +206,19 @@ class Cluster {
   void hold(std::size_t from, std::size_t to, std::function<bool(const Message&)> which);
   void unclog(std::size_t from, std::size_t to);
 
+  // Regions are named as in ClusterOptions::regions. heal_all() ends these cuts too.
+  void cut_regions(const std::string& a, const std::string& b) { set_region_cut(a, b, true); }
+  void heal_regions(const std::string& a, const std::string& b) { set_region_cut(a, b, false); }
+  void isolate_region(const std::string& region);
+  void set_region_delay(const std::string& a, const std::string& b, std::int64_t one_way_us);
+  // Of each direction between two regions, shared by their nodes. Messages queue for it, heartbeats do not. 0: no limit.
+  void set_region_bandwidth(std::int64_t bytes_per_s);
+
   void crash(std::size_t node, Disk disk);
+  // The first node for whose effects `when` is true dies after their commit, before it has sent anything. Null: none does.
+  void crash_after_commit(std::function<bool(std::size_t node, const Effects&)> when) {
+    dies_after_commit_ = std::move(when);
+  }
   // `keep_actors`: right only if nothing was lost.
   void restart(std::size_t node, bool keep_actors, bool is_same_disk = true);
   // As the node's process does it: the directory is claimed, and that decides about the actors. False: it refused to start.
@@ -257,8 +270,9 @@ class Cluster {
     return options_.regions.empty() ? "" : options_.regions[node];
   }
   std::int64_t distance_us(std::size_t a, std::size_t b) const {
-    return site(a) == site(b) ? 0 : options_.region_delay_us;
+    return trunks_[trunk_of(a, b)].delay_us;
   }
+  const std::vector<std::string>& sites() const { return sites_; }  // sorted
   bool is_up(std::size_t node) const { return nodes_[node].up; }
   storage::MemoryEngine& engine(std::size_t node) { return *nodes_[node].engine; }
   const storage::MemoryEngine& engine(std::size_t node) const { return *nodes_[node].engine; }
@@ -302,6 +316,9 @@ class Cluster {
   std::uint64_t messages_sent() const { return messages_sent_; }
   std::uint64_t bytes_sent() const { return bytes_sent_; }            // of these, encoded
   std::uint64_t heartbeats_sent() const { return heartbeats_sent_; }  // and answers to them
+  // Of the messages that were put on a link between regions: encoded, not compressed.
+  std::uint64_t bytes_across() const;
+  std::uint64_t bytes_across(const std::string& from, const std::string& to) const;
   std::uint64_t incarnation(std::size_t node) const { return nodes_[node].incarnation; }
   WallMs wall(std::size_t node) const { return now_at(node).wall; }
   Now now_at(std::size_t node) const;
@@ -322,6 +339,7 @@ class Cluster {
   struct Node {
     std::unique_ptr<storage::MemoryEngine> engine;
     std::vector<Shard> shards;
+    std::size_t site = 0;  // in sites_
     bool up = false;
     std::uint64_t incarnation = 0;
     std::uint64_t boot = 1;       // run of the machine: a loss of power starts another
@@ -355,6 +373,11 @@ class Cluster {
     Instant arrived;                // when the last message arrives
     std::vector<std::string> held;  // while clogged
     std::vector<std::string> old;   // the latest messages, for replay; kept while faults ask for it
+  };
+  struct Trunk {  // from one site to another
+    std::int64_t delay_us = 0;
+    Instant busy_until;
+    std::uint64_t bytes = 0;
   };
   // What happens most is plain data; everything else is a function.
   struct Turn {
@@ -415,6 +438,13 @@ class Cluster {
     return directions_[from * nodes_.size() + to];
   }
   void set_cut(std::size_t a, std::size_t b, bool is_cut);
+  void place_in_sites();
+  std::size_t trunk_of(std::size_t from, std::size_t to) const {
+    return nodes_[from].site * sites_.size() + nodes_[to].site;
+  }
+  std::size_t trunk_of(const std::string& from, const std::string& to) const;
+  Instant cross(std::size_t from, std::size_t to, std::size_t bytes);  // when it is at the far end
+  void set_region_cut(const std::string& a, const std::string& b, bool is_cut);
   void update_link(std::size_t a, std::size_t b);
   void beat(std::size_t node);
   bool is_near(std::size_t node, std::size_t peer);
@@ -449,6 +479,10 @@ class Cluster {
   std::vector<Link> links_;  // by min * nodes + max
   std::vector<Direction> directions_;
   std::vector<PeerClock> peer_clocks_;  // as `from` knows them of `to`, like directions_
+  std::vector<std::string> sites_;
+  std::vector<Trunk> trunks_;  // by from * sites + to
+  std::int64_t trunk_bytes_per_s_ = 0;
+  std::function<bool(std::size_t, const Effects&)> dies_after_commit_;
   std::uint64_t next_request_ = 1;
   std::vector<bool> answered_;                    // by id
   std::map<std::uint64_t, ClientReply> replies_;  // that are kept

@@ -71,8 +71,8 @@ void Cluster::maybe_replay(std::size_t from, std::size_t to, const std::string& 
 
 void Cluster::arrive_later(std::size_t from, std::size_t to, std::string bytes) {
   Direction& way = direction(from, to);
-  Instant when = after_us(now_, distance_us(from, to) + network_.between(way.faults.min_delay_us,
-                                                                         way.faults.max_delay_us));
+  Instant when = after_us(cross(from, to, bytes.size()),
+                          network_.between(way.faults.min_delay_us, way.faults.max_delay_us));
   if (!way.faults.reordered) when = std::max(when, way.arrived);
   way.arrived = std::max(way.arrived, when);
   arrive_at(when, from, to, std::move(bytes));
@@ -117,8 +117,10 @@ void Cluster::unclog(std::size_t from, std::size_t to) {
   Direction& way = direction(from, to);
   way.is_clogged = false;
   way.holds = nullptr;
-  for (std::string& bytes : std::exchange(way.held, {}))
-    arrive_at(after_us(now_, network_.between(0, kMaxUnclogUs)), from, to, std::move(bytes));
+  for (std::string& bytes : std::exchange(way.held, {})) {
+    const Instant when = after_us(cross(from, to, bytes.size()), network_.between(0, kMaxUnclogUs));
+    arrive_at(when, from, to, std::move(bytes));
+  }
 }
 
 void Cluster::set_cut(std::size_t a, std::size_t b, bool is_cut) {

@@ -1,0 +1,76 @@
+// Where the machines stand, and the long links between those sites.
+#include "node/base/check.h"
+#include "node/core/testing/cluster.h"
+
+namespace kv::sim {
+
+void Cluster::place_in_sites() {
+  KV_CHECK(options_.regions.empty() || options_.regions.size() == nodes_.size(),
+           "all nodes have a region, or none");
+  std::set<std::string> names;
+  for (std::size_t node = 0; node < nodes_.size(); ++node) names.insert(site(node));
+  sites_.assign(names.begin(), names.end());
+  for (std::size_t node = 0; node < nodes_.size(); ++node)
+    nodes_[node].site =
+        static_cast<std::size_t>(std::distance(names.begin(), names.find(site(node))));
+  trunks_.resize(sites_.size() * sites_.size());
+  for (const std::string& a : sites_)
+    for (const std::string& b : sites_)
+      if (a < b) set_region_delay(a, b, options_.region_delay_us);
+}
+
+std::size_t Cluster::trunk_of(const std::string& from, const std::string& to) const {
+  const auto place_of = [&](const std::string& name) {
+    const auto it = std::find(sites_.begin(), sites_.end(), name);
+    KV_CHECK(it != sites_.end(), "some node stands in a region that is named");
+    return static_cast<std::size_t>(it - sites_.begin());
+  };
+  KV_CHECK(from != to, "a link joins two regions");
+  return place_of(from) * sites_.size() + place_of(to);
+}
+
+Instant Cluster::cross(std::size_t from, std::size_t to, std::size_t bytes) {
+  if (nodes_[from].site == nodes_[to].site) return now_;
+  Trunk& trunk = trunks_[trunk_of(from, to)];
+  trunk.bytes += bytes;
+  if (trunk_bytes_per_s_ == 0) return after_us(now_, trunk.delay_us);
+  trunk.busy_until = after_us(std::max(now_, trunk.busy_until),
+                              static_cast<std::int64_t>(bytes) * 1'000'000 / trunk_bytes_per_s_);
+  return after_us(trunk.busy_until, trunk.delay_us);
+}
+
+void Cluster::set_region_cut(const std::string& a, const std::string& b, bool is_cut) {
+  for (const std::size_t trunk : {trunk_of(a, b), trunk_of(b, a)})
+    if (is_cut) trunks_[trunk].busy_until = now_;  // what was queued is lost with its connection
+  for (std::size_t here = 0; here < nodes_.size(); ++here)
+    for (std::size_t there = 0; there < nodes_.size(); ++there)
+      if (site(here) == a && site(there) == b) set_cut(here, there, is_cut);
+}
+
+void Cluster::isolate_region(const std::string& region) {
+  for (const std::string& other : sites_)
+    if (other != region) cut_regions(region, other);
+}
+
+void Cluster::set_region_delay(const std::string& a, const std::string& b,
+                               std::int64_t one_way_us) {
+  trunks_[trunk_of(a, b)].delay_us = trunks_[trunk_of(b, a)].delay_us = one_way_us;
+}
+
+void Cluster::set_region_bandwidth(std::int64_t bytes_per_s) {
+  trunk_bytes_per_s_ = bytes_per_s;
+  for (Trunk& trunk : trunks_)
+    if (bytes_per_s == 0) trunk.busy_until = now_;
+}
+
+std::uint64_t Cluster::bytes_across() const {
+  std::uint64_t bytes = 0;
+  for (const Trunk& trunk : trunks_) bytes += trunk.bytes;
+  return bytes;
+}
+
+std::uint64_t Cluster::bytes_across(const std::string& from, const std::string& to) const {
+  return trunks_[trunk_of(from, to)].bytes;
+}
+
+}  // namespace kv::sim
