@@ -1,19 +1,20 @@
 # The network between the nodes of scripts/cluster. Sourced by it.
-# shellcheck shell=bash disable=SC2154  # dir, nodes and peer_address are set by the other two
+# shellcheck shell=bash disable=SC2154  # dir, nodes and peer_address are set by the others
 #
-# As root each node lives in a network namespace of its own. All are plugged into bridges in one more namespace, the
-# switch; all into br0 while the network is whole:
+# As root each node lives in a network namespace of its own. All are plugged into a bridge in one more namespace, the switch:
 #
-#     node 1: peer0 10.77.0.1 --- p1 \            / p3 --- peer0 10.77.0.3: node 3
-#     node 2: peer0 10.77.0.2 --- p2 --- br0   br1
+#     node 1: peer0 10.77.0.1 --- p1 \     / p3 --- peer0 10.77.0.3: node 3
+#     node 2: peer0 10.77.0.2 --- p2 - br0 - link0 --- slow_link (cluster_regions.sh)
 #
-# A partition moves the ports of each group to a bridge of its own: packets between groups vanish, as in a real one, and
-# nobody is told. Peers talk over 10.77.0.x; a node's client address stays in the namespace that scripts/cluster runs
-# in, which kvnode enters for that one socket.
+# Each node is told the hardware address of every other. In a partition it is told one that nobody has: packets between
+# groups vanish, as in a real one, and nobody is told. Peers talk over 10.77.0.x; a node's client address stays in the
+# namespace that scripts/cluster runs in, which kvnode enters for that one socket.
 #
 # Otherwise nodes run plainly on the addresses in their configuration, and nothing can be cut.
 #
 # $dir/network says which of both it is; $dir/partition holds one line "NODE GROUP" for each node while it is cut.
+
+readonly link_address=02:00:0a:4d:00:ff nobodys_address=02:00:0a:4d:00:00
 
 network_mode() {
   if [[ -f $dir/network ]]; then cat "$dir/network"; else echo plain; fi
@@ -32,21 +33,15 @@ network_namespace() { printf '/run/netns/%s-%s' "$(network_prefix)" "$1"; }
 # In the switch's namespace: in_switch link set p1 master br0
 in_switch() { ip -n "$(network_prefix)-switch" "$@"; }
 
-# The position of a node, from 1: its address and its port are named by it.
-node_number() {
-  local i
-  for i in "${!nodes[@]}"; do
-    if [[ ${nodes[i]} == "$1" ]]; then
-      echo $((i + 1))
-      return
-    fi
-  done
-}
-
 # --- Up and down --------------------------------------------------------------------------------------------------
 
 network_up() {
   network_down
+  network_choose
+  [[ ! -f $dir/link ]] || network_relink
+}
+
+network_choose() {
   if ((EUID != 0)) || [[ ${KV_CLUSTER_NETWORK:-} == plain ]] || ((${#nodes[@]} > 254)); then
     echo plain >"$dir/network"
     return
@@ -62,12 +57,12 @@ network_up() {
 }
 
 network_make() {
-  local prefix i j
+  local prefix i
   prefix=$(network_prefix)
   # `ip netns add` leaves the namespace of whoever calls it; `attach` gives ours a name that kvnode can open.
   ip netns attach "$prefix-host" "$BASHPID" || return
   ip netns add "$prefix-switch" || return
-  make_bridge br0 || return
+  in_switch link add br0 up type bridge || return
   for ((i = 1; i <= ${#nodes[@]}; i++)); do
     local namespace=$prefix-${nodes[i - 1]}
     ip netns add "$namespace" || return
@@ -76,18 +71,43 @@ network_make() {
     ip -n "$namespace" link set lo up || return
     ip -n "$namespace" address add "10.77.0.$i/24" dev peer0 || return
     ip -n "$namespace" link set peer0 up || return
-    # Neighbours are written down: asking for one that is cut off would fail loudly after some seconds.
-    for ((j = 1; j <= ${#nodes[@]}; j++)); do
-      ((i == j)) || ip -n "$namespace" neighbour add "10.77.0.$j" lladdr "$(hardware_address "$j")" dev peer0 || return
-    done
   done
+  network_wire
 }
 
 hardware_address() { printf '02:00:0a:4d:00:%02x' "$1"; }
 
-make_bridge() {
-  in_switch link show "$1" >/dev/null 2>&1 && return
-  in_switch link add "$1" type bridge && in_switch link set "$1" up
+# Tells each node where its frames for each other node go, by $dir/partition and the regions. Neighbours are written down, because
+# asking for one that is cut off would fail loudly after some seconds. All cuts come first, so that groups never meet on the way.
+network_wire() {
+  local prefix step i j node address batch groups=() is_slow=false
+  prefix=$(network_prefix)
+  if is_running "$link_process"; then is_slow=true; fi
+  for node in "${nodes[@]}"; do groups+=("$(group_of "$node")"); done
+  for step in cut connect; do
+    for i in "${!nodes[@]}"; do
+      batch=''
+      for j in "${!nodes[@]}"; do
+        if [[ ${groups[i]} != "${groups[j]}" ]]; then
+          address=$nobodys_address
+        elif [[ $step == cut || $i == "$j" ]]; then
+          continue
+        elif $is_slow && [[ ${region[${nodes[i]}]} != "${region[${nodes[j]}]}" ]]; then
+          address=$link_address
+        else
+          address=$(hardware_address $((j + 1)))
+        fi
+        batch+="neighbour replace 10.77.0.$((j + 1)) lladdr $address dev peer0"$'\n'
+      done
+      [[ -z $batch ]] || ip -n "$prefix-${nodes[i]}" -batch - <<<"$batch" || return
+    done
+  done
+}
+
+# Brings the link between the regions in line with $dir/link.
+network_relink() {
+  link_up
+  [[ $(network_mode) != netns ]] || network_wire
 }
 
 # Removes whatever of this cluster's network there is. Its nodes must have stopped.
@@ -95,6 +115,7 @@ network_down() {
   rm -f "$dir/partition"
   if [[ $(network_mode) == netns ]]; then
     ((EUID == 0)) || die "this cluster's network was made by root; removing it needs root too"
+    link_down
     network_delete
   fi
   rm -f "$dir/network"
@@ -135,18 +156,22 @@ did not work: as root, run scripts/cluster down, then up; up says what is wrong.
 # network_partition A,B/C
 network_partition() {
   need_partitions
-  local groups group number=0 node named
+  local groups group number=0 name node named members
   local -A group_of_node=()
   [[ $1 == */* && $1 != /* && $1 != */ && $1 != *//* ]] ||
-    die_usage "'$1' is not a partition: name two groups or more, as in n1,n2/n3"
+    die_usage "'$1' is not a partition: name two groups or more, as in n1,n2/n3 or eu/us"
   IFS=/ read -ra groups <<<"$1"
   for group in "${groups[@]}"; do
     IFS=, read -ra named <<<"$group,"
-    for node in "${named[@]}"; do
-      [[ -n $node ]] || die_usage "group '$group' names an empty node"
-      need_node "$node"
-      [[ -z ${group_of_node[$node]:-} ]] || die_usage "node $node is named twice in '$1'"
-      group_of_node[$node]=$number
+    for name in "${named[@]}"; do
+      [[ -n $name ]] || die_usage "group '$group' names an empty node"
+      mapfile -t members < <(nodes_of_region "$name")
+      if [[ -n ${client_address[$name]:-} ]] || ((${#members[@]} == 0)); then members=("$name"); fi
+      for node in "${members[@]}"; do
+        need_node "$node"
+        [[ -z ${group_of_node[$node]:-} ]] || die_usage "node $node is named twice in '$1'"
+        group_of_node[$node]=$number
+      done
     done
     number=$((number + 1))
   done
@@ -154,12 +179,11 @@ network_partition() {
   for node in "${nodes[@]}"; do
     lines+=("$node ${group_of_node[$node]:-0}")
   done
-  plug_in "${lines[@]}"
   printf '%s\n' "${lines[@]}" >"$dir/partition"
+  network_wire
   describe_groups
 }
 
-# The others are named before the node, so that they stay where they are.
 network_isolate() {
   local node others=()
   need_partitions
@@ -172,32 +196,10 @@ network_isolate() {
 
 network_heal() {
   need_partitions
-  local node lines=()
-  for node in "${nodes[@]}"; do
-    lines+=("$node 0")
-  done
-  plug_in "${lines[@]}"
   rm -f "$dir/partition"
+  network_wire
   say "Every node reaches every other node."
 }
-
-# plug_in "NODE GROUP"...: unplugs every port that moves before it plugs in any, so that groups never meet on the way.
-plug_in() {
-  local line port moves=()
-  for line in "$@"; do
-    port=p$(node_number "${line% *}")
-    make_bridge "br${line##* }"
-    if [[ $(port_bridge "$port") != "br${line##* }" ]]; then
-      in_switch link set "$port" nomaster
-      moves+=("$port br${line##* }")
-    fi
-  done
-  for line in "${moves[@]}"; do
-    in_switch link set "${line% *}" master "${line##* }"
-  done
-}
-
-port_bridge() { in_switch -j link show "$1" | jq -r '.[0].master // ""'; }
 
 # group_of NODE: "-" while the network is whole, else its group, from 1.
 group_of() {

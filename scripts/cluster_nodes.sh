@@ -5,17 +5,18 @@
 # belongs to another process is never signalled).
 
 declare -a nodes
-declare -A client_address peer_address
+declare -A client_address peer_address region
 
 # Reads what `kvnode --list-nodes` printed when the cluster was made.
 read_nodes() {
-  local id client peer zone
+  local id client peer zone its_region
   nodes=()
-  while IFS=$'\t' read -r id client peer zone; do
+  while IFS=$'\t' read -r id client peer zone its_region; do
     [[ $id =~ ^[A-Za-z0-9][A-Za-z0-9._-]*$ ]] || die "node id '$id' in $dir/nodes.tsv cannot be a directory's name"
     nodes+=("$id")
     client_address[$id]=$client
     peer_address[$id]=$peer
+    region[$id]=${its_region#-}
   done <"$dir/nodes.tsv"
   ((${#nodes[@]} > 0)) || die "$dir/nodes.tsv names no node"
 }
@@ -110,16 +111,22 @@ End that process, or use a configuration with other ports."
 }
 
 start_node() {
-  local node=$1 folder=$dir/$1 pid
+  local node=$1 folder=$dir/$1
   local arguments=("$bin/kvnode" --config "$dir/config.toml" --node "$node" --data-dir "$folder/data" --log-file "$folder/log")
   mkdir -p "$folder/data"
   if [[ $(network_mode) == netns ]]; then
     mapfile -t -O "${#arguments[@]}" arguments < <(network_arguments)
     arguments=(nsenter --net="$(network_namespace "$node")" -- "${arguments[@]}")
   fi
+  start_process "$node" "${arguments[@]}"
+}
+
+# start_process NAME COMMAND...
+start_process() {
+  local folder=$dir/$1 pid
   # A session of its own, so that Ctrl-C in this terminal does not reach it. What it prints before its log is open, or
   # when it dies, goes to the log too.
-  setsid "${arguments[@]}" </dev/null >>"$folder/log" 2>&1 9>&- &
+  setsid "${@:2}" </dev/null >>"$folder/log" 2>&1 9>&- &
   pid=$!
   disown "$pid"
   process_field "$pid" 22 >"$folder/started"
