@@ -25,10 +25,28 @@ groups:
           summary: "{{ $labels.instance }} has disconnected clients because memory was short. Its log names them."
 
       - alert: DunlinPeerUnreachable
-        expr: dunlin_peer_alive == 0
+        expr: dunlin_peer_alive == 0 unless on (instance, remote) dunlin_region_nodes_alive == 0
         for: 2m
         annotations:
           summary: "{{ $labels.instance }} does not reach {{ $labels.peer }}. If both run, check the firewall for the peer port."
+
+      - alert: DunlinRegionUnreachable
+        expr: max by (job, local, remote) (dunlin_region_nodes_alive) == 0
+        for: 1m
+        annotations:
+          summary: "Region {{ $labels.local }} reaches no node of {{ $labels.remote }}. Check the link between them."
+
+      - alert: DunlinRegionLags
+        expr: max by (job, local, remote) (dunlin_region_lag_seconds) > 30
+        for: 5m
+        annotations:
+          summary: "Region {{ $labels.remote }} lags {{ $value | humanizeDuration }} behind {{ $labels.local }}. The link is down, or too slow for the writes."
+
+      - alert: DunlinRegionNeedsFullTransfer
+        expr: min by (job, local, remote) (dunlin_region_full_transfer_in_seconds and dunlin_region_lag_seconds > 30) < 3600
+        for: 1m
+        annotations:
+          summary: "Unless {{ $labels.remote }} catches up with {{ $labels.local }} within {{ $value | humanizeDuration }}, whole partitions will cross the link."
 
       - alert: DunlinRequestsFail
         expr: |
@@ -45,7 +63,7 @@ groups:
           summary: "The clock of {{ $labels.instance }} is {{ $value }} s off. Check NTP: beyond max_skew_ms the node orders no writes."
 
       - alert: DunlinPeerBehind
-        expr: dunlin_peer_debt_dots > 100000 and dunlin_peer_alive == 1
+        expr: dunlin_peer_debt_dots{remote=""} > 100000 and dunlin_peer_alive == 1
         for: 15m
         annotations:
           summary: "{{ $labels.peer }} lags {{ $value }} writes behind {{ $labels.instance }} and does not catch up. Look at its log and disk."

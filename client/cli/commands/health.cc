@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cli/commands/status_regions.h"
 #include "client/src/survey/strangers.h"
 
 namespace kv::cli {
@@ -25,7 +26,7 @@ void add_peers(const std::vector<NodeStatus>& nodes, ClusterFacts::Node& node) {
     if (!other.report.has_value()) continue;
     for (const NodeReport::Peer& peer : other.report->peers) {
       if (peer.id != node.name) continue;
-      node.lacks = std::max(node.lacks, peer.debt_dots);
+      if (!is_far(*other.report, peer)) node.lacks = std::max(node.lacks, peer.debt_dots);
       if (!node.is_reachable)
         node.unreachable_ms = std::max(node.unreachable_ms, peer.unreachable_ms);
       else if (!peer.alive)
@@ -55,15 +56,19 @@ std::uint64_t count_lost(const client::ConflictList& list) {
 
 std::uint64_t owed(const NodeReport& report) {
   std::uint64_t dots = 0;
-  for (const NodeReport::Peer& peer : report.peers) dots += peer.debt_dots;
+  for (const NodeReport::Peer& peer : report.peers)
+    if (!is_far(report, peer)) dots += peer.debt_dots;
   return dots;
 }
 
 ClusterFacts facts_of(const std::vector<NodeStatus>& nodes) {
   ClusterFacts facts;
+  std::map<std::string, std::string> regions = regions_by_node(nodes);
+  for (const auto& [ends, link] : links_of(nodes)) facts.lag_ms[ends] = link.lag_ms;
   for (const NodeStatus& status : nodes) {
     ClusterFacts::Node node{.name = status.id.empty() ? status.address : status.id,
                             .is_reachable = status.report.has_value()};
+    node.region = regions[status.id];
     add_peers(nodes, node);
     if (status.report.has_value()) {
       const NodeReport& report = *status.report;

@@ -9,7 +9,7 @@
 
 namespace kv::cli {
 
-// Writes that other nodes are not known to have.
+// Writes that other nodes of its region are not known to have.
 std::uint64_t owed(const client::NodeReport& report);
 
 // What the nodes have said of themselves and of each other. Pure.

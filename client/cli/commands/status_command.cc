@@ -2,16 +2,34 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/health.h"
 #include "client/cli/commands/output.h"
+#include "client/cli/commands/status_regions.h"
 #include "client/cli/commands/users/openness.h"
 #include "client/cli/text/human.h"
 
 namespace kv::cli {
 namespace {
+
+// Another region stands in for its nodes, except for those that are in trouble by themselves.
+std::vector<client::NodeReport::Peer> shown_peers(const client::NodeReport& report) {
+  std::vector<client::NodeReport::Peer> shown;
+  for (const client::NodeReport::Peer& peer : report.peers)
+    if (!is_far(report, peer)) shown.push_back(peer);
+  for (const client::NodeReport::Region& region : report.regions) {
+    shown.push_back({.id = region.name, .alive = region.nodes_alive > 0});
+    if (region.nodes_alive == 0) continue;
+    for (const client::NodeReport::Peer& peer : report.peers)
+      if ((!peer.alive || peer.transfers_owed > 0) && region_of(report, peer.id) == region.name)
+        shown.push_back(
+            {.id = peer.id, .alive = peer.alive, .transfers_owed = peer.transfers_owed});
+  }
+  return shown;
+}
 
 // "n2 ok; n3 unreachable, owed 5,003 dots for 12.4 s". Of many peers, those that are well are only counted.
 std::string peers_text(const std::vector<client::NodeReport::Peer>& peers) {
@@ -73,23 +91,39 @@ std::string version_text(const client::NodeReport& report) {
   return absl::StrCat(report.version, " (", report.commit, ")");
 }
 
+std::vector<std::string> status_row(const client::NodeStatus& node) {
+  const std::string id = node.id.empty() ? "?" : node.id;
+  if (!node.report.has_value()) return {id, node.address, "unreachable"};
+  const client::NodeReport& report = *node.report;
+  return {id,
+          node.address,
+          report.skewed ? "skewed" : "alive",
+          with_commas(report.keys),
+          with_commas(owed(report)),
+          absl::StrCat(report.clock_skew_ms, " ms"),
+          human_bytes(report.disk_bytes),
+          human_bytes(report.memory_bytes),
+          with_commas(report.dot_log_entries),
+          with_commas(report.markers),
+          partitions_text(report),
+          cluster_text(report),
+          version_text(report),
+          peers_text(shown_peers(report))};
+}
+
 std::string status_table(const std::vector<client::NodeStatus>& nodes, const Console& console) {
-  Table table({"NODE", "ADDRESS", "STATE", "KEYS", "LAG", "SKEW", "DISK", "MEMORY", "DOT LOG",
-               "TOMBSTONES", "PARTITIONS", "CLUSTER", "VERSION", "PEERS"});
-  for (const client::NodeStatus& node : nodes) {
-    const std::string id = node.id.empty() ? "?" : node.id;
-    if (!node.report.has_value()) {
-      table.add({id, node.address, "unreachable"});
-      continue;
-    }
-    const client::NodeReport& report = *node.report;
-    table.add({id, node.address, report.skewed ? "skewed" : "alive", with_commas(report.keys),
-               with_commas(owed(report)), absl::StrCat(report.clock_skew_ms, " ms"),
-               human_bytes(report.disk_bytes), human_bytes(report.memory_bytes),
-               with_commas(report.dot_log_entries), with_commas(report.markers),
-               partitions_text(report), cluster_text(report), version_text(report),
-               peers_text(report.peers)});
-  }
+  std::map<std::string, std::string> regions = regions_by_node(nodes);
+  const bool has_regions = !regions.empty();
+  const auto with_region = [&](const std::string& region, std::vector<std::string> row) {
+    if (has_regions) row.insert(row.begin(), region.empty() ? "-" : region);
+    return row;
+  };
+  Table table(with_region(
+      "REGION", {"NODE", "ADDRESS", "STATE", "KEYS", "LAG", "SKEW", "DISK", "MEMORY", "DOT LOG",
+                 "TOMBSTONES", "PARTITIONS", "CLUSTER", "VERSION", "PEERS"}));
+  std::multimap<std::string, const client::NodeStatus*> by_region;
+  for (const client::NodeStatus& node : nodes) by_region.emplace(regions[node.id], &node);
+  for (const auto& [region, node] : by_region) table.add(with_region(region, status_row(*node)));
   if (console.out_is_terminal)
     table.fit(console.width, {"PEERS", "TOMBSTONES", "DOT LOG", "CLUSTER", "PARTITIONS", "VERSION",
                               "SKEW", "MEMORY", "DISK", "LAG"});
@@ -128,10 +162,14 @@ class Status : public ClientCommand {
                                     node.report->scrub.different,
                                     " keys in which replicas differed, and repaired ",
                                     node.report->scrub.mended, " here; see the node's log\n");
-    if (options.output == OutputFormat::kJson)
-      console.out << to_line(status_json(nodes));
-    else
-      console.out << health_line(nodes, client, options.timeout) << status_table(nodes, console);
+    if (options.output == OutputFormat::kJson) {
+      Json json = status_json(nodes);
+      add_regions(nodes, json);
+      console.out << to_line(json);
+    } else {
+      console.out << health_line(nodes, client, options.timeout) << status_table(nodes, console)
+                  << links_table(nodes);
+    }
     console.out.flush();
     if (options.output != OutputFormat::kJson)
       for (const auto& lines : {rejoin_warnings(nodes), openness(nodes)})
@@ -161,6 +199,16 @@ each node that would not find it again after the loss of its disk.
   CLUSTER     version of the list of nodes; see kv cluster --help
   VERSION     of the node's program, and the commit from which it was built
   PEERS       the other nodes as this one sees them, and the lag of each
+
+With regions, LAG and PEERS count the node's own region. A second table has a
+row for each direction of each link:
+
+  REACHES        nodes of TO that FROM reaches, of all
+  LAG            for how long TO has lacked the oldest write that it lacks
+  ROUND TRIP     between the nearest nodes
+  SENT, RECEIVED compressed bytes, since the nodes of FROM started
+  FULL TRANSFER  when TO would need one if it stayed away, at the recent rate
+                 of writes
 
 With -o json one object: nodes[], each with
   id, address, state ("alive", "skewed" or "unreachable"), keys
@@ -213,6 +261,11 @@ With -o json one object: nodes[], each with
   peers[]              id, alive, tls, unreachable_ms, debt_dots, debt_age_ms,
                        transfers_owed (partitions that the peer will get as a
                        whole)
+  region, regions[]    only with regions: its own, and the others as it sees
+                       them: name, nodes, nodes_alive, lag_ms, round_trip_ms,
+                       bytes_sent, bytes_received, full_transfer_in_ms
+With regions the object also has regions[], each with name, nodes[] and links[]:
+the rows of the second table, with the fields of a node's regions[].
 )help";
   return {"status", "Show the nodes and their replication lag", kHelp, make_command<Status>};
 }

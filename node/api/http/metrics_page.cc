@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -116,9 +117,11 @@ void add_fields(Page& page, const std::string& prefix, MetricType type,
 }
 
 void add_status(Page& page, const v1::StatusResponse& status) {
-  page.add(
-      "dunlin_node_info", "which node this is, and the version of its program", MetricType::kGauge,
-      {{"cluster", status.cluster()}, {"node", status.id()}, {"version", status.version()}}, 1);
+  Labels info = {
+      {"cluster", status.cluster()}, {"node", status.id()}, {"version", status.version()}};
+  if (!status.region().empty()) info.emplace_back("local", status.region());
+  page.add("dunlin_node_info", "which node this is, and the version of its program",
+           MetricType::kGauge, info, 1);
   const auto& fields = *v1::StatusResponse::descriptor();
   for (int i = 0; i < fields.field_count(); ++i) {
     const FieldDescriptor& field = *fields.field(i);
@@ -133,10 +136,34 @@ void add_status(Page& page, const v1::StatusResponse& status) {
                  {{{}, &status.GetReflection()->GetMessage(status, &field)}});
     }
   }
+}
+
+// Those in another region have the label "remote", so that alerts can judge their region instead.
+void add_peers(Page& page, const v1::StatusResponse& status) {
+  std::map<std::string, std::string> far;
+  for (const auto& member : status.members())
+    if (!status.region().empty() && member.region() != status.region())
+      far[member.id()] = member.region();
   std::vector<Source> peers;
-  for (const auto& peer : status.peers()) peers.push_back({{{"peer", peer.id()}}, &peer});
+  for (const auto& peer : status.peers()) {
+    peers.push_back({{{"peer", peer.id()}}, &peer});
+    if (far.contains(peer.id())) peers.back().labels.emplace_back("remote", far[peer.id()]);
+  }
   add_fields(page, "dunlin_peer_", MetricType::kGauge, *v1::StatusResponse::Peer::descriptor(),
              peers);
+}
+
+// No label is called "region": Prometheus often gives its targets that one.
+void add_regions(Page& page, const v1::StatusResponse& status) {
+  std::vector<Source> regions;
+  for (const auto& region : status.regions())
+    regions.push_back({{{"local", status.region()}, {"remote", region.name()}}, &region});
+  const auto& fields = *v1::StatusResponse::Region::descriptor();
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const bool is_total = absl::StartsWith(fields.field(i)->name(), "bytes_");
+    add_field(page, "dunlin_region_", is_total ? MetricType::kCounter : MetricType::kGauge,
+              *fields.field(i), regions);
+  }
 }
 
 void add_databases(Page& page, const v1::StatusResponse& status) {
@@ -210,6 +237,8 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
                          std::uint64_t memory_limit_bytes) {
   Page page;
   add_status(page, status);
+  add_peers(page, status);
+  add_regions(page, status);
   add_databases(page, status);
   add_connections(page, status);
   for (const auto& use : status.memory_uses())

@@ -59,8 +59,34 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
   EXPECT_THAT(page, Not(HasSubstr("\ndunlin_certificate_expires"))) << "it has none";
 }
 
+TEST(MetricsPage, LabelsOtherRegionsAndTheirNodes) {
+  v1::StatusResponse status;
+  status.set_region("eu");
+  for (const std::string region : {"eu", "us"}) {
+    auto* member = status.add_members();
+    member->set_id(region + "2");
+    member->set_region(region);
+    status.add_peers()->set_id(member->id());
+  }
+  auto* us = status.add_regions();
+  us->set_name("us");
+  us->set_lag_ms(1500);
+  us->set_bytes_sent(9);
+  const std::string page = metrics_page(status, {});
+  EXPECT_THAT(
+      lines_of(page),
+      testing::IsSupersetOf({R"(dunlin_node_info{cluster="",node="",version="",local="eu"} 1)",
+                             R"(dunlin_region_lag_seconds{local="eu",remote="us"} 1.5)",
+                             R"(dunlin_region_bytes_sent_total{local="eu",remote="us"} 9)",
+                             R"(dunlin_peer_alive{peer="eu2"} 0)",
+                             R"(dunlin_peer_alive{peer="us2",remote="us"} 0)"}));
+  EXPECT_THAT(page, Not(HasSubstr("\ndunlin_region_full_transfer_in"))) << "nothing is written";
+  EXPECT_THAT(metrics_page({}, {}), Not(HasSubstr("dunlin_region_")));
+}
+
 TEST(MetricsPage, ExplainsEachMetricWithTheCommentOfItsField) {
   v1::StatusResponse status;
+  status.add_regions()->set_name("us");
   status.add_peers()->set_id("n2");
   const std::string page = metrics_page(status, {});
   EXPECT_THAT(page, HasSubstr("# HELP dunlin_scrub_passes_total complete passes through all "

@@ -1,6 +1,7 @@
 #include "node/service/overview/overview_report.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "node/runtime/shard/clock.h"
@@ -12,6 +13,18 @@ constexpr std::int64_t kListBucketsMs = 500;
 
 bool is_unremarkable(const v1::StatusResponse::Peer& peer) {
   return peer.alive() && peer.debt_dots() == 0 && peer.transfers_owed() == 0;
+}
+
+// A node hears only rarely what a peer in another region has. The lag of that region counts instead.
+void clear_far_lag(v1::StatusResponse& status) {
+  std::set<std::string> far;
+  for (const auto& member : status.members())
+    if (member.region() != status.region()) far.insert(member.id());
+  for (auto& peer : *status.mutable_peers()) {
+    if (!far.contains(peer.id())) continue;
+    peer.clear_debt_dots();
+    peer.clear_debt_age_ms();
+  }
 }
 
 }  // namespace
@@ -30,6 +43,7 @@ void OverviewReport::collect(std::function<void(v1::NodeOverview)> done) {
   status_.collect([this, done = std::move(done)](const StatusReport::MakeStatus& make_status) {
     v1::NodeOverview out;
     *out.mutable_status() = make_status();
+    clear_far_lag(*out.mutable_status());
     out.mutable_status()->clear_members();
     auto& peers = *out.mutable_status()->mutable_peers();
     peers.erase(std::remove_if(peers.begin(), peers.end(), is_unremarkable), peers.end());

@@ -5,7 +5,9 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "cmake/version.h"
@@ -70,6 +72,22 @@ void describe_scripts(v1::StatusResponse::Scripts* out) {
   out->set_log_lines_left_out(scripts::ScriptLog::of_node().lines_left_out());
 }
 
+// Of the members and peers that `out` has.
+void add_regions(v1::StatusResponse& out) {
+  std::set<std::string> alive;
+  for (const auto& peer : out.peers())
+    if (peer.alive()) alive.insert(peer.id());
+  std::map<std::string, v1::StatusResponse::Region> others;
+  for (const auto& member : out.members()) {
+    if (out.region().empty() || member.region() == out.region()) continue;
+    v1::StatusResponse::Region& region = others[member.region()];
+    region.set_name(member.region());
+    region.set_nodes(region.nodes() + 1);
+    region.set_nodes_alive(region.nodes_alive() + alive.count(member.id()));
+  }
+  for (auto& [name, region] : others) *out.add_regions() = std::move(region);
+}
+
 }  // namespace
 
 void StatusReport::collect(const std::function<void(MakeStatus)>& done) const {
@@ -115,6 +133,7 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
     out.mutable_requests()->add_batched(count);
   if (parts_.redis_commands) out.mutable_requests()->add_redis(parts_.redis_commands());
   add_members(now, core, out);
+  add_regions(out);
   return out;
 }
 
@@ -128,7 +147,11 @@ void StatusReport::add_members(const Ring& now, const CoreStatus& core,
     member->set_id(known->id);
     member->set_client_address(parts_.client_address_of(known->id));
     member->set_zone(known->zone);
-    if (known->id == parts_.id) continue;
+    member->set_region(known->region);
+    if (known->id == parts_.id) {
+      out.set_region(known->region);
+      continue;
+    }
     auto* peer = out.add_peers();
     peer->set_id(known->id);
     peer->set_alive(all_links[i].is_alive);

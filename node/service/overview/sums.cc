@@ -106,10 +106,17 @@ void add_health(std::uint64_t lost_writes, v1::ClusterOverview* out) {
   std::set<std::string> answering;
   for (const auto& node : out->nodes())
     if (node.state() == "up") answering.insert(node.id());
+  std::map<std::string, std::string> regions;
+  for (const auto& member : cluster.members()) regions[member.id()] = member.region();
   for (const auto& node : out->nodes()) {
     facts.nodes.push_back(facts_of(node, answering));
+    facts.nodes.back().region = regions[node.id()];
     if (node.state() != "up") continue;
     const v1::StatusResponse& status = node.overview().status();
+    for (const auto& other : status.regions()) {
+      std::uint64_t& lag_ms = facts.lag_ms[{status.region(), other.name()}];
+      lag_ms = std::max(lag_ms, other.lag_ms());
+    }
     facts.merges_broken += status.merges().broken();
     facts.keys_different += status.scrub().different();
     if (node.id() == out->self()) facts.partitions_moving = status.partitions_moving();
