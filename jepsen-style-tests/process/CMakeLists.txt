@@ -27,7 +27,9 @@ kv_test(e2e_old_data_test E2E TIMEOUT 120 SRCS old_data_test.cc DEPS kv_e2e_harn
 kv_test(e2e_partition_test E2E TIMEOUT 240 SRCS partition_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_proxy_test E2E TIMEOUT 180 SRCS proxy_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_queues_test E2E EXTENDED TIMEOUT 300 SRCS queues_test.cc DEPS kv_e2e_harness)
+add_dependencies(e2e_queues_test slow_link)
 kv_test(e2e_redis_test E2E TIMEOUT 300 SRCS redis_test.cc DEPS kv_e2e_harness)
+kv_test(e2e_two_regions_test E2E TIMEOUT 180 SRCS two_regions_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_replication_test E2E TIMEOUT 180 SRCS replication_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_requests_test E2E TIMEOUT 240 SRCS requests_test.cc DEPS kv_e2e_harness kv_client)
 kv_test(e2e_script_test E2E TIMEOUT 240 SRCS script_test.cc DEPS kv_e2e_harness)
@@ -56,5 +58,5 @@ kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted_test.cc DEPS kv_e2e_harnes
 
 # The programs that these tests start.
 add_dependencies(kv_tests_nodes kvnode kv)
-add_dependencies(kv_tests_e2e kvnode kv kvnode_planted jepsen bad_disk
+add_dependencies(kv_tests_e2e kvnode kv kvnode_planted jepsen bad_disk slow_link
                  example_account example_balancing example_cart example_feed example_resilience example_sessions example_views example_weather)

@@ -1,0 +1,347 @@
+"""The part `regions` of scripts/bench: six nodes in two regions, behind a slow link. Prints tables, and exits 1 if a verdict fails.
+
+Arguments: a directory, the first port, the seconds of overload, and what to divide the numbers of requests by.
+KV_BUILD_DIR names the build. Exits 4 if this machine cannot slow a link down.
+"""
+
+import base64
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from pathlib import Path
+from statistics import median
+
+import redis
+
+SOURCE = Path(__file__).resolve().parents[1]
+MIB = 1 << 20
+REGIONS = {"eu": ["eu1", "eu2", "eu3"], "us": ["us1", "us2", "us3"]}
+NODES = [node for nodes in REGIONS.values() for node in nodes]
+ROUND_TRIP_MS = 150
+MEMORY_BYTES = 256 * MIB  # less than what five minutes of overload leave waiting
+MOST_COPIES = 1.5  # of a write on the link, with all headers
+
+
+class Failure(Exception):
+    """The run cannot go on."""
+
+
+def await_true(holds: Callable[[], object], otherwise: str, seconds: float = 60, pause: float = 0.1) -> None:
+    end = time.monotonic() + seconds
+    while not holds():
+        if time.monotonic() > end:
+            raise Failure(f"after {seconds:.0f} s, {otherwise}")
+        time.sleep(pause)
+
+
+def ms_of(call: Callable[..., object], *arguments: object) -> float:
+    began = time.monotonic()
+    call(*arguments)
+    return 1000 * (time.monotonic() - began)
+
+
+def p99(values: list[float]) -> float:
+    return sorted(values)[int(0.99 * len(values))]
+
+
+class Cluster:
+    def __init__(self, directory: Path, port: int) -> None:
+        self.directory, self.config, self.port = directory / "cluster", directory / "regions.toml", port
+        layout = (SOURCE / "cluster-configs/two-regions.toml").read_text()
+        layout = re.sub(r":7([1-4])0([1-6])", lambda found: f":{port + 10 * int(found[1]) + int(found[2])}", layout)
+        self.config.write_text(f"{layout}\n[limits]\nmemory_bytes = {MEMORY_BYTES}\n")
+
+    def control(self, *arguments: object) -> str:
+        done = subprocess.run([SOURCE / "scripts/cluster", *arguments, "--dir", self.directory], capture_output=True, text=True)
+        if done.returncode != 0:
+            raise Failure(f"scripts/cluster {arguments[0]} failed:\n{done.stderr}")
+        return done.stderr
+
+    def link(self, mbit: int = 0) -> None:
+        """Starts the nodes too, if they do not run."""
+        said = self.control("up", "--config", self.config, f"--delay={ROUND_TRIP_MS}ms", *([f"--bandwidth={mbit}mbit"] if mbit else []))
+        if not (self.directory / ".link/pid").exists():
+            print(said, end="", file=sys.stderr)
+            sys.exit(4)
+        await_true(self.is_connected, "the nodes are not connected")
+        self.converge()
+
+    def kv(self, region: str, *arguments: object, text: str = "") -> str:
+        endpoints = ",".join(f"127.0.0.1:{self.port + 11 + NODES.index(node)}" for node in REGIONS[region])
+        command = [f"{os.environ['KV_BUILD_DIR']}/bin/kv", "--endpoints", endpoints, *map(str, arguments)]
+        done = subprocess.run(command, input=text, capture_output=True, text=True, env=os.environ | {"KV_TIMEOUT": "20s"})
+        if done.returncode != 0:
+            raise Failure(f"kv {arguments[0]} failed in {region}:\n{done.stderr}")
+        return done.stdout
+
+    def redis(self, node: str, level: str = "local") -> redis.Redis:
+        return redis.Redis("127.0.0.1", self.port + 31 + NODES.index(node), socket_timeout=60, client_name=f"bench@{level}")
+
+    def status(self) -> dict:
+        return json.loads(self.kv("eu", "status", "-o", "json"))
+
+    def is_connected(self, status: dict | None = None) -> bool:
+        nodes = (status or self.status())["nodes"]
+        return sum(peer["alive"] for node in nodes for peer in node.get("peers", [])) == len(NODES) * (len(NODES) - 1)
+
+    def eu_to_us(self, status: dict | None = None) -> dict:
+        return (status or self.status())["regions"][0]["links"][0]
+
+    def converge(self, seconds: float = 120) -> None:
+        self.kv("eu", "converged", "--wait", "--timeout", f"{seconds:.0f}s")
+
+    def process(self, name: str) -> Path:
+        return Path("/proc") / (self.directory / name / "pid").read_text().strip()
+
+    def wire_bytes(self) -> int:
+        """Of all frames that have crossed the link, in both directions, as the kernel counts them."""
+        return int(re.search(r"link0:\s*(\d+)", (self.process(".link") / "net/dev").read_text())[1])
+
+    def peak_bytes(self) -> int:
+        return max(1024 * int(re.search(r"VmHWM:\s*(\d+)", (self.process(node) / "status").read_text())[1]) for node in NODES)
+
+    def connections_made(self) -> int:
+        return sum((self.directory / node / "log").read_text().count("connected to ") for node in NODES)
+
+
+class Report:
+    def __init__(self) -> None:
+        self.wrong: list[str] = []
+
+    def table(self, *header: str) -> None:
+        print()
+        self.row(*header)
+        print("|---" * len(header) + "|")
+
+    def row(self, *cells: str) -> None:
+        print("| " + " | ".join(cells) + " |", flush=True)
+
+    def judge(self, holds: bool, otherwise: str) -> None:
+        if not holds:
+            self.wrong.append(otherwise)
+
+
+def set_keys(client: redis.Redis, prefix: str, numbers: range, value_bytes: int) -> int:
+    """With values that cannot be compressed. Returns the bytes of keys and values."""
+    for first in range(0, len(numbers), 16):
+        pipeline = client.pipeline(transaction=False)
+        for number in numbers[first : first + 16]:
+            pipeline.set(f"{prefix}:{number:08}", os.urandom(value_bytes))
+        pipeline.execute()
+    return len(numbers) * (len(prefix) + 9 + value_bytes)
+
+
+def require_keys(client: redis.Redis, prefix: str, count: int) -> None:
+    sample = [f"{prefix}:{number:08}" for number in range(count - 1, -1, -max(1, count // 500))]
+    if client.exists(*sample) != len(sample):
+        raise Failure(f"the replicas have converged, and the other region lacks keys {prefix}:*")
+
+
+def bench_puts(cluster: Cluster, region: str, seconds: float, *more: object) -> tuple[float, float]:
+    """p50 and p99 in ms."""
+    options = ["--level", "local", "--callers", 1, "--records", 100, "--keep", "--warmup", 1, "--seconds", seconds, "-o", "json"]
+    latency = json.loads(cluster.kv(region, "bench", "put", *options, *more))["latency_us"]
+    return latency["p50"] / 1000, latency["p99"] / 1000
+
+
+def measure_latency(cluster: Cluster, report: Report, fewer: int) -> None:
+    value = os.urandom(100)
+    commands = [
+        ("`SET` at ONE", "one", ("SET", "string", value)),
+        ("`SET`", "local", ("SET", "string", value)),
+        ("`GET`", "local", ("GET", "string")),
+        ("`INCR`", "local", ("INCR", "number")),
+        ("`RPUSH`", "local", ("RPUSH", "list", value)),
+        ("`EVAL`", "local", ("EVAL", "return redis.call('INCR', KEYS[1])", 1, "scripted")),
+    ]
+
+    def at_slowest_node(region: str, level: str, command: tuple) -> tuple[float, float]:
+        clients = [cluster.redis(node, level) for node in REGIONS[region]]
+        times = [[ms_of(client.execute_command, *command) for _ in range(1 + 1000 // fewer)][1:] for client in clients]
+        return max(map(median, times)), max(map(p99, times))
+
+    def add(name: str, by_region: list[tuple[float, float]], most_ms: float = 5) -> None:
+        report.row(name, *(f"{ms:.2f} ms" for both in by_region for ms in both))
+        for region, (p50, _) in zip(REGIONS, by_region):
+            report.judge(p50 < most_ms, f"{name}: p50 is {p50:.1f} ms in {region}, not under {most_ms} ms")
+
+    def lag(region: str) -> tuple[float, float]:
+        here, there = cluster.redis(REGIONS[region][0]), cluster.redis(REGIONS["us" if region == "eu" else "eu"][0])
+        times = []
+        for _ in range(200 // fewer):
+            mark = os.urandom(8)
+            here.set(f"mark:{region}", mark)
+            times.append(ms_of(await_true, lambda: there.get(f"mark:{region}") == mark, "a write has not arrived", 60, 0.002))
+        return median(times), p99(times)
+
+    report.table("request", *(f"{quantile} in {region}" for region in REGIONS for quantile in ("p50", "p99")))
+    for name, level, command in commands:
+        add(name, [at_slowest_node(region, level, command) for region in REGIONS])
+    add("gRPC put", [bench_puts(cluster, region, max(1, 5 // fewer)) for region in REGIONS])
+    cluster.converge()
+    add("lag: until the other region reads a `SET`", [lag(region) for region in REGIONS], ROUND_TRIP_MS)
+
+
+def measure_bytes(cluster: Cluster, report: Report, fewer: int) -> None:
+    count, client = 20_000 // fewer, cluster.redis("eu1")
+
+    def import_keys() -> int:
+        lines = "".join(f"put:{number:08}\t{base64.b64encode(os.urandom(750)).decode()}\n" for number in range(count))
+        cluster.kv("eu", "import", "-", "--level", "local", text=lines)
+        return len(lines) - 2 * count
+
+    cluster.converge()
+    before = cluster.wire_bytes()
+    time.sleep(5)
+    idle = (cluster.wire_bytes() - before) / 5
+    report.table("on the link", "bytes", "copies of key and value")
+    report.row("each second without writes", f"{idle:,.0f}", "")
+    for name, write, is_judged in [
+        ("a `SET` of 100 bytes", lambda: set_keys(client, "small", range(count), 100), False),
+        ("a `SET` of 1,000 bytes", lambda: set_keys(client, "large", range(count), 1000), True),
+        ("a gRPC put of 1,000 bytes", import_keys, True),
+    ]:
+        told, before, began = cluster.eu_to_us()["bytes_sent"], cluster.wire_bytes(), time.monotonic()
+        written = write()
+        cluster.converge()
+        wire = cluster.wire_bytes() - before
+        crossed = wire - idle * (time.monotonic() - began)
+        told = cluster.eu_to_us()["bytes_sent"] - told
+        report.row(name, f"{crossed / count:,.0f}", f"{crossed / written:.2f}")
+        if is_judged:
+            report.judge(crossed <= MOST_COPIES * written, f"{name} crosses the link {crossed / written:.2f} times")
+            report.judge(0.95 * written <= told <= wire, f"{name}: kv status counts {told} bytes sent, the link {wire}")
+
+
+def measure_catching_up(cluster: Cluster, report: Report, fewer: int) -> None:
+    count, mbit = 100_000 // fewer, max(4, 40 // fewer)
+    cluster.link(mbit)
+    cluster.control("partition", "eu/us")
+    await_true(lambda: cluster.eu_to_us()["nodes_alive"] == 0, "eu still reaches us")
+    written = set_keys(cluster.redis("eu1"), "missed", range(count), 500)
+    before = cluster.wire_bytes()
+    cluster.control("heal")
+    reconnecting = ms_of(await_true, lambda: cluster.eu_to_us()["nodes_alive"] > 0, "eu does not reach us") / 1000
+    seconds = ms_of(cluster.converge, 600) / 1000
+    crossed = cluster.wire_bytes() - before
+    require_keys(cluster.redis("us1"), "missed", count)
+    used = crossed / seconds / (mbit * 125_000)
+    report.table(f"{count:,} missed writes of 500 bytes, {mbit} Mbit/s", "result")
+    report.row("until the regions are connected", f"{reconnecting:.1f} s")
+    report.row("from then until all replicas are equal", f"{seconds:.1f} s")
+    report.row("share of the bandwidth used", f"{used:.0%}")
+    report.row("copies of key and value on the link", f"{crossed / written:.2f}")
+    report.judge(used >= 0.6, f"catching up uses {used:.0%} of the bandwidth")
+    report.judge(crossed <= MOST_COPIES * written, f"missed writes cross the link {crossed / written:.2f} times")
+
+
+@dataclass
+class Load:
+    writes: int = 0
+    seconds: float = 0
+    ms: dict[str, float] = field(default_factory=dict)  # p50, by client
+    lags: list[float] = field(default_factory=list)  # seconds, evenly over the time
+    was_connected: bool = True
+
+
+LOAD_MBIT, LOAD_VALUE_BYTES = 20, 4000
+
+
+def run_load(cluster: Cluster, prefix: str, seconds: int) -> Load:
+    """One client in eu writes LOAD_MBIT. Three others measure how long small writes take."""
+    load, writer = Load(), cluster.redis("eu1")
+    probes = {f"`INCR` in {region}": (cluster.redis(nodes[1]), []) for region, nodes in REGIONS.items()}
+    began = time.monotonic()
+
+    def watch() -> None:
+        while time.monotonic() < began + seconds:
+            status = cluster.status()
+            load.lags.append(cluster.eu_to_us(status)["lag_ms"] / 1000)
+            load.was_connected &= cluster.is_connected(status)
+            time.sleep(1)
+
+    with ThreadPoolExecutor() as pool:
+        watching, puts = pool.submit(watch), pool.submit(bench_puts, cluster, "eu", seconds - 1, "--rate", 20)
+        while (elapsed := time.monotonic() - began) < seconds:
+            due = min(int(elapsed * LOAD_MBIT * 125_000 / LOAD_VALUE_BYTES), load.writes + 160)
+            set_keys(writer, prefix, range(load.writes, due), LOAD_VALUE_BYTES)
+            load.writes = due
+            time.sleep(0.02)
+            for client, times in probes.values():
+                times.append(ms_of(client.incr, "probe"))
+        load.seconds = elapsed
+        watching.result()
+        load.ms = {name: median(times) for name, (_, times) in probes.items()} | {"gRPC put in eu": puts.result()[0]}
+    return load
+
+
+def measure_overload(cluster: Cluster, report: Report, seconds: int) -> None:
+    mbit = LOAD_MBIT // 2
+    cluster.link()
+    wide = run_load(cluster, "wide", min(seconds, 20))
+    cluster.converge()
+    cluster.link(mbit)
+    connections = cluster.connections_made()
+    narrow = run_load(cluster, "narrow", seconds)
+    # The link needs as long again for the other half.
+    draining = ms_of(cluster.converge, 3 * seconds + 60) / 1000
+    await_true(lambda: cluster.eu_to_us()["lag_ms"] < 2000, "the replicas are equal, and kv status still shows a lag")
+    require_keys(cluster.redis("us1"), "narrow", narrow.writes)
+
+    rates = [load.writes / load.seconds for load in (wide, narrow)]
+    halfway, last, peak = narrow.lags[len(narrow.lags) // 2], narrow.lags[-1], cluster.peak_bytes()
+    lost = cluster.connections_made() - connections
+    report.table(f"{LOAD_MBIT} Mbit/s of writes in eu", "no limit on bandwidth", f"{mbit} Mbit/s for {seconds} s")
+    report.row("writes per second", *(f"{rate:,.0f}" for rate in rates))
+    for name, ms in narrow.ms.items():
+        report.row(f"p50 of {name}", f"{wide.ms[name]:.2f} ms", f"{ms:.2f} ms")
+        report.judge(ms <= 2 * wide.ms[name] + 1, f"the narrow link slows {name} from {wide.ms[name]:.1f} to {ms:.1f} ms")
+    report.row("lag in `kv status` halfway", f"{wide.lags[len(wide.lags) // 2]:.1f} s", f"{halfway:.1f} s")
+    report.row("lag at the end", f"{wide.lags[-1]:.1f} s", f"{last:.1f} s")
+    report.row("from then until all replicas are equal", "", f"{draining:.0f} s")
+    report.row("connections between nodes lost", "", str(lost))
+    report.row(f"peak memory of a node, of {MEMORY_BYTES // MIB} MiB", "", f"{peak / MIB:.0f} MiB")
+    report.judge(rates[1] * LOAD_VALUE_BYTES > 1.5 * mbit * 125_000, "the writes were too few to overload the link")
+    report.judge(rates[1] >= 0.9 * rates[0], f"the narrow link slows the writer from {rates[0]:.0f} to {rates[1]:.0f} per second")
+    report.judge(narrow.was_connected and lost == 0, "a node was declared dead behind the narrow link")
+    report.judge(last >= 0.2 * seconds and last > 1.3 * halfway, f"the lag does not grow: {halfway:.1f} s halfway, then {last:.1f} s")
+    report.judge(peak <= MEMORY_BYTES, f"a node took {peak / MIB:.0f} MiB, which is above its limit")
+
+
+def main() -> None:
+    directory, (port, seconds, fewer) = Path(sys.argv[1]), map(int, sys.argv[2:])
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("regions: terminated"))
+    directory.mkdir(parents=True, exist_ok=True)
+    cluster, report = Cluster(directory, port), Report()
+    try:
+        cluster.control("up", "--fresh", "--config", cluster.config)
+        cluster.link()
+        cluster.redis("eu1").set("first", "creates the database")
+        cluster.converge()
+        measure_latency(cluster, report, fewer)
+        measure_bytes(cluster, report, fewer)
+        measure_catching_up(cluster, report, fewer)
+        measure_overload(cluster, report, seconds)
+    except (Failure, redis.RedisError, FileNotFoundError) as error:
+        report.wrong.append(str(error))
+    finally:
+        if (cluster.directory / "nodes.tsv").exists():
+            cluster.control("down")
+    for node in NODES:
+        shutil.rmtree(cluster.directory / node / "data", ignore_errors=True)
+    if report.wrong:
+        sys.exit("\n" + "".join(f"regions: {each}\n" for each in report.wrong) + f"The nodes' logs are in {cluster.directory}")
+    shutil.rmtree(cluster.directory)
+    print("\nregions: passed")
+
+
+if __name__ == "__main__":
+    main()
