@@ -18,6 +18,7 @@ constexpr std::uint64_t kDiskNearlyFull = 1'000'000'000;
 constexpr std::uint64_t kDiskFull = 64 * kMiB;
 constexpr std::uint64_t kClockOffMs = 100;
 constexpr std::uint64_t kManyWrites = 100'000;
+constexpr std::uint64_t kLongLagMs = 30'000;
 constexpr std::size_t kMostVoters = 9;  // about the members, as in node/base/limits.h
 
 std::string counted(std::uint64_t count, const std::string& one, const std::string& many) {
@@ -54,12 +55,45 @@ bool has_less_space(const Node& node, std::uint64_t than) {
 }
 bool has_full_disk(const Node& node) { return has_less_space(node, kDiskFull); }
 
+struct Region {
+  Names nodes;
+  std::uint64_t silent = 0;
+  // The replicas of one key in it. They differ between keys if the regions cannot have equal shares.
+  std::uint64_t fewest = 0;
+  std::uint64_t most = 0;
+
+  bool is_away() const { return silent == nodes.size(); }
+};
+using Regions = std::map<std::string, Region>;
+
+// Empty, unless there are several and each node is in one.
+Regions regions_of(const ClusterFacts& cluster, std::uint64_t replicas) {
+  Regions regions;
+  for (const Node& node : cluster.nodes) {
+    regions[node.region].nodes.push_back(node.name);
+    regions[node.region].silent += is_silent(node) ? 1U : 0U;
+  }
+  if (regions.size() < 2 || regions.contains("")) return {};
+  // Replicas are dealt out in rounds, to each region that has a node left.
+  for (std::uint64_t dealt = 0; dealt < replicas;) {
+    for (auto& [name, region] : regions) {
+      if (region.most == region.nodes.size()) continue;
+      ++region.most;
+      ++dealt;
+    }
+    if (dealt <= replicas)
+      for (auto& [name, region] : regions) region.fewest = region.most;
+  }
+  return regions;
+}
+
 // What is wrong comes first, then what clients notice of it, then what may become wrong, then what is no trouble.
 class Report {
  public:
   explicit Report(const ClusterFacts& cluster)
       : cluster_(cluster),
-        replicas_(std::min<std::uint64_t>(cluster.replicas, cluster.nodes.size())) {}
+        replicas_(std::min<std::uint64_t>(cluster.replicas, cluster.nodes.size())),
+        regions_(regions_of(cluster, replicas_)) {}
 
   ClusterHealth take() {
     const Names silent = names_of(is_silent);
@@ -74,12 +108,14 @@ class Report {
     add_silent(silent);
     if (!unfit.empty()) warn(listed(unfit) + are(unfit) + " rebuilding from other nodes");
     if (!full.empty()) warn("disk of " + listed(full) + " is full");
-    add_effects(silent.size() + unfit.size(), full.size(), !unfit.empty());
+    add_effects(silent_copies(silent.size()) + unfit.size(), full.size(), !unfit.empty());
+    add_local_effects();
     if (const std::string votes = advice_on_votes(cluster_); !votes.empty()) warn(votes);
     add_concerns();
     if (health_.severity == Severity::kHealthy)
-      say("healthy: " + counted(cluster_.nodes.size(), "node", "nodes") + ", every key has " +
-          counted(replicas_, "copy", "copies"));
+      say("healthy: " + counted(cluster_.nodes.size(), "node", "nodes") +
+          (regions_.empty() ? "" : " in " + counted(regions_.size(), "region", "regions")) +
+          ", every key has " + counted(replicas_, "copy", "copies"));
     add_remarks();
     return std::move(health_);
   }
@@ -102,12 +138,30 @@ class Report {
     say(clause);
   }
 
-  void add_silent(const Names& silent) {
+  void add_silent(Names silent) {
+    for (const auto& [name, region] : regions_) {
+      if (!region.is_away()) continue;
+      warn("region " + name + " is unreachable");
+      for (const std::string& node : region.nodes) std::erase(silent, node);
+    }
     if (silent.empty()) return;
-    const auto first = std::find_if(cluster_.nodes.begin(), cluster_.nodes.end(), is_silent);
+    const auto first = std::ranges::find(cluster_.nodes, silent.front(), &Node::name);
     if (silent.size() == 1 && first->unreachable_ms > 0)
       return warn(first->name + " has been unreachable for " + duration(first->unreachable_ms));
     warn(listed(silent) + are(silent) + " unreachable");
+  }
+
+  // However many nodes of a region are silent, a key loses only the replicas that it has there.
+  std::uint64_t silent_copies(std::uint64_t silent) const {
+    for (const auto& [name, region] : regions_)
+      silent -= region.silent - std::min(region.silent, region.most);
+    return silent;
+  }
+
+  void add_local_effects() {
+    for (const auto& [name, region] : regions_)
+      if (region.silent > 0 && !region.is_away() && 2 * region.silent >= region.fewest)
+        warn("reads and writes at LOCAL may fail in " + name, Severity::kCritical);
   }
 
   // For the keys that are hit worst: those with a replica on each of these nodes.
@@ -136,6 +190,9 @@ class Report {
     });
     if (!nearly.empty()) warn("disk of " + listed(nearly) + " is nearly full");
     add_cuts();
+    for (const auto& [ends, lag_ms] : cluster_.lag_ms)
+      if (lag_ms >= kLongLagMs)
+        warn("region " + ends.second + " lags " + duration(lag_ms) + " behind " + ends.first);
     for (const Node& node : cluster_.nodes) {
       if (!node.is_reachable) continue;
       const auto off = static_cast<std::uint64_t>(std::abs(node.clock_skew_ms));
@@ -151,14 +208,35 @@ class Report {
     if (cluster_.merges_broken > 0) warn("a merge function violates a law");
   }
 
+  using Cuts = std::map<std::string, std::set<std::string>>;
+
+  // Takes the cuts between the two regions out, if no node of one reaches a node of the other.
+  static bool take_link(const Region& one, const Region& other, Cuts& cuts) {
+    std::uint64_t cut = 0;
+    for (const std::string& a : one.nodes)
+      for (const std::string& b : other.nodes) cut += cuts[a].count(b);
+    if (cut == 0 || cut < (one.nodes.size() - one.silent) * (other.nodes.size() - other.silent))
+      return false;
+    for (const std::string& a : one.nodes)
+      for (const std::string& b : other.nodes) {
+        cuts[a].erase(b);
+        cuts[b].erase(a);
+      }
+    return true;
+  }
+
   // A node that none of the others reaches is named once, not once by each.
   void add_cuts() {
-    std::map<std::string, std::set<std::string>> cuts;
+    Cuts cuts;
     for (const Node& node : cluster_.nodes)
       for (const std::string& other : node.cut_off_from) {
         cuts[node.name].insert(other);
         cuts[other].insert(node.name);
       }
+    for (auto one = regions_.begin(); one != regions_.end(); ++one)
+      for (auto other = std::next(one); other != regions_.end(); ++other)
+        if (take_link(one->second, other->second, cuts))
+          warn("the link between " + one->first + " and " + other->first + " is down");
     while (!cuts.empty()) {
       const auto worst = std::max_element(
           cuts.begin(), cuts.end(),
@@ -186,6 +264,7 @@ class Report {
 
   const ClusterFacts& cluster_;
   const std::uint64_t replicas_;  // of each key
+  const Regions regions_;
   ClusterHealth health_;
 };
 

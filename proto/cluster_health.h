@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace kv {
@@ -22,9 +24,10 @@ struct ClusterFacts {
     std::uint64_t replicas_damaged = 0;
     std::uint64_t replicas_filling =
         0;                    // began empty or were discarded; also those that a plan moves here
-    std::uint64_t lacks = 0;  // writes that another node has and this one is not known to have
+    std::uint64_t lacks = 0;  // writes that a node of its region has and it is not known to have
     std::uint64_t strict_waiting = 0;    // replicas that do not vote on strict keys yet
     bool is_membership_waiting = false;  // it does not vote on changes of the members yet
+    std::string region{};
   };
 
   std::vector<Node> nodes{};   // all members
@@ -35,6 +38,8 @@ struct ClusterFacts {
   std::uint64_t merges_broken = 0;   // by merge functions that violate a law
   std::uint64_t keys_different = 0;  // found in replicas that should have been equal
   std::uint64_t lost_writes = 0;     // to concurrent ones, in the last 24 hours
+  // By regions (from, to): for how long the second has lacked a write of the first.
+  std::map<std::pair<std::string, std::string>, std::uint64_t> lag_ms{};
 };
 
 enum class Severity {

@@ -51,6 +51,39 @@ TEST(ClusterHealth, ClaimsNoMoreThanItKnowsWhereNodesHoldDifferentKeys) {
          "and writes at QUORUM fail for some keys");
 }
 
+// n1 to n4 are in eu, n5 to n8 in us.
+ClusterFacts two_regions() {
+  ClusterFacts cluster = cluster_of(8);
+  cluster.replicas = 6;
+  for (std::size_t i = 0; i < 8; ++i) cluster.nodes[i].region = i < 4 ? "eu" : "us";
+  return cluster;
+}
+
+TEST(ClusterHealth, NamesALostRegionOnceAndCountsOnlyItsReplicas) {
+  ClusterFacts cluster = two_regions();
+  for (std::size_t i = 4; i < 8; ++i) cluster.nodes[i].is_reachable = false;
+  const std::string quorum = "; reads and writes at QUORUM fail for some keys";
+  expect(cluster, Severity::kCritical,
+         "region us is unreachable; every key still has at least 3 copies" + quorum);
+  cluster.nodes[0].is_reachable = cluster.nodes[1].is_reachable = false;
+  expect(
+      cluster, Severity::kCritical,
+      "region us is unreachable; n1 and n2 are unreachable; every key still has at least 1 copy" +
+          quorum + "; reads and writes at LOCAL may fail in eu");
+}
+
+TEST(ClusterHealth, NamesALinkThatIsDownOrSlow) {
+  ClusterFacts cluster = two_regions();
+  cluster.lag_ms[{"eu", "us"}] = 400;
+  expect(cluster, Severity::kHealthy, "healthy: 8 nodes in 2 regions, every key has 6 copies");
+  cluster.nodes[0].cut_off_from = {"n5"};
+  expect(cluster, Severity::kWarning, "n1 has no connection to n5");
+  for (std::size_t i = 0; i < 4; ++i) cluster.nodes[i].cut_off_from = {"n5", "n6", "n7", "n8"};
+  cluster.lag_ms[{"eu", "us"}] = 45'000;
+  expect(cluster, Severity::kWarning,
+         "the link between eu and us is down; region us lags 45 s behind eu");
+}
+
 TEST(ClusterHealth, AFullDiskTakesNoWrites) {
   ClusterFacts cluster = cluster_of(3);
   cluster.nodes[2].disk_free_bytes = 900'000'000;

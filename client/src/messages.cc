@@ -317,12 +317,28 @@ void add_security(const v1::StatusResponse& response, NodeReport& report) {
     report.connections.push_back({open.port(), open.plain(), open.tls()});
 }
 
+void add_regions(const v1::StatusResponse& response, NodeReport& report) {
+  report.region = response.region();
+  for (const auto& region : response.regions()) {
+    report.regions.push_back({.name = region.name(),
+                              .nodes = region.nodes(),
+                              .nodes_alive = region.nodes_alive(),
+                              .lag_ms = region.lag_ms(),
+                              .round_trip_ms = region.round_trip_ms(),
+                              .bytes_sent = region.bytes_sent(),
+                              .bytes_received = region.bytes_received()});
+    if (region.has_full_transfer_in_ms())
+      report.regions.back().full_transfer_in_ms = region.full_transfer_in_ms();
+  }
+}
+
 }  // namespace
 
 NodeReport to_report(const v1::StatusResponse& response) {
   NodeReport report;
   add_numbers(response, "", &report.numbers);
   add_security(response, report);
+  add_regions(response, report);
   report.cluster = response.cluster();
   report.id = response.id();
   report.incarnation = response.incarnation();
@@ -358,8 +374,10 @@ NodeReport to_report(const v1::StatusResponse& response) {
     add_numbers(peer, "", &report.peers.back().numbers);
   }
   for (const auto& member : response.members()) {
-    report.members.push_back(
-        {.id = member.id(), .client_address = member.client_address(), .zone = member.zone()});
+    report.members.push_back({.id = member.id(),
+                              .client_address = member.client_address(),
+                              .zone = member.zone(),
+                              .region = member.region()});
   }
   const auto& totals = response.anti_entropy();
   report.anti_entropy = {.pages_sent = totals.pages_sent(),

@@ -20,6 +20,7 @@ struct Link {
   std::int64_t duplicate_percent = 0;
   // 0: no limit. What would wait for longer than kBufferMs is lost.
   std::int64_t bytes_per_second = 0;
+  bool is_one_wire = false;  // all directions that it hurts share that limit
 
   bool resets = false;  // connections that exist when it begins are reset
   // Connections that exist when it begins fall silent; new ones are let through.

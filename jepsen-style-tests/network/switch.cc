@@ -43,7 +43,8 @@ void Switch::take(std::string bytes, std::int64_t now_us) {
     const auto wire = hurt.wires.find(direction);
     if (wire == hurt.wires.end() || !concerns(hurt, direction, addressed)) continue;
     if (breaks(hurt, direction, addressed, now_us)) return;
-    at_us = pass(hurt, wire->second, at_us, bytes.size());
+    at_us = pass(hurt, (hurt.link.is_one_wire ? hurt.wires.begin() : wire)->second, at_us,
+                 bytes.size());
   }
   for (const std::int64_t at : at_us) send(at, bytes);
 }

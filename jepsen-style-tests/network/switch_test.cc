@@ -192,6 +192,17 @@ TEST(Switch, ANarrowLinkPassesSoManyBytesASecondAndLosesWhatWaitsTooLong) {
   EXPECT_EQ(the_switch.next_us(), kLong + 5'800);  // 58 bytes
 }
 
+TEST(Switch, DirectionsOnOneWireShareItsBandwidth) {
+  for (const bool is_one_wire : {false, true}) {
+    Switch the_switch = make_switch();
+    the_switch.hurt(1, {{"n1", "n2"}, {"c1", "n2"}},
+                    {.bytes_per_second = 10'000, .is_one_wire = is_one_wire});
+    for (const End& from : {kN1, kC1})
+      the_switch.take(frame(from, kN2, {.payload = std::string(946, 'x')}), 0);
+    EXPECT_THAT(the_switch.due(100'000), SizeIs(is_one_wire ? 1 : 2));
+  }
+}
+
 TEST(Switch, HurtsAddUp) {
   Switch the_switch = make_switch();
   the_switch.hurt(1, {{"n1", "n2"}}, {.delay_ms = 10});

@@ -146,5 +146,22 @@ TEST(ClusterPage, ShowsANodeThatIsDownAndAPlanUnderWay) {
       eventually([&] { return browser.text("#lost-touch").find("n1 does not answer") == 0; }));
 }
 
+TEST(ClusterPage, ShowsRegionsAndTheLinksBetweenThem) {
+  if (!Browser::is_installed()) return;  // the test above complains
+  Page page;
+  DirectCluster cluster(
+      {.regions = {"us", "eu", "eu"}, .default_level = "local", .with_metrics = true});
+  page.browser.show(1120, 900, "light");
+  page.browser.open("http://" + cluster.node("n2").metrics);
+  EXPECT_TRUE(page.comes("regions", "us", "reaches 2 of 2 nodes"));
+  EXPECT_THAT(page.browser.text("#nodes tbody"), testing::ContainsRegex("n2 eu.*n3 eu.*n1 us"));
+  cluster.kill("n1");
+  EXPECT_TRUE(page.comes("regions", "eu", "reaches 0 of 1 node"));
+  EXPECT_THAT(page.browser.text("#health"), HasSubstr("region us is unreachable"));
+  EXPECT_EQ(page.browser.value(kFaint), Json::array());
+  page.browser.show(360, 720, "dark");
+  EXPECT_EQ(page.browser.value(kTooWide), Json::array());
+}
+
 }  // namespace
 }  // namespace kv::e2e

@@ -1,7 +1,9 @@
 // Queues of jobs that people have, unmodified, all at work at once: the node that decides for them dies, and every job is done.
+// Then programs in two regions at once.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <iostream>
 #include <sstream>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
@@ -35,6 +37,24 @@ const std::vector<Program>& programs() {
 
 std::string port_of(const std::string& address) { return address.substr(address.rfind(':') + 1); }
 
+// False: there is no Node.js.
+bool install(const TempDir& dir, const std::string& packages) {
+  if (run({.argv = {"/bin/bash", "-c", "command -v node && command -v npm"}}).code != 0) {
+    EXPECT_NE(std::getenv("KV_NO_NODEJS"), nullptr)
+        << "node and npm are not here: install Node.js 18 or later, or set KV_NO_NODEJS=1 to leave "
+           "their programs out";
+    return false;
+  }
+  write_file(dir.path() / "package.json", R"({"private": true})");
+  const Result installed =
+      run({.argv = {"/bin/bash", "-c",
+                    "cd '" + dir.path().string() + "' && exec npm install --no-audit --no-fund " +
+                        packages}},
+          kInstallLimit);
+  EXPECT_EQ(installed.code, 0) << installed;
+  return installed.code == 0;
+}
+
 class Queues : public testing::Test {
  protected:
   // Whose address comes last.
@@ -64,22 +84,9 @@ class Queues : public testing::Test {
 };
 
 TEST_F(Queues, DoEveryJobAlthoughANodeDies) {
-  const bool has_npm =
-      run({.argv = {"/bin/bash", "-c", "command -v node && command -v npm"}}).code == 0;
-  if (has_npm) {
-    write_file(dir_.path() / "package.json", R"({"private": true})");
-    const Result installed =
-        run({.argv = {"/bin/bash", "-c",
-                      "cd '" + dir_.path().string() +
-                          "' && exec npm install --no-audit --no-fund bullmq@6 bull@4 bee-queue@2 "
-                          "ioredis@6 socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8"}},
-            kInstallLimit);
-    ASSERT_EQ(installed.code, 0) << installed;
-  } else {
-    EXPECT_NE(std::getenv("KV_NO_NODEJS"), nullptr)
-        << "node and npm are not here: install Node.js 18 or later, or set KV_NO_NODEJS=1 to leave "
-           "their programs out";
-  }
+  const bool has_npm = install(dir_,
+                               "bullmq@6 bull@4 bee-queue@2 ioredis@6 socket.io@4 "
+                               "socket.io-client@4 @socket.io/redis-adapter@8");
   const std::string home = this->home();
   std::vector<std::pair<std::string, std::unique_ptr<Process>>> started;
   for (const Program& program : programs())
@@ -106,6 +113,42 @@ TEST_F(Queues, DoEveryJobAlthoughANodeDies) {
     EXPECT_EQ(done, 100) << *result;
     EXPECT_LE(most, 2) << *result;
   }
+}
+
+TEST(ProgramsInRegions, MergeInARegionalDatabaseAndDoEachJobOnceInAPinnedOne) {
+  const TempDir dir;
+  std::filesystem::copy(from_environment("KV_SOURCE_DIR") + "/jepsen-style-tests/process/queues",
+                        dir.path());
+  const bool has_npm = install(dir, "bullmq@6 ioredis@6");
+  const ScriptCluster cluster({.nodes = 4,
+                               .regions = {"eu", "eu", "us", "us"},
+                               .default_level = "local",
+                               .root = "replicas = 4\n",
+                               .with_redis = true});
+  const Result slowed = cluster.script({"up", "--delay", "150ms"});
+  ASSERT_EQ(slowed.code, 0) << slowed;
+  std::cout << slowed.err;  // without root, that there is no delay
+  cluster.await_connected();
+  for (const Arguments& step :
+       std::vector<Arguments>{{"bucket", "create", "redis1", "--policy", "redis"},
+                              {"cluster", "pin", "redis1", "eu"}}) {
+    const Result result = cluster.kv()(step);
+    ASSERT_EQ(result.code, 0) << result;
+  }
+  cluster.await_votes();
+
+  const auto in_both = [&](const std::string& interpreter, const std::string& file) {
+    return Command{
+        .argv = {interpreter, dir / file, cluster.node("n2").redis, cluster.node("n4").redis}};
+  };
+  Process shop(in_both("/usr/bin/python3", "shop_in_regions.py"));
+  if (has_npm) {
+    const Result jobs = run(in_both("node", "jobs_in_regions.js"), kWorkLimit);
+    EXPECT_EQ(jobs.out, "40 1 2\n") << jobs;
+  }
+  const auto result = shop.wait(kWorkLimit);
+  ASSERT_TRUE(result.has_value()) << shop.err();
+  EXPECT_EQ(result->out, "right\n") << *result;
 }
 
 }  // namespace

@@ -370,6 +370,17 @@ struct NodeReport {
     std::string zone{};
     std::string region{};  // empty: the cluster has no regions
   };
+  // Another region, as this node sees it.
+  struct Region {
+    std::string name{};
+    std::uint64_t nodes = 0;
+    std::uint64_t nodes_alive = 0;
+    std::uint64_t lag_ms = 0;
+    std::uint64_t round_trip_ms = 0;
+    std::uint64_t bytes_sent = 0;
+    std::uint64_t bytes_received = 0;
+    std::optional<std::uint64_t> full_transfer_in_ms{};  // none: nothing is written
+  };
   struct AntiEntropy {
     std::uint64_t pages_sent = 0;
     std::uint64_t pages_received = 0;
@@ -451,6 +462,8 @@ struct NodeReport {
   std::optional<std::int64_t> certificate_expires_ms{};  // from now
   std::vector<Connections> connections{};
   std::string commit{};  // from which its program was built; empty: too old to say
+  std::string region{};  // empty: the cluster has no regions
+  std::vector<Region> regions{};
 };
 
 // Who has one write.

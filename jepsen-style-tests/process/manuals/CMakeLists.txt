@@ -3,7 +3,7 @@ kv_test(e2e_manuals_test E2E TIMEOUT 240 SRCS reader.cc security_test.cc strict_
 add_dependencies(e2e_manuals_test example_fenced)
 
 # Scripts: the commands of the pages in the order in which a reader meets them, and the list of Redis commands.
-set(arg_TIMEOUT 120)
+set(arg_TIMEOUT 180)
 foreach(script IN ITEMS pages_test redis_commands_test)
   add_test(NAME e2e_${script} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}.py")
   kv_register_test(e2e_${script})

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Types the commands of the manual into one bash, on one cluster, in the order in which a reader meets them.
+"""Types the commands of the manual into one bash, in the order in which a reader meets them.
 
 Usage: KV_BIN_DIR=build/bin pages_test.py
 
@@ -21,8 +21,10 @@ import tempfile
 from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parents[3]
+# These start two regions. The others share one cluster of three nodes.
+REGIONAL = ["README.md", "docs/regions.md"]
 PAGES = [
-    "README.md",
+    *REGIONAL,
     "docs/tour.md",
     "docs/policies.md",
     "docs/strict.md",
@@ -34,7 +36,7 @@ PAGES = [
 PROGRAMS = re.compile(r"(kv|redis-cli|scripts/cluster|printf|protoc|npm|node|/usr/bin/python3) |\w+=\$\(kv |\w+\(\) ")
 # Another machine, a real Redis, or a dialogue with redis-cli.
 ELSEWHERE = re.compile(r"10\.0\.\d+\.\d+|\b6379\b|:7301> ")
-PORTS = re.compile(r"\b7[1-4]0[1-3]\b")
+PORTS = re.compile(r"\b7[1-4]0[1-6]\b")
 
 PRELUDE = r"""
 set -e
@@ -45,7 +47,8 @@ redis-cli() { command redis-cli -e "$@"; }
 sleep() {
   command sleep "$@"
   [[ ! -s .cluster/partition ]] || until build/bin/kv status -o json 2>/dev/null |
-    jq -e '[.nodes[].peers[] | select(.alive)] | length == 2' >/dev/null; do command sleep 0.2; done
+    jq -e --argjson pairs "$(awk '{ pairs += 2 * size[$2]++ } END { print pairs }' .cluster/partition)" \
+      '[.nodes[].peers[] | select(.alive)] | length == $pairs' >/dev/null; do command sleep 0.2; done
 }
 expect() { [[ $2 == "$3" ]] || { echo "$place: $1 '$3' instead of '$2'" >&2; exit 1; }; }
 """
@@ -87,13 +90,17 @@ def script_of(page):
     blocks = list(blocks_of(page))
     if not blocks:
         sys.exit(f"{page} has no commands")
-    # The page before may have stopped the cluster. Its data stays.
-    lines = [f"place={page}", "scripts/cluster up", "build/bin/kv converged --wait"]
+    lines = [f"place={page}"]
+    if page not in REGIONAL:
+        # The page before may have stopped the cluster. Its data stays.
+        lines += ["scripts/cluster up --config cluster-configs/three-nodes.toml", "build/bin/kv converged --wait"]
     for block in blocks:
         typed = [f"place={page}:{number}; {with_check(line)}" for number, line in block]
-        if any("scripts/cluster isolate" in line for line in typed):
+        if any(re.search("scripts/cluster (isolate|partition)", line) for line in typed):
             typed = ["if [[ $(<.cluster/network) == netns ]]; then", *typed, f"else echo 'left out: {page}:{block[0][0]}' >&2; fi"]
         lines += typed
+    if page == REGIONAL[-1]:
+        lines.append("scripts/cluster down")
     return "\n".join(lines) + "\n"
 
 
@@ -104,8 +111,8 @@ def copy_repository(clone, with_ports):
         (clone / name).symlink_to(SOURCE / name)
     shutil.copytree(SOURCE / "client/examples", clone / "client/examples", ignore=shutil.ignore_patterns("node_modules"))
     (clone / "cluster-configs").mkdir()
-    config = "cluster-configs/three-nodes.toml"
-    (clone / config).write_text(with_ports((SOURCE / config).read_text()))
+    for config in ("cluster-configs/three-nodes.toml", "cluster-configs/two-regions.toml"):
+        (clone / config).write_text(with_ports((SOURCE / config).read_text()))
 
 
 def main():

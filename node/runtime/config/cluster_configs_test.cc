@@ -42,8 +42,9 @@ TEST(ClusterConfigs, EveryFileLoads) {
     const auto config = load_config(entry.path().string());
     EXPECT_TRUE(config.ok()) << config.status().message();
   }
-  EXPECT_EQ(names, (std::set<std::string>{"five-nodes-three-zones.toml", "one-node.toml",
-                                          "three-nodes.toml"}));
+  EXPECT_EQ(names,
+            (std::set<std::string>{"five-nodes-three-zones.toml", "one-node.toml",
+                                   "three-nodes.toml", "three-regions.toml", "two-regions.toml"}));
 }
 
 TEST(ClusterConfigs, HoldTheNodesThatTheyAreNamedFor) {

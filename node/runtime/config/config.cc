@@ -220,7 +220,8 @@ std::string list_nodes(const Config& config) {
   std::string lines;
   for (const ConfigNode& node : config.nodes) {
     absl::StrAppend(&lines, node.id, "\t", node.client, "\t", node.peer, "\t",
-                    node.zone.empty() ? std::string("-") : node.zone, "\n");
+                    node.zone.empty() ? std::string("-") : node.zone,
+                    node.region.empty() ? "" : "\t", node.region, "\n");
   }
   return lines;
 }
