@@ -12,6 +12,8 @@
 #include "node/api/peer/introduction.h"
 #include "node/core/identity.h"
 #include "node/core/membership.h"
+#include "node/ring/plan.h"
+#include "node/ring/recovery.h"
 #include "node/ring/topology_codec.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/rocksdb/damaged_directory.h"
@@ -67,6 +69,26 @@ bool has_member(const Topology& topology, const std::string& id) {
                      [&](const Member& member) { return member.id == id; });
 }
 
+// Where neither follows the other, one side has given up the other. The node belongs with its own.
+bool is_better(const Topology& told, const Topology& best, const std::string& self) {
+  if (succeeds(told, best, self)) return true;
+  return told.recoveries != best.recoveries && !succeeds(best, told, self) &&
+         live_member(told, self) != nullptr && live_member(best, self) == nullptr;
+}
+
+void warn_of_other_regions(const Config& config, const Topology& topology) {
+  const auto shown = [](const std::string& region) {
+    return region.empty() ? "no region" : absl::StrCat("region \"", region, "\"");
+  };
+  for (const ConfigNode& node : config.nodes) {
+    const Member* const member = live_member(topology, node.id);
+    if (member == nullptr || member->region == node.region) continue;
+    return log::warn(absl::StrCat("the configuration gives ", node.id, " ", shown(node.region),
+                                  " and the cluster gives it ", shown(member->region),
+                                  ", which counts: `kv cluster plan --region` changes it"));
+  }
+}
+
 // The latest that the nodes in the file tell, if it is news.
 std::optional<Heard> ask_configured(const Config& config, const PeerIdentity& self,
                                     tls::Setup& setup, std::uint32_t& format) {
@@ -75,7 +97,8 @@ std::optional<Heard> ask_configured(const Config& config, const PeerIdentity& se
   for (const ConfigNode& node : config.nodes) {
     if (node.id == self.node || monotonic_now() >= until) continue;
     auto heard = ask(node.peer, self, setup, format);
-    if (heard.ok() && (!latest.has_value() || heard->topology.version > latest->topology.version))
+    if (heard.ok() &&
+        (!latest.has_value() || is_better(heard->topology, latest->topology, self.node)))
       latest = *std::move(heard);
   }
   if (latest.has_value() && latest->topology.version == 1 &&
@@ -93,7 +116,7 @@ absl::StatusOr<Ring> make_ring(const Config& config) {
   return Ring::make(std::move(nodes), config.partitions, config.replicas, config.bucket_replicas);
 }
 
-absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& config,
+absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
                                        const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup) {
@@ -101,9 +124,11 @@ absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& co
   if (!recorded.ok()) return recorded.status();
   const auto stored = stored_topology(engine);
   if (!stored.ok()) return stored.status();
-  if (stored->has_value())
+  if (stored->has_value()) {
+    warn_of_other_regions(config, **stored);
     return Bootstrap{config.cluster.empty() ? *recorded : config.cluster,
                      Ring(**stored, {self.node})};
+  }
   const auto configured = make_ring(config);
   if (!configured.ok()) return configured.status();
   std::optional<Heard> heard;
@@ -124,6 +149,12 @@ absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& co
   }
   storage::WriteBatch batch;
   if (!heard.has_value()) {
+    // Marking the directory would end the way back to the release that wrote it.
+    if (!recorded->empty() && engine.format() < configured->format())
+      return absl::FailedPreconditionError(
+          "the configuration has regions, and the data directory is of a cluster without. Start "
+          "the node without them; then run `kv cluster upgrade` and `kv cluster plan --region`");
+    format = std::max(format, configured->format());
     batch.require_format(format);
     if (const absl::Status marked = engine.commit(batch); !marked.ok()) return marked;
     if (configured->nodes().size() > 1) return Bootstrap{config.cluster, *configured, true};
@@ -132,6 +163,7 @@ absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& co
     return Bootstrap{config.cluster, Ring(std::move(alone)), true};
   }
   log::info(absl::StrCat("other nodes know the cluster's version ", heard->topology.version));
+  warn_of_other_regions(config, heard->topology);
   batch.require_format(std::max(format, heard->topology.format));
   batch.put(storage::Family::kMeta, storage::topology_key(), encode_topology(heard->topology));
   const absl::Status written = engine.commit(batch);

@@ -8,8 +8,8 @@
 #include "node/api/peer/link.h"
 #include "node/ring/ring.h"
 #include "node/runtime/config/config.h"
+#include "node/runtime/rocksdb/rocksdb_engine.h"
 #include "node/server.h"
-#include "node/storage/engine.h"
 
 namespace kv {
 
@@ -28,8 +28,9 @@ absl::StatusOr<Ring> make_ring(const Config& config);
 //
 // A new directory gets the latest disk format, unless a node that answers writes an older one: a
 // cluster that has not been upgraded can still go back after a node was added or rebuilt.
-// The only member of a new cluster needs no vote: its first topology has that format.
-absl::StatusOr<Bootstrap> find_cluster(storage::Engine& engine, const Config& config,
+// The only member of a new cluster needs no vote: its first topology has that format. So has that of
+// a cluster with regions.
+absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const Config& config,
                                        const PeerIdentity& self, const std::string& join,
                                        const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup);

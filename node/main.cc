@@ -48,6 +48,7 @@ struct Flags {
   std::string join;
   std::string client_address;
   std::string zone;
+  std::string region;
   std::vector<std::string> peer_addresses;
   bool list_nodes = false;
   bool settings = false;
@@ -84,12 +85,13 @@ void declare(CLI::App& app, Flags& flags) {
   app.add_option("--client-address", flags.client_address,
                  "HOST:PORT for clients, of a node that no file names");
   app.add_option("--zone", flags.zone, "the zone of a node that no file names");
+  app.add_option("--region", flags.region, "the region of a node that no file names");
   app.add_option(
       "--client-netns", flags.client_netns,
       "listen for clients in this network namespace (a path such as /proc/1/ns/net; needs root)");
   app.add_flag("--list-nodes", flags.list_nodes,
                "print the configured nodes, one a line (id, client address, peer address, zone or "
-               "-), and exit");
+               "-, and the region if they have one), and exit");
   app.add_flag("--settings", flags.settings,
                "print a configuration file that shows every setting, and exit");
   app.add_flag("--check-health", flags.check_health,
@@ -147,8 +149,9 @@ bool add_unnamed(const Flags& flags, kv::Config& config) {
   if (find_node(config, flags.node) != nullptr || (flags.node.empty() && !config.nodes.empty()))
     return true;
   if (kv::is_name(flags.node) && kv::is_address(flags.client_address) &&
-      (flags.zone.empty() || kv::is_name(flags.zone))) {
-    config.nodes.push_back({flags.node, flags.client_address, "", flags.zone});
+      (flags.zone.empty() || kv::is_name(flags.zone)) &&
+      (flags.region.empty() || kv::is_name(flags.region))) {
+    config.nodes.push_back({flags.node, flags.client_address, "", flags.zone, flags.region});
     return true;
   }
   std::cerr << "kvnode: --join without a file that names the node takes --node ID, "

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
+#include "node/ring/recovery.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 
@@ -111,6 +112,7 @@ absl::Status check_placement(const storage::Engine& engine, const Ring& ring, No
 }
 
 Kinship kinship(const Topology& own, const Topology& of_peer, const std::string& self) {
+  if (!descends_from(of_peer, own)) return Kinship::kNothingNew;
   const bool is_later = of_peer.version > own.version;
   const bool is_alone = own.members.size() == 1 && is_among_members(own, self);
   // Version 1 is only what some file says.

@@ -45,7 +45,7 @@ absl::Status check_placement(const storage::Engine& engine, const Ring& ring, No
 
 // What the topology of a peer is to the one that this node has.
 enum class Kinship {
-  kNothingNew,  // not later, or of a cluster that has never had this node
+  kNothingNew,  // not later, of a region that was given up, or of a cluster that never had this node
   kLater,
   // This node is the only member of its own, and a member of that one. The only member decides every next version itself, so the two have
   // different histories: the node has lost its disk, or has an old copy of it, and has served as a cluster of its own.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "node/base/simulation.h"
+#include "node/ring/recovery.h"
 #include "node/ring/topology_codec.h"
 #include "node/storage/keys.h"
 
@@ -34,9 +35,8 @@ absl::Status Membership::recover(const storage::Engine& engine, bool may_forget)
   const auto stored = stored_topology(engine);
   if (!stored.ok()) return stored.status();
   is_stored_ = stored->has_value();
-  latest_ = ring().version();
   const absl::Status recovered = voting_.recover(engine, may_forget);
-  if (recovered.ok()) voting_.begin(latest_ + 1, neighbours_.self, ring().voters());
+  if (recovered.ok()) voting_.begin(ring().version() + 1, neighbours_.self, ring().voters());
   return recovered;
 }
 
@@ -44,17 +44,12 @@ absl::Status Membership::recover(const storage::Engine& engine, bool may_forget)
 
 bool Membership::handle(Step& step, NodeIndex from, const Message& message) {
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) {
-    voting_.on_request(from, *request);
+    on_vote_request(step, from, *request);
   } else if (const auto* reply = std::get_if<VoteReply>(&message.body)) {
-    const auto decided = voting_.on_reply(from, *reply, step.now);
-    if (decided.has_value()) {
-      const auto latest = decode_topology(*decided);
-      if (latest.ok()) tell(step, *latest, std::nullopt);
-      hear(step, *decided);
-    }
+    on_vote_reply(step, from, *reply);
   } else if (const auto* news = std::get_if<TopologyNews>(&message.body)) {
     if (!news->document.empty())
-      hear(step, news->document);
+      hear(step, news->document, from);
     else if (message.version < ring().version())
       step.effects.send(from, Partition{0}, TopologyNews{encode_topology(ring().topology())});
   } else if (const auto* report = std::get_if<MoveReport>(&message.body)) {
@@ -67,6 +62,24 @@ bool Membership::handle(Step& step, NodeIndex from, const Message& message) {
     return false;
   }
   return true;
+}
+
+void Membership::on_vote_reply(Step& step, NodeIndex from, VoteReply reply) {
+  // Nobody here knows what the lost nodes have decided. The next generation lies above it.
+  if (voting_.is_forcing() && !forced_in(reply.document).has_value()) reply.document.clear();
+  const auto decided = voting_.on_reply(from, reply, step.now);
+  const std::optional<NodeIndex> objector = voting_.take_objector();
+  if (objector.has_value() && !asked_.empty() && asked_.front().is_forced) {
+    answer(step, asked_.front(),
+           absl::FailedPreconditionError(absl::StrCat(
+               "the region is not lost: ", ring().node_id(*objector),
+               " is connected to one of its nodes. Repair the network, or stop those nodes")));
+    asked_.pop_front();
+  }
+  if (!decided.has_value()) return;
+  const auto latest = decode_topology(*decided);
+  if (latest.ok() && !is_bound_against(*latest, std::nullopt)) tell(step, *latest, std::nullopt);
+  hear(step, *decided);
 }
 
 void Membership::on_peer_up(Step& step, NodeIndex peer) {
@@ -93,23 +106,26 @@ void Membership::tell(Step& step, const Topology& latest, std::optional<std::siz
   }
 }
 
-void Membership::hear(Step& step, const std::string& document) {
-  const auto topology = decode_topology(document);
+void Membership::hear(Step& step, const std::string& document, std::optional<NodeIndex> from) {
+  auto topology = decode_topology(document);
   if (!topology.ok()) {
     step.effects.warnings.push_back(absl::StrCat("topology: ", topology.status().ToString()));
     return;
   }
+  const Topology& latest = heard_.has_value() ? *heard_ : ring().topology();
+  if (!descends_from(*topology, latest) || is_bound_against(*topology, from)) return;
   for (Asked& asked : asked_)
     if (asked.document == document) asked.made = topology->version;
-  if (topology->version <= latest_) return;
-  latest_ = topology->version;
+  if (!succeeds(*topology, latest, ring().node_id(neighbours_.self))) return;
   written_ = document;
   written_format_ = topology->format;
+  heard_ = *std::move(topology);
 }
 
 void Membership::on_taken(Step& step) {
   taken_at_ = step.now.mono;
   is_stored_ = true;
+  if (heard_.has_value() && heard_->version <= ring().version()) heard_.reset();
   voting_.begin(ring().version() + 1, neighbours_.self, ring().voters());
   want_format_.clear();
   std::erase_if(reports_, [&](const auto& entry) {
@@ -162,7 +178,9 @@ void Membership::start(Step& step, ClientChange change) {
   if (asked_.size() >= kMaxAsked)
     return answer(step, asked,
                   absl::ResourceExhaustedError("too many changes of the cluster are in progress"));
-  asked_.push_back(std::move(asked));
+  // Other changes may wait for the very region.
+  const bool goes_first = asked.change.kind == ClientChange::Kind::kRecover;
+  asked_.insert(goes_first ? asked_.begin() : asked_.end(), std::move(asked));
   go_on(step);
 }
 
@@ -188,6 +206,9 @@ std::string Membership::too_few_voters() const {
 }
 
 std::string Membership::why_late() const {
+  if (voting_.is_forcing())
+    return "not all remaining nodes have agreed in time to give up a region; that may still "
+           "happen when they are connected: `kv cluster status`";
   std::vector<std::string> ids;
   for (const NodeIndex node : voting_.recovering())
     if (neighbours_.is_up(node)) ids.emplace_back(ring().node_id(node));
@@ -236,8 +257,11 @@ absl::Status Membership::check_upgrade(const ClientChange& change) const {
 }
 
 absl::StatusOr<Topology> Membership::made_by(const ClientChange& change, WallMs wall) const {
+  // Without addresses, so that those of the configuration still count.
+  if (change.kind == ClientChange::Kind::kPin) return pinned(ring().topology(), change.pin);
   Topology now = ring().topology();
   add_addresses(now);
+  if (change.kind == ClientChange::Kind::kRecover) return recovery_by(now, change, wall);
   if (change.kind == ClientChange::Kind::kPlan) return planned(now, change.change);
   if (change.kind == ClientChange::Kind::kAbort) return aborted(now, wall.ms);
   if (change.kind == ClientChange::Kind::kUpgrade) {
@@ -262,7 +286,8 @@ void Membership::go_on(Step& step) {
     answer(step, asked_.front(), absl::OkStatus());
     asked_.pop_front();
   }
-  if (voting_.is_proposing() || voting_.is_new() || latest_ > ring().version()) return;
+  if (heard_.has_value() || force_asked(step) || finish_forced(step)) return;
+  if (voting_.is_proposing() || voting_.is_new()) return;
   propose_asked(step);
   if (!voting_.is_proposing()) propose_configured(step);
   if (!voting_.is_proposing()) propose_advance(step);
@@ -286,7 +311,14 @@ void Membership::propose_asked(Step& step) {
             : absl::StrCat(ring().node_id(neighbours_.self),
                            " is not a member of the cluster: ask one that is");
     const auto next = made_by(asked.change, step.now.wall);
+    if (next.ok() && missing.empty() && next->version == ring().version()) {  // it is so already
+      asked.made = next->version;
+      answer(step, asked, absl::OkStatus());
+      asked_.pop_front();
+      continue;
+    }
     if (next.ok() && missing.empty()) {
+      asked.is_forced = false;
       asked.document = encode_topology(*next);
       voting_.propose(asked.document, step.now);
       return;
@@ -391,6 +423,7 @@ void Membership::tick(Step& step) {
       continue;
     }
     answer(step, *it, absl::DeadlineExceededError(why_late()));
+    if (it->is_forced && voting_.is_forcing()) voting_.withdraw();
     it = asked_.erase(it);
   }
   report_format(step);

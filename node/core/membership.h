@@ -10,6 +10,8 @@
 // A cluster whose directories all have the latest disk format has no way back to lose, so the first
 // voter proposes the format without an operator. Each such member tells it so, by a MoveReport
 // without entries.
+//
+// Giving up a region without a majority is in membership_recovery.cc.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -26,13 +28,21 @@
 #include "node/core/voting.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
+#include "node/ring/pins.h"
 #include "node/ring/plan.h"
 
 namespace kv {
 
 // What an operator asks for.
 struct ClientChange {
-  enum class Kind : std::uint8_t { kPlan = 1, kCommit = 2, kAbort = 3, kUpgrade = 4 };
+  enum class Kind : std::uint8_t {
+    kPlan = 1,
+    kCommit = 2,
+    kAbort = 3,
+    kUpgrade = 4,
+    kPin = 5,
+    kRecover = 6
+  };
   std::uint64_t id = 0;
   Kind kind = Kind::kPlan;
   std::uint64_t version = 0;  // that has the plan to be committed
@@ -41,6 +51,8 @@ struct ClientChange {
   // For kUpgrade: by id, the latest disk format that each other member says it knows.
   std::map<std::string, std::uint32_t> known_formats{};
   Instant deadline;
+  PinChange pin{};
+  std::set<std::string> without{};  // for kRecover: the lost regions
 };
 
 class Membership {
@@ -60,7 +72,8 @@ class Membership {
   void start(Step& step, ClientChange change);
   // False: the message is none of these.
   bool handle(Step& step, NodeIndex from, const Message& message);
-  void hear(Step& step, const std::string& document);
+  // `from`: the member that has it, if that is known.
+  void hear(Step& step, const std::string& document, std::optional<NodeIndex> from = {});
   void on_taken(Step& step);  // the ring shows a later version
   void on_peer_up(Step& step, NodeIndex peer);
 
@@ -70,7 +83,7 @@ class Membership {
   bool remembers_votes() const { return !voting_.is_new(); }
   // A later version may come of what is under way here. A proposal outlives the request that asked for it.
   bool is_changing() const {
-    return !asked_.empty() || voting_.is_proposing() || latest_ > ring().version();
+    return !asked_.empty() || voting_.is_proposing() || heard_.has_value();
   }
 
   // Something waits for this node's disk.
@@ -83,6 +96,7 @@ class Membership {
     ClientChange change;
     std::string document{};               // as it was proposed
     std::optional<std::uint64_t> made{};  // the version that has it
+    bool is_forced = false;
   };
 
   const Ring& ring() const { return neighbours_.ring; }
@@ -103,6 +117,20 @@ class Membership {
   bool drives() const;
   void tell(Step& step, const Topology& latest, std::optional<std::size_t> place) const;
 
+  // Lost regions (membership_recovery.cc).
+  std::optional<Topology> forced_in(const std::string& document) const;
+  std::vector<NodeIndex> survivors_of(const Topology& recovery) const;
+  const Member* reached_among_lost(const Topology& recovery) const;
+  std::string unreached_survivors(const Topology& recovery) const;
+  bool has_majority_without(const std::set<std::string>& regions) const;
+  absl::StatusOr<Topology> recovery_by(const Topology& now, const ClientChange& change,
+                                       WallMs wall) const;
+  bool force_asked(Step& step);
+  bool finish_forced(Step& step);
+  bool is_bound_against(const Topology& later, std::optional<NodeIndex> from) const;
+  void on_vote_request(Step& step, NodeIndex from, const VoteRequest& request);
+  void on_vote_reply(Step& step, NodeIndex from, VoteReply reply);
+
   const Neighbours& neighbours_;
   const std::shared_ptr<const Topology> configured_;
   const std::uint32_t format_;
@@ -112,11 +140,12 @@ class Membership {
   std::map<std::pair<std::uint16_t, NodeIndex>, MoveReport::Entry> reports_;
   std::set<NodeIndex> want_format_;  // they have said so at this version, and since they connected
   Instant taken_at_;
+  Instant forced_at_;  // when a forced proposal last came by
 
   // A later version, and what this voter says, on their way to the disk: committed, then with the sync that is under way.
   std::string written_;
   std::uint32_t written_format_ = 1;
-  std::uint64_t latest_ = 0;  // version of the latest that has been heard of
+  std::optional<Topology> heard_;  // the latest, until the ring shows it
   std::string syncing_;
   std::vector<Voting::Outgoing> replies_;
   std::vector<Voting::Outgoing> syncing_replies_;

@@ -68,11 +68,18 @@ void Voting::propose(std::string document, Now now) {
   start(false, std::move(document), now);
 }
 
-void Voting::start(bool is_recovery, std::string document, Now now) {
+void Voting::force(std::string document, std::vector<NodeIndex> survivors, Now now) {
+  round_.reset();
+  start(false, std::move(document), now, std::move(survivors));
+}
+
+void Voting::start(bool is_recovery, std::string document, Now now,
+                   std::vector<NodeIndex> survivors) {
   const std::int64_t patience_ms =
       round_.has_value() ? std::min(2 * round_->patience_ms, kMaxPatienceMs) : kFirstPatienceMs;
   Round round;
   round.is_recovery = is_recovery;
+  round.survivors = std::move(survivors);
   if (!is_recovery || votes() || is_contested_)
     round.ballot = greatest_ = promise_ballot(greatest_.round + 1, rng_.next());
   // On the disk: if this process dies before it is answered, the next one asks with a greater ballot.
@@ -91,13 +98,14 @@ void Voting::start(bool is_recovery, std::string document, Now now) {
 }
 
 void Voting::ask() {
-  for (const NodeIndex voter : voters_)
+  for (const NodeIndex voter : is_forcing() ? round_->survivors : voters_)
     if (!round_->is_recovery || voter != self_) ask(voter);
 }
 
 void Voting::ask(NodeIndex voter) {
+  const bool shows_document = round_->is_accepting || is_forcing();
   requests_.push_back(
-      {voter, VoteRequest{version_, round_->ballot, round_->is_accepting ? round_->document : "",
+      {voter, VoteRequest{version_, round_->ballot, shows_document ? round_->document : "",
                           round_->is_recovery}});
 }
 
@@ -107,7 +115,7 @@ void Voting::on_peer_up(NodeIndex peer, Now now) {
     answer(peer, asker->second);
     if (!said_.is_new) askers_.erase(asker);
   }
-  if (!said_.is_new || place_of(peer) == voters_.size()) return;
+  if (!said_.is_new || is_forcing() || place_of(peer) == voters_.size()) return;
   if (round_.has_value())
     ask(peer);
   else
@@ -132,22 +140,24 @@ void Voting::begin_life(std::size_t place, Ballot ballot) {
   is_changed_ = true;
 }
 
-void Voting::on_request(NodeIndex from, const VoteRequest& request) {
+void Voting::on_request(NodeIndex from, const VoteRequest& request, Forced forced) {
   if (request.is_recovery && request.version == version_) askers_[from] = request;
-  answer(from, request);
+  answer(from, request, forced);
 }
 
 // One who does not know what it has said promises, which binds it from now on, and grants nothing.
-void Voting::answer(NodeIndex from, const VoteRequest& request) {
+void Voting::answer(NodeIndex from, const VoteRequest& request, Forced forced) {
+  const bool is_vote = forced == Forced::kNo ? !request.document.empty()
+                                             : request.ballot == vote_ballot(request.ballot);
   greatest_ = std::max(greatest_, request.ballot);
   VoteReply reply{version_,       request.ballot, false, said_.is_new,
                   said_.promised, said_.accepted, ""};
   if (request.version == version_ && request.ballot >= said_.promised) {
-    is_changed_ |= said_.promised != request.ballot || !request.document.empty();
+    is_changed_ |= said_.promised != request.ballot || is_vote;
     said_.promised = request.ballot;
     reply.promised = request.ballot;
-    reply.is_granted = !said_.is_new;
-    if (!request.document.empty() && !said_.is_new) {
+    reply.is_granted = forced == Forced::kNo ? !said_.is_new : is_vote || forced == Forced::kAgreed;
+    if (is_vote && reply.is_granted) {
       said_.accepted = request.ballot;
       said_.document = request.document;
     }
@@ -158,7 +168,7 @@ void Voting::answer(NodeIndex from, const VoteRequest& request) {
     reply.lives.resize(std::max(reply.lives.size(), place + 1));
     reply.lives[place] = std::max(reply.lives[place], kFirstLife);
   }
-  if (request.document.empty()) reply.document = said_.document;
+  if (!is_vote) reply.document = said_.document;
   replies_.push_back({from, std::move(reply)});
 }
 
@@ -172,6 +182,9 @@ bool Voting::is_void(NodeIndex from, const VoteReply& reply) const {
 }
 
 bool Voting::is_enough() const {
+  if (KV_PLANTED(kForcedByMost) && is_forcing())
+    return 2 * round_->granted.size() > round_->survivors.size();
+  if (is_forcing()) return round_->granted.size() == round_->survivors.size();
   const std::size_t majority = voters_.size() / 2 + 1;
   std::size_t knowing = 0;
   for (const auto& [node, reply] : round_->granted)
@@ -199,6 +212,18 @@ void Voting::end_recovery() {
   for (const auto& [node, request] : askers_) answer(node, request);
 }
 
+// All survivors have promised.
+bool Voting::ends_by_objection() {
+  const auto& replies = round_->granted;
+  const auto objects =
+      std::ranges::find_if(replies, [](const auto& r) { return !r.second.is_granted; });
+  const auto has_accepted = [](const auto& r) { return !r.second.document.empty(); };
+  if (objects == replies.end() || std::ranges::any_of(replies, has_accepted)) return false;
+  objector_ = objects->first;
+  round_.reset();
+  return true;
+}
+
 std::optional<std::string> Voting::on_reply(NodeIndex from, const VoteReply& reply, Now now) {
   greatest_ = std::max(greatest_, reply.promised);
   if (!round_.has_value() || reply.version != version_) return std::nullopt;
@@ -216,7 +241,7 @@ std::optional<std::string> Voting::on_reply(NodeIndex from, const VoteReply& rep
         std::min(round_->retry_at, after_ms(now.mono, rng_.between(5, round_->backoff_ms)));
     return std::nullopt;
   }
-  if (!round_->is_recovery && !reply.is_granted) return std::nullopt;
+  if (!round_->is_recovery && !is_forcing() && !reply.is_granted) return std::nullopt;
   round_->granted[from] = reply;
   if (!is_enough()) return std::nullopt;
   if (round_->is_recovery) {
@@ -233,6 +258,7 @@ std::optional<std::string> Voting::on_reply(NodeIndex from, const VoteReply& rep
     round_.reset();
     return decided;
   }
+  if (is_forcing() && ends_by_objection()) return std::nullopt;
   Ballot latest;
   for (const auto& [node, granted] : round_->granted) {
     if (granted.document.empty() || granted.accepted < latest) continue;
@@ -253,7 +279,7 @@ void Voting::tick(Now now) {
   if (!round_.has_value() && !said_.is_new) return;
   if (round_.has_value() && round_->retry_at > now.mono) return;
   if (round_.has_value())
-    start(round_->is_recovery, std::exchange(round_->own_document, ""), now);
+    start(round_->is_recovery, std::exchange(round_->own_document, ""), now, round_->survivors);
   else
     start(true, "", now);
   if (round_->is_recovery && is_enough()) end_recovery();  // there are no others

@@ -18,6 +18,11 @@
 // that connects. The answer is repeated to an asker that connects, and when the voter that gave it
 // has recovered itself. To Paxos these are duplicates of messages.
 //
+// A *forced* proposal gives up nodes without which there is no majority. It needs every survivor
+// instead, whether or not it is a voter or remembers its votes. Its question for a promise has the
+// document too, so that a survivor can object. An objection ends the proposal, unless some survivor
+// has accepted a forced document already: that one may have been decided, and is completed.
+//
 // The document is opaque here. Not thread-safe: one shard owns it.
 #pragma once
 
@@ -28,6 +33,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -55,11 +61,21 @@ class Voting {
   void propose(std::string document, Now now);
   bool is_proposing() const { return round_.has_value() && !round_->is_recovery; }
 
+  // The same for a forced proposal, which replaces whatever is under way here. The caller removes
+  // documents that are not forced from the replies.
+  void force(std::string document, std::vector<NodeIndex> survivors, Now now);
+  bool is_forcing() const { return round_.has_value() && !round_->survivors.empty(); }
+  void withdraw() { round_.reset(); }
+  std::optional<NodeIndex> take_objector() { return std::exchange(objector_, std::nullopt); }
+
+  const std::string& accepted() const { return said_.document; }  // empty: nothing
+
   // Voters that are in recovery, by their last answer to a proposal; and this node, if it is.
   std::set<NodeIndex> recovering() const;
 
   void on_peer_up(NodeIndex peer, Now now);
-  void on_request(NodeIndex from, const VoteRequest& request);
+  enum class Forced : std::uint8_t { kNo, kAgreed, kObjected };  // the request's document
+  void on_request(NodeIndex from, const VoteRequest& request, Forced forced = Forced::kNo);
   // The document that has been decided, now that the last vote for it has come: not always the one that was proposed.
   std::optional<std::string> on_reply(NodeIndex from, const VoteReply& reply, Now now);
 
@@ -99,13 +115,16 @@ class Voting {
     std::int64_t patience_ms = 0;
     std::int64_t backoff_ms = 0;  // longest wait after being outbid
     bool is_outbid = false;
+    std::vector<NodeIndex> survivors;  // who must all agree; none: it is not forced
   };
 
   bool votes() const { return std::find(voters_.begin(), voters_.end(), self_) != voters_.end(); }
-  void start(bool is_recovery, std::string document, Now now);
+  void start(bool is_recovery, std::string document, Now now,
+             std::vector<NodeIndex> survivors = {});
   void ask();
   void ask(NodeIndex voter);
-  void answer(NodeIndex from, const VoteRequest& request);
+  void answer(NodeIndex from, const VoteRequest& request, Forced forced = Forced::kNo);
+  bool ends_by_objection();
   bool is_enough() const;
   std::size_t place_of(NodeIndex voter) const;  // among the voters; their number: it is none
   void begin_life(std::size_t place, Ballot ballot);
@@ -124,6 +143,7 @@ class Voting {
   std::optional<Round> round_;
   std::map<NodeIndex, VoteRequest> askers_;  // the last question of each node in recovery
   std::set<NodeIndex> recovering_;
+  std::optional<NodeIndex> objector_;  // who has ended the last forced proposal
   std::vector<Outgoing> requests_;
   std::vector<Outgoing> replies_;
 };

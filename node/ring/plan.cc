@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
+#include "node/ring/pins.h"
 #include "node/ring/preference.h"
 
 namespace kv {
@@ -33,6 +34,7 @@ std::string in_words(const Plan& plan) {
   std::vector<std::string> parts;
   if (!plan.adds.empty()) parts.push_back("adds " + absl::StrJoin(ids_of(plan.adds), ", "));
   if (!plan.removes.empty()) parts.push_back("removes " + absl::StrJoin(plan.removes, ", "));
+  if (!plan.regions.empty()) parts.push_back("sets regions");
   if (plan.replicas > 0) parts.push_back(absl::StrCat("sets replicas to ", plan.replicas));
   if (!plan.bucket_n.empty()) parts.push_back("offers buckets other numbers of replicas");
   return absl::StrJoin(parts, " and ");
@@ -49,7 +51,7 @@ Staying staying_in(const Topology& topology) {
   std::vector<std::pair<RingNode, std::uint16_t>> all;
   for (std::size_t place = 0; place < topology.members.size(); ++place)
     if (const Member& member = topology.members[place]; !member.leaves && !member.is_lost)
-      all.push_back({{member.id, member.zone}, static_cast<std::uint16_t>(place)});
+      all.push_back({{member.id, member.zone, member.region}, static_cast<std::uint16_t>(place)});
   std::sort(all.begin(), all.end(),
             [](const auto& a, const auto& b) { return a.first.id < b.first.id; });
   Staying staying;
@@ -72,7 +74,9 @@ void place_space(const Topology& topology, const Staying& staying, std::size_t f
       if (const auto it = staying.of_place.find(place); it != staying.of_place.end())
         list.push_back(it->second);
   }
-  const Lists lists = make_preference_lists(staying.nodes, topology.partitions, n, current);
+  // The loss of a region may leave fewer nodes than a bucket has replicas.
+  const Lists lists = make_preference_lists(staying.nodes, topology.partitions,
+                                            std::min(n, staying.nodes.size()), current);
   for (std::size_t p = 0; p < topology.partitions; ++p)
     for (const NodeIndex node : lists[p]) out[first + p].push_back(staying.places[node.value]);
 }
@@ -113,11 +117,55 @@ absl::Status check_members(const Topology& now, const MemberChange& change) {
         absl::StrCat("the cluster would have ", left, " nodes; the limit is ", kMaxNodes));
   std::set<std::uint32_t> bucket_n = now.bucket_n;
   bucket_n.insert(change.bucket_n.begin(), change.bucket_n.end());
-  if (!bucket_n.empty() && *bucket_n.rbegin() > left)
+  const bool only_grows = left >= now.members.size() && change.bucket_n.empty();
+  if (!bucket_n.empty() && *bucket_n.rbegin() > left && !only_grows)
     return absl::FailedPreconditionError(
         absl::StrCat("buckets may have ", *bucket_n.rbegin(), " replicas, and ", left,
                      left == 1 ? " node" : " nodes", " would be left"));
   return absl::OkStatus();
+}
+
+absl::Status check_regions(const Topology& now, const MemberChange& change) {
+  RegionsById all;
+  for (const Member& member : now.members) all[member.id] = member.region;
+  for (const Member& member : change.adds) all[member.id] = member.region;
+  for (const auto& [id, region] : change.regions) {
+    if (!all.contains(id))
+      return absl::NotFoundError(
+          absl::StrCat(id, " is not a member, and the plan does not add it; the members are ",
+                       absl::StrJoin(ids_of(now.members), ", ")));
+    all[id] = region;
+  }
+  std::vector<std::string> without;
+  for (const auto& [id, region] : all)
+    if (region.empty()) without.push_back(id);
+  if (without.size() == all.size()) return absl::OkStatus();
+  if (!without.empty())
+    return absl::InvalidArgumentError(absl::StrCat(
+        "all nodes have a region, or none, and ", absl::StrJoin(without, ", "),
+        " would have none; name it in the same plan, as in --region ", without.front(), "=eu"));
+  if (!names_regions(now) && now.format < kRegionsFormat)
+    return absl::FailedPreconditionError(
+        absl::StrCat("regions need disk format ", kRegionsFormat,
+                     ", which shuts older releases out: run `kv cluster upgrade` first"));
+  return absl::OkStatus();
+}
+
+void set_regions(std::vector<Member>& members, const RegionsById& regions) {
+  for (Member& member : members)
+    if (const auto named = regions.find(member.id); named != regions.end())
+      member.region = named->second;
+}
+
+// The first of each group, then the second of each, and so on.
+std::vector<Member*> in_turns(const std::map<std::string, std::vector<Member*>>& groups) {
+  std::size_t longest = 0;
+  for (const auto& [name, group] : groups) longest = std::max(longest, group.size());
+  std::vector<Member*> all;
+  for (std::size_t turn = 0; turn < longest; ++turn)
+    for (const auto& [name, group] : groups)
+      if (turn < group.size()) all.push_back(group[turn]);
+  return all;
 }
 
 // Places are where members stand in the list, so they change when some go.
@@ -205,20 +253,23 @@ std::vector<Places> place_replicas(const Topology& topology) {
   return replicas;
 }
 
+std::map<std::string, std::size_t> replicas_by_region(const Topology& topology,
+                                                      std::uint32_t bucket_n) {
+  return region_shares(staying_in(topology).nodes,
+                       bucket_n == 0 ? topology.replicas_wished : bucket_n);
+}
+
 void choose_voters(std::vector<Member>& members) {
-  std::map<std::string, std::vector<Member*>> zones;
+  std::map<std::string, std::map<std::string, std::vector<Member*>>> zones;  // by region
   for (const bool votes : {true, false})
     for (Member& member : members)
-      if (member.votes == votes) zones[member.zone].push_back(&member);
+      if (member.votes == votes && !member.is_lost)
+        zones[member.region][member.zone].push_back(&member);
+  std::map<std::string, std::vector<Member*>> regions;
+  for (const auto& [region, own] : zones) regions[region] = in_turns(own);
   for (Member& member : members) member.votes = false;
-  const std::size_t wanted = std::min(members.size(), kMaxVoters);
-  std::size_t chosen = 0;
-  for (std::size_t turn = 0; chosen < wanted; ++turn)
-    for (auto& [zone, of_zone] : zones)
-      if (turn < of_zone.size() && chosen < wanted) {
-        of_zone[turn]->votes = true;
-        ++chosen;
-      }
+  const std::vector<Member*> order = in_turns(regions);
+  for (std::size_t i = 0; i < std::min(order.size(), kMaxVoters); ++i) order[i]->votes = true;
 }
 
 absl::StatusOr<Topology> planned(const Topology& now, const MemberChange& change) {
@@ -231,10 +282,17 @@ absl::StatusOr<Topology> planned(const Topology& now, const MemberChange& change
     return absl::InvalidArgumentError(
         absl::StrCat(change.replicas, " replicas; the most are ", kMaxReplicas));
   if (const absl::Status members = check_members(now, change); !members.ok()) return members;
+  if (const absl::Status regions = check_regions(now, change); !regions.ok()) return regions;
   Topology next = now;
   ++next.version;
   next.plan = {Plan::State::kPlanned, change.adds,         change.removes,
                change.replicas,       now.replicas_wished, change.bucket_n};
+  set_regions(next.plan.adds, change.regions);
+  for (const Member& member : now.members)
+    if (const auto named = change.regions.find(member.id); named != change.regions.end()) {
+      next.plan.regions.insert(*named);
+      next.plan.regions_before[member.id] = member.region;
+    }
   // For the operator, who may want to think again.
   const auto tried = committed(next, {}, 0);
   if (!tried.ok()) return tried.status();
@@ -270,10 +328,13 @@ absl::StatusOr<Topology> committed(const Topology& now, const std::vector<std::s
     member.since = next.version;
     member.votes = false;
     std::erase(next.removed, member.id);
+    next.given_up.erase(member.id);
     next.members.push_back(std::move(member));
   }
   if (plan.replicas > 0) next.replicas_wished = plan.replicas;
   next.bucket_n.insert(plan.bucket_n.begin(), plan.bucket_n.end());
+  set_regions(next.members, plan.regions);
+  if (const absl::Status pins = check_pins(next); !pins.ok()) return pins;
   plan.copies = 0;
   begin_moves(next);
   plan.state = Plan::State::kRunning;
@@ -308,24 +369,33 @@ absl::StatusOr<Topology> given_up(const Topology& now, const std::vector<std::st
         "with --lost");
   Topology next = now;
   ++next.version;
-  for (const std::string& id : lost) {
-    const auto found = find_member(now, id);
-    if (found == now.members.end())
+  for (const std::string& id : lost)
+    if (find_member(now, id) == now.members.end())
       return absl::NotFoundError(absl::StrCat(id, " is not a member; the members are ",
                                               absl::StrJoin(ids_of(now.members), ", ")));
-    Member& member = next.members[static_cast<std::size_t>(found - now.members.begin())];
-    const std::vector<std::string> added = ids_of(now.plan.adds);
-    if (!member.leaves && std::find(added.begin(), added.end(), id) == added.end())
-      next.plan.removes.push_back(id);
-    member.leaves = member.is_lost = true;
-    member.votes = false;
-  }
-  const std::size_t left = staying_in(next).nodes.size();
+  const auto left =
+      static_cast<std::size_t>(std::ranges::count_if(now.members, [&](const Member& member) {
+        return !member.leaves && std::ranges::count(lost, member.id) == 0;
+      }));
   const std::size_t fewest = next.bucket_n.empty() ? 1 : std::max(1U, *next.bucket_n.rbegin());
   if (left < fewest)
     return absl::FailedPreconditionError(absl::StrCat(
         "buckets may have ", fewest, " replicas, and ", left, left == 1 ? " node" : " nodes",
         " would be left; start the lost node with an empty disk instead"));
+  next = continued_without(std::move(next), lost, wall_ms);
+  if (const absl::Status pins = check_pins(next); !pins.ok()) return pins;
+  return next;
+}
+
+Topology continued_without(Topology next, const std::vector<std::string>& lost,
+                           std::int64_t wall_ms) {
+  const std::vector<std::string> added = ids_of(next.plan.adds);
+  for (const std::string& id : lost) {
+    Member& member = *std::ranges::find(next.members, id, &Member::id);
+    if (!member.leaves && std::ranges::count(added, id) == 0) next.plan.removes.push_back(id);
+    member.leaves = member.is_lost = true;
+    member.votes = false;
+  }
   for (Move& move : next.moves)
     if (move.phase == Phase::kReading) lose_some(next, move);
   begin_moves(next);
@@ -341,6 +411,11 @@ absl::StatusOr<Topology> aborted(const Topology& now, std::int64_t wall_ms) {
   if (now.plan.state == Plan::State::kPlanned) return next;
   if (now.plan.state != Plan::State::kRunning)
     return absl::FailedPreconditionError("no plan is in progress");
+  if (std::ranges::any_of(now.members,
+                          [&](const Member& member) { return now.given_up.contains(member.id); }))
+    return absl::FailedPreconditionError(
+        "a region that was given up cannot be taken back; when this plan is done, add its nodes "
+        "with empty data directories");
   if (now.plan.is_read)
     return absl::FailedPreconditionError(
         "some partitions are read from their new replicas already, so this plan runs to its end; "
@@ -360,6 +435,8 @@ absl::StatusOr<Topology> aborted(const Topology& now, std::int64_t wall_ms) {
   });
   for (const Member& member : next.plan.adds) next.removed.push_back(member.id);
   for (Member& member : next.members) member.leaves = member.is_lost = false;
+  set_regions(next.members, next.plan.regions_before);
+  if (const absl::Status pins = check_pins(next); !pins.ok()) return pins;
   choose_voters(next.members);
   return next;
 }

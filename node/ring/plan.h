@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,17 +15,29 @@
 
 namespace kv {
 
-// Who is to hold each partition, as evenly as zones allow and with as few moves as that takes: of the members that do not leave.
+// Who is to hold each partition, as evenly as regions and zones allow and with as few moves as that takes: of the members that do not leave.
 std::vector<Places> place_replicas(const Topology& topology);
 
-// Who votes from now on: all, or some in as many zones as there are, those first that vote already.
+// How many replicas of a key each region holds once nothing moves. `bucket_n`: of the key's bucket,
+// or 0. Regions whose members all leave are left out.
+std::map<std::string, std::size_t> replicas_by_region(const Topology& topology,
+                                                      std::uint32_t bucket_n = 0);
+
+// Also if there is only one.
+inline bool names_regions(const Topology& topology) {
+  return !topology.members.front().region.empty();
+}
+
+// Who votes from now on: all that are not lost, or some, spread over the regions and then over the
+// zones in each, those first that vote already.
 void choose_voters(std::vector<Member>& members);
 
 struct MemberChange {
-  std::vector<Member> adds{};  // id, zone and addresses
+  std::vector<Member> adds{};  // id, zone, region and addresses
   std::vector<std::string> removes{};
   std::uint32_t replicas = 0;          // 0: as they are
   std::set<std::uint32_t> bucket_n{};  // more numbers of replicas for buckets
+  RegionsById regions{};               // of members, or of nodes that it adds
   bool operator==(const MemberChange&) const = default;
 };
 
@@ -41,6 +54,11 @@ absl::StatusOr<Topology> committed(const Topology& now, const std::vector<std::s
 absl::StatusOr<Topology> given_up(const Topology& now, const std::vector<std::string>& lost,
                                   std::int64_t wall_ms);
 
+// What given_up() does after its checks. `next` has its version and a running plan. `lost` are
+// members, and some other member stays.
+Topology continued_without(Topology next, const std::vector<std::string>& lost,
+                           std::int64_t wall_ms);
+
 // The old replicas again; refused once some new one has been read from.
 absl::StatusOr<Topology> aborted(const Topology& now, std::int64_t wall_ms);
 
@@ -50,7 +68,7 @@ Topology advanced(const Topology& now, const std::set<std::uint16_t>& ready, std
 // With kLatestFormat, and nothing else changed: a plan stays as it is.
 Topology upgraded(const Topology& now);
 
-// Members and replicas are as the configuration made them: only the format may have changed.
+// Members and replicas are as the configuration made them: only format and pins may have changed.
 bool has_first_members(const Topology& topology);
 
 std::string_view to_string(Plan::State state);  // "planned"

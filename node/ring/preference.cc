@@ -6,6 +6,7 @@
 #include <map>
 #include <numeric>
 #include <string>
+#include <utility>
 
 #include "node/base/check.h"
 #include "node/base/hash.h"
@@ -219,14 +220,69 @@ class Builder {
   std::vector<std::vector<std::size_t>> takers_;  // by node: the partitions that take it
 };
 
+Lists lists_by_zones(const std::vector<RingNode>& nodes, std::uint32_t partitions, std::size_t n,
+                     const Lists& current) {
+  Builder builder(nodes, partitions, current);
+  for (std::size_t place = 0; place < n; ++place) builder.add_place();
+  return builder.take();
+}
+
+// `current` and the result count in `nodes`.
+Lists lists_in_region(const std::vector<RingNode>& nodes, const std::string& region,
+                      std::uint32_t partitions, std::size_t n, Lists current) {
+  std::vector<RingNode> own;
+  std::vector<NodeIndex> outside;               // by index in `own`
+  std::vector<NodeIndex> inside(nodes.size());  // the way back
+  for (std::size_t x = 0; x < nodes.size(); ++x) {
+    if (nodes[x].region != region) continue;
+    inside[x] = NodeIndex{static_cast<std::uint16_t>(own.size())};
+    outside.push_back(NodeIndex{static_cast<std::uint16_t>(x)});
+    own.push_back(nodes[x]);
+  }
+  for (std::vector<NodeIndex>& list : current) {
+    std::erase_if(list, [&](NodeIndex x) { return nodes[x.value].region != region; });
+    for (NodeIndex& x : list) x = inside[x.value];
+  }
+  Lists lists = lists_by_zones(own, partitions, n, current);
+  for (std::vector<NodeIndex>& list : lists)
+    for (NodeIndex& x : list) x = outside[x.value];
+  return lists;
+}
+
 }  // namespace
+
+std::map<std::string, std::size_t> region_shares(const std::vector<RingNode>& nodes,
+                                                 std::size_t n) {
+  std::map<std::string, std::size_t> sizes;
+  for (const RingNode& node : nodes) ++sizes[node.region];
+  std::vector<std::pair<std::string, std::size_t>> by_size(sizes.begin(), sizes.end());
+  std::stable_sort(by_size.begin(), by_size.end(),
+                   [](const auto& a, const auto& b) { return a.second > b.second; });
+  std::map<std::string, std::size_t> shares;
+  for (const auto& [region, size] : sizes) shares[region] = 0;
+  for (std::size_t left = std::min(n, nodes.size()); left > 0;)
+    for (const auto& [region, size] : by_size)
+      if (left > 0 && shares[region] < size) {
+        ++shares[region];
+        --left;
+      }
+  return shares;
+}
 
 Lists make_preference_lists(const std::vector<RingNode>& nodes, std::uint32_t partitions,
                             std::size_t n, const Lists& current) {
   KV_CHECK(n >= 1 && n <= nodes.size(), "as many nodes as replicas");
-  Builder builder(nodes, partitions, current);
-  for (std::size_t place = 0; place < n; ++place) builder.add_place();
-  return builder.take();
+  std::vector<Lists> of_regions;
+  for (const auto& [region, share] : region_shares(nodes, n))
+    if (share > 0) of_regions.push_back(lists_in_region(nodes, region, partitions, share, current));
+  Lists lists(partitions);
+  for (std::size_t p = 0; p < partitions; ++p)
+    for (std::size_t turn = 0; lists[p].size() < n; ++turn) {
+      const std::vector<NodeIndex>& own = of_regions[(p + turn) % of_regions.size()][p];
+      if (const std::size_t place = turn / of_regions.size(); place < own.size())
+        lists[p].push_back(own[place]);
+    }
+  return lists;
 }
 
 }  // namespace kv

@@ -30,6 +30,10 @@
 //     Evening out small shares costs more. With zones it is the same within a fifth at 3 zones;
 //     where a new node changes which zones are small, it can be up to two thirds more.
 //
+// With regions, each region gets its share of the replicas, and its lists are made as above from its
+// own nodes. A partition's list takes from the regions in turn, and the region that begins changes
+// from partition to partition.
+//
 // Cost: 5 nodes at 64 partitions take 50 us, 100 nodes at 1024 take 0.1 s, and the limits of
 // everything 0.8 s.
 //
@@ -43,6 +47,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -56,6 +61,11 @@ struct RingNode {
   std::string region{};  // empty: the cluster has no regions
   bool operator==(const RingNode&) const = default;
 };
+
+// How many of a partition's n replicas each region holds: as evenly as their nodes allow. What is
+// left over goes to those with the most nodes, then by name. It is the same for every partition, so
+// the loss of a region means the same for all keys. Without regions there is one, named "".
+std::map<std::string, std::size_t> region_shares(const std::vector<RingNode>& nodes, std::size_t n);
 
 // By partition, n nodes each. `nodes`: sorted by id, at least n. `current`: lists of some of these nodes, one for each partition,
 // from which as few are to be moved as evenness and zones allow; none: there is nothing yet.

@@ -66,6 +66,12 @@ absl::StatusOr<Ring> Ring::make(std::vector<RingNode> nodes, std::uint32_t parti
                                                      nodes[i].id, "\"; ids must be unique"));
     }
   }
+  const bool has_regions = !nodes.front().region.empty();
+  for (const RingNode& node : nodes)
+    if (node.region.empty() == has_regions)
+      return absl::InvalidArgumentError(absl::StrCat("the ring was given a region for only one of ",
+                                                     nodes.front().id, " and ", node.id,
+                                                     "; all nodes have one, or none"));
   const std::uint32_t most =
       std::min<std::uint32_t>(kMaxReplicas, static_cast<std::uint32_t>(nodes.size()));
   for (const std::uint32_t each : bucket_n)
@@ -77,6 +83,8 @@ absl::StatusOr<Ring> Ring::make(std::vector<RingNode> nodes, std::uint32_t parti
   topology.partitions = partitions;
   topology.replicas_wished = n;
   topology.bucket_n = bucket_n;
+  // Older releases would overlook the regions. They cannot read this format.
+  if (has_regions) topology.format = kRegionsFormat;
   for (RingNode& node : nodes)
     topology.members.push_back(
         {.id = std::move(node.id), .zone = std::move(node.zone), .region = std::move(node.region)});
@@ -98,7 +106,7 @@ std::shared_ptr<const Ring::State> Ring::make_state(Topology topology,
     if (known == state.nodes.end()) known = state.nodes.insert(known, RingNode{member.id, ""});
     known->zone = member.zone;
     known->region = member.region;
-    if (!member.is_lost) regions.insert(member.region);
+    regions.insert(member.region);
     state.of_place.push_back(NodeIndex{static_cast<std::uint16_t>(known - state.nodes.begin())});
     if (member.votes) state.voters.push_back(state.of_place.back());
   }

@@ -67,7 +67,8 @@ class Ring {
   const std::vector<NodeIndex>& voters() const { return now().voters; }
   NodeIndex node_at(std::uint16_t place) const { return now().of_place.at(place); }
 
-  // Sorted. Without regions there is one, whose name is empty.
+  // Sorted. Without regions there is one, whose name is empty. One that was given up counts until
+  // its partitions have moved: its nodes are still among the replicas, and are near nobody.
   const std::vector<std::string>& regions() const { return now().regions; }
   bool has_regions() const { return regions().size() > 1; }
   const std::string& region_of(NodeIndex node) const { return nodes()[node.value].region; }

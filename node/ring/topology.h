@@ -16,6 +16,14 @@ namespace kv {
 
 // The latest disk format that this release knows (docs/design/disk-format.md#format-versions).
 constexpr std::uint32_t kLatestFormat = 2;
+constexpr std::uint32_t kRegionsFormat = 2;  // the first that has regions
+
+// Versions of generation g lie above g times this. So what a lost region has decided meanwhile
+// never looks later than the recovery that gave it up.
+constexpr std::uint64_t kVersionsPerGeneration = 1'000'000'000;
+
+// By the ids of members.
+using RegionsById = std::map<std::string, std::string>;
 
 struct Member {
   std::string id;
@@ -68,15 +76,25 @@ struct Plan {
   std::uint64_t copies = 0;            // replicas that it brings to other nodes
   std::int64_t began_ms = 0;           // since 1970, like the next; 0: not yet
   std::int64_t ended_ms = 0;
-  bool is_read = false;  // from some replica that it has made
+  bool is_read = false;          // from some replica that it has made
+  RegionsById regions{};         // that members have from the commit on
+  RegionsById regions_before{};  // of the same members
   bool operator==(const Plan&) const = default;
 };
 
 // A Redis database whose only primary is in one region.
 struct Pin {
   std::string region;
-  std::uint64_t since = 0;  // the version that made or moved it
+  std::uint64_t since = 0;     // the version that made or moved it
+  std::uint32_t bucket_n = 0;  // replicas of the database's keys; 0: as the cluster's
   bool operator==(const Pin&) const = default;
+};
+
+// Regions were given up, which began a generation (node/ring/recovery.h).
+struct Recovery {
+  std::uint64_t id = 0;
+  bool is_forced = false;  // all survivors decided it, because they were no majority
+  bool operator==(const Recovery&) const = default;
 };
 
 struct Topology {
@@ -92,6 +110,8 @@ struct Topology {
   Plan plan{};
   std::uint32_t format = 1;  // the disk format that every member knows and writes; it never falls
   std::map<std::string, Pin, std::less<>> pins{};  // by the name of the bucket
+  std::vector<Recovery> recoveries{};  // the oldest first; their number is the generation
+  std::set<std::string> given_up{};    // ids of nodes that were lost with their region
   bool operator==(const Topology&) const = default;
 };
 

@@ -32,6 +32,22 @@ Member decode(const Record::Member& record) {
           record.leaves(),       record.is_lost(), record.region()};
 }
 
+using Members = google::protobuf::RepeatedPtrField<Record::Member>;
+
+void encode(const RegionsById& regions, Members* out) {
+  for (const auto& [id, region] : regions) {
+    Record::Member* const member = out->Add();
+    member->set_id(id);
+    member->set_region(region);
+  }
+}
+
+RegionsById decode(const Members& records) {
+  RegionsById regions;
+  for (const Record::Member& member : records) regions[member.id()] = member.region();
+  return regions;
+}
+
 void encode(const Plan& plan, Record::Plan* out) {
   out->set_state(static_cast<std::uint32_t>(plan.state));
   for (const Member& member : plan.adds) encode(member, out->add_adds());
@@ -43,6 +59,8 @@ void encode(const Plan& plan, Record::Plan* out) {
   out->set_ended_ms(plan.ended_ms);
   out->set_is_read(plan.is_read);
   out->set_replicas_before(plan.replicas_before);
+  encode(plan.regions, out->mutable_regions());
+  encode(plan.regions_before, out->mutable_regions_before());
 }
 
 Plan decode(const Record::Plan& record) {
@@ -57,6 +75,8 @@ Plan decode(const Record::Plan& record) {
   plan.ended_ms = record.ended_ms();
   plan.is_read = record.is_read();
   plan.replicas_before = record.replicas_before();
+  plan.regions = decode(record.regions());
+  plan.regions_before = decode(record.regions_before());
   return plan;
 }
 
@@ -122,7 +142,14 @@ std::string encode_topology(const Topology& topology) {
     out->set_bucket(bucket);
     out->set_region(pin.region);
     out->set_since(pin.since);
+    out->set_bucket_n(pin.bucket_n);
   }
+  for (const Recovery& recovery : topology.recoveries) {
+    auto* out = record.add_recoveries();
+    out->set_id(recovery.id);
+    out->set_is_forced(recovery.is_forced);
+  }
+  for (const std::string& id : topology.given_up) record.add_given_up(id);
   if (topology.format > 1) record.set_format(topology.format);
   std::string bytes = seal(record.SerializeAsString());
   bytes.front() = static_cast<char>(topology.format);
@@ -159,7 +186,11 @@ absl::StatusOr<Topology> decode_topology(std::string_view bytes) {
                               static_cast<Phase>(move.phase()), move.since(),
                               places_in(move.to())});
   topology.removed.assign(record.removed().begin(), record.removed().end());
-  for (const auto& pin : record.pins()) topology.pins[pin.bucket()] = {pin.region(), pin.since()};
+  for (const auto& pin : record.pins())
+    topology.pins[pin.bucket()] = {pin.region(), pin.since(), pin.bucket_n()};
+  for (const auto& recovery : record.recoveries())
+    topology.recoveries.push_back({recovery.id(), recovery.is_forced()});
+  topology.given_up.insert(record.given_up().begin(), record.given_up().end());
   if (record.has_plan()) topology.plan = decode(record.plan());
   if (const char* wrong = what_is_wrong(topology); wrong != nullptr)
     return absl::DataLossError(std::string("the topology has ") + wrong);

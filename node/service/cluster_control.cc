@@ -12,10 +12,12 @@
 #include "kv/v1/record.pb.h"
 #include "node/causality/clock_codec.h"
 #include "node/ring/plan.h"
+#include "node/ring/recovery.h"
 #include "node/runtime/config/values.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/convert.h"
 #include "node/service/gather.h"
+#include "node/service/region_warnings.h"
 
 namespace kv {
 namespace {
@@ -61,7 +63,14 @@ std::uint64_t copies_left(const Topology& now) {
   return left;
 }
 
+absl::Status check_region_name(const std::string& region) {
+  if (region.empty() || is_name(region)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "region \"", region, "\": regions have 1 to 64 letters, digits, \".\", \"_\" and \"-\""));
+}
+
 absl::StatusOr<Member> checked(const v1::ClusterMember& member) {
+  if (const absl::Status region = check_region_name(member.region()); !region.ok()) return region;
   if (!is_name(member.id()) || !(member.zone().empty() || is_name(member.zone())))
     return absl::InvalidArgumentError(
         absl::StrCat("\"", member.id(), "\" in zone \"", member.zone(),
@@ -74,23 +83,27 @@ absl::StatusOr<Member> checked(const v1::ClusterMember& member) {
   return Member{.id = member.id(),
                 .zone = member.zone(),
                 .client_address = member.client_address(),
-                .peer_address = member.peer_address()};
+                .peer_address = member.peer_address(),
+                .region = member.region()};
 }
 
 absl::StatusOr<ClientChange> checked(const v1::ClusterChange& request, Instant deadline) {
   const int asked = (request.has_plan() ? 1 : 0) + (request.commit() > 0 ? 1 : 0) +
-                    (request.abort() ? 1 : 0) + (request.upgrade() ? 1 : 0);
+                    (request.abort() ? 1 : 0) + (request.upgrade() ? 1 : 0) +
+                    (request.has_pin() ? 1 : 0) + (request.has_recover() ? 1 : 0);
   if (asked != 1)
     return absl::InvalidArgumentError(
-        "a change has exactly one of plan, commit, abort and upgrade");
+        "a change has exactly one of plan, commit, abort, upgrade, pin and recover");
   ClientChange change;
   change.deadline = deadline;
   change.lost.assign(request.lost().begin(), request.lost().end());
   change.version = request.commit();
-  change.kind = request.upgrade()      ? ClientChange::Kind::kUpgrade
-                : request.abort()      ? ClientChange::Kind::kAbort
-                : request.commit() > 0 ? ClientChange::Kind::kCommit
-                                       : ClientChange::Kind::kPlan;
+  change.kind = request.upgrade()       ? ClientChange::Kind::kUpgrade
+                : request.has_pin()     ? ClientChange::Kind::kPin
+                : request.has_recover() ? ClientChange::Kind::kRecover
+                : request.abort()       ? ClientChange::Kind::kAbort
+                : request.commit() > 0  ? ClientChange::Kind::kCommit
+                                        : ClientChange::Kind::kPlan;
   for (const v1::ClusterMember& add : request.plan().add()) {
     auto member = checked(add);
     if (!member.ok()) return member.status();
@@ -98,6 +111,15 @@ absl::StatusOr<ClientChange> checked(const v1::ClusterChange& request, Instant d
   }
   change.change.removes.assign(request.plan().remove().begin(), request.plan().remove().end());
   change.change.replicas = request.plan().replicas();
+  for (const v1::ClusterMember& member : request.plan().regions()) {
+    if (const absl::Status region = check_region_name(member.region()); !region.ok()) return region;
+    if (!change.change.regions.emplace(member.id(), member.region()).second)
+      return absl::InvalidArgumentError(absl::StrCat(member.id(), " is given a region twice"));
+  }
+  if (request.has_pin() && request.pin().bucket().empty())
+    return absl::InvalidArgumentError("a pin names a Redis database, such as redis0");
+  change.pin = {request.pin().bucket(), request.pin().region()};
+  change.without.insert(request.recover().without().begin(), request.recover().without().end());
   return change;
 }
 
@@ -127,6 +149,10 @@ void ClusterControl::add_members(const Ring& ring, v1::ClusterResponse& out) con
     added->set_client_address(node_.client_address_of(member.id));
     if (added->client_address().empty()) added->set_client_address(member.client_address);
     added->set_zone(member.zone);
+    added->set_region(member.region);
+    const auto moved = now.plan.regions.find(member.id);
+    const bool moves = now.plan.state == Plan::State::kPlanned && moved != now.plan.regions.end();
+    added->set_region_after(moves ? moved->second : member.region);
     if (const auto share = before.find(member.id); share != before.end())
       added->set_replicas(share->second);
     if (const auto share = then.find(member.id); share != then.end())
@@ -177,20 +203,23 @@ void ClusterControl::add_warnings(const Ring& ring, v1::ClusterResponse& out) co
                                   now.version, " --lost ", id, "`; else the plan waits for it"));
   };
   for (const std::string& id : out.waits_for()) warn_of(id);
+  const Topology last = after(now);
+  for (std::string& warning : region_warnings(last)) out.add_warnings(std::move(warning));
   if (now.plan.state != Plan::State::kPlanned) return;
   for (const std::string& id : now.plan.removes)
     if (id != node_.self.id() && !node_.is_reachable(id)) warn_of(id);
-  const Topology last = after(now);
   const std::size_t n = last.replicas.front().size();
   if (n < last.replicas_wished)
     out.add_warnings(absl::StrCat("each key will have ", n, n == 1 ? " replica" : " replicas",
                                   ", not ", last.replicas_wished, ": there are no more nodes"));
-  std::set<std::string> zones;
+  std::map<std::string, std::set<std::string>> zones;  // by region
   for (const Member& member : last.members)
-    if (!member.leaves) zones.insert(member.zone);
-  if (!zones.contains("") && zones.size() < n)
-    out.add_warnings(absl::StrCat("with ", zones.size(), zones.size() == 1 ? " zone" : " zones",
-                                  " some replicas of a key are in the same one"));
+    if (!member.leaves) zones[member.region].insert(member.zone);
+  for (const auto& [region, replicas] : replicas_by_region(last))
+    if (const auto& own = zones[region]; !own.contains("") && own.size() < replicas)
+      out.add_warnings(absl::StrCat("with ", own.size(), own.size() == 1 ? " zone" : " zones",
+                                    region.empty() ? "" : " in region ", region,
+                                    " some replicas of a key are in the same one"));
 }
 
 v1::ClusterResponse ClusterControl::look() const {
@@ -207,6 +236,12 @@ v1::ClusterResponse ClusterControl::look() const {
   for (const auto& [id, formats] : node_.formats()) oldest = std::min(oldest, formats.written);
   out.set_format(std::max(oldest, ring.format()));
   out.set_voted_format(ring.format());
+  out.set_generation(ring.topology().recoveries.size());
+  for (const auto& [bucket, where] : ring.topology().pins) {
+    v1::ClusterChange::Pin* const added = out.add_pins();
+    added->set_bucket(bucket);
+    added->set_region(where.region);
+  }
   add_members(ring, out);
   add_plan(ring, out);
   add_warnings(ring, out);
@@ -227,6 +262,49 @@ void ClusterControl::change(const v1::ClusterChange& request, Instant deadline,
                         absl::StrCat(older,
                                      " runs a program that knows nothing of changes to the "
                                      "cluster: upgrade it first"))));
+  if (request.recover().dry_run()) return preview_recovery(*change, done);
+  // A pin can be removed whatever has become of its bucket.
+  if (!change->pin.region.empty()) return pin(*std::move(change), done);
+  submit(*std::move(change), done);
+}
+
+void ClusterControl::pin(ClientChange change, const Done& done) const {
+  const std::string name = change.pin.bucket;
+  const Instant deadline = change.deadline;
+  node_.buckets->find(
+      name, deadline,
+      [this, change = std::move(change), done](const storage::Bucket& bucket,
+                                               const v1::Failure& failure) {
+        if (failure.code() != 0) return done({}, failure);
+        if (bucket.policy != PolicyKind::kRedis)
+          return done(
+              {}, not_applied(absl::FailedPreconditionError(absl::StrCat(
+                      bucket.name, " cannot be pinned: only buckets of policy redis have primaries",
+                      bucket.policy == PolicyKind::kStrict
+                          ? ". Strict keys have one order in all regions already"
+                          : ""))));
+        ClientChange complete = change;
+        complete.pin.bucket_n = bucket.n;
+        submit(std::move(complete), done);
+      });
+}
+
+void ClusterControl::preview_recovery(const ClientChange& change, const Done& done) const {
+  const Ring ring(ring_);  // one version
+  const Topology& now = ring.topology();
+  const auto next = recovered(now, change.without, false, 0);
+  if (!next.ok()) return done({}, not_applied(next.status()));
+  for (const Member& member : now.members)
+    if (!member.is_lost && change.without.contains(member.region) &&
+        (member.id == node_.self.id() || node_.is_reachable(member.id)))
+      return done({}, not_applied(not_lost(member, node_.self.id())));
+  v1::ClusterResponse out = look();
+  out.clear_warnings();
+  for (std::string& warning : recovery_warnings(now, *next)) out.add_warnings(std::move(warning));
+  done(std::move(out), {});
+}
+
+void ClusterControl::submit(ClientChange change, const Done& done) const {
   const auto answer = [this, done](const ClientChangeReply& reply) {
     if (reply.code == absl::StatusCode::kOk) return done(look(), {});
     v1::Failure failure = not_applied(absl::Status(reply.code, reply.message));
@@ -235,7 +313,7 @@ void ClusterControl::change(const v1::ClusterChange& request, Instant deadline,
       failure.set_outcome(v1::Failure::UNKNOWN);
     done({}, failure);
   };
-  if (!shards_.all().front()->submit(*std::move(change), answer))
+  if (!shards_.all().front()->submit(std::move(change), answer))
     done({}, not_applied(absl::ResourceExhaustedError("the node is overloaded, or stops")));
 }
 

@@ -9,6 +9,7 @@
 
 #include "kv/v1/admin.pb.h"
 #include "node/runtime/shard/shard.h"
+#include "node/service/buckets.h"
 #include "node/service/inspection.h"
 
 namespace kv {
@@ -33,6 +34,7 @@ class ClusterControl {
     std::function<std::map<std::string, Formats>()> formats = [] {
       return std::map<std::string, Formats>();
     };
+    const Buckets* buckets = nullptr;  // outlives it
   };
 
   // `shards` and `ring` outlive it.
@@ -46,6 +48,11 @@ class ClusterControl {
                     InspectionDone<v1::SafeToStopResponse> done) const;
 
  private:
+  using Done = InspectionDone<v1::ClusterResponse>;
+
+  void pin(ClientChange change, const Done& done) const;
+  void preview_recovery(const ClientChange& change, const Done& done) const;
+  void submit(ClientChange change, const Done& done) const;
   void add_members(const Ring& ring, v1::ClusterResponse& out) const;
   void add_plan(const Ring& ring, v1::ClusterResponse& out) const;
   void add_warnings(const Ring& ring, v1::ClusterResponse& out) const;

@@ -54,6 +54,7 @@ v1::LayoutResponse layout_of(const Ring& ring, const Layout::AddressOf& address_
     member->set_id(members[place].id);
     member->set_client_address(address_of(members[place].id));
     member->set_zone(members[place].zone);
+    member->set_region(members[place].region);
   }
   for (const std::uint32_t n : ring.offered()) add_space(ring, n, places, layout);
   return layout;

@@ -24,6 +24,8 @@ Json state_json(const client::ClusterState& state) {
                {"replicas", state.replicas},
                {"format", state.format},
                {"voted_format", state.voted_format},
+               {"generation", state.generation},
+               {"pins", state.pins},
                {"members", Json::array()},
                {"plan",
                 {{"state", state.plan},
@@ -41,6 +43,8 @@ Json state_json(const client::ClusterState& state) {
     json["members"].push_back({{"id", member.id},
                                {"address", member.client_address},
                                {"zone", member.zone},
+                               {"region", member.region},
+                               {"region_after", member.region_after},
                                {"state", member.state},
                                {"replicas", member.replicas},
                                {"replicas_after", member.replicas_after},
@@ -48,11 +52,30 @@ Json state_json(const client::ClusterState& state) {
   return json;
 }
 
+bool shows_region(const client::ClusterState::Member& member) {
+  return !member.region.empty() || !member.region_after.empty();
+}
+
+// "eu", or "none -> eu" while a plan waits.
+std::string region_text(const client::ClusterState::Member& member) {
+  const auto shown = [](const std::string& region) { return region.empty() ? "none" : region; };
+  if (member.region == member.region_after) return shown(member.region);
+  return absl::StrCat(shown(member.region), " -> ", shown(member.region_after));
+}
+
+std::string pins_text(const client::ClusterState& state) {
+  if (state.pins.empty()) return "";
+  return absl::StrCat("Pinned: ", absl::StrJoin(state.pins, ", ", absl::PairFormatter(" to ")),
+                      "\n");
+}
+
 std::string change_text(const client::ClusterState& state) {
   std::vector<std::string> parts;
   if (!state.adds.empty()) parts.push_back("adds " + absl::StrJoin(state.adds, ", "));
   if (!state.removes.empty()) parts.push_back("removes " + absl::StrJoin(state.removes, ", "));
-  return parts.empty() ? "changes replicas" : absl::StrJoin(parts, " and ");
+  const bool has_regions = std::ranges::any_of(state.members, shows_region);
+  return parts.empty() ? (has_regions ? "changes regions or replicas" : "changes replicas")
+                       : absl::StrJoin(parts, " and ");
 }
 
 std::string bytes_text(const client::ClusterState& state, std::uint64_t copies) {
@@ -90,15 +113,21 @@ std::string state_of(const client::ClusterState::Member& member) {
 }
 
 std::string state_text(const client::ClusterState& state) {
-  Table table({"NODE", "ADDRESS", "ZONE", "STATE", "REPLICAS", "AFTER"});
+  const bool has_regions = std::ranges::any_of(state.members, shows_region);
+  const auto with = [&](std::string region, std::vector<std::string> row) {
+    if (has_regions) row.insert(row.begin() + 2, std::move(region));
+    return row;
+  };
+  Table table(with("REGION", {"NODE", "ADDRESS", "ZONE", "STATE", "REPLICAS", "AFTER"}));
   for (const client::ClusterState::Member& member : state.members)
-    table.add({member.id, member.client_address, member.zone.empty() ? "-" : member.zone,
-               state_of(member), absl::StrCat(member.replicas),
-               absl::StrCat(member.replicas_after)});
+    table.add(with(
+        region_text(member),
+        {member.id, member.client_address, member.zone.empty() ? "-" : member.zone,
+         state_of(member), absl::StrCat(member.replicas), absl::StrCat(member.replicas_after)}));
   return absl::StrCat("Version ", state.version, " of cluster ", state.cluster, ": ",
                       state.partitions, " partitions, ", state.replicas,
                       " replicas wished for, disk format ", state.format, "\n", table.take(),
-                      plan_text(state));
+                      pins_text(state), plan_text(state));
 }
 
 // For what is asked beside the change: a node that hangs is not to hold it up.
@@ -135,9 +164,10 @@ std::string loss_warning(const client::ClusterState& state,
     zones_gone.insert(member.zone.empty() ? "node " + member.id : member.zone);
     ids.push_back(member.id);
   }
+  const bool has_regions = std::ranges::any_of(state.members, shows_region);
   for (const std::uint64_t n : replica_counts) {
-    // With enough zones, none has two replicas of a key.
-    const std::uint64_t most = zones.size() >= n ? zones_gone.size() : gone.size();
+    // With enough zones, none has two replicas of a key, unless its region has too few.
+    const std::uint64_t most = zones.size() >= n && !has_regions ? zones_gone.size() : gone.size();
     if (2 * most > n)
       return absl::StrCat(
           absl::StrJoin(ids, " and "), " may have held ", std::min(most, n), " of the ", n,
@@ -153,32 +183,43 @@ class ClusterCommand : public ClientCommand {
   void declare(Flags& flags) override {
     flags
         .choice("ACTION", action_,
-                names({"status", "plan", "commit", "abort", "safe-to-stop", "upgrade"}),
+                names({"status", "plan", "commit", "abort", "safe-to-stop", "upgrade", "pin",
+                       "unpin", "recover"}),
                 "What to do")
         .required();
-    flags.text("NODE", "", node_, "For safe-to-stop");
+    flags.text("NAME", "", name_, "For safe-to-stop: a node. For pin and unpin: a Redis database");
+    flags.text("REGION", "", region_, "For pin");
     flags.repeated("--add", "ID=HOST:PORT", adds_,
                    "For plan: a node that runs, and its address for clients; may be repeated");
     flags.repeated("--remove", "ID", plan_.remove, "For plan: a member; may be repeated");
-    flags.number("--replicas", replicas_, 1, 7, "For plan: replicas of each key from then on");
+    flags.repeated("--region", "ID=REGION", regions_,
+                   "For plan: the region of a member, or of a node that is added; may be repeated");
+    flags.number("--replicas", replicas_, 1, 9, "For plan: replicas of each key from then on");
     flags.number("--version", version_, 1, UINT64_MAX, "For commit: the one that has the plan");
     flags.repeated("--lost", "ID", lost_,
                    "For commit: a node that the plan removes, or that a running plan waits for, "
                    "and that will not return; may be repeated");
-    flags.on("--yes", is_sure_, "With --lost: do not ask, also on a terminal");
+    flags.repeated("--without", "REGION", without_,
+                   "For recover: a region that will not return; may be repeated");
+    flags.on("--dry-run", is_dry_run_, "For recover: say what may be lost, and change nothing");
+    flags.on("--yes", is_sure_, "With --lost or recover: do not ask, also on a terminal");
   }
 
   absl::Status check(const Options&) override {
     const bool plans = action_ == "plan";
     const bool commits = action_ == "commit";
-    if ((action_ == "safe-to-stop") == node_.empty())
-      return absl::InvalidArgumentError(node_.empty() ? "cluster safe-to-stop takes a NODE"
-                                                      : "NODE goes with cluster safe-to-stop only");
-    const bool has_plan = !adds_.empty() || !plan_.remove.empty() || replicas_ > 0;
+    if (const absl::Status names = check_names(); !names.ok()) return names;
+    const bool recovers = action_ == "recover";
+    if (recovers == without_.empty() || (!recovers && is_dry_run_))
+      return absl::InvalidArgumentError(
+          recovers ? "cluster recover takes --without REGION"
+                   : "--without and --dry-run go with cluster recover only");
+    const bool has_plan =
+        !adds_.empty() || !plan_.remove.empty() || !regions_.empty() || replicas_ > 0;
     if (plans != has_plan)
       return absl::InvalidArgumentError(
-          plans ? "cluster plan takes --add, --remove or --replicas"
-                : "--add, --remove and --replicas go with cluster plan only");
+          plans ? "cluster plan takes --add, --remove, --region or --replicas"
+                : "--add, --remove, --region and --replicas go with cluster plan only");
     if (commits != (version_ > 0) || (!commits && !lost_.empty()))
       return absl::InvalidArgumentError(
           commits ? "cluster commit takes --version, as cluster plan has shown it"
@@ -191,20 +232,25 @@ class ClusterCommand : public ClientCommand {
             absl::StrCat("--add ", text, ": expected ID=HOST:PORT, as in n4=127.0.0.1:7104"));
       plan_.add.push_back({.id = add.first, .address = add.second});
     }
+    for (const std::string& text : regions_) {
+      const std::size_t equals = text.find('=');
+      if (equals == 0 || equals == std::string::npos ||
+          !plan_.regions.emplace(text.substr(0, equals), text.substr(equals + 1)).second)
+        return absl::InvalidArgumentError(absl::StrCat(
+            "--region ", text, ": expected ID=REGION, as in n1=eu, once for each node"));
+    }
     return absl::OkStatus();
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     if (action_ == "safe-to-stop") return advise(options, client, console);
-    const bool changes = action_ != "status";
+    const bool changes = action_ != "status" && !is_dry_run_;
+    if (action_ == "recover" && !is_dry_run_)
+      if (const ExitCode code = confirm_recovery(options, client, console); code != kOk)
+        return code;
     if (!lost_.empty())
       if (const ExitCode code = confirm_loss(options, client, console); code != kOk) return code;
-    const auto state = action_ == "plan" ? client.plan_change(plan_, options.timeout)
-                       : action_ == "commit"
-                           ? client.commit_change(version_, lost_, options.timeout)
-                       : action_ == "upgrade" ? client.upgrade_format(options.timeout)
-                       : action_ == "abort"   ? client.abort_change(options.timeout)
-                                              : client.cluster(options.timeout);
+    const auto state = request(client, options.timeout);
     if (!state.ok()) {
       client::Failure failure = state.failure();
       if (changes && failure.code == absl::StatusCode::kDeadlineExceeded)
@@ -225,6 +271,43 @@ class ClusterCommand : public ClientCommand {
   }
 
  private:
+  absl::Status check_names() const {
+    const std::size_t given = (name_.empty() ? 0U : 1U) + (region_.empty() ? 0U : 1U);
+    const auto takes = [&](std::size_t count, const char* what) {
+      if (given == count && (count == 0 || !name_.empty())) return absl::OkStatus();
+      return absl::InvalidArgumentError(absl::StrCat("cluster ", action_, " takes ", what));
+    };
+    if (action_ == "safe-to-stop") return takes(1, "a NODE");
+    if (action_ == "pin") return takes(2, "a BUCKET and a REGION, as in: pin redis0 eu");
+    if (action_ == "unpin") return takes(1, "a BUCKET");
+    return takes(0, "no further argument");
+  }
+
+  client::Result<client::ClusterState> request(client::Client& client,
+                                               std::chrono::milliseconds timeout) const {
+    if (action_ == "plan") return client.plan_change(plan_, timeout);
+    if (action_ == "commit") return client.commit_change(version_, lost_, timeout);
+    if (action_ == "upgrade") return client.upgrade_format(timeout);
+    if (action_ == "abort") return client.abort_change(timeout);
+    if (action_ == "pin" || action_ == "unpin") return client.pin(name_, region_, timeout);
+    if (is_dry_run_) return client.preview_recovery(without_, timeout);
+    if (action_ == "recover") return client.recover(without_, timeout);
+    return client.cluster(timeout);
+  }
+
+  ExitCode confirm_recovery(const Options& options, client::Client& client,
+                            Console& console) const {
+    const auto preview = client.preview_recovery(without_, options.timeout);
+    if (!preview.ok()) return report(preview.failure(), true, options.output, console);
+    for (const std::string& warning : preview->warnings)
+      console.err << remark_line(warning, options.output);
+    if (is_sure_ || !has_person(console) ||
+        is_confirmed(absl::StrCat("Give up ", absl::StrJoin(without_, " and "), "?"), console))
+      return kOk;
+    console.err << "nothing was given up\n";
+    return kRefused;
+  }
+
   ExitCode confirm_loss(const Options& options, client::Client& client, Console& console) const {
     const ClusterFacts facts = facts_of(client.status(aside(options)));
     const auto buckets = client.buckets(aside(options));
@@ -246,26 +329,30 @@ class ClusterCommand : public ClientCommand {
   }
 
   ExitCode advise(const Options& options, client::Client& client, Console& console) const {
-    const auto advice = client.safe_to_stop(node_, options.level, options.timeout);
+    const auto advice = client.safe_to_stop(name_, options.level, options.timeout);
     if (!advice.ok()) return report(advice.failure(), false, options.output, console);
     if (options.output == OutputFormat::kJson)
       console.out << to_line(Json{{"safe", advice->is_safe},
                                   {"partitions", advice->partitions},
                                   {"membership_waiting", advice->membership_waiting}});
     else if (advice->is_safe)
-      console.err << node_ << " can be stopped: enough others have all that it has\n";
+      console.err << name_ << " can be stopped: enough others have all that it has\n";
     else if (advice->partitions == 0)
       console.err << "kv: " << absl::StrJoin(advice->membership_waiting, " and ")
-                  << " cannot vote on changes of the members yet, and may need " << node_
+                  << " cannot vote on changes of the members yet, and may need " << name_
                   << " to recover: see `kv status`\n";
     else
-      console.err << "kv: without " << node_ << " there would be too few replicas of "
+      console.err << "kv: without " << name_ << " there would be too few replicas of "
                   << advice->partitions << " partitions\n";
     return finish_output(advice->is_safe ? kOk : kTimedOut, options.output, console);
   }
 
   std::string action_;
-  std::string node_;
+  std::string name_;
+  std::string region_;
+  std::vector<std::string> regions_;
+  std::vector<std::string> without_;
+  bool is_dry_run_ = false;
   std::vector<std::string> adds_;
   client::ClusterPlan plan_;
   std::uint64_t replicas_ = 0;
@@ -286,13 +373,19 @@ CommandEntry cluster_command() {
                 if the lost nodes may have held a majority of a key's replicas,
                 and then asks on a terminal
   abort         back to how it was, as long as no new replica is read from
-  safe-to-stop  exit code 0 if enough other nodes have all that NODE has,
+  safe-to-stop  exit code 0 if enough other nodes have all that the node has,
                 clients at --level would not miss it, and the others can vote on
                 changes of the members; 9 if not within --timeout
   upgrade       after all nodes run this release: they write the latest disk
                 format. Older releases can then neither open the data nor join,
                 and this cannot be undone. Exit code 5 if a member is down or
                 runs an older release; 0 also if it was done before
+  pin           gives a Redis database one primary, in that region, for job
+                queues and locks; also moves a pin
+  unpin         the database has a primary in each region again
+  recover       gives up lost regions, which cannot be undone. Says what may be
+                lost, and asks on a terminal. Without a majority, all other
+                nodes must be connected
 
 Exit code 6: no majority has agreed in time, and the change may still be made.
 All nodes keep serving meanwhile. docs/operating.md shows how to grow a cluster,
@@ -301,9 +394,12 @@ shrink it and replace a node.
 Examples
   kv cluster plan --add n4=127.0.0.1:7104 --remove n2
   kv cluster commit --version 8
+  kv cluster plan --region n1=eu --region n2=eu --region n3=us
+  kv cluster pin redis1 eu
+  kv cluster recover --without us
   kv cluster safe-to-stop n1 --timeout 60s && systemctl restart kvnode
 )help";
-  return {"cluster", "Add, replace and remove nodes; upgrade the format", kHelp,
+  return {"cluster", "Change nodes and regions; upgrade the format", kHelp,
           make_command<ClusterCommand>};
 }
 

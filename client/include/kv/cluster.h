@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,8 @@ struct ClusterState {
     std::uint64_t replicas = 0;        // of partitions that it holds
     std::uint64_t replicas_after = 0;  // once the plan is done
     bool is_reachable = false;         // from the node that answers
+    std::string region{};              // empty: the cluster has no regions
+    std::string region_after{};        // once the plan is done
   };
 
   std::string cluster{};
@@ -45,6 +48,9 @@ struct ClusterState {
   // Disk formats: the oldest that a connected member writes, and the one that all must know.
   std::uint32_t format = 1;
   std::uint32_t voted_format = 1;
+
+  std::uint64_t generation = 0;               // how often regions were given up
+  std::map<std::string, std::string> pins{};  // by Redis database: the region of its only primary
 };
 
 struct ClusterPlan {
@@ -53,8 +59,9 @@ struct ClusterPlan {
     std::string address{};  // "host:port" for clients; the node runs, and says the rest itself
   };
   std::vector<Add> add{};
-  std::vector<std::string> remove{};  // ids
-  std::uint32_t replicas = 0;         // of each partition from then on; 0: as before
+  std::vector<std::string> remove{};             // ids
+  std::uint32_t replicas = 0;                    // of each partition from then on; 0: as before
+  std::map<std::string, std::string> regions{};  // by id, of members and of nodes that are added
 };
 
 struct StopAdvice {

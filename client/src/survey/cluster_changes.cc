@@ -37,7 +37,9 @@ ClusterState to_state(const v1::ClusterResponse& message) {
                      .waits_for = strings(message.waits_for()),
                      .warnings = strings(message.warnings()),
                      .format = std::max(message.format(), 1U),
-                     .voted_format = std::max(message.voted_format(), 1U)};
+                     .voted_format = std::max(message.voted_format(), 1U),
+                     .generation = message.generation()};
+  for (const v1::ClusterChange::Pin& pin : message.pins()) state.pins[pin.bucket()] = pin.region();
   for (const v1::ClusterResponse::Member& member : message.members())
     state.members.push_back({.id = member.id(),
                              .client_address = member.client_address(),
@@ -45,7 +47,9 @@ ClusterState to_state(const v1::ClusterResponse& message) {
                              .state = member.state(),
                              .replicas = member.replicas(),
                              .replicas_after = member.replicas_after(),
-                             .is_reachable = member.is_reachable()});
+                             .is_reachable = member.is_reachable(),
+                             .region = member.region(),
+                             .region_after = member.region_after()});
   return state;
 }
 
@@ -59,6 +63,25 @@ Result<ClusterState> change(Cluster& cluster, const v1::ClusterChange& request,
       });
   if (failure.has_value()) return *std::move(failure);
   return to_state(response);
+}
+
+// An older node would overlook the regions of a plan, and finds a pin or a recovery empty.
+Result<ClusterState> change_regions(Cluster& cluster, const v1::ClusterChange& request,
+                                    const Result<ClusterState>& before,
+                                    Clock::time_point deadline) {
+  if (!before.ok()) return before;
+  if (before->voted_format < 2)
+    return to_failure(
+        absl::FailedPreconditionError("regions need disk format 2, which shuts older releases out: "
+                                      "run `kv cluster upgrade` first"));
+  return change(cluster, request, share_of(deadline, 1));
+}
+
+v1::ClusterChange recovery_request(const std::vector<std::string>& without, bool is_dry_run) {
+  v1::ClusterChange request;
+  request.mutable_recover()->set_dry_run(is_dry_run);
+  for (const std::string& region : without) request.mutable_recover()->add_without(region);
+  return request;
 }
 
 Failure no_answer_of(const std::string& id, const std::string& address, const std::string& why) {
@@ -158,7 +181,41 @@ Result<ClusterState> Client::plan_change(const ClusterPlan& plan,
     if (!member.ok()) return member.failure();
     *request.mutable_plan()->add_add() = *std::move(member);
   }
-  return change(*cluster_, request, share_of(deadline, 1));
+  for (const auto& [id, region] : plan.regions) {
+    v1::ClusterMember* const member = request.mutable_plan()->add_regions();
+    member->set_id(id);
+    member->set_region(region);
+  }
+  const auto has_region = [](const v1::ClusterMember& member) { return !member.region().empty(); };
+  if (plan.regions.empty() && std::ranges::none_of(request.plan().add(), has_region))
+    return change(*cluster_, request, share_of(deadline, 1));
+  return change_regions(*cluster_, request, cluster(share_of(deadline, 2)), deadline);
+}
+
+Result<ClusterState> Client::pin(const std::string& bucket, const std::string& region,
+                                 std::chrono::milliseconds timeout) {
+  if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
+  const Clock::time_point deadline = Clock::now() + timeout;
+  v1::ClusterChange request;
+  request.mutable_pin()->set_bucket(bucket);
+  request.mutable_pin()->set_region(region);
+  return change_regions(*cluster_, request, cluster(share_of(deadline, 2)), deadline);
+}
+
+Result<ClusterState> Client::recover(const std::vector<std::string>& without,
+                                     std::chrono::milliseconds timeout) {
+  if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
+  const Clock::time_point deadline = Clock::now() + timeout;
+  return change_regions(*cluster_, recovery_request(without, false), cluster(share_of(deadline, 2)),
+                        deadline);
+}
+
+Result<ClusterState> Client::preview_recovery(const std::vector<std::string>& without,
+                                              std::chrono::milliseconds timeout) {
+  if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
+  const Clock::time_point deadline = Clock::now() + timeout;
+  return change_regions(*cluster_, recovery_request(without, true), cluster(share_of(deadline, 2)),
+                        deadline);
 }
 
 Result<ClusterState> Client::commit_change(std::uint64_t version,

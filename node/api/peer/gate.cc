@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/ring/plan.h"
+#include "node/ring/recovery.h"
 #include "node/ring/topology_codec.h"
 
 namespace kv {
@@ -25,6 +26,13 @@ bool configurations_differ(const PeerIdentity& hello, const Ring& ring) {
   if (hello.version == 1) return hello.ring_digest != ring.digest();
   const auto later = decode_topology(hello.topology);
   return later.ok() && began_otherwise(*later, ring.digest());
+}
+
+std::string given_up_with_region(const std::string& node) {
+  return absl::StrCat("node \"", node,
+                      "\" was given up with its region, and its data is not merged. ",
+                      "Stop all nodes of that region, start them with empty data directories, ",
+                      "and add them: `kv cluster plan --add ", node, "=ADDRESS`");
 }
 
 }  // namespace
@@ -54,12 +62,29 @@ std::string PeerGate::why_no_member(const std::string& node) const {
   if (plan.state == Plan::State::kPlanned && std::any_of(plan.adds.begin(), plan.adds.end(), is_it))
     return absl::StrCat("node \"", node,
                         "\" joins once the plan is committed: `kv cluster status` ", "shows how");
+  if (ring_.topology().given_up.contains(node)) return given_up_with_region(node);
   if (has_first_members(ring_.topology()))
     return absl::StrCat("node \"", node, "\" is not among the peers that ", self_.node,
                         "'s configuration names; to add it: `kv cluster plan --add ", node,
                         "=ADDRESS`");
   return absl::StrCat("node \"", node, "\" is not a member of the cluster; `kv cluster plan --add ",
                       node, "=ADDRESS` makes it one");
+}
+
+// Of a member. It may have been added again, and still have its old directory. The refusal carries
+// the topology, so a node that has only missed versions takes that and comes again.
+std::string PeerGate::why_of_other_generation(const PeerIdentity& hello, const Ring& ring) const {
+  const Topology& own = ring.topology();
+  if (own.recoveries.empty()) return "";
+  const Member* const member = live_member(own, hello.node);
+  bool is_foreign =
+      member != nullptr && generation_of(hello.version) < generation_of(member->since);
+  if (const auto other = decode_topology(hello.topology); other.ok())
+    is_foreign |= !descends_from(*other, own) && !descends_from(own, *other);
+  if (!is_foreign) return "";
+  return absl::StrCat(hello.node, " has not followed ", self_.node, " when a region was given up. ",
+                      "If that lasts, stop ", hello.node,
+                      " and start it with an empty data directory");
 }
 
 absl::StatusOr<NodeIndex> PeerGate::check(const PeerIdentity& hello) const {
@@ -77,10 +102,15 @@ absl::StatusOr<NodeIndex> PeerGate::check(const PeerIdentity& hello) const {
     return absl::FailedPreconditionError(
         absl::StrCat(hello.node, " runs a program that knows nothing of the cluster's version ",
                      version, ": upgrade it"));
-  if (configurations_differ(hello, at_one_version(ring_)))
-    return absl::FailedPreconditionError(
-        absl::StrCat("the configurations of ", self_.node, " and ", hello.node,
-                     " differ in nodes, zones, partitions or replicas"));
+  const Ring now = at_one_version(ring_);
+  if (const std::string why = why_of_other_generation(hello, now); !why.empty())
+    return absl::FailedPreconditionError(why);
+  if (configurations_differ(hello, now))
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the configurations of ", self_.node, " and ", hello.node, " differ in nodes, zones, ",
+        names_regions(now.topology()) ? "regions, partitions or replicas. An existing cluster gets "
+                                        "regions by `kv cluster plan --region`"
+                                      : "partitions or replicas"));
   // Whoever is behind is told.
   if (hello.version == version && version > 1 && hello.ring_digest != ring_.digest())
     return absl::FailedPreconditionError(

@@ -51,6 +51,7 @@ class PeerGate {
   };
 
   std::string why_no_member(const std::string& node) const;
+  std::string why_of_other_generation(const PeerIdentity& hello, const Ring& ring) const;
 
   const PeerIdentity self_;
   const Ring& ring_;

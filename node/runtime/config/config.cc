@@ -81,6 +81,16 @@ void check_listening(ConfigReader& reader, const Section& section, const ConfigN
   }
 }
 
+void check_region(ConfigReader& reader, const Section& section, const ConfigNode& node,
+                  const ConfigNode& first) {
+  if (node.region.empty() == first.region.empty()) return;
+  const bool has_one = !node.region.empty();
+  reader.add_error(ConfigReader::line_of(section, has_one ? "region" : "id"),
+                   absl::StrCat("a region for node \"", has_one ? node.id : first.id,
+                                "\" and none for \"", has_one ? first.id : node.id, "\""),
+                   "a region for all nodes, or for none");
+}
+
 void read_nodes(ConfigReader& reader, Config& config, bool joins) {
   Uses ids(reader);
   Uses addresses(reader);
@@ -91,6 +101,7 @@ void read_nodes(ConfigReader& reader, Config& config, bool joins) {
     addresses.add(section, "client", into.client);
     addresses.add(section, "peer", into.peer);
     check_listening(reader, section, into);
+    if (!config.nodes.empty()) check_region(reader, section, into, config.nodes.front());
     config.nodes.push_back(into);
   }
   if ((config.nodes.empty() && !joins) || config.nodes.size() > kMaxNodes) {

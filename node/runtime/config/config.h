@@ -73,8 +73,8 @@ absl::StatusOr<Config> parse_config(std::string_view text, const std::string& fi
                                     bool joins = false,
                                     const std::vector<Variable>& variables = {});
 
-// One line for each node: id, client address, peer address and zone ("-" if none), with tabs
-// between.
+// One line for each node: id, client address, peer address, zone ("-" if none) and, if it has one,
+// region, with tabs between.
 std::string list_nodes(const Config& config);
 
 }  // namespace kv
