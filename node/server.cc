@@ -293,6 +293,8 @@ void Server::Impl::make_services() {
   node.self.set_client_address(own().client);
   node.self.set_peer_address(own().peer);
   node.self.set_zone(own().zone);
+  node.self.set_region(own().region);
+  node.buckets = &operations->buckets();
   cluster_control = std::make_unique<ClusterControl>(*shards, ring(), std::move(node));
   watching.reset(new Watching{operations->buckets(), ring(), self, *watch_hub});
 }

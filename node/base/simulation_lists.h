@@ -343,6 +343,10 @@
   X(kPipelineOvertakes, "the commands of a connection overtake each other")                     \
   X(kPartsHoldNothing, "other commands come between the parts of one")                          \
   X(kTwoDecide, "new replicas decide conditions while old ones still do")                       \
+  X(kLostSideWins, "a node takes a later version that has not come through its recovery")       \
+  X(kMajorityYields, "a majority follows a few nodes that have given it up")                    \
+  X(kForcedVoteDropped, "a node that has voted to give up a region still follows that region")  \
+  X(kForcedByMost, "a majority of the survivors suffices to give up a region")                  \
   X(kVoteForgotten, "a voter with a new disk votes as if it had never voted")                   \
   X(kVoteIgnoresAccepted, "a proposal takes no notice of what others have accepted")            \
   X(kLatePromiseIsVote, "a promise that comes late counts as a vote")

@@ -186,6 +186,16 @@ class Client {
   // cannot be undone. Idempotent. kUnavailable: a member is not connected. kFailedPrecondition: one
   // runs an older release.
   Result<ClusterState> upgrade_format(std::chrono::milliseconds timeout = kDefaultTimeout);
+  // Gives a Redis database one primary, in that region. An empty region removes the pin.
+  Result<ClusterState> pin(const std::string& bucket, const std::string& region,
+                           std::chrono::milliseconds timeout = kDefaultTimeout);
+  // Gives up lost regions; this cannot be undone. kFailedPrecondition: one of their nodes is
+  // reachable. kUnavailable: there is no majority, and another member is not connected.
+  Result<ClusterState> recover(const std::vector<std::string>& without,
+                               std::chrono::milliseconds timeout = kDefaultTimeout);
+  // Changes nothing. The warnings say what recover() would do, and what may be lost.
+  Result<ClusterState> preview_recovery(const std::vector<std::string>& without,
+                                        std::chrono::milliseconds timeout = kDefaultTimeout);
   // Whether clients at that level would not miss the node if it stopped now, and all other nodes
   // that answer at first vote about the members. Waits for that until the timeout has passed.
   Result<StopAdvice> safe_to_stop(const std::string& id, Level level = Level::kQuorum,

@@ -143,6 +143,7 @@ class ServiceInProcess {
   ClusterControl::Node node() {
     ClusterControl::Node node{.cluster = "test"};
     node.self.set_id("n1");
+    node.buckets = &shards_.operations().buckets();
     node.client_address_of = address_of;
     node.is_reachable = [](const std::string&) { return true; };
     node.older_member = [] { return std::string(); };
