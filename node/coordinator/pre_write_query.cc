@@ -4,6 +4,8 @@
 //   that does gets the write. So a retry finds its first attempt through any node that reaches it.
 // - Whether they have a later version, which a condition may be about.
 // - What the write must be ordered after, while the replica here is catching up.
+//
+// At LOCAL only the replicas of this region are asked.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -19,6 +21,14 @@ namespace {
 // longer is as good as cut off, and then what it may know is found out later.
 constexpr std::int64_t kQueryShare = 4;
 constexpr std::int64_t kMaxQueryUs = 250'000;
+// With another region, the query, the write and a forwarded answer each take a long round trip.
+constexpr std::int64_t kFarQueryShare = 3;
+constexpr std::int64_t kMaxFarQueryUs = 1'000'000;
+
+std::int64_t query_time_us(std::int64_t left_us, bool is_far) {
+  return is_far ? std::clamp<std::int64_t>(left_us / kFarQueryShare, 0, kMaxFarQueryUs)
+                : std::clamp<std::int64_t>(left_us / kQueryShare, 0, kMaxQueryUs);
+}
 
 // For an exchange with another replica: a round trip or two.
 constexpr std::int64_t kCatchUpUs = 5'000;
@@ -68,8 +78,10 @@ void Writes::resume(Step& step, const Task& write, const storage::RequestRecord&
       quorum.acknowledge(peer, write.durability);
   if (!quorum.suffices()) {
     step.outbox.wants_sync |= !quorum.has(neighbours_.self);
+    const bool lacks_it = !here.clock().contains(made.dot);
     for (const auto& [peer, clock] : here.peers())
-      if (!quorum.has(peer)) step.outbox.exchanges.emplace_back(write.partition, peer);
+      if (!quorum.has(peer) && (lacks_it || quorum.is_counted(peer)))
+        step.outbox.exchanges.emplace_back(write.partition, peer);
   }
   wait_for(step, {Asker(write), made.hlc, std::move(quorum), write.deadline}, made.dot);
 }
@@ -97,19 +109,26 @@ void Writes::execute(Step& step, Task write) {
   std::vector<NodeIndex> others;
   if (query.id.has_value() || !query.key.empty()) others = neighbours_.reachable(write.partition);
   std::erase(others, neighbours_.self);
+  neighbours_.prefer_near(others, write.level);
   if (others.empty()) return write_here(step, std::move(write));
   if (query.id.has_value()) KV_MARK(kRequestAsked);
   if (needs_floor) KV_MARK(kFloorAsked);
   const std::uint64_t number = query.request = router_.next_number();
   const std::int64_t left_us = elapsed_us(step.now.mono, write.deadline);
-  const Instant until =
-      after_us(step.now.mono, std::clamp<std::int64_t>(left_us / kQueryShare, 0, kMaxQueryUs));
+  const bool is_far = !neighbours_.is_near(others.back());
+  const Instant until = after_us(step.now.mono, query_time_us(left_us, is_far));
   for (const NodeIndex node : others) step.effects.send(node, write.partition, query);
   // A majority has seen what a majority has acknowledged. That is all that a condition needs.
-  const std::size_t majority = Quorum(neighbours_.ring, write.partition, Level::kQuorum).needed();
+  const Level asked = write.level == Level::kLocal ? Level::kLocal : Level::kQuorum;
+  const std::size_t majority = neighbours_.quorum(write.partition, asked).needed();
   const bool needs_all = query.id.has_value() || needs_floor || others.size() + 1 < majority;
   const std::size_t spared = needs_all ? 0 : others.size() + 1 - majority;
-  pre_writes_.add(number, {std::move(write), std::move(others), until, spared, needs_floor});
+  // A region's own writes are in no other region yet, so its silence must not count as absence.
+  const bool needs_majority = is_far && write.condition != Condition::kAlways &&
+                              write.level != Level::kOne && others.size() + 1 >= majority;
+  PreWriteQuery pre_write{std::move(write), std::move(others), until, spared, needs_floor};
+  if (needs_majority) pre_write.most_silent = pre_write.silent.size() + 1 - majority;
+  pre_writes_.add(number, std::move(pre_write));
 }
 
 void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
@@ -188,6 +207,10 @@ void Writes::write_unknown(Step& step, PreWriteQuery pre_write) {
   if (waits_for_later(step, pre_write)) return;
   Task& write = pre_write.write;
   if (answer_known(step, write) || !reaches_enough(step, write)) return;
+  if (pre_write.silent.size() > pre_write.most_silent.value_or(pre_write.silent.size()))
+    return reject(step, write, absl::StatusCode::kUnavailable,
+                  "too few replicas answered in time to decide the condition; try again, with a "
+                  "longer timeout");
   if (is_skewed_for(step.now, write.key)) return reject_skewed(step, write);
   write_here(step, std::move(write));
 }

@@ -14,6 +14,8 @@ namespace kv {
 namespace {
 
 constexpr std::int64_t kPatienceGrows = 4;
+// For a replica of another region, until its round trip is known.
+constexpr std::int64_t kFarPatienceUs = 350'000;
 
 // One that is damaged, or began empty and has yet to catch up, leaves the answer to others.
 bool serves(const Replica& replica) {
@@ -46,6 +48,7 @@ ReadCounters Reads::counters() const {
 }
 
 void Reads::start(Step& step, ClientGet get) {
+  get.level = neighbours_.effective(get.level);
   begin(step,
         Pending{get.id,
                 get.partition,
@@ -66,6 +69,7 @@ void Reads::start(Step& step, ClientGet get) {
 }
 
 void Reads::start(Step& step, ClientScan scan) {
+  scan.level = neighbours_.effective(scan.level);
   std::optional<ClientScan> to_take;
   if (scan.use == SnapshotUse::kTake || scan.use == SnapshotUse::kTakeAtPrimary)
     to_take = scan;
@@ -92,9 +96,10 @@ void Reads::start(Step& step, ClientScan scan) {
                 std::move(to_take)});
 }
 
-std::vector<NodeIndex> Reads::askable(Partition partition, Instant now) const {
+std::vector<NodeIndex> Reads::askable(Partition partition, Level level, Instant now) const {
   std::vector<NodeIndex> nodes = neighbours_.reachable(partition);
   latencies_.sort(nodes, now);
+  neighbours_.prefer_near(nodes, level);
   const auto here = replicas_.find(partition);
   if (here == replicas_.end()) return nodes;
   if (!serves(here->second)) std::erase(nodes, neighbours_.self);
@@ -152,7 +157,7 @@ bool Reads::lacks_replicas(const Pending& pending) const {
 }
 
 void Reads::begin(Step& step, Pending pending) {
-  pending.candidates = askable(pending.partition, step.now.mono);
+  pending.candidates = askable(pending.partition, pending.level, step.now.mono);
   const std::size_t wanted = pending.quorum.needed();
   const std::uint64_t request = next_request_++;
   const auto it = pending_.emplace(request, std::move(pending)).first;
@@ -165,11 +170,11 @@ void Reads::begin(Step& step, Pending pending) {
         absl::StrCat(max_pending_, " reads are in progress at ",
                      neighbours_.ring.node_id(neighbours_.self), ", the limit; try again later"));
   if (it->second.candidates.size() < wanted &&
-      (neighbours_.count_reachable(it->second.partition) < wanted ||
+      (neighbours_.count_reachable(it->second.partition, it->second.level) < wanted ||
        !may_serve_later(it->second.partition)))
     return fail(
         step, it, absl::StatusCode::kUnavailable,
-        neighbours_.count_reachable(it->second.partition) < wanted
+        neighbours_.count_reachable(it->second.partition, it->second.level) < wanted
             ? neighbours_.too_few(it->second.partition, it->second.level)
             : absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
                            " is corrupt and serves no requests, and too few others are left for ",
@@ -214,6 +219,7 @@ void Reads::go_on(Step& step, Iterator it) {
   if (is_served(pending)) return finish(step, it);
   if (!pending.candidates.empty()) KV_MARK(kSessionAskedAnother);
   while (!pending.candidates.empty()) ask_next(step, it->first, pending);
+  if (pending.waiting.empty()) ask_other_regions(step, it->first, pending);
   if (!pending.waiting.empty()) return;
   const std::size_t replicas = neighbours_.ring.replicas(pending.partition).size();
   if (pending.answers.size() < replicas ||
@@ -224,6 +230,28 @@ void Reads::go_on(Step& step, Iterator it) {
        absl::StrCat("stale: the session has seen writes that none of the key's ", replicas,
                     " replicas has: they were lost with a disk, or the session is of another "
                     "cluster; begin a new one"));
+}
+
+// The session has been elsewhere, and its writes have not arrived here yet.
+void Reads::ask_other_regions(Step& step, std::uint64_t request, Pending& pending) {
+  if (pending.level != Level::kLocal || std::exchange(pending.has_left_region, true)) return;
+  pending.candidates = askable(pending.partition, Level::kAll, step.now.mono);
+  std::erase_if(pending.candidates, [&](NodeIndex node) { return neighbours_.is_near(node); });
+  while (!pending.candidates.empty()) ask_next(step, request, pending);
+}
+
+// A spare replica would be just as far away, so only other regions' lateness is worth one. In the
+// past if a replica of this region is waited for, too.
+Instant Reads::far_answers_due(const Pending& pending, Instant now) const {
+  Instant due{};
+  if (pending.quorum.suffices()) return due;
+  for (const Asked& asked : pending.waiting) {
+    if (neighbours_.is_near(asked.node)) return {};
+    const std::int64_t usual_us = latencies_.p95_us(asked.node, now);
+    due = std::max(
+        due, after_us(asked.at, usual_us > 0 ? usual_us + spare_after_ms_ * 1000 : kFarPatienceUs));
+  }
+  return due;
 }
 
 // For a spare one as long as there is one; then ever longer.
@@ -324,7 +352,7 @@ void Reads::ask_again(Step& step, std::uint64_t request, Pending& pending) {
   }
   KV_MARK(kSessionWaited);
   pending.waiting.clear();
-  pending.candidates = askable(pending.partition, step.now.mono);
+  pending.candidates = askable(pending.partition, Level::kAll, step.now.mono);
   while (!pending.candidates.empty()) ask_next(step, request, pending);
 }
 
@@ -442,6 +470,10 @@ void Reads::expire(Step& step) {
       go_on(step, it);
       continue;
     }
+    if (const Instant due = far_answers_due(pending, step.now.mono); step.now.mono < due) {
+      set_wake(it->first, pending, due);
+      continue;
+    }
     if (!pending.candidates.empty()) {
       if (!may_ask_spare(step, it->first, pending)) continue;
       ask_next(step, it->first, pending);
@@ -465,9 +497,10 @@ void Reads::give_up(Step& step, Iterator it) {
                                  ? absl::StrCat("; the one at ", neighbours_.being_rebuilt())
                                  : ""));
   KV_MARK(kSessionStale);
+  const std::vector<NodeIndex> answered = nodes_of(pending);
   std::string silent;
   for (const NodeIndex node : neighbours_.ring.replicas(pending.partition))
-    if (!pending.quorum.has(node))
+    if (std::ranges::count(answered, node) == 0)
       absl::StrAppend(&silent, silent.empty() ? "" : ", ", neighbours_.ring.node_id(node));
   fail(step, it, absl::StatusCode::kUnavailable,
        absl::StrCat("stale: the session has seen writes that no replica asked from ",

@@ -8,6 +8,9 @@
 // is left all that are waited for are asked again, ever less often until the deadline, for what was
 // lost may have been the question or the answer.
 //
+// Replicas of this region are asked before all others. LOCAL asks no others, unless a session
+// needs what its region lacks.
+//
 // A get with a session (session.h) needs more: the replicas that answer must, together, have
 // processed what the session has seen. As long as they have not, all others are asked, then all
 // again, until the deadline; the answer is then "stale" (UNAVAILABLE). When all replicas have
@@ -107,12 +110,13 @@ class Reads {
     std::optional<Clock> session;
     Instant spare_at = kNever;  // set while a hedge is planned: when to ask one more without it
     std::optional<ClientScan> to_take{};  // the snapshot that it prepares
+    bool has_left_region = false;         // at LOCAL, for its session
   };
   using Iterator = std::map<std::uint64_t, Pending>::iterator;
 
   // The partition's replicas that can be asked, the best first. That of this node only while it is
   // fit: others do not answer otherwise.
-  std::vector<NodeIndex> askable(Partition partition, Instant now) const;
+  std::vector<NodeIndex> askable(Partition partition, Level level, Instant now) const;
   // That of this node, if it answers reads when it is fit; or null.
   const Replica* replica_here(Partition partition) const;
   // The replica of this node will serve once it has caught up with another.
@@ -130,6 +134,8 @@ class Reads {
   static std::vector<NodeIndex> nodes_of(const Pending& pending);
   static bool is_served(const Pending& pending);
   void go_on(Step& step, Iterator it);
+  void ask_other_regions(Step& step, std::uint64_t request, Pending& pending);
+  Instant far_answers_due(const Pending& pending, Instant now) const;
   void give_up(Step& step, Iterator it);
   std::int64_t hedge_after_us(const Pending& pending, Instant now) const;
   bool may_ask_spare(Step& step, std::uint64_t request, Pending& pending);

@@ -3,7 +3,7 @@
 // "Superseded" is a write that another version beats by time alone. If that one was acknowledged by
 // a majority before this write began, the clocks were wrong about which came later: so the write
 // gets a new dot with a time after the other's. Each replica can ask for that once: what it gets
-// after it has seen this write does not come before it.
+// after it has seen this write does not come before it. At LOCAL all this is about one region.
 #include <algorithm>
 
 #include "node/base/simulation.h"
@@ -29,7 +29,7 @@ void Writes::confirm(Step& step, NodeIndex node, Partition partition, const Cloc
     while (it != pending_.end() && it->first.first <= Dot{run.actor, run.last}) {
       Pending& pending = it->second;
       if (pending.quorum.partition() == partition && pending.quorum.counts(reached) &&
-          counts(it->first.first, pending))
+          pending.quorum.is_counted(node) && counts(it->first.first, pending))
         pending.quorum.acknowledge(node, reached);
       it = settle(step, it);
     }
@@ -99,6 +99,7 @@ bool Writes::is_in_order(Step& step, PendingReorder reorder) {
   while (it != pending_.end() && it->first.first == lost.dot && !it->second.again.has_value()) ++it;
   if (it == pending_.end() || it->first.first != lost.dot) return true;
   Pending& superseded = it->second;
+  if (!superseded.quorum.is_counted(reorder.node)) return true;
   if (std::find(superseded.superseded_at.begin(), superseded.superseded_at.end(), reorder.node) !=
       superseded.superseded_at.end())
     return true;

@@ -39,6 +39,7 @@ Writes::Writes(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc, 
 
 void Writes::start(Step& step, ClientWrite asked) {
   Task write{std::move(asked)};
+  write.level = neighbours_.effective(write.level);
   // Two replicas that have not heard of each other's writes would admit one each. At ONE nobody
   // else is asked.
   bool must_be_first = write.value.has_value() && write.level != Level::kOne &&
@@ -55,7 +56,8 @@ bool Writes::is_skewed_for(Now now, const std::string& key) const {
 
 // Who can be asked to, the best first: this node, for nobody is nearer, unless all nodes must
 // choose the same; then those whose clocks look right from here. One that is catching up comes
-// after them, and one whose clock is off issues no dot in an ordered bucket.
+// after them, and one whose clock is off issues no dot in an ordered bucket. Among equals this
+// region comes first. LOCAL never leaves it, so each region decides LOCAL conditions by itself.
 Candidates Writes::candidates(const Step& step, const Task& write) const {
   const Now now = step.now;
   const Partition partition = write.partition;
@@ -76,6 +78,7 @@ Candidates Writes::candidates(const Step& step, const Task& write) const {
     nodes = neighbours_.ring.replicas(partition);
     std::erase_if(nodes, [&](NodeIndex node) { return !neighbours_.is_up(node); });
   }
+  if (!decides || write.level == Level::kLocal) neighbours_.prefer_near(nodes, write.level);
   const bool ordered = storage::policy_of(key).is_ordered();
   if (skewed || damaged) std::erase(nodes, neighbours_.self);
   if (damaged && !nodes.empty()) KV_MARK(kForwardedDamaged);
@@ -276,6 +279,10 @@ void Writes::on_forward_request(Step& step, NodeIndex from, Partition partition,
     return reject(step, write, absl::StatusCode::kUnavailable,
                   absl::StrCat("the key has left ", self));
   }
+  // A new topology has separated the two. The replicas here are not those that its client reads.
+  if (write.level == Level::kLocal && !neighbours_.is_near(from))
+    return reject(step, write, absl::StatusCode::kUnavailable,
+                  absl::StrCat(self, " is in another region"));
   if (arrival->is_stale)
     return reject(step, write, absl::StatusCode::kUnavailable, absl::StrCat(self, " stalled"));
   if (!has_capacity(step, write) || answer_known(step, write) || !reaches_enough(step, write))
@@ -317,6 +324,7 @@ void Writes::fail(Step& step, const Task& write, Outcome outcome) {
     return answer(step, Asker(write),
                   {outcome, absl::StatusCode::kUnavailable, route.why, {}, {}, 0}, true, route.at);
   if (is_over(step, write)) return;
+  if (write.level == Level::kLocal && !reaches_enough(step, write)) return;
   if (is_damaged_here(write.partition)) return reject_damaged(step, write);
   reject_skewed(step, write);
 }

@@ -5,8 +5,8 @@
 // its dot was issued: from then on the outcome is applied or unknown.
 //
 // A conditional write goes to the first live replica of the key's preference list, so one replica
-// decides all conditions of a key while nothing is wrong. A node whose wall clock is off
-// (node/membership/skew_guard.h) issues no dot in a bucket of an ordered policy.
+// decides all conditions of a key while nothing is wrong; at LOCAL, one in each region. A node whose
+// wall clock is off (node/membership/skew_guard.h) issues no dot in a bucket of an ordered policy.
 //
 // pre_write_query.cc has what the coordinator asks other replicas first; reorder.cc keeps clocks
 // from deciding which of two successive writes is later. Not thread-safe: one shard owns it.
@@ -124,6 +124,7 @@ class Writes {
     bool needs_floor = false;          // what the write must be after is asked
     std::optional<NodeIndex> ahead{};  // who has a later write, which the condition may be about
     bool is_waiting = false;           // for that write
+    std::optional<std::size_t> most_silent{};  // with more of them at the deadline, it is rejected
   };
 
   using PreWriteAt = DeadlineMap<std::uint64_t, PreWriteQuery>::Iterator;

@@ -30,10 +30,18 @@ std::vector<NodeIndex> Neighbours::reachable(Partition partition) const {
   return nodes;
 }
 
-std::size_t Neighbours::count_reachable(Partition partition) const {
-  const auto& replicas = ring.replicas(partition);
-  return static_cast<std::size_t>(std::count_if(replicas.begin(), replicas.end(),
-                                                [this](NodeIndex node) { return is_up(node); }));
+std::size_t Neighbours::count_reachable(Partition partition, Level level) const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      ring.replicas(partition),
+      [&](NodeIndex node) { return is_up(node) && (level != Level::kLocal || is_near(node)); }));
+}
+
+void Neighbours::prefer_near(std::vector<NodeIndex>& nodes, Level level) const {
+  if (!ring.has_regions()) return;
+  const auto far = std::stable_partition(nodes.begin(), nodes.end(),
+                                         [this](NodeIndex node) { return is_near(node); });
+  if (KV_PLANTED(kLocalCountsFar)) return;
+  if (level == Level::kLocal) nodes.erase(far, nodes.end());
 }
 
 bool Neighbours::reaches_enough(Level level, Partition partition, bool with_self) const {
@@ -68,17 +76,28 @@ std::string Neighbours::too_few(Partition partition, Level level) const {
     return static_cast<std::size_t>(
         std::count_if(nodes.begin(), nodes.end(), [this](NodeIndex node) { return is_up(node); }));
   };
-  const std::vector<NodeIndex>* lacking = &ring.replicas(partition);
-  for (const std::vector<NodeIndex>* each : {&ring.sources(partition), &ring.targets(partition)})
-    if (count_up(*lacking) >= needed(level, lacking->size())) lacking = each;
-  const std::vector<NodeIndex>& replicas = *lacking;
+  std::vector<NodeIndex> replicas;
+  for (const std::vector<NodeIndex>* each :
+       {&ring.replicas(partition), &ring.sources(partition), &ring.targets(partition)}) {
+    replicas = *each;
+    if (level == Level::kLocal) prefer_near(replicas, level);
+    if (count_up(replicas) < needed(level, replicas.size())) break;
+  }
+  const std::string where = effective(level) == Level::kLocal
+                                ? absl::StrCat(" in region ", ring.region_of(self))
+                                : std::string();
+  if (replicas.empty() && !where.empty())
+    return absl::StrCat("LOCAL needs replicas", where,
+                        ", and the key has none there: use another level or region, or raise the "
+                        "number of replicas");
   const std::size_t alive = count_up(replicas);
   std::string missing;
   for (const NodeIndex node : replicas)
     if (!is_up(node)) absl::StrAppend(&missing, missing.empty() ? "" : ", ", ring.node_id(node));
   return absl::StrCat(to_string(level), " needs ", needed(level, replicas.size()), " of the key's ",
-                      replicas.size(), " replicas and ", alive, alive == 1 ? " is" : " are",
-                      " reachable from ", ring.node_id(self), " (not: ", missing, ")");
+                      replicas.size(), " replicas", where, " and ", alive,
+                      alive == 1 ? " is" : " are", " reachable from ", ring.node_id(self),
+                      " (not: ", missing, ")");
 }
 
 std::string Neighbours::clock_off(Now now) const {

@@ -33,6 +33,11 @@ struct Neighbours {
 
   bool is_near(NodeIndex node) const { return ring.is_near(node, self); }
 
+  // Without regions LOCAL is QUORUM, which peers of earlier releases know.
+  Level effective(Level level) const {
+    return level == Level::kLocal && !ring.has_regions() ? Level::kQuorum : level;
+  }
+
   // For a request that this node coordinates.
   Quorum quorum(Partition partition, Level level, Durability durability = Durability::kOs) const {
     return {ring, partition, level, durability, self};
@@ -45,7 +50,11 @@ struct Neighbours {
 
   // The partition's replicas that can be reached, this node first if it is one, else in order of preference.
   std::vector<NodeIndex> reachable(Partition partition) const;
-  std::size_t count_reachable(Partition partition) const;  // how many those are
+  // How many of those the level counts.
+  std::size_t count_reachable(Partition partition, Level level = Level::kAll) const;
+
+  // Moves the nodes of this region to the front, and at LOCAL removes the others. Keeps the order otherwise.
+  void prefer_near(std::vector<NodeIndex>& nodes, Level level) const;
 
   // Whether so many replicas can be reached as a write of that level needs. `with_self`: this node's counts.
   bool reaches_enough(Level level, Partition partition, bool with_self = true) const;

@@ -27,6 +27,12 @@ Quorum::Quorum(const Ring& ring, Partition partition, Level level, Durability du
   KV_CHECK(level != Level::kLocal || origin.has_value(), "LOCAL is local to some node");
 }
 
+bool Quorum::is_near(NodeIndex node) const {
+  if (KV_PLANTED(kLocalCountsFar)) return true;
+  return ring_->is_near(node, origin_);
+}
+
+// A region without replicas needs one, and so never has enough.
 std::size_t Quorum::needed_of(const std::vector<NodeIndex>& list) const {
   return kv::needed(level_,
                     level_ == Level::kLocal ? ring_->near(list, origin_).size() : list.size());
@@ -37,6 +43,8 @@ Quorum Quorum::for_read(const Ring& ring, Partition partition, Level level,
   Quorum quorum(ring, partition, level, Durability::kOs, origin);
   quorum.is_read_ = true;
   if (KV_PLANTED(kReadQuorumOffByOne) && level == Level::kQuorum && quorum.needed_ > 1)
+    --quorum.needed_;
+  if (KV_PLANTED(kLocalReadAsksTooFew) && level == Level::kLocal && quorum.needed_ > 1)
     --quorum.needed_;
   return quorum;
 }

@@ -45,16 +45,15 @@ class Quorum {
   }
 
   // Whether the level counts that node at all: LOCAL counts none of other regions.
-  bool is_counted(NodeIndex node) const {
-    return level_ != Level::kLocal || ring_->is_near(node, origin_);
-  }
+  bool is_counted(NodeIndex node) const { return level_ != Level::kLocal || is_near(node); }
 
   bool suffices() const { return would_suffice(nodes_); }
   bool would_suffice(const NodeSet& nodes) const;
   // If those holders of the partition acknowledged for which `would` is true.
   bool would_suffice(absl::FunctionRef<bool(NodeIndex)> would) const;
 
-  // For the client. While the partition moves, it is N only if every old and every new replica has acknowledged.
+  // For the client. While the partition moves, it is N only if every old and every new replica has acknowledged. LOCAL reports
+  // those of its region.
   std::uint32_t acks() const { return acks_of(nodes_); }
   std::uint32_t acks_of(const NodeSet& nodes) const;
 
@@ -65,6 +64,7 @@ class Quorum {
   Level level() const { return level_; }
 
  private:
+  bool is_near(NodeIndex node) const;
   std::size_t needed_of(const std::vector<NodeIndex>& list) const;
 
   const Ring* ring_;

@@ -40,10 +40,12 @@ AdmissionRule for_read(const Request& request, RequestKind kind) {
 }
 
 template <typename Request>
-AdmissionRule for_write(const Request& request, RequestKind kind) {
+AdmissionRule for_write(const Request& request, RequestKind kind,
+                        v1::Condition condition = v1::CONDITION_UNSPECIFIED) {
   return {.permission = on_key(request, true),
           .metered_as = kind,
           .level = request.level(),
+          .is_conditional = condition != v1::CONDITION_UNSPECIFIED,
           .waits_after_pause = true};
 }
 
@@ -69,10 +71,10 @@ AdmissionRule rule_for(const v1::LeavesRequest& request) {
   return for_read(request, RequestKind::kLeaves);
 }
 AdmissionRule rule_for(const v1::PutRequest& request) {
-  return for_write(request, RequestKind::kPut);
+  return for_write(request, RequestKind::kPut, request.condition());
 }
 AdmissionRule rule_for(const v1::DeleteRequest& request) {
-  return for_write(request, RequestKind::kDelete);
+  return for_write(request, RequestKind::kDelete, request.condition());
 }
 AdmissionRule rule_for(const v1::UpdateRequest& request) {
   return for_write(request, RequestKind::kUpdate);
@@ -156,7 +158,8 @@ absl::StatusOr<Instant> deadline_of(const ClientCall& call) {
 
 Metered Admission::metered(const AdmissionRule& rule) const {
   if (!rule.metered_as.has_value()) return {.began = monotonic_now()};
-  return {&meter_, *rule.metered_as, to_level(rule.level), monotonic_now()};
+  const Level level = to_level(rule.level, rule.is_conditional ? Level::kQuorum : default_level_);
+  return {&meter_, *rule.metered_as, level, monotonic_now()};
 }
 
 // An admin's request is checked even in a cluster without users: the audit log names its machine.

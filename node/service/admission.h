@@ -70,6 +70,7 @@ struct AdmissionRule {
   auth::Permission permission;
   std::optional<RequestKind> metered_as{};
   v1::Level level = v1::LEVEL_UNSPECIFIED;  // under which it is metered
+  bool is_conditional = false;              // then an unspecified level is QUORUM
   bool waits_after_pause = false;           // see PauseDetector
   bool ignores_deadline = false;
 };
@@ -110,10 +111,14 @@ absl::StatusOr<Instant> deadline_of(const ClientCall& call);
 class Admission {
  public:
   // All outlive it. Without `authorizer` there are no users, and everybody may do everything.
-  // Without `pause_detector` no request waits after a process pause.
+  // Without `pause_detector` no request waits after a process pause. `default_level`: for the metrics.
   explicit Admission(RequestMeter& meter, auth::Authorizer* authorizer = nullptr,
-                     const PauseDetector* pause_detector = nullptr)
-      : meter_(meter), authorizer_(authorizer), pause_detector_(pause_detector) {}
+                     const PauseDetector* pause_detector = nullptr,
+                     Level default_level = Level::kQuorum)
+      : meter_(meter),
+        authorizer_(authorizer),
+        pause_detector_(pause_detector),
+        default_level_(default_level) {}
 
   // Rejects the call, or calls `start(caller, deadline, done)` and answers with what `done` gets.
   // `start` is copied. What it submits to an idle shard is executed on this thread.
@@ -143,6 +148,7 @@ class Admission {
   RequestMeter& meter_;
   auth::Authorizer* const authorizer_;
   const PauseDetector* const pause_detector_;
+  const Level default_level_;
 };
 
 // A stream is admitted again before each message, since permissions may be revoked while it lasts.

@@ -79,14 +79,18 @@ absl::Status check_known(v1::Condition condition) {
   return unknown_value("condition", condition, *v1::Condition_descriptor());
 }
 
-Level to_level(v1::Level level) {
+Level to_level(v1::Level level, Level unspecified) {
   switch (level) {
     case v1::LEVEL_ONE:
       return Level::kOne;
     case v1::LEVEL_ALL:
       return Level::kAll;
-    default:
+    case v1::LEVEL_QUORUM:
       return Level::kQuorum;
+    case v1::LEVEL_LOCAL:
+      return Level::kLocal;
+    default:
+      return unspecified;
   }
 }
 

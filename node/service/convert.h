@@ -37,7 +37,7 @@ absl::Status check_enums(const Request& request) {
 }
 
 // For values that have passed check_known(). An unspecified one gives the default.
-Level to_level(v1::Level level);
+Level to_level(v1::Level level, Level unspecified = Level::kQuorum);
 Durability to_durability(v1::Durability durability);
 Condition to_condition(v1::Condition condition);
 v1::Dot to_proto(Dot dot);

@@ -95,21 +95,35 @@ v1::WriteResponse response_to(const ClientWriteReply& reply, const Ring& ring,
 
 }  // namespace
 
+std::string Operations::region() const {
+  return ring_.has_regions() ? ring_.region_of(node_.self) : std::string();
+}
+
+// What is meant to have one winner in the world is not weakened by the cluster's default. Reads of
+// such keys must see that winner.
+Level Operations::level_of(v1::Level named, const storage::Bucket& bucket,
+                           Condition condition) const {
+  const bool is_plain = condition == Condition::kAlways && bucket.policy != PolicyKind::kStrict &&
+                        bucket.policy != PolicyKind::kFww;
+  const Level level = to_level(named, is_plain ? node_.default_level : Level::kQuorum);
+  return level == Level::kLocal && !ring_.has_regions() ? Level::kQuorum : level;
+}
+
 void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone done) const {
-  buckets_.find(request.bucket(), deadline,
-                [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
-                  if (unknown.code() != 0) return done({}, unknown);
-                  if (bucket.policy == PolicyKind::kRedis)
-                    return get_string(bucket, request, deadline, done);
-                  auto key = checked_key(bucket, request.key());
-                  if (!key.ok()) return done({}, not_applied(key.status()));
-                  auto session = checked_session(request.has_session(), request.session(),
-                                                 ring_.all_partitions());
-                  if (!session.ok()) return done({}, not_applied(session.status()));
-                  const Partition partition = ring_.partition_of(*key, bucket.n);
-                  ClientGet get{0, partition, *std::move(key), to_level(request.level()), deadline};
-                  read(std::move(get), *std::move(session), merged(bucket, done));
-                });
+  buckets_.find(
+      request.bucket(), deadline,
+      [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
+        if (unknown.code() != 0) return done({}, unknown);
+        if (bucket.policy == PolicyKind::kRedis) return get_string(bucket, request, deadline, done);
+        auto key = checked_key(bucket, request.key());
+        if (!key.ok()) return done({}, not_applied(key.status()));
+        auto session =
+            checked_session(request.has_session(), request.session(), ring_.all_partitions());
+        if (!session.ok()) return done({}, not_applied(session.status()));
+        const Partition partition = ring_.partition_of(*key, bucket.n);
+        ClientGet get{0, partition, *std::move(key), level_of(request.level(), bucket), deadline};
+        read(std::move(get), *std::move(session), merged(bucket, done));
+      });
 }
 
 void Operations::read(ClientGet get, std::optional<Session> session, GetDone done) const {
@@ -227,7 +241,7 @@ void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, Leav
                         range->end,
                         static_cast<std::uint32_t>(std::min(limit, kMaxScanPageItems)),
                         static_cast<std::uint32_t>(kMaxScanPageBytes),
-                        to_level(request.level()),
+                        level_of(request.level(), bucket),
                         deadline};
         const auto answer = [done](const ClientReadReply& reply) {
           if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
@@ -244,7 +258,7 @@ void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, Leav
 template <typename Request>
 absl::StatusOr<KeyWrite> Operations::checked(const Request& request, const std::string& token,
                                              Condition condition, const storage::Bucket& bucket,
-                                             const StoredFor& stored_for) {
+                                             const StoredFor& stored_for) const {
   auto key = key_in(bucket, request);
   if (!key.ok()) return key.status();
   auto sent = checked_token(token, *key);
@@ -254,7 +268,7 @@ absl::StatusOr<KeyWrite> Operations::checked(const Request& request, const std::
   write->key = *std::move(key);
   write->token = *std::move(sent);
   write->condition = condition;
-  write->level = to_level(request.level());
+  write->level = level_of(request.level(), bucket, condition);
   write->durability = to_durability(request.durability());
   auto id = checked_request_id(request.request_id(), *write);
   if (!id.ok()) return id.status();
@@ -373,8 +387,8 @@ void Operations::scan_range(const v1::ScanRequest& request, Instant deadline,
 void Operations::scan_page(const storage::Bucket& bucket, const ScanRange& range, v1::Level level,
                            ScanPageLimits limits, Instant deadline, PageDone done,
                            std::shared_ptr<const BucketSnapshot> snapshot) const {
-  std::make_shared<PageCall>(shards_, ring_, bucket, range, to_level(level), limits, deadline,
-                             merged(bucket, std::move(done)), std::move(snapshot))
+  std::make_shared<PageCall>(shards_, ring_, bucket, range, level_of(level, bucket), limits,
+                             deadline, merged(bucket, std::move(done)), std::move(snapshot))
       ->start();
 }
 

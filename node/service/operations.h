@@ -39,13 +39,23 @@ struct ScanPageLimits {
   std::uint64_t looked_at = 0;  // in each partition
 };
 
+// What requests need to know of the node that is asked.
+struct AskedNode {
+  NodeIndex self{};
+  Level default_level = Level::kQuorum;
+};
+
 class Operations {
  public:
   // What is given by reference outlives it.
   Operations(
       const Shards& shards, const Ring& ring,
-      Buckets::OlderNode older_node = [](Buckets::Novelty) { return std::string(); })
-      : shards_(shards), ring_(ring), buckets_(shards, ring, merging_, std::move(older_node)) {}
+      Buckets::OlderNode older_node = [](Buckets::Novelty) { return std::string(); },
+      AskedNode node = {})
+      : shards_(shards),
+        ring_(ring),
+        node_(node),
+        buckets_(shards, ring, merging_, std::move(older_node)) {}
 
   void get(const v1::GetRequest& request, Instant deadline, GetDone done) const;
   // Takes the value out of the request, which lives until the answer: nothing is to be held twice for so long.
@@ -73,6 +83,8 @@ class Operations {
   void raise_fence_floor(const v1::RaiseFenceFloorRequest& request, Instant deadline,
                          FloorDone done) const;
 
+  // Of this node; empty if the cluster has no regions.
+  std::string region() const;
   const Buckets& buckets() const { return buckets_; }
   MergeCounters merge_counters() const { return merging_.counters(); }
   // Batches that have ended, the gets in them, and all other operations in them.
@@ -81,6 +93,10 @@ class Operations {
   }
 
  private:
+  // The level at which a read or write is executed, whether or not it names one.
+  Level level_of(v1::Level named, const storage::Bucket& bucket,
+                 Condition condition = Condition::kAlways) const;
+
   // The value that a write stores in a bucket, and when it expires; or why it is refused there.
   using StoredFor = std::function<absl::StatusOr<KeyWrite>(const storage::Bucket&)>;
   static absl::StatusOr<KeyWrite> stored_by(v1::PutRequest& request, const storage::Bucket& bucket);
@@ -88,9 +104,9 @@ class Operations {
                                             const storage::Bucket& bucket);
   // The whole write, but for what its session has seen. Every limit has been checked.
   template <typename Request>
-  static absl::StatusOr<KeyWrite> checked(const Request& request, const std::string& token,
-                                          Condition condition, const storage::Bucket& bucket,
-                                          const StoredFor& stored_for);
+  absl::StatusOr<KeyWrite> checked(const Request& request, const std::string& token,
+                                   Condition condition, const storage::Bucket& bucket,
+                                   const StoredFor& stored_for) const;
   template <typename Request>
   void change(const Request& request, const std::string& token, Condition condition,
               Instant deadline, WriteDone done, StoredFor stored_for) const;
@@ -130,6 +146,7 @@ class Operations {
 
   const Shards& shards_;
   const Ring& ring_;
+  const AskedNode node_;
   const Buckets buckets_;
   mutable std::atomic<std::uint64_t> batches_ = 0;
   mutable std::atomic<std::uint64_t> batched_gets_ = 0;

@@ -23,6 +23,9 @@ constexpr std::int64_t kShortPatienceMs = 50;
 // waited for any more.
 constexpr int kTriesWithoutVoters = 7;
 
+// Between regions a round takes so much longer, and two coordinators must pause as much longer.
+constexpr std::int64_t kFarBackoffFactor = 16;
+
 // For the first heartbeat of a new connection.
 constexpr std::int64_t kClockPatienceMs = 10;
 
@@ -267,15 +270,21 @@ void Rounds::enter(Step& step, Key& key, Stage stage, const std::optional<std::s
   wake_at(key, after_ms(step.now.mono, patience_ms << std::min(key.failures, kMostDoublings)));
 }
 
-// Of those who have not been asked: all, or as many as make a majority.
+// Of those who have not been asked: all, or as many as make a majority, this region's first.
 Envelope::Recipients Rounds::ask_more(Key& key, bool all) {
   Envelope::Recipients to;
-  for (const NodeIndex node : neighbours_.ring.holders(key.partition)) {
-    if (!all && is_majority(key, key.round.asked)) break;
-    if (key.round.asked.has(node) || !neighbours_.is_up(node)) continue;
-    key.round.asked.add(node);
-    to.push_back(node);
-  }
+  const auto ask = [&](bool near) {
+    for (const NodeIndex node : neighbours_.ring.holders(key.partition)) {
+      if (!all && is_majority(key, key.round.asked)) break;
+      if (key.round.asked.has(node) || !neighbours_.is_up(node) ||
+          neighbours_.is_near(node) != near)
+        continue;
+      key.round.asked.add(node);
+      to.push_back(node);
+    }
+  };
+  ask(true);
+  if (neighbours_.ring.has_regions()) ask(false);
   return to;
 }
 
@@ -484,8 +493,9 @@ void Rounds::fail(Step& step, Key& key) {
                  : "a strict key needs a majority, and too few of its replicas can vote: they are "
                    "new, corrupt or short of disk space (`kv status`)");
   // By chance, so that of two coordinators one gets through.
-  pause(key, after_us(step.now.mono,
-                      rng_.between(1, 1000 << std::min(key.failures, kTriesWithoutVoters))));
+  std::int64_t most_us = 1000 << std::min(key.failures, kTriesWithoutVoters);
+  if (key.round.is_superseded && neighbours_.ring.has_regions()) most_us *= kFarBackoffFactor;
+  pause(key, after_us(step.now.mono, rng_.between(1, most_us)));
 }
 
 void Rounds::give_up(Key& key, const std::string& why) {

@@ -54,9 +54,16 @@ Request& own(const Request* request) {
 
 }  // namespace
 
+// So a client that knows only addresses can stay in the region where it began.
+void KeyValueService::tell_region(grpc::CallbackServerContext& context) const {
+  if (const std::string region = operations_.region(); !region.empty())
+    context.AddTrailingMetadata("kv-region", region);
+}
+
 grpc::ServerUnaryReactor* KeyValueService::Get(grpc::CallbackServerContext* context,
                                                const v1::GetRequest* request,
                                                v1::GetResponse* response) {
+  tell_region(*context);
   return serve(admission_, context, request, response,
                [=, this](const auth::Caller&, Instant deadline, const auto& done) {
                  operations_.get(*request, deadline, done);
@@ -66,6 +73,7 @@ grpc::ServerUnaryReactor* KeyValueService::Get(grpc::CallbackServerContext* cont
 grpc::ServerUnaryReactor* KeyValueService::Put(grpc::CallbackServerContext* context,
                                                const v1::PutRequest* request,
                                                v1::WriteResponse* response) {
+  tell_region(*context);
   return serve(
       admission_, context, request, response,
       [=, this](const auth::Caller&, Instant deadline, const auto& done) {
@@ -77,6 +85,7 @@ grpc::ServerUnaryReactor* KeyValueService::Put(grpc::CallbackServerContext* cont
 grpc::ServerUnaryReactor* KeyValueService::Delete(grpc::CallbackServerContext* context,
                                                   const v1::DeleteRequest* request,
                                                   v1::WriteResponse* response) {
+  tell_region(*context);
   return serve(
       admission_, context, request, response,
       [=, this](const auth::Caller&, Instant deadline, const auto& done) {
@@ -88,6 +97,7 @@ grpc::ServerUnaryReactor* KeyValueService::Delete(grpc::CallbackServerContext* c
 grpc::ServerUnaryReactor* KeyValueService::Update(grpc::CallbackServerContext* context,
                                                   const v1::UpdateRequest* request,
                                                   v1::WriteResponse* response) {
+  tell_region(*context);
   return serve(
       admission_, context, request, response,
       [=, this](const auth::Caller&, Instant deadline, const auto& done) {
@@ -99,6 +109,7 @@ grpc::ServerUnaryReactor* KeyValueService::Update(grpc::CallbackServerContext* c
 grpc::ServerUnaryReactor* KeyValueService::Leaves(grpc::CallbackServerContext* context,
                                                   const v1::LeavesRequest* request,
                                                   v1::LeavesResponse* response) {
+  tell_region(*context);
   return serve(admission_, context, request, response,
                [=, this](const auth::Caller&, Instant deadline, const auto& done) {
                  operations_.leaves(*request, deadline, done);
@@ -108,6 +119,7 @@ grpc::ServerUnaryReactor* KeyValueService::Leaves(grpc::CallbackServerContext* c
 grpc::ServerUnaryReactor* KeyValueService::Batch(grpc::CallbackServerContext* context,
                                                  const v1::BatchRequest* request,
                                                  v1::BatchResponse* response) {
+  tell_region(*context);
   auto* reactor = context->DefaultReactor();
   ClientConnections::note_request(*context, request->ByteSizeLong());
   admission_.run_batch(own(request),
@@ -118,6 +130,7 @@ grpc::ServerUnaryReactor* KeyValueService::Batch(grpc::CallbackServerContext* co
 
 grpc::ServerWriteReactor<v1::ScanResponse>* KeyValueService::Scan(
     grpc::CallbackServerContext* context, const v1::ScanRequest* request) {
+  tell_region(*context);
   ClientConnections::note_request(*context, request->ByteSizeLong());
   return new StreamReactor<ScanStream, v1::ScanResponse>(*context, admission_, operations_,
                                                          *request);

@@ -46,6 +46,8 @@ class KeyValueService final : public v1::KeyValue::CallbackService {
                                                      const v1::WatchRequest* request) override;
 
  private:
+  void tell_region(grpc::CallbackServerContext& context) const;
+
   const Admission& admission_;
   const Operations& operations_;
   const Watching& watching_;

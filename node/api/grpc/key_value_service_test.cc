@@ -276,7 +276,8 @@ Request at_unknown_level(Request request) {
 TEST(KeyValueService, AnUnknownLevelDurabilityOrConditionIsRejected) {
   ServiceInProcess service;
   const std::string level =
-      "knows no consistency level 77: use LEVEL_ONE, LEVEL_QUORUM, LEVEL_ALL, or upgrade the node";
+      "knows no consistency level 77: use LEVEL_ONE, LEVEL_QUORUM, LEVEL_ALL, LEVEL_LOCAL, or "
+      "upgrade the node";
   expect_invalid(service.put(at_unknown_level(put_of("k", "v"))).first, level);
   expect_invalid(service.get(at_unknown_level(get_of("k"))).first, level);
   expect_invalid(service.del(at_unknown_level(delete_of("k"))).first, level);
