@@ -21,8 +21,12 @@ literally. In scripts, write "--" before keys and values that may be anything:
   kv put -- "$key" "$value"
 
 Flags that are not given are taken from the environment: KV_ENDPOINTS,
-KV_BUCKET, KV_LEVEL, KV_TIMEOUT, KV_OUTPUT, KV_TLS_AUTHORITY, KV_TLS_CERTIFICATE,
-KV_TLS_KEY, KV_USER, KV_PASSWORD_FILE and KV_PLAIN_PASSWORD.
+KV_REGION, KV_BUCKET, KV_LEVEL, KV_TIMEOUT, KV_OUTPUT, KV_TLS_AUTHORITY,
+KV_TLS_CERTIFICATE, KV_TLS_KEY, KV_USER, KV_PASSWORD_FILE and KV_PLAIN_PASSWORD.
+
+Levels. "local" is a majority of the replicas in the region of the node that is
+asked. Without --level, plain reads and writes take the cluster's default_level.
+Conditions, fww buckets, exports and benchmarks take quorum.
 
 Output. Values go to standard output exactly as stored, with a newline added
 only on a terminal. Everything else goes to standard error. -o json prints one
@@ -88,20 +92,23 @@ CommandLine::CommandLine()
 }
 
 void CommandLine::declare_global_flags() {
-  const Choices<client::Level> levels = {{"one", client::Level::kOne},
-                                         {"quorum", client::Level::kQuorum},
-                                         {"all", client::Level::kAll}};
+  const Choices<client::Level> levels(kLevelNames.begin(), kLevelNames.end());
   const Choices<OutputFormat> outputs = {
       {"raw", OutputFormat::kRaw}, {"json", OutputFormat::kJson}, {"table", OutputFormat::kTable}};
   endpoints_given_ =
       global_.text("--endpoints", "HOST:PORT,...", endpoints_,
                    absl::StrCat("Nodes to talk to, tried in this order [", endpoints_, "]"));
   endpoints_given_.environment("KV_ENDPOINTS");
+  global_
+      .text("--region", "REGION", options_.region,
+            "Prefer its nodes [that of the first node that answers]")
+      .environment("KV_REGION");
   global_.text("--bucket", "BUCKET", options_.bucket, "Bucket of the keys [default]")
       .environment("KV_BUCKET");
-  level_ = global_.choice("--level", options_.level, levels,
-                          "Consistency level: how many replicas must answer [quorum]");
-  level_.environment("KV_LEVEL");
+  global_
+      .choice("--level", options_.level, levels,
+              "Consistency level [quorum, or as the cluster sets]")
+      .environment("KV_LEVEL");
   global_.duration("--timeout", options_.timeout, "Timeout of each request, at most 60s [2s]")
       .environment("KV_TIMEOUT");
   global_.choice("-o,--output", options_.output, outputs, "Output format [raw]")
@@ -164,7 +171,7 @@ absl::Status CommandLine::finish() {
   options_.endpoints = *std::move(endpoints);
   options_.are_default_endpoints = !endpoints_given_.given();
   options_.bucket = std::string(absl::StripAsciiWhitespace(options_.bucket));
-  options_.level_given = level_.given();
+  options_.region = std::string(absl::StripAsciiWhitespace(options_.region));
   if (absl::Status status = client::check_timeout(options_.timeout); !status.ok()) return status;
   if (absl::Status status = chosen().flags->finish(); !status.ok()) return status;
   return chosen().command->check(options_);

@@ -49,7 +49,6 @@ class CommandLine {
   Flags global_;
   std::string endpoints_ = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103";
   Flag endpoints_given_;
-  Flag level_;
   std::map<std::string, Declared> commands_;
 };
 

@@ -135,7 +135,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::create(const ClientOptions& opti
   const auto identity = Identity::make(options.credentials, options.endpoints);
   if (!identity.ok()) return identity.status();
   return std::unique_ptr<Client>(new Client(std::make_unique<OrderedCluster>(
-      options.endpoints, *identity, random_seed(), options.are_guesses)));
+      options.endpoints, *identity, random_seed(), options.are_guesses, options.region)));
 }
 
 absl::StatusOr<std::unique_ptr<Client>> Client::connect(const std::string& address,

@@ -55,6 +55,12 @@ class Cluster {
   // Where to begin to look for all of them; the most promising first.
   virtual std::vector<std::shared_ptr<Node>> nodes() const = 0;
 
+  // Makes nodes() and preferred() begin in the client's region. kInvalidArgument: there is no such region.
+  virtual absl::Status find_region(std::chrono::milliseconds /*timeout*/) {
+    return absl::OkStatus();
+  }
+  virtual std::string region() const = 0;  // empty: not known, or the cluster has none
+
   // For a write without one, so that it can be sent again; empty: it stays without.
   virtual std::string new_request_id() { return {}; }
 

@@ -8,19 +8,21 @@
 #include <utility>
 
 #include "client/src/backoff.h"
+#include "client/src/messages.h"
 
 namespace kv::client {
 
 // One call of run(): its position among the endpoints, and what it has seen so far.
 class OrderedCluster::Request {
  public:
-  Request(OrderedCluster& cluster, RequestKind kind, std::chrono::milliseconds timeout)
+  Request(OrderedCluster& cluster, RequestKind kind, Clock::time_point deadline)
       : cluster_(cluster),
         kind_(kind),
-        deadline_(Clock::now() + timeout),
+        deadline_(deadline),
         index_(cluster.preferred()),
+        list_(cluster.endpoints_.list()),
         backoff_(cluster.next_seed()),
-        turns_(cluster.nodes_.size(), kTurns) {}
+        turns_(list_->nodes.size(), kTurns) {}
 
   std::optional<Failure> run(Attempt attempt) {
     while (true) {
@@ -33,10 +35,13 @@ class OrderedCluster::Request {
       (*stubs)->prepare(context, deadline_);
       const grpc::Status status = attempt(**stubs, context);
       if (status.ok()) {
+        cluster_.endpoints_.note_answer(index_, context);
         prefer(index_);
         return std::nullopt;
       }
       Verdict verdict = judge(status, kind_, node().address());
+      if (verdict.answered) cluster_.endpoints_.note_answer(index_, context);
+      if (verdict.answered && list_->is_near(index_)) home_ = index_;
       if (!verdict.answered) node().drop(*stubs);
       const bool is_unknown = verdict.failure.outcome == Outcome::kUnknown;
       if (is_unknown && (!unknown_.has_value() || verdict.failure.dot.has_value()))
@@ -49,12 +54,22 @@ class OrderedCluster::Request {
   // The second is for a connection that broke under the first.
   static constexpr int kTurns = 2;
 
-  Node& node() { return *cluster_.nodes_[index_]; }
-  std::size_t next_index() const { return (index_ + 1) % cluster_.nodes_.size(); }
+  Node& node() { return *list_->nodes[index_]; }
+  // Other regions come when this one has no turn left.
+  std::size_t next_index() const {
+    const std::size_t count = turns_.size();
+    for (std::size_t i = 1; i <= count; ++i)
+      if (const std::size_t next = (index_ + i) % count; turns_[next] > 0 && list_->is_near(next))
+        return next;
+    return (index_ + 1) % count;
+  }
   bool has_turns_left() const {
     return std::any_of(turns_.begin(), turns_.end(), [](int turns) { return turns > 0; });
   }
-  void prefer(std::size_t index) { cluster_.preferred_.store(index, std::memory_order_relaxed); }
+  // A region that has only rejected this request may serve the next.
+  void prefer(std::size_t index) {
+    cluster_.endpoints_.prefer(list_->is_near(index) ? index : home_.value_or(index));
+  }
 
   // What is left is shared by the endpoints not yet tried and the request itself.
   Clock::time_point connect_deadline() const {
@@ -82,7 +97,7 @@ class OrderedCluster::Request {
     switch (verdict.next) {
       case Next::kReturn:
         // The node may be gone or stuck: others start with the next one.
-        if (!verdict.answered) prefer(next_index());
+        if (!verdict.answered) prefer(list_->after(index_));
         return false;
       case Next::kNextEndpoint:
         if (verdict.answered) refusal_ = verdict.failure;
@@ -128,6 +143,8 @@ class OrderedCluster::Request {
   const RequestKind kind_;
   const Clock::time_point deadline_;
   std::size_t index_;
+  const std::shared_ptr<const Endpoints::List> list_;  // read after `index_`, so it has that node
+  std::optional<std::size_t> home_;                    // a node of the region that has answered
   Backoff backoff_;
   std::optional<Failure> refusal_;  // by one of those passed over
   std::optional<Failure> unknown_;  // an attempt that may have been applied, with its dot if known
@@ -138,18 +155,13 @@ class OrderedCluster::Request {
 
 OrderedCluster::OrderedCluster(const std::vector<std::string>& addresses,
                                const std::shared_ptr<Identity>& identity, std::uint64_t seed,
-                               bool are_guesses)
-    : Cluster(identity, seed) {
-  for (const std::string& address : addresses)
-    nodes_.push_back(std::make_shared<Node>(address, identity, false, are_guesses));
-}
+                               bool are_guesses, std::string region)
+    : Cluster(identity, seed), endpoints_(addresses, identity, are_guesses, std::move(region)) {}
 
 std::optional<Failure> OrderedCluster::run(const Call& call, Attempt attempt) {
-  return Request(*this, call.kind, call.timeout).run(attempt);
-}
-
-void OrderedCluster::leave(std::size_t index) {
-  preferred_.compare_exchange_strong(index, (index + 1) % nodes_.size(), std::memory_order_relaxed);
+  const Clock::time_point deadline = Clock::now() + call.timeout;
+  if (absl::Status status = endpoints_.prepare(deadline); !status.ok()) return to_failure(status);
+  return Request(*this, call.kind, deadline).run(attempt);
 }
 
 }  // namespace kv::client

@@ -1,7 +1,6 @@
 // Asks the addresses that it was given, in that order, from the one that answered last. The rules are in kv/client.h.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -9,6 +8,7 @@
 #include <vector>
 
 #include "client/src/cluster.h"
+#include "client/src/endpoints.h"
 
 namespace kv::client {
 
@@ -17,18 +17,21 @@ class OrderedCluster final : public Cluster {
   // Precondition: `addresses` is not empty, and check_address() accepts each.
   OrderedCluster(const std::vector<std::string>& addresses,
                  const std::shared_ptr<Identity>& identity, std::uint64_t seed,
-                 bool are_guesses = false);
+                 bool are_guesses = false, std::string region = "");
 
   std::optional<Failure> run(const Call& call, Attempt attempt) override;
-  std::vector<std::shared_ptr<Node>> nodes() const override { return nodes_; }
-  std::size_t preferred() const override { return preferred_.load(std::memory_order_relaxed); }
-  void leave(std::size_t index) override;
+  std::vector<std::shared_ptr<Node>> nodes() const override { return endpoints_.list()->nodes; }
+  absl::Status find_region(std::chrono::milliseconds timeout) override {
+    return endpoints_.prepare(Clock::now() + timeout);
+  }
+  std::string region() const override { return endpoints_.region(); }
+  std::size_t preferred() const override { return endpoints_.preferred(); }
+  void leave(std::size_t index) override { endpoints_.leave(index); }
 
  private:
   class Request;
 
-  std::vector<std::shared_ptr<Node>> nodes_;
-  std::atomic<std::size_t> preferred_{0};  // index of the node to try first
+  Endpoints endpoints_;
 };
 
 }  // namespace kv::client

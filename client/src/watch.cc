@@ -202,6 +202,8 @@ Result<std::uint64_t> watch(Cluster& cluster, const WatchOptions& options,
                             const std::function<bool(WatchUpdate&&)>& visit) {
   if (absl::Status status = check_timeout(options.timeout); !status.ok()) return to_failure(status);
   if (absl::Status status = check_watch(options); !status.ok()) return to_failure(status);
+  if (absl::Status status = cluster.find_region(options.timeout); !status.ok())
+    return to_failure(status);
   Visitor<WatchUpdate> visitor(visit);
   Result<std::uint64_t> ended = Watching(cluster, options, visitor).run();
   visitor.rethrow();

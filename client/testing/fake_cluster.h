@@ -35,6 +35,13 @@ class FakeCluster {
     tell_layout(addresses());
   }
 
+  // One node for each entry.
+  explicit FakeCluster(const std::vector<std::string>& regions) : FakeCluster(regions.size()) {
+    regions_ = regions;
+    for (std::size_t i = 0; i < regions.size(); ++i) nodes_[i]->set_region(regions[i]);
+    tell_layout(addresses());
+  }
+
   FakeNode& node(std::size_t i) { return *nodes_[i]; }
   std::vector<std::string> addresses() const {
     std::vector<std::string> addresses;
@@ -45,9 +52,19 @@ class FakeCluster {
   // What each node says of where the members are.
   void tell_layout(const std::vector<std::string>& addresses) {
     v1::LayoutResponse layout = layout_of(addresses);
+    v1::StatusResponse status;
+    for (std::size_t i = 0; i < regions_.size(); ++i) {
+      layout.mutable_members(static_cast<int>(i))->set_region(regions_[i]);
+      auto* member = status.add_members();
+      member->set_id("n" + std::to_string(i + 1));
+      member->set_client_address(addresses[i]);
+      member->set_region(regions_[i]);
+    }
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       layout.set_id("n" + std::to_string(i + 1));
       nodes_[i]->set_layout(layout);
+      status.set_id(layout.id());
+      if (!regions_.empty()) nodes_[i]->set_status(status);
     }
   }
   FakeStore& store() { return *store_; }
@@ -55,6 +72,7 @@ class FakeCluster {
  private:
   std::shared_ptr<FakeStore> store_ = std::make_shared<FakeStore>();
   std::vector<std::unique_ptr<FakeNode>> nodes_;
+  std::vector<std::string> regions_;
 };
 
 }  // namespace kv::client::testing

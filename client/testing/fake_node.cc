@@ -340,6 +340,8 @@ std::optional<grpc::Status> FakeNode::before(const std::string& method,
     const std::lock_guard lock(mutex_);
     ++calls_[method];
   }
+  if (const std::string region = get(region_); !region.empty())
+    context.AddTrailingMetadata("kv-region", region);
   const Hook hook = get(hook_);
   return hook ? hook(method, context) : std::nullopt;
 }

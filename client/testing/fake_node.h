@@ -84,6 +84,7 @@ class FakeNode {
   void set_watch_hook(WatchHook hook) { set(watch_hook_, std::move(hook)); }
   // What it says when it is asked how it is; at first, that it is well.
   void set_well(bool is_well);
+  void set_region(std::string region) { set(region_, std::move(region)); }  // that its answers name
   void set_page_entries(int entries) { set(page_entries_, entries); }
   void set_status(v1::StatusResponse response) { set(status_, std::move(response)); }
   void set_conflicts(v1::ConflictsResponse response) { set(conflicts_, std::move(response)); }
@@ -135,6 +136,7 @@ class FakeNode {
   PageHook page_hook_;
   WatchHook watch_hook_;
   int page_entries_ = 2;
+  std::string region_;
   v1::StatusResponse status_;
   v1::ListBucketsResponse buckets_;
   v1::ConflictsResponse conflicts_;

@@ -26,6 +26,7 @@ ExitCode drop_bucket(const std::string& name, bool is_sure, const Options& optio
                      client::Client& client, Console& console) {
   Options own = options;
   own.bucket = name;
+  own.level = level_or(options, client::Level::kQuorum);
   DeletePrinter printer(own, console);
   const auto buckets = client.buckets(own.timeout);
   if (!buckets.ok()) return report(buckets.failure(), true, options.output, console);

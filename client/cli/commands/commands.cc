@@ -57,7 +57,7 @@ ExitCode ClientCommand::run(const Options& options, Console& console) {
 
 ExitCode ClientCommand::run_with_client(const Options& options, Console& console) {
   if (console.kept != nullptr && console.kept->endpoints == options.endpoints &&
-      console.kept->credentials == options.credentials) {
+      console.kept->credentials == options.credentials && console.kept->region == options.region) {
     const auto began = std::chrono::steady_clock::now();
     const ExitCode code = ask(options, console.kept->client, console);
     console.kept->took = std::chrono::steady_clock::now() - began;
@@ -66,7 +66,8 @@ ExitCode ClientCommand::run_with_client(const Options& options, Console& console
   absl::StatusOr<std::unique_ptr<client::Client>> client =
       client::Client::create({.endpoints = options.endpoints,
                               .are_guesses = options.are_default_endpoints,
-                              .credentials = options.credentials});
+                              .credentials = options.credentials,
+                              .region = options.region});
   if (!client.ok()) return report_usage(client.status(), options.output, console);
   const ExitCode code = ask(options, **client, console);
   // Otherwise gRPC would end its threads one by one, which takes as long as the request did.

@@ -20,6 +20,7 @@ struct KeptClient {
   std::chrono::steady_clock::duration
       took{};  // the last command, from its first request to its last
   client::Credentials credentials{};
+  std::string region{};
 };
 
 struct Console {

@@ -270,7 +270,7 @@ TEST_F(DelCommand, TakesAwkwardKeysAsTheyAre) {
   EXPECT_EQ(run({"del", "YQ==", "Yg==", "--base64"}).code, 0);
   EXPECT_EQ(node_.store().all().size(), 1U);
   EXPECT_EQ(run({"get", "[k]", "--level", "[one]"}).err,
-            "kv: --level: \"[one]\" is not one of one|quorum|all\nsee kv get --help\n");
+            "kv: --level: \"[one]\" is not one of one|local|quorum|all\nsee kv get --help\n");
 }
 
 }  // namespace

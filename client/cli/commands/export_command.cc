@@ -284,8 +284,10 @@ class Export : public ClientCommand {
 
   std::optional<client::Failure> write_snapshot(const std::string& bucket, const Options& options,
                                                 client::Client& client, Exporter& exporter) const {
-    client::ScanOptions scan{
-        .bucket = bucket, .level = options.level, .timeout = options.timeout, .prefix = prefix_};
+    client::ScanOptions scan{.bucket = bucket,
+                             .level = level_or(options, client::Level::kQuorum),
+                             .timeout = options.timeout,
+                             .prefix = prefix_};
     const client::Result<client::Snapshot> snapshot = client.take_snapshot(scan);
     if (snapshot.ok()) {
       scan.snapshot = snapshot->name;

@@ -73,7 +73,7 @@ class Flags {
               const std::function<absl::Status(const std::string& text)>& take,
               Description description);
 
-  // One of several values, in capitals or not. They are shown as "one|quorum|all", which is also where the completion scripts
+  // One of several values, in capitals or not. They are shown as "raw|json|table", which is also where the completion scripts
   // find them. `advice`: what else an error says, for a value that is none of them.
   template <typename T, typename Target>
   Flag choice(const std::string& name, Target& target, const Choices<T>& choices,

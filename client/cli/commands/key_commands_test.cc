@@ -394,7 +394,7 @@ TEST_F(KeyCommands, FlagsStandAnywhereAndComeFromTheEnvironment) {
   EXPECT_EQ(run({"get", "--level=all", "k", "--bucket", "b2"}).code, 1);
   EXPECT_EQ(node_.last_get().level(), v1::LEVEL_ALL);
   EXPECT_EQ(run({"get", "k"}).code, 1);
-  EXPECT_EQ(node_.last_get().level(), v1::LEVEL_QUORUM);
+  EXPECT_EQ(node_.last_get().level(), v1::LEVEL_UNSPECIFIED);
   EXPECT_EQ(node_.last_get().bucket(), "default");
   set_environment("KV_LEVEL", "one");
   set_environment("KV_BUCKET", "b3");
@@ -439,8 +439,8 @@ TEST_F(KeyCommands, UsageErrors) {
 TEST_F(KeyCommands, HelpAndVersion) {
   const CliResult help = run({"--help"});
   EXPECT_EQ(help.code, 0);
-  for (const char* text :
-       {"put", "completion", "KV_ENDPOINTS", "Exit codes", "Examples", "--level one|quorum|all"}) {
+  for (const char* text : {"put", "completion", "KV_ENDPOINTS", "Exit codes", "Examples",
+                           "--level one|local|quorum|all"}) {
     EXPECT_NE(help.out.find(text), std::string::npos) << text;
   }
   for (const char* command : {"put", "get", "del", "scan", "import", "export", "completion"}) {

@@ -1,8 +1,10 @@
 // What the flags say that more than one command has. What only one has is in that command's file.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/credentials.h"
@@ -18,15 +20,34 @@ struct Options {
   std::vector<std::string> endpoints{};
   bool are_default_endpoints = false;  // nobody has named any
   std::string bucket = "default";
-  client::Level level = client::Level::kQuorum;
-  bool level_given = false;
+  client::Level level = client::Level::kDefault;
   std::chrono::milliseconds timeout = client::kDefaultTimeout;
   OutputFormat output = OutputFormat::kRaw;
   bool base64 = false;                   // keys and values are given and printed as base64
   std::vector<std::string> arguments{};  // as they were typed
   client::Credentials credentials{};     // with the password only in ClientCommand::ask()
   std::string password_file{};
+  std::string region{};  // empty: that of the first node that answers
 };
+
+// As --level takes them.
+inline constexpr std::array<std::pair<const char*, client::Level>, 4> kLevelNames = {
+    {{"one", client::Level::kOne},
+     {"local", client::Level::kLocal},
+     {"quorum", client::Level::kQuorum},
+     {"all", client::Level::kAll}}};
+
+// Empty for kDefault.
+inline std::string name_of(client::Level level) {
+  for (const auto& [name, each] : kLevelNames)
+    if (each == level) return name;
+  return "";
+}
+
+// For commands that do not follow the cluster's default.
+inline client::Level level_or(const Options& options, client::Level unnamed) {
+  return options.level == client::Level::kDefault ? unnamed : options.level;
+}
 
 // What a write takes beside its key and value. Each command has flags for some of it.
 struct WriteFlags {

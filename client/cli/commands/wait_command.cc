@@ -50,7 +50,7 @@ class Wait : public ClientCommand {
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
-    const client::Level level = options.level_given ? options.level : client::Level::kAll;
+    const client::Level level = level_or(options, client::Level::kAll);
     const auto receipt = client.wait(dot_, level, durability_, options.timeout);
     if (!receipt.ok()) return report(receipt.failure(), false, options.output, console);
     if (options.output == OutputFormat::kJson)

@@ -45,11 +45,7 @@ std::string history_file() {
   return home == nullptr ? "" : absl::StrCat(home, "/.local/state/kv/history");
 }
 
-const char* name_of(client::Level level) {
-  return level == client::Level::kOne ? "one" : level == client::Level::kQuorum ? "quorum" : "all";
-}
-
-const char* name_of(OutputFormat format) {
+const char* name_of_format(OutputFormat format) {
   return format == OutputFormat::kRaw ? "raw" : format == OutputFormat::kJson ? "json" : "table";
 }
 
@@ -102,11 +98,11 @@ class Shell {
   Shell(const Options& options, client::Client& client, Console& console)
       : console_(console),
         printed_(console.out),
-        kept_{options.endpoints, client, {}, options.credentials},
+        kept_{options.endpoints, client, {}, options.credentials, options.region},
         settings_{{{"BUCKET", "--bucket", options.bucket},
-                   {"LEVEL", "--level", options.level_given ? name_of(options.level) : ""},
+                   {"LEVEL", "--level", name_of(options.level)},
                    {"TIMEOUT", "--timeout", absl::StrCat(options.timeout.count(), "ms")},
-                   {"OUTPUT", "--output", name_of(options.output)}}},
+                   {"OUTPUT", "--output", name_of_format(options.output)}}},
         endpoints_(options.are_default_endpoints ? "" : absl::StrJoin(options.endpoints, ",")) {}
 
   // The exit code of the last line that failed; a person has seen it.
@@ -213,6 +209,7 @@ class Shell {
         all.insert(all.end(), {setting.flag, setting.value});
     for (const auto& [flag, value] : login_flags())
       if (!is_given(flag)) all.insert(all.end(), {flag, value});
+    if (!is_given("--region")) all.insert(all.end(), {"--region", kept_.region});
     if (kept_.credentials.plain_password && !is_given("--plaintext-password"))
       all.emplace_back("--plaintext-password");
     all.insert(all.end(), words.begin(), words.end());
@@ -229,7 +226,8 @@ class Shell {
 
   void set(Setting& setting, const Words& words) {
     if (words.size() == 1) {
-      console_.out << (setting.value.empty() ? "not set: quorum, and all for wait" : setting.value)
+      console_.out << (setting.value.empty() ? "not set: the cluster's default, and all for wait"
+                                             : setting.value)
                    << "\n";
       console_.out.flush();
       return;
@@ -247,7 +245,7 @@ class Shell {
   }
 
   void help() {
-    console_.out << "BUCKET x, LEVEL one|quorum|all, TIMEOUT 5s, OUTPUT raw|json|table\n"
+    console_.out << "BUCKET x, LEVEL one|local|quorum|all, TIMEOUT 5s, OUTPUT raw|json|table\n"
                     "                 hold for all that follows; alone they tell what is set\n"
                     "EXIT             or Ctrl-D\n"
                     "Values with spaces need quotes. Tab completes commands and keys.\n\n"
@@ -267,7 +265,7 @@ class Shell {
       for (const Setting& setting : settings_) all.emplace_back(setting.name);
       for (const CommandEntry& command : all_commands()) all.emplace_back(command.name);
     } else if (before->size() == 1 && before->front() == "LEVEL") {
-      all = {"one", "quorum", "all"};
+      for (const auto& [name, level] : kLevelNames) all.emplace_back(name);
     } else {
       all = keys(word);
     }
@@ -325,9 +323,10 @@ stay open:
   ok dot=e91c5f0a3b2d4c66:1 acks=2
   (0.9 ms)
 
-BUCKET x, LEVEL one|quorum|all, TIMEOUT 5s and OUTPUT raw|json|table hold for all
-that follows. The Tab key completes commands and keys; the arrow keys bring back
-earlier lines, also those of the last time ($XDG_STATE_HOME/kv/history).
+BUCKET x, LEVEL one|local|quorum|all, TIMEOUT 5s and OUTPUT raw|json|table hold
+for all that follows. The Tab key completes commands and keys; the arrow keys
+bring back earlier lines, also those of the last time
+($XDG_STATE_HOME/kv/history).
 
 Without a terminal it reads commands from standard input. The exit code is that
 of the last one that failed.

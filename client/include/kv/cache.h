@@ -45,7 +45,7 @@ enum class Writing : std::uint8_t { kThrough, kBack };
 
 struct CacheOptions {
   std::string bucket{};  // empty: "default"
-  Level level = Level::kQuorum;
+  Level level = Level::kDefault;
   std::chrono::milliseconds timeout = kDefaultTimeout;  // of each request
   std::size_t max_bytes = 64 << 20;                     // of what is kept
   std::chrono::milliseconds ttl{60'000};

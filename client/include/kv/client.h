@@ -22,6 +22,7 @@
 //   a node says UNAVAILABLE         (it reaches too few replicas, or its clock is off) the next one is tried, each once
 //   a node says anything else       returned at once
 //   none can be reached             Failure with `reached` false
+// With regions, those of the client's region come first. While it is elsewhere, it checks their health every 2 s, and returns.
 // A watch is of one node; see watch(). All this is so for create(); a client made by connect() does more by itself: kv/connect.h.
 //
 // Errors come as Failure (kv/types.h), never as an exception. Functions that you give to the library may throw:
@@ -56,6 +57,9 @@ struct ClientOptions {
   // The endpoints are guesses: where status() and others ask all nodes, one that does not answer and that no member names is no node.
   bool are_guesses = false;
   Credentials credentials{};
+  // Its nodes are tried first, also those that are not among `endpoints`. Empty: that of the first node that answers. Requests fail with
+  // kInvalidArgument if the cluster has only other regions.
+  std::string region{};
 };
 
 class BatchPipeline;
@@ -156,7 +160,7 @@ class Client {
   Result<std::uint64_t> watch(const WatchOptions& options,
                               const std::function<bool(WatchUpdate&&)>& visit);
 
-  // Waits until as many replicas have the write as `level` says; on their disks, with Durability::kDisk. After the timeout
+  // Waits until as many replicas have the write as `level` says (kLocal: of this client's region); on their disks, with Durability::kDisk. After the timeout
   // the receipt says who has it, and is not satisfied.
   Result<Receipt> wait(const Dot& dot, Level level, Durability durability,
                        std::chrono::milliseconds timeout = kDefaultTimeout);

@@ -3,6 +3,8 @@
 // Finding nodes    One address that answers is enough: the client learns from it all members, and which of them hold which keys, and
 //                  follows changes. A request goes to a node that holds its key. If the members cannot be reached from here, as behind a
 //                  load balancer, all goes to the addresses that were given.
+// Regions          Requests stay in one region. One goes to another region only if no node there is well, or all have failed to serve it.
+//                  Later requests return as soon as one is well. Hedges stay in the region.
 // Balancing        Among the key's nodes that are well, as Balancing says. A node is well while the standard health service says so and
 //                  requests get answers.
 // Repetition       What failed is sent again, to another node, after exponentially growing pauses with full jitter: reads, and writes too,
@@ -59,6 +61,9 @@ struct ConnectOptions {
   // the client.
   std::function<void(const std::string& line)> log{};
   Credentials credentials{};
+  // Where this client is. Empty: in that of the first node that answers. connect() fails with kInvalidArgument if the cluster has only
+  // other regions.
+  std::string region{};
 };
 
 struct ClientCounters {

@@ -184,7 +184,7 @@ struct Session {
 
 struct ReadOptions {
   std::string bucket{};  // empty: "default"
-  Level level = Level::kQuorum;
+  Level level = Level::kDefault;
   std::chrono::milliseconds timeout = kDefaultTimeout;  // more than 0, at most a minute
   Session* session = nullptr;                           // outlives the request
   // With Balancing::kSticky (kv/connect.h): requests with the same text, such as a user's address, go to the same of a key's nodes.
@@ -201,7 +201,7 @@ enum class Condition {
 
 struct WriteOptions {
   std::string bucket{};
-  Level level = Level::kQuorum;
+  Level level = Level::kDefault;
   std::chrono::milliseconds timeout = kDefaultTimeout;
   // From a read of the same key. Empty: the bucket's policy decides what the write supersedes.
   std::string token{};
@@ -271,7 +271,7 @@ struct Operation {
 
 struct BatchOptions {
   std::string bucket{};
-  Level level = Level::kQuorum;
+  Level level = Level::kDefault;
   std::chrono::milliseconds timeout = kDefaultTimeout;
   Durability durability = Durability::kOs;
 };
@@ -282,7 +282,7 @@ using OperationResult = Result<OperationAnswer>;
 
 struct ScanOptions {
   std::string bucket{};
-  Level level = Level::kQuorum;
+  Level level = Level::kDefault;
   // Of each request that the scan is made of: the longest wait without one more key arriving, not
   // the whole scan's.
   std::chrono::milliseconds timeout = kDefaultTimeout;

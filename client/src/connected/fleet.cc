@@ -39,9 +39,15 @@ Fleet::Name Fleet::add(const Node& node) {
   return places_.size() - 1;
 }
 
-Fleet::Rank Fleet::rank(const Place& place, bool is_preferred, Time now) {
+bool Fleet::is_far(const Place& place) const {
+  return !home_.empty() && !place.node.region.empty() && place.node.region != home_;
+}
+
+Fleet::Rank Fleet::rank(const Place& place, bool is_preferred, Time now) const {
   if (place.is_gone || !place.has_been_well || !place.breaker.would_take(now)) return Rank::kNone;
-  if (!place.is_well || now < place.avoid_until) return Rank::kIll;
+  if (!place.is_well) return Rank::kIll;
+  if (now < place.avoid_until) return home_.empty() || is_far(place) ? Rank::kIll : Rank::kAvoided;
+  if (is_far(place)) return is_preferred ? Rank::kFarPreferred : Rank::kFarOther;
   if (place.node.id.empty()) return Rank::kGiven;
   return is_preferred ? Rank::kPreferred : Rank::kOther;
 }

@@ -29,6 +29,7 @@ class Fleet {
     std::string id{};  // empty: the address that the caller gave, where it is no member's
     std::string address{};
     std::uint32_t weight = 1;
+    std::string region{};  // empty: not known, or the cluster has none
   };
 
   Fleet(const ConnectOptions& options, std::uint64_t seed)
@@ -40,8 +41,13 @@ class Fleet {
   void remove(Name name) { places_[name].is_gone = true; }
   const Node& node(Name name) const { return places_[name].node; }
 
-  // Who gets the next call: one of `preferred`, else of the others, that is well; then one that may be. None: all have been tried or are
-  // left alone. end() must follow.
+  void set_region(Name name, std::string region) { places_[name].node.region = std::move(region); }
+  void set_home(std::string region) { home_ = std::move(region); }
+  const std::string& home() const { return home_; }  // the client's region; empty: none
+  bool is_far(Name name) const { return is_far(places_[name]); }
+
+  // Who gets the next call: one of `preferred`, else of the others, that is well, first in the client's region; then one that may be.
+  // None: all have been tried or are left alone. end() must follow.
   std::optional<Name> take(absl::Span<const Name> preferred, absl::Span<const Name> tried,
                            std::string_view sticky_to, Time now);
 
@@ -85,10 +91,20 @@ class Fleet {
     std::uint64_t answers = 0;
     std::uint64_t failures = 0;
   };
-  // The first is the best.
-  enum class Rank : std::uint8_t { kPreferred, kOther, kGiven, kIll, kNone };
+  // The first is the best. An avoided node of the region comes before other regions: it may lack only them.
+  enum class Rank : std::uint8_t {
+    kPreferred,
+    kOther,
+    kGiven,
+    kAvoided,
+    kFarPreferred,
+    kFarOther,
+    kIll,
+    kNone
+  };
 
-  static Rank rank(const Place& place, bool is_preferred, Time now);
+  bool is_far(const Place& place) const;
+  Rank rank(const Place& place, bool is_preferred, Time now) const;
   static std::string name_of(const Place& place);
   void set_well(Place& place, bool is_well);
   void note_silence(Place& place, Time now);
@@ -96,6 +112,7 @@ class Fleet {
 
   const BreakerOptions breaker_;
   Balancer balancer_;
+  std::string home_;
   std::deque<Place> places_;  // by name
   Balancer::Endpoints candidates_;
   std::vector<Name> names_;  // of those

@@ -45,6 +45,7 @@ v1::LayoutResponse members_of(const v1::StatusResponse& status) {
     added->set_id(member.id());
     added->set_client_address(member.client_address());
     added->set_zone(member.zone());
+    added->set_region(member.region());
   }
   return layout;
 }

@@ -9,6 +9,7 @@
 #include "client/src/callback.h"
 #include "client/src/connected/health.h"
 #include "client/src/connected/hedged_get.h"
+#include "client/src/regions.h"
 #include "kv/limits.h"
 
 namespace kv::client {
@@ -66,7 +67,10 @@ absl::StatusOr<std::unique_ptr<Router>> Router::connect(const std::vector<std::s
   if (!identity.ok()) return identity.status();
   std::unique_ptr<Router> router(new Router(addresses, options, *identity, seed));
   if (absl::Status found = router->find_members(options.timeout); !found.ok()) return found;
-  router->look_after(std::min(options.timeout, kHealthTimeout));
+  // Other regions are waited for only if they may be needed at once.
+  const milliseconds patience = std::min(options.timeout, kHealthTimeout);
+  if (!router->look_after(patience, true) && !router->region().empty())
+    router->look_after(patience);
   router->thread_ = std::thread([router = router.get()] { router->keep_looking(); });
   return router;
 }
@@ -112,6 +116,11 @@ void Router::end(const Taken& taken, Fleet::End how) {
   const Clock::time_point now = Clock::now();
   const std::lock_guard lock(mutex_);
   fleet_.end(taken.name, how, duration_cast<microseconds>(now - taken.sent), now);
+}
+
+bool Router::leaves_region(const Taken& from, const Taken& to) const {
+  const std::lock_guard lock(mutex_);
+  return fleet_.is_far(to.name) && !fleet_.is_far(from.name);
 }
 
 Failure Router::refuse() {
@@ -232,7 +241,7 @@ grpc::Status Router::send_get(const Call& call, const v1::GetRequest& request, T
     other = take(call, tried);
     if (!other.has_value()) return nullptr;
     auto stubs = other->node->connect(Clock::now());  // no time for a new connection
-    if (!stubs.ok()) {
+    if (!stubs.ok() || leaves_region(taken, *other)) {
       end(*other, Fleet::End::kUnused);
       other.reset();
       return nullptr;
@@ -265,11 +274,20 @@ std::string Router::new_request_id() {
 std::vector<std::shared_ptr<Node>> Router::nodes() const {
   const std::lock_guard lock(mutex_);
   std::vector<std::shared_ptr<Node>> well;
+  std::vector<std::shared_ptr<Node>> far;
   std::vector<std::shared_ptr<Node>> others;
-  for (const Fleet::Name name : members_)
-    (fleet_.is_well(name) ? well : others).push_back(nodes_[name]);
+  for (const Fleet::Name name : members_) {
+    auto& if_well = fleet_.is_far(name) ? far : well;
+    (fleet_.is_well(name) ? if_well : others).push_back(nodes_[name]);
+  }
+  well.insert(well.end(), far.begin(), far.end());
   well.insert(well.end(), others.begin(), others.end());
   return well;
+}
+
+std::string Router::region() const {
+  const std::lock_guard lock(mutex_);
+  return fleet_.home();
 }
 
 absl::Status Router::find_members(milliseconds timeout) {
@@ -294,6 +312,8 @@ absl::Status Router::find_members(milliseconds timeout) {
       reasons.emplace_back(layout.status().message());
       continue;
     }
+    if (cluster_.empty())  // later the region may be given up, and its clients go on elsewhere
+      if (absl::Status status = check_region(*layout, options_.region); !status.ok()) return status;
     if (layout->members_size() == 0 || learn(*node, *layout)) return absl::OkStatus();
     reasons.push_back(
         absl::StrCat(node->address(), ": belongs to another cluster, ", layout->cluster()));
@@ -329,6 +349,9 @@ bool Router::learn(const Node& from, const v1::LayoutResponse& layout) {
     nodes_.push_back(as_given < addresses_.size() ? nodes_[as_given]
                                                   : std::make_shared<Node>(address, identity()));
   }
+  for (int i = 0; i < layout.members_size(); ++i)
+    fleet_.set_region(members[static_cast<std::size_t>(i)], layout.members(i).region());
+  choose_region(layout);
   places_ = std::make_shared<const Places>(layout, members);
   version_ = layout.version();
   cluster_ = layout.cluster();
@@ -338,6 +361,7 @@ bool Router::learn(const Node& from, const v1::LayoutResponse& layout) {
     const std::string& id = fleet_.node(name).id;
     if (nodes_[name].get() != &from || (!id.empty() && id != layout.id())) continue;
     fleet_.trust(name);
+    fleet_.set_region(name, region_of(layout, layout.id()));
     recognized_.insert(name);
   }
   for (const Fleet::Name name : members_)
@@ -346,12 +370,21 @@ bool Router::learn(const Node& from, const v1::LayoutResponse& layout) {
   return true;
 }
 
-bool Router::look_after(milliseconds timeout) {
+// A running cluster may get regions, or lose one.
+void Router::choose_region(const v1::LayoutResponse& layout) {
+  if (first_id_.empty()) first_id_ = layout.id();
+  for (const std::string& region : {options_.region, fleet_.home(), region_of(layout, first_id_)})
+    if (has_region(layout, region)) return fleet_.set_home(region);
+  fleet_.set_home(region_of(layout, layout.id()));
+}
+
+bool Router::look_after(milliseconds timeout, bool only_near) {
   std::vector<Fleet::Name> names;
   std::vector<std::shared_ptr<Node>> asked;
   {
     const std::lock_guard lock(mutex_);
     names = fleet_.in_question(Clock::now());
+    if (only_near) std::erase_if(names, [this](Fleet::Name name) { return fleet_.is_far(name); });
     for (const Fleet::Name name : names) asked.push_back(nodes_[name]);
   }
   std::vector<bool> are_well = ask_health(asked, timeout);

@@ -33,6 +33,7 @@ class Router final : public Cluster {
   std::optional<Failure> get(const Call& call, const v1::GetRequest& request,
                              v1::GetResponse& response) override;
   std::vector<std::shared_ptr<Node>> nodes() const override;
+  std::string region() const override;
   std::string new_request_id() override;
   ClientCounters counters() const override;
 
@@ -53,6 +54,7 @@ class Router final : public Cluster {
   std::optional<Failure> run_course(const Call& call, Send send);
   std::optional<Taken> take(const Call& call, absl::Span<const std::size_t> tried);
   void end(const Taken& taken, Fleet::End how);
+  bool leaves_region(const Taken& from, const Taken& to) const;
   Failure refuse();
   grpc::Status send_get(const Call& call, const v1::GetRequest& request, Taken& taken,
                         Clock::time_point until, v1::GetResponse& response);
@@ -60,7 +62,9 @@ class Router final : public Cluster {
   absl::Status find_members(std::chrono::milliseconds timeout);
   // False: it is another cluster's.
   bool learn(const Node& from, const v1::LayoutResponse& layout);
-  bool look_after(std::chrono::milliseconds timeout);  // true: all are well
+  void choose_region(const v1::LayoutResponse& layout);  // with the mutex held
+  // True: all that were asked are well.
+  bool look_after(std::chrono::milliseconds timeout, bool only_near = false);
   bool is_who_it_should_be(Fleet::Name name, Node& node, std::chrono::milliseconds timeout);
   void keep_looking();
   void tell_news();
@@ -76,6 +80,7 @@ class Router final : public Cluster {
   std::shared_ptr<const Places> places_ = std::make_shared<const Places>();
   std::set<Fleet::Name> recognized_;  // those that have said who they are
   std::uint64_t version_ = 0;         // of the layout
+  std::string first_id_;              // of the first node that has answered
   RetryBudget repetitions_;
   RetryBudget hedges_;
   Late late_;

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "client/src/messages.h"
+#include "client/src/regions.h"
 #include "client/src/survey/members.h"
 #include "kv/client.h"
 
@@ -60,11 +61,24 @@ std::size_t needed(Level level, std::size_t replicas) {
   return level == Level::kOne ? 1 : level == Level::kAll ? replicas : replicas / 2 + 1;
 }
 
-bool satisfied(const Receipt& receipt, Level level, Durability durability) {
+// Whose replicas count at LOCAL. Empty: all do.
+std::string local_region(const Cluster& cluster, const Survey& survey) {
+  std::vector<std::string> addresses;
+  for (const std::shared_ptr<Node>& node : cluster.nodes()) addresses.push_back(node->address());
+  const std::string first = first_region(survey.found(), addresses);
+  return first.empty() || cluster.region().empty() ? first : cluster.region();
+}
+
+bool satisfied(const Receipt& receipt, Level level, Durability durability, const Survey& survey,
+               const std::string& region) {
+  std::size_t counted = 0;
   std::size_t have = 0;
-  for (const Receipt::Replica& replica : receipt.replicas)
+  for (const Receipt::Replica& replica : receipt.replicas) {
+    if (!region.empty() && region_of(survey.found(), replica.id) != region) continue;
+    ++counted;
     have += durability == Durability::kDisk ? replica.durable : replica.applied;
-  return receipt.known && have >= needed(level, receipt.replicas.size());
+  }
+  return receipt.known && have >= needed(level, counted);
 }
 
 Convergence convergence_of(const std::vector<MemberAnswer<v1::ClocksResponse>>& answers) {
@@ -164,13 +178,17 @@ Result<Receipt> Client::wait(const Dot& dot, Level level, Durability durability,
                              std::chrono::milliseconds timeout) {
   if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
   const Clock::time_point deadline = Clock::now() + timeout;
+  if (level == Level::kLocal)
+    if (absl::Status status = cluster_->find_region(share_of(deadline, 2)); !status.ok())
+      return to_failure(status);
   Survey survey(cluster_->nodes(), share_of(deadline, 2), Survey::Strangers::kAsked);
+  const std::string region = level == Level::kLocal ? local_region(*cluster_, survey) : "";
   v1::HoldsRequest request;
   *request.add_dots() = to_message(dot);
   while (true) {
     const auto answers = ask_holds(survey, request, look_time(deadline));
     Receipt receipt = receipt_of(answers);
-    receipt.satisfied = satisfied(receipt, level, durability);
+    receipt.satisfied = satisfied(receipt, level, durability, survey, region);
     if (receipt.satisfied) return receipt;
     if (!has_time_for_another(deadline) || is_denied(answers)) {
       if (auto failure = check_reached(answers); failure.has_value()) return *std::move(failure);

@@ -35,10 +35,9 @@ class Survey {
   // `timeout`: for finding out who they are, which takes two questions.
   Survey(const std::vector<std::shared_ptr<Node>>& endpoints, std::chrono::milliseconds timeout,
          Strangers strangers = Strangers::kLeftOut) {
-    std::vector<NodeStatus> found = collect_status(endpoints, (timeout + Milliseconds(1)) / 2);
-    if (strangers == Strangers::kLeftOut) take_strangers(found);
-    for (const NodeStatus& status : found) {
-      ids_.push_back(status.id);
+    found_ = collect_status(endpoints, (timeout + Milliseconds(1)) / 2);
+    if (strangers == Strangers::kLeftOut) take_strangers(found_);
+    for (const NodeStatus& status : found_) {
       nodes_.push_back(std::make_unique<Node>(status.address, endpoints.front()->identity()));
       asked_.push_back(nodes_.back().get());
     }
@@ -50,14 +49,16 @@ class Survey {
     std::vector<MemberAnswer<Response>> named;
     named.reserve(answers.size());
     for (std::size_t i = 0; i < answers.size(); ++i)
-      named.push_back({std::move(answers[i]), ids_[i]});
+      named.push_back({std::move(answers[i]), found_[i].id});
     return named;
   }
+
+  const std::vector<NodeStatus>& found() const { return found_; }
 
  private:
   using Milliseconds = std::chrono::milliseconds;
 
-  std::vector<std::string> ids_;  // of `nodes_`; empty where nobody names it
+  std::vector<NodeStatus> found_;  // one for each of `nodes_`
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Node*> asked_;
 };

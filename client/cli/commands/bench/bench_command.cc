@@ -12,6 +12,7 @@
 #include "client/cli/commands/output.h"
 #include "client/cli/text/human.h"
 #include "client/src/load/generator.h"
+#include "client/src/regions.h"
 #include "kv/limits.h"
 
 namespace kv::cli {
@@ -53,13 +54,24 @@ Json quantiles(const client::load::Histogram& latency) {
           {"max", in_microseconds(latency.max())}};
 }
 
-// If nobody has named any, those that the cluster has.
+// If nobody has named any, or none of the region, those that the cluster has there.
 std::vector<std::string> measured_nodes(const Options& options, client::Client& client) {
-  if (!options.are_default_endpoints) return options.endpoints;
-  std::vector<std::string> addresses;
-  for (const client::NodeStatus& node : client.status(options.timeout))
-    addresses.push_back(node.address);
-  return addresses;
+  if (!options.are_default_endpoints && options.region.empty()) return options.endpoints;
+  const std::vector<client::NodeStatus> nodes = client.status(options.timeout);
+  std::string region = client::first_region(nodes, options.endpoints);
+  if (region.empty() && !options.are_default_endpoints) return options.endpoints;
+  if (!region.empty() && !options.region.empty()) region = options.region;
+  std::vector<std::string> members;
+  std::vector<std::string> named;
+  for (const client::NodeStatus& node : nodes) {
+    if (!region.empty() && client::region_of(nodes, node.id) != region) continue;
+    members.push_back(node.address);
+    if (!options.are_default_endpoints && std::ranges::count(options.endpoints, node.address) > 0)
+      named.push_back(node.address);
+  }
+  if (!named.empty()) return named;
+  // For a region that does not exist the first request says so.
+  return members.empty() ? options.endpoints : members;
 }
 
 class Bench : public ClientCommand {
@@ -105,19 +117,20 @@ class Bench : public ClientCommand {
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
     client::load::Workload workload(mix_, records_);
-    const auto generator = LoadGenerator::create({.endpoints = measured_nodes(options, client),
-                                                  .bucket = bench_bucket(policy_),
-                                                  .level = options.level,
-                                                  .durability = durability_,
-                                                  .timeout = options.timeout,
-                                                  .callers = callers_,
-                                                  .pipeline = pipeline_,
-                                                  .rate = rate_,
-                                                  .value_size = value_size_,
-                                                  .warmup = warmup_,
-                                                  .duration = duration_,
-                                                  .credentials = options.credentials},
-                                                 workload);
+    const auto generator =
+        LoadGenerator::create({.endpoints = measured_nodes(options, client),
+                               .bucket = bench_bucket(policy_),
+                               .level = level_or(options, client::Level::kQuorum),
+                               .durability = durability_,
+                               .timeout = options.timeout,
+                               .callers = callers_,
+                               .pipeline = pipeline_,
+                               .rate = rate_,
+                               .value_size = value_size_,
+                               .warmup = warmup_,
+                               .duration = duration_,
+                               .credentials = options.credentials},
+                              workload);
     if (!generator.ok()) {
       return report({.code = generator.status().code(),
                      .message = absl::StrCat(generator.status().message(),
@@ -129,7 +142,7 @@ class Bench : public ClientCommand {
     Screen screen(console);
     DataSet data(client, {.records = records_,
                           .value_size = value_size_,
-                          .level = options.level,
+                          .level = level_or(options, client::Level::kQuorum),
                           .timeout = options.timeout,
                           .policy = policy_});
     const auto show = [&screen](const char* what, std::uint64_t done, std::uint64_t total) {
@@ -239,9 +252,6 @@ class Bench : public ClientCommand {
 
   void print_json(const Options& options, const LoadReport& result, Console& console) const {
     const Outcomes all = sum(result);
-    const char* level = options.level == client::Level::kOne      ? "one"
-                        : options.level == client::Level::kQuorum ? "quorum"
-                                                                  : "all";
     Json json = {
         {"workload", workload_},
         {"policy", policy_},
@@ -249,7 +259,7 @@ class Bench : public ClientCommand {
         {"value_size", value_size_},
         {"callers", callers_},
         {"pipeline", pipeline_},
-        {"level", level},
+        {"level", name_of(level_or(options, client::Level::kQuorum))},
         {"seconds", static_cast<double>(result.measured.count()) / 1e9},
         {"operations", all.latency.count()},
         {"errors", all.errors},
@@ -290,7 +300,8 @@ CommandEntry bench_command() {
   constexpr const char* kHelp = R"help(
 Benchmarks a cluster: keeps --callers requests in flight for --seconds, and
 prints the throughput and the latency. Each caller sends its next request when
-the last one is answered, and keeps to one of the endpoints.
+the last one is answered, and keeps to one of the endpoints. Without --level it
+measures quorum, whatever the cluster's default is.
 
   put, get, mixed   writes, reads, or half of each; keys are uniform
   a  50 % reads, 50 % updates        b  95 % reads, 5 % updates      c  reads

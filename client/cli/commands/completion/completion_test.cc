@@ -66,10 +66,10 @@ TEST_F(BashCompletion, OffersFlagsOfTheCommandAndOfAll) {
 }
 
 TEST_F(BashCompletion, OffersValues) {
-  EXPECT_EQ(offers("kv --level ''"), "all one quorum");
+  EXPECT_EQ(offers("kv --level ''"), "all local one quorum");
   EXPECT_EQ(offers("kv get k --level q"), "quorum");
   EXPECT_EQ(offers("kv get k --level = q"), "quorum");
-  EXPECT_EQ(offers("kv get k --level ="), "all one quorum");
+  EXPECT_EQ(offers("kv get k --level ="), "all local one quorum");
   EXPECT_EQ(offers("kv -o t"), "table");
   EXPECT_EQ(offers("kv put k v --durability ''"), "disk os");
   EXPECT_EQ(offers("kv export --format ''"), "csv json tsv");
@@ -96,15 +96,18 @@ TEST(Completion, OfZshAndFishNamesEverything) {
     EXPECT_NE(fish.find("-n __fish_use_subcommand -a " + name + " -d '"), std::string::npos)
         << name;
   }
-  EXPECT_NE(zsh.find("'(--level)--level=[Consistency level\\: how many replicas must answer "
-                     "\\[quorum\\]]:one|quorum|all:(one quorum all)'"),
-            std::string::npos)
+  EXPECT_NE(
+      zsh.find(
+          "'(--level)--level=[Consistency level\\: how many replicas must answer "
+          "\\[quorum, or as the cluster sets\\]]:one|local|quorum|all:(one local quorum all)'"),
+      std::string::npos)
       << zsh;
   EXPECT_NE(zsh.find("'(--file)--file=[Take the value from a file]:FILE:_files'"),
             std::string::npos);
   EXPECT_NE(zsh.find("'1:SHELL:(bash zsh fish)'"), std::string::npos);
   EXPECT_NE(zsh.find("'*:KEY: '"), std::string::npos) << "del takes several keys";
-  EXPECT_NE(fish.find("complete -c kv -l level -x -a 'one quorum all' -d '"), std::string::npos);
+  EXPECT_NE(fish.find("complete -c kv -l level -x -a 'one local quorum all' -d '"),
+            std::string::npos);
   EXPECT_NE(fish.find("complete -c kv -n '__fish_seen_subcommand_from put' -l file -r -F -d '"),
             std::string::npos);
   EXPECT_NE(fish.find("complete -c kv -n '__fish_seen_subcommand_from import' -F"),

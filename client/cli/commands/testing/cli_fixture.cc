@@ -12,9 +12,9 @@ namespace kv::cli {
 namespace {
 
 void clear_environment() {
-  for (const char* name : {"KV_ENDPOINTS", "KV_BUCKET", "KV_LEVEL", "KV_TIMEOUT", "KV_OUTPUT",
-                           "KV_TLS_AUTHORITY", "KV_TLS_CERTIFICATE", "KV_TLS_KEY", "KV_USER",
-                           "KV_PASSWORD", "KV_PASSWORD_FILE", "KV_PLAIN_PASSWORD"})
+  for (const char* name : {"KV_ENDPOINTS", "KV_REGION", "KV_BUCKET", "KV_LEVEL", "KV_TIMEOUT",
+                           "KV_OUTPUT", "KV_TLS_AUTHORITY", "KV_TLS_CERTIFICATE", "KV_TLS_KEY",
+                           "KV_USER", "KV_PASSWORD", "KV_PASSWORD_FILE", "KV_PLAIN_PASSWORD"})
     ::unsetenv(name);
 }
 
