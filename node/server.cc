@@ -266,15 +266,18 @@ void Server::Impl::start_authorizer() {
   readiness->set_lacks_users(node.has_tls || node.plain_passwords());  // until it has read them
   node.on_look = [this](bool refuses) { readiness->set_lacks_users(refuses); };
   authorizer = std::make_unique<auth::Authorizer>(*shards, ring(), self, std::move(node));
-  admission = std::make_unique<Admission>(request_meter, authorizer.get(), &pause_detector);
+  admission = std::make_unique<Admission>(request_meter, authorizer.get(), &pause_detector,
+                                          options.config.default_level);
 }
 
 void Server::Impl::make_services() {
-  operations = std::make_unique<Operations>(*shards, ring(), [this](Buckets::Novelty what) {
+  const auto older_node = [this](Buckets::Novelty what) {
     if (what == Buckets::Novelty::kStrict) return member_before(kStrictProtocol);
     if (what == Buckets::Novelty::kLimits) return member_before(kLimitsProtocol);
     return member_before(what == Buckets::Novelty::kWhole ? kWholeProtocol : kTopologyProtocol);
-  });
+  };
+  operations = std::make_unique<Operations>(*shards, ring(), older_node,
+                                            AskedNode{self, options.config.default_level});
   buckets_for_shards = &operations->buckets();
   inspection = std::make_unique<Inspection>(*shards, ring(), operations->buckets(), self);
   const auto client_address_of = [this](const std::string& id) {

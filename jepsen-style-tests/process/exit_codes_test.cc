@@ -130,7 +130,7 @@ TEST(ExitCodes, EveryMistakeOnTheCommandLineIsTwo) {
       {{}, "subcommand"},
       {{"frobnicate"}, "no command \"frobnicate\""},
       {{"get"}, "KEY"},
-      {{"get", "k", "--level", "two"}, "one|quorum|all"},
+      {{"get", "k", "--level", "two"}, "one|local|quorum|all"},
       {{"get", "k", "-o", "xml"}, "raw|json|table"},
       {{"get", "k", "--timeout", "61s"}, "60"},
       {{"get", "k", "--timeout", "soon"}, "soon"},

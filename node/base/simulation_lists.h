@@ -279,6 +279,8 @@
   X(kWatchNeverResumes, "a watcher that resumes is always told that it is too old")             \
   X(kWatchSkipsGap, "a watcher that is too old goes on with what is still kept")                \
   X(kWatchTailUnbounded, "the commits kept for watchers in memory are not bounded")             \
+  X(kLocalCountsFar, "LOCAL asks and counts replicas of other regions")                         \
+  X(kLocalReadAsksTooFew, "a read at LOCAL waits for one replica too few")                      \
   X(kReadQuorumOffByOne, "a read at QUORUM waits for one replica too few")                      \
   X(kSessionAtReplicasOnly, "a node that holds no replica of the key serves no session")        \
   X(kWindowUnbounded, "deltas are pushed however many are under way")                           \

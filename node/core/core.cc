@@ -198,6 +198,7 @@ void Core::handle(Step& step, ClientGet& get) {
 }
 
 void Core::handle(Step& step, ClientCommand& command) {
+  command.level = neighbours_.effective(command.level);
   if (command.is_strict) return strict_.start(step, std::move(command));
   if (auto query = commands_.start(step, std::move(command)); query.has_value())
     reads_.start(step, *std::move(query));
@@ -683,7 +684,7 @@ bool Core::is_backed(const HeldClock& held, Level level) const {
     return peer != here->second.peers().end() && neighbours_.is_up(node) && peer->second.is_fit &&
            peer->second.applied.covers(held.clock);
   };
-  return Quorum(ring_, held.partition, level).would_suffice(has_it);
+  return neighbours_.quorum(held.partition, level).would_suffice(has_it);
 }
 
 std::vector<ReplicaClocks> Core::clocks() const {

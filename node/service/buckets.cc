@@ -267,6 +267,16 @@ Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::opti
   const absl::Status named = check_bucket_name(name);
   if (!named.ok()) co_return {.failure = not_applied(named)};
 
+  // Definitions never change, so one that is here need not be confirmed by another region.
+  if (ring_.has_regions()) {
+    const ClientReadReply near = co_await read(name, Level::kOne, deadline);
+    const auto found = definition_in(near);
+    if (found.has_value() && check_replicas(ring_, found->n).ok()) {
+      remember({*found, changes});
+      co_return {*found};
+    }
+  }
+
   const ClientReadReply asked = co_await read(name, Level::kQuorum, deadline);
   if (is_ok(asked)) {
     const auto bucket = definition_in(asked);

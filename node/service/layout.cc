@@ -64,8 +64,8 @@ v1::LayoutResponse layout_of(const Ring& ring, const Layout::AddressOf& address_
 
 void Layout::tell(const v1::LayoutRequest& request, Instant deadline,
                   InspectionDone<v1::LayoutResponse> done) const {
-  buckets_.list(deadline, [this, known = request.known(), done = std::move(done)](
-                              const std::vector<storage::Bucket>& buckets, const v1::Failure&) {
+  auto answer = [this, known = request.known(), done = std::move(done)](
+                    const std::vector<storage::Bucket>& buckets, const v1::Failure&) {
     const Ring ring(ring_);  // one version
     v1::LayoutResponse response = layout_of(ring, address_of_);
     response.set_cluster(cluster_);
@@ -82,7 +82,8 @@ void Layout::tell(const v1::LayoutRequest& request, Instant deadline,
     }
     response.set_id(self_);
     done(std::move(response), {});
-  });
+  };
+  buckets_.list(deadline, std::move(answer), Level::kLocal);
 }
 
 }  // namespace kv

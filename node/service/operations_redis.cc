@@ -79,7 +79,8 @@ ClientCommand Operations::to_command(const storage::Bucket& bucket, Command args
                                      const std::optional<Session>& session) const {
   const std::string all = storage::leaves_under(bucket, redis::stored_key(args.at(1)), {}).from;
   const Partition partition = ring_.partition_of(storage::placement_of(all), bucket.n);
-  ClientCommand command{0, partition, bucket.name, std::move(args), deadline, to_level(level)};
+  ClientCommand command{
+      0, partition, bucket.name, std::move(args), deadline, level_of(level, bucket)};
   command.is_single_partition = bucket.is_single_partition;
   command.may_be_stale = command.level == Level::kOne;
   if (session.has_value())
@@ -169,10 +170,12 @@ void Operations::change_by_command(const storage::Bucket& bucket, const Request&
   if (!args.ok()) return done({}, not_applied(args.status()));
   ClientCommand command = to_command(bucket, *std::move(args), request.level(), deadline, *session);
   const Partition partition = command.partition;
+  if constexpr (requires { request.condition(); })
+    command.level = level_of(request.level(), bucket, to_condition(request.condition()));
   command.durability = to_durability(request.durability());
   // An older node does not count them, and answers once the level is met.
-  const auto at_least =
-      static_cast<std::uint32_t>(Quorum(ring_, partition, command.level).needed());
+  const auto at_least = static_cast<std::uint32_t>(
+      Quorum(ring_, partition, command.level, command.durability, node_.self).needed());
   submit_command(shards_, std::move(command),
                  [done, this, at_least, partition,
                   session = *std::move(session)](const ClientCommandReply& reply) {

@@ -21,13 +21,17 @@ namespace kv {
 
 class ShardsInMemory {
  public:
-  // Two shards and four partitions, of which each of up to three nodes holds every one.
+  // Two shards and four partitions, of which each of up to three nodes holds every one. With `regions`, one for each node, all
+  // nodes hold everything.
   explicit ShardsInMemory(std::size_t nodes = 1, const Shard::Options& options = {},
-                          const WatchHub::Options& watch = {})
-      : ring_(make_ring(nodes)),
+                          const WatchHub::Options& watch = {},
+                          const std::vector<std::string>& regions = {},
+                          Level default_level = Level::kQuorum)
+      : ring_(make_ring(nodes, regions)),
         watch_hub_(engine_, ring_.catalog(), watch),
         shards_(make_shards(options)),
-        operations_(shards_, ring_) {
+        operations_(shards_, ring_, [](Buckets::Novelty) { return std::string(); },
+                    {.default_level = default_level}) {
     for (const auto& shard : shards_.all()) {
       KV_CHECK(shard->recover(true).ok(), "a disk without faults");
       shard->start();
@@ -77,10 +81,12 @@ class ShardsInMemory {
     return answer.get_future().get();
   }
 
-  static Ring make_ring(std::size_t nodes) {
+  static Ring make_ring(std::size_t nodes, const std::vector<std::string>& regions) {
     std::vector<RingNode> named;
-    for (std::size_t i = 1; i <= nodes; ++i) named.push_back({"n" + std::to_string(i), ""});
-    return Ring::make(std::move(named), 4, 3).value();
+    for (std::size_t i = 1; i <= nodes; ++i)
+      named.push_back({"n" + std::to_string(i), "", regions.empty() ? "" : regions[i - 1]});
+    return Ring::make(std::move(named), 4, regions.empty() ? 3 : static_cast<std::uint32_t>(nodes))
+        .value();
   }
 
   std::vector<std::unique_ptr<Shard>> make_shards(Shard::Options options) {
