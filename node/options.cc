@@ -101,10 +101,10 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   return options;
 }
 
-std::vector<std::string> strict_database_names(const Config& config) {
+std::vector<std::string> database_names(const std::set<std::uint32_t>& numbers) {
   std::vector<std::string> names;
-  names.reserve(config.server.strict_databases.size());
-  for (const std::uint32_t number : config.server.strict_databases)
+  names.reserve(numbers.size());
+  for (const std::uint32_t number : numbers)
     names.push_back(redis_database(static_cast<int>(number)));
   return names;
 }

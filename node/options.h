@@ -22,7 +22,7 @@ MemoryPlan memory_plan(const Config& config);  // on this machine
 // All but the callbacks.
 Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard);
 
-std::vector<std::string> strict_database_names(const Config& config);
+std::vector<std::string> database_names(const std::set<std::uint32_t>& numbers);
 
 HostNames host_names(const Config& config);  // for the status page
 

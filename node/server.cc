@@ -35,9 +35,9 @@
 #include "node/runtime/shard/pause_detector.h"
 #include "node/runtime/shard/shard.h"
 #include "node/service/admission.h"
+#include "node/service/declared_databases.h"
 #include "node/service/overview/overview_report.h"
 #include "node/service/overview/status_report.h"
-#include "node/service/strict_databases.h"
 #include "node/spare_memory.h"
 #include "node/ticker.h"
 
@@ -110,7 +110,7 @@ struct Server::Impl {
   PauseDetector pause_detector;
   RequestMeter request_meter;
   Ticker ticker;
-  StrictDatabases strict_databases;
+  DeclaredDatabases declared_databases;
   log::Lasting configuration_troubles;
   ClusterView cluster_view{cluster_sources()};
   Monitoring monitoring{[this](const auto& done) { status_report->collect(done); }, request_meter,
@@ -280,6 +280,7 @@ void Server::Impl::make_services() {
                                             AskedNode{self, options.config.default_level});
   buckets_for_shards = &operations->buckets();
   inspection = std::make_unique<Inspection>(*shards, ring(), operations->buckets(), self);
+  operations->buckets().declare(database_names(options.config.server.redis_databases));
   const auto client_address_of = [this](const std::string& id) {
     return network->addresses().of(id).client;
   };
@@ -447,7 +448,9 @@ void Server::Impl::tick() {
   operations->buckets().follow_limits();
   const Ring now(ring());  // one version
   if (!readiness->lacks_data() && now.is_member(self))
-    strict_databases.create(operations->buckets(), strict_database_names(options.config));
+    declared_databases.create(operations->buckets(),
+                              database_names(options.config.server.redis_databases),
+                              database_names(options.config.server.strict_databases));
   if (const Member* const other = member_to_name(options, now); other != nullptr)
     configuration_troubles.met(
         "members",

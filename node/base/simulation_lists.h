@@ -339,6 +339,8 @@
   X(kStrictFenceAgain, "a follow-up uses the fences of its ballot again")                       \
   X(kPrimaryAsksNobody, "a node becomes the primary of a partition without asking the others")  \
   X(kPrimaryLacksNews, "a primary begins before it has what the one before had")                \
+  X(kPinIgnored, "each region executes the commands of a pinned database")                      \
+  X(kPinBeginsEarly, "a pinned primary begins without what other regions wrote before the pin") \
   X(kReadSkipsPrimary, "a replica serves reads without all that the primary had")               \
   X(kReadAheadOfClock, "a replica serves reads with a part of what the primary wrote later")    \
   X(kPrimaryNotAwaited, "a write that the primary does not answer soon is executed locally")    \

@@ -64,21 +64,27 @@ std::optional<NodeIndex> Election::of(Step& step, Partition partition, bool can_
   return primary;
 }
 
+NearNodes Election::near_replicas(Partition partition) const {
+  return neighbours_.ring.near(neighbours_.ring.replicas(partition), self());
+}
+
+bool Election::is_able(Now now, Partition partition, NodeIndex peer, bool may_be_low) const {
+  const auto here = replicas_.find(partition);
+  const bool is_fit = here == replicas_.end() ||
+                      (here->second.peers().contains(peer) && here->second.peers().at(peer).is_fit);
+  return neighbours_.is_up(peer) && is_fit && !leaving_.contains(peer) &&
+         (!low_on_disk_.contains(peer) || may_be_low) && !neighbours_.clocks.seems_off(peer, now);
+}
+
 // The first replica that can take commands.
 std::optional<NodeIndex> Election::next(Step& step, Partition partition, bool can_be_here,
                                         std::optional<NodeIndex> sender, bool may_be_low) const {
-  const auto here = replicas_.find(partition);
-  for (const NodeIndex node : neighbours_.ring.replicas(partition)) {
+  for (const NodeIndex node : near_replicas(partition)) {
     if (node == self()) {
       if (can_be_here && !has_left_ && (!is_low_on_disk_ || may_be_low)) return node;
       continue;
     }
-    const bool is_fit = here == replicas_.end() || (here->second.peers().contains(node) &&
-                                                    here->second.peers().at(node).is_fit);
-    if (neighbours_.is_up(node) && is_fit && node != sender && !leaving_.contains(node) &&
-        (!low_on_disk_.contains(node) || may_be_low) &&
-        !neighbours_.clocks.seems_off(node, step.now))
-      return node;
+    if (node != sender && is_able(step.now, partition, node, may_be_low)) return node;
   }
   return std::nullopt;
 }
@@ -106,7 +112,9 @@ std::optional<NodeIndex> Election::known(Partition partition) const {
 bool Election::must_wait(Partition partition) {
   const auto it = states_.find(partition);
   if (it == states_.end()) return false;
-  return it->second.is_asking || (lacks_some(partition, it->second) && !is_low_on_disk_);
+  State& state = it->second;
+  return state.is_asking ||
+         ((lacks_some(partition, state) || lacks_former(partition, state)) && !is_low_on_disk_);
 }
 
 bool Election::lacks_some(Partition partition, State& state) const {
@@ -118,6 +126,95 @@ bool Election::lacks_some(Partition partition, State& state) const {
            !here->second.peers().contains(need.first) || here->second.clock().covers(need.second);
   });
   return !state.needs.empty();
+}
+
+// ---- Other regions ------------------------------------------------------------------------------
+
+std::optional<NodeIndex> Election::of_region(Now now, Partition partition,
+                                             const std::string& region) const {
+  const Ring& ring = neighbours_.ring;
+  if (const auto it = states_.find(partition); it != states_.end())
+    for (const NodeIndex node : it->second.far)
+      if (ring.region_of(node) == region && neighbours_.is_up(node)) return node;
+  for (const bool may_be_low : {false, true})
+    for (const NodeIndex node : ring.replicas(partition))
+      if (ring.region_of(node) == region && is_able(now, partition, node, may_be_low)) return node;
+  return std::nullopt;
+}
+
+std::optional<NodeIndex> Election::of_other_region(Now now, Partition partition) const {
+  for (const NodeIndex node : neighbours_.ring.replicas(partition)) {
+    if (neighbours_.is_near(node)) continue;
+    const auto primary = of_region(now, partition, neighbours_.ring.region_of(node));
+    if (primary.has_value()) return primary;
+  }
+  return std::nullopt;
+}
+
+bool Election::is_known(Partition partition, NodeIndex node) const {
+  const auto it = states_.find(partition);
+  return known(partition) == node || (it != states_.end() && it->second.far.contains(node));
+}
+
+bool Election::is_first(Partition partition) const {
+  const auto it = states_.find(partition);
+  return it == states_.end() || std::ranges::none_of(it->second.far, [&](NodeIndex node) {
+           return neighbours_.is_up(node) &&
+                  neighbours_.ring.region_of(node) < neighbours_.ring.region_of(self());
+         });
+}
+
+std::set<NodeIndex> Election::far_nodes() const {
+  std::set<NodeIndex> far;
+  for (std::size_t i = 0; i < neighbours_.ring.nodes().size(); ++i)
+    if (const NodeIndex node{static_cast<std::uint16_t>(i)}; !neighbours_.is_near(node))
+      far.insert(node);
+  return far;
+}
+
+void Election::note_far(State& state, NodeIndex primary) const {
+  std::erase_if(state.far, [&](NodeIndex node) { return neighbours_.ring.is_near(node, primary); });
+  state.far.insert(primary);
+}
+
+// A candidate that takes this node for a near one asks again when it has the later topology.
+void Election::on_far_message(Step& step, NodeIndex from, Partition partition, State& state,
+                              const election::Body& body) {
+  if (std::holds_alternative<election::Announcement>(body)) note_far(state, from);
+  const auto* resigned = std::get_if<election::Resignation>(&body);
+  if (resigned == nullptr) return;
+  note_reason(from, *resigned);
+  state.far.erase(from);
+  const auto named = neighbours_.ring.find(resigned->successor);
+  if (!named.has_value() || neighbours_.is_near(*named) || !neighbours_.is_up(*named) ||
+      state.far.contains(*named))
+    return;
+  say(step, {*named}, partition, election::Check{});
+}
+
+// The clients of this region have seen what that primary wrote until then.
+bool Election::lacks_former(Partition partition, State& state) const {
+  if (!state.former.has_value()) return false;
+  const auto [node, version] = *state.former;
+  if (const auto here = replicas_.find(partition); here != replicas_.end()) {
+    const auto peer = here->second.peers().find(node);
+    if (peer != here->second.peers().end() && neighbours_.is_up(node) && peer->second.is_fit &&
+        peer->second.covered_since < version)
+      return true;
+  }
+  state.former.reset();
+  return false;
+}
+
+// Some nodes have come into this region, or have left it. A primary may now have a rival.
+void Election::regroup(Step& step, Partition partition, State& state) {
+  std::erase_if(state.far, [&](NodeIndex node) { return !far_.contains(node); });
+  std::erase_if(state.needs, [&](const auto& need) { return far_.contains(need.first); });
+  if (state.through.has_value() && far_.contains(*state.through)) state.through.reset();
+  if (state.primary == self()) return ask(step, partition, state);
+  if (!state.primary.has_value() || !far_.contains(*state.primary)) return;
+  state.former = {*state.primary, neighbours_.ring.version()};
+  state.primary.reset();
 }
 
 // ---- The next one -------------------------------------------------------------------------------
@@ -133,7 +230,7 @@ void Election::ask(Step& step, Partition partition, State& state, std::optional<
   state.round = ++last_round_;
   state.agreed = 1;
   state.unanswered.clear();
-  for (const NodeIndex node : neighbours_.ring.replicas(partition))
+  for (const NodeIndex node : near_replicas(partition))
     if (node != self() && neighbours_.is_up(node) && !older_.contains(node) &&
         (!other.has_value() || node == *other))
       state.unanswered.insert(node);
@@ -154,10 +251,16 @@ void Election::repeat(Step& step, Partition partition, State& state) {
 
 bool Election::may_meet_more(Partition partition, Now now) const {
   if (meets_until_ <= now.mono) return false;
-  const std::vector<NodeIndex>& replicas = neighbours_.ring.replicas(partition);
-  return std::any_of(replicas.begin(), replicas.end(), [&](NodeIndex node) {
+  return std::ranges::any_of(near_replicas(partition), [&](NodeIndex node) {
     return node != self() && !neighbours_.is_up(node) && !met_.contains(node);
   });
+}
+
+bool Election::may_connect_soon(NodeIndex peer, Now now) const {
+  if (neighbours_.is_up(peer) || !neighbours_.ring.is_member(peer)) return false;
+  const auto lost = back_by_.find(peer);
+  return (now.mono < meets_until_ && !met_.contains(peer)) ||
+         (lost != back_by_.end() && now.mono < lost->second);
 }
 
 // The replica that has most, if this one would need long to get that.
@@ -176,7 +279,7 @@ std::optional<NodeIndex> Election::far_ahead(Partition partition, const State& s
 
 // Once all have answered.
 void Election::begin(Step& step, Partition partition, State& state) {
-  const bool are_most = state.agreed > neighbours_.ring.replicas(partition).size() / 2;
+  const bool are_most = state.agreed > near_replicas(partition).size() / 2;
   bool have_all_agreed = state.unanswered.empty() && !may_meet_more(partition, step.now) &&
                          (are_most || state.is_primary || alone_from_ <= step.now.mono);
   if (KV_PLANTED(kPrimaryAsksNobody)) have_all_agreed = true;
@@ -268,7 +371,9 @@ bool Election::gives_way(const State& state, NodeIndex other, std::int64_t term)
 void Election::on_message(Step& step, NodeIndex from, Partition partition,
                           const ElectionMessage& message, Here here) {
   State& state = states_[partition];
-  if (const auto* announcement = std::get_if<election::Announcement>(&message.body)) {
+  if (!neighbours_.is_near(from) && !std::holds_alternative<election::Check>(message.body)) {
+    on_far_message(step, from, partition, state, message.body);
+  } else if (const auto* announcement = std::get_if<election::Announcement>(&message.body)) {
     on_announcement(step, from, partition, state, announcement->term);
   } else if (const auto* candidacy = std::get_if<election::Candidacy>(&message.body)) {
     on_candidacy(step, from, partition, state, *candidacy, here);
@@ -290,7 +395,7 @@ void Election::on_objection(Step& step, NodeIndex from, Partition partition, Sta
                             const election::Objection& objection) {
   const auto primary = neighbours_.ring.find(objection.primary);
   if (!state.is_asking || objection.round != state.round || !primary.has_value() ||
-      *primary == self())
+      *primary == self() || !neighbours_.is_near(*primary))
     return;
   follow(partition, state, *primary, objection.term);
   state.through = from;
@@ -315,15 +420,21 @@ void Election::on_consent(Step& step, NodeIndex from, Partition partition, State
   }
 }
 
-void Election::on_resignation(Step& step, NodeIndex from, Partition partition, State& state,
-                              const election::Resignation& resigned, Here here) {
+void Election::note_reason(NodeIndex from, const election::Resignation& resigned) {
   if (resigned.reason == Reason::kStopping) leaving_.insert(from);
   low_on_disk_.erase(from);
   if (resigned.reason == Reason::kLowDisk) low_on_disk_.insert(from);
+}
+
+void Election::on_resignation(Step& step, NodeIndex from, Partition partition, State& state,
+                              const election::Resignation& resigned, Here here) {
+  note_reason(from, resigned);
   if (state.primary == from) state.primary.reset();
   if (is_low_on_disk_ && resigned.reason == Reason::kNone) hand_over_for_space(step);
   const auto named = neighbours_.ring.find(resigned.successor);
-  if (!named.has_value() || state.primary.has_value() || !neighbours_.is_up(*named)) return;
+  if (!named.has_value() || state.primary.has_value() || !neighbours_.is_up(*named) ||
+      !neighbours_.is_near(*named))
+    return;
   if (*named != self()) {
     say(step, {*named}, partition, election::Check{});
     state.through = named;
@@ -365,8 +476,8 @@ void Election::on_candidacy(Step& step, NodeIndex from, Partition partition, Sta
   if (agrees) {
     follow(partition, state, from, std::max(state.term, term), is_primary);
     if (here.is_writing_parts) return;  // it asks again
-    const bool is_able = here.takes_writes && !has_left_ && !is_low_on_disk_;
-    return say(step, {from}, partition, election::Consent{round, is_able});
+    const bool is_eligible = here.takes_writes && !has_left_ && !is_low_on_disk_;
+    return say(step, {from}, partition, election::Consent{round, is_eligible});
   }
   say(step, {from}, partition,
       election::Objection{round, state.term, neighbours_.ring.node_id(*state.primary)});
@@ -398,10 +509,9 @@ void Election::on_peer_up(Step& step, NodeIndex peer) {
   if (is_low_on_disk_ && !states_.empty()) say(step, {peer}, states_.begin()->first, resignation());
   for (auto& [partition, state] : states_) {
     if (state.primary != self()) continue;
-    const std::vector<NodeIndex>& replicas = neighbours_.ring.replicas(partition);
     if (!state.is_asking) {
       say(step, {peer}, partition, election::Announcement{state.term});
-    } else if (std::find(replicas.begin(), replicas.end(), peer) != replicas.end()) {
+    } else if (neighbours_.ring.is_replica(partition, peer) && neighbours_.is_near(peer)) {
       state.unanswered.insert(peer);
       repeat(step, partition, state);
     }
@@ -412,11 +522,13 @@ void Election::on_peer_up(Step& step, NodeIndex peer) {
 // If it has only lost this node, it says again that it is the primary, or another node says so.
 void Election::on_peer_down(Step& step, NodeIndex peer) {
   if (!leaving_.contains(peer)) {
-    alone_from_ = after_ms(step.now.mono, kReconnectsMs);
+    back_by_[peer] = after_ms(step.now.mono, kReconnectsMs);
+    if (neighbours_.is_near(peer)) alone_from_ = back_by_[peer];
     if (step.now.mono < meets_until_) met_.erase(peer);
   }
   for (auto& [partition, state] : states_) {
     if (state.primary == peer) state.primary.reset();
+    state.far.erase(peer);
     // The others may have got from it what this node was waiting for, since they have answered.
     const bool was_awaited =
         state.needs.erase(peer) > 0 || (state.is_asking && state.unanswered.contains(peer));
@@ -426,9 +538,12 @@ void Election::on_peer_down(Step& step, NodeIndex peer) {
 }
 
 void Election::on_new_ring(Step& step) {
-  for (auto& [partition, state] : states_)
+  const std::set<NodeIndex> before = std::exchange(far_, far_nodes());
+  for (auto& [partition, state] : states_) {
     if (state.primary == self() && !neighbours_.ring.is_replica(partition, self()))
       hand_over(step, partition, state);
+    if (far_ != before) regroup(step, partition, state);
+  }
 }
 
 void Election::tick(Step& step) {

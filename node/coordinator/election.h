@@ -8,13 +8,17 @@
 // names the replica that has most instead. So a node that returns takes nothing away.
 //
 // If the network splits, each side has a primary. When two meet, the one that most replicas had
-// agreed to continues, and the other hands over. Not thread-safe: one shard owns it.
+// agreed to continues, and the other hands over.
+//
+// Each region has an election of its own, among its replicas. What nodes of other regions announce
+// only tells where to send a command that has to go there. Not thread-safe: one shard owns it.
 #pragma once
 
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/base/time.h"
@@ -28,22 +32,32 @@ class Election {
  public:
   // All outlive it.
   Election(const Neighbours& neighbours, const Replicas& replicas, Router& router)
-      : neighbours_(neighbours), replicas_(replicas), router_(router) {}
+      : neighbours_(neighbours), replicas_(replicas), router_(router), far_(far_nodes()) {}
 
-  // Who is to execute a command of the partition, as far as this node knows. If there is none, and
-  // this node is the next, it begins to ask the others. None: nobody can. `can_be_here`: this
-  // node's replica takes writes. `sender`: of a command that another node has forwarded; it is not
-  // the primary.
+  // Who is to execute a command of the partition in this region, as far as this node knows. If
+  // there is none, and this node is the next, it begins to ask the others. None: nobody can.
+  // `can_be_here`: this node's replica takes writes. `sender`: of a command that another node has
+  // forwarded; it is not the primary.
   std::optional<NodeIndex> of(Step& step, Partition partition, bool can_be_here,
                               std::optional<NodeIndex> sender = {});
+  // The same for another region. A replica that is not its primary passes the command on.
+  std::optional<NodeIndex> of_region(Now now, Partition partition, const std::string& region) const;
+  // For a region in which nobody can: all its nodes choose the same other region.
+  std::optional<NodeIndex> of_other_region(Now now, Partition partition) const;
 
   // This node is the primary, or about to be: then commands have to wait.
   bool is_here(Partition partition) const;
   bool must_wait(Partition partition);
   // The primary, if it has begun and can be reached.
   std::optional<NodeIndex> known(Partition partition) const;
+  bool is_known(Partition partition, NodeIndex node) const;  // as the primary of any region
+  // No region whose name comes before this one's has a primary that can be reached. So one primary
+  // does what is to be done once for all regions.
+  bool is_first(Partition partition) const;
   // This node has just started or was paused, and a replica that it does not reach may yet connect.
   bool may_meet_more(Partition partition, Now now) const;
+  // It is not connected, but that says nothing yet: also if its connection has only just broken.
+  bool may_connect_soon(NodeIndex peer, Now now) const;
   bool may_follow(NodeIndex peer) const {
     return !leaving_.contains(peer) && !low_on_disk_.contains(peer);
   }
@@ -72,7 +86,7 @@ class Election {
 
   void on_peer_up(Step& step, NodeIndex peer);
   void on_peer_down(Step& step, NodeIndex peer);
-  void on_new_ring(Step& step);  // some replicas may not be here any more
+  void on_new_ring(Step& step);  // some replicas may not be here any more, or in other regions
   void tick(Step& step);         // asks again who has not answered
   Instant next_deadline() const;
 
@@ -94,9 +108,21 @@ class Election {
     bool is_named = false;       // by one that was far behind: it names no other in turn
     std::set<NodeIndex> able{};  // those that have agreed, and could be the primary themselves
     std::map<NodeIndex, Clock> needs{};  // what others had, until it is here
+    std::set<NodeIndex> far{};           // the primaries of other regions
+    // The primary that this region had, until that version of the topology put it into another.
+    std::optional<std::pair<NodeIndex, std::uint64_t>> former{};
   };
 
   NodeIndex self() const { return neighbours_.self; }
+  NearNodes near_replicas(Partition partition) const;
+  std::set<NodeIndex> far_nodes() const;
+  bool is_able(Now now, Partition partition, NodeIndex peer, bool may_be_low) const;
+  bool lacks_former(Partition partition, State& state) const;
+  void note_far(State& state, NodeIndex primary) const;
+  void note_reason(NodeIndex from, const election::Resignation& resigned);
+  void on_far_message(Step& step, NodeIndex from, Partition partition, State& state,
+                      const election::Body& body);
+  void regroup(Step& step, Partition partition, State& state);
   void say(Step& step, const std::vector<NodeIndex>& to, Partition partition, election::Body body);
   void ask(Step& step, Partition partition, State& state, std::optional<NodeIndex> other = {});
   void repeat(Step& step, Partition partition, State& state);
@@ -126,14 +152,16 @@ class Election {
   const Neighbours& neighbours_;
   const Replicas& replicas_;
   Router& router_;
+  std::set<NodeIndex> far_;  // the nodes of other regions, by the last version that it has seen
   std::map<Partition, State> states_;
   std::set<Partition> asking_;       // or waiting for what others had
   std::set<NodeIndex> met_;          // since the start, or found to be down before a process pause
   std::set<NodeIndex> leaving_;      // have said that they are about to stop
   std::set<NodeIndex> low_on_disk_;  // have said that they are short of disk space
   std::set<NodeIndex> older_;
-  Instant meets_until_ = kNever;  // set in the first turn
-  Instant alone_from_{};          // till then a broken connection may be made again
+  std::map<NodeIndex, Instant> back_by_;  // of broken connections, if both nodes run
+  Instant meets_until_ = kNever;          // set in the first turn
+  Instant alone_from_{};                  // till then a broken connection may be made again
   std::uint64_t last_round_ = 0;
   bool has_left_ = false;
   bool is_low_on_disk_ = false;   // this node

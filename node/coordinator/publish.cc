@@ -1,5 +1,6 @@
 #include "node/coordinator/publish.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -24,6 +25,54 @@ std::optional<PublicationKind> kind_named_by(const Publication& publication) {
   return std::nullopt;
 }
 
+// The nodes of a region connect again within this time after a cut.
+constexpr std::int64_t kGatherMissedMs = 2000;
+constexpr std::int64_t kReportMissedEveryMs = 30'000;
+
+// A node numbers its messages one after another, from a random number at each start.
+bool is_not_after(std::uint64_t number, std::uint64_t last) {
+  return last != 0 && last - number < (std::uint64_t{1} << 32);
+}
+
+Published naming(Router& router, PublicationKind kind, std::uint64_t last) {
+  const char* what = kind == PublicationKind::kMessage ? kLastMessage : kLastKeyEvent;
+  return {router.next_number(), {kChannelOfNodes, what}, last};
+}
+
+// Of the region of `far`. None: no node there is connected.
+std::optional<NodeIndex> relay_for(const Neighbours& neighbours, Router& router, NodeIndex far) {
+  const Ring& ring = neighbours.ring;
+  std::vector<NodeIndex>& relays = router.last_published().relays;
+  std::erase_if(relays, [&](NodeIndex node) { return !neighbours.is_up(node); });
+  for (const NodeIndex relay : relays)
+    if (ring.is_near(relay, far)) return relay;
+  const NearNodes there = ring.near(neighbours.connected_peers(), far);
+  if (there.empty()) return std::nullopt;
+  return relays.emplace_back(there[neighbours.self.value % there.size()]);
+}
+
+void name_own(Step& step, Router& router, NodeIndex to) {
+  for (const auto& [series, last] : router.last_published().sent)
+    step.effects.send(to, series.first, naming(router, series.second, last));
+}
+
+void pass_on(Step& step, const Neighbours& neighbours, NodeIndex origin, Partition partition,
+             Published message) {
+  const NearNodes near = neighbours.ring.near(neighbours.connected_peers(), neighbours.self);
+  message.origin = neighbours.ring.node_id(origin);
+  if (!near.empty())
+    step.effects.send({near.begin(), near.end()}, partition, std::move(message), true);
+}
+
+// A node that has just started has missed all, and nobody should subscribe before it says so.
+void note_missed(Step& step, LastPublished& state, PublicationKind kind, bool is_far) {
+  const Instant now = step.now.mono;
+  if (!is_far || state.started_at == kNever || now < after_ms(state.started_at, kGatherMissedMs))
+    return step.effects.missed.push_back(kind);
+  LastPublished::Report& report = state.reports[kind];
+  report.at = std::min(report.at, std::max(after_ms(now, kGatherMissedMs), report.not_before));
+}
+
 }  // namespace
 
 std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& router,
@@ -33,8 +82,10 @@ std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& r
     message.previous =
         std::exchange(router.last_published().sent[{partition, *kind}], message.request);
   const std::vector<NodeIndex> peers = neighbours.connected_peers();
-  if (!peers.empty())
-    step.effects.send({peers.begin(), peers.end()}, partition, std::move(message), true);
+  Envelope::Recipients to;
+  for (const NodeIndex peer : peers)
+    if (neighbours.is_near(peer) || relay_for(neighbours, router, peer) == peer) to.push_back(peer);
+  if (!to.empty()) step.effects.send(std::move(to), partition, std::move(message), true);
   return peers.size();
 }
 
@@ -46,23 +97,56 @@ void publish(Step& step, const Neighbours& neighbours, Router& router, Partition
   }
 }
 
-void on_published(Step& step, Router& router, NodeIndex from, Partition partition,
-                  Published message) {
-  if (router.is_repeat(from, message.request)) return;
+void on_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex from,
+                  Partition partition, Published message) {
+  const bool is_passed_on = !message.origin.empty();
+  const auto origin = is_passed_on ? neighbours.ring.find(message.origin) : from;
+  if (!origin.has_value() || *origin == neighbours.self) return;
   const auto named = kind_named_by(message.publication);
+  // A relay numbers the names that it makes itself, and a repeated name changes nothing.
+  if (!(is_passed_on && named.has_value()) && router.is_repeat(*origin, message.request)) return;
+  const bool is_far = !neighbours.is_near(*origin);
+  if (is_far && !is_passed_on) pass_on(step, neighbours, *origin, partition, message);
   if (const auto kind = named.has_value() ? named : kind_of(message.publication)) {
-    std::uint64_t& last = router.last_published().received[{from, {partition, *kind}}];
-    if (message.previous != 0 && message.previous != last) step.effects.missed.push_back(*kind);
-    last = named.has_value() ? message.previous : message.request;
+    std::uint64_t& last = router.last_published().received[{*origin, {partition, *kind}}];
+    const std::uint64_t number = named.has_value() ? message.previous : message.request;
+    // The next relay has overtaken it, and its loss has been noted.
+    if (is_far && is_not_after(number, last)) return;
+    if (message.previous != 0 && message.previous != last)
+      note_missed(step, router.last_published(), *kind, is_far);
+    last = number;
   }
   if (!named.has_value()) step.effects.published.push_back(std::move(message.publication));
 }
 
-void name_last_published(Step& step, Router& router, NodeIndex peer) {
-  for (const auto& [series, last] : router.last_published().sent) {
-    const char* what = series.second == PublicationKind::kMessage ? kLastMessage : kLastKeyEvent;
-    step.effects.send(peer, series.first,
-                      Published{router.next_number(), {kChannelOfNodes, what}, last});
+// Names take the way of the publications, or they would overtake some.
+void name_last_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer) {
+  if (!neighbours.is_near(peer)) {
+    if (const auto relay = relay_for(neighbours, router, peer)) name_own(step, router, *relay);
+    return;
+  }
+  name_own(step, router, peer);
+  for (const auto& [of, last] : router.last_published().received) {
+    const auto& [origin, series] = of;
+    if (neighbours.is_near(origin)) continue;
+    Published name = naming(router, series.second, last);
+    name.origin = neighbours.ring.node_id(origin);
+    step.effects.send(peer, series.first, std::move(name));
+  }
+}
+
+void replace_relay(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer) {
+  if (std::erase(router.last_published().relays, peer) == 0 || neighbours.is_near(peer)) return;
+  if (const auto relay = relay_for(neighbours, router, peer)) name_own(step, router, *relay);
+}
+
+void report_missed(Step& step, Router& router) {
+  LastPublished& state = router.last_published();
+  state.started_at = std::min(state.started_at, step.now.mono);
+  for (auto& [kind, report] : state.reports) {
+    if (step.now.mono < report.at) continue;
+    step.effects.missed.push_back(kind);
+    report = {kNever, after_ms(step.now.mono, kReportMissedEveryMs)};
   }
 }
 

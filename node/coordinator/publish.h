@@ -1,5 +1,8 @@
 // Messages for subscribers. Every connected node gets one at most once; nothing is stored.
 // Each names the one before it, so a node finds out that it has missed some (Effects::missed).
+//
+// One copy goes to each other region, to a node that passes it on there: the relay. A node keeps
+// its relay while that is connected, so its messages keep their order.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +12,7 @@
 
 namespace kv {
 
-// Returns the number of nodes that it was sent to.
+// Returns the number of nodes that are to get it.
 std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& router,
                              Partition partition, Publication publication);
 
@@ -17,10 +20,17 @@ std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& r
 void publish(Step& step, const Neighbours& neighbours, Router& router, Partition partition,
              std::vector<Publication> publications);
 
-void on_published(Step& step, Router& router, NodeIndex from, Partition partition,
-                  Published message);
+void on_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex from,
+                  Partition partition, Published message);
 
 // To a peer that has just been connected: it may have missed the last ones, and no more may follow.
-void name_last_published(Step& step, Router& router, NodeIndex peer);
+void name_last_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer);
+
+// The connection to `peer` has broken. If it was a relay, the last ones may be lost with it.
+void replace_relay(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer);
+
+// Losses between regions come in numbers, from every node and partition. They are reported together,
+// and not often. To be called in every turn, and by LastPublished::next_report().
+void report_missed(Step& step, Router& router);
 
 }  // namespace kv

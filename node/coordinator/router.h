@@ -28,6 +28,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/deadline_map.h"
+#include "node/coordinator/last_published.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
 
@@ -85,12 +86,6 @@ class Router {
   // For any message that is answered, or must not be handled twice.
   std::uint64_t next_number() { return next_number_++; }
 
-  // The numbers of the last publications that were sent and received (publish.h).
-  struct LastPublished {
-    using Series = std::pair<Partition, PublicationKind>;
-    std::map<Series, std::uint64_t> sent;
-    std::map<std::pair<NodeIndex, Series>, std::uint64_t> received;
-  };
   LastPublished& last_published() { return last_published_; }
 
   // ---- Sending ----

@@ -3,3 +3,4 @@ kv_library(kv_core_testing SRCS testing/cluster.cc testing/cluster_heartbeats.cc
 kv_test(core_test SRCS backups_test.cc commands_test.cc convergence_test.cc core_test.cc events_test.cc eviction_test.cc identity_test.cc local_level_test.cc membership_test.cc election_test.cc one_order_test.cc
              scrub_test.cc slow_primary_test.cc strict_test.cc voting_test.cc
         TIMEOUT 180 DEPS kv_core_testing)
+kv_test(primaries_test SRCS primaries_test.cc DEPS kv_core_testing)

@@ -200,8 +200,11 @@ void Core::handle(Step& step, ClientGet& get) {
 void Core::handle(Step& step, ClientCommand& command) {
   command.level = neighbours_.effective(command.level);
   if (command.is_strict) return strict_.start(step, std::move(command));
-  if (auto query = commands_.start(step, std::move(command)); query.has_value())
-    reads_.start(step, *std::move(query));
+  start_query(step, commands_.start(step, std::move(command)));
+}
+
+void Core::start_query(Step& step, std::optional<ClientGet> query) {
+  if (query.has_value()) reads_.start(step, *std::move(query));
 }
 
 // The answers to reads that commands have asked for are not for clients.
@@ -320,7 +323,7 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
   else if (auto* repair = std::get_if<Repair>(&message.body))
     on_repair(step, partition, *repair);
   else if (auto* command = std::get_if<CommandRequest>(&message.body))
-    commands_.on_request(step, from, partition, std::move(*command));
+    start_query(step, commands_.on_request(step, from, partition, std::move(*command)));
   else if (auto* answered = std::get_if<CommandReply>(&message.body))
     commands_.on_reply(step, from, std::move(*answered));
   else if (auto* progress = std::get_if<ProgressQuery>(&message.body))
@@ -330,7 +333,7 @@ bool Core::handle_for_coordinator(Step& step, NodeIndex from, Message& message) 
   else if (auto* published = std::get_if<Published>(&message.body); published == nullptr)
     return strict_.handle(step, from, message);
   else if (!commands_.on_uses(step, published->publication))
-    on_published(step, router_, from, partition, std::move(*published));
+    on_published(step, neighbours_, router_, from, partition, std::move(*published));
   return true;
 }
 
@@ -404,7 +407,7 @@ void Core::handle(Step& step, PeerUp& event) {
   replication_->on_peer_up(step, event.peer);
   commands_.on_peer_up(step, event.peer);
   strict_.on_peer_up(event.peer);
-  name_last_published(step, router_, event.peer);
+  name_last_published(step, neighbours_, router_, event.peer);
   if (membership_.has_value()) membership_->on_peer_up(step, event.peer);
 }
 

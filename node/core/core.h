@@ -201,7 +201,7 @@ class Core {
   ReadCounters reads() const { return reads_.counters(); }
   bool is_skewed(Now now) const { return neighbours_.clocks.is_off(now); }
   // A core that replaces this one in a running node takes it over, before it hears of its peers.
-  Router::LastPublished& last_published() { return router_.last_published(); }
+  LastPublished& last_published() { return router_.last_published(); }
 
  private:
   Step step_at(Now now);
@@ -256,6 +256,7 @@ class Core {
   absl::Status handle_for_replica(Step& step, NodeIndex from, Replica& replica, Message& message);
   void guard_actor(Step& step, Replica& replica, const Clock& claims);
   void forget_votes(Replica& replica) const;
+  void start_query(Step& step, std::optional<ClientGet> query);
   void pass_queries_on(Step& step);
   void push_writes(Step& step);
   void exchange_wanted(Step& step);

@@ -124,6 +124,7 @@ CommandRequest as_command(const ElectionMessage& message) {
 CommandRequest as_command(const Published& message) {
   CommandRequest request = carrying(
       message.request, {kPublished, message.publication.channel, message.publication.payload});
+  request.database = message.origin;
   request.follows = message.previous;  // earlier versions ignore it
   return request;
 }
@@ -158,8 +159,10 @@ absl::StatusOr<decltype(Message::body)> decode_words(CommandRequest request) {
   if (auto said = election_in(words); said.has_value())
     return Body(ElectionMessage{request.request, *std::move(said), std::move(request.after)});
   if (words.size() == 3 && words.front() == kPublished)
-    return Body(
-        Published{request.request, {std::move(words[1]), std::move(words[2])}, request.follows});
+    return Body(Published{request.request,
+                          {std::move(words[1]), std::move(words[2])},
+                          request.follows,
+                          std::move(request.database)});
   if (words.front() == kProgressQuery)
     return Body(ProgressQuery{request.request, request.follows, request.is_patient});
   decode_options(request);

@@ -352,6 +352,7 @@ struct Published {
   // The `request` of the sender's last publication of this kind in this partition; 0: there was
   // none, or the sender's version does not say. It shows the receiver what it has missed.
   std::uint64_t previous = 0;
+  std::string origin{};  // the node of another region for which the sender passes it on; or empty
   bool operator==(const Published&) const = default;
 };
 

@@ -267,7 +267,7 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 29:
       return ProgressQuery{up_to(9), up_to(9), coin()};
     case 30:
-      return Published{up_to(9), {any_bytes(), any_bytes()}, up_to(9)};
+      return Published{up_to(9), {any_bytes(), any_bytes()}, up_to(9), coin() ? "n2" : ""};
     case 32: {
       Group group{"", coin(), coin(), coin()};
       for (std::size_t left = up_to(3); left > 0; --left)

@@ -94,8 +94,10 @@ struct ClientControl {
     std::string key;
     bool is_stream;  // only its next change counts
   };
-  // Answers the id of the partition's primary; "" if there is none.
-  struct FindPrimary {};
+  // Answers the id of the primary that this node sends the database's commands to; "" if there is none.
+  struct FindPrimary {
+    std::string database{};
+  };
   // This node is about to stop. Answers once the commands that have begun here are done and another
   // replica has their writes, or at the deadline.
   struct HandOver {};

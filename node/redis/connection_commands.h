@@ -38,6 +38,7 @@
   X(read_only, "READONLY", 1, kUnmetered, {Permission::kAnyUser}) \
   X(read_only, "READWRITE", 1, kUnmetered, {Permission::kAnyUser}) \
   X(reset, "RESET", 1, kNoAuth | kNotQueued | kAllowedSubscribed | kUnmetered, {Permission::kAnyUser}) \
+  X(role, "ROLE", 1, kUnmetered, {Permission::kAnyUser}) \
   X(scan, "SCAN", -2, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kMatchingKeys}) \
   X(script, "SCRIPT", -2, 0, {Permission::kAdmin, "LOAD EXISTS HELP"}) \
   X(select, "SELECT", 2, kUnmetered, {Permission::kAnyUser}) \

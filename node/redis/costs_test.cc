@@ -284,7 +284,7 @@ const std::map<std::string, std::vector<std::string>>& unmeasured() {
       {"uses no key",
        absl::StrSplit("ACL AUTH CLIENT COMMAND CONFIG DISCARD ECHO FUNCTION HELLO MULTI PING "
                       "PSUBSCRIBE PUBLISH PUBSUB PUNSUBSCRIBE QUIT READONLY READWRITE RESET SCRIPT "
-                      "SELECT SENTINEL SUBSCRIBE TIME UNSUBSCRIBE UNWATCH WAIT WAITAOF",
+                      "ROLE SELECT SENTINEL SUBSCRIBE TIME UNSUBSCRIBE UNWATCH WAIT WAITAOF",
                       ' ')},
       {"costs what the commands in it cost",
        {"EVAL", "EVALSHA", "EVALSHA_RO", "EVAL_RO", "EXEC", kEval, kExec}},

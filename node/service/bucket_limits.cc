@@ -106,8 +106,13 @@ Task<ValueOrFailure<v1::ListBucketsResponse>> Buckets::list_with_limits(Level le
   const ClientReadReply entries = co_await read_limits(level, deadline);
   if (entries.code != absl::StatusCode::kOk) co_return {.failure = to_failure(entries)};
   v1::ListBucketsResponse response;
-  for (const storage::Bucket& bucket : all.value)
-    *response.add_buckets() = with_limit(limit_in(entries.items, bucket));
+  const Ring now(ring_);  // one version
+  for (const storage::Bucket& bucket : all.value) {
+    v1::Bucket& shown = *response.add_buckets() = with_limit(limit_in(entries.items, bucket));
+    const auto pin = now.topology().pins.find(bucket.name);
+    if (pin != now.topology().pins.end() && bucket.policy == PolicyKind::kRedis)
+      shown.set_pinned_to(pin->second.region);
+  }
   co_return {std::move(response)};
 }
 

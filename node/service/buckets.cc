@@ -235,6 +235,32 @@ void Buckets::remember(const Known& found) const {
   known_.insert_or_assign(found.bucket.name, found);
 }
 
+void Buckets::declare(const std::vector<std::string>& names) const {
+  const WriterLock lock(mutex_);
+  for (const std::string& name : names) {
+    storage::Bucket database{PolicyKind::kRedis, name};
+    database.is_single_partition = true;
+    declared_.push_back(std::move(database));
+  }
+}
+
+// Beside an older node a database is created sharded, so nothing can be assumed.
+std::vector<storage::Bucket> Buckets::declared() const {
+  std::vector<storage::Bucket> all;
+  {
+    const ReaderLock lock(mutex_);
+    all = declared_;
+  }
+  if (!all.empty() && !may_be_single_partition()) all.clear();
+  return all;
+}
+
+std::optional<storage::Bucket> Buckets::declared(const std::string& name) const {
+  const std::vector<storage::Bucket> all = declared();
+  const auto found = std::ranges::find(all, name, &storage::Bucket::name);
+  return found == all.end() ? std::nullopt : std::optional(*found);
+}
+
 // Every request comes here, so a known bucket is answered without a task, which would allocate.
 void Buckets::find(const std::string& name, Instant deadline, BucketDone done) const {
   if (name.empty() || name == storage::default_bucket().name)
@@ -256,6 +282,15 @@ Task<Buckets::BucketResult> Buckets::look_up(const std::string& name, Instant de
 Task<Buckets::BucketResult> Buckets::read_definition(std::string name, std::optional<Known> before,
                                                      std::uint64_t changes,
                                                      Instant deadline) const {
+  if (const auto database = declared(name); database.has_value()) {
+    const ClientReadReply own = co_await read(name, Level::kOne, deadline);
+    if (is_ok(own) && !has_drop_mark(own.items.at(0))) {
+      const auto made = definition_in(own);
+      const Known found{made.value_or(*database), changes, !made.has_value()};
+      remember(found);
+      co_return {found.bucket};
+    }
+  }
   if (before.has_value()) {
     // Most changes are of other buckets, which this node's own copy tells without asking others.
     const ClientReadReply here = co_await read(name, Level::kOne, deadline);
@@ -317,6 +352,9 @@ Task<Buckets::BucketResult> Buckets::find_or_make(v1::Bucket request, Instant de
   const BucketResult found = co_await look_up(wanted->name, deadline);
   if (found.failure.code() == 0 && !is_wanted(*wanted, request, found.value))
     co_return {.failure = not_applied(stands_in_the_way({found.value}))};
+  if (const auto now = known(wanted->name);
+      found.failure.code() == 0 && now.has_value() && now->is_only_declared && !request.dry_run())
+    co_return co_await make_or_join(found.value, deadline);
   if (!has_code(found.failure, absl::StatusCode::kNotFound)) co_return found;
 
   auto bucket = preview(request);
@@ -394,6 +432,10 @@ void Buckets::drop(const std::string& name, Instant deadline, DropDone done) con
   if (name == storage::default_bucket().name)
     named = absl::InvalidArgumentError(
         absl::StrCat("the bucket \"", name, "\" is always there and cannot be dropped"));
+  if (declared(name).has_value())
+    named = absl::FailedPreconditionError(
+        absl::StrCat("the configuration declares \"", name,
+                     "\": remove it from redis_databases on every node before you drop it"));
   if (!named.ok()) return done({}, not_applied(named));
   mark_dropped(name, deadline).start(unpacked_for(std::move(done)));
 }
@@ -453,6 +495,9 @@ Task<ValueOrFailure<std::vector<storage::Bucket>>> Buckets::read_all(Level level
     if (!page.more) break;
     from = storage::next_key(page.last);
   }
+  for (storage::Bucket& database : declared())
+    if (std::ranges::count(all, database.name, &storage::Bucket::name) == 0)
+      all.push_back(std::move(database));
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   co_return {std::move(all)};
 }

@@ -12,6 +12,9 @@
 // copy of the catalog has changed. So once every node has the mark, none uses the definition any more, and the mark is removed:
 // the name is free. Until then it stands in the way of a new definition, whose maker first tries to bring the mark everywhere.
 //
+// A database that the configuration declares is used before its definition is made. No node with
+// that configuration makes another, so both sides of a network partition mean the same.
+//
 // Each function calls back exactly once, on any thread, at the latest at its deadline. Thread-safe.
 #pragma once
 
@@ -54,6 +57,10 @@ class Buckets {
   Buckets(const Shards& shards, const Ring& ring, const Merging& merging, OlderNode older_node)
       : shards_(shards), ring_(ring), merging_(merging), older_node_(std::move(older_node)) {}
 
+  // Names of single-partition Redis databases that exist unless the catalog says otherwise. Before
+  // the first request.
+  void declare(const std::vector<std::string>& names) const;
+
   // "" means the default one. NOT_FOUND, or why a quorum could not be asked.
   void find(const std::string& name, Instant deadline, BucketDone done) const;
 
@@ -94,6 +101,7 @@ class Buckets {
   struct Known {
     storage::Bucket bucket;
     std::uint64_t changes = 0;
+    bool is_only_declared = false;  // the catalog lacks it
   };
 
   // A bucket that is being made.
@@ -105,6 +113,8 @@ class Buckets {
 
   std::optional<Known> known(const std::string& name) const;
   void remember(const Known& found) const;
+  std::vector<storage::Bucket> declared() const;
+  std::optional<storage::Bucket> declared(const std::string& name) const;
   // Whether all connected nodes know single-partition databases (storage::Bucket::is_single_partition).
   bool may_be_single_partition() const { return older_node_(Novelty::kWhole).empty(); }
 
@@ -145,6 +155,7 @@ class Buckets {
   const OlderNode older_node_;
   mutable SharedMutex mutex_;
   mutable std::map<std::string, Known> known_ ABSL_GUARDED_BY(mutex_);
+  mutable std::vector<storage::Bucket> declared_ ABSL_GUARDED_BY(mutex_);
   mutable Mutex making_mutex_;
   mutable std::map<std::string, Making> making_ ABSL_GUARDED_BY(making_mutex_);  // by name
   mutable Mutex limits_mutex_;

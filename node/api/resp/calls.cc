@@ -168,22 +168,23 @@ void RedisCalls::create_if_stored(const storage::Bucket& database, ClientCommand
   });
 }
 
-Clock RedisCalls::seen(Partition partition) const {
+Clock RedisCalls::seen(Partition partition, const std::string& database) const {
   if (!has_seen_) return {};
   const MutexLock lock(mutex_);
-  const auto it = seen_.find(partition);
+  const auto it = seen_.find({partition, database});
   return it == seen_.end() ? Clock{} : it->second;
 }
 
 void RedisCalls::note(Partition partition, const storage::Bucket& database,
                       const ClientCommandReply& reply) const {
   const Clock::Run all{reply.wrote.actor, 1, reply.wrote.counter};
+  const Place place{partition, database.name};
   const MutexLock lock(mutex_);
   if (reply.is_elsewhere) {
-    seen_[partition].add_run(all);
+    seen_[place].add_run(all);
     has_seen_ = true;
   }
-  const auto [there, is_new] = wrote_.try_emplace(partition);
+  const auto [there, is_new] = wrote_.try_emplace(place);
   if (is_new) there->second.database = database;
   there->second.dots.add_run(all);
   for (const Clock::Run& run : reply.bases.runs())
@@ -226,7 +227,7 @@ ClientCommand RedisCalls::make(Partition partition, const storage::Bucket& datab
           .args = std::move(args),
           .deadline = after_ms(now, is_patient ? kRedisPatienceMs : kDefaultDeadlineMs),
           .level = level,
-          .after = seen(partition),
+          .after = seen(partition, database.name),
           .is_single_partition = database.is_single_partition,
           .may_be_stale = may_be_stale_,
           .durability = durability_,
@@ -346,7 +347,7 @@ void RedisCalls::publish(const std::string& channel, const std::string& payload,
 }
 
 void RedisCalls::find_primary(const storage::Bucket& database, Done done) const {
-  control({0, partition_of(database, ""), deadline(), ClientControl::FindPrimary{}},
+  control({0, partition_of(database, ""), deadline(), ClientControl::FindPrimary{database.name}},
           std::move(done));
 }
 
@@ -357,9 +358,10 @@ void RedisCalls::control(ClientControl request, Done done) const {
   });
 }
 
-void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until, Done done) const {
-  const auto ask = [](ClientCommand& command, const Clock& dots) {
-    command.args = {redis::kConfirmed, ""};
+void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until, Done done,
+                                 bool asks_far) const {
+  const auto ask = [asks_far](ClientCommand& command, const Clock& dots) {
+    command.args = {redis::kConfirmed, asks_far ? kAskAllRegions : ""};
     for (const Clock::Run& run : dots.runs()) {
       command.args.push_back(std::to_string(static_cast<std::int64_t>(run.actor.id)));
       command.args.push_back(std::to_string(run.last));
@@ -368,9 +370,10 @@ void RedisCalls::count_confirmed(const storage::Bucket& database, Instant until,
   count_written(database, until, ask, std::move(done));
 }
 
-void RedisCalls::count_on_disk(const storage::Bucket& database, Instant until, Done done) const {
-  const auto ask = [](ClientCommand& command, const Clock& dots) {
-    command.args = {kCountOnDisk, ""};
+void RedisCalls::count_on_disk(const storage::Bucket& database, Instant until, Done done,
+                               bool asks_far) const {
+  const auto ask = [asks_far](ClientCommand& command, const Clock& dots) {
+    command.args = {kCountOnDisk, asks_far ? kAskAllRegions : ""};
     command.after = dots;
   };
   count_written(database, until, ask, std::move(done));
@@ -379,12 +382,12 @@ void RedisCalls::count_on_disk(const storage::Bucket& database, Instant until, D
 void RedisCalls::count_written(const storage::Bucket& database, Instant until,
                                const std::function<void(ClientCommand&, const Clock&)>& ask,
                                Done done) const {
-  std::map<Partition, Wrote> wrote;
+  std::map<Place, Wrote> wrote;
   {
     const MutexLock lock(mutex_);
     wrote = wrote_;
   }
-  if (wrote.empty()) wrote[partition_of(database, "")] = {database, {}};
+  if (wrote.empty()) wrote[{partition_of(database, ""), database.name}] = {database, {}};
   struct Least {
     explicit Least(std::size_t answers) : missing(answers) {}
     Mutex mutex;
@@ -392,8 +395,8 @@ void RedisCalls::count_written(const storage::Bucket& database, Instant until,
     RedisReply reply ABSL_GUARDED_BY(mutex);
   };
   const auto least = std::make_shared<Least>(wrote.size());
-  for (const auto& [partition, each] : wrote) {
-    ClientCommand command = make(partition, each.database, {}, Level::kOne);
+  for (const auto& [place, each] : wrote) {
+    ClientCommand command = make(place.first, each.database, {}, Level::kOne);
     command.deadline = until;
     command.is_patient = false;
     ask(command, each.dots);
@@ -410,10 +413,11 @@ void RedisCalls::count_written(const storage::Bucket& database, Instant until,
 
 // ---- Scripts --------------------------------------------------------------------------------------------------------
 
-// At QUORUM each node finds what another has just been given. Where that cannot be had, one replica is asked.
+// Each node of the region finds what another has just been given. Where that cannot be had, one replica is asked.
 void RedisCalls::run_for_scripts(const Args& args, Done done) const {
   const Partition partition = partition_of(kept_scripts(), args.at(1));
-  submit(kept_scripts(), make(partition, kept_scripts(), args, Level::kQuorum),
+  const Level level = ring_.has_regions() ? Level::kLocal : Level::kQuorum;
+  submit(kept_scripts(), make(partition, kept_scripts(), args, level),
          [this, partition, args, done = std::move(done)](RedisReply reply) {
            if (!reply.is_error()) return done(std::move(reply));
            submit(kept_scripts(), make(partition, kept_scripts(), args, Level::kOne), done);

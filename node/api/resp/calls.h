@@ -110,13 +110,17 @@ class RedisCalls {
   // To the clients of the other nodes, as far as they can be reached.
   // `done` gets the number of these nodes.
   void publish(const std::string& channel, const std::string& payload, Done done) const;
-  // Answers the node id of the primary of a single-partition database; "" if there is none.
+  // Answers the node id of the primary of a single-partition database: that of this region, or the
+  // pinned one. "" if there is none.
   void find_primary(const storage::Bucket& database, Done done) const;
 
   // How many replicas beside the one that took them have all that this client has written; an error: nobody could tell by then.
-  void count_confirmed(const storage::Bucket& database, Instant until, Done done) const;
+  // `asks_far`: replicas in other regions are asked what they have, for a later call.
+  void count_confirmed(const storage::Bucket& database, Instant until, Done done,
+                       bool asks_far = false) const;
   // Two numbers: whether the replica that took them has them on its disk, and how many others have.
-  void count_on_disk(const storage::Bucket& database, Instant until, Done done) const;
+  void count_on_disk(const storage::Bucket& database, Instant until, Done done,
+                     bool asks_far = false) const;
 
   // Scripts, by their SHA-1, that each node is to know: for a month after they were kept last, and in no database that clients see.
   void keep_script(const std::string& sha1, const std::string& source, Done done) const;
@@ -194,7 +198,9 @@ class RedisCalls {
     RedisReply error{};  // or null
   };
   Task<Databases> list_databases() const;
-  Clock seen(Partition partition) const;
+  // Two databases of one partition may have their primaries in different regions.
+  using Place = std::pair<Partition, std::string>;
+  Clock seen(Partition partition, const std::string& database) const;
   void note(Partition partition, const storage::Bucket& database,
             const ClientCommandReply& reply) const;
 
@@ -216,12 +222,12 @@ class RedisCalls {
   const RedisLogin* const login_;
   mutable std::atomic<bool> has_seen_{false};  // else `seen_` is empty, and needs no lock
   mutable Mutex mutex_;
-  mutable std::map<Partition, Clock> seen_ ABSL_GUARDED_BY(mutex_);
+  mutable std::map<Place, Clock> seen_ ABSL_GUARDED_BY(mutex_);
   struct Wrote {
     storage::Bucket database;
     Clock dots;
   };
-  mutable std::map<Partition, Wrote> wrote_ ABSL_GUARDED_BY(mutex_);
+  mutable std::map<Place, Wrote> wrote_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

@@ -1,6 +1,7 @@
 #include "node/api/resp/client.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -20,6 +21,8 @@ namespace kv {
 namespace {
 
 using Kind = RedisReply::Kind;
+
+constexpr std::array kClientLevels{Level::kOne, Level::kLocal, Level::kQuorum, Level::kAll};
 
 RedisReply unknown_command(const RedisClient::Args& args) {
   std::string text = absl::StrCat("ERR unknown command '", args[0].substr(0, 128),
@@ -362,22 +365,22 @@ void RedisClient::client(const Args& args, const Done& done) {
 
 // A name is sent with each new connection of a program: one that ends with "@quorum" says at which level it works.
 void RedisClient::set_name(std::string name) {
-  for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll})
+  for (const Level level : kClientLevels)
     if (absl::EndsWithIgnoreCase(name, absl::StrCat("@", to_string(level))))
       calls_.set_level(level);
   name_ = std::move(name);
 }
 
-// Not of Redis: CLIENT LEVEL [ONE | QUORUM | ALL].
+// Not of Redis: CLIENT LEVEL [ONE | LOCAL | QUORUM | ALL].
 RedisReply RedisClient::level(const Args& args) {
   if (args.size() == 2) return RedisReply::of(std::string(to_string(calls_.level())));
-  for (const Level level : {Level::kOne, Level::kQuorum, Level::kAll})
+  for (const Level level : kClientLevels)
     if (redis::is_word(args[2], to_string(level))) {
       calls_.set_level(level);
       return RedisReply::ok();
     }
   return RedisReply::error(
-      absl::StrCat("ERR unknown level '", args[2], "': ONE, QUORUM and ALL are known"));
+      absl::StrCat("ERR unknown level '", args[2], "': ONE, LOCAL, QUORUM and ALL are known"));
 }
 
 // CLIENT REPLY ON | OFF | SKIP; the last is about the next command, too.

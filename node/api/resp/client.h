@@ -207,6 +207,8 @@ class RedisClient {
   void script_exists(const Args& args, const Done& done);
   void script(const Args& args, const Done& done);
   void sentinel(const Args& args, const Done& done);
+  void role(const Args& args, const Done& done);
+  std::string replication_section() const;  // of INFO
 
   // Messages (pubsub_commands.cc).
   void subscribe(const Args& args, const Done& done);

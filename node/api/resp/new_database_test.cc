@@ -9,6 +9,9 @@ using testing::HasSubstr;
 class NewDatabase : public RedisServerTest {
  protected:
   void create(int number, const std::string& kind) {
+    ASSERT_EQ(try_create(number, kind), absl::StatusCode::kOk) << kind;
+  }
+  absl::StatusCode try_create(int number, const std::string& kind) {
     v1::Bucket bucket;
     bucket.set_name(redis_database(number));
     bucket.set_policy(kind == "strict" ? "strict" : "redis");
@@ -17,7 +20,7 @@ class NewDatabase : public RedisServerTest {
     node_.operations().buckets().create(
         bucket, after_ms(monotonic_now(), 30'000),
         [&](const storage::Bucket&, const v1::Failure& why) { made.set_value(why.code()); });
-    ASSERT_EQ(made.get_future().get(), 0) << kind;
+    return static_cast<absl::StatusCode>(made.get_future().get());
   }
 };
 
@@ -83,6 +86,45 @@ TEST_F(NewDatabase, IsFlushedByAClientThatHadFoundItMissing) {
   EXPECT_EQ(client.ask("SELECT 1|DEL k|SELECT 0"), "+OK|:0|+OK|");
   EXPECT_EQ(connect().ask("SELECT 1|SET k v"), "+OK|+OK|");
   EXPECT_EQ(client.ask("FLUSHALL|SELECT 1|GET k"), "+OK|+OK|$-1|");
+}
+
+TEST_F(NewDatabase, ThatIsDeclaredBecomesNoOtherKindAndIsNotDropped) {
+  create(2, "spread");
+  const Buckets& buckets = node_.operations().buckets();
+  buckets.declare({"redis1", "redis2"});
+  start();
+  EXPECT_THAT(connect().ask("SELECT 2|EVAL return(1) 4 a b c d"), HasSubstr("CROSSSLOT"))
+      << "what exists stays sharded";
+  EXPECT_EQ(try_create(1, "strict"), absl::StatusCode::kAlreadyExists);
+  EXPECT_EQ(try_create(1, "spread"), absl::StatusCode::kAlreadyExists);
+  std::promise<int> dropped;
+  buckets.drop("redis1", after_ms(monotonic_now(), 30'000),
+               [&](const auto&, const v1::Failure& why) { dropped.set_value(why.code()); });
+  EXPECT_EQ(dropped.get_future().get(), static_cast<int>(absl::StatusCode::kFailedPrecondition));
+
+  create(1, "whole");
+  const Operations undeclared(node_.shards(), node_.ring());
+  std::promise<bool> found;
+  undeclared.buckets().find("redis1", after_ms(monotonic_now(), 30'000),
+                            [&](const storage::Bucket& bucket, const v1::Failure&) {
+                              found.set_value(bucket.is_single_partition);
+                            });
+  EXPECT_TRUE(found.get_future().get()) << "it is in the catalog now";
+}
+
+class NewDatabaseWithoutMajority : public RedisServerTest {
+ protected:
+  NewDatabaseWithoutMajority() : RedisServerTest(3) {}
+};
+
+TEST_F(NewDatabaseWithoutMajority, IsUsedOnlyIfItIsDeclared) {
+  node_.operations().buckets().declare({"redis1"});
+  node_.set_all_peers_up();
+  for (const auto& shard : node_.shards().all())
+    for (const NodeIndex peer : {NodeIndex{1}, NodeIndex{2}}) shard->post(PeerDown{peer});
+  start();
+  EXPECT_EQ(connect().ask("SELECT 1|MSET a 1 b 2|INCR b"), "+OK|+OK|:3|");
+  EXPECT_THAT(connect().ask("SET a 1"), HasSubstr("-TRYAGAIN"));
 }
 
 TEST_F(NewDatabase, IsStrictIfTheConfigurationSaysSo) {

@@ -51,7 +51,7 @@ constexpr std::array<std::array<const char*, 2>, 5> kAboutNoKey = {{
      "ACL WHOAMI; AUTH default x; CLIENT LIST; CLIENT SETNAME x; COMMAND COUNT; CONFIG GET save; "
      "DISCARD; ECHO x; EXEC; FUNCTION LIST; HELLO; INFO; MULTI; PING; PUNSUBSCRIBE; QUIT; RESET; "
      "SCRIPT LOAD return; SELECT 1; SENTINEL MASTERS; TIME; UNSUBSCRIBE; UNWATCH; WAIT 0 1; "
-     "WAITAOF 0 0 1; READONLY; READWRITE; KEYS mine*; SCAN 0 MATCH mine*"},
+     "WAITAOF 0 0 1; ROLE; READONLY; READWRITE; KEYS mine*; SCAN 0 MATCH mine*"},
     {"r=redis0",
      "DBSIZE; INFO keyspace; KEYS min*; PSUBSCRIBE x*; PUBSUB CHANNELS; RANDOMKEY; SCAN 0; "
      "SUBSCRIBE x; EVAL return(redis.call(ARGV[1])) 0 DBSIZE"},

@@ -1,5 +1,5 @@
 // SENTINEL: clients that know Redis Sentinel ask for the address of "the master", and ask again when they have lost it. It is the primary of
-// their database, so none of their writes is passed on.
+// their database in the region of the node that they ask, or the pinned one, so none of their writes is passed on.
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -22,6 +22,21 @@ RedisReply described(const std::string& name, const HostPort& address) {
 }
 
 }  // namespace
+
+// Clients check the node that they were sent to. Every node takes writes, so each is a master.
+void RedisClient::role(const Args&, const Done& done) {
+  done(RedisReply::list(Kind::kArray, {RedisReply::of("master"), RedisReply::of(0),
+                                       RedisReply::list(Kind::kArray, {})}));
+}
+
+std::string RedisClient::replication_section() const {
+  std::string lines = "role:master\r\nconnected_slaves:0\r\n";
+  const Ring now(access_.nodes.ring);  // one version
+  const auto& pins = now.topology().pins;
+  if (const auto pin = pins.find(redis_database(database_)); pin != pins.end())
+    absl::StrAppend(&lines, "pinned_to:", pin->second.region, "\r\n");
+  return lines;
+}
 
 void RedisClient::sentinel(const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);

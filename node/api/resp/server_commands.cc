@@ -128,7 +128,7 @@ void RedisClient::answer_info(const Args& args, const redis::SizeLimit& limit, c
                              "\r\ntotal_error_replies:", access_.errors.count(), evicted,
                              "\r\npubsub_channels:", access_.pubsub.channels().size(),
                              "\r\npubsub_patterns:", access_.pubsub.patterns(), "\r\n")},
-      {"Replication", "role:master\r\nconnected_slaves:0\r\n"},
+      {"Replication", replication_section()},
       {"CPU", cpu_section()},
       {"Errorstats", access_.errors.lines()},
       {"Cluster", "cluster_enabled:0\r\n"},

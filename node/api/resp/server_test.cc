@@ -141,6 +141,19 @@ TEST_F(RedisServerTest, ThePrimaryIsTheMasterThatSentinelsAreAskedFor) {
   EXPECT_TRUE(client.ask("SENTINEL FAILOVER any").starts_with("-ERR unknown subcommand"));
 }
 
+TEST_F(RedisServerTest, RoleAndInfoAgreeWithTheSentinel) {
+  start();
+  SocketClient client = connect();
+  EXPECT_EQ(client.ask("ROLE"), "*3|$6|master|:0|*0|");
+  EXPECT_THAT(client.ask("INFO replication"), testing::HasSubstr("|role:master|"));
+}
+
+TEST_F(RedisServerTest, AConnectionChoosesTheLevelLocal) {
+  start();
+  EXPECT_EQ(connect().ask("CLIENT LEVEL local|CLIENT LEVEL|INCR n|GET n"), "+OK|$5|LOCAL|:1|$1|1|");
+  EXPECT_EQ(connect().ask("CLIENT SETNAME shop@local|CLIENT LEVEL"), "+OK|$5|LOCAL|");
+}
+
 // A primary that has joined is in no file of the older nodes.
 TEST_F(RedisServerTest, ANodeThatKnowsNoAddressOfThePrimaryIsTheMasterItself) {
   RedisServer::Options options;

@@ -49,12 +49,15 @@ Task<RedisReply> await_replicas(const RedisAccess& access, const RedisCalls& cal
                                 WaitsFor wanted, Instant until) {
   constexpr std::int64_t kAtLeastMs = 100;  // for the answer to travel
   constexpr std::int64_t kAtMostMs = 2000;
-  for (int pause_ms = 1;; pause_ms = std::min(2 * pause_ms, 50)) {
+  constexpr int kSlowestPollMs = 50;
+  for (int pause_ms = 1;; pause_ms = std::min(2 * pause_ms, kSlowestPollMs)) {
+    // By then the replicas of this region have answered, and were not enough.
+    const bool asks_far = pause_ms == kSlowestPollMs;
     const Instant now = monotonic_now();
     const Instant deadline = std::clamp(until, after_ms(now, kAtLeastMs), after_ms(now, kAtMostMs));
     Task<RedisReply> counting([&](const RedisCalls::Done& done) {
-      wanted.is_on_disk ? calls.count_on_disk(database, deadline, done)
-                        : calls.count_confirmed(database, deadline, done);
+      wanted.is_on_disk ? calls.count_on_disk(database, deadline, done, asks_far)
+                        : calls.count_confirmed(database, deadline, done, asks_far);
     });
     RedisReply found = co_await counting;
     if (found.is_error() && wanted.is_on_disk && failure_of(found) == RedisFailure::kTooFew)

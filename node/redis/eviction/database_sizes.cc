@@ -73,7 +73,8 @@ void DatabaseSizes::fit_memory() {
       if (share.count.has_value()) share.count->fit_memory(kMemoryOfCounts / counts);
 }
 
-std::map<std::string, DatabaseStatus> DatabaseSizes::status(NodeIndex self) const {
+std::map<std::string, DatabaseStatus> DatabaseSizes::status(
+    NodeIndex self, absl::FunctionRef<bool(const std::string&, Partition)> stands_for_all) const {
   std::map<std::string, DatabaseStatus> all;
   for (const auto& [name, database] : databases_) {
     DatabaseStatus& sum = all[name];
@@ -81,7 +82,8 @@ std::map<std::string, DatabaseStatus> DatabaseSizes::status(NodeIndex self) cons
     const bool is_strict = database.limit.database.policy == PolicyKind::kStrict;
     for (const auto& [partition, share] : database.shares) {
       // Every replica counts strict keys, and the preferred one stands for all.
-      if (share.count.has_value() && (!is_strict || ring_.replicas(partition).front() == self))
+      if (share.count.has_value() &&
+          (is_strict ? ring_.replicas(partition).front() == self : stands_for_all(name, partition)))
         sum.used_bytes += share.count->bytes();
       sum.evicted_keys += share.evicted_keys;
       sum.rejected_commands += share.rejected_commands;

@@ -23,6 +23,7 @@ class DatabaseSizes : private LeafWatch::Meter {
     std::optional<SizeCount> count{};  // none: another node enforces the limit
     std::uint64_t evicted_keys = 0;
     std::uint64_t rejected_commands = 0;
+    Instant far_over_since = kNever;  // the limit, while another region is to evict
   };
   struct Database {
     SizeLimit limit{};
@@ -51,7 +52,10 @@ class DatabaseSizes : private LeafWatch::Meter {
   // Some count may have become urgent since the last call.
   bool take_urgent() { return std::exchange(is_urgent_, false); }
   bool is_urgent() const { return is_urgent_; }
-  std::map<std::string, DatabaseStatus> status(NodeIndex self) const;
+  // `stands_for_all`: whether this node's count is the one to be shown, of those in all regions.
+  std::map<std::string, DatabaseStatus> status(
+      NodeIndex self, absl::FunctionRef<bool(const std::string&, Partition)> stands_for_all) const;
+  std::uint64_t share_of(const SizeLimit& limit) const;  // of each partition
 
   // A command has used a key here. The partition's other replicas are to hear of it: one of them
   // evicts, or may have to later.
@@ -68,7 +72,6 @@ class DatabaseSizes : private LeafWatch::Meter {
   void on_change_of_key(Partition partition, std::string_view prefix) override;
   void on_change_of_all() override;
   SizeCount* count_for(Partition partition, std::string_view storage_key);
-  std::uint64_t share_of(const SizeLimit& limit) const;
 
   LeafWatch& watch_;
   const Ring& ring_;

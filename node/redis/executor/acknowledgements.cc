@@ -45,7 +45,8 @@ void CommandExecutor::await_quorum(Step& step, Task task, RedisReply reply, bool
     if (neighbours_.is_up(peer) && has.covers(bases)) with_bases.add(peer);
   }
   // Only its writer hears a base acknowledged, so the others are asked.
-  if (!bases.empty() && !quorum.would_suffice(with_bases)) fetch(step, partition);
+  const bool asks_far = spans_regions(task);
+  if (!bases.empty() && !quorum.would_suffice(with_bases)) fetch(step, partition, asks_far);
   task.args.clear();
   const UnconfirmedKey key{partition, next_unconfirmed_++};
   unconfirmed_.add(key, Unconfirmed{std::move(task), std::move(reply), std::move(quorum),
@@ -59,7 +60,7 @@ void CommandExecutor::await_quorum(Step& step, Task task, RedisReply reply, bool
   }
   if (relies && unconfirmed_.find(key) != unconfirmed_.end()) {
     step.outbox.wants_sync |= needs_disk;
-    fetch(step, partition);
+    fetch(step, partition, asks_far);
   }
 }
 

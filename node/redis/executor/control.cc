@@ -26,8 +26,8 @@ void CommandExecutor::start(Step& step, ClientControl control) {
     const std::size_t nodes =
         publish_to_peers(step, neighbours_, router_, control.partition, std::move(*publication));
     answer_control(step, control.id, RedisReply::of(static_cast<std::int64_t>(nodes)));
-  } else if (std::holds_alternative<ClientControl::FindPrimary>(control.what)) {
-    const auto primary = find_primary(step, control.partition);
+  } else if (const auto* find = std::get_if<ClientControl::FindPrimary>(&control.what)) {
+    const auto primary = primary_for(step, control.partition, find->database, true);
     answer_control(step, control.id,
                    RedisReply::of(primary.has_value() ? neighbours_.ring.node_id(*primary) : ""));
   } else if (std::holds_alternative<ClientControl::HandOver>(control.what)) {
@@ -72,10 +72,11 @@ void CommandExecutor::publish_events(Step& step, Partition partition) {
   publish(step, neighbours_, router_, partition, runner_.take_published());
 }
 
-// By the node that has set the time. If that has gone, by the primary, a while later.
+// By the node that has set the time. If that has gone, by one primary, a while later.
 void CommandExecutor::tell_expired(Step& step, const std::vector<ReplicaNews::Expired>& keys) {
   for (const ReplicaNews::Expired& key : keys) {
-    if (!key.is_own && !election_.is_here(key.partition)) continue;
+    if (!key.is_own && !(election_.is_here(key.partition) && election_.is_first(key.partition)))
+      continue;
     runner_.tell_expired(key.expiry);
     publish_events(step, key.partition);
   }
@@ -109,15 +110,21 @@ bool CommandExecutor::has_any_begun() const {
       holders_, [](const Deferred* holder) { return holder->task.progress.has_begun(); });
 }
 
-// Some connected replica that could be the next primary has them, or there is none.
-bool CommandExecutor::is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const {
-  bool is_alone = true;
-  for (const auto& [peer, known] : here.peers()) {
-    if (!neighbours_.is_up(peer) || !election_.may_follow(peer)) continue;
-    if (known.applied.covers(dots)) return true;
-    is_alone &= !known.is_fit && !awaits_unfit;
+// Some connected replica that could be the next primary has them, or there is none. The last
+// replica of a region that `is_leaving` is followed by one of another region.
+bool CommandExecutor::is_copied(const Replica& here, const Clock& dots, bool is_leaving) const {
+  for (const bool is_near : {true, false}) {
+    bool is_alone = true;
+    for (const auto& [peer, known] : here.peers()) {
+      if (!neighbours_.is_up(peer) || !election_.may_follow(peer) ||
+          neighbours_.is_near(peer) != is_near)
+        continue;
+      if (known.applied.covers(dots)) return true;
+      is_alone &= !known.is_fit && !is_leaving;
+    }
+    if (!is_alone || !is_leaving) return is_alone;
   }
-  return is_alone;
+  return true;
 }
 
 // Nothing is half done, and whoever follows this node can have all that it has written.

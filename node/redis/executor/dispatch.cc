@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/publish.h"
 #include "node/messages/command_codec.h"
 #include "node/redis/executor/executor.h"
 #include "node/redis/executor/traits.h"
@@ -18,6 +19,8 @@ namespace {
 // little.
 constexpr std::size_t kPieceBytes = 8 << 20;
 constexpr std::size_t kMostIncomplete = 4;
+
+constexpr std::uint64_t kFirstFarQuery = std::uint64_t{1} << 63;  // beyond the ids of clients
 
 RedisReply too_large(const ClientCommand& command) {
   return failed(in_pieces_or(command, RedisFailure::kAnswer),
@@ -78,6 +81,7 @@ bool CommandExecutor::may_run_here(const Step& step, const Task& task) const {
 std::optional<NodeIndex> CommandExecutor::find_primary(Step& step, Partition partition,
                                                        std::optional<NodeIndex> sender) {
   notice_pause(step);
+  if (!sender.has_value()) return primary_for(step, partition, "", true);
   return election_.of(step, partition, may_write_here(step, partition), sender);
 }
 
@@ -97,6 +101,11 @@ Candidates CommandExecutor::candidates(const Step& step, const Task& task) const
     return node == neighbours_.self ||
            (here != replicas_.end() && !here->second.peers().at(node).is_fit);
   });
+  if (neighbours_.ring.has_regions()) {
+    const auto is_near = [&](NodeIndex node) { return neighbours_.is_near(node); };
+    const auto far = std::stable_partition(nodes.begin(), nodes.end(), is_near);
+    if (task.level == Level::kLocal) nodes.erase(far, nodes.end());
+  }
   if (task.writes)
     std::stable_partition(nodes.begin(), nodes.end(), [&](NodeIndex node) {
       return !neighbours_.clocks.seems_off(node, step.now);
@@ -144,7 +153,11 @@ std::optional<ClientGet> CommandExecutor::start(Step& step, ClientCommand comman
     return std::nullopt;
   }
   std::optional<ClientGet> query;
-  task.is_querying = task.level != Level::kOne;
+  route_by_pin(task);
+  // LOCAL counts the region that executes the command, so the query is made there.
+  task.is_querying =
+      task.level != Level::kOne &&
+      !(task.level == Level::kLocal && task.needs_primary && is_pinned_elsewhere(task.database));
   const Way way = lanes_.way_of_new(task);
   if (task.is_querying || way.kind == Way::Kind::kBusy || !dispatch(step, task, way)) {
     if (task.is_querying) {
@@ -171,6 +184,7 @@ void CommandExecutor::try_in_empty(Step& step, const ClientCommand& command) {
 }
 
 void CommandExecutor::on_query_reply(Step& step, ClientReadReply reply) {
+  if (far_queries_.contains(reply.id)) return on_far_query_reply(step, std::move(reply));
   const auto [key, number] = queries_.extract(reply.id).mapped();
   Task* const task = lanes_.find(key, number);
   if (task == nullptr) return;  // its connection has ended
@@ -199,6 +213,7 @@ void CommandExecutor::advance_lanes(Step& step) {
 // answered.
 bool CommandExecutor::dispatch(Step& step, Task& task, const Way& way) {
   if (task.is_answered) return true;
+  route_by_pin(task);
   if (task.route.why.empty() || step.now.mono < task.deadline) {
     if (task.needs_primary) return go_to_primary(step, task, way);
     if (const auto node = router_.choose(task.route, candidates(step, task)); node.has_value())
@@ -211,7 +226,7 @@ bool CommandExecutor::dispatch(Step& step, Task& task, const Way& way) {
 bool CommandExecutor::go_to_primary(Step& step, Task& task, const Way& way) {
   const Partition partition = task.partition;
   const std::optional<NodeIndex> primary =
-      election_.of(step, partition, may_write_here(step, partition));
+      primary_for(step, partition, task.database, task.level != Level::kLocal);
   if (primary.has_value()) {
     if (*primary == neighbours_.self || !may_join_group(step, task, *primary) ||
         way.kind == Way::Kind::kTo)
@@ -219,9 +234,13 @@ bool CommandExecutor::go_to_primary(Step& step, Task& task, const Way& way) {
     join_group(std::move(task));
     return true;
   }
-  if (election_.may_meet_more(partition, step.now) && step.now.mono < task.deadline) {
+  if (may_find_primary_soon(step.now, task) && step.now.mono < task.deadline) {
     task.route.not_before = std::min(after_us(step.now.mono, Router::kBackoffUs), task.deadline);
     return false;
+  }
+  if (pin_of(task.database) != nullptr) {
+    answer(step, task, pin_unreachable(task));
+    return true;
   }
   if (task.writes) {
     answer(step, task, unavailable(why_not_here(step, partition)));
@@ -306,12 +325,13 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
   resume(step, false);
 }
 
-void CommandExecutor::on_request(Step& step, NodeIndex from, Partition partition,
-                                 CommandRequest request) {
+std::optional<ClientGet> CommandExecutor::on_request(Step& step, NodeIndex from,
+                                                     Partition partition, CommandRequest request) {
   const auto arrival = router_.accept(step.now, from, request);
-  if (!arrival.has_value()) return;
+  if (!arrival.has_value()) return std::nullopt;
   notice_pause(step);
-  if (request.piece.has_value() && !put_together(step, from, partition, request)) return;
+  if (request.piece.has_value() && !put_together(step, from, partition, request))
+    return std::nullopt;
   Task task({.id = request.request,
              .partition = partition,
              .database = std::move(request.database),
@@ -329,9 +349,20 @@ void CommandExecutor::on_request(Step& step, NodeIndex from, Partition partition
   task.follows = request.follows;
   task.is_passed_on = request.is_passed_on;
   route_by_limit(task);
-  if (task.writes && arrival->is_stale) return answer(step, task, unavailable("the node stalled"));
+  if (task.writes && arrival->is_stale) {
+    answer(step, task, unavailable("the node stalled"));
+    return std::nullopt;
+  }
+  std::optional<ClientGet> query;
+  task.is_querying = task.level == Level::kLocal && !neighbours_.is_near(from);
+  if (task.is_querying) {
+    query = query_before(task);
+    query->id = kFirstFarQuery + ++last_number_;
+    far_queries_.emplace(query->id, std::pair(from, task.id));
+  }
   peer_commands_.open(from, request.request);
   execute(step, std::move(task));
+  return query;
 }
 
 // True: that was the last piece, and the request has the whole command. Else it has been answered.
@@ -406,8 +437,8 @@ void CommandExecutor::on_reply(Step& step, NodeIndex from, CommandReply reply) {
 Router::Retry CommandExecutor::retry_after_rejection(const Task& task) const {
   if (task.sent_after != 0) return Router::Retry::kAtOnce;
   if (!task.needs_primary) return Router::Retry::kElsewhere;
-  return election_.known(task.partition) == task.route.at ? Router::Retry::kSameNode
-                                                          : Router::Retry::kSuccessor;
+  return election_.is_known(task.partition, task.route.at.value()) ? Router::Retry::kSameNode
+                                                                   : Router::Retry::kSuccessor;
 }
 
 void CommandExecutor::on_result(Step& step, NodeIndex from, Task task, CommandReply reply) {
@@ -461,6 +492,7 @@ void CommandExecutor::on_peer_up(Step& step, NodeIndex peer) {
 void CommandExecutor::on_peer_down(Step& step, NodeIndex peer) {
   notice_pause(step);
   election_.on_peer_down(step, peer);
+  replace_relay(step, neighbours_, router_, peer);
   for (auto& [request, group] : asked_) group.is_spoiled |= group.primary == peer;
   reject_deferred(step, peer,
                   absl::StrCat("the connection to ", neighbours_.ring.node_id(peer), " broke"));

@@ -1,5 +1,8 @@
 // Size limits: the primary counts a database's keys, evicts some, and holds back or rejects
 // commands that add data. A strict database has no primary and evicts nothing: each replica counts.
+//
+// Every region holds all keys, so its primary counts them all. If each evicted what it finds too
+// much, both would delete for the same excess. So the first one evicts, while it keeps up.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +20,11 @@ constexpr std::int64_t kEvictAgainUs = 100;
 constexpr std::int64_t kCountAgainUs = 2'000;
 constexpr std::int64_t kLookAtSizesUs = 250'000;
 
+// Another region's evictions are waited for while the excess is within this share of the limit, and
+// for this long beyond that.
+constexpr std::uint64_t kExcessShare = 16;
+constexpr std::int64_t kAwaitEvictionsMs = 1000;
+
 // The keys that commands have used (DatabaseSizes::note_use) travel like keyspace events.
 constexpr char kUsesChannel[] = "\1uses";
 
@@ -30,6 +38,12 @@ void CommandExecutor::set_size_limits(const redis::SizeLimits& limits) {
   sizes_.set_limits(limits);
   next_sizes_ = next_look_at_sizes_ = sizes_.empty() ? kNever : Instant{};
   runner_.track_uses(sizes_.tracks_uses() ? &sizes_ : nullptr);
+}
+
+std::map<std::string, redis::DatabaseStatus> CommandExecutor::sizes() const {
+  return sizes_.status(neighbours_.self, [&](const std::string& database, Partition partition) {
+    return pin_of(database) != nullptr || election_.is_first(partition);
+  });
 }
 
 // In a sharded database any replica would take a blind write, and only the primary knows the size.
@@ -47,7 +61,11 @@ redis::Room CommandExecutor::room_for(const Step& step, const Task& task) {
   DatabaseSizes::Database* const database = sizes_.find(task.database);
   if (database == nullptr || is_strict(*database) || !sizes_.is_in(*database, task.partition))
     return redis::Room::kEnough;
-  return sizes_.count_of(*database, replicas_.at(task.partition), step.now.wall).room();
+  const redis::Room room =
+      sizes_.count_of(*database, replicas_.at(task.partition), step.now.wall).room();
+  return room == redis::Room::kSoon && leaves_eviction(step.now.mono, *database, task.partition)
+             ? redis::Room::kEnough
+             : room;
 }
 
 // One that has begun to read holds keys, which eviction would wait for in turn.
@@ -93,11 +111,32 @@ RedisReply CommandExecutor::count_bytes(Step& step, const ClientCommand& command
 
 // ---- Evicting -----------------------------------------------------------------------------------
 
+bool CommandExecutor::enforces_here(const DatabaseSizes::Database& database,
+                                    Partition partition) const {
+  return is_strict(database) ||
+         (election_.is_here(partition) && !is_pinned_elsewhere(database.limit.database.name));
+}
+
+// To the primary of another region. Precondition: the partition is counted here.
+bool CommandExecutor::leaves_eviction(Instant now, DatabaseSizes::Database& database,
+                                      Partition partition) {
+  if (database.limit.eviction == redis::Eviction::kNone || election_.is_first(partition) ||
+      pin_of(database.limit.database.name) != nullptr)
+    return false;
+  DatabaseSizes::Share& share = database.shares.at(partition);
+  const std::uint64_t most = sizes_.share_of(database.limit);
+  const bool is_far_over = share.count->bytes() > most + most / kExcessShare;
+  share.far_over_since = is_far_over ? std::min(share.far_over_since, now) : kNever;
+  return !is_far_over || now < after_ms(share.far_over_since, kAwaitEvictionsMs);
+}
+
 // As a client's DEL would find it.
-bool CommandExecutor::may_evict_here(const Step& step, Partition partition) {
-  return election_.is_here(partition) && may_write_here(step, partition) &&
-         !election_.must_wait(partition) && !runner_.is_low_on_disk() &&
-         !neighbours_.still_deciding(replicas_.at(partition)).has_value();
+bool CommandExecutor::may_evict_here(const Step& step, Partition partition,
+                                     const std::string& database) {
+  return election_.is_here(partition) && !is_pinned_elsewhere(database) &&
+         may_write_here(step, partition) && !election_.must_wait(partition) &&
+         !runner_.is_low_on_disk() &&
+         !lacks_earlier_decisions(step.now, replicas_.at(partition), database);
 }
 
 bool CommandExecutor::is_held(Partition partition, const std::string& database,
@@ -129,15 +168,13 @@ bool CommandExecutor::evict(Step& step, Partition partition, const storage::Buck
 void CommandExecutor::look_at_sizes(Step& step) {
   for (auto& [name, database] : sizes_.all()) {
     for (auto& [partition, share] : database.shares)
-      if (!may_read_here(partition) || !(is_strict(database) || election_.is_here(partition)))
-        share.count.reset();
+      if (!may_read_here(partition) || !enforces_here(database, partition)) share.count.reset();
     for (const auto& [partition, replica] : replicas_) {
       if (!may_read_here(partition) || !sizes_.is_in(database, partition)) continue;
       if (!is_strict(database) && !election_.may_meet_more(partition, step.now) &&
-          neighbours_.reaches_enough(Level::kQuorum, partition))
+          neighbours_.reaches_enough(Level::kLocal, partition))
         election_.of(step, partition, may_write_here(step, partition));
-      if (is_strict(database) || election_.is_here(partition))
-        sizes_.count_of(database, replica, step.now.wall);
+      if (enforces_here(database, partition)) sizes_.count_of(database, replica, step.now.wall);
     }
   }
 }
@@ -150,6 +187,7 @@ std::int64_t CommandExecutor::enforce_limit(Step& step, DatabaseSizes::Database&
   const Replica& here = replicas_.at(partition);
   redis::SizeCount& count = *share.count;
   count.catch_up(here, step.now.wall);
+  const bool is_left = leaves_eviction(step.now.mono, database, partition);
   if (!count.has_work()) return kLookAtSizesUs;
   if (!is_due && !count.is_urgent()) return kCountAgainUs;
 
@@ -161,7 +199,8 @@ std::int64_t CommandExecutor::enforce_limit(Step& step, DatabaseSizes::Database&
     return is_gone;
   };
   const redis::SizeCount::Evictor evictor{holds, evicts};
-  const bool may_evict = !is_strict(database) && may_evict_here(step, partition);
+  const bool may_evict =
+      !is_strict(database) && !is_left && may_evict_here(step, partition, bucket.name);
   const absl::Status done = count.work({here, step.tx.view, step.now.wall, bucket, nullptr}, budget,
                                        may_evict ? &evictor : nullptr);
   if (!done.ok())
@@ -206,7 +245,11 @@ void CommandExecutor::plan_sizes(Step& step) {
   next_report_ = kNever;
   for (auto& [partition, report] : sizes_.take_reports(step.now.wall)) {
     std::vector<NodeIndex> others = neighbours_.reachable(partition);
-    std::erase(others, neighbours_.self);
+    // One copy crosses to each region, for its primary.
+    std::erase_if(others, [&, at = partition](NodeIndex node) {
+      return node == neighbours_.self ||
+             (!neighbours_.is_near(node) && !election_.is_known(at, node));
+    });
     if (!others.empty())
       step.effects.send({others.begin(), others.end()}, partition,
                         Published{router_.next_number(), {kUsesChannel, std::move(report)}}, false);

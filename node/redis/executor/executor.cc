@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/publish.h"
 #include "node/messages/message.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/commands.h"
@@ -111,6 +112,10 @@ bool CommandExecutor::advance(Step& step, Deferred& deferred, bool is_new, bool 
                     "PARTIAL a part of the command was executed, and then the key left this node"));
       return true;
     }
+    if (is_pinned_elsewhere(command.database)) {
+      finish_before_pin(step, task);
+      return true;
+    }
     if (step.now.mono < task.progress.copy_until &&
         !is_copied(here->second, task.progress.to_be_copied, false))
       return wait_on(step, deferred, Wait::kForCopy);
@@ -122,7 +127,8 @@ bool CommandExecutor::advance(Step& step, Deferred& deferred, bool is_new, bool 
       reject(step, task, "an earlier command of the connection has to come first");
       return true;
     }
-    if (turn == PeerCommands::Turn::kLater) return wait_on(step, deferred, Wait::kForTurn);
+    if (turn == PeerCommands::Turn::kLater || task.is_querying)
+      return wait_on(step, deferred, Wait::kForTurn);
     if ((task.route.from.has_value() || !is_new) && !stays(step, task, is_new)) return true;
     if (const Wait wait = why_wait(step, deferred); wait != Wait::kNo)
       return wait_on(step, deferred, wait);
@@ -144,6 +150,11 @@ bool CommandExecutor::advance(Step& step, Deferred& deferred, bool is_new, bool 
 // False: it has been passed on, rejected, or put back into its lane.
 bool CommandExecutor::stays(Step& step, Task& task, bool is_new) {
   const Partition partition = task.partition;
+  route_by_pin(task);
+  if (task.needs_primary && is_pinned_elsewhere(task.database)) {
+    reject(step, task, absl::StrCat(task.database, " is pinned to another region"));
+    return false;
+  }
   std::optional<NodeIndex> primary;
   if (task.needs_primary)
     primary = election_.of(step, partition, may_write_here(step, partition),
@@ -189,8 +200,8 @@ void CommandExecutor::reject_deferred(Step& step, std::optional<NodeIndex> sende
 CommandExecutor::Wait CommandExecutor::why_wait(const Step& step, const Deferred& deferred) {
   const ClientCommand& command = deferred.task;
   const Replica& here = replicas_.at(command.partition);
-  if (deferred.task.needs_primary &&
-      (neighbours_.still_deciding(here).has_value() || election_.must_wait(command.partition)))
+  if (deferred.task.needs_primary && (lacks_earlier_decisions(step.now, here, command.database) ||
+                                      election_.must_wait(command.partition)))
     return Wait::kForPrimary;
   bool lacks = !here.clock().covers(command.after);
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
@@ -279,7 +290,9 @@ bool CommandExecutor::wait_on(Step& step, Deferred& deferred, Wait wait) {
   if (wait == Wait::kForWrites || wait == Wait::kForPrimary) {
     if (deferred.fetch_at == kNever) deferred.fetch_at = after_us(now, kOnItsWayUs);
     if (deferred.fetch_at <= now) {
-      fetch(step, command.partition);
+      // Most often a near replica has it, or it is on its way.
+      fetch(step, command.partition,
+            std::exchange(deferred.has_fetched, true) || spans_regions(command));
       deferred.fetch_at = after_us(now, kAskAgainUs);
     }
     next = deferred.fetch_at;
@@ -289,12 +302,12 @@ bool CommandExecutor::wait_on(Step& step, Deferred& deferred, Wait wait) {
 }
 
 // What commands wait for, from whoever has it.
-void CommandExecutor::fetch(Step& step, Partition partition) {
+void CommandExecutor::fetch(Step& step, Partition partition, bool asks_far) {
   KV_MARK(kCommandFetched);
   auto& exchanges = step.outbox.exchanges;
   for (const auto& [peer, clock] : replicas_.at(partition).peers()) {
     const std::pair<Partition, NodeIndex> exchange{partition, peer};
-    if (neighbours_.is_up(peer) &&
+    if (neighbours_.is_up(peer) && (asks_far || neighbours_.is_near(peer)) &&
         std::find(exchanges.begin(), exchanges.end(), exchange) == exchanges.end())
       exchanges.push_back(exchange);
   }
@@ -369,6 +382,10 @@ bool CommandExecutor::run_turn(Step& step, Task& task, bool at_once) {
     finish(step, task, count_bytes(step, command), true);
     return true;
   }
+  // Of another region only the replica that passes a write on acknowledges it to its writer.
+  if (neighbours_.ring.has_regions() && command.args.front() == redis::kConfirmed &&
+      command.args.at(1) == kAskAllRegions)
+    fetch(step, partition, true);
   const bool is_enough = own_quorum(command).suffices();
   runner_.set_grant(command.grant);
   runner_.set_full(!sizes_.empty() && room_for(step, task) == redis::Room::kNone);
@@ -463,7 +480,8 @@ RedisReply CommandExecutor::count_on_disk(Step& step, const ClientCommand& comma
       std::count_if(here.peers().begin(), here.peers().end(),
                     [&](const auto& peer) { return peer.second.durable.covers(command.after); });
   step.outbox.wants_sync |= !is_here;
-  if (static_cast<std::size_t>(others) < here.peers().size()) fetch(step, command.partition);
+  if (static_cast<std::size_t>(others) < here.peers().size())
+    fetch(step, command.partition, command.args.at(1) == kAskAllRegions);
   return RedisReply::list(RedisReply::Kind::kArray, {RedisReply::of(std::int64_t{is_here ? 1 : 0}),
                                                      RedisReply::of(std::int64_t{others})});
 }
@@ -471,6 +489,8 @@ RedisReply CommandExecutor::count_on_disk(Step& step, const ClientCommand& comma
 void CommandExecutor::on_new_ring(Step& step) {
   notice_pause(step);
   election_.on_new_ring(step);
+  std::erase_if(begun_pins_,
+                [&](const auto& each) { return pin_of(each.first.second) == nullptr; });
   for (auto it = unconfirmed_.begin(); it != unconfirmed_.end();) answer_if_confirmed(step, it++);
   lanes_.look_at_all();
   resume(step, false);
@@ -495,15 +515,16 @@ void CommandExecutor::expire(Step& step) {
   lanes_.sweep(now);
   std::erase_if(incomplete_, [now](const auto& each) { return each.second.until <= now; });
   expire_waits(step);
+  report_missed(step, router_);
   expire_unconfirmed(step);
   answer_hand_over(step);
   plan_sizes(step);
 }
 
 Instant CommandExecutor::next_deadline() const {
-  Instant next =
-      std::min({waits_.next_deadline(), election_.next_deadline(), lanes_.next_deadline(),
-                unconfirmed_.next_deadline(), deferred_wake_, next_sizes_, next_report_});
+  Instant next = std::min({waits_.next_deadline(), election_.next_deadline(),
+                           lanes_.next_deadline(), unconfirmed_.next_deadline(), deferred_wake_,
+                           next_sizes_, next_report_, router_.last_published().next_report()});
   for (const auto& [request, group] : asked_) next = std::min(next, group.until);
   for (const ClientControl& leave : leaving_) next = std::min(next, leave.deadline);
   return next;

@@ -4,9 +4,11 @@
 // A read-modify-write command, and in a single-partition database every write, waits for the
 // primary (node/coordinator/election.h), however slow that is. The router takes it there.
 //
+// Each region has a primary of its own. A pinned database uses only that of one region (regions.cc).
+//
 // A read of a single-partition database sees all that was acknowledged before it
 // (replica_reads.cc). Other reads go to this node's replica, or to the next. A replica that lacks a
-// write which the client has seen gets it first. At QUORUM and ALL a query asks first what as many
+// write which the client has seen gets it first. Above ONE a query asks first what as many
 // replicas know.
 //
 // The commands of one connection take effect in their order (lanes.h, peer_commands.h). One that
@@ -50,15 +52,19 @@ class CommandExecutor {
   // Returns the query that the command's level needs. The command waits until on_query_reply() gets
   // its answer.
   std::optional<ClientGet> start(Step& step, ClientCommand command);
-  bool is_queried(std::uint64_t id) const { return queries_.contains(id); }
-  bool has_queries() const { return !queries_.empty(); }
+  bool is_queried(std::uint64_t id) const {
+    return queries_.contains(id) || far_queries_.contains(id);
+  }
+  bool has_queries() const { return !queries_.empty() || !far_queries_.empty(); }
   void on_query_reply(Step& step, ClientReadReply reply);
 
   void start(Step& step, ClientControl control);
   void on_election(Step& step, NodeIndex from, Partition partition, const ElectionMessage& message);
   void on_progress_query(Step& step, NodeIndex from, Partition partition,
                          const ProgressQuery& query);
-  void on_request(Step& step, NodeIndex from, Partition partition, CommandRequest request);
+  // Returns a query, as start() does.
+  std::optional<ClientGet> on_request(Step& step, NodeIndex from, Partition partition,
+                                      CommandRequest request);
   void on_reply(Step& step, NodeIndex from, CommandReply reply);
   void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
                     bool durable = false);
@@ -84,8 +90,9 @@ class CommandExecutor {
 
   // A command has written a part of what it writes here, and goes on in a later turn.
   bool is_writing_parts(Partition partition) const;
+  // Of this region; if that has none and there is no `sender` (Election::of), of another.
   std::optional<NodeIndex> find_primary(Step& step, Partition partition,
-                                        std::optional<NodeIndex> sender = {});  // as Election::of
+                                        std::optional<NodeIndex> sender = {});
   // This node is the primary, and has all that the last one wrote. If it is not, `asker` is told.
   bool is_settled_primary(Step& step, Partition partition, NodeIndex asker);
 
@@ -97,9 +104,7 @@ class CommandExecutor {
 
   // Size limits (eviction.cc).
   void set_size_limits(const redis::SizeLimits& limits);
-  std::map<std::string, redis::DatabaseStatus> sizes() const {
-    return sizes_.status(neighbours_.self);
-  }
+  std::map<std::string, redis::DatabaseStatus> sizes() const;
   bool on_uses(const Step& step, const Publication& publication);  // false: it is no such report
   bool is_strict_full(std::string_view database, Partition partition);
   void note_rejected(std::string_view database, Partition partition);
@@ -134,6 +139,7 @@ class CommandExecutor {
     Instant since{};
     Instant lacks_since = kNever;  // what its client has seen
     Instant fetch_at = kNever;
+    bool has_fetched = false;
     Instant look_at{};             // for its client
     bool is_long = false;          // it has what it needs, and goes on in every turn
     std::set<std::string> keys{};  // that it holds meanwhile
@@ -177,6 +183,19 @@ class CommandExecutor {
   void advance_lanes(Step& step);
   void notice_pause(Step& step);
 
+  // Which region executes a command (regions.cc).
+  const Pin* pin_of(std::string_view database) const;  // null: it has a primary in each region
+  bool is_pinned_elsewhere(std::string_view database) const;
+  void route_by_pin(Task& task) const;
+  std::optional<NodeIndex> primary_for(Step& step, Partition partition, std::string_view database,
+                                       bool may_be_far);
+  bool may_find_primary_soon(Now now, const Task& task) const;
+  RedisReply pin_unreachable(const Task& task) const;
+  bool lacks_earlier_decisions(Now now, const Replica& here, const std::string& database);
+  bool lacks_writes_before_pin(Now now, const Replica& here, const std::string& database);
+  void finish_before_pin(Step& step, Task& task);
+  void on_far_query_reply(Step& step, ClientReadReply reply);
+
   // Reads at a replica that is not the primary (replica_reads.cc).
   bool may_join_group(const Step& step, const Task& task, NodeIndex primary) const;
   void join_group(Task task);
@@ -208,7 +227,7 @@ class CommandExecutor {
   RedisReply too_late(const Deferred& deferred, Wait wait) const;
   void note_deferred(const Deferred& deferred);
   void note_all_deferred();
-  void fetch(Step& step, Partition partition);
+  void fetch(Step& step, Partition partition, bool asks_far);
   RedisReply refuse(const Step& step, const Task& task) const;
   void tell_longer(Step& step, Task& task);
   bool run_turn(Step& step, Task& task, bool at_once);
@@ -223,7 +242,9 @@ class CommandExecutor {
   redis::Room room_for(const Step& step, const Task& task);
   bool waits_for_room(const Step& step, const Deferred& deferred);
   RedisReply count_bytes(Step& step, const ClientCommand& command);
-  bool may_evict_here(const Step& step, Partition partition);
+  bool enforces_here(const redis::DatabaseSizes::Database& database, Partition partition) const;
+  bool leaves_eviction(Instant now, redis::DatabaseSizes::Database& database, Partition partition);
+  bool may_evict_here(const Step& step, Partition partition, const std::string& database);
   bool is_held(Partition partition, const std::string& database, const std::string& key) const;
   bool evict(Step& step, Partition partition, const storage::Bucket& database,
              const std::string& key);
@@ -240,7 +261,7 @@ class CommandExecutor {
   void answer_hand_over(Step& step);
   bool has_handed_over() const;
   bool has_any_begun() const;
-  bool is_copied(const Replica& here, const Clock& dots, bool awaits_unfit) const;
+  bool is_copied(const Replica& here, const Clock& dots, bool is_leaving) const;
   void publish_events(Step& step, Partition partition);
 
   const Neighbours& neighbours_;
@@ -255,6 +276,10 @@ class CommandExecutor {
   std::uint64_t last_number_ = 0;
   CommandLanes lanes_;
   std::map<std::uint64_t, std::pair<CommandLanes::Key, std::uint64_t>> queries_;  // by id
+  // Those for commands of other regions: who has sent each, and its request.
+  std::map<std::uint64_t, std::pair<NodeIndex, std::uint64_t>> far_queries_;
+  // The pins under which this node has begun as the primary, by their versions.
+  std::map<std::pair<Partition, std::string>, std::uint64_t> begun_pins_;
 
   std::map<Partition, ReadGroup> gathering_;
   std::map<std::uint64_t, ReadGroup> asked_;  // by request

@@ -12,18 +12,23 @@ CommandLanes::Key CommandLanes::key_of(const CommandTask& task) {
   return {connection, task.partition, connection == 0 ? task.number : 0};
 }
 
+void CommandLanes::add_seen(const Lane& lane, CommandTask& task) {
+  if (const auto seen = lane.seen.find(task.database); seen != lane.seen.end())
+    task.after.join(seen->second);
+}
+
 CommandLanes::Way CommandLanes::way_of_new(CommandTask& task) const {
   const auto it = lanes_.find(key_of(task));
   if (it == lanes_.end()) return {};
   const Lane& lane = it->second;
   if (!lane.waiting.empty() || lane.is_broken) return {Way::Kind::kBusy};
-  if (!lane.seen.empty()) task.after.join(lane.seen);
+  add_seen(lane, task);
   return lane.way;
 }
 
 // The time that a command spends behind others of its own connection does not count against it.
 void CommandLanes::offer(Lane& lane, CommandTask& task, Instant now) {
-  if (!lane.seen.empty()) task.after.join(lane.seen);
+  add_seen(lane, task);
   if (task.connection == 0 || task.number <= lane.offered) return;
   task.deadline = after_us(task.deadline, elapsed_us(task.came_at, now));
   task.came_at = now;
@@ -76,7 +81,7 @@ void CommandLanes::end(CommandTask& task, End how, Dot wrote) {
   lane.is_used = true;
   if (how != End::kNoEffect) lane.passed = std::max(lane.passed, task.number);
   lane.is_broken |= how == End::kLost;
-  if (wrote.counter > 0) lane.seen.add_run({wrote.actor, 1, wrote.counter});
+  if (wrote.counter > 0) lane.seen[task.database].add_run({wrote.actor, 1, wrote.counter});
   if (!lane.waiting.empty() || std::get<0>(key) == 0) ready_.insert(key);
 }
 

@@ -66,12 +66,13 @@ class CommandLanes {
     std::map<std::uint64_t, CommandTask> waiting;  // by number
     std::size_t away = 0;
     Way way;
-    std::uint64_t passed = 0;   // the latest command that has taken effect, or may have
-    std::uint64_t offered = 0;  // the latest that has been the first
-    bool is_broken = false;     // the outcome of one is unknown, so its connection ends
-    bool is_used = true;        // since the last sweep
-    Clock seen;
+    std::uint64_t passed = 0;           // the latest command that has taken effect, or may have
+    std::uint64_t offered = 0;          // the latest that has been the first
+    bool is_broken = false;             // the outcome of one is unknown, so its connection ends
+    bool is_used = true;                // since the last sweep
+    std::map<std::string, Clock> seen;  // by database: their primaries may be far apart
   };
+  static void add_seen(const Lane& lane, CommandTask& task);
   static void come_back(Lane& lane, CommandTask& task);
   static void offer(Lane& lane, CommandTask& task, Instant now);
 

@@ -3,6 +3,9 @@
 // The primary's clock, asked for after the reads have come, names every write that was acknowledged
 // before them. They are served at the moment when this replica has all of it and no later write of
 // the primary: a later one may be a part of a command, or have overtaken another.
+//
+// Writes of other regions reach the replicas in any order. One that the primary lacks must not be
+// shown, for the next read may go there. One that this replica lacks is not waited for.
 #include <algorithm>
 
 #include "node/base/simulation.h"
@@ -24,12 +27,20 @@ bool has_later(const Clock& here, const Clock& primary, Actor actor) {
                      [&](const Clock::Run& run) { return run.actor == actor && run.last > last; });
 }
 
+// The replica can still get into the primary's state by the primary's own writes.
+bool lacks_only_own(const Clock& here, const Clock& primary, Actor actor) {
+  const Clock lacking = primary.minus(here);
+  return primary.covers(here) && std::ranges::all_of(lacking.runs(), [&](const Clock::Run& run) {
+           return run.actor == actor;
+         });
+}
+
 }  // namespace
 
 bool CommandExecutor::may_join_group(const Step& step, const Task& task, NodeIndex primary) const {
   const Partition partition = task.partition;
   if (task.writes || task.must_be_sent || !task.is_single_partition ||
-      redis::has_flag(task.args, redis::kOnPrimary))
+      redis::has_flag(task.args, redis::kOnPrimary) || pin_of(task.database) != nullptr)
     return false;
   const auto lags = lags_until_.find(partition);
   return (lags == lags_until_.end() || lags->second <= step.now.mono) &&
@@ -119,6 +130,7 @@ bool CommandExecutor::serve(Step& step, ReadGroup& group) {
   if (can_serve) {
     const Clock& here = replicas_.at(group.partition).clock();
     bool is_ahead = has_later(here, *group.clock, group.actor);
+    if (neighbours_.ring.has_regions()) is_ahead = !lacks_only_own(here, *group.clock, group.actor);
     if (KV_PLANTED(kReadAheadOfClock)) is_ahead = false;
     bool has_all = here.covers(*group.clock);
     if (KV_PLANTED(kReadSkipsPrimary)) has_all = true;
@@ -135,7 +147,7 @@ bool CommandExecutor::serve(Step& step, ReadGroup& group) {
   const WallMs wall = std::exchange(step.now.wall, group.wall);
   for (Task& task : group.tasks) {
     // A read that takes several turns would see what comes in between.
-    if (!lanes_.is_behind_waiting(task) &&
+    if (!lanes_.is_behind_waiting(task) && pin_of(task.database) == nullptr &&
         replicas_.at(group.partition).clock().covers(task.after) && run_turn(step, task, false))
       continue;
     task.progress = {};

@@ -35,6 +35,14 @@ bool frees_disk_space(const std::string& command);
 // Whether the primary executes it for all, as long as that can be reached.
 bool goes_to_primary(const ClientCommand& command);
 
+// Its level counts the replicas of all regions.
+inline bool spans_regions(const ClientCommand& command) {
+  return command.level == Level::kQuorum || command.level == Level::kAll;
+}
+
+// In place of the key of kConfirmed and kCountOnDisk: the replicas of other regions are asked, too.
+constexpr char kAskAllRegions[] = "all regions";
+
 bool is_script_or_exec(const ClientCommand& command);
 // With keys that nobody can tell before.
 bool is_about_any(const ClientCommand& command);

@@ -166,6 +166,11 @@ void check_together(ConfigReader& reader, const Config& config) {
         absl::StrCat("replication.failure_timeout_ms = ", config.replication.failure_timeout_ms,
                      " with heartbeat_interval_ms = ", config.replication.heartbeat_interval_ms),
         "a timeout of at least twice the interval, so that one late answer is not a failure");
+  for (const std::uint32_t number : config.server.redis_databases)
+    if (config.server.strict_databases.contains(number))
+      reader.add_error(reader.line_of("server", "redis_databases"),
+                       absl::StrCat(number, " in both server.redis_databases and strict_databases"),
+                       "each database in one of them");
   if (config.server.shards > config.partitions)
     reader.add_error(reader.line_of("server", "shards"),
                      absl::StrCat("server.shards = ", config.server.shards, " with ",

@@ -119,6 +119,8 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   X(Durability, redis_durability, Durability::kOs, \
     rule::one_of<Durability>({{"os", Durability::kOs}, {"disk", Durability::kDisk}}), \
     "How durable a Redis write is before it is acknowledged.") \
+  X(std::set<std::uint32_t>, redis_databases, {}, rule::numbers(0, 15), \
+    "Redis databases that are not strict or sharded, and need no majority at their first use.") \
   X(std::set<std::uint32_t>, strict_databases, {}, rule::numbers(0, 15), \
     "The Redis databases that are strict.") \
   X(std::set<std::string>, status_page_hosts, {}, rule::hosts(), \

@@ -601,7 +601,7 @@ void Shard::Impl::start_over(const absl::Status& why) {
       reads.push_back({std::get<ClientScan>(std::move(started.read)), std::move(started.answer), 0,
                        started.restarts});
   }
-  Router::LastPublished published = std::move(core->last_published());
+  LastPublished published = std::move(core->last_published());
   make_core();
   core->last_published() = std::move(published);
   const absl::Status recovered = core->recover(true);

@@ -1,5 +1,5 @@
-// Creates the Redis databases that the configuration calls strict, before a write creates them as
-// ordinary ones at a node whose configuration does not name them.
+// Creates the Redis databases that the configuration declares, before they are created as another
+// kind at a node whose configuration does not name them.
 //
 // One call at a time. It outlives the shards' answers.
 #pragma once
@@ -14,13 +14,16 @@
 
 namespace kv {
 
-class StrictDatabases {
+class DeclaredDatabases {
  public:
   // Does nothing while an earlier attempt goes on. A database that exists costs a look into a
   // cache. Failures go to the log.
-  void create(const Buckets& buckets, const std::vector<std::string>& names);
+  void create(const Buckets& buckets, const std::vector<std::string>& ordinary,
+              const std::vector<std::string>& strict);
 
  private:
+  void create_one(const Buckets& buckets, const std::string& name, bool is_strict);
+
   std::atomic<std::size_t> in_creation_ = 0;
   log::Lasting troubles_;  // by database
 };
