@@ -4,16 +4,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "node/base/rng.h"
-#include "node/storage/collections.h"
+#include "node/redis/range_map.h"
 
 namespace kv::redis {
 
@@ -31,12 +27,10 @@ class KeyRanges {
 
   // One stale range. All ranges, here and below, are of storage keys.
   explicit KeyRanges(storage::KeyRange all);
-  KeyRanges(const KeyRanges&) = delete;
-  KeyRanges& operator=(const KeyRanges&) = delete;
 
-  const storage::KeyRange& all() const { return all_; }
-  std::size_t names() const { return names_; }  // as last counted
-  std::size_t bytes() const { return bytes_; }  // of memory, about
+  const storage::KeyRange& all() const { return ranges_.all(); }
+  std::size_t names() const { return names_; }           // as last counted
+  std::size_t bytes() const { return ranges_.bytes(); }  // of memory, about
 
   // A range is stale until it is set, and again after a change or when its count no longer holds.
   void note_change(std::string_view storage_key);
@@ -44,8 +38,7 @@ class KeyRanges {
 
   // A range begins there from now on. If one is cut in two for that, both parts are stale.
   void cut(const std::string& from);
-  // The first stale range that begins at `from` or later; if none does, both ends are all().end.
-  storage::KeyRange next_stale(const std::string& from) const;
+  storage::KeyRange next_stale(const std::string& from) const { return ranges_.next_stale(from); }
   // Precondition: the range is a stale one, or the beginning of one.
   void set(const storage::KeyRange& range, const Count& count);
 
@@ -59,34 +52,26 @@ class KeyRanges {
   void join_all(std::size_t width);
 
  private:
-  struct Range {
-    Count count{};
-    bool is_stale = false;
+  struct Slotted : Count {
     std::size_t slot = 0;
   };
-  using Ranges = std::map<std::string, Range, std::less<>>;  // by where they begin
+  using Ranges = RangeMap<Slotted>;
+  static constexpr std::size_t kBytesOfRange = 208;
 
   bool is_all(const storage::KeyRange& span) const {
-    return span.from == all_.from && span.end == all_.end;
+    return span.from == all().from && span.end == all().end;
   }
-  storage::KeyRange bounds_of(Ranges::const_iterator range) const;
-  Ranges::iterator holding(std::string_view storage_key);
   void add(const std::string& from);
-  void assign(Ranges::iterator range, const Count& count, bool is_stale);
-  void make_stale(Ranges::iterator range);
-  bool join_next(Ranges::iterator range, std::size_t width);
+  void assign(Ranges::Iterator range, const Count& count, bool is_stale);
+  void make_stale(Ranges::Iterator range);
+  bool join(Ranges::Iterator range, Ranges::Iterator next, std::size_t width);
 
-  const storage::KeyRange all_;
   Ranges ranges_;
-  std::vector<Ranges::iterator> slots_;  // all ranges, in any order
-  // These two name ranges by the keys of ranges_.
-  std::set<std::string_view> stale_;
-  std::set<std::pair<std::int64_t, std::string_view>> expiring_;  // by until_ms; none is stale
-  std::int64_t since_ms_ = INT64_MIN;                             // no range has a later one
-  std::size_t most_keys_ = 0;                                     // no range has more
+  std::vector<Ranges::Iterator> slots_;  // all ranges, in any order
+  std::int64_t since_ms_ = INT64_MIN;    // no range has a later one
+  std::size_t most_keys_ = 0;            // no range has more
   std::size_t keys_ = 0;
   std::size_t names_ = 0;
-  std::size_t bytes_ = 0;
 };
 
 }  // namespace kv::redis

@@ -7,22 +7,18 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 
+#include "node/redis/range_map.h"
 #include "node/replica/leaf_watch.h"
-#include "node/storage/collections.h"
 
 namespace kv::redis {
 
 class SizeRanges {
  public:
-  static constexpr std::int64_t kNoRank = INT64_MAX;
+  static constexpr std::int64_t kNoRank = RangeIndex::kNone;
   // A range of so many leaves has up to this many bytes for each, unless it has a single one.
   static constexpr std::size_t kBytesPerLeaf = 1024;
 
@@ -37,16 +33,14 @@ class SizeRanges {
 
   // One stale range. `width`: leaves of a range. All ranges are of storage keys.
   SizeRanges(storage::KeyRange all, std::size_t width);
-  SizeRanges(const SizeRanges&) = delete;
-  SizeRanges& operator=(const SizeRanges&) = delete;
 
-  const storage::KeyRange& all() const { return all_; }
+  const storage::KeyRange& all() const { return ranges_.all(); }
   std::size_t width() const { return width_; }
   // Stale ranges count with what is known of them, which may be too much or too little.
   std::size_t live() const { return live_; }
   std::size_t certainly_live() const { return live_ - stale_live_; }
-  bool has_stale() const { return !stale_.empty(); }
-  std::size_t memory() const { return memory_; }  // bytes, about
+  bool has_stale() const { return ranges_.has_stale(); }
+  std::size_t memory() const { return ranges_.bytes(); }  // bytes, about
 
   // `rank`: that the leaf's key may have now.
   void note_resize(std::string_view storage_key, const LeafWatch::Resize& resize,
@@ -55,9 +49,11 @@ class SizeRanges {
   void note_change(const storage::KeyRange& span, bool is_gone);
   void note_time(std::int64_t now_ms);
 
-  storage::KeyRange first_stale() const;  // precondition: has_stale()
+  storage::KeyRange first_stale() const {
+    return ranges_.next_stale("");
+  }  // precondition: has_stale()
   // Among the ranges that are not stale.
-  std::int64_t lowest_rank() const { return ranked_.empty() ? kNoRank : ranked_.begin()->first; }
+  std::int64_t lowest_rank() const { return ranked_.lowest(); }
   storage::KeyRange lowest_ranked() const;  // precondition: there is a rank
   // Of the range that begins there; none: it is stale.
   std::optional<bool> begins_expired(const std::string& from) const;
@@ -69,29 +65,19 @@ class SizeRanges {
   void widen();                                    // to twice the width
 
  private:
-  struct Range {
-    Size size{};
-    bool is_stale = false;
-  };
-  using Ranges = std::map<std::string, Range, std::less<>>;  // by where they begin
+  using Ranges = RangeMap<Size>;
+  using Range = Ranges::Range;
+  static constexpr std::size_t kBytesOfRange = 288;
 
-  storage::KeyRange bounds_of(Ranges::const_iterator range) const;
-  Ranges::iterator holding(std::string_view storage_key);
-  void add(const std::string& from, const Size& size);
-  void assign(Ranges::iterator range, const Range& next);
-  bool join_next(Ranges::iterator range, std::size_t most_leaves);
+  void add(const std::string& from, const Size& size) { assign(ranges_.add(from), {size, true}); }
+  void assign(Ranges::Iterator range, const Range& next);
+  bool join(Ranges::Iterator range, Ranges::Iterator next, std::size_t most_leaves);
 
-  const storage::KeyRange all_;
   std::size_t width_;
   Ranges ranges_;
-  // These name ranges by the keys of ranges_. A stale one is only in the first.
-  using ByNumber = std::set<std::pair<std::int64_t, std::string_view>>;
-  std::set<std::string_view> stale_;
-  ByNumber expiring_;
-  ByNumber ranked_;
+  RangeIndex ranked_;  // none is stale
   std::size_t live_ = 0;
   std::size_t stale_live_ = 0;
-  std::size_t memory_ = 0;
 };
 
 }  // namespace kv::redis
