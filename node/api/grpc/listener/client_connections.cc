@@ -24,6 +24,9 @@ namespace {
 
 constexpr std::chrono::milliseconds kMeasureEvery{20};  // sockets that are active
 constexpr std::chrono::milliseconds kSweepEvery{2000};  // all
+// Open streams are counted once in a sweep, or more often if the estimate is large.
+constexpr std::chrono::milliseconds kCountLargeEvery{100};
+constexpr std::size_t kLargeEstimate = 1 << 20;
 
 // What HTTP/2 and TLS add, generously: an estimate that is too high would grow for ever.
 constexpr std::size_t kBytesOfCall = 512;
@@ -66,12 +69,13 @@ struct ClientConnections::Client {
   MemoryAccount account;
   std::atomic<std::size_t> shown{0};  // bytes of requests, since the last measurement
   std::atomic<std::size_t> calls{0};  // in progress
-  std::atomic<bool> is_admitted{false};
-  std::atomic<bool> is_probe{false};
+  std::atomic<Standing> standing{Standing::kStranger};  // only rises
 
   // Of the thread that measures.
   TcpCounters counters;
   std::size_t unfinished = 0;
+  std::int64_t id = 0;  // for OpenStreams; 0: not known yet
+  Clock::time_point counted_at;
 };
 
 // Its members change while gRPC shows the context as constant, by one thread at a time.
@@ -94,8 +98,9 @@ class ClientConnections::Call final : public grpc::CallbackServerContext {
   mutable std::size_t held_ = 0;
 };
 
-ClientConnections::ClientConnections(Options options)
+ClientConnections::ClientConnections(Options options, std::size_t max_message_bytes)
     : options_(std::move(options)),
+      max_message_bytes_(max_message_bytes),
       events_(::epoll_create1(EPOLL_CLOEXEC)),
       stop_(::eventfd(0, EFD_CLOEXEC)) {
   epoll_event event{.events = EPOLLIN, .data = {.fd = stop_}};
@@ -179,14 +184,12 @@ void ClientConnections::note_request(const grpc::CallbackServerContext& context,
   ++call.client->calls;
 }
 
-void ClientConnections::note_admitted(const grpc::CallbackServerContext& context) {
-  if (const Call* call = call_of(context); call != nullptr)
-    call->client->is_admitted.store(true, std::memory_order_relaxed);
-}
-
-void ClientConnections::note_probe(const grpc::CallbackServerContext& context) {
-  if (const Call* call = call_of(context); call != nullptr)
-    call->client->is_probe.store(true, std::memory_order_relaxed);
+void ClientConnections::raise(const grpc::CallbackServerContext& context, Standing standing) {
+  const Call* const call = call_of(context);
+  if (call == nullptr) return;
+  Standing before = call->client->standing.load(std::memory_order_relaxed);
+  while (before < standing && !call->client->standing.compare_exchange_weak(before, standing)) {
+  }
 }
 
 void ClientConnections::hold_response(const grpc::CallbackServerContext& context,
@@ -238,16 +241,38 @@ bool ClientConnections::measure(const std::shared_ptr<Client>& client, bool requ
       shown + kBytesOfSegment * (now.data_segments_in - before.data_segments_in);
   client->unfinished += received;
   client->unfinished -= std::min(client->unfinished, explained);
+  forget_cancelled(*client);
   const bool holds = client->unfinished >= MemoryAccount::kChunkBytes;
   if (!is_read || (holds && tls::inode_of(client->socket) != client->inode)) {
     remove(client);
     return false;
   }
   client->account.note_moved(received + (now.bytes_acked - before.bytes_acked));
-  const bool is_stranger = requires_login && !client->is_admitted;
+  const bool is_stranger = requires_login && client->standing != Standing::kAdmitted;
   client->account.set(MemoryKind::kGrpcRequests, is_stranger ? 0 : client->unfinished);
   client->account.set(MemoryKind::kWithoutLogin, is_stranger ? client->unfinished : 0);
   return holds;
+}
+
+void ClientConnections::forget_cancelled(Client& client) {
+  if (client.unfinished < MemoryAccount::kChunkBytes) return;
+  const Clock::time_point now = Clock::now();
+  if (now - client.counted_at <
+      (client.unfinished < kLargeEstimate ? kSweepEvery : kCountLargeEvery))
+    return;
+  client.counted_at = now;
+  if (client.id == 0)
+    for (const OpenStreams::Connection& each : streams_.new_connections()) {
+      const ReaderLock lock(mutex_);
+      const auto found = by_address_.find(comparable(address_of_peer(each.peer)));
+      if (found != by_address_.end()) found->second->id = each.id;
+    }
+  const std::optional<std::size_t> open = OpenStreams::of(client.id);
+  const std::size_t calls = client.calls;
+  // A call that has begun meanwhile may be missing among those streams.
+  if (!open.has_value() || client.shown > 0) return;
+  const std::size_t unshown = *open - std::min(*open, calls);
+  client.unfinished = std::min(client.unfinished, unshown * max_message_bytes_);
 }
 
 void ClientConnections::sweep(bool requires_login, Clients& holders) {
@@ -261,7 +286,7 @@ void ClientConnections::sweep(bool requires_login, Clients& holders) {
     if (tls::inode_of(client->socket) != client->inode) {
       remove(client);
       holders.erase(client);
-    } else if (requires_login && client->calls == 0 && !client->is_admitted && !client->is_probe &&
+    } else if (requires_login && client->calls == 0 && client->standing == Standing::kStranger &&
                now - client->since > options_.login_time) {
       late_.met("",
                 absl::StrCat("closing connections of gRPC clients that have not logged in within ",

@@ -5,14 +5,16 @@
 // a call of each connection in turn, idle watchers too. It only backs this up.
 //
 // gRPC shows a request only once it is whole. So what a connection holds of unfinished ones is
-// estimated: the bytes that the kernel has received on it, less the requests that were shown. A
-// request that its client cancels halfway stays in the estimate until later ones have worn it off.
+// estimated: the bytes that the kernel has received on it, less the requests that were shown.
+// Nor does gRPC report a request that is cancelled halfway. So the estimate is cut to what the
+// streams that are still open can hold.
 #pragma once
 
 #include <grpcpp/server_context.h>
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -20,6 +22,7 @@
 #include <string>
 #include <thread>
 
+#include "node/api/grpc/listener/open_streams.h"
 #include "node/base/limits.h"
 #include "node/base/mutex.h"
 #include "node/runtime/log/lasting.h"
@@ -37,7 +40,7 @@ class ClientConnections final : public grpc::ContextAllocator {
     std::chrono::milliseconds login_time{kMaxDeadlineMs};
   };
 
-  explicit ClientConnections(Options options);
+  ClientConnections(Options options, std::size_t max_message_bytes);
   ~ClientConnections() override;
 
   // Before gRPC gets the socket. `address`: of the client.
@@ -46,9 +49,13 @@ class ClientConnections final : public grpc::ContextAllocator {
   // These do nothing for a call of a server without this allocator.
   static void note_request(const grpc::CallbackServerContext& context, std::size_t bytes);
   // The client has logged in, or has asked for something that needs no login.
-  static void note_admitted(const grpc::CallbackServerContext& context);
+  static void note_admitted(const grpc::CallbackServerContext& context) {
+    raise(context, Standing::kAdmitted);
+  }
   // A health check lifts the deadline for the login, and gives no share of the memory.
-  static void note_probe(const grpc::CallbackServerContext& context);
+  static void note_probe(const grpc::CallbackServerContext& context) {
+    raise(context, Standing::kProbe);
+  }
   // Of the response that is being sent; it counts until the next call of this, or the call's end.
   static void hold_response(const grpc::CallbackServerContext& context, std::size_t bytes);
 
@@ -59,21 +66,26 @@ class ClientConnections final : public grpc::ContextAllocator {
 
  private:
   using Clock = std::chrono::steady_clock;
+  enum class Standing : std::uint8_t { kStranger, kProbe, kAdmitted };
   struct Client;
   class Call;
   using Clients = std::set<std::shared_ptr<Client>>;
 
   static const Call* call_of(const grpc::CallbackServerContext& context);
+  static void raise(const grpc::CallbackServerContext& context, Standing standing);
   void run(const std::stop_token& over);
   void add_active(Clients& clients, int timeout_ms);
   bool measure(const std::shared_ptr<Client>& client, bool requires_login);
+  void forget_cancelled(Client& client);
   void sweep(bool requires_login, Clients& holders);
   void remove(const std::shared_ptr<Client>& client);
 
   const Options options_;
+  const std::size_t max_message_bytes_;
   const int events_;  // epoll: which sockets have received something
   const int stop_;    // an eventfd among those
   log::Lasting late_;
+  OpenStreams streams_;  // of the thread that measures
   SharedMutex mutex_;
   std::map<int, std::shared_ptr<Client>> by_socket_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, std::shared_ptr<Client>> by_address_ ABSL_GUARDED_BY(mutex_);

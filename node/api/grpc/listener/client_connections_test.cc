@@ -28,23 +28,30 @@ class HaltingClient {
 
   // All but the last byte.
   void begin_put(std::uint32_t bytes) {
-    call("Put", absl::StrCat(std::string(1, '\0'), number(bytes), std::string(bytes - 1, 'x')), 0);
+    call("kv.v1.KeyValue/Put",
+         absl::StrCat(std::string(1, '\0'), number(bytes), std::string(bytes - 1, 'x')), 0);
   }
   // It never widens its windows, so the response waits at the node.
   void get(const std::string& key) {
     v1::GetRequest request;
     request.set_key(key);
     const std::string body = request.SerializeAsString();
-    call("Get",
+    call("kv.v1.KeyValue/Get",
          absl::StrCat(std::string(1, '\0'), number(static_cast<std::uint32_t>(body.size())), body),
          kEnd);
+  }
+  void cancel_last() { send(kReset, 0, stream_, number(8)); }
+  // Returns when it is answered.
+  void check_health() {
+    call("grpc.health.v1.Health/Check", std::string(5, '\0'), kEnd);
+    while (!error_ && answered_ != stream_) receive();
   }
   void await_end() {
     while (!error_) receive();
   }
 
  private:
-  enum Type : char { kData = 0, kHeaders = 1, kSettings = 4, kPing = 6, kWindow = 8 };
+  enum Type : char { kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kPing = 6, kWindow = 8 };
   static constexpr char kEnd = 1;  // of a stream; in settings and pings, an acknowledgement
   static constexpr char kEndOfHeaders = 4;
   static constexpr std::int64_t kFirstWindow = 65'535;
@@ -69,7 +76,7 @@ class HaltingClient {
     };
     add(":method", "POST");
     add(":scheme", "http");
-    add(":path", "/kv.v1.KeyValue/" + method);
+    add(":path", "/" + method);
     add(":authority", "n1");
     add("content-type", "application/grpc");
     add("te", "trailers");
@@ -105,6 +112,7 @@ class HaltingClient {
     const std::string head = read(9);
     const std::string payload = read(number_in(head.substr(0, 3)));
     const std::uint32_t stream = number_in(head.substr(5));
+    if (head[3] == kData) answered_ = stream;
     if (head[3] == kWindow && stream == 0) window_ += number_in(payload);
     if (head[3] == kWindow && stream != 0 && stream == stream_)
       stream_window_ += number_in(payload);
@@ -121,6 +129,7 @@ class HaltingClient {
   boost::asio::ip::tcp::socket socket_;
   boost::system::error_code error_;
   std::uint32_t stream_ = 0;
+  std::uint32_t answered_ = 0;  // that stream
   std::int64_t window_ = kFirstWindow;
   std::int64_t initial_window_ = kFirstWindow;
   std::int64_t stream_window_ = 0;  // beside the initial one
@@ -217,6 +226,34 @@ TEST_F(GrpcMemory, FinishedRequestsAreNotCharged) {
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(put(*stub, "k", 1000));
   EXPECT_TRUE(comes_true([&] { return budget_.used() == 0; }));
   EXPECT_EQ(budget_.disconnected(), 0U);
+}
+
+TEST_F(GrpcMemory, ACancelledPutIsNoLongerChargedAndHidesNoOther) {
+  start();
+  HaltingClient client(listener_.port());
+  for (const std::uint32_t bytes : {kLarge, kLarge / 10}) {
+    client.begin_put(bytes);
+    EXPECT_TRUE(comes_true([&] { return budget_.used() > bytes / 2; }));
+    client.cancel_last();
+    EXPECT_TRUE(comes_true([&] { return budget_.used() == 0; }));
+  }
+  client.check_health();
+  EXPECT_EQ(budget_.disconnected(), 0U);
+  for (int i = 0; i < 12; ++i) {
+    client.begin_put(kLarge);
+    client.begin_put(10);
+    client.cancel_last();
+  }
+  EXPECT_TRUE(comes_true([&] { return budget_.disconnected() == 1; }));
+}
+
+TEST_F(GrpcMemory, AHealthCheckGivesNoShare) {
+  start({.requires_login = [] { return true; }});
+  HaltingClient balancer(listener_.port());
+  balancer.check_health();
+  balancer.begin_put(kLarge);
+  EXPECT_TRUE(comes_true([&] { return budget_.used(MemoryKind::kWithoutLogin) > kLarge / 2; }));
+  EXPECT_EQ(budget_.used(), 0U);
 }
 
 TEST_F(GrpcMemory, AClientThatReadsNoResponsesIsDisconnected) {

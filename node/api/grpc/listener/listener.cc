@@ -35,7 +35,7 @@ constexpr std::chrono::milliseconds kAcceptAgain{100};
 constexpr int kUnacknowledgedMs = 20'000;
 
 // Null without a budget.
-ClientConnections* charge_clients(const ClientConnections::Options& options,
+ClientConnections* charge_clients(const ClientConnections::Options& options, int max_message_bytes,
                                   grpc::ServerBuilder& builder) {
   if (options.memory == nullptr) return nullptr;
   // The quota resets calls of any client, so it must not be reached before the budget has acted.
@@ -44,7 +44,8 @@ ClientConnections* charge_clients(const ClientConnections::Options& options,
   builder.SetResourceQuota(grpc::ResourceQuota().Resize(limit + std::max(limit, kLeastLead)));
   // A connection keeps a buffer of the size of its last reads, by default up to 4 MiB.
   builder.AddChannelArgument(GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE, 256 * 1024);
-  auto clients = std::make_unique<ClientConnections>(options);
+  auto clients =
+      std::make_unique<ClientConnections>(options, static_cast<std::size_t>(max_message_bytes));
   ClientConnections* const owned_by_server = clients.get();
   builder.SetContextAllocator(std::move(clients));
   return owned_by_server;
@@ -158,7 +159,8 @@ absl::Status Listener::start(const Options& options, const std::vector<grpc::Ser
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(options.max_message_bytes);
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, static_cast<int>(kMaxMetadataBytes));
-  ClientConnections* const clients = charge_clients(options.clients, builder);
+  ClientConnections* const clients =
+      charge_clients(options.clients, options.max_message_bytes, builder);
   // Of other nodes, which call often. A client that has mistaken the port must not stay.
   constexpr int kIdleMs = 10'000;
   if (options.address.empty()) builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kIdleMs);

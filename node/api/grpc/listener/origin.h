@@ -10,12 +10,15 @@
 
 namespace kv {
 
-// "host:port"
-inline std::string peer_address_of(const grpc::ServerContextBase& context) {
-  std::string address = context.peer();  // "ipv4:127.0.0.1:50000", "ipv6:%5B::1%5D:50000"
+// "host:port" of "ipv4:127.0.0.1:50000" or "ipv6:%5B::1%5D:50000"
+inline std::string address_of_peer(std::string address) {
   address.erase(0, address.find(':') + 1);
   if (address.starts_with('%')) absl::StrReplaceAll({{"%5B", "["}, {"%5D", "]"}}, &address);
   return address;
+}
+
+inline std::string peer_address_of(const grpc::ServerContextBase& context) {
+  return address_of_peer(context.peer());
 }
 
 inline tls::Origin origin_of(const grpc::ServerContextBase& context) {
