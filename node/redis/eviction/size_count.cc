@@ -105,7 +105,9 @@ void SizeCount::on_change_of_key(std::string_view prefix, bool is_gone) {
 
 // ---- Admission ----------------------------------------------------------------------------------
 
-Room SizeCount::room() const {
+Room SizeCount::room_for(const Args& command) const {
+  // It would evict every key, and then itself.
+  if (eviction_ != Eviction::kNone && has_argument_above(command, max_bytes_)) return Room::kNone;
   if (first_leaves_ > 0) return Room::kSoon;
   if (bytes() <= max_bytes_) return Room::kEnough;
   const bool may_evict = eviction_ != Eviction::kNone &&

@@ -41,7 +41,7 @@ class SizeCount {
 
   // Comes before each of the next four.
   void catch_up(const Replica& replica, WallMs now);
-  Room room() const;
+  Room room_for(const Args& command) const;
   bool is_urgent() const;  // writers wait for work(), or soon will
   bool has_work() const { return ranges_->has_stale() || must_evict(); }
 

@@ -40,6 +40,20 @@ bool adds_data(const Args& args) {
   return name != kEval && (flags & kWrite) != 0 && (flags & (kFreesSpace | kAddsNoData)) == 0;
 }
 
+bool has_argument_above(const Args& args, std::uint64_t bytes) {
+  const auto any_from = [&](std::size_t first) {
+    for (std::size_t i = first; i < args.size(); ++i)
+      if (args[i].size() > bytes) return true;
+    return false;
+  };
+  constexpr std::size_t kAfterSource = 3;
+  if (args.front() != kExec) return any_from(args.front() == kEval ? kAfterSource : 1);
+  const std::optional<Exec> exec = any_from(1) ? decode(args) : std::nullopt;
+  return exec.has_value() && std::ranges::any_of(exec->commands, [&](const Args& each) {
+           return has_argument_above(each, bytes);
+         });
+}
+
 RedisReply out_of_memory(const Args& args) {
   const char* before = args.front() == kExec ? "EXECABORT Transaction discarded because of: " : "";
   return failed(RedisFailure::kNoSpace, absl::StrCat(before, kOutOfMemory));

@@ -40,6 +40,8 @@ struct DatabaseStatus {
 
 // Whether a full database rejects the command. A script is asked about each of its commands instead.
 bool adds_data(const Args& args);
+// Whether one of its keys or values alone has more than so many bytes.
+bool has_argument_above(const Args& args, std::uint64_t bytes);
 constexpr char kOutOfMemory[] = "OOM command not allowed when used memory > 'maxmemory'.";
 RedisReply out_of_memory(const Args& args);
 
