@@ -13,7 +13,6 @@
 #include "node/api/resp/calls.h"
 #include "node/base/check.h"
 #include "node/bootstrap.h"
-#include "node/runtime/lua51/redis_script.h"
 #include "node/runtime/rocksdb/damaged_directory.h"
 #include "node/runtime/rocksdb/machine_memory.h"
 #include "node/storage/collections.h"
@@ -92,7 +91,6 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.max_queued_requests = config.limits.max_pending_requests;
   options.max_queued_bytes = memory.max_pending_bytes;
   options.seed = random_bits();
-  options.core.run_script = scripts::run_redis_script;
   options.core.of_databases = partitions_of_databases(ring);
   options.core.votes = true;
   options.core.recalls = true;

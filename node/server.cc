@@ -34,12 +34,12 @@
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/pause_detector.h"
 #include "node/runtime/shard/shard.h"
+#include "node/runtime/shard/ticker.h"
 #include "node/service/admission.h"
 #include "node/service/declared_databases.h"
 #include "node/service/overview/overview_report.h"
 #include "node/service/overview/status_report.h"
 #include "node/spare_memory.h"
-#include "node/ticker.h"
 
 namespace kv {
 namespace {
@@ -58,7 +58,8 @@ MemoryBudget::Options budget_of(const MemoryPlan& plan) {
                        {"block_cache", plan.block_cache},
                        {"key_cache", plan.key_cache},
                        {"write_buffers", plan.write_buffers},
-                       {"replication", plan.replication}}};
+                       {"replication", plan.replication}},
+          .lendable = {"block_cache", plan.lendable}};
 }
 
 }  // namespace
@@ -105,6 +106,7 @@ struct Server::Impl {
   // Later ones use earlier ones.
   const MemoryPlan plan = memory_plan(options.config);
   const SpareMemory spare_memory{plan.spare};
+  const std::size_t script_bytes = scripts::memory_of_script(plan.max_script_heap_bytes);
   MemoryBudget memory{budget_of(plan)};
   const std::unique_ptr<tls::Setup> tls_setup = std::make_unique<tls::Setup>();
   PauseDetector pause_detector;
@@ -199,6 +201,7 @@ absl::Status Server::Impl::recover_shards() {
   for (std::uint32_t i = 0; i < shard_count(options.config, ring()); ++i) {
     Shard::Options shard = shard_options(options, ring(), i);
     shard.core.format = directory.engine().format();
+    shard.core.run_script = scripts::charged_to(memory, script_bytes);
     shard.core.wants_key_events = [this] { return pubsub.wants_key_events(); };
     shard.on_published = [this](const std::string& channel, const std::string& payload) {
       pubsub.deliver(channel, payload);
@@ -228,9 +231,16 @@ absl::Status Server::Impl::recover_shards() {
 }
 
 absl::Status Server::Impl::start_budget() {
-  for (const auto& shard : shards->all())
+  for (const auto& shard : shards->all()) {
+    Shard* const of = shard.get();
     memory_sources.push_back(
-        memory.add_source(MemoryKind::kRequests, [of = shard.get()] { return of->held_bytes(); }));
+        memory.add_source(MemoryKind::kRequests, [of] { return of->held_bytes(); }));
+    memory_sources.push_back(memory.add_source(
+        MemoryKind::kKeyIndexes, [of] { return of->index_bytes(); },
+        [of] { of->shrink_indexes(); }));
+  }
+  memory_sources.push_back(
+      memory.set_lender([this](std::size_t bytes) { directory.engine().lend_cache(bytes); }));
   memory_sources.push_back(
       memory.add_source(MemoryKind::kWatchers, [this] { return watch_hub->bytes(); }));
   memory_sources.push_back(memory.add_source(MemoryKind::kLuaStates, scripts::idle_state_bytes,
@@ -238,7 +248,8 @@ absl::Status Server::Impl::start_budget() {
   memory.start();
   log::info(absl::StrCat("the memory budget is ", plan.total() / kMiB,
                          " MiB, of which caches have ", (plan.block_cache + plan.key_cache) / kMiB,
-                         " and clients ", plan.clients / kMiB));
+                         " and clients ", plan.clients / kMiB, "; a script may hold ",
+                         script_bytes / kMiB));
   return absl::OkStatus();
 }
 
@@ -277,7 +288,7 @@ void Server::Impl::make_services() {
     return member_before(what == Buckets::Novelty::kWhole ? kWholeProtocol : kTopologyProtocol);
   };
   operations = std::make_unique<Operations>(*shards, ring(), older_node,
-                                            AskedNode{self, options.config.default_level});
+                                            AskedNode{self, options.config.default_level}, memory);
   buckets_for_shards = &operations->buckets();
   inspection = std::make_unique<Inspection>(*shards, ring(), operations->buckets(), self);
   operations->buckets().declare(database_names(options.config.server.redis_databases));
@@ -353,7 +364,8 @@ absl::Status Server::Impl::start_clients() {
         status_report->collect([done](const StatusReport::MakeStatus& make) { done(make()); });
       },
       operations->buckets(), *inspection, *layout, *cluster_control);
-  ticker.start(kTickPeriod, [this] { tick(); });
+  tick();
+  ticker.start({.period = kTickPeriod}, [this] { tick(); });
   const ClientConnections::Options clients{
       .memory = &memory, .requires_login = [this] { return authorizer->is_login_required(); }};
   return client_listener.start(

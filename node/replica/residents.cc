@@ -358,10 +358,12 @@ void Residents::recount_indexes(Resident& resident) {
 void Residents::note_use_of_indexes(Resident& resident) {
   Indexes& all = *resident.indexes;
   all.rounds = 1 + static_cast<std::size_t>(std::bit_width(all.charged / kIndexBytesPerRound));
-  if (all.charged > most_bytes_ - most_bytes_ / kOthersShare)
+  if (all.charged > most_bytes_ - most_bytes_ / kOthersShare) {
     large_ = &resident;
-  else if (large_ == &resident)
+    ++uses_of_large_;
+  } else if (large_ == &resident) {
     large_ = nullptr;
+  }
 }
 
 // As the hand passes.
@@ -431,6 +433,17 @@ void Residents::free_memory() {
     resident.leaves.forget_unused();
     bytes_ -= before - resident.leaves.bytes();
   }
+}
+
+Residents::Excess Residents::excess() const {
+  Excess excess{.bytes = bytes_ - std::min(bytes_, most_bytes_), .uses = uses_of_large_};
+  if (large_ != nullptr) excess.prefix = {large_->prefix.data(), large_->prefix.size()};
+  return excess;
+}
+
+void Residents::drop_excess() {
+  if (large_ != nullptr && large_->indexes.use_count() == 1) drop(*large_);
+  if (bytes_ > most_bytes_) free_memory();
 }
 
 void Residents::clear() {

@@ -81,6 +81,15 @@ class Residents {
   void clear();
   std::size_t bytes() const { return bytes_; }
 
+  // What it takes beyond its budget, and the key that stays although it is too large for that.
+  struct Excess {
+    std::size_t bytes = 0;
+    std::string_view prefix{};  // empty: there is none. Valid until the next call
+    std::uint64_t uses = 0;     // of such keys, ever
+  };
+  Excess excess() const;
+  void drop_excess();  // but for what is held
+
  private:
   struct Indexes : KeyIndexes {
     std::size_t charged = 0;       // of bytes_
@@ -130,10 +139,11 @@ class Residents {
   std::size_t cut_bytes_ = 0;     // likewise: of the indexes that were cut
   Resident* last_ = nullptr;      // that was found: a command asks many times
   Resident* large_ = nullptr;     // used last of those whose indexes are too large
-  std::vector<Resident*> held_;   // whose indexes the hand has found to be
-  std::size_t hand_ = 0;          // in all_: where to go on to free memory
-  int scans_ = 0;                 // under way: nothing may move
-  std::string stored_;            // the last record that came from the engine
+  std::uint64_t uses_of_large_ = 0;
+  std::vector<Resident*> held_;  // whose indexes the hand has found to be
+  std::size_t hand_ = 0;         // in all_: where to go on to free memory
+  int scans_ = 0;                // under way: nothing may move
+  std::string stored_;           // the last record that came from the engine
   std::string stored_at_;  // its object key, if it is too large to be resident and has not changed
 };
 

@@ -63,6 +63,10 @@ MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shar
   // A key is found in the key cache at a fraction of what it costs in a block; blocks serve scans.
   plan.key_cache = cache / 2;
   plan.block_cache = cache - plan.key_cache;
+  plan.lendable = plan.block_cache / 4 * 3;  // the rest keeps the indexes and filters of tables
+  // Each shard may run a script, and clients keep a quarter of their part (victims.cc). Without a
+  // given budget, a script has as much on every machine.
+  if (is_given) plan.max_script_heap_bytes = (plan.clients / 4 * 3 + plan.lendable) / shards;
   return plan;
 }
 

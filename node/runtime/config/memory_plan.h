@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "node/runtime/config/config.h"
 
@@ -25,7 +26,10 @@ struct MemoryPlan {
   std::uint64_t clients = 0;  // shared by all that is held for clients
 
   // The sizes that keep to them.
-  std::uint64_t spare = 0;  // freed, and kept for reuse
+  std::uint64_t spare = 0;     // freed, and kept for reuse
+  std::uint64_t lendable = 0;  // of the block cache, to running Lua code and oversized key indexes
+  // A script's heap, with its garbage; if none is set, only the script's own limit counts.
+  std::optional<std::uint64_t> max_script_heap_bytes{};
   std::uint64_t write_buffer_bytes = 0;
   std::uint64_t max_pending_bytes = 0;
   std::uint64_t max_replication_in_flight_bytes = 0;

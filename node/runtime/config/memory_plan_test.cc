@@ -25,6 +25,7 @@ TEST(MemoryPlan, UsesAllOfAGivenBudgetOnAnyMachine) {
       EXPECT_GE(plan.max_pending_bytes, kMinQueueBytes);
       EXPECT_GE(plan.max_replication_in_flight_bytes, kMinQueueBytes);
       EXPECT_GT(plan.clients, 4 * plan.max_pending_bytes);
+      EXPECT_LT(plan.shards * plan.max_script_heap_bytes.value(), plan.clients + plan.lendable);
     }
 }
 
@@ -32,6 +33,7 @@ TEST(MemoryPlan, TheDefaultLeavesRoomInAContainerAndOnASharedMachine) {
   const Config config = config_with("").value();
   EXPECT_EQ(plan_memory(config, {512 * kMiB, 2}).total(), 384 * kMiB);
   EXPECT_EQ(plan_memory(config, {4 * kGiB, 2}).total(), kGiB);
+  EXPECT_FALSE(plan_memory(config, {512 * kMiB, 2}).max_script_heap_bytes.has_value());
   const MemoryPlan large = plan_memory(config, {64 * kGiB, 16});
   EXPECT_EQ(large.total(), 8 * kGiB);
   EXPECT_EQ(large.shards, 4U);

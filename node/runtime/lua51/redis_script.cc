@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <boost/asio/post.hpp>
+#include <boost/asio/thread_pool.hpp>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -161,14 +163,13 @@ std::optional<std::string> run_protected(lua_State* lua, lua_CFunction function,
 }
 
 // Likewise, in an interpreter, which is not used again if it failed.
-std::optional<std::string> interpret(std::int64_t max_processor_ms, lua_CFunction function,
-                                     Run& run) {
+std::optional<std::string> interpret(const Bounds& bounds, lua_CFunction function, Run& run) {
   std::unique_ptr<Interpreter> interpreter = Interpreter::take();
   run.interpreter = interpreter.get();
   interpreter->script() = {&run.call, run.may_write};
   std::optional<std::string> why;
   {
-    const State::Call call(interpreter->state(), max_processor_ms);
+    const State::Call call(interpreter->state(), bounds);
     why = run_protected(interpreter->state().lua(), function, run);
   }
   if (interpreter->state().was_late()) ++late_scripts;
@@ -177,25 +178,41 @@ std::optional<std::string> interpret(std::int64_t max_processor_ms, lua_CFunctio
   return why;
 }
 
-}  // namespace
-
-RedisReply run_redis_script(const std::string& source, const redis::Args& keys,
-                            const redis::Args& arguments, const redis::RunCommand& call) {
-  return run_within(kMaxProcessorMs, source, keys, arguments, call);
-}
-
-RedisReply run_within(std::int64_t max_processor_ms, const std::string& source,
-                      const redis::Args& keys, const redis::Args& arguments,
-                      const redis::RunCommand& call) {
+RedisReply run_bounded(const Bounds& bounds, const std::string& source, const redis::Args& keys,
+                       const redis::Args& arguments, const redis::RunCommand& call) {
   const bool may_write = !source.starts_with(kOnlyReading);
   const std::string_view own =
       std::string_view(source).substr(may_write ? 0 : std::size(kOnlyReading) - 1);
   Run of_this{own, own, keys, arguments, call, may_write};
   if (RedisReply error = read_first_line(of_this.source, of_this.may_write); error.is_error())
     return error;
-  if (const auto why = interpret(max_processor_ms, run, of_this); why.has_value())
+  if (const auto why = interpret(bounds, run, of_this); why.has_value())
     return error_of_run(sha1_of(own), *why);
   return std::move(of_this.result);
+}
+
+}  // namespace
+
+RedisReply run_redis_script(const std::string& source, const redis::Args& keys,
+                            const redis::Args& arguments, const redis::RunCommand& call) {
+  return run_bounded({}, source, keys, arguments, call);
+}
+
+RedisReply run_within(std::int64_t max_processor_ms, const std::string& source,
+                      const redis::Args& keys, const redis::Args& arguments,
+                      const redis::RunCommand& call) {
+  return run_bounded({.processor_ms = max_processor_ms}, source, keys, arguments, call);
+}
+
+std::size_t memory_of_script(std::optional<std::uint64_t> max_heap_bytes) {
+  return std::clamp<std::uint64_t>(max_heap_bytes.value_or(UINT64_MAX),
+                                   kGarbageBytes + kMaxBlockBytes,
+                                   kGarbageBytes + kMaxMemoryBytes) -
+         kGarbageBytes;
+}
+
+redis::RunScript charged_to(MemoryBudget& budget, std::size_t memory_bytes) {
+  return std::bind_front(run_bounded, Bounds{.memory_bytes = memory_bytes, .budget = &budget});
 }
 
 std::size_t idle_state_bytes() { return Interpreter::idle_bytes(); }
@@ -204,15 +221,20 @@ void drop_idle_state() { Interpreter::take(); }
 
 std::string only_reading(const std::string& source) { return kOnlyReading + source; }
 
-RedisReply check_redis_script(const std::string& source) {
+RedisReply check_redis_script(const std::string& source, MemoryBudget& budget) {
   const redis::Args none;
   const redis::RunCommand no_commands;
   Run of_this{source, source, none, none, no_commands};
   if (RedisReply error = read_first_line(of_this.source, of_this.may_write); error.is_error())
     return error;
-  if (const auto why = interpret(kMaxProcessorMs, compile, of_this); why.has_value())
+  if (const auto why = interpret({.budget = &budget}, compile, of_this); why.has_value())
     return error_of_compiling(*why);
   return std::move(of_this.result);
+}
+
+void on_checking_thread(std::function<void()> work) {
+  static auto* const checking = new boost::asio::thread_pool(1);  // it may outlive main()
+  boost::asio::post(*checking, std::move(work));
 }
 
 BoundsMet bounds_met() { return {late_scripts, scripts_without_memory}; }

@@ -5,8 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
 
 #include "node/redis/scripts.h"
+#include "node/runtime/memory/budget.h"
 
 namespace kv::scripts {
 
@@ -18,6 +21,12 @@ RedisReply run_within(std::int64_t max_processor_ms, const std::string& source,
                       const redis::Args& keys, const redis::Args& arguments,
                       const redis::RunCommand& call);
 
+// What a script may hold if its heap, with garbage, is to stay within so many bytes.
+std::size_t memory_of_script(std::optional<std::uint64_t> max_heap_bytes);
+
+// As run_redis_script(), with that bound. The heap is charged to `budget`, which outlives the result.
+redis::RunScript charged_to(MemoryBudget& budget, std::size_t memory_bytes);
+
 // Of the Lua states that wait for their next script.
 std::size_t idle_state_bytes();
 void drop_idle_state();
@@ -26,7 +35,12 @@ void drop_idle_state();
 std::string only_reading(const std::string& source);
 
 // An error if that is no script; else null.
-RedisReply check_redis_script(const std::string& source);
+RedisReply check_redis_script(const std::string& source,
+                              MemoryBudget& budget = MemoryBudget::unlimited());
+
+// Calls `work` on a thread that only checks scripts, one after another. A check may take a second,
+// which no shard and no other connection should wait for.
+void on_checking_thread(std::function<void()> work);
 
 // Scripts that have met a bound, since the process started.
 struct BoundsMet {

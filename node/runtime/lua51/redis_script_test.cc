@@ -622,6 +622,30 @@ TEST_F(RedisScript, ItsGarbageIsNotItsMemory) {
   EXPECT_EQ(bounds_met().memory - before, 2);
 }
 
+TEST_F(RedisScript, ItsHeapIsChargedWhileItRunsAndOtherClientsDoNotEndIt) {
+  constexpr std::size_t kMebibyte = 1 << 20;
+  MemoryBudget budget({.client_bytes = 16 * kMebibyte});
+  budget.add(MemoryKind::kTransactions, 16 * kMebibyte);
+  const redis::RunScript charged = charged_to(budget, memory_of_script(52 * kMebibyte));
+  std::size_t seen = 0;
+  const auto holding = [&](const char* mebibytes) {
+    drop_interpreters();
+    return say(charged(
+        "local s, kept = ('x'):rep(2^10):rep(2^10), {} "
+        "for i = 1, tonumber(ARGV[1]) do kept[i] = s .. i end redis.call('GET', 'k') return #kept",
+        {}, {mebibytes}, [&](const redis::Args&) {
+          seen = budget.used(MemoryKind::kRunningScripts);
+          return RedisReply();
+        }));
+  };
+  EXPECT_EQ(holding("17"), "17");
+  EXPECT_GE(seen, 17 * kMebibyte);
+  EXPECT_THAT(holding("22"), HasSubstr("not enough memory")) << "20 MiB, and 32 for garbage";
+  EXPECT_EQ(budget.used(MemoryKind::kRunningScripts), 0U);
+  EXPECT_EQ(memory_of_script(std::nullopt), kMaxMemoryBytes);
+  EXPECT_EQ(memory_of_script(1), kMaxBlockBytes);
+}
+
 TEST_F(RedisScript, ItsLogIsBoundedAndTellsWhatIsLeftOut) {
   max_ms_ = 60'000;
   ScriptLog& log = ScriptLog::of_node();

@@ -28,8 +28,6 @@ constexpr std::size_t kLargeBytes = 8 * 1024 * 1024;
 // Beyond the bound, Lua is urged to collect after so many bytes: a function such as table.concat
 // makes much garbage before it returns.
 constexpr std::size_t kUrgeEveryBytes = 4 * 1024 * 1024;
-// With garbage. It leaves room for those bytes, a string, its pieces and Lua's buffer.
-constexpr std::size_t kMaxHeapBytes = kMaxMemoryBytes + 4 * kMaxBlockBytes;
 
 // Of a source, between two looks at the clock.
 constexpr std::size_t kPieceBytes = 256;
@@ -57,12 +55,14 @@ State::State() {
 
 State::~State() { lua_close(lua_); }
 
-State::Call::Call(State& state, std::int64_t max_processor_ms) {
+State::Call::Call(State& state, const Bounds& bounds) : state_(state) {
   state.random = next_seed();
-  state.max_processor_ms_ = max_processor_ms;
+  state.bounds_ = bounds;
   state.started_us_ = thread_cpu_us();
   state.heap_before_ = state.heap_;
   state.charged_ = 0;
+  state.charge_.emplace(*bounds.budget, MemoryKind::kRunningScripts);
+  state.charge_budget();
   state.has_collected_ = false;
   state.steps_ = 0;
   state.looks_soon_ = false;
@@ -75,7 +75,10 @@ State::Call::Call(State& state, std::int64_t max_processor_ms) {
   running = &state;
 }
 
-State::Call::~Call() { running = nullptr; }
+State::Call::~Call() {
+  state_.charge_.reset();
+  running = nullptr;
+}
 
 void State::freeze(const void* table) {
   frozen_.push_back(table);
@@ -125,13 +128,14 @@ void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_
   if (new_bytes == 0) {
     std::free(block);
     state.heap_ -= old_bytes;
+    state.charge_budget();
     return nullptr;
   }
   // Lua counts on it that a block can always be made smaller.
   const bool grows = new_bytes > old_bytes;
   void* moved = nullptr;
-  if (!grows ||
-      (new_bytes <= kMaxBlockBytes && state.has_room(new_bytes - old_bytes, kMaxHeapBytes)))
+  if (!grows || (new_bytes <= kMaxBlockBytes &&
+                 state.has_room(new_bytes - old_bytes, state.bounds_.memory_bytes + kGarbageBytes)))
     moved = block == nullptr ? std::malloc(new_bytes) : std::realloc(block, new_bytes);
   KV_CHECK(moved != nullptr || grows, "a block can be made smaller");
   if (moved == nullptr) {
@@ -140,6 +144,7 @@ void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_
     return nullptr;
   }
   state.heap_ = state.heap_ - old_bytes + new_bytes;
+  state.charge_budget();
   if (grows) state.note_growth(new_bytes - old_bytes);
   return moved;
 }
@@ -158,13 +163,13 @@ void State::note(std::size_t steps) {
 }
 
 bool State::is_out_of_time() {
-  is_late_ |= thread_cpu_us() - started_us_ > max_processor_ms_ * 1000;
+  is_late_ |= thread_cpu_us() - started_us_ > bounds_.processor_ms * 1000;
   return is_late_;
 }
 
 const char* State::push_why_late() {
   return lua_pushfstring(running_, "it takes longer than %d ms, the limit",
-                         static_cast<int>(max_processor_ms_));
+                         static_cast<int>(bounds_.processor_ms));
 }
 
 // A source that is cut short may still be valid, so what it was compiled to is dropped.
@@ -201,6 +206,7 @@ void State::charge_memory(std::size_t bytes) {
     luaL_error(running_, "not enough memory");
   }
   charged_ += bytes;
+  charge_budget();
 }
 
 void State::charge(std::int64_t steps) {

@@ -12,16 +12,26 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
 #include "node/runtime/lua51/lua51.h"
+#include "node/runtime/memory/heap_charge.h"
 
 namespace kv::scripts {
 
 constexpr std::int64_t kMaxProcessorMs = 1000;
 constexpr std::size_t kMaxMemoryBytes = 64 * 1024 * 1024;
 constexpr std::size_t kMaxBlockBytes = 8 * 1024 * 1024;  // one text, or one table's array
+// What the heap may have beyond the bound: garbage, a string, its pieces and Lua's buffer.
+constexpr std::size_t kGarbageBytes = 4 * kMaxBlockBytes;
+
+struct Bounds {
+  std::int64_t processor_ms = kMaxProcessorMs;
+  std::size_t memory_bytes = kMaxMemoryBytes;
+  MemoryBudget* budget = &MemoryBudget::unlimited();  // is charged during the call
+};
 
 class State {
  public:
@@ -42,10 +52,13 @@ class State {
   // While it lives, a script runs on this thread, with its own bounds and random numbers.
   class Call {
    public:
-    Call(State& state, std::int64_t max_processor_ms);
+    Call(State& state, const Bounds& bounds);
     ~Call();
     Call(const Call&) = delete;
     Call& operator=(const Call&) = delete;
+
+   private:
+    State& state_;
   };
 
   // A write to this table spoils the state. Precondition: it lives as long as the state.
@@ -107,7 +120,11 @@ class State {
   bool is_out_of_time();
   const char* push_why_late();
   void check_time();
-  bool has_room(std::size_t bytes, std::size_t limit = kMaxMemoryBytes) const;
+  bool has_room(std::size_t bytes, std::size_t limit) const;
+  bool has_room(std::size_t bytes) const { return has_room(bytes, bounds_.memory_bytes); }
+  void charge_budget() {
+    if (charge_.has_value()) charge_->set(heap_ + charged_);
+  }
   bool make_room(std::size_t bytes);
   void note_growth(std::size_t bytes);
 
@@ -124,7 +141,8 @@ class State {
   bool was_out_of_memory_ = false;
 
   // Of the call.
-  std::int64_t max_processor_ms_ = 0;
+  Bounds bounds_;
+  std::optional<HeapCharge> charge_;
   std::int64_t started_us_ = 0;
   std::size_t heap_before_ = 0;
   std::size_t charged_ = 0;  // bytes beside the heap

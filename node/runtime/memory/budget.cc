@@ -11,9 +11,12 @@ namespace kv {
 namespace {
 
 constexpr std::array<const char*, kMemoryKinds> kKindNames = {
-    "requests",       "redis_commands", "redis_replies", "messages",   "transactions",
-    "subscriptions",  "client_names",   "scripts",       "lua_states", "grpc_requests",
-    "grpc_responses", "watchers",       "without_login"};
+    "requests",      "redis_commands",  "redis_replies",   "messages",
+    "transactions",  "subscriptions",   "client_names",    "scripts",
+    "lua_states",    "running_scripts", "merge_functions", "key_indexes",
+    "grpc_requests", "grpc_responses",  "watchers",        "without_login"};
+constexpr std::array kKindsOfWork = {MemoryKind::kRunningScripts, MemoryKind::kMergeFunctions,
+                                     MemoryKind::kKeyIndexes};
 
 constexpr std::chrono::milliseconds kEnforceEvery{250};
 constexpr std::chrono::milliseconds kEnforceEveryWhenShort{10};
@@ -87,14 +90,41 @@ std::shared_ptr<void> MemoryBudget::add_source(MemoryKind kind, std::function<st
           }};
 }
 
+std::shared_ptr<void> MemoryBudget::set_lender(std::function<void(std::size_t)> lend) {
+  const MutexLock lock(sources_mutex_);
+  lend_ = std::move(lend);
+  return {this, [this](void*) {
+            const MutexLock removing(sources_mutex_);
+            lend_ = nullptr;
+            borrowed_ = 0;
+          }};
+}
+
+// Work uses idle memory of clients first, but leaves them half of theirs if the cache can help.
+void MemoryBudget::borrow() {
+  constexpr std::size_t kStep = 1 << 20;
+  if (lend_ == nullptr) return;
+  std::size_t work = 0;
+  for (const MemoryKind kind : kKindsOfWork) work += used(kind);
+  const std::size_t all = used_;
+  const std::size_t wanted =
+      std::min<std::size_t>({work, all - std::min(all, limit() / 2), options_.lendable.bytes});
+  const std::size_t bytes = wanted / kStep * kStep;
+  if (bytes == borrowed_) return;
+  lend_(bytes);
+  borrowed_ = bytes;
+}
+
 void MemoryBudget::read_sources() {
   const MutexLock lock(sources_mutex_);
+  borrow();  // or caches would shrink for a script that has just grown
   for (Source& source : sources_) {
     // To empty a small cache would only cost time.
     if (source.shrink && is_short() && source.charged > limit() / 16) source.shrink();
     const std::size_t bytes = source.bytes();
     add(source.kind, change_from(std::exchange(source.charged, bytes), bytes));
   }
+  borrow();
 }
 
 bool MemoryBudget::should_wait(MemoryKind kind) {
@@ -111,6 +141,8 @@ std::uint64_t MemoryBudget::total() const {
 
 std::vector<MemoryBudget::Use> MemoryBudget::uses() const {
   std::vector<Use> all = options_.reserved;
+  for (Use& use : all)
+    if (use.kind == options_.lendable.kind) use.bytes -= borrowed_;
   all.reserve(all.size() + kMemoryKinds);
   for (std::size_t i = 0; i < kMemoryKinds; ++i) all.push_back({kKindNames[i], by_kind_[i]});
   return all;
@@ -277,6 +309,16 @@ std::vector<MemoryBudget::Verdict> MemoryBudget::judge(Clock::time_point now) {
   return verdicts;
 }
 
+// " (running_scripts take 90 MiB)"; empty if no work is to blame.
+std::string MemoryBudget::largest_work() const {
+  const MemoryKind kind =
+      std::ranges::max(kKindsOfWork, {}, [this](MemoryKind each) { return used(each); });
+  const std::size_t bytes = used(kind);
+  if (bytes <= limit() / 4) return "";
+  return absl::StrCat(" (", kKindNames[static_cast<std::size_t>(kind)], " take ",
+                      size_in_words(bytes), ")");
+}
+
 void MemoryBudget::log_verdict(const Verdict& verdict, Clock::time_point now) {
   if (now >= log_until_) {
     log_until_ = now + kLogPeriod;
@@ -286,8 +328,8 @@ void MemoryBudget::log_verdict(const Verdict& verdict, Clock::time_point now) {
   if (disconnects && ++logged_ > kLoggedInPeriod) return;
   log::warn(absl::StrCat(
       disconnects ? "disconnected " : "slowed ", verdict.name(), ", which holds ", verdict.holdings,
-      ": the ", size_in_words(limit()),
-      " of memory for clients are short. Fix that client, or raise limits.memory_bytes",
+      ": the ", size_in_words(limit()), " of memory for clients are short", largest_work(),
+      ". Fix that client, or raise limits.memory_bytes",
       disconnects && logged_ == kLoggedInPeriod ? ". Further ones are only counted for a while"
                                                 : ""));
 }

@@ -4,9 +4,12 @@
 // Each connection has a MemoryAccount. It is charged in whole chunks, so one with small requests
 // touches nothing that threads share. When memory is short, caches shrink and clients with large
 // commands take turns. If that does not suffice, the largest consumers are disconnected (victims.h).
-// Thread-safe.
+//
+// Running Lua code and oversized key indexes are *work*: they cannot give way without failing a
+// command halfway. A reserved cache lends them memory before any client is slowed. Thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -35,7 +38,10 @@ enum class MemoryKind : std::uint8_t {
   kSubscriptions,
   kClientNames,
   kScripts,
-  kLuaStates,
+  kLuaStates,  // idle ones
+  kRunningScripts,
+  kMergeFunctions,
+  kKeyIndexes,    // beyond the key cache
   kGrpcRequests,  // that are not whole yet
   kGrpcResponses,
   kWatchers,
@@ -56,6 +62,7 @@ class MemoryBudget {
   struct Options {
     std::size_t client_bytes = SIZE_MAX / 4;
     std::vector<Use> reserved{};
+    Use lendable{};  // of one of those
     // A transfer that has hardly moved for so long is stalled.
     std::chrono::milliseconds patience{2000};
   };
@@ -74,9 +81,15 @@ class MemoryBudget {
   [[nodiscard]] std::shared_ptr<void> add_source(MemoryKind kind,
                                                  std::function<std::size_t()> bytes,
                                                  std::function<void()> shrink = nullptr);
+  // While the result lives, `lend` is told how much smaller the lending cache has to be.
+  [[nodiscard]] std::shared_ptr<void> set_lender(std::function<void(std::size_t bytes)> lend);
 
   std::size_t limit() const { return options_.client_bytes; }
-  std::size_t used() const { return used_.load(std::memory_order_relaxed); }
+  // Without what is borrowed.
+  std::size_t used() const {
+    const std::size_t all = used_.load(std::memory_order_relaxed);
+    return all - std::min(all, borrowed_.load(std::memory_order_relaxed));
+  }
   std::size_t used(MemoryKind kind) const {
     return by_kind_[static_cast<std::size_t>(kind)].load(std::memory_order_relaxed);
   }
@@ -105,6 +118,8 @@ class MemoryBudget {
 
   void run();
   void read_sources();
+  void borrow() ABSL_EXCLUSIVE_LOCKS_REQUIRED(sources_mutex_);
+  std::string largest_work() const;
   std::vector<Verdict> judge(Clock::time_point now);
   MemoryConsumer classify(MemoryAccount& account, Clock::time_point now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -115,6 +130,7 @@ class MemoryBudget {
 
   const Options options_;
   std::atomic<std::size_t> used_{0};
+  std::atomic<std::size_t> borrowed_{0};
   std::array<std::atomic<std::size_t>, kMemoryKinds> by_kind_{};
   std::atomic<bool> has_waiter_{false};
   std::atomic<std::uint64_t> slowed_{0};
@@ -129,6 +145,7 @@ class MemoryBudget {
 
   Mutex sources_mutex_;
   std::list<Source> sources_ ABSL_GUARDED_BY(sources_mutex_);
+  std::function<void(std::size_t)> lend_ ABSL_GUARDED_BY(sources_mutex_);
 
   // Of the thread that calls enforce().
   Clock::time_point log_until_;

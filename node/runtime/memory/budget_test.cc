@@ -5,6 +5,8 @@
 
 #include <list>
 
+#include "node/runtime/memory/heap_charge.h"
+
 namespace kv {
 namespace {
 
@@ -26,7 +28,10 @@ class SmallBudget : public testing::Test {
   }
   void wait_until_stalled() { now_ += std::chrono::hours(2); }
 
-  MemoryBudget budget_{{.client_bytes = 100 * kUnit, .patience = std::chrono::hours(1)}};
+  MemoryBudget budget_{{.client_bytes = 100 * kUnit,
+                        .reserved = {{"cache", 40 * kUnit}},
+                        .lendable = {"cache", 30 * kUnit},
+                        .patience = std::chrono::hours(1)}};
   std::list<MemoryAccount> accounts_;
   MemoryBudget::Clock::time_point now_ = MemoryBudget::Clock::now();
   Names ended_;
@@ -139,6 +144,31 @@ TEST_F(SmallBudget, CachesShrinkWhenItIsShort) {
   client("user", MemoryKind::kTransactions, 70);
   EXPECT_EQ(enforce(), Names{});
   EXPECT_EQ(cached, 20 * kUnit);
+}
+
+TEST_F(SmallBudget, WorkBorrowsFromTheCacheBeforeAClientGivesWay) {
+  std::size_t lent = 0;
+  const auto lender = budget_.set_lender([&](std::size_t bytes) { lent = bytes; });
+  HeapCharge script(budget_, MemoryKind::kRunningScripts);
+  script.set(40 * kUnit);
+  enforce();
+  EXPECT_EQ(lent, 0U) << "clients do not need their memory";
+
+  client("queue", MemoryKind::kTransactions, 80);
+  EXPECT_EQ(enforce(), Names{});
+  EXPECT_EQ(lent, 30 * kUnit);
+  std::uint64_t sum = 0;
+  for (const MemoryBudget::Use& use : budget_.uses()) sum += use.bytes;
+  EXPECT_EQ(sum, 130 * kUnit) << "10 of the cache, 40 and 80";
+
+  script.set(60 * kUnit);
+  testing::internal::CaptureStderr();
+  EXPECT_EQ(enforce(), Names{"queue"});
+  EXPECT_THAT(testing::internal::GetCapturedStderr(),
+              testing::HasSubstr("are short (running_scripts take 60 MiB)"));
+  script.set(0);
+  enforce();
+  EXPECT_EQ(lent, 0U) << "nothing is lent to clients";
 }
 
 }  // namespace

@@ -136,13 +136,6 @@ bool is_intact(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
   return true;
 }
 
-// RocksDB compacts in steps, and removes the tables of a step when it has written the new ones.
-bool has_room_to_rewrite(const rocksdb::DB& db, std::uint64_t live_bytes) {
-  std::error_code error;
-  const std::uintmax_t available = std::filesystem::space(db.GetName(), error).available;
-  return !error && available / 2 >= std::min(live_bytes, 2 * kOverheadBytes);
-}
-
 bool has_snapshots(rocksdb::DB& db) {
   std::uint64_t count = 0;
   return db.GetIntProperty(rocksdb::DB::Properties::kNumSnapshots, &count) && count > 0;
@@ -186,8 +179,9 @@ std::vector<Stretch> worth_compacting(const std::vector<bool>& is_dead, std::uin
   return stretches;
 }
 
-DeadData::DeadData(rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families)
-    : db_(db) {
+DeadData::DeadData(rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families,
+                   std::function<std::uint64_t()> free_bytes)
+    : db_(db), free_bytes_(std::move(free_bytes)) {
   for (auto* handle : families) families_.push_back({handle});
 }
 
@@ -205,6 +199,15 @@ bool DeadData::tick() {
     if (family.unseen_entries > 0) has_compacted |= reclaim(family, is_quiet);
   }
   return has_compacted;
+}
+
+// RocksDB compacts in steps, and removes the tables of a step when it has written the new ones.
+bool DeadData::has_room_to_rewrite(std::uint64_t live_bytes) const {
+  std::error_code error;
+  const std::uintmax_t available = free_bytes_ != nullptr
+                                       ? free_bytes_()
+                                       : std::filesystem::space(db_.GetName(), error).available;
+  return !error && available / 2 >= std::min(live_bytes, 2 * kOverheadBytes);
 }
 
 // Where it has to give up, the entries stay unseen, and the next look tries again.
@@ -229,7 +232,7 @@ bool DeadData::reclaim(Family& family, bool is_quiet) {
         (is_dead->size() - (stretch.end - stretch.first)) * parts.bytes_each, kOverheadBytes);
     for (std::size_t part = stretch.first; part < stretch.end; ++part)
       live_bytes += (*is_dead)[part] ? 0 : parts.bytes_each;
-    if (!has_room_to_rewrite(db_, live_bytes)) return has_compacted;
+    if (!has_room_to_rewrite(live_bytes)) return has_compacted;
     const KeyBounds bounds = bounds_of(parts, stretch);
     if (!is_intact(db_, family.handle, tables, bounds, is_stopping_)) continue;
     const rocksdb::Status status =

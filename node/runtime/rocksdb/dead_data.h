@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <vector>
 
@@ -34,8 +35,9 @@ class DeadData {
   static constexpr int kQuietTicks = 20;  // between two looks, at least
   static constexpr int kBusyTicks = 300;  // at most
 
-  // The database and its families outlive it.
-  DeadData(rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families);
+  // The database and its families outlive it. `free_bytes`: null to ask the file system.
+  DeadData(rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families,
+           std::function<std::uint64_t()> free_bytes);
 
   // After each commit: how many entries it may have replaced or deleted, and its size.
   void wrote(std::uint64_t entries, std::uint64_t bytes) {
@@ -56,8 +58,10 @@ class DeadData {
   };
 
   bool reclaim(Family& family, bool is_quiet);
+  bool has_room_to_rewrite(std::uint64_t live_bytes) const;
 
   rocksdb::DB& db_;
+  const std::function<std::uint64_t()> free_bytes_;
   std::vector<Family> families_;
   std::atomic<std::uint64_t> entries_ = 0;  // since the last look
   std::atomic<std::uint64_t> bytes_ = 0;    // since the last tick

@@ -225,6 +225,25 @@ TEST_F(DeadDataTest, ASnapshotPutsItOff) {
   EXPECT_TRUE(shrinks_to(0));
 }
 
+TEST_F(DeadDataTest, ANearlyFullDiskPutsItOffUnlessNothingIsToBeRewritten) {
+  const auto free_bytes = std::make_shared<std::uint64_t>(3'000'000);
+  options_.free_bytes = [free_bytes] { return *free_bytes; };
+  write(0, 100, 50'000);
+  reopen();
+  const auto before = tables();
+  write(0, 60, std::nullopt);
+  EXPECT_FALSE(stay_quiet_for_a_minute()) << "2 MB are alive";
+  EXPECT_EQ(tables(), before);
+  *free_bytes = 5'000'000;
+  ASSERT_TRUE(stay_quiet_for_a_minute());
+  EXPECT_TRUE(shrinks_to(2'200'000));
+
+  *free_bytes = 0;
+  write(60, 100, std::nullopt);
+  ASSERT_TRUE(stay_quiet_for_a_minute());
+  EXPECT_TRUE(shrinks_to(0));
+}
+
 TEST_F(DeadDataTest, ACorruptTableIsLeftAloneAndTheEngineGoesOn) {
   write(0, 100, 50'000);
   reopen();
@@ -254,6 +273,21 @@ TEST_F(DeadDataTest, TablesWithoutSamples) {
   write(0, 100, std::nullopt);
   ASSERT_TRUE(stay_quiet_for_a_minute());
   EXPECT_TRUE(shrinks_to(0));
+}
+
+using BlockCache = DeadDataTest;
+
+TEST_F(BlockCache, LendsMemoryAndTakesItBack) {
+  options_.block_cache_bytes = 8 * kMebibyte;
+  write(0, 1200, 5000);
+  reopen();
+  ASSERT_EQ(count_keys(), 1200);
+  EXPECT_GT(engine_->cached_bytes(), 5 * kMebibyte);
+  engine_->lend_cache(6 * kMebibyte);
+  EXPECT_LE(engine_->cached_bytes(), 2 * kMebibyte);
+  engine_->lend_cache(0);
+  ASSERT_EQ(count_keys(), 1200);
+  EXPECT_GT(engine_->cached_bytes(), 5 * kMebibyte);
 }
 
 TEST_F(DeadDataTest, TheEngineTicksByItself) {

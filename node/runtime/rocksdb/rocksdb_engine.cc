@@ -1,7 +1,9 @@
 #include "node/runtime/rocksdb/rocksdb_engine.h"
 
+#include <rocksdb/advanced_cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
+#include <rocksdb/table.h>
 
 #include <algorithm>
 #include <array>
@@ -25,7 +27,7 @@
 #include "node/runtime/rocksdb/log_replay.h"
 #include "node/runtime/rocksdb/rocksdb_options.h"
 #include "node/runtime/rocksdb/rocksdb_status.h"
-#include "node/runtime/rocksdb/space_maker.h"
+#include "node/runtime/shard/ticker.h"
 #include "node/storage/keys.h"
 
 namespace kv::storage {
@@ -173,8 +175,11 @@ struct RocksdbEngine::Impl {
   mutable Mutex mutex;
   absl::Status failure ABSL_GUARDED_BY(mutex);  // the first one
   std::uint64_t flushed_at = 0;                 // position at the last reclaim_space()
-  std::unique_ptr<SpaceMaker> space_maker{};    // while open; goes first: its thread uses the rest
-  std::unique_ptr<SpaceMaker> compactor{};  // likewise; a full disk cannot wait for a compaction
+  std::shared_ptr<rocksdb::Cache> block_cache{};
+  std::size_t block_cache_bytes = 0;  // with what it has lent
+  // While it is open. Two threads, since a full disk cannot wait for a compaction.
+  std::optional<Ticker> reclaimer{};
+  std::optional<Ticker> compactor{};
 };
 
 rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHoles holes) {
@@ -189,6 +194,10 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   database.allow_fallocate =
       DiskReserve(data_dir, options.reserve_bytes + ahead).check_free_space().ok();
   std::vector<rocksdb::ColumnFamilyDescriptor> families = column_families(options);
+  block_cache = families.front()
+                    .options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()
+                    ->block_cache;
+  block_cache_bytes = block_cache->GetCapacity();
   format_mark.add_families(families);
   rocksdb::DB* opened = nullptr;
   const auto status = rocksdb::DB::Open(database, data_dir, families, &handles, &opened);
@@ -197,11 +206,11 @@ rocksdb::Status RocksdbEngine::Impl::open(const RocksdbOptions& options, LogHole
   trimmer.emplace(*db, data_dir, change_log_bytes);
   trimmer->remove_stale();
   trimmer->trim();
-  dead_data.emplace(*db, std::span(handles).subspan(1, kFamilies));
-  space_maker = std::make_unique<SpaceMaker>(
-      std::chrono::hours(1), [] {}, [this] { reclaim_space(); });
-  compactor = std::make_unique<SpaceMaker>(
-      options.tick_interval, [this] { tick(); }, [] {});
+  dead_data.emplace(*db, std::span(handles).subspan(1, kFamilies), options.free_bytes);
+  reclaimer.emplace().start({.pause = std::chrono::seconds(3)}, [this] {
+    if (!reserve.check_free_space().ok()) reclaim_space();
+  });
+  compactor.emplace().start({.period = options.tick_interval}, [this] { tick(); });
   return status;
 }
 
@@ -226,7 +235,7 @@ bool RocksdbEngine::Impl::tick() {
 void RocksdbEngine::Impl::close() {
   if (dead_data.has_value()) dead_data->stop();
   compactor.reset();
-  space_maker.reset();
+  reclaimer.reset();
   dead_data.reset();
   for (auto* handle : handles) db->DestroyColumnFamilyHandle(handle);
   handles.clear();
@@ -471,13 +480,20 @@ std::uint64_t RocksdbEngine::disk_bytes() const {
 
 absl::Status RocksdbEngine::room() const {
   absl::Status space = impl_->reserve.check_free_space();
-  if (!space.ok()) impl_->space_maker->want();
+  if (!space.ok()) impl_->reclaimer->poke();
   return space;
 }
 
 void RocksdbEngine::reclaim_space() { impl_->reclaim_space(); }
 
 bool RocksdbEngine::tick() { return impl_->tick(); }
+
+void RocksdbEngine::lend_cache(std::size_t bytes) {
+  const std::size_t all = impl_->block_cache_bytes;
+  impl_->block_cache->SetCapacity(all - std::min(all, bytes));
+}
+
+std::size_t RocksdbEngine::cached_bytes() const { return impl_->block_cache->GetUsage(); }
 
 std::uint32_t RocksdbEngine::format() const { return impl_->format_mark.format(); }
 

@@ -21,6 +21,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -47,6 +48,8 @@ struct RocksdbOptions {
   bool expects_data = false;
   // How often a thread of the engine calls tick(). Only tests change it.
   std::chrono::milliseconds tick_interval{1000};
+  // The file system's free bytes, as a compaction of dead data sees them. Only tests set it.
+  std::function<std::uint64_t()> free_bytes{};
 };
 
 class RocksdbEngine final : public Engine {
@@ -93,6 +96,10 @@ class RocksdbEngine final : public Engine {
   // Compacts what is dead, if that is due (dead_data.h), and says whether it has. Not while another
   // thread does.
   bool tick();
+
+  // Keeps the block cache so much smaller than it was at first, and evicts blocks for that.
+  void lend_cache(std::size_t bytes);
+  std::size_t cached_bytes() const;
 
   // The greatest that any batch has required (WriteBatch::require_format); at first 1.
   std::uint32_t format() const;

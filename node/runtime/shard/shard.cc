@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/mutex.h"
@@ -22,9 +23,12 @@
 #include "node/messages/message_codec.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
+#include "node/redis/names.h"
+#include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/thread_cpu.h"
+#include "node/storage/collections.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -79,6 +83,7 @@ struct Asked {
   OnAnswer answer;
   std::size_t bytes = 0;
   int restarts = 0;
+  Shard::OnTime took{};
 };
 struct UnderWay {
   OnAnswer answer;
@@ -89,8 +94,9 @@ struct UnderWay {
 struct SyncEnded {
   std::uint64_t core = 0;  // the one that asked for it
 };
+struct ShrinkIndexes {};
 using Queued = std::variant<Asked, Received, PeerUp, PeerDown, WallHeard, NewTopology,
-                            TopologyHeard, NewSizeLimits, SyncEnded, Inspect, Look>;
+                            TopologyHeard, NewSizeLimits, SyncEnded, ShrinkIndexes, Inspect, Look>;
 
 std::size_t bytes_of(const Queued& item) {
   if (const auto* asked = std::get_if<Asked>(&item)) return asked->bytes;
@@ -192,6 +198,8 @@ struct Shard::Impl {
 
   void handle(Queued& item, Now at);
   void handle_request(Asked& asked, Now at);
+  void note_indexes(Instant at);
+  void shrink_indexes(Instant at);
   void execute(Effects& effects);
   bool changes_catalog(const storage::WriteBatch& batch) const;
   void start_over(const absl::Status& why);
@@ -230,6 +238,8 @@ struct Shard::Impl {
 
   std::atomic<std::uint64_t> catalog_changes{0};
   std::atomic<Instant> busy_since{kNever};  // with this group or script
+  std::atomic<std::size_t> index_bytes{0};
+  std::atomic<Instant> shrink_from{Instant{}};
 
   // Of the thread that executes the queue.
   std::vector<Queued> taken;
@@ -237,6 +247,9 @@ struct Shard::Impl {
   bool is_disk_low = false;    // as the core was told
   NewSizeLimits size_limits;   // likewise
   Instant log_failed_commit_from{};
+  std::uint64_t index_uses = 0;  // as in Residents::Excess
+  Instant index_used_at{};
+  log::Lasting large_indexes;
   std::optional<Core> core;
   std::uint64_t core_number = 0;  // of the current one
   std::uint64_t shown = 0;        // version of the topology
@@ -385,6 +398,7 @@ void Shard::Impl::execute_groups() {
     check_free_space(at);
     for (std::size_t i = first; i < last; ++i) handle(taken[i], at);
     handle_backlog(at);
+    note_indexes(at.mono);  // before the answers
     execute(core->flush(now()));
   } while (last < taken.size());
   taken.clear();
@@ -440,6 +454,8 @@ void Shard::Impl::handle(Queued& item, Now at) {
   } else if (auto* sync = std::get_if<SyncEnded>(&item)) {
     // A core that started over meanwhile has synced by itself, and has asked for none of these.
     if (sync->core == core_number) core->step(Synced{}, at);
+  } else if (std::holds_alternative<ShrinkIndexes>(item)) {
+    shrink_indexes(at.mono);
   } else if (auto* inspect = std::get_if<Inspect>(&item)) {
     CoreStatus status = core->status(at);
     status.anti_entropy.bytes_sent = anti_entropy_bytes_sent;
@@ -458,12 +474,38 @@ void Shard::Impl::handle_request(Asked& asked, Now at) {
   started.restarts = asked.restarts;
   if (const auto* get = std::get_if<ClientGet>(&asked.request)) started.read = *get;
   if (const auto* scan = std::get_if<ClientScan>(&asked.request)) started.read = *scan;
+  const auto cpu_us = [this] {
+    return options.core.cpu_clock == nullptr ? thread_cpu_us() : options.core.cpu_clock();
+  };
+  const std::int64_t began_us = asked.took == nullptr ? 0 : cpu_us();
   std::visit(
       [&](auto& request) {
         request.id = id;
         core->step(std::move(request), at);
       },
       asked.request);
+  if (asked.took != nullptr) asked.took(cpu_us() - began_us);
+}
+
+void Shard::Impl::note_indexes(Instant at) {
+  const Residents::Excess excess = core->residents().excess();
+  index_bytes.store(excess.bytes, std::memory_order_relaxed);
+  if (std::exchange(index_uses, excess.uses) != excess.uses) index_used_at = at;
+}
+
+void Shard::Impl::shrink_indexes(Instant at) {
+  constexpr std::size_t kShownBytes = 100;
+  note_indexes(at);
+  if (const std::string_view prefix = core->residents().excess().prefix; !prefix.empty()) {
+    const std::string key = redis::shown_key(storage::collection_of(prefix));
+    large_indexes.met(
+        "", absl::StrCat("memory is short, and the index of the key \"",
+                         absl::CEscape(key.substr(0, kShownBytes)), "\" in ",
+                         std::string(storage::bucket_of(prefix)),
+                         " exceeds the key cache: it is dropped whenever it is idle. Split that "
+                         "key, or raise limits.memory_bytes"));
+  }
+  if (after_ms(index_used_at, options.index_idle_ms) <= at) core->residents().drop_excess();
 }
 
 // The nodes that it names may be more.
@@ -682,9 +724,9 @@ bool Shard::submit(ClientGet get, OnRead answer) {
   return impl_->ask({std::move(get), std::move(answer), bytes});
 }
 
-bool Shard::submit(ClientScan scan, OnRead answer) {
+bool Shard::submit(ClientScan scan, OnRead answer, OnTime took) {
   const std::size_t bytes = scan.from.size() + scan.end.size();
-  return impl_->ask({std::move(scan), std::move(answer), bytes});
+  return impl_->ask({std::move(scan), std::move(answer), bytes, 0, std::move(took)});
 }
 
 bool Shard::submit(ClientCommand command, OnCommand answer) {
@@ -728,6 +770,16 @@ bool Shard::is_hung(Instant now) const {
 }
 
 std::size_t Shard::held_bytes() const { return impl_->held_bytes; }
+
+std::size_t Shard::index_bytes() const { return impl_->index_bytes; }
+
+// The budget asks again and again while memory is short.
+void Shard::shrink_indexes() {
+  const Instant at = monotonic_now();
+  if (at < impl_->shrink_from.load()) return;
+  impl_->shrink_from = after_ms(at, impl_->options.index_idle_ms / 10);
+  impl_->post(ShrinkIndexes{});
+}
 
 void Shard::inspect(std::function<void(const CoreStatus&)> callback) {
   Inspect inspect{.callback = std::move(callback)};

@@ -39,6 +39,7 @@ class Shard {
     CoreOptions core;
     std::size_t max_queued_requests = 10'000;
     std::size_t max_queued_bytes = 64 << 20;
+    std::int64_t index_idle_ms = 10'000;  // see shrink_indexes()
     std::uint64_t seed = 0;
     std::function<void()> on_commit = [] {};  // after each; does not block
     std::function<void(const std::string& channel, const std::string& payload)> on_published =
@@ -55,6 +56,7 @@ class Shard {
   using OnRead = std::function<void(ClientReadReply)>;
   using OnCommand = std::function<void(ClientCommandReply)>;
   using OnChange = std::function<void(const ClientChangeReply&)>;
+  using OnTime = std::function<void(std::int64_t cpu_us)>;
   using Send = std::function<void(NodeIndex to, const std::string& frames)>;
 
   // While a Turn lives on a thread, what this thread queues waits for its end. Then this thread
@@ -103,7 +105,8 @@ class Shard {
   // stopped.
   bool submit(ClientWrite write, OnWrite answer);
   bool submit(ClientGet get, OnRead answer);
-  bool submit(ClientScan scan, OnRead answer);
+  // `took`, if given, hears before the answer how long this shard has read for it.
+  bool submit(ClientScan scan, OnRead answer, OnTime took = nullptr);
   bool submit(ClientCommand command, OnCommand answer);
   bool submit(ClientControl control, OnCommand answer);
   bool submit(ClientChange change, OnChange answer);  // to the first shard
@@ -126,6 +129,11 @@ class Shard {
   static constexpr std::int64_t kHungMs = 10'000;
 
   std::size_t held_bytes() const;  // of the requests that have no answer yet
+
+  std::size_t index_bytes() const;  // what indexes of large keys take beyond the key cache
+  // Drops them if no command has used them for `index_idle_ms`, and names the key in the log. One
+  // that is in use stays: each command would read it again, into as much memory. Returns at once.
+  void shrink_indexes();
 
   // Calls back with the state of the shard.
   void inspect(std::function<void(const CoreStatus&)> callback);

@@ -4,12 +4,15 @@
 #include <bit>
 #include <boost/asio/post.hpp>
 #include <boost/asio/thread_pool.hpp>
+#include <condition_variable>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
+#include "node/base/mutex.h"
 #include "node/runtime/log/log.h"
 #include "node/service/merge/laws.h"
 #include "node/service/merge/merge_function.h"
+#include "node/service/merge/sandbox.h"
 
 namespace kv {
 namespace {
@@ -26,6 +29,26 @@ absl::Status in_bucket(const std::string& bucket, const absl::Status& status) {
 }  // namespace
 
 struct Merging::Impl {
+  explicit Impl(MemoryBudget& budget) : memory(budget) {}
+
+  // A call never fails for want of the node's memory, so work waits until its peak would fit.
+  void execute(const std::function<void()>& work) {
+    MutexLock lock(mutex);
+    while (working > 0 && memory.used() + (working + 1) * lua::kMaxPeakBytes > memory.limit())
+      ended.wait(lock.native());
+    ++working;
+    lock.unlock();
+    lua::charge_thread_to(memory);
+    work();
+    lock.lock();
+    --working;
+    ended.notify_all();
+  }
+
+  MemoryBudget& memory;
+  Mutex mutex;
+  std::condition_variable ended;
+  std::size_t working ABSL_GUARDED_BY(mutex) = 0;
   std::atomic<std::size_t> queued = 0;
   std::atomic<std::uint64_t> merged = 0;
   std::atomic<std::uint64_t> refused = 0;
@@ -33,17 +56,21 @@ struct Merging::Impl {
   boost::asio::thread_pool threads{kThreads};
 };
 
-Merging::Merging() : impl_(std::make_unique<Impl>()) {}
+Merging::Merging(MemoryBudget& memory) : impl_(std::make_unique<Impl>(memory)) {}
 
 Merging::~Merging() { impl_->threads.join(); }
 
-bool Merging::submit(std::function<void()> work) const {
+bool Merging::submit(std::function<void()> work, std::size_t bytes) const {
+  if (impl_->memory.should_wait(MemoryKind::kRequests)) return false;
   if (impl_->queued.fetch_add(1) >= kMaxQueued) {
     --impl_->queued;
     return false;
   }
-  boost::asio::post(impl_->threads, [this, work = std::move(work)] {
-    work();
+  const auto held = static_cast<std::ptrdiff_t>(bytes);
+  impl_->memory.add(MemoryKind::kRequests, held);
+  boost::asio::post(impl_->threads, [this, held, work = std::move(work)] {
+    impl_->execute(work);
+    impl_->memory.add(MemoryKind::kRequests, -held);
     --impl_->queued;
   });
   return true;

@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "node/base/counter.h"
+#include "node/runtime/memory/budget.h"
 
 namespace kv {
 
@@ -23,13 +24,14 @@ KV_COUNTERS(MergeCounters, KV_MERGE_COUNTERS);
 
 class Merging {
  public:
-  Merging();
+  explicit Merging(MemoryBudget& memory = MemoryBudget::unlimited());  // which outlives it
   ~Merging();
   Merging(const Merging&) = delete;
   Merging& operator=(const Merging&) = delete;
 
   // Does `work` on one of its threads, soon. False, and nothing is done, while too much waits.
-  bool submit(std::function<void()> work) const;
+  // `bytes`: of the values that it holds. With little memory, only one thread works.
+  bool submit(std::function<void()> work, std::size_t bytes = 0) const;
 
   // The rest takes as long as the function does: call it on these threads. `bucket`: its name; `source`: its function.
 

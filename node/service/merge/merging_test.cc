@@ -3,7 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
+#include <thread>
 
 #include "node/base/limits.h"
 
@@ -27,6 +29,47 @@ TEST(Merging, ReadersAreShownOneValue) {
   EXPECT_EQ(merging.counters().merged, 0U);
   EXPECT_THAT(merging.show("b", kGreater, {"x", "z", "y"}), ElementsAre("z"));
   EXPECT_EQ(merging.counters().merged, 1U);
+}
+
+TEST(Merging, ItsHeapIsChargedWhileItRuns) {
+  const std::string holds =
+      "function merge(a, b) local kept = {} for i = 1, 20 do kept[i] = ('x'):rep(1e6) .. i end "
+      "for i = 1, 1e6 do end return a > b and a or b end";
+  MemoryBudget budget({.client_bytes = 1 << 20});
+  std::atomic<bool> is_seen = false;
+  {
+    const Merging merging(budget);
+    ASSERT_TRUE(merging.submit([&] {
+      for (int i = 0; i < 100 && !is_seen; ++i)
+        EXPECT_THAT(merging.show("b", holds, {"x", "y"}), ElementsAre("y")) << "beyond the budget";
+    }));
+    const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+    while (!is_seen && std::chrono::steady_clock::now() < limit) {
+      is_seen = budget.used(MemoryKind::kMergeFunctions) > 19'000'000;
+      std::this_thread::yield();
+    }
+  }
+  EXPECT_TRUE(is_seen);
+  EXPECT_EQ(budget.used(), 0U);
+}
+
+TEST(Merging, WithLittleMemoryWorkTakesTurnsAndWhatWaitsIsBounded) {
+  MemoryBudget budget({.client_bytes = 40 << 20});
+  std::promise<void> may_end;
+  std::atomic<int> working = 0;
+  const auto work = [&, ends = may_end.get_future().share()] {
+    EXPECT_EQ(++working, 1);
+    ends.wait();
+    --working;
+  };
+  {
+    const Merging merging(budget);
+    int taken = 0;
+    while (taken < 100 && merging.submit(work, 1 << 20)) ++taken;
+    EXPECT_EQ(taken, 31);
+    may_end.set_value();
+  }
+  EXPECT_EQ(budget.used(), 0U);
 }
 
 TEST(Merging, SiblingsAreShownWhereALawIsBroken) {

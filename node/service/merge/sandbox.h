@@ -14,7 +14,7 @@
 // where a call is at the very limit of memory, or of the processor's time, it may fail on one node and not on another; then
 // siblings are shown, never another value.
 //
-// Stateless; thread-safe.
+// Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +23,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "node/runtime/memory/budget.h"
 
 namespace kv::lua {
 
@@ -37,6 +38,9 @@ struct Usage {
   std::int64_t steps = 0;
   std::size_t peak_bytes = 0;
 };
+
+// From now on the heaps of this thread's calls are charged to `budget`, which outlives them.
+void charge_thread_to(MemoryBudget& budget);
 
 // Whether it is Lua and defines a function merge. INVALID_ARGUMENT with the line.
 absl::Status check_source(std::string_view source);

@@ -25,10 +25,15 @@ std::int64_t processor_us() {
   return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1000;
 }
 
+thread_local MemoryBudget* budget_of_thread = &MemoryBudget::unlimited();
+
 }  // namespace
 
+void charge_thread_to(MemoryBudget& budget) { budget_of_thread = &budget; }
+
 State::State()
-    : started_us_(processor_us()),
+    : charge_(*budget_of_thread, MemoryKind::kMergeFunctions),
+      started_us_(processor_us()),
       largest_block_(kSmallBlockBytes),
       steps_per_hook_(kStepsPerHook) {
   lua_ = lua_newstate(allocate, this);
@@ -45,6 +50,7 @@ void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_
   if (new_bytes == 0) {
     std::free(block);
     state.used_ -= had;
+    state.charge_.set(state.used_);
     return nullptr;
   }
   // Lua counts on it that a block can always be made smaller.
@@ -61,6 +67,7 @@ void* State::allocate(void* self, void* block, std::size_t old_bytes, std::size_
   if (new_bytes > state.largest_block_) state.note_block(new_bytes);
   if (grows) state.steps_ += static_cast<std::int64_t>((new_bytes - had) / kBytesPerStep);
   state.used_ = state.used_ - had + new_bytes;
+  state.charge_.set(state.used_);
   state.peak_ = std::max(state.peak_, state.used_);
   return moved;
 }

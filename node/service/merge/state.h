@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <lua5.4/lua.hpp>
 
+#include "node/runtime/memory/heap_charge.h"
+
 namespace kv::lua {
 
 class State {
@@ -33,6 +35,7 @@ class State {
   void note_block(std::size_t bytes);
   void check_time();
 
+  HeapCharge charge_;
   std::size_t used_ = 0;
   std::size_t peak_ = 0;
   std::int64_t steps_ = 0;

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -15,23 +16,26 @@ namespace kv {
 
 class Ticker {
  public:
+  struct Times {
+    std::optional<std::chrono::milliseconds> period{};  // none: only when poked
+    std::chrono::milliseconds pause{0};                 // after each call, whoever pokes
+  };
+
   Ticker() = default;
   ~Ticker() { stop(); }
   Ticker(const Ticker&) = delete;
   Ticker& operator=(const Ticker&) = delete;
 
-  // The first call is made before this returns.
-  void start(std::chrono::milliseconds period, std::function<void()> call) {
-    call();
-    thread_ = std::thread([this, period, tick = std::move(call)] {
-      while (wait(period)) tick();
+  void start(Times times, std::function<void()> call) {
+    thread_ = std::thread([this, times, tick = std::move(call)] {
+      for (std::chrono::milliseconds pause{0}; wait(pause, times.period); pause = times.pause)
+        tick();
     });
   }
 
   void poke() {
     const MutexLock lock(mutex_);
-    is_poked_ = true;
-    changed_.notify_one();
+    if (!std::exchange(is_poked_, true)) changed_.notify_one();
   }
 
   // Waits for a call that is in progress.
@@ -45,12 +49,21 @@ class Ticker {
   }
 
  private:
-  bool wait(std::chrono::milliseconds period) {
-    MutexLock lock(mutex_);
-    changed_.wait_for(lock.native(), period, [this] {
+  bool wait(std::chrono::milliseconds pause, std::optional<std::chrono::milliseconds> period) {
+    const auto is_stopped = [this] {
+      mutex_.assert_held();
+      return is_stopped_;
+    };
+    const auto is_due = [this] {
       mutex_.assert_held();
       return is_poked_ || is_stopped_;
-    });
+    };
+    MutexLock lock(mutex_);
+    changed_.wait_for(lock.native(), pause, is_stopped);
+    if (period.has_value())
+      changed_.wait_for(lock.native(), *period, is_due);
+    else
+      changed_.wait(lock.native(), is_due);
     is_poked_ = false;
     return !is_stopped_;
   }
