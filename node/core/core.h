@@ -198,6 +198,7 @@ class Core {
   bool remembers_votes() const { return membership_.has_value() && membership_->remembers_votes(); }
   bool is_changing_ring() const { return membership_.has_value() && membership_->is_changing(); }
   Held held() const;
+  Residents& residents() { return residents_; }  // for the node's memory budget
   ReadCounters reads() const { return reads_.counters(); }
   bool is_skewed(Now now) const { return neighbours_.clocks.is_off(now); }
   // A core that replaces this one in a running node takes it over, before it hears of its peers.

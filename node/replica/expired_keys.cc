@@ -9,6 +9,7 @@
 
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/replica/due_entries.h"
 #include "node/replica/replica.h"
 #include "node/storage/database.h"
 #include "node/storage/keys.h"
@@ -138,29 +139,15 @@ void Replica::note_expired(const storage::View& view, const std::string& leaf, W
 // Nothing expires before `from`: so what was deleted lately, which the engine still skips one by one, is left out.
 absl::Status Replica::delete_expired_since(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
                                            WallMs from, std::size_t& left) {
-  const WallMs until = expiring.until;
-  std::vector<std::string> entries;
-  const std::string end = storage::prefix_end(storage::expiry_prefix(partition_));
-  const absl::Status scanned =
-      tx.view.scan(Family::kMeta, storage::expiry_key(partition_, from, ""), end,
-                   [&](std::string_view entry, std::string_view) {
-                     entries.emplace_back(entry);
-                     return entries.size() <= left && storage::due_of_key(entry).at <= until;
-                   });
-  if (!scanned.ok()) return noted(scanned);
-  for (const std::string& entry : entries) {
-    const auto [at, key] = storage::due_of_key(entry);
-    if (at > until || left == 0) {
-      next_expiry_ = std::min(next_expiry_, at);
-      break;
-    }
-    --left;
+  const auto remove = [&](const std::string& entry, const storage::Due& due) {
     tx.batch.erase(Family::kMeta, entry);
-    const absl::Status deleted = delete_key(tx, hlc, expiring, std::string(key), left);
+    absl::Status deleted = delete_key(tx, hlc, expiring, std::string(due.storage_key), left);
     if (!deleted.ok()) tx.batch.put(Family::kMeta, entry, "");
-    if (!deleted.ok()) return deleted;
-  }
-  return absl::OkStatus();
+    return deleted;
+  };
+  return noted(handle_due(tx.view, storage::expiry_prefix(partition_),
+                          storage::expiry_key(partition_, from, ""), expiring.until, left,
+                          next_expiry_, remove));
 }
 
 // They were set for what another node has replaced meanwhile.

@@ -5,6 +5,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/replica/due_entries.h"
 #include "node/replica/replica.h"
 #include "node/resolution/sums.h"
 #include "node/storage/database.h"
@@ -275,29 +276,13 @@ absl::StatusOr<std::size_t> Replica::drop_due(Transaction& tx, WallMs wall, std:
 // Nothing is due before `from`: so what was dropped lately, which the engine still skips one by one, is left out.
 absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, std::optional<WallMs> agreed,
                                      WallMs from, std::size_t& left) {
-  const std::string end = storage::prefix_end(storage::due_prefix(partition_));
-  const WallMs first = std::max(from, WallMs{2});  // before that are the entries of Ended
-  std::vector<std::string> due;                    // and the next one that will be
-  const absl::Status scanned =
-      tx.view.scan(Family::kMeta, storage::due_key(partition_, first, ""), end,
-                   [&](std::string_view entry, std::string_view) {
-                     due.emplace_back(entry);
-                     return due.size() <= left && storage::due_of_key(entry).at <= wall;
-                   });
-  if (!scanned.ok()) return noted(scanned);
-  for (const std::string& entry : due) {
-    const auto [at, storage_key] = storage::due_of_key(entry);
-    if (at > wall || left == 0) {
-      next_due_ = std::min(next_due_, at);
-      break;
-    }
-    --left;
-    const std::string key(storage_key);
+  const auto drop = [&](const std::string& entry, const storage::Due& due) -> absl::Status {
+    const std::string key(due.storage_key);
     if (storage::is_expiry(key) || storage::is_string(key)) {
       tx.batch.erase(Family::kMeta, entry);
-      note_expired(tx.view, key, at);
-      delete_later(tx.batch, storage::beside(key, storage::kExpiryField), at);
-      continue;
+      note_expired(tx.view, key, due.at);
+      delete_later(tx.batch, storage::beside(key, storage::kExpiryField), due.at);
+      return absl::OkStatus();
     }
     auto object = read(tx.view, key);
     if (!object.ok()) return object.status();
@@ -305,8 +290,11 @@ absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, std::optional
     empty_expired(tx, wall, agreed, key, *object);
     drop_perished(tx, wall, key, *std::move(object));
     tx.batch.erase(Family::kMeta, entry);
-  }
-  return absl::OkStatus();
+    return absl::OkStatus();
+  };
+  const WallMs first = std::max(from, WallMs{2});  // before that are the entries of Ended
+  return noted(handle_due(tx.view, storage::due_prefix(partition_),
+                          storage::due_key(partition_, first, ""), wall, left, next_due_, drop));
 }
 
 absl::StatusOr<std::size_t> Replica::drop_requests(Transaction& tx, WallMs wall,

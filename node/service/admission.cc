@@ -197,14 +197,18 @@ void Admission::start_batch(const auth::Caller& caller, v1::BatchRequest& reques
     rejected.emplace(i, std::move(failure));
     request.mutable_operations(i)->Clear();
   }
-  if (rejected.empty()) return operations.batch(request, deadline, std::move(done));
-  operations.batch(request, deadline,
-                   [rejected, done](v1::BatchResponse response, v1::Failure failure) {
-                     if (failure.code() == 0)
-                       for (const auto& [place, why] : rejected)
-                         *response.mutable_results(place)->mutable_failure() = why;
-                     done(std::move(response), std::move(failure));
-                   });
+  const Bill bill =
+      bill_of(authorizer_, caller, static_cast<std::uint32_t>(request.operations_size()));
+  if (rejected.empty()) return operations.batch(request, deadline, std::move(done), bill);
+  operations.batch(
+      request, deadline,
+      [rejected, done](v1::BatchResponse response, v1::Failure failure) {
+        if (failure.code() == 0)
+          for (const auto& [place, why] : rejected)
+            *response.mutable_results(place)->mutable_failure() = why;
+        done(std::move(response), std::move(failure));
+      },
+      bill);
 }
 
 void Admission::admit_to_page(const tls::Origin& origin, const std::string& authorization,

@@ -20,6 +20,7 @@
 #include "node/service/convert.h"
 #include "node/service/operations.h"
 #include "node/service/request_meter.h"
+#include "node/service/user_bill.h"
 
 namespace kv {
 
@@ -134,6 +135,7 @@ class Admission {
                      const std::function<void(absl::Status)>& done) const;
 
   Metered metered(const AdmissionRule& rule) const;  // from now on
+  Bill bill_for(const auth::Caller& caller) const { return bill_of(authorizer_, caller, 1); }
   auth::Authorizer* authorizer() const { return authorizer_; }
 
  private:
@@ -166,6 +168,7 @@ class StreamAdmission {
 
   void begin(const ClientCall& call, const Then& then);
   void resume(const Then& then) const;
+  Bill new_bill() const { return bill_of(authorizer_, caller_, 1); }  // once it is admitted
 
  private:
   auth::Authorizer* const authorizer_;

@@ -33,11 +33,12 @@ v1::Failure left_out_failure() {
 }  // namespace
 
 BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, Instant deadline,
-                     BatchDone done)
+                     BatchDone done, Bill bill)
     : operations_(operations),
       request_(request),
       deadline_(deadline),
       done_(std::move(done)),
+      bill_(std::move(bill)),
       count_(request.operations_size()),
       max_bytes_(bytes_for_values(request)),
       unanswered_(count_) {
@@ -87,7 +88,8 @@ void BatchCall::start_one(int place) {
     me->answered_one();
   };
   auto& operation = *request_.mutable_operations(place);
-  if (operation.has_put()) return operations_.put(*operation.mutable_put(), deadline_, written);
+  if (operation.has_put())
+    return operations_.put(*operation.mutable_put(), deadline_, written, bill_);
   if (operation.has_delete_()) return operations_.del(operation.delete_(), deadline_, written);
   if (operation.has_update()) return operations_.update(operation.update(), deadline_, written);
   if (operation.has_get())
@@ -95,7 +97,8 @@ void BatchCall::start_one(int place) {
         operation.get(), deadline_,
         [me = shared_from_this(), place](v1::GetResponse response, v1::Failure failure) {
           me->handle_answer(place, std::move(response), std::move(failure));
-        });
+        },
+        bill_);
   written({}, not_applied(absl::InvalidArgumentError(
                   absl::StrCat("operation ", place, " is of no known kind"))));
 }

@@ -20,7 +20,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
  public:
   // `operations` and `request` live until `done` is called. There is at least one operation.
   BatchCall(const Operations& operations, v1::BatchRequest& request, Instant deadline,
-            BatchDone done);
+            BatchDone done, Bill bill);
 
   void start() { resume(); }
 
@@ -38,6 +38,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   v1::BatchRequest& request_;
   const Instant deadline_;
   const BatchDone done_;
+  const Bill bill_;
   const int count_;
   const std::size_t max_bytes_;  // for values that are read
   v1::BatchResponse response_;

@@ -63,8 +63,14 @@ v1::Bucket with_limit(const redis::SizeLimit& limit) {
   return bucket;
 }
 
+bool is_lifted(const redis::SizeLimit& limit) {
+  return limit.max_bytes == 0 && limit.eviction == redis::Eviction::kNone;
+}
+
+// `older`: a connected node that knows no limits; empty: there is none.
 absl::StatusOr<redis::SizeLimit> changed_limit(redis::SizeLimit limit,
-                                               const v1::SetBucketLimitRequest& request) {
+                                               const v1::SetBucketLimitRequest& request,
+                                               const std::string& older) {
   const std::string& name = limit.database.name;
   if (!may_have_limit(limit.database))
     return absl::InvalidArgumentError(
@@ -74,8 +80,8 @@ absl::StatusOr<redis::SizeLimit> changed_limit(redis::SizeLimit limit,
     return absl::InvalidArgumentError(absl::StrCat("a size limit of ", request.max_bytes(),
                                                    " bytes; it takes 0 to ", kLargestSize));
   if (request.has_max_bytes()) limit.max_bytes = request.max_bytes();
-  if (!request.has_eviction()) return limit;
-  const auto eviction = redis::eviction_named(request.eviction());
+  const auto eviction =
+      request.has_eviction() ? redis::eviction_named(request.eviction()) : limit.eviction;
   if (!eviction.has_value())
     return absl::InvalidArgumentError(
         absl::StrCat("the eviction policy must be one of ", redis::kEvictionNames));
@@ -85,6 +91,10 @@ absl::StatusOr<redis::SizeLimit> changed_limit(redis::SizeLimit limit,
         " is strict, and evicting a key could free a lock that is held: use noeviction, and "
         "keep cached data in another database"));
   limit.eviction = *eviction;
+  // An older node would not enforce a limit, but one can be lifted beside it.
+  if (!is_lifted(limit) && !older.empty())
+    return absl::FailedPreconditionError(absl::StrCat(
+        older, " runs an older version, which knows no size limits: upgrade all nodes first"));
   return limit;
 }
 
@@ -116,6 +126,13 @@ Task<ValueOrFailure<v1::ListBucketsResponse>> Buckets::list_with_limits(Level le
   co_return {std::move(response)};
 }
 
+absl::Status Buckets::preview_limit(const v1::Bucket& bucket,
+                                    const v1::SetBucketLimitRequest& request) const {
+  const absl::StatusOr<storage::Bucket> made = preview(bucket);
+  if (!made.ok()) return made.status();
+  return changed_limit({*made}, request, older_node_(Novelty::kLimits)).status();
+}
+
 Task<ValueOrFailure<v1::Bucket>> Buckets::set_limit(v1::SetBucketLimitRequest request,
                                                     Instant deadline) const {
   const BucketResult found = co_await look_up(request.name(), deadline);
@@ -123,16 +140,8 @@ Task<ValueOrFailure<v1::Bucket>> Buckets::set_limit(v1::SetBucketLimitRequest re
   const ClientReadReply entries = co_await read_limits(Level::kQuorum, deadline);
   if (entries.code != absl::StatusCode::kOk) co_return {.failure = to_failure(entries)};
   const redis::SizeLimit before = limit_in(entries.items, found.value);
-  const absl::StatusOr<redis::SizeLimit> after = changed_limit(before, request);
+  const auto after = changed_limit(before, request, older_node_(Novelty::kLimits));
   if (!after.ok()) co_return {.failure = not_applied(after.status())};
-
-  // An older node would not enforce a limit, but one can be lifted beside it.
-  const bool is_lifted = after->max_bytes == 0 && after->eviction == redis::Eviction::kNone;
-  if (const std::string older = older_node_(Novelty::kLimits); !is_lifted && !older.empty())
-    co_return {.failure = not_applied(absl::FailedPreconditionError(absl::StrCat(
-                   older,
-                   " runs an older version, which knows no size limits: upgrade all nodes "
-                   "first")))};
 
   // An entry is written also if it seems to be so already: only a minority may have that.
   std::vector<std::pair<std::string, std::string>> changes;
@@ -146,7 +155,7 @@ Task<ValueOrFailure<v1::Bucket>> Buckets::set_limit(v1::SetBucketLimitRequest re
   bool has_written = false;
   for (const auto& change : changes) {
     const ReadItem* const entry = find_entry(entries.items, change.first);
-    if (entry == nullptr && is_lifted) continue;
+    if (entry == nullptr && is_lifted(*after)) continue;
     std::optional<Token> token;
     if (entry != nullptr) token = entry->token;
     const WriteResult written = co_await write_key(change.first, change.second, token, deadline);

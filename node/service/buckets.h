@@ -85,6 +85,9 @@ class Buckets {
   // This node's shards know the limit when it ends. Those of other nodes follow their catalogs.
   Task<ValueOrFailure<v1::Bucket>> set_limit(v1::SetBucketLimitRequest request,
                                              Instant deadline) const;
+  // Why set_limit() would reject the request, if the bucket were created first. Asks nobody.
+  absl::Status preview_limit(const v1::Bucket& bucket,
+                             const v1::SetBucketLimitRequest& request) const;
   // As this node's shards know it. Its database may be without a name if it has none.
   redis::SizeLimit limit_of(const std::string& name) const;
   // Tells the shards the limits, if the catalog has changed or the last attempt has failed. Otherwise

@@ -109,7 +109,8 @@ Level Operations::level_of(v1::Level named, const storage::Bucket& bucket,
   return level == Level::kLocal && !ring_.has_regions() ? Level::kQuorum : level;
 }
 
-void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone done) const {
+void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone done,
+                     const Bill& bill) const {
   buckets_.find(
       request.bucket(), deadline,
       [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
@@ -122,7 +123,7 @@ void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone do
         if (!session.ok()) return done({}, not_applied(session.status()));
         const Partition partition = ring_.partition_of(*key, bucket.n);
         ClientGet get{0, partition, *std::move(key), level_of(request.level(), bucket), deadline};
-        read(std::move(get), *std::move(session), merged(bucket, done));
+        read(std::move(get), *std::move(session), merged(bucket, done, bill));
       });
 }
 
@@ -146,11 +147,13 @@ void Operations::read(ClientGet get, std::optional<Session> session, GetDone don
   if (!shards_.of(partition).submit(std::move(get), answer)) done({}, not_applied(queue_full()));
 }
 
-void Operations::put(v1::PutRequest& request, Instant deadline, WriteDone done) const {
+void Operations::put(v1::PutRequest& request, Instant deadline, WriteDone done,
+                     const Bill& bill) const {
   const absl::Status value = check_value(request.value());
   if (!value.ok()) return done({}, not_applied(value));
-  change(request, request.token(), to_condition(request.condition()), deadline, std::move(done),
-         [&request](const storage::Bucket& bucket) { return stored_by(request, bucket); });
+  change(
+      request, request.token(), to_condition(request.condition()), deadline, std::move(done),
+      [&request](const storage::Bucket& bucket) { return stored_by(request, bucket); }, bill);
 }
 
 absl::StatusOr<KeyWrite> Operations::stored_by(v1::PutRequest& request,
@@ -223,7 +226,8 @@ absl::StatusOr<KeyWrite> Operations::stored_by(const v1::UpdateRequest& request,
   }
 }
 
-void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, LeavesDone done) const {
+void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, LeavesDone done,
+                        const Bill& bill) const {
   buckets_.find(
       request.bucket(), deadline,
       [=, this, &request](const storage::Bucket& bucket, const v1::Failure& unknown) {
@@ -243,14 +247,16 @@ void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, Leav
                         static_cast<std::uint32_t>(kMaxScanPageBytes),
                         level_of(request.level(), bucket),
                         deadline};
-        const auto answer = [done](const ClientReadReply& reply) {
+        const auto answer = [done, bill](const ClientReadReply& reply) {
+          charge_chunk(bill, reply);
+          if (bill != nullptr) bill->charge_page();
           if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
           v1::LeavesResponse response;
           for (const ReadItem& item : reply.items) to_proto(item, response.add_entries());
           if (reply.more) response.set_next(reply.last);
           done(std::move(response), {});
         };
-        if (!shards_.of(partition).submit(std::move(scan), answer))
+        if (!shards_.of(partition).submit(std::move(scan), answer, timer_of(bill)))
           done({}, not_applied(queue_full()));
       });
 }
@@ -278,7 +284,8 @@ absl::StatusOr<KeyWrite> Operations::checked(const Request& request, const std::
 
 template <typename Request>
 void Operations::change(const Request& request, const std::string& token, Condition condition,
-                        Instant deadline, WriteDone done, StoredFor stored_for) const {
+                        Instant deadline, WriteDone done, StoredFor stored_for,
+                        const Bill& bill) const {
   if (condition == Condition::kCurrent && token.empty())
     return done({}, not_applied(absl::InvalidArgumentError(
                         "the condition that the key has not changed needs a token")));
@@ -299,7 +306,7 @@ void Operations::change(const Request& request, const std::string& token, Condit
         const Partition partition = ring_.partition_of(storage::placement_of(write->key), bucket.n);
         ClientWrite one{*std::move(write), 0, partition, deadline, request.first_attempt()};
         if (bucket.policy == PolicyKind::kCustom && one.value.has_value())
-          return put_merged(bucket, std::move(one), *std::move(session), done);
+          return put_merged(bucket, std::move(one), *std::move(session), done, bill);
         this->write(std::move(one), *std::move(session), done);
       });
 }
@@ -341,7 +348,8 @@ void Operations::write_strict(ClientWrite write, const std::optional<Session>& s
   if (!shard.submit(std::move(write), answer)) done({}, not_applied(queue_full()));
 }
 
-void Operations::batch(v1::BatchRequest& request, Instant deadline, BatchDone done) const {
+void Operations::batch(v1::BatchRequest& request, Instant deadline, BatchDone done,
+                       Bill bill) const {
   const absl::Status status = check_batch(request);
   if (!status.ok()) return done({}, not_applied(status));
   if (request.operations().empty()) return done({}, {});
@@ -356,7 +364,8 @@ void Operations::batch(v1::BatchRequest& request, Instant deadline, BatchDone do
     batched_writes_ += writes;
     done(std::move(response), std::move(failure));
   };
-  std::make_shared<BatchCall>(*this, request, deadline, std::move(counted))->start();
+  std::make_shared<BatchCall>(*this, request, deadline, std::move(counted), std::move(bill))
+      ->start();
 }
 
 void Operations::scan_range(const v1::ScanRequest& request, Instant deadline,
@@ -386,9 +395,10 @@ void Operations::scan_range(const v1::ScanRequest& request, Instant deadline,
 
 void Operations::scan_page(const storage::Bucket& bucket, const ScanRange& range, v1::Level level,
                            ScanPageLimits limits, Instant deadline, PageDone done,
-                           std::shared_ptr<const BucketSnapshot> snapshot) const {
+                           std::shared_ptr<const BucketSnapshot> snapshot, const Bill& bill) const {
   std::make_shared<PageCall>(shards_, ring_, bucket, range, level_of(level, bucket), limits,
-                             deadline, merged(bucket, std::move(done)), std::move(snapshot))
+                             deadline, merged(bucket, std::move(done), bill), std::move(snapshot),
+                             bill)
       ->start();
 }
 

@@ -2,7 +2,7 @@
 // have been admitted (admission.h).
 //
 // Each calls back exactly once, on any thread, at the latest at its deadline; until then the request stays where it is.
-// Thread-safe.
+// Those that may take long charge their CPU time to a `bill`. Thread-safe.
 #pragma once
 
 #include <array>
@@ -20,6 +20,7 @@
 #include "node/service/buckets.h"
 #include "node/service/merge/merging.h"
 #include "node/service/snapshot.h"
+#include "node/service/time_bill.h"
 
 namespace kv {
 
@@ -51,19 +52,24 @@ class Operations {
   Operations(
       const Shards& shards, const Ring& ring,
       Buckets::OlderNode older_node = [](Buckets::Novelty) { return std::string(); },
-      AskedNode node = {})
+      AskedNode node = {}, MemoryBudget& memory = MemoryBudget::unlimited())
       : shards_(shards),
         ring_(ring),
         node_(node),
-        buckets_(shards, ring, merging_, std::move(older_node)) {}
+        buckets_(shards, ring, merging_, std::move(older_node)),
+        merging_(memory) {}
 
-  void get(const v1::GetRequest& request, Instant deadline, GetDone done) const;
+  void get(const v1::GetRequest& request, Instant deadline, GetDone done,
+           const Bill& bill = nullptr) const;
   // Takes the value out of the request, which lives until the answer: nothing is to be held twice for so long.
-  void put(v1::PutRequest& request, Instant deadline, WriteDone done) const;
+  void put(v1::PutRequest& request, Instant deadline, WriteDone done,
+           const Bill& bill = nullptr) const;
   void del(const v1::DeleteRequest& request, Instant deadline, WriteDone done) const;
   void update(const v1::UpdateRequest& request, Instant deadline, WriteDone done) const;
-  void leaves(const v1::LeavesRequest& request, Instant deadline, LeavesDone done) const;
-  void batch(v1::BatchRequest& request, Instant deadline, BatchDone done) const;  // likewise
+  void leaves(const v1::LeavesRequest& request, Instant deadline, LeavesDone done,
+              const Bill& bill = nullptr) const;
+  void batch(v1::BatchRequest& request, Instant deadline, BatchDone done,
+             Bill bill = nullptr) const;  // as put()
 
   // The storage keys that a scan covers.
   void scan_range(const v1::ScanRequest& request, Instant deadline, RangeDone done) const;
@@ -71,7 +77,8 @@ class Operations {
   // The first page of a range. `next`: where the page after it starts; empty at the end.
   void scan_page(const storage::Bucket& bucket, const ScanRange& range, v1::Level level,
                  ScanPageLimits limits, Instant deadline, PageDone done,
-                 std::shared_ptr<const BucketSnapshot> snapshot = nullptr) const;
+                 std::shared_ptr<const BucketSnapshot> snapshot = nullptr,
+                 const Bill& bill = nullptr) const;
 
   // For backups (operations_backup.cc).
   void take_snapshot(const v1::TakeSnapshotRequest& request, Instant deadline,
@@ -109,7 +116,8 @@ class Operations {
                                    const StoredFor& stored_for) const;
   template <typename Request>
   void change(const Request& request, const std::string& token, Condition condition,
-              Instant deadline, WriteDone done, StoredFor stored_for) const;
+              Instant deadline, WriteDone done, StoredFor stored_for,
+              const Bill& bill = nullptr) const;
   void read(ClientGet get, std::optional<Session> session, GetDone done) const;
 
   // In a database of Redis clients (operations_redis.cc).
@@ -137,12 +145,13 @@ class Operations {
   void release_parts(const BucketSnapshot& snapshot, Instant deadline) const;
 
   // In buckets of policy custom (operations_merged.cc); of all others the same callback.
-  GetDone merged(const storage::Bucket& bucket, GetDone done) const;
-  PageDone merged(const storage::Bucket& bucket, PageDone done) const;
+  GetDone merged(const storage::Bucket& bucket, GetDone done, const Bill& bill) const;
+  PageDone merged(const storage::Bucket& bucket, PageDone done, const Bill& bill) const;
   void put_merged(const storage::Bucket& bucket, ClientWrite write, std::optional<Session> session,
-                  WriteDone done) const;
+                  WriteDone done, const Bill& bill) const;
   void write_merged(const storage::Bucket& bucket, const std::optional<ReadItem>& present,
-                    ClientWrite write, std::optional<Session> session, const WriteDone& done) const;
+                    ClientWrite write, std::optional<Session> session, const WriteDone& done,
+                    const Bill& bill) const;
 
   const Shards& shards_;
   const Ring& ring_;

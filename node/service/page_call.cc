@@ -20,9 +20,22 @@ std::size_t value_bytes(const ClientReadReply& chunk) {
 
 }  // namespace
 
+Shard::OnTime timer_of(const Bill& bill) {
+  if (bill == nullptr) return nullptr;
+  return [bill](std::int64_t cpu_us) { bill->add_to_page(cpu_us); };
+}
+
+// Each replica's records are read or sent, joined and converted: a microsecond for each, and each KiB.
+void charge_chunk(const Bill& bill, const ClientReadReply& chunk) {
+  if (bill == nullptr) return;
+  const std::size_t us = chunk.items.size() + value_bytes(chunk) / 1024;
+  bill->add_to_page(
+      static_cast<std::int64_t>(us * std::max<std::size_t>(chunk.replicas.size(), 1)));
+}
+
 PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket,
                    ScanRange range, Level level, ScanPageLimits limits, Instant deadline,
-                   PageDone done, std::shared_ptr<const BucketSnapshot> snapshot)
+                   PageDone done, std::shared_ptr<const BucketSnapshot> snapshot, Bill bill)
     : shards_(shards),
       ring_(ring),
       first_partition_(ring.first_partition(bucket.n).value),
@@ -32,6 +45,7 @@ PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket
       deadline_(deadline),
       done_(std::move(done)),
       snapshot_(std::move(snapshot)),
+      bill_(std::move(bill)),
       range_(std::move(range)) {}
 
 void PageCall::ask(std::size_t partitions) {
@@ -57,7 +71,7 @@ void PageCall::ask(std::size_t partitions) {
     const auto answer = [me = shared_from_this()](ClientReadReply chunk) {
       me->handle_answer(std::move(chunk));
     };
-    if (shards_.of(partition).submit(std::move(scan), answer)) continue;
+    if (shards_.of(partition).submit(std::move(scan), answer, timer_of(bill_))) continue;
     ClientReadReply refused;
     refused.code = queue_full().code();
     refused.message = std::string(queue_full().message());
@@ -66,6 +80,7 @@ void PageCall::ask(std::size_t partitions) {
 }
 
 void PageCall::handle_answer(ClientReadReply chunk) {
+  charge_chunk(bill_, chunk);
   {
     const MutexLock lock(mutex_);
     if (chunk.code != absl::StatusCode::kOk) failure_ = to_failure(chunk);

@@ -16,12 +16,17 @@
 
 namespace kv {
 
+// What a ClientScan adds to the page on a bill: the time of this node's shard, and an estimate for
+// the other replicas, which report none.
+Shard::OnTime timer_of(const Bill& bill);
+void charge_chunk(const Bill& bill, const ClientReadReply& chunk);
+
 class PageCall : public std::enable_shared_from_this<PageCall> {
  public:
   // `shards` and `ring` outlive it. `snapshot`: null for the present.
   PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket, ScanRange range,
            Level level, ScanPageLimits limits, Instant deadline, PageDone done,
-           std::shared_ptr<const BucketSnapshot> snapshot = nullptr);
+           std::shared_ptr<const BucketSnapshot> snapshot, Bill bill);
 
   void start() { ask(kFirst); }
 
@@ -41,6 +46,7 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   const Instant deadline_;
   const PageDone done_;
   const std::shared_ptr<const BucketSnapshot> snapshot_;
+  const Bill bill_;
   ScanRange range_;  // its end comes closer as the page fills
   std::size_t asked_ = 0;
 

@@ -31,13 +31,26 @@ void ScanStream::start(const ClientCall& call) {
   });
 }
 
+std::int64_t ScanStream::pause_ms() const {
+  const Instant now = monotonic_now();
+  const Instant until = std::min(paid_at_, deadline_);
+  return until > now ? elapsed_us(now, until) / 1000 + 1 : 0;
+}
+
 void ScanStream::next() {
+  // With this code, clients go on from their last key.
+  if (paid_at_ >= deadline_)
+    return finish_page(
+        {},
+        not_applied(absl::DeadlineExceededError("the deadline came while the scan waited for its "
+                                                "user's rate limit; continue after the last key")));
   admission_.resume([this](const v1::Failure& failure) {
     failure.code() == 0 ? read_page() : finish_page({}, failure);
   });
 }
 
 void ScanStream::find_range() {
+  bill_ = admission_.new_bill();
   operations_.scan_range(
       request_, deadline_,
       [this](const storage::Bucket& bucket, const ScanRange& range, const v1::Failure& failure) {
@@ -59,9 +72,14 @@ void ScanStream::read_page() {
         range_.from = std::move(from);
         left_ -= static_cast<std::uint64_t>(page.entries_size());
         looked_at_ = std::min(looked_at_, kMaxScanPageItems) * kLookFurther;
+        if (bill_ != nullptr) {
+          bill_->charge_page();
+          if (const std::int64_t ms = bill_->paid_in_ms(); ms > 0)
+            paid_at_ = after_ms(monotonic_now(), ms);
+        }
         finish_page(std::move(page), failure);
       },
-      snapshot_);
+      snapshot_, bill_);
 }
 
 // The transport may destroy the stream before `deliver` has returned.

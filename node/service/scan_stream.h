@@ -24,6 +24,8 @@ class ScanStream {
 
   void start(const ClientCall& call);
   bool has_next() const { return !range_.from.empty() && left_ > 0; }
+  // How long the transport waits before next(): a user with a rate limit pays for each page.
+  std::int64_t pause_ms() const;
   void next();
 
  private:
@@ -39,6 +41,8 @@ class ScanStream {
   std::uint64_t left_;       // keys that the client still wants
   std::uint64_t looked_at_;  // grows with each page, since one may find only deleted keys
   Instant deadline_;
+  Bill bill_;
+  Instant paid_at_;  // the last page
   storage::Bucket bucket_;
   ScanRange range_;
   std::shared_ptr<const BucketSnapshot> snapshot_;

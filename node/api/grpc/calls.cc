@@ -1,5 +1,7 @@
 #include "node/api/grpc/calls.h"
 
+#include <grpcpp/alarm.h>
+
 #include <algorithm>
 #include <chrono>
 
@@ -78,6 +80,17 @@ std::size_t metadata_limit(const grpc::CallbackServerContext& context, std::size
       !absl::SimpleAtoi(absl::string_view(said->second.data(), said->second.size()), &limit))
     return kMetadataBytes;
   return std::clamp(limit, kMetadataBytes, kMaxMetadataBytes);
+}
+
+void call_after(const grpc::CallbackServerContext& context, std::int64_t ms,
+                std::function<void(bool)> then) {
+  auto alarm = std::make_shared<grpc::Alarm>();
+  grpc::Alarm& waits = *alarm;
+  waits.Set(std::chrono::system_clock::now() + std::chrono::milliseconds(ms),
+            [&context, then = std::move(then), alarm = std::move(alarm)](bool) mutable {
+              const std::shared_ptr<grpc::Alarm> last = std::move(alarm);
+              then(context.IsCancelled());
+            });
 }
 
 bool was_admitted(const v1::Failure& failure) {

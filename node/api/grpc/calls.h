@@ -1,12 +1,11 @@
 // gRPC's calls as the service layer sees them (node/service/admission.h). Thread-safe.
 #pragma once
 
-#include <grpcpp/alarm.h>
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/server_callback.h>
 #include <grpcpp/support/status.h>
 
-#include <chrono>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -30,6 +29,10 @@ std::size_t metadata_limit(const grpc::CallbackServerContext& context, std::size
 
 std::string_view authorization_of(const grpc::CallbackServerContext& context);
 std::optional<std::int64_t> time_left_us_of(const grpc::CallbackServerContext& context);
+
+// Calls back after `ms`, on any thread, and tells whether the client has given up by then.
+void call_after(const grpc::CallbackServerContext& context, std::int64_t ms,
+                std::function<void(bool is_cancelled)> then);
 
 // False: it may have ended before its login was checked, or because of that.
 bool was_admitted(const v1::Failure& failure);
@@ -71,13 +74,7 @@ class GrpcUnaryCall final : public GrpcCall<UnaryCall<Response>> {
   }
 
   void wait(std::int64_t ms, std::function<void(bool)> then) override {
-    auto alarm = std::make_shared<grpc::Alarm>();
-    grpc::Alarm& waits = *alarm;
-    waits.Set(std::chrono::system_clock::now() + std::chrono::milliseconds(ms),
-              [this, then = std::move(then), alarm = std::move(alarm)](bool) mutable {
-                const std::shared_ptr<grpc::Alarm> last = std::move(alarm);
-                then(this->context_.IsCancelled());
-              });
+    call_after(this->context_, ms, std::move(then));
   }
 
   grpc::ServerUnaryReactor* const reactor_;

@@ -1,5 +1,6 @@
 #include "node/api/grpc/key_value_service.h"
 
+#include <algorithm>
 #include <type_traits>
 #include <utility>
 
@@ -28,10 +29,10 @@ class StreamReactor final : public grpc::ServerWriteReactor<Response> {
   }
 
   void OnWriteDone(bool ok) override {
-    if (!ok) return this->Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client is gone"));
+    if (!ok) return give_up();
     Response().Swap(&message_);  // an idle watcher holds nothing
     ClientConnections::hold_response(context_, 0);
-    stream_.has_next() ? stream_.next() : this->Finish(grpc::Status::OK);
+    stream_.has_next() ? resume() : this->Finish(grpc::Status::OK);
   }
 
   void OnCancel() override {
@@ -41,6 +42,19 @@ class StreamReactor final : public grpc::ServerWriteReactor<Response> {
   void OnDone() override { delete this; }
 
  private:
+  void give_up() { this->Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client is gone")); }
+
+  // It pauses in short steps, so that a call that is cancelled ends soon.
+  void resume() {
+    if constexpr (std::is_same_v<Stream, ScanStream>) {
+      constexpr std::int64_t kStepMs = 250;
+      if (const std::int64_t ms = stream_.pause_ms(); ms > 0)
+        return call_after(context_, std::min(ms, kStepMs),
+                          [this](bool is_cancelled) { is_cancelled ? give_up() : resume(); });
+    }
+    stream_.next();
+  }
+
   const grpc::CallbackServerContext& context_;
   Response message_;
   Stream stream_;
@@ -65,8 +79,8 @@ grpc::ServerUnaryReactor* KeyValueService::Get(grpc::CallbackServerContext* cont
                                                v1::GetResponse* response) {
   tell_region(*context);
   return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 operations_.get(*request, deadline, done);
+               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
+                 operations_.get(*request, deadline, done, admission_.bill_for(caller));
                });
 }
 
@@ -76,8 +90,8 @@ grpc::ServerUnaryReactor* KeyValueService::Put(grpc::CallbackServerContext* cont
   tell_region(*context);
   return serve(
       admission_, context, request, response,
-      [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-        operations_.put(own(request), deadline, done);
+      [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
+        operations_.put(own(request), deadline, done, admission_.bill_for(caller));
       },
       request->token().size() + request->session().size());
 }
@@ -111,8 +125,8 @@ grpc::ServerUnaryReactor* KeyValueService::Leaves(grpc::CallbackServerContext* c
                                                   v1::LeavesResponse* response) {
   tell_region(*context);
   return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 operations_.leaves(*request, deadline, done);
+               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
+                 operations_.leaves(*request, deadline, done, admission_.bill_for(caller));
                });
 }
 

@@ -306,7 +306,11 @@ void RedisCalls::list_strict(const storage::Bucket& database, const ClientComman
                      {redis::shown_key(std::string(storage::user_key_of(item.key))), "string"});
     done(RedisReply::texts(RedisReply::Kind::kArray, std::move(found)));
   };
-  if (!shards_.of(command.partition).submit(std::move(scan), answer))
+  const Shard::OnTime took = [this](std::int64_t us) {
+    if (us > 0) login_->charge_time(static_cast<std::uint64_t>(us), has_parts_);
+  };
+  if (!shards_.of(command.partition)
+           .submit(std::move(scan), answer, command.payer.id == 0 ? nullptr : took))
     done(unavailable(not_applied(queue_full())));
 }
 

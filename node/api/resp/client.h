@@ -204,6 +204,7 @@ class RedisClient {
   bool lacks_script(const Args& args) const;       // this node, the one that an EVALSHA names
   // Once this node knows the script that an EVALSHA names, if any does.
   void with_script(const Args& args, const std::function<void()>& then);
+  void load_script(const std::string& source, const Done& done);  // on the checking thread
   void script_exists(const Args& args, const Done& done);
   void script(const Args& args, const Done& done);
   void sentinel(const Args& args, const Done& done);
@@ -231,7 +232,7 @@ class RedisClient {
   redis::SizeLimit size_limit() const;
   Task<Usage> usage_of(redis::SizeLimit limit) const;
   Task<Usage> usage_for_info(const redis::SizeLimit& limit) const;
-  Task<v1::Failure> create_for_limit(std::string name) const;
+  Task<v1::Failure> create_for_limit(v1::SetBucketLimitRequest request) const;
   Task<RedisReply> set_size_limit(v1::SetBucketLimitRequest request) const;
 
   // About the server (server_commands.cc).

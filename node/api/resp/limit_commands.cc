@@ -8,6 +8,7 @@
 #include "node/base/limits.h"
 #include "node/redis/grant.h"
 #include "node/runtime/shard/clock.h"
+#include "node/service/convert.h"
 #include "node/service/gather.h"
 
 namespace kv {
@@ -71,20 +72,23 @@ Task<RedisClient::Usage> RedisClient::usage_for_info(const redis::SizeLimit& lim
   });
 }
 
-// A database that does not exist is created for its limit, as by a write.
-Task<v1::Failure> RedisClient::create_for_limit(std::string name) const {
-  return Task<v1::Failure>([this, name = std::move(name)](const Task<v1::Failure>::Done& done) {
-    v1::Bucket wanted;
-    wanted.set_name(name);
-    const auto number = static_cast<std::size_t>(number_of_database(name).value());
-    wanted.set_policy(access_.nodes.strict_databases.test(number) ? "strict" : "redis");
-    access_.nodes.buckets.create(
-        wanted, after_ms(monotonic_now(), kDefaultDeadlineMs),
-        [this, done](const storage::Bucket& bucket, const v1::Failure& failure) {
-          if (failure.code() == 0) login_->note_made(bucket.name);
-          done(failure);
-        });
-  });
+// A database that does not exist is created for its limit, as by a write, unless that is rejected.
+Task<v1::Failure> RedisClient::create_for_limit(v1::SetBucketLimitRequest request) const {
+  return Task<v1::Failure>(
+      [this, request = std::move(request)](const Task<v1::Failure>::Done& done) {
+        v1::Bucket wanted;
+        wanted.set_name(request.name());
+        const auto number = static_cast<std::size_t>(number_of_database(request.name()).value());
+        wanted.set_policy(access_.nodes.strict_databases.test(number) ? "strict" : "redis");
+        const absl::Status fits = access_.nodes.buckets.preview_limit(wanted, request);
+        if (!fits.ok()) return done(not_applied(fits));
+        access_.nodes.buckets.create(
+            wanted, after_ms(monotonic_now(), kDefaultDeadlineMs),
+            [this, done](const storage::Bucket& bucket, const v1::Failure& failure) {
+              if (failure.code() == 0) login_->note_made(bucket.name);
+              done(failure);
+            });
+      });
 }
 
 Task<RedisReply> RedisClient::set_size_limit(v1::SetBucketLimitRequest request) const {
@@ -100,7 +104,7 @@ Task<RedisReply> RedisClient::set_size_limit(v1::SetBucketLimitRequest request) 
   ValueOrFailure<v1::Bucket> set = co_await buckets.set_limit(request, deadline);
   if (changes_nothing) co_return RedisReply::ok();
   if (set.failure.code() == static_cast<int>(absl::StatusCode::kNotFound)) {
-    set.failure = co_await create_for_limit(request.name());
+    set.failure = co_await create_for_limit(request);
     deadline = after_ms(monotonic_now(), kDefaultDeadlineMs);
     if (set.failure.code() == 0) set = co_await buckets.set_limit(request, deadline);
   }

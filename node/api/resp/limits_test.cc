@@ -29,6 +29,15 @@ class MaxMemory : public RedisServerTest {
     return at == std::string::npos ? -1 : std::stoll(info.substr(at + name.size() + 2));
   }
 
+  bool exists(const std::string& database) {
+    std::promise<bool> is_found;
+    node_.operations().buckets().find(database, after_ms(monotonic_now(), 30'000),
+                                      [&](const storage::Bucket&, const v1::Failure& why) {
+                                        is_found.set_value(why.code() == 0);
+                                      });
+    return is_found.get_future().get();
+  }
+
  private:
   static Shard::Options options() {
     Shard::Options options;
@@ -91,6 +100,40 @@ TEST_F(MaxMemory, AShardedDatabaseEvictsAndSaysSo) {
   EXPECT_EQ(client.ask("DBSIZE"), absl::StrCat(":", 200 - evicted, "|"));
 }
 
+TEST_F(MaxMemory, AValueAboveTheLimitIsRejectedAndEvictsNothing) {
+  start();
+  SocketClient client = connect();
+  client.ask("CONFIG SET maxmemory 10000 maxmemory-policy allkeys-lru|" + sets(3));
+  const std::string large(10'001, 'v');
+  EXPECT_EQ(client.ask("SET large " + large), oom());
+  EXPECT_THAT(client.ask("MULTI|SET a 1|RPUSH l " + large + "|EXEC"), HasSubstr(oom().substr(1)));
+  EXPECT_THAT(client.ask("EVAL \"return redis.call('SET','a',ARGV[1])\" 0 " + large),
+              StartsWith("-OOM "));
+  EXPECT_EQ(client.ask("MULTI|EVAL \"return redis.call('SET','a',1) --" + large + "\" 0|EXEC"),
+            "+OK|+QUEUED|*1|+OK|")
+      << "a script's source is no value";
+  EXPECT_EQ(client.ask("SREM s " + large + "|DBSIZE"), ":0|:4|");
+}
+
+// A change is two writes, and each half may be all that happens.
+TEST_F(MaxMemory, HalfAChangeLeavesTheLargerSize) {
+  start();
+  SocketClient client = connect();
+  const auto first_half_of = [&](const std::string& settings) {
+    const auto changes = node_.engine().changes(node_.engine().position()).value();
+    EXPECT_EQ(client.ask("CONFIG SET " + settings), "+OK|");
+    for (storage::CommittedChange change; changes->next(change).value();)
+      for (const storage::ChangedObject& object : change.objects)
+        if (const auto at = object.key.find("redis0/"); at != std::string::npos)
+          return object.key.substr(at + 7);
+    return std::string();
+  };
+  EXPECT_EQ(first_half_of("maxmemory 1mb maxmemory-policy volatile-ttl"), "eviction");
+  EXPECT_EQ(first_half_of("maxmemory 2mb maxmemory-policy allkeys-lru"), "bytes");
+  EXPECT_EQ(first_half_of("maxmemory 1kb maxmemory-policy noeviction"), "eviction");
+  EXPECT_EQ(first_half_of("maxmemory 0 maxmemory-policy allkeys-lru"), "bytes");
+}
+
 TEST_F(MaxMemory, AStrictDatabaseNeverEvicts) {
   RedisServer::Options options;
   options.strict_databases.set(0);
@@ -98,7 +141,9 @@ TEST_F(MaxMemory, AStrictDatabaseNeverEvicts) {
   SocketClient client = connect();
   EXPECT_THAT(client.ask("CONFIG SET maxmemory-policy allkeys-lru"),
               HasSubstr("redis0 is strict, and evicting a key could free a lock"));
+  EXPECT_FALSE(exists("redis0")) << "a rejected command creates nothing";
   EXPECT_EQ(client.ask("CONFIG SET maxmemory 2000|SET lock " + std::string(1000, 'v')), "+OK|+OK|");
+  EXPECT_TRUE(exists("redis0"));
   EXPECT_GT(figure(client, "used_memory_dataset"), 1000);
   EXPECT_EQ(client.ask("SET lock v|STRLEN lock|DEL lock|SET lock v"), oom() + ":1000|:1|+OK|");
 }

@@ -7,10 +7,10 @@
 #include <functional>
 #include <string>
 
-#include "node/api/resp/time_of_parts.h"
 #include "node/base/mutex.h"
 #include "node/redis/arguments.h"
 #include "node/service/auth/authorizer.h"
+#include "node/service/auth/time_of_parts.h"
 
 namespace kv {
 

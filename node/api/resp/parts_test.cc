@@ -136,7 +136,7 @@ TEST_F(WithScripts, WhoListensHearsOfEvictedKeys) {
   SocketClient reader = connect();
   SocketClient writer = connect();
   reader.ask("HELLO 3|PSUBSCRIBE __keyevent@0__:*");
-  writer.ask("CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru|SET gone! v");
+  writer.ask("CONFIG SET maxmemory 10 maxmemory-policy allkeys-lru|SET gone! v");
   EXPECT_EQ(events(reader, "evicted\r\n$5\r\ngone!"), "set gone!, evicted gone!");
 }
 

@@ -12,10 +12,11 @@ namespace kv {
 namespace {
 
 // An error, or null. A transaction is admitted as a whole, so each of its scripts asks again.
-RedisReply compile_script(const RedisLogin& login, const std::string& source) {
+RedisReply compile_script(const RedisLogin& login, const std::string& source,
+                          MemoryBudget& memory) {
   if (RedisReply error = login.check_time(); error.is_error()) return error;
   const std::int64_t began_us = thread_cpu_us();
-  RedisReply error = scripts::check_redis_script(source);
+  RedisReply error = scripts::check_redis_script(source, memory);
   if (const std::int64_t us = thread_cpu_us() - began_us; us > 0)
     login.charge_time(static_cast<std::uint64_t>(us), true);
   return error;
@@ -81,15 +82,9 @@ void RedisClient::script(const Args& args, const Done& done) {
   const bool is_load = what == "LOAD";
   if (is_load ? args.size() != 3 : what == "EXISTS" && args.size() < 3)
     return done(redis::wrong_number_of_arguments("script|" + absl::AsciiStrToLower(what)));
-  if (is_load) {
-    if (RedisReply error = compile_script(*login_, args[2]); error.is_error())
-      return done(std::move(error));
-    const std::string sha1 = access_.scripts.add(args[2]);
-    if (!login_->may_write_somewhere()) return done(RedisReply::of(sha1));  // it fills no disk
-    return calls_.keep_script(sha1, args[2], [done, sha1](RedisReply reply) {
-      done(reply.is_error() ? std::move(reply) : RedisReply::of(sha1));
-    });
-  }
+  if (is_load)
+    return scripts::on_checking_thread(
+        [this, source = args[2], done] { load_script(source, done); });
   if (what == "EXISTS") return script_exists(args, done);
   if (what == "FLUSH") {
     if (args.size() > 3 ||
@@ -101,6 +96,17 @@ void RedisClient::script(const Args& args, const Done& done) {
   if (what == "KILL" && args.size() == 2)
     return done(RedisReply::error("NOTBUSY No scripts in execution right now."));
   done(no_such_subcommand(args, {"EXISTS", "FLUSH", "KILL", "LOAD"}));
+}
+
+void RedisClient::load_script(const std::string& source, const Done& done) {
+  if (access_.is_stopping) return done(RedisCalls::stopping());
+  if (RedisReply error = compile_script(*login_, source, memory_.budget()); error.is_error())
+    return done(std::move(error));
+  const std::string sha1 = access_.scripts.add(source);
+  if (!login_->may_write_somewhere()) return done(RedisReply::of(sha1));  // it fills no disk
+  calls_.keep_script(sha1, source, [done, sha1](RedisReply reply) {
+    done(reply.is_error() ? std::move(reply) : RedisReply::of(sha1));
+  });
 }
 
 void RedisClient::script_exists(const Args& args, const Done& done) {

@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "node/api/resp/testing/redis_clients.h"
 #include "node/runtime/lua51/redis_script.h"
+#include "node/runtime/tls/sha1.h"
 #include "node/service/auth/testing/users.h"
 
 namespace kv {
@@ -88,7 +89,7 @@ TEST_F(TimeCharges, ALongScriptIsPaidForWhetherOrNotItsDatabaseExists) {
   expect_slow_script_is_paid_for();
 }
 
-TEST_F(TimeCharges, ALongScriptIsPaidForInAStrictDatabase) {
+TEST_F(TimeCharges, ALongScriptOrListingIsPaidForInAStrictDatabase) {
   v1::Bucket strict;
   strict.set_name(redis_database(0));
   strict.set_policy("strict");
@@ -98,6 +99,12 @@ TEST_F(TimeCharges, ALongScriptIsPaidForInAStrictDatabase) {
       [&](const storage::Bucket&, const v1::Failure& why) { made.set_value(why.code()); });
   ASSERT_EQ(made.get_future().get(), 0);
   expect_slow_script_is_paid_for();
+
+  SocketClient& ada = new_user(1000);
+  const std::uint64_t before = counters().charged_for_time();
+  cpu_->us_per_reading = 3000;
+  EXPECT_EQ(ada.ask("KEYS *"), "*0|");
+  EXPECT_GE(counters().charged_for_time() - before, 20);
 }
 
 TEST_F(TimeCharges, ACommandCountsByItsKeysOrByTheTimeOfAllItsParts) {
@@ -158,6 +165,21 @@ TEST_F(TimeCharges, CompilingIsPaidFor) {
   SocketClient& ada = new_user(3);
   ada.send("MULTI\r\n" + load + load + "EXEC\r\nQUIT\r\n");
   EXPECT_THAT(ada.read_to_end(), testing::ContainsRegex("\\$40\r\n[0-9a-f]+\r\n-THROTTLED"));
+}
+
+TEST_F(TimeCharges, NoShardAndNoOtherConnectionWaitsForScriptsToBeLoaded) {
+  SocketClient loading = connect();
+  ASSERT_EQ(loading.ask("SET k 1"), "+OK|");
+  const auto may_check = std::make_shared<std::latch>(1);
+  scripts::on_checking_thread([may_check] { may_check->wait(); });
+  loading.start("MULTI|INCR k|SCRIPT LOAD return(1)|SCRIPT LOAD return(2)|EXEC");
+  SocketClient other = connect();
+  while (other.ask("GET k") != "$1|2|") std::this_thread::yield();
+  const std::string exists = "SCRIPT EXISTS " + sha1_of("return(1)");
+  EXPECT_EQ(other.ask(exists), "*1|:0|");
+  may_check->count_down();
+  EXPECT_THAT(loading.answer(), HasSubstr("*3|:2|$40|" + sha1_of("return(1)") + "|$40|"));
+  EXPECT_EQ(other.ask(exists), "*1|:1|");
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ redis::Room CommandExecutor::room_for(const Step& step, const Task& task) {
   if (database == nullptr || is_strict(*database) || !sizes_.is_in(*database, task.partition))
     return redis::Room::kEnough;
   const redis::Room room =
-      sizes_.count_of(*database, replicas_.at(task.partition), step.now.wall).room();
+      sizes_.count_of(*database, replicas_.at(task.partition), step.now.wall).room_for(task.args);
   return room == redis::Room::kSoon && leaves_eviction(step.now.mono, *database, task.partition)
              ? redis::Room::kEnough
              : room;

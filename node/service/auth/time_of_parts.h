@@ -1,5 +1,5 @@
 // Sums the time of a command that has parts, such as KEYS with its pages, for its user's rate limit.
-// Such a command runs alone on its connection. Thread-safe.
+// One command at a time. Thread-safe.
 #pragma once
 
 #include <algorithm>
