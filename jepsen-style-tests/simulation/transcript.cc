@@ -89,6 +89,7 @@ class Scene {
   std::string describe(const ClientReadReply& reply);
   std::string fault(const Words& words);
   std::string region_fault(const Words& words);
+  std::string pin(const Words& words);
   std::string life(const Words& words);
   void make_cluster(const Words& words);
   void learn_actors();
@@ -489,6 +490,17 @@ std::string Scene::answers() {
   return out;
 }
 
+std::string Scene::pin(const Words& words) {
+  const std::size_t node = node_of(words.at(1));
+  const std::uint64_t id = cluster_->change(node, {.kind = ClientChange::Kind::kPin,
+                                                   .deadline = after_ms(cluster_->now(), 2000),
+                                                   .pin = {"redis0", words.at(2)}});
+  if (!cluster_->run_until([&] { return cluster_->change_reply(id) != nullptr; }, 2500))
+    return "no answer\n";
+  const ClientChangeReply& reply = *cluster_->change_reply(id);
+  return reply.message.empty() ? "" : reply.message + "\n";
+}
+
 std::string Scene::region_fault(const Words& words) {
   if (words[0] == "isolate") {
     cluster_->isolate_region(words[1]);
@@ -590,6 +602,8 @@ std::string Scene::command(const Words& line) {
     out = run_redis(words);
   else if (what == "show")
     out = show(words.at(1));
+  else if (what == "pin")
+    out = pin(words);
   else if (what == "converge")
     out = converge();
   else if (what == "clocks")
