@@ -25,12 +25,16 @@ bool stalled(const History& history, std::int64_t from_us, std::int64_t to_us) {
 }
 
 void check_level(const History& history, const Operation& op, Verdict& verdict) {
-  const std::uint32_t needed = history::needed_at(op.level, history.setup.replicas);
+  const std::uint32_t needed = history::needed_by(history.setup, op);
   const auto is_node = [&history](const std::string& id) {
     const auto names = [&id](const std::vector<std::string>& nodes) {
       return std::find(nodes.begin(), nodes.end(), id) != nodes.end();
     };
     return names(history.setup.nodes) || names(history.setup.others);
+  };
+  const auto is_counted = [&](const std::string& id) {
+    return is_node(id) && (op.level != history::Level::kLocal ||
+                           region_of(history.setup, id) == region_of(history.setup, op.node));
   };
   // While a key moves, its old replicas and its new ones have it.
   const std::uint32_t most = history.setup.replicas * (history.setup.others.empty() ? 1 : 2);
@@ -38,7 +42,7 @@ void check_level(const History& history, const Operation& op, Verdict& verdict) 
     if (op.acks < needed || op.acks > most)
       verdict.add(Demand::kLevelHonest,
                   absl::StrCat("ok with ", op.acks, " acknowledgements; the level needs ", needed,
-                               " of ", history.setup.replicas),
+                               " of ", counted_by(history.setup, op)),
                   {&op});
     if (!op.dot || !is_node(op.coordinator))
       verdict.add(Demand::kLevelHonest, "ok without a dot, or from a coordinator that is no node",
@@ -47,11 +51,13 @@ void check_level(const History& history, const Operation& op, Verdict& verdict) 
   }
   if (op.kind == Kind::kElements) return;  // its answer does not name any
   const std::set<std::string> replicas(op.replicas.begin(), op.replicas.end());
-  if (replicas.size() < needed || replicas.size() != op.replicas.size() ||
+  const auto counted =
+      static_cast<std::uint32_t>(std::count_if(replicas.begin(), replicas.end(), is_counted));
+  if (counted < needed || replicas.size() != op.replicas.size() ||
       !std::all_of(replicas.begin(), replicas.end(), is_node))
     verdict.add(Demand::kLevelHonest,
-                absl::StrCat("joins the answers of ", replicas.size(),
-                             " distinct nodes; the level needs ", needed),
+                absl::StrCat("joins the answers of ", counted,
+                             " distinct nodes that count; the level needs ", needed),
                 {&op});
 }
 

@@ -41,12 +41,27 @@ class Able {
     const bool is_sent_on =
         by_majority || setup_.nodes.size() > setup_.replicas ||
         (is_by_redis(op) && (op.kind == history::Kind::kAdd || op.kind == history::Kind::kCommand));
-    if (is_sent_on && !may_forward(op.node, at_us)) return false;
-    std::uint32_t missing = 0;
-    for (const std::string& other : setup_.nodes)
-      missing += reaches_for_long(op.node, other, at_us) ? 0 : 1;
-    return needed_at(by_majority ? history::Level::kQuorum : op.level, setup_.replicas) + missing <=
-           setup_.replicas;
+    // What needs no other region must be served whatever happens there, or on the way there.
+    const bool stays = !by_majority && !setup_.pins.contains(op.bucket) &&
+                       (op.level == history::Level::kLocal ||
+                        (op.level == history::Level::kOne && is_regional(setup_, op)));
+    const std::string region = region_of(setup_, op.node);
+    const std::vector<std::string> nodes = stays ? nodes_in(region) : setup_.nodes;
+    if (is_sent_on && !may_forward(op.node, nodes, at_us)) return false;
+    const auto missing_of = [&](const std::vector<std::string>& some) {
+      return static_cast<std::uint32_t>(std::count_if(
+          some.begin(), some.end(),
+          [&](const std::string& other) { return !reaches_for_long(op.node, other, at_us); }));
+    };
+    if (const auto pin = setup_.pins.find(op.bucket);
+        pin != setup_.pins.end() &&
+        missing_of(nodes_in(pin->second)) >= setup_.replicas_in.at(pin->second))
+      return false;
+    const std::uint32_t replicas =
+        stays && !region.empty() ? setup_.replicas_in.at(region) : setup_.replicas;
+    return needed_at(by_majority ? history::Level::kQuorum : op.level, replicas) +
+               missing_of(nodes) <=
+           replicas;
   }
 
  private:
@@ -64,6 +79,13 @@ class Able {
     if (!is_new && (it->second.reach != reach || is_broken)) it->second = {reach, condition.at_us};
   }
 
+  std::vector<std::string> nodes_in(const std::string& region) const {
+    std::vector<std::string> nodes = setup_.nodes;
+    std::erase_if(nodes,
+                  [&](const std::string& node) { return region_of(setup_, node) != region; });
+    return nodes;
+  }
+
   Reach reach_of(const Condition& condition, const std::string& one,
                  const std::string& other) const {
     if (condition.out.contains(one) || condition.out.contains(other) ||
@@ -79,11 +101,12 @@ class Able {
 
   // A node that holds no replica of the key has another do it: perhaps one that has just gone or is too slow and is not known to
   // be so, one that has just come back and does not reach it yet, or one that reaches fewer others than itself.
-  bool may_forward(const std::string& node, std::int64_t at_us) const {
-    for (const std::string& to : setup_.nodes) {
+  bool may_forward(const std::string& node, const std::vector<std::string>& nodes,
+                   std::int64_t at_us) const {
+    for (const std::string& to : nodes) {
       if (!is_known(node, to, at_us)) return false;
       if (!reaches_for_long(node, to, at_us)) continue;
-      for (const std::string& other : setup_.nodes)
+      for (const std::string& other : nodes)
         if (reaches_for_long(node, other, at_us) && !reaches_for_long(to, other, at_us))
           return false;
     }

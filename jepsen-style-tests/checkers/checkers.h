@@ -62,13 +62,20 @@ void check_elements(const history::History& history, const KeyOperations& key, V
 // One key of policy counter. Attempts of one request are one addition.
 void check_counter(const history::History& history, const KeyOperations& key, Verdict& verdict);
 
+// The one of these four that fits the key's policy, if any does.
+void check_reads(const history::History& history, const KeyOperations& key, const Rules& rules,
+                 Verdict& verdict);
+// Among the operations at LOCAL in one region, the same holds as at QUORUM in a cluster of that region's replicas.
+void check_regions(const history::History& history, const Rules& rules, Verdict& verdict);
+
 // One strict key (strict/linearizable.h). Attempts of one request are one operation, with one answer. Each read counts as one of a majority.
 void check_strict(const history::History& history, const KeyOperations& key, Verdict& verdict);
 // One lock: holders and their lines follow each other as their fences do. Only wrong clocks let two be sure of it at the same time.
 void check_lock(const history::History& history, const KeyOperations& key, Verdict& verdict);
 
 // Redis commands on the keys that a few clients share for a stretch of time: answered as a single server could have, however slow a node
-// is. A stretch is judged until a node crashes or the cluster is partitioned.
+// is. A stretch is judged until a node crashes or the cluster is partitioned. Clients of a regional database share keys within a region, and
+// the links to other regions excuse nothing.
 void check_one_server(const history::History& history, const std::vector<KeyOperations>& keys,
                       const Rules& rules, Verdict& verdict);
 

@@ -27,6 +27,13 @@ struct Sums {
   }
 };
 
+// Also in what one region sees of a history.
+std::int64_t replicas_everywhere(const history::Setup& setup) {
+  std::uint32_t all = 0;
+  for (const auto& [region, replicas] : setup.replicas_in) all += replicas;
+  return std::max(all, setup.replicas);
+}
+
 // Additions that are sent again under a request id are one: it is acknowledged when one of its attempts is, and may have been
 // made when one of them may have been. Two nodes that do not hear each other may both make it, and one of them takes it back once
 // they do; so until all replicas have become equal it may show several times. For good it may only if a disk was lost since the
@@ -35,7 +42,8 @@ struct Sums {
 class Requests {
  public:
   Requests(const history::History& history, const KeyOperations& key)
-      : copies_(history.setup.replicas + static_cast<std::int64_t>(history.disk_losses.size())),
+      : copies_(replicas_everywhere(history.setup) +
+                static_cast<std::int64_t>(history.disk_losses.size())),
         elsewhere_(history.setup.nodes.size() > history.setup.replicas),
         clocks_off_(std::any_of(history.conditions.begin(), history.conditions.end(),
                                 [](const auto& at) { return !at.clocks_off.empty(); })) {
@@ -123,7 +131,10 @@ class Requests {
 class Counter : public Visitor {
  public:
   Counter(const history::History& history, const KeyOperations& key, Verdict& verdict)
-      : held_(history.setup.replicas), requests_(history, key), verdict_(verdict) {}
+      : setup_(history.setup),
+        held_(history.setup.replicas),
+        requests_(history, key),
+        verdict_(verdict) {}
 
   void begin(std::size_t index, const Operation& op) override {
     open_.emplace(index, Open{held_, {}, requests_.more()});
@@ -164,7 +175,7 @@ class Counter : public Visitor {
   void end_of_read(const Operation& read, const Open& open) {
     const std::uint32_t replicas = held_.replicas();
     const Sums certain =
-        open.held.certain(replicas - history::needed_at(read.level, replicas) + 1, open.losses);
+        open.held.certain(replicas - history::needed_by(setup_, read) + 1, open.losses);
     const Sums more = Sums::join(open.more, requests_.more());
     const std::int64_t least = certain.up + sent_.down + more.down;
     const std::int64_t most = certain.down + sent_.up + more.up;
@@ -177,6 +188,7 @@ class Counter : public Visitor {
                    absl::StrCat(shown, " is not from ", least, " to ", most), {&read});
   }
 
+  const history::Setup& setup_;
   Holdings<Sums, Sums> held_;  // of acknowledged additions
   Sums sent_;                  // each once
   Requests requests_;

@@ -107,7 +107,7 @@ class Element {
 class Elements : public Visitor {
  public:
   Elements(const history::History& history, const KeyOperations& key, Verdict& verdict)
-      : replicas_(history.setup.replicas), verdict_(verdict) {
+      : setup_(history.setup), replicas_(history.setup.replicas), verdict_(verdict) {
     for (const Operation* op : key.operations)
       if (op->kind == Kind::kInsert || op->kind == Kind::kErase)
         elements_.try_emplace(op->value, replicas_);
@@ -145,7 +145,7 @@ class Elements : public Visitor {
   };
 
   void end_of_read(const Operation& read, const Open& open) {
-    const std::uint32_t count = replicas_ - history::needed_at(read.level, replicas_) + 1;
+    const std::uint32_t count = replicas_ - history::needed_by(setup_, read) + 1;
     const std::set<std::string> shown(read.values.begin(), read.values.end());
     if (shown.size() != read.values.size())
       verdict_.add(Demand::kContextHonoured, "the same element twice", {&read});
@@ -168,6 +168,7 @@ class Elements : public Visitor {
     }
   }
 
+  const history::Setup& setup_;
   const std::uint32_t replicas_;
   std::map<std::string, Element> elements_;
   std::map<std::size_t, Open> open_;

@@ -30,7 +30,8 @@ class Register : public Visitor {
  public:
   Register(const history::History& history, const KeyOperations& key, const Rules& rules,
            Verdict& verdict)
-      : greatest_(history.setup.replicas),
+      : setup_(history.setup),
+        greatest_(history.setup.replicas),
         clock_tolerance_us_(rules.clock_tolerance_us),
         verdict_(verdict) {
     for (const Operation* op : key.operations) {
@@ -96,7 +97,8 @@ class Register : public Visitor {
                        {seen->second, &write});
     }
     const Operation* everywhere = open.greatest.certain(greatest_.replicas(), open.losses);
-    if (everywhere != nullptr && order(*everywhere) >= order(write))
+    // Without acknowledgements it was made elsewhere (regions.cc).
+    if (write.acks > 0 && everywhere != nullptr && order(*everywhere) >= order(write))
       verdict_.add(Demand::kCausalOrder,
                    "a write that is ordered before what every replica had when it began",
                    {everywhere, &write});
@@ -108,7 +110,7 @@ class Register : public Visitor {
     expire_until(read.end_us);
     const std::uint32_t replicas = greatest_.replicas();
     const Operation* required =
-        open.greatest.certain(replicas - history::needed_at(read.level, replicas) + 1, open.losses);
+        open.greatest.certain(replicas - history::needed_by(setup_, read) + 1, open.losses);
     if (read.values.size() > 1)
       verdict_.add(Demand::kContextHonoured, "more than one value of a register", {&read});
     if (required == nullptr) return;
@@ -136,6 +138,7 @@ class Register : public Visitor {
     verdict_.add(demand, absl::StrCat("a read shows ", what), evidence);
   }
 
+  const history::Setup& setup_;
   // The greatest acknowledged write that so many replicas hold for certain.
   Greatest greatest_;
   // Deletes that have begun, and puts whose value may have expired.

@@ -40,7 +40,7 @@ struct Count {
 class Siblings : public Visitor {
  public:
   Siblings(const history::History& history, const KeyOperations& key, Verdict& verdict)
-      : replicas_(history.setup.replicas), verdict_(verdict) {
+      : setup_(history.setup), replicas_(history.setup.replicas), verdict_(verdict) {
     for (const Operation* op : key.operations)
       if (op->kind == Kind::kPut) writes_.emplace(op->value, op);
   }
@@ -110,7 +110,7 @@ class Siblings : public Visitor {
 
   // Some replica that the read joins has it.
   bool is_certain(const Count& count, const Operation& read) const {
-    return count.any + history::needed_at(read.level, replicas_) > replicas_;
+    return count.any + history::needed_by(setup_, read) > replicas_;
   }
 
   void end_of_read(const Operation& read, const Open& open) {
@@ -141,6 +141,7 @@ class Siblings : public Visitor {
     }
   }
 
+  const history::Setup& setup_;
   const std::uint32_t replicas_;
   Versions held_;  // acknowledged, and not seen by any write that has begun
   std::map<Dot, std::vector<const Operation*>>

@@ -57,7 +57,7 @@ class Visitor {
 void visit(const history::History& history, const KeyOperations& key, Visitor& visitor);
 
 // The replicas of a key are at most this many: a limit of the product.
-inline constexpr std::uint32_t kMaxReplicas = 7;
+inline constexpr std::uint32_t kMaxReplicas = 9;
 
 // For each number of replicas something that at least so many are certain to hold: of what was acknowledged at all, and of what
 // was acknowledged at disk. `Join` of two values is certain where both are: static T join(const T&, const T&).

@@ -22,7 +22,8 @@ namespace kv::check {
     "disks since, or what replaced it")                                                            \
   X(kDeletedStays, "deleted-stays-deleted", "what an acknowledged delete has beaten is not read")  \
   X(kRegularRead, "regular-read",                                                                  \
-    "with R + W > N a read sees the last acknowledged write or a later one")                       \
+    "with R + W > N, or at LOCAL in one region, a read sees the last acknowledged write or a "     \
+    "later one")                                                                                   \
   X(kCausalOrder, "causal-order",                                                                  \
     "a write is after what its token had seen, and after what every replica had when it began")    \
   X(kContextHonoured, "context-honoured",                                                          \

@@ -27,7 +27,7 @@ enum class Kind : std::uint8_t {
   kLock       // takes a lock; its times are those of taking it, and then it works for `amount` ms
 };
 enum class If : std::uint8_t { kAlways, kAbsent, kCurrent };
-enum class Level : std::uint8_t { kOne, kQuorum, kAll };
+enum class Level : std::uint8_t { kOne, kQuorum, kAll, kLocal };
 enum class Durability : std::uint8_t { kOs, kDisk };
 // What the client was told. A read that failed is kNotApplied.
 enum class Outcome : std::uint8_t { kOk, kNotApplied, kUnknown };
@@ -185,7 +185,21 @@ struct Setup {
   std::uint32_t least_percent = 0;  // of the writes to each bucket must succeed
   // Nodes were only stopped in order, and count as out until all heard them again: nobody needs time to notice anything.
   bool is_orderly = false;
+  std::map<std::string, std::string> regions{};        // by node; empty: the cluster has none
+  std::map<std::string, std::uint32_t> replicas_in{};  // of each key, by region
+  std::map<std::string, std::string> pins{};           // the regions of pinned Redis databases
 };
+
+// Empty without regions.
+inline std::string region_of(const Setup& setup, const std::string& node) {
+  const auto it = setup.regions.find(node);
+  return it == setup.regions.end() ? "" : it->second;
+}
+
+// Whether the operation goes to a Redis database that has a primary in each region.
+inline bool is_regional(const Setup& setup, const Operation& op) {
+  return !setup.regions.empty() && is_by_redis(op) && !setup.pins.contains(op.bucket);
+}
 
 // Whether a majority decides the keys of a bucket. "locks" is a strict bucket whose keys are taken as locks.
 inline bool is_strict(const std::string& policy) { return policy == "strict" || policy == "locks"; }
@@ -211,7 +225,17 @@ struct History {
 
 // How many of n replicas a level needs.
 constexpr std::uint32_t needed_at(Level level, std::uint32_t n) {
-  return level == Level::kOne ? 1 : level == Level::kQuorum ? n / 2 + 1 : n;
+  return level == Level::kOne ? 1 : level == Level::kAll ? n : n / 2 + 1;
+}
+
+// Of the key's replicas, those that the operation's level counts, and how many of them it needs.
+inline std::uint32_t counted_by(const Setup& setup, const Operation& op) {
+  const auto near = setup.replicas_in.find(region_of(setup, op.node));
+  return op.level == Level::kLocal && near != setup.replicas_in.end() ? near->second
+                                                                      : setup.replicas;
+}
+inline std::uint32_t needed_by(const Setup& setup, const Operation& op) {
+  return needed_at(op.level, counted_by(setup, op));
 }
 
 }  // namespace kv::history

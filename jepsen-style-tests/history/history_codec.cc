@@ -18,7 +18,7 @@ using Json = nlohmann::json;
 constexpr std::array<const char*, 9> kKinds{"get",   "put",      "delete",  "add", "insert",
                                             "erase", "elements", "command", "lock"};
 constexpr std::array<const char*, 3> kIfs{"always", "absent", "current"};
-constexpr std::array<const char*, 3> kLevels{"one", "quorum", "all"};
+constexpr std::array<const char*, 4> kLevels{"one", "quorum", "all", "local"};
 constexpr std::array<const char*, 2> kDurabilities{"os", "disk"};
 constexpr std::array<const char*, 3> kOutcomes{"ok", "not-applied", "unknown"};
 
@@ -85,6 +85,9 @@ Setup setup_of(const Json& json) {
   get(json, "security", setup.security);
   get(json, "least_percent", setup.least_percent);
   get(json, "is_orderly", setup.is_orderly);
+  get(json, "regions", setup.regions);
+  get(json, "replicas_in", setup.replicas_in);
+  get(json, "pins", setup.pins);
   if (setup.nodes.empty() || setup.replicas == 0)
     throw std::invalid_argument("the setup names no nodes or no number of replicas");
   return setup;
@@ -218,6 +221,9 @@ std::string to_line(const Setup& setup) {
   put(json, "security", setup.security);
   put(json, "least_percent", setup.least_percent);
   put(json, "is_orderly", setup.is_orderly);
+  put(json, "regions", setup.regions);
+  put(json, "replicas_in", setup.replicas_in);
+  put(json, "pins", setup.pins);
   return dump("setup", std::move(json));
 }
 

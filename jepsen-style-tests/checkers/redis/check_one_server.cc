@@ -21,9 +21,15 @@ struct Excuse {
   std::int64_t to_us = 0;
 };
 
+// Whether what happens to the node matters to the clients of `region`; empty: of all regions.
+bool matters(const history::Setup& setup, const std::string& node, const std::string& region) {
+  return region.empty() || region_of(setup, node) == region;
+}
+
 bool is_partitioned(const history::Setup& setup, const history::Condition& condition,
-                    const Rules& rules) {
-  const auto is_between_nodes = [&setup](const std::pair<std::string, std::string>& link) {
+                    const Rules& rules, const std::string& region) {
+  const auto is_between_nodes = [&](const std::pair<std::string, std::string>& link) {
+    if (!matters(setup, link.first, region) || !matters(setup, link.second, region)) return false;
     return std::count(setup.places.begin(), setup.places.end(), link.first) +
                std::count(setup.places.begin(), setup.places.end(), link.second) ==
            0;
@@ -36,7 +42,8 @@ bool is_partitioned(const history::Setup& setup, const history::Condition& condi
          std::any_of(condition.late_ms.begin(), condition.late_ms.end(), is_given_up);
 }
 
-std::vector<Excuse> excuses_in(const history::History& history, const Rules& rules) {
+std::vector<Excuse> excuses_in(const history::History& history, const Rules& rules,
+                               const std::string& region) {
   constexpr std::int64_t kNoEndUs = INT64_MAX / 2;
   std::vector<Excuse> all;
   const auto was_silent = [&](std::int64_t from_us, std::int64_t to_us) {
@@ -48,12 +55,13 @@ std::vector<Excuse> excuses_in(const history::History& history, const Rules& rul
     const bool is_last = i + 1 == history.conditions.size();
     const std::int64_t end_us = is_last ? kNoEndUs : history.conditions[i + 1].at_us;
     if (condition.may_crash) all.push_back({condition.at_us, end_us});
-    if (is_partitioned(history.setup, condition, rules))
+    if (is_partitioned(history.setup, condition, rules, region))
       all.push_back({condition.at_us, end_us + rules.grace_us});
     std::erase_if(paused_since,
                   [&](const auto& since) { return !condition.paused.contains(since.first); });
     for (const std::string& node : condition.paused)
-      was_silent(paused_since.try_emplace(node, condition.at_us).first->second, end_us);
+      if (matters(history.setup, node, region))
+        was_silent(paused_since.try_emplace(node, condition.at_us).first->second, end_us);
   }
   for (const history::Stall& stall : history.stalls) was_silent(stall.start_us, stall.end_us);
   return all;
@@ -79,7 +87,7 @@ std::vector<Asked> asked_in(const KeyOperations& key, const std::vector<const Op
   for (const Operation* op : key.operations)
     if (op->outcome != Outcome::kNotApplied) all.push_back(asked_by(*op));
   for (const Operation* op : flushes)
-    if (op->key != key.operations.front()->key &&
+    if (op->bucket == key.bucket && op->key != key.key &&
         (op->outcome != Outcome::kOk || op->end_us >= begin_us))
       all.push_back(asked_by(*op));
   std::stable_sort(all.begin(), all.end(),
@@ -91,7 +99,9 @@ std::vector<Asked> asked_in(const KeyOperations& key, const std::vector<const Op
 
 void check_one_server(const history::History& history, const std::vector<KeyOperations>& keys,
                       const Rules& rules, Verdict& verdict) {
-  const std::vector<Excuse> excuses = excuses_in(history, rules);
+  std::map<std::string, std::vector<Excuse>> excuses{{"", excuses_in(history, rules, "")}};
+  for (const auto& [region, replicas] : history.setup.replicas_in)
+    excuses[region] = excuses_in(history, rules, region);
   const ClocksOff clocks_off(history);
   std::vector<const Operation*> flushes;
   for (const Operation& op : history.operations)
@@ -104,7 +114,10 @@ void check_one_server(const history::History& history, const std::vector<KeyOper
     for (const Operation* op : key.operations)
       if (op->outcome != Outcome::kNotApplied) begin_us = std::min(begin_us, op->start_us);
     std::int64_t end_us = key.operations.back()->end_us;
-    for (const Excuse& excuse : excuses)
+    const Operation& first = *key.operations.front();
+    const std::string region =
+        is_regional(history.setup, first) ? region_of(history.setup, first.node) : "";
+    for (const Excuse& excuse : excuses.at(region))
       if (excuse.to_us >= begin_us) end_us = std::min(end_us, excuse.from_us);
     if (end_us <= begin_us) continue;
     const Search search = look_for_order(until(asked_in(key, flushes, begin_us), end_us),
