@@ -18,6 +18,7 @@ using Nodes = std::vector<std::string>;
 struct Drawing {
   const Nodes& nodes;
   const Nodes& places;
+  const std::map<std::string, std::string>& regions;
   Rng& rng;
   std::int64_t begin;
   std::int64_t end;
@@ -58,5 +59,10 @@ void cut_heartbeats(const Drawing& draw);
 void reset_connections(const Drawing& draw);
 void leave_half_open(const Drawing& draw);
 void cut_clients(const Drawing& draw);
+
+// Nemeses of regions (draw_regions.cc).
+void cut_region(const Drawing& draw);
+void narrow_region(const Drawing& draw);
+void kill_region(const Drawing& draw);
 
 }  // namespace kv::fault

@@ -374,6 +374,31 @@ const std::vector<Entry> kEntries{
      3000,
      8000,
      [](const Drawing& draw) { draw.add(Kind::kSurge, everybody(draw), kBusy); }},
+    {{.name = "region-cut",
+      .text = "one region does not reach another, or any other",
+      .needs_network = true,
+      .needs_regions = true},
+     3000,
+     12'000,
+     cut_region},
+    {{.name = "region-outage",
+      .text = "the same for half a minute or more",
+      .needs_network = true,
+      .needs_regions = true},
+     25'000,
+     50'000,
+     cut_region},
+    {{.name = "region-narrow",
+      .text = "the links of one region pass 16 to 256 KiB a second",
+      .needs_network = true,
+      .needs_regions = true},
+     3000,
+     10'000,
+     narrow_region},
+    {{.name = "region-kill", .text = "SIGKILL to all nodes of one region", .needs_regions = true},
+     1000,
+     10'000,
+     kill_region},
 };
 
 const Entry& entry_of(std::string_view name) {
@@ -438,7 +463,8 @@ std::string describe(const Spell& spell) {
 
 std::vector<Spell> draw(const std::vector<std::string>& nemeses,
                         const std::vector<std::string>& nodes, std::uint64_t seed,
-                        std::int64_t duration_ms, const std::vector<std::string>& places) {
+                        std::int64_t duration_ms, const std::vector<std::string>& places,
+                        const std::map<std::string, std::string>& regions) {
   std::vector<Spell> spells;
   for (const std::string& name : nemeses) {
     const Entry& entry = entry_of(name);
@@ -449,7 +475,7 @@ std::vector<Spell> draw(const std::vector<std::string>& nemeses,
       const std::int64_t longest = std::min(entry.longest_ms, duration_ms - at);
       const std::int64_t end = at + rng.between(entry.shortest_ms, longest);
       const std::size_t first = spells.size();
-      entry.draw(Drawing{nodes, places, rng, at, end, spells});
+      entry.draw(Drawing{nodes, places, regions, rng, at, end, spells});
       for (std::size_t i = first; i < spells.size(); ++i) spells[i].nemesis = name;
       at = end + rng.between(1000, 5000);
     }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -69,16 +70,21 @@ struct Nemesis {
   bool needs_few_files = false;    // nodes may open no more than a few hundred
   std::uint32_t least_nodes = 3;
   std::int64_t surge = 1;  // clients send up to so many times as much
+  bool needs_regions = false;
 };
+
+inline bool changes_members(const Nemesis& nemesis) { return nemesis.least_nodes > 3; }
 
 const std::vector<Nemesis>& all();
 const Nemesis* find(std::string_view name);  // null: none of that name
 
 // Spells of all these nemeses, by their begin. All have ended by `duration_ms`, in which the first begins after about a second.
 // `places`: where clients are; nemeses of clients do nothing where there are none.
+// `regions`: by node; a node that is not named is a region of its own.
 // Preconditions: each name is one of all(); at least three nodes.
 std::vector<Spell> draw(const std::vector<std::string>& nemeses,
                         const std::vector<std::string>& nodes, std::uint64_t seed,
-                        std::int64_t duration_ms, const std::vector<std::string>& places = {});
+                        std::int64_t duration_ms, const std::vector<std::string>& places = {},
+                        const std::map<std::string, std::string>& regions = {});
 
 }  // namespace kv::fault

@@ -58,6 +58,19 @@ TEST(Schedule, SpellsAreInOrderEndInTimeAndHurtSomebody) {
     }
 }
 
+TEST(Schedule, NemesesOfRegionsHurtWholeRegionsAndNoLinkInsideOne) {
+  const std::map<std::string, std::string> regions{
+      {"n1", "eu"}, {"n2", "eu"}, {"n3", "us"}, {"n4", "us"}, {"n5", "ap"}};
+  const std::vector<Spell> spells =
+      draw({"region-cut", "region-kill"}, kFive, 1, 300'000, {}, regions);
+  ASSERT_FALSE(spells.empty());
+  for (const Spell& spell : spells) {
+    EXPECT_EQ(spell.nodes.contains("n1"), spell.nodes.contains("n2"));
+    EXPECT_EQ(spell.cuts.contains({"n1", "n3"}), spell.cuts.contains({"n4", "n2"}));
+    for (const auto& [from, to] : spell.cuts) EXPECT_NE(regions.at(from), regions.at(to));
+  }
+}
+
 TEST(Schedule, TwoNodesSwapTheirData) {
   for (const Spell& spell : draw({"swap"}, kFive, 1, 60'000)) EXPECT_EQ(spell.nodes.size(), 2u);
 }

@@ -177,7 +177,8 @@ std::string make_request(const SharedKeys& keys, std::uint64_t choice, std::uint
   const auto words = [](const Command& command) { return absl::StrJoin(command, " "); };
   const Command first = make_command(keys, rng.next(), value);
   if (keys.repertoire != Repertoire::kOfServer) return words(first);
-  if (rng.below(4000) == 0) return "FLUSHDB";  // rare, because it hits the keys of all clients
+  // Rare, because it hits the keys of all clients.
+  if (rng.below(4000) == 0 && keys.may_flush) return "FLUSHDB";
   const std::uint64_t share = rng.below(40);
   if (share > 4) return words(first);
   const std::vector<Command> reads = showing(keys);

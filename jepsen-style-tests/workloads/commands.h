@@ -22,6 +22,7 @@ struct SharedKeys {
   // Any number. It chooses the data type of the commands, so that most of them fit the keys. One choice mixes types.
   std::uint64_t type = 0;
   Repertoire repertoire = Repertoire::kBasic;
+  bool may_flush = true;
 };
 
 // `choice`: any number. `value`: unlike that of all other commands.

@@ -12,6 +12,9 @@ using history::Kind;
 using history::Level;
 
 const std::vector<Level> kAnyLevel{Level::kOne, Level::kQuorum, Level::kAll};
+// A client waits for each answer, and those at QUORUM take long.
+const std::vector<Level> kMostlyLocal{Level::kLocal, Level::kLocal, Level::kLocal,
+                                      Level::kLocal, Level::kLocal, Level::kQuorum};
 
 constexpr Weights kCompareAndSet{
     .get = 10, .put = 1, .put_seen = 6, .remove = 1, .remove_seen = 1, .put_absent = 2};
@@ -197,6 +200,59 @@ const std::vector<Workload> kWorkloads{
                 .write_levels = kAnyLevel},
                {.policy = "siblings", .weights = {.get = 6, .put = 1, .put_seen = 5}, .keys = 20},
                {.policy = "counter", .weights = {.get = 2, .add = 3}, .keys = 5}}},
+    {.name = "local",
+     .text = "registers, siblings, counters and sets in all regions, at LOCAL and at QUORUM",
+     .mixes = {{.weights = {.get = 5, .put = 3, .put_seen = 1, .remove = 1},
+                .keys = 10,
+                .read_levels = kMostlyLocal,
+                .write_levels = kMostlyLocal},
+               {.policy = "siblings",
+                .weights = {.get = 6, .put = 1, .put_seen = 5},
+                .keys = 10,
+                .read_levels = kMostlyLocal,
+                .write_levels = kMostlyLocal},
+               {.policy = "counter",
+                .weights = {.get = 3, .add = 3},
+                .keys = 5,
+                .read_levels = kMostlyLocal,
+                .write_levels = kMostlyLocal,
+                .with_requests = true},
+               {.policy = "set",
+                .weights = {.insert = 4, .erase = 2, .elements = 4},
+                .keys = 4,
+                .read_levels = kMostlyLocal,
+                .write_levels = kMostlyLocal}},
+     .needs_regions = true},
+    {.name = "redis-regions",
+     .text = "Redis clients in regional databases, which merge and are one server in each region, "
+             "and in a pinned one",
+     .mixes = {{.policy = "counter",
+                .weights = {.get = 3, .add = 5},
+                .keys = 10,
+                .read_levels = kMostlyLocal,
+                .write_levels = {Level::kOne, Level::kLocal},
+                .bucket = "redis0",
+                .by_redis = true},
+               {.policy = "set",
+                .weights = {.insert = 4, .erase = 2, .elements = 4},
+                .keys = 6,
+                .read_levels = {Level::kLocal},
+                .write_levels = kMostlyLocal,
+                .bucket = "redis1",
+                .by_redis = true},
+               {.policy = "commands",
+                .weights = {.command = 1},
+                .write_levels = {Level::kOne, Level::kLocal},
+                .bucket = "redis2",
+                .by_redis = true},
+               {.policy = "commands",
+                .weights = {.command = 1},
+                .write_levels = {Level::kOne},
+                .bucket = "redis3",
+                .by_redis = true,
+                .is_pinned = true}},
+     .batch = 4,
+     .needs_regions = true},
 };
 
 // So few that they are inserted and erased again and again.

@@ -50,6 +50,7 @@ struct Mix {
   bool watched = false;        // at each node somebody is told of all changes
   // Clients speak the protocol of Redis, whose data behaves like that of the policy.
   bool by_redis = false;
+  bool is_pinned = false;  // to the first region
 };
 
 struct Workload {
@@ -57,6 +58,7 @@ struct Workload {
   std::string text{};  // what it is for, in a line
   std::vector<Mix> mixes{};
   std::uint32_t batch = 1;  // requests sent in one call, or one pipeline; all to the same bucket
+  bool needs_regions = false;
 };
 
 const std::vector<Workload>& all();

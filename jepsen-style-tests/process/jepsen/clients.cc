@@ -57,6 +57,9 @@ Clients::Clients(const Machine& machine, const std::vector<std::string>& places,
     const Json orders = {{"workload", recorder.history().setup.workload},
                          {"nodes", recorder.history().setup.nodes},
                          {"replicas", recorder.history().setup.replicas},
+                         {"regions", recorder.history().setup.regions},
+                         {"replicas_in", recorder.history().setup.replicas_in},
+                         {"pins", recorder.history().setup.pins},
                          {"endpoints", endpoints},
                          {"redis", options.redis},
                          {"folder", options.folder.string()},
@@ -151,11 +154,15 @@ int work_as_clients() {
   std::getline(std::cin, line);
   const Json orders = Json::parse(line);
   const auto& workload = *workload::find(orders.at("workload").get<std::string>());
-  Recorder recorder(
-      orders.at("file").get<std::string>(),
-      {.workload = workload.name, .nodes = orders.at("nodes"), .replicas = orders.at("replicas")},
-      std::chrono::steady_clock::time_point(
-          std::chrono::microseconds(orders.at("begin_us").get<std::int64_t>())));
+  Recorder recorder(orders.at("file").get<std::string>(),
+                    {.workload = workload.name,
+                     .nodes = orders.at("nodes"),
+                     .replicas = orders.at("replicas"),
+                     .regions = orders.at("regions"),
+                     .replicas_in = orders.at("replicas_in"),
+                     .pins = orders.at("pins")},
+                    std::chrono::steady_clock::time_point(
+                        std::chrono::microseconds(orders.at("begin_us").get<std::int64_t>())));
   const auto endpoints = orders.at("endpoints").get<Endpoints>();
   const auto seed = orders.at("seed").get<std::uint64_t>();
   const std::filesystem::path folder = orders.at("folder").get<std::string>();

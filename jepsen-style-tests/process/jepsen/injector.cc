@@ -46,6 +46,12 @@ Injector::Injector(Machine& machine, Nodes& nodes, Recorder& recorder)
   note_condition();
 }
 
+void Injector::set_distance(const Spell& spell) {
+  distance_ = spell;
+  machine_.hurt(SIZE_MAX, spell.links, spell.link);
+  note_condition();
+}
+
 void Injector::begin(std::size_t id, const Spell& spell) {
   Begun& begun = begun_[id] = {spell, recorder_.now_us()};
   const Directions broken = spell.link.resets || spell.link.silences ? spell.links : Directions{};
@@ -82,7 +88,11 @@ bool Injector::crashes(const Spell& spell) const {
   };
   const auto gone = states_.size() -
                     static_cast<std::size_t>(std::count_if(states_.begin(), states_.end(), stays));
-  return kills(spell.kind) || (spell.kind == Kind::kStop && gone > 1);
+  // With regions, the node that stops may be the last of its own.
+  const auto& regions = recorder_.history().setup.replicas_in;
+  const bool may_be_last = std::any_of(regions.begin(), regions.end(),
+                                       [](const auto& region) { return region.second == 1; });
+  return kills(spell.kind) || (spell.kind == Kind::kStop && (gone > 1 || may_be_last));
 }
 
 // Several nemeses make surges, which may overlap.
@@ -466,6 +476,7 @@ void Injector::note_condition(const std::set<std::string>& in_our_hands, const D
     if (state.paused > 0) condition.paused.insert(node);
     condition.may_crash |= state.held_back > 0 || state.unwell;
   }
+  add_links(distance_, condition);
   for (const auto& [id, begun] : begun_) add_links(begun.spell, condition);
   recorder_.add(std::move(condition));
 }

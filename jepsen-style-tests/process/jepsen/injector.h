@@ -37,6 +37,9 @@ class Injector {
     voters_ = std::move(voters);
   }
 
+  // Of links that are slow for good, such as those between regions: mend() leaves them so.
+  void set_distance(const fault::Spell& spell);
+
   // `id`: of the spell, to find it again.
   void begin(std::size_t id, const fault::Spell& spell);
   void end(std::size_t id);
@@ -104,6 +107,7 @@ class Injector {
   Recorder& recorder_;
   std::map<std::string, State> states_;
   std::map<std::size_t, Begun> begun_;
+  fault::Spell distance_;
   std::map<std::string, std::unique_ptr<e2e::IdleClients>> idle_;  // by the node that has them
   Reformer* reformer_ = nullptr;
   std::function<void(std::int64_t)> surge_;

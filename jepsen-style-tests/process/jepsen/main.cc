@@ -62,6 +62,20 @@ std::string beside(const char* name) {
   return std::filesystem::read_symlink("/proc/self/exe").parent_path() / name;
 }
 
+// Why the workload and the nemeses do not fit the regions; empty: they do.
+std::string misfit_of(const RunOptions& options) {
+  const bool has_regions = options.regions > 1;
+  if (!has_regions && workload::find(options.workload)->needs_regions)
+    return "workload " + options.workload + " needs regions: add --regions 2";
+  for (const std::string& name : options.nemeses) {
+    if (!has_regions && fault::find(name)->needs_regions)
+      return "nemesis " + name + " needs regions: add --regions 2";
+    if (has_regions && fault::changes_members(*fault::find(name)))
+      return "nemesis " + name + " would change the replicas of a region: run it without --regions";
+  }
+  return "";
+}
+
 int run_one(RunOptions options) {
   if (workload::find(options.workload) == nullptr) {
     std::cerr << "jepsen: no workload \"" << options.workload << "\"; jepsen list names them\n";
@@ -72,6 +86,10 @@ int run_one(RunOptions options) {
       std::cerr << "jepsen: no nemesis \"" << nemesis << "\"; jepsen list names them\n";
       return kUsage;
     }
+  if (const std::string misfit = misfit_of(options); !misfit.empty()) {
+    std::cerr << "jepsen: " << misfit << "\n";
+    return kUsage;
+  }
   const std::vector<workload::Mix>& mixes = workload::find(options.workload)->mixes;
   if (options.security == kThereAndBack &&
       (!options.nemeses.empty() ||
@@ -106,7 +124,11 @@ int main_or_throw(int argc, char** argv) {
   run->add_option("--round", options.round_seconds,
                   "Mend all and compare after so many seconds; default 30")
       ->check(CLI::Range(1, 86400));
-  run->add_option("--nodes", options.nodes, "3 to 5; default 3")->check(CLI::Range(3, 5));
+  run->add_option("--nodes", options.nodes, "3 to 7; default 3")->check(CLI::Range(3, 7));
+  run->add_option("--regions", options.regions, "1 to 3, with up to three replicas each; default 1")
+      ->check(CLI::Range(1, 3));
+  run->add_option("--delay", options.delay_ms, "The round trip between regions in ms; default 100")
+      ->check(CLI::Range(0, 300));
   run->add_option("--clients", options.crowd.clients, "Default 10")->check(CLI::Range(1, 200));
   run->add_option("--rate", options.crowd.rate, "Calls a second; default 500")
       ->check(CLI::Range(1, 100'000));

@@ -89,6 +89,8 @@ Nodes::Nodes(Machine& machine, std::vector<std::string> names, NodesOptions opti
     absl::StrAppend(&config, "[[node]]\nid = \"", node, "\"\nclient = \"",
                     machine_.client_address(node), "\"\npeer = \"", machine_.peer_address(node),
                     "\"\nredis = \"", machine_.redis_address(node), "\"\n");
+    if (!options_.regions.empty())
+      absl::StrAppend(&config, "region = \"", options_.regions.at(node), "\"\n");
     fs::create_directories(disk(node));
     if (options_.own_disks) {
       machine_.mount_disk(disk(node), image(node), kDiskMib);

@@ -24,10 +24,11 @@ struct NodesOptions {
   std::filesystem::path folder{};
   std::string binary{};  // kvnode
   std::uint32_t replicas = 3;
-  bool fake_clocks = false;  // wall clocks may be set
-  bool own_disks = false;    // disks may be filled, and lose power
-  bool bad_disks = false;    // disks may fail
-  bool few_files = false;    // nodes may have no more than 300 files open
+  std::map<std::string, std::string> regions{};  // by node; empty: none
+  bool fake_clocks = false;                      // wall clocks may be set
+  bool own_disks = false;                        // disks may be filled, and lose power
+  bool bad_disks = false;                        // disks may fail
+  bool few_files = false;                        // nodes may have no more than 300 files open
 };
 
 class Nodes {

@@ -24,6 +24,7 @@ using history::Operation;
 using history::Outcome;
 
 const char* word_for(Level level) {
+  if (level == Level::kLocal) return "LOCAL";
   return level == Level::kOne ? "ONE" : level == Level::kQuorum ? "QUORUM" : "ALL";
 }
 
@@ -113,7 +114,7 @@ void fail(Operation& op, std::string why, bool is_unknown) {
                                                                  : std::move(why);
 }
 
-void take_answer(Operation& op, const redisReply& answer, std::uint32_t replicas) {
+void take_answer(Operation& op, const redisReply& answer, const history::Setup& setup) {
   if (op.kind == history::Kind::kCommand && is_answer(answer)) {
     op.values.push_back(in_words(answer));
     return;
@@ -125,7 +126,7 @@ void take_answer(Operation& op, const redisReply& answer, std::uint32_t replicas
   op.unmet = op.only_if != history::If::kAlways && answer.type == REDIS_REPLY_NIL;
   if (op.unmet) return fail(op, "its condition is not met", false);
   if (op.kind == history::Kind::kAdd) op.sum = answer.integer;
-  op.acks = history::needed_at(op.level, replicas);
+  op.acks = history::needed_by(setup, op);
   if (is_write(op)) return;
   if (answer.type == REDIS_REPLY_STRING) op.values.emplace_back(answer.str, answer.len);
   for (std::size_t i = 0; i < answer.elements; ++i)
@@ -237,7 +238,7 @@ void RedisLink::send(std::span<Operation> pipeline, const Recorder& recorder) {
     // Each answer has the whole timeout.
     if (op.timeout_us > 0) op.timeout_us += std::exchange(waited_us, op.end_us - op.start_us);
     if (is_open)
-      take_answer(op, *answer, recorder.history().setup.replicas);
+      take_answer(op, *answer, recorder.history().setup);
     else if (connection != nullptr)
       fail(op, why_lost(*connection), true);
     else if (&op != &first)

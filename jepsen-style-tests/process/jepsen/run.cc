@@ -18,6 +18,7 @@
 #include "jepsen-style-tests/process/jepsen/clients.h"
 #include "jepsen-style-tests/process/jepsen/followers/followers.h"
 #include "jepsen-style-tests/process/jepsen/injector.h"
+#include "jepsen-style-tests/process/jepsen/layout.h"
 #include "jepsen-style-tests/process/jepsen/plot.h"
 #include "jepsen-style-tests/process/jepsen/secure/changeover.h"
 
@@ -59,19 +60,20 @@ std::uint32_t greatest_surge(const RunOptions& options) {
 }
 
 history::Setup setup_of(const RunOptions& options, const workload::Workload& workload,
-                        std::uint32_t replicas, bool isolated) {
+                        bool isolated) {
   history::Setup setup{.workload = options.workload,
                        .nemeses = options.nemeses,
                        .seed = options.seed,
                        .nodes = node_names(options.nodes),
-                       .replicas = replicas,
                        .policies = {},
                        .memory_bytes = kMostMemoryBytes,
                        .places = client_places(isolated),
                        .security = options.security == kSecurityOff ? "" : options.security,
                        .least_percent = kLeastPercent,
                        .is_orderly = options.security == kThereAndBack};
+  lay_out(setup, options.regions);
   for (const workload::Mix& mix : workload.mixes) {
+    if (mix.is_pinned) setup.pins[workload::bucket_of(mix)] = kPinnedRegion;
     setup.policies[workload::bucket_of(mix)] = mix.policy;
     if (mix.watched) setup.watched.push_back(workload::bucket_of(mix));
   }
@@ -87,11 +89,10 @@ class Run {
   void remove_data() { nodes_.remove_data(); }
 
  private:
-  static constexpr std::uint32_t kReplicas = 3;
-
   void await_ready();
   void await_recovered();
   void make_buckets();
+  void pin_databases();
   void prepare();
   void connect(const client::Credentials& credentials);
   std::set<std::string> voters(std::chrono::milliseconds timeout) const;
@@ -124,12 +125,13 @@ Run::Run(const RunOptions& options, fs::path folder, bool isolated)
       workload_(*workload::find(options.workload)),
       crowd_(options.crowd),
       folder_(std::move(folder)),
-      recorder_(folder_ / "history.jsonl", setup_of(options, workload_, kReplicas, isolated)),
+      recorder_(folder_ / "history.jsonl", setup_of(options, workload_, isolated)),
       machine_(node_names(options.nodes), client_places(isolated), isolated, options.seed),
       nodes_(machine_, node_names(options.nodes),
              {.folder = folder_,
               .binary = options.binary,
-              .replicas = kReplicas,
+              .replicas = history().setup.replicas,
+              .regions = history().setup.regions,
               .fake_clocks = some(options, &fault::Nemesis::needs_fake_clocks),
               .own_disks = some(options, &fault::Nemesis::needs_mounts),
               .bad_disks = some(options, &fault::Nemesis::needs_bad_disks),
@@ -154,12 +156,14 @@ void Run::connect(const client::Credentials& credentials) {
 }
 
 void Run::prepare() {
+  if (options_.regions > 1) injector_.set_distance(distance_in(history().setup, options_.delay_ms));
   if (crowd_.is_secure) nodes_.configure(security_->settings("everything"));
   connect(crowd_.is_secure ? security_->stranger() : client::Credentials());
   for (const std::string& node : nodes_.names()) nodes_.start(node);
   await_ready();
   await_recovered();
   make_buckets();
+  pin_databases();
   if (crowd_.is_secure) {
     security_->add_users();
     security_->require_login(true);
@@ -279,11 +283,21 @@ void Run::make_buckets() {
   }
 }
 
+void Run::pin_databases() {
+  for (const auto& [bucket, region] : history().setup.pins) {
+    const auto pinned = client_->pin(bucket, region);
+    if (!pinned.ok())
+      throw std::runtime_error(bucket + " is not pinned: " + pinned.failure().message);
+    if (!e2e::eventually([this] { return disagreement_of_nodes().empty(); }))
+      throw std::runtime_error("not all nodes learn that " + bucket + " is pinned");
+  }
+}
+
 void Run::chaos(Clients& clients, std::int64_t round, std::int64_t duration_ms) {
   const std::vector<fault::Spell> spells =
       fault::draw(options_.nemeses, nodes_.names(),
                   options_.seed + static_cast<std::uint64_t>(round) * 1'000'003, duration_ms,
-                  history().setup.places);
+                  history().setup.places, history().setup.regions);
   std::multimap<std::int64_t, std::pair<bool, std::size_t>>
       moments;  // time; begin or end; of which
   for (std::size_t i = 0; i < spells.size(); ++i) {
@@ -409,7 +423,8 @@ fs::path default_folder(const RunOptions& options) {
   const std::string nemeses =
       options.nemeses.empty() ? "none" : absl::StrJoin(options.nemeses, "+");
   return fs::read_symlink("/proc/self/exe").parent_path().parent_path() / "jepsen" /
-         absl::StrCat(options.workload, "-", nemeses, "-", options.seed);
+         absl::StrCat(options.workload, "-", nemeses, "-", options.seed,
+                      options.regions > 1 ? absl::StrCat("-regions", options.regions) : "");
 }
 
 RunResult judge(const history::History& history, const fs::path& folder) {
@@ -431,7 +446,10 @@ RunResult judge(const history::History& history, const fs::path& folder) {
       result.good ? "good" : "VIOLATED", history.setup.workload,
       history.setup.nemeses.empty() ? "no nemesis" : absl::StrJoin(history.setup.nemeses, ","),
       history.setup.seed,
-      history.setup.security.empty() ? "" : ", security " + history.setup.security,
+      absl::StrCat(history.setup.regions.empty()
+                       ? ""
+                       : absl::StrCat(", ", history.setup.replicas_in.size(), " regions"),
+                   history.setup.security.empty() ? "" : ", security " + history.setup.security),
       result.acknowledged, result.refused, result.unknown, result.faults, reads_in_the_end,
       check::to_text(verdict));
   e2e::write_file(folder / "verdict.txt", result.text);
@@ -447,6 +465,9 @@ RunResult judge(const history::History& history, const fs::path& folder) {
 
 // What this machine cannot do for these nemeses; empty if it can. `isolated`: with namespaces.
 std::string missing_for(const RunOptions& options, bool isolated) {
+  if (options.regions > 1 && !isolated) return "regions need networks of their own: run it as root";
+  if (options.regions > 1 && !network::why_no_tap().empty())
+    return absl::StrCat("regions need a switch: ", network::why_no_tap());
   for (const std::string& name : options.nemeses) {
     const fault::Nemesis& nemesis = *fault::find(name);
     if (options.nodes < nemesis.least_nodes)

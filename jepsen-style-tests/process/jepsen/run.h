@@ -28,7 +28,9 @@ struct RunOptions {
   std::int64_t seconds = 60;  // of faults
   // After so much of it everything is mended and must become equal.
   std::int64_t round_seconds = 30;
-  std::uint32_t nodes = 3;  // 3 to 5
+  std::uint32_t nodes = 3;      // 3 to 7
+  std::uint32_t regions = 1;    // 1 to 3
+  std::int64_t delay_ms = 100;  // the round trip between two of them
   CrowdOptions crowd{};
   std::filesystem::path folder{};  // of the results; empty: one in the build folder, by what is run
   std::string binary{};            // kvnode
@@ -51,7 +53,8 @@ struct NotPossible : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Preconditions: the workload and all nemeses exist; there and back with neither nemeses nor watchers.
+// Preconditions: the workload and all nemeses exist; there and back with neither nemeses nor watchers; regions
+// if any of them needs some, and then no nemesis that changes the members.
 RunResult run(const RunOptions& options);
 
 }  // namespace kv::jepsen

@@ -22,6 +22,7 @@ using history::Operation;
 using history::Outcome;
 
 client::Level to_client(history::Level level) {
+  if (level == history::Level::kLocal) return client::Level::kLocal;
   return level == history::Level::kOne      ? client::Level::kOne
          : level == history::Level::kQuorum ? client::Level::kQuorum
                                             : client::Level::kAll;
@@ -169,7 +170,13 @@ Outcome Session::perform(const std::string& node, const std::vector<workload::Re
 Outcome Session::send_by_redis(std::vector<Operation> operations,
                                const std::vector<workload::Request>& requests) {
   const std::string& policy = requests.front().mix->policy;
-  const workload::SharedKeys keys = shared_keys(number_, recorder_.now_us());
+  workload::SharedKeys keys = shared_keys(number_, recorder_.now_us());
+  // Only within a region is such a database like one server.
+  if (const history::Setup& setup = recorder_.history().setup;
+      is_regional(setup, operations.front())) {
+    keys.name += region_of(setup, operations.front().node);
+    keys.may_flush = false;
+  }
   for (std::size_t i = 0; i < operations.size(); ++i) {
     Operation& op = operations[i];
     // A strict database must be so for a client that asks for no level.

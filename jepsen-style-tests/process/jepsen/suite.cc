@@ -4,6 +4,7 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <deque>
 #include <future>
@@ -42,6 +43,7 @@ struct Pair {
   std::uint32_t nodes = 3;
   std::uint64_t seed = 1;
   std::string security = kSecurityOff;
+  std::uint32_t regions = 1;
 };
 
 // Each with the same schedule of faults and the same requests every time. Those that run alone come last.
@@ -70,6 +72,16 @@ const std::vector<Pair> kCi{
     {"strict-redis", {"bridge", "power-loss"}, 16},
     {"locks", {"isolate", "client-cut"}, 16},
     {"watch", {"halves", "kill"}, 10},
+    {.workload = "local",
+     .nemeses = {"region-cut", "kill"},
+     .seconds = 16,
+     .nodes = 6,
+     .regions = 2},
+    {.workload = "redis-regions",
+     .nemeses = {"region-cut", "brief-pause"},
+     .seconds = 16,
+     .nodes = 5,
+     .regions = 3},
     {.workload = "registers", .seconds = 8, .security = kThereAndBack},
     {"batch", {"swizzle", "slow-link"}, 16},
     {"one-server", {"brief-pause", "surge"}, 10},
@@ -90,21 +102,46 @@ std::vector<Pair> ci() {
   return pairs;
 }
 
-// Every workload under every nemesis, and some under two at once.
-std::vector<Pair> nightly() {
-  constexpr std::int64_t kSeconds = 60;
-  std::vector<Pair> pairs;
+constexpr std::int64_t kSeconds = 60;  // of a nightly run
+
+// Workloads of regions under every nemesis, and the others under those of regions.
+void add_regions(std::vector<Pair>& pairs) {
+  // Nodes and regions. With seven in two, one node of a region is no replica.
+  constexpr std::array<std::pair<std::uint32_t, std::uint32_t>, 5> kLayouts{
+      {{6, 2}, {7, 3}, {4, 2}, {7, 2}, {6, 3}}};
+  const auto add = [&](const std::string& workload, std::vector<std::string> nemeses) {
+    const auto [nodes, regions] = kLayouts.at(pairs.size() % kLayouts.size());
+    pairs.push_back({.workload = workload,
+                     .nemeses = std::move(nemeses),
+                     .seconds = kSeconds,
+                     .nodes = nodes,
+                     .regions = regions});
+  };
   for (const workload::Workload& workload : workload::all()) {
     for (const fault::Nemesis& nemesis : fault::all())
-      pairs.push_back({workload.name,
-                       {nemesis.name},
-                       kSeconds,
-                       pairs.size() % 3 == 2 || nemesis.least_nodes > 3 ? 5U : 3U});
+      if ((workload.needs_regions || nemesis.needs_regions) && !fault::changes_members(nemesis))
+        add(workload.name, {nemesis.name});
+    add(workload.name, {"region-cut", "kill", "pause"});
+  }
+}
+
+// Every workload under every nemesis, and some under two at once.
+std::vector<Pair> nightly() {
+  std::vector<Pair> pairs;
+  for (const workload::Workload& workload : workload::all()) {
+    if (workload.needs_regions) continue;
+    for (const fault::Nemesis& nemesis : fault::all())
+      if (!nemesis.needs_regions)
+        pairs.push_back({workload.name,
+                         {nemesis.name},
+                         kSeconds,
+                         pairs.size() % 3 == 2 || fault::changes_members(nemesis) ? 5U : 3U});
     pairs.push_back({workload.name, {"halves", "kill", "pause"}, kSeconds, 5});
     pairs.push_back({workload.name, {"isolate", "wipe", "clock"}, kSeconds, 3});
     if (workload::has_strict_keys(workload))
       pairs.push_back({workload.name, {"members", "wipe", "kill"}, kSeconds, 5});
   }
+  add_regions(pairs);
   return pairs;
 }
 
@@ -124,6 +161,8 @@ e2e::Command command_of(const Pair& pair, std::uint64_t seed, const fs::path& fo
                                 std::to_string(pair.seconds), "--seed", std::to_string(seed),
                                 "--nodes", std::to_string(pair.nodes), "--security", pair.security,
                                 "--out", folder}};
+  if (pair.regions > 1)
+    command.argv.insert(command.argv.end(), {"--regions", std::to_string(pair.regions)});
   if (!pair.nemeses.empty()) {
     command.argv.emplace_back("--nemesis");
     command.argv.push_back(absl::StrJoin(pair.nemeses, ","));
