@@ -64,6 +64,7 @@ void Coverage::add(const Plan& plan, const TrialResult& result) {
         ms / static_cast<double>(plan.cluster.core.replication.probe_interval_ms));
   }
   with_sessions_ += plan.sessions ? 1U : 0U;
+  with_regions_ += plan.cluster.regions.empty() ? 0U : 1U;
   with_expiry_ += plan.max_ttl_ms > 0 ? 1U : 0U;
 }
 
@@ -85,7 +86,8 @@ std::string Coverage::details() const {
                       "\npolicies (in so many seeds): ", counted(policies_),
                       "\nnodes: ", counted(nodes_), "; N: ", counted(replicas_),
                       "; partitions: ", counted(partitions_), "; sessions in ", with_sessions_,
-                      " seeds, values that expire in ", with_expiry_, "\n", convergence(), marks());
+                      " seeds, values that expire in ", with_expiry_, ", regions in ",
+                      with_regions_, "\n", convergence(), marks());
 }
 
 std::string Coverage::convergence() const {

@@ -48,6 +48,7 @@ class Coverage {
   std::pair<double, std::uint64_t> slowest_;   // the greatest equal_after_ms, and its seed
   std::uint64_t with_sessions_ = 0;
   std::uint64_t with_expiry_ = 0;
+  std::uint64_t with_regions_ = 0;
 };
 
 }  // namespace kv::sim

@@ -9,16 +9,52 @@
 namespace kv::sim {
 namespace {
 
-constexpr std::array<std::string_view, kKinds> kNames{
-    "put",       "delete",     "get",         "scan",          "cut",
-    "isolate",   "halves",     "one-way",     "clog",          "unclog",
-    "slow-link", "lossy",      "replay",      "flap",          "swizzle",
-    "heal",      "crash",      "crash-all",   "stop",          "pause",
-    "start",     "start-dies", "start-all",   "power-loss",    "power-loss-all",
-    "wipe",      "backup",     "restore",     "roll-back",     "swap",
-    "copy",      "slow-disk",  "read-errors", "commit-errors", "sync-errors",
-    "disk-full", "disk-well",  "rot",         "clock-jump",    "clock-drift",
-    "reform",    "upgrade"};
+constexpr std::array<std::string_view, kKinds> kNames{"put",
+                                                      "delete",
+                                                      "get",
+                                                      "scan",
+                                                      "cut",
+                                                      "isolate",
+                                                      "halves",
+                                                      "one-way",
+                                                      "clog",
+                                                      "unclog",
+                                                      "slow-link",
+                                                      "lossy",
+                                                      "replay",
+                                                      "flap",
+                                                      "swizzle",
+                                                      "heal",
+                                                      "crash",
+                                                      "crash-all",
+                                                      "stop",
+                                                      "pause",
+                                                      "start",
+                                                      "start-dies",
+                                                      "start-all",
+                                                      "power-loss",
+                                                      "power-loss-all",
+                                                      "wipe",
+                                                      "backup",
+                                                      "restore",
+                                                      "roll-back",
+                                                      "swap",
+                                                      "copy",
+                                                      "slow-disk",
+                                                      "read-errors",
+                                                      "commit-errors",
+                                                      "sync-errors",
+                                                      "disk-full",
+                                                      "disk-well",
+                                                      "rot",
+                                                      "clock-jump",
+                                                      "clock-drift",
+                                                      "reform",
+                                                      "upgrade",
+                                                      "cut-regions",
+                                                      "silence-regions",
+                                                      "narrow",
+                                                      "kill-relay"};
 
 std::size_t index(Kind kind) { return static_cast<std::size_t>(kind); }
 
@@ -371,6 +407,7 @@ Plan make_plan(std::uint64_t seed) {
   plan.reforms = seed % 1000 / 100 == 8;  // some, so that all others keep their meaning
   const bool has_strict = seed % 5 == 4;
   plan.reforms |= has_strict && seed % 20 == 19;
+  plan.regions = seed % 1000 >= 910 && seed % 1000 < 970;
   if (plan.reforms) add_spares(plan.cluster);
   plan.clients = static_cast<std::uint32_t>(1 + rng.below(5));
   plan.keys = static_cast<std::uint32_t>(1 + rng.below(rng.below(3) == 0 ? 60 : 12));
@@ -408,6 +445,7 @@ Plan make_plan(std::uint64_t seed) {
     plan.max_ttl_ms = 0;
     plan.sessions = plan.history = false;
   }
+  if (plan.regions) shape_regions(plan);
   // Drawn one after the other: compilers differ in which argument they evaluate first.
   const std::int64_t fault_ms = rng.between(50, 2000);
   const std::int64_t operation_ms = rng.between(2, 40);
@@ -419,6 +457,7 @@ Plan make_plan(std::uint64_t seed) {
   if (plan.upgrades) add_upgrades(plan);
   if (!plan.redis) add_requests(plan);
   if (has_strict) add_strict(plan);
+  if (plan.regions) add_region_actions(plan);
   return plan;
 }
 
@@ -434,6 +473,11 @@ std::string describe(const Plan& plan) {
       c.redis_is_single_partition ? "all keys in one partition, " : "",
       plan.one_server ? "judged as one server, " : "",
       plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",
+      plan.regions ? absl::StrCat("in ", absl::StrJoin(c.regions, " "), ", ",
+                                  c.region_delay_us / 500, " ms apart, ")
+                   : "",
+      plan.only_link_fails ? "only the link fails, " : "",
+      plan.outage_ms > 0 ? absl::StrCat("cut for ", plan.outage_ms / 1000, " s, ") : "",
       plan.upgrades ? "a vote on the format, " : "",
       plan.reforms ? absl::StrCat(c.members, " members at first, ") : "", plan.chaos_ms,
       " ms of chaos; skew limit ", c.core.max_clock_skew_ms, " ms, sync interval ",

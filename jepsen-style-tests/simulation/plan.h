@@ -63,6 +63,11 @@ enum class Kind : std::uint8_t {
   // Members.
   kReform,
   kUpgrade,
+  // Regions: those of `node` and `other`.
+  kCutRegions,
+  kSilenceRegions,
+  kNarrow,
+  kKillRelay,
   kCount
 };
 constexpr std::size_t kKinds = static_cast<std::size_t>(Kind::kCount);
@@ -107,6 +112,9 @@ struct Plan {
   std::int64_t clocks_apart_ms = 0;  // at most, in such a plan
   bool reforms = false;              // whether nodes join and leave
   bool upgrades = false;             // whether the cluster votes on the disk format meanwhile
+  bool regions = false;              // whether these clients work in several regions, also at LOCAL
+  bool only_link_fails = false;      // between those regions
+  std::int64_t outage_ms = 0;        // a long cut between them
   std::uint32_t strict_keys = 0;     // beside the others
   std::int64_t chaos_ms = 20'000;
   std::vector<Action> actions;  // ascending in time
@@ -122,6 +130,10 @@ using Weights = std::array<std::uint32_t, kKinds>;
 // draws every limit and timeout anew, so that rare branches become common in some seeds.
 Plan make_plan(std::uint64_t seed);
 Plan make_one_server_plan(std::uint64_t seed);  // what make_plan gives for some seeds
+
+// Steps of make_plan for the seeds with regions: the first before there are actions, the second after all others.
+void shape_regions(Plan& plan);
+void add_region_actions(Plan& plan);
 
 std::string describe(const Plan& plan);  // its shape, without the actions
 

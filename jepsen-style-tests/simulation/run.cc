@@ -20,6 +20,8 @@ constexpr std::int64_t kAnswerSlackMs = 100;
 constexpr std::size_t kCheckedKeys = 12;
 constexpr std::uint64_t kMaxEvents = 20'000'000;  // long runs have a million
 
+Reach reach_of(const Action& action) { return {action.level, action.node}; }
+
 std::string in_words(const WriteResult& result) {
   switch (result.outcome) {
     case kv::Outcome::kApplied:
@@ -66,6 +68,7 @@ Run::Run(const Plan& plan, bool with_transcript)
 
 Outcome Run::play() {
   chaos();
+  if (plan_.regions) region_alone();
   majority();
   mend_and_rest();
   outcome_.trace = cluster_.trace();
@@ -112,6 +115,15 @@ void Run::majority() {
     return absl::StrCat("a majority is mended: ", members,
                         silent ? ", the rest is silent" : ", the rest is cut off");
   });
+  mend_only(members, silent, nodes);
+  check_logs(members);
+  check_majority(members, silent);
+}
+
+// They start in the order of `nodes`.
+void Run::mend_only(std::uint32_t members, bool silent, const std::vector<std::size_t>& nodes) {
+  cluster_.crash_after_commit(nullptr);
+  cluster_.set_region_bandwidth(0);
   cluster_.set_faults({});
   for (std::size_t a = 0; a < cluster_.size(); ++a) {
     for (std::size_t b = 0; b < cluster_.size(); ++b) {
@@ -131,8 +143,6 @@ void Run::majority() {
   }
   const ReplicationOptions& options = plan_.cluster.core.replication;
   cluster_.run_for(pause_left_ms() + options.overdue_ms + 3000);
-  check_logs(members);
-  check_majority(members, silent);
 }
 
 // Some replica among the members has a clock that is fit to.
@@ -217,9 +227,11 @@ void Run::mend_and_rest() {
   mend_clocks();
   cluster_.run_for(pause_left_ms());
   const Instant mended = cluster_.now();
+  // Each page takes a long round trip, and most pairs of replicas compare ten times less often.
+  const std::int64_t patience = plan_.cluster.regions.empty() ? 1 : 4;
   const auto wait_for = [&](std::int64_t within_ms, const auto& condition) {
     while (!condition()) {
-      if (elapsed_us(mended, cluster_.now()) > within_ms * 1000) return false;
+      if (elapsed_us(mended, cluster_.now()) > patience * within_ms * 1000) return false;
       cluster_.run_for(kLookEveryMs);
     }
     return true;
@@ -254,7 +266,7 @@ void Run::mend_and_rest() {
   check_sessions();
   if (strict_.has_value()) strict_->check_served(UINT32_MAX);
   // Those reads may have found damage.
-  if (!cluster_.run_until([&] { return cluster_.is_quiet(); }, kRestWithinMs))
+  if (!cluster_.run_until([&] { return cluster_.is_quiet(); }, patience * kRestWithinMs))
     violate(Check::kAtRest, "damage that was found at last is not mended");
   for (const auto& [id, request] : requests_)
     if (request.refused == request.attempts && !request.value.empty())
@@ -349,6 +361,7 @@ void Run::start(const Action& action) {
   operation.key = place.key;
   operation.partition = place.partition;
   operation.acknowledged_before = truth_.acknowledged_count(operation.key);
+  operation.began = cluster_.now();
   operation.deadline = after_ms(cluster_.now(), action.amount);
   operation.incarnation = cluster_.incarnation(action.node);
   operation.wall_ms = cluster_.wall(action.node).ms;
@@ -374,6 +387,7 @@ void Run::start(const Action& action) {
   } else if (action.kind == Kind::kScan) {
     const Partition partition{
         static_cast<std::uint16_t>(action.key % cluster_.ring().partitions())};
+    operation.partition = partition;
     id = cluster_.scan(action.node, partition, action.level, 1 + action.key % 5, action.amount);
   } else {
     id = write(action, place, operation);
@@ -484,6 +498,7 @@ bool Run::on_reply(const ClientReply& reply) {
   if (cluster_.now() > after_ms(operation.deadline, kAnswerSlackMs) && paused_until_ == Instant{} &&
       plan_.cluster.max_turn_delay_us < 5'000)
     violate(Check::kAnswered, absl::StrCat("answered too late: ", to_string(operation.action)));
+  if (operation.action.level == Level::kLocal) check_local(operation, reply);
   if (const auto* written = std::get_if<ClientWriteReply>(&reply))
     on_write(operation, *written);
   else
@@ -516,7 +531,7 @@ void Run::on_write(const Operation& operation, const ClientWriteReply& reply) {
   // When its request began is not known of a later attempt.
   const bool is_first = !is_request || request->second.attempts == 1;
   truth_.acknowledged(operation.key, result, operation.action.level, operation.action.durability,
-                      is_first ? operation.acknowledged_before : 0);
+                      is_first ? operation.acknowledged_before : 0, operation.action.node);
   if (is_first) check_order(operation, result);
   std::int64_t number = 0;
   const bool acknowledged_before = is_request && std::exchange(request->second.acknowledged, true);
@@ -532,14 +547,15 @@ void Run::check_order(const Operation& operation, const WriteResult& result) {
   const Policy& policy = storage::policy_of(operation.key);
   // Where a delete leaves nothing, it takes the time of what it deletes with it.
   if (!policy.latest_wins() || (truth_.was_deleted(operation.key) && !policy.is_ordered())) return;
-  const auto earlier =
-      truth_.must_see(operation.key, operation.acknowledged_before, operation.action.level, Clock{})
-          .greatest;
+  const auto earlier = truth_
+                           .must_see(operation.key, operation.acknowledged_before,
+                                     reach_of(operation.action), Clock{})
+                           .greatest;
   // One that has been replaced since leaves it to that.
   const bool is_latest =
       truth_.greatest_of(operation.key) <= std::max(result.hlc, earlier ? earlier->first : Hlc{});
   if (is_latest && earlier.has_value() && std::pair(result.hlc, result.dot) < *earlier)
-    violate(Check::kLaterWins,
+    violate(operation.action.level == Level::kLocal ? Check::kLocalOrder : Check::kLaterWins,
             absl::StrCat(to_string(operation.action), " is ", to_string(result.dot), " at ",
                          to_string(result.hlc), ", and ", to_string(earlier->second), " at ",
                          to_string(earlier->first), " had been acknowledged before it was sent"));
@@ -576,7 +592,9 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   last_read_[operation.action.client] = {operation.key, item.token, dots_of(item)};
   if (!is_ordered) last_read_of_key_[operation.key] = {operation.key, item.token, dots_of(item)};
   const auto [must, missed] = truth_.must_see(operation.key, operation.acknowledged_before,
-                                              operation.action.level, item.token.context);
+                                              reach_of(operation.action), item.token.context);
+  const Check regular =
+      operation.action.level == Level::kLocal ? Check::kLocalRead : Check::kRegularRead;
   if (missed.has_value()) {
     std::string who;
     for (std::size_t node = 0; node < cluster_.size(); ++node)
@@ -584,7 +602,7 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
         absl::StrAppend(&who, " n", node + 1);
     std::string asked;
     for (const NodeIndex node : reply.replicas) absl::StrAppend(&asked, " n", node.value + 1);
-    violate(Check::kRegularRead,
+    violate(regular,
             absl::StrCat(to_string(operation.action), ", answered by", asked, ", knows nothing of ",
                          to_string(*missed), " in partition ", operation.partition.value,
                          ", which was acknowledged and is at", who));
@@ -594,9 +612,9 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   const bool gone =
       must.has_value() && !seen.has_value() && truth_.gone_at_or_after(operation.key, must->first);
   if (must.has_value() && !gone && (!seen.has_value() || must->first > seen->first))
-    violate(Check::kRegularRead, absl::StrCat(to_string(operation.action), " returned ",
-                                              seen ? to_string(seen->second) : "nothing", " after ",
-                                              to_string(must->second), " was acknowledged"));
+    violate(regular, absl::StrCat(to_string(operation.action), " returned ",
+                                  seen ? to_string(seen->second) : "nothing", " after ",
+                                  to_string(must->second), " was acknowledged"));
 }
 
 }  // namespace kv::sim

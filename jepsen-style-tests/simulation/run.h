@@ -1,6 +1,6 @@
 // Carries out a plan and judges what happened.
 //
-// Phases: chaos, as planned; then a random majority is mended and must serve while the rest stays broken; then all is
+// Phases: chaos, as planned; with regions, one of them is mended and must serve LOCAL; then a random majority is mended and must serve while the rest stays broken; then all is
 // mended, must become equal, and must come to rest.
 #pragma once
 
@@ -64,6 +64,7 @@ class Run final : private Observer {
     std::optional<Token> token;
     std::vector<Dot> seen;  // by the read that the token is of
     bool must_be_refused = false;
+    Instant began;
     std::size_t acknowledged_before = 0;
     Instant deadline;
     std::uint64_t incarnation = 0;
@@ -90,6 +91,10 @@ class Run final : private Observer {
 
   void chaos();
   void majority();
+  void mend_only(std::uint32_t members, bool silent, const std::vector<std::size_t>& nodes);
+  void region_alone();
+  bool must_serve_local(const Operation& operation) const;
+  void check_local(const Operation& operation, const ClientReply& reply);
   void check_sessions();
   void note_sent(std::uint64_t id, const std::string& name, const Operation& operation);
   void judge_history();
@@ -129,6 +134,11 @@ class Run final : private Observer {
   bool apply_to_process(const Action& action);
   bool apply_to_disk(const Action& action);
   bool apply_to_clock(const Action& action);
+  bool apply_to_regions(const Action& action);
+  void note_far_write(std::size_t node, const Event& event);
+  bool is_relaying(std::size_t node, const Effects& effects);
+  MemberChange fitted_to_regions(MemberChange change) const;
+  bool is_last_of_region(std::size_t node) const;
   bool reform(const Action& action);
   MemberChange chosen_change(std::uint64_t choice) const;
   std::size_t fewest_members() const;
@@ -168,6 +178,7 @@ class Run final : private Observer {
   void on_synced(std::size_t node) override { truth_.on_synced(node); }
   void on_event(std::size_t node, std::size_t shard, const Event& event) override {
     truth_.on_event(node, shard, event);
+    if (plan_.regions) note_far_write(node, event);
     if (const auto* shown = std::get_if<NewTopology>(&event); shown != nullptr && shard == 0) {
       say([&] {
         return absl::StrCat("  n", node + 1, " shows ", described(shown->ring->topology()));
@@ -223,6 +234,9 @@ class Run final : private Observer {
   std::uint64_t cuts_before_;
   std::uint64_t found_before_;  // by scrub
   Instant paused_until_;
+  bool is_region_alone_ = false;  // in that phase
+  // Node and partition, if the latest event was a write from another region.
+  std::optional<std::pair<std::size_t, Partition>> far_write_;
   std::map<std::uint64_t, std::uint64_t> digests_;              // of the topology, by version
   std::map<std::pair<Partition, Dot>, std::uint32_t> formats_;  // voted where each was first stored
 };

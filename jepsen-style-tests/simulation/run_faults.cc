@@ -7,6 +7,7 @@ namespace kv::sim {
 bool Run::apply(const Action& action) {
   if (action.kind == Kind::kReform) return reform(action);
   if (action.kind == Kind::kUpgrade) return upgrade(action);
+  if (action.kind >= Kind::kCutRegions) return apply_to_regions(action);
   if (action.kind < Kind::kCrash) return apply_to_network(action);
   if (action.kind < Kind::kPowerLoss) return apply_to_process(action);
   if (action.kind < Kind::kClockJump) return apply_to_disk(action);
@@ -31,6 +32,7 @@ bool Run::apply_to_network(const Action& action) {
     case Kind::kHeal:
       cluster_.heal_all();
       cluster_.set_faults({});
+      cluster_.set_region_bandwidth(0);
       return true;
     default:
       break;
@@ -311,6 +313,8 @@ void Run::start_on_copy(std::size_t node, std::size_t of) {
 // speak to it before it writes; nobody can help a node that is alone.
 bool Run::roll_back(std::size_t node) {
   if (!backed_up_[node] || plan_.cluster.core.votes || strict_.has_value()) return false;
+  cluster_.crash_after_commit(nullptr);
+  cluster_.set_region_bandwidth(0);
   cluster_.heal_all();
   cluster_.set_faults({});
   disks_well();

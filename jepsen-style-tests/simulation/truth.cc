@@ -400,7 +400,7 @@ void Truth::drop_holders(std::size_t node) {
     for (Acknowledged& one : key.acknowledged)
       if ((one.holders >> node & 1U) != 0 && !here.clock.contains(one.dot)) {
         one.holders &= ~(1U << node);
-        one.degraded = true;
+        one.degraded |= is_counted(node, one.reach);
       }
   }
 }

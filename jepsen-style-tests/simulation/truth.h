@@ -30,6 +30,12 @@ inline Partition partition_at_start(std::string_view key) {
                                               static_cast<unsigned char>(key[1]))};
 }
 
+// A request's level, and the node that was asked: LOCAL is local to that.
+struct Reach {
+  Level level = Level::kQuorum;
+  std::size_t node = 0;
+};
+
 class Truth {
  public:
   Truth(Violations& violations, const CoreOptions& options);
@@ -57,9 +63,9 @@ class Truth {
   // Every replica of the key holds a value, and nobody has ever deleted it, nor was anything lost.
   bool exists_for_sure(const std::string& storage_key);
   // An acknowledged write: checks that enough replicas really have it.
-  // `before`: how many of the key had been acknowledged when it was sent.
+  // `before`: how many of the key had been acknowledged when it was sent. `asked`: the node, which matters at LOCAL.
   void acknowledged(const std::string& storage_key, const WriteResult& result, Level level,
-                    Durability durability, std::size_t before = 0);
+                    Durability durability, std::size_t before = 0, std::size_t asked = 0);
   void acknowledged_number(const std::string& storage_key, std::int64_t number);
   // `wall`: of the node that was asked, not later than the answer.
   void read(const ReadItem& item, WallMs wall);
@@ -68,13 +74,13 @@ class Truth {
 
   // How many writes of the key have been acknowledged so far.
   std::size_t acknowledged_count(const std::string& storage_key) const;
-  // Of the first `count` of them, those that a read at `level` must have taken notice of: the greatest, and one that is not in
+  // Of the first `count` of them, those that a read of that reach must have taken notice of: the greatest, and one that is not in
   // `noticed`, if there is.
   struct MustSee {
     std::optional<std::pair<Hlc, Dot>> greatest;
     std::optional<Dot> missed;
   };
-  MustSee must_see(const std::string& storage_key, std::size_t count, Level level,
+  MustSee must_see(const std::string& storage_key, std::size_t count, Reach reach,
                    const Clock& noticed) const;
 
   // Some write of the key at that time or later was a delete, or may have expired: nothing is what a read may return.
@@ -138,7 +144,7 @@ class Truth {
   struct Acknowledged {
     Dot dot;
     Hlc hlc;
-    Level level;
+    Reach reach;
     Durability durability;
     std::uint32_t holders = 0;  // one bit for each node whose disk has kept it since
     bool degraded = false;      // one of them has lost it
@@ -235,7 +241,12 @@ class Truth {
       Partition partition) const;  // one bit for each node, as Acknowledged has it
   void left(std::size_t node, Partition partition);
   // Whether each write at one level is seen by every read at the other, wherever the partition is moving.
-  bool overlap(Partition partition, Level written, Level read) const;
+  bool overlap(Partition partition, Reach written, Reach read) const;
+  // How many of these replicas a request needs.
+  std::size_t needed_of(const std::vector<NodeIndex>& replicas, Reach reach) const;
+  bool is_counted(std::size_t node, Reach reach) const {
+    return reach.level != Level::kLocal || cluster_->site(node) == cluster_->site(reach.node);
+  }
   void drop_holders(std::size_t node);
   void check_request(const Delta& delta);
   std::size_t first_replica(Partition partition) const;

@@ -51,8 +51,8 @@ void Truth::check_later(const OfKey& key, Dot winner) {
   const auto place = static_cast<std::size_t>(first - key.acknowledged.begin());
   for (const Acknowledged& other : key.acknowledged)
     if (other.before > place && !other.degraded && !first->degraded && !is_winner(other) &&
-        overlap(key.partition, first->level, other.level))
-      return violate(Check::kLaterWins,
+        overlap(key.partition, first->reach, other.reach))
+      return violate(other.reach.level == Level::kLocal ? Check::kLocalOrder : Check::kLaterWins,
                      absl::StrCat(std::string(storage::user_key_of(*key.name)), " is ",
                                   *written->second.value, ", and ", to_string(other.dot),
                                   " was written after that had been acknowledged"));

@@ -44,31 +44,38 @@ void Truth::not_applied(const std::string& value) {
                          " and was answered with \"not applied\""));
 }
 
+std::size_t Truth::needed_of(const std::vector<NodeIndex>& replicas, Reach reach) const {
+  const auto counted = std::count_if(replicas.begin(), replicas.end(),
+                                     [&](NodeIndex node) { return is_counted(node.value, reach); });
+  return replicas_of(reach.level, static_cast<std::size_t>(counted));
+}
+
 void Truth::acknowledged(const std::string& storage_key, const WriteResult& result, Level level,
-                         Durability durability, std::size_t before) {
+                         Durability durability, std::size_t before, std::size_t asked) {
+  const Reach reach{level, asked};
   OfKey& key = of(storage_key);
   const Ring& ring = cluster_->ring();
-  Acknowledged one{result.dot, result.hlc, level, durability, 0, false, before, result.hlc};
+  Acknowledged one{result.dot, result.hlc, reach, durability, 0, false, before, result.hlc};
   if (!key.acknowledged.empty()) one.latest = std::max(one.latest, key.acknowledged.back().latest);
-  std::size_t had = 0;
+  std::size_t had = 0;  // of those that the level counts
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
     const Mirror& there = mirror(node, key.partition);
     const bool disk = durability == Durability::kDisk;
     if ((disk ? there.synced : there.clock).contains(result.dot)) {
-      ++had;
+      had += is_counted(node, reach) ? 1U : 0U;
       one.holders |= 1U << node;
     } else if ((disk ? there.lost_synced : there.lost).contains(result.dot)) {
-      ++had;
-      one.degraded = true;
+      had += is_counted(node, reach) ? 1U : 0U;
+      one.degraded |= is_counted(node, reach);
     }
   }
   // Whoever counted may not have heard of the latest version yet.
-  const std::size_t wanted = std::min(replicas_of(level, ring.sources(key.partition).size()),
-                                      replicas_of(level, ring.targets(key.partition).size()));
+  const std::size_t wanted = std::min(needed_of(ring.sources(key.partition), reach),
+                                      needed_of(ring.targets(key.partition), reach));
   const bool is_enough = had >= wanted && result.acks >= wanted;
   if ((!is_enough && (!cluster_->has_reformed() || cluster_->is_settled())) || result.acks > had)
-    violate(Check::kLevelHonest,
-            absl::StrCat(to_string(result.dot), " was acknowledged at ", to_string(level),
+    violate(reach.level == Level::kLocal ? Check::kLocalHonest : Check::kLevelHonest,
+            absl::StrCat(to_string(result.dot), " was acknowledged at ", to_string(reach.level),
                          durability == Durability::kDisk ? " on disk" : "", " with ", result.acks,
                          " replicas; ", had, " had it"));
   key.acknowledged.push_back(one);
@@ -128,34 +135,37 @@ Hlc Truth::greatest() const {
   return greatest;
 }
 
-bool Truth::overlap(Partition partition, Level written, Level read) const {
+bool Truth::overlap(Partition partition, Reach written, Reach read) const {
+  if (written.level == Level::kLocal && read.level == Level::kLocal)
+    return is_counted(written.node, read);
   const Ring& ring = cluster_->ring();
-  const auto does = [&](std::size_t n) {
-    return replicas_of(written, n) + replicas_of(read, n) > n;
+  const auto does = [&](const std::vector<NodeIndex>& replicas) {
+    return needed_of(replicas, written) + needed_of(replicas, read) > replicas.size();
   };
   const Move* const move = ring.move_of(partition);
-  if (move == nullptr || move->phase != Phase::kReading)
-    return does(ring.replicas(partition).size());
-  return does(ring.sources(partition).size()) && does(ring.targets(partition).size());
+  if (move == nullptr || move->phase != Phase::kReading) return does(ring.replicas(partition));
+  return does(ring.sources(partition)) && does(ring.targets(partition));
 }
 
-Truth::MustSee Truth::must_see(const std::string& storage_key, std::size_t count, Level level,
+Truth::MustSee Truth::must_see(const std::string& storage_key, std::size_t count, Reach reach,
                                const Clock& noticed) const {
   MustSee must;
   const OfKey* key = find(storage_key);
   if (key == nullptr) return must;
   const bool noticed_all =
       noticed.covers(key->acknowledged_dots);  // as mostly, and found out at once
-  const std::array<bool, 3> is_seen{overlap(key->partition, Level::kOne, level),
-                                    overlap(key->partition, Level::kQuorum, level),
-                                    overlap(key->partition, Level::kAll, level)};
+  const std::array<bool, 3> is_seen{overlap(key->partition, {Level::kOne}, reach),
+                                    overlap(key->partition, {Level::kQuorum}, reach),
+                                    overlap(key->partition, {Level::kAll}, reach)};
   const std::uint32_t holders = holders_of(key->partition);
   const Acknowledged* greatest = nullptr;
   for (std::size_t i = count; i-- > 0;) {
     const Acknowledged& one = key->acknowledged[i];
     if (noticed_all && greatest != nullptr && one.latest < greatest->hlc) break;
-    if (one.degraded || (one.holders & holders) == 0 ||
-        !is_seen.at(static_cast<std::size_t>(one.level) - 1))
+    if (one.degraded || (one.holders & holders) == 0) continue;
+    if (one.reach.level == Level::kLocal
+            ? !overlap(key->partition, one.reach, reach)
+            : !is_seen.at(static_cast<std::size_t>(one.reach.level) - 1))
       continue;
     if (greatest == nullptr ||
         std::pair(one.hlc, one.dot) > std::pair(greatest->hlc, greatest->dot))

@@ -67,6 +67,14 @@ namespace kv::sim {
   X(kForeignToken, "foreign-token", "a token of another key is refused")                          \
   X(kAnswered, "answered", "every request is answered by its deadline, once")                     \
   X(kLiveness, "liveness", "a connected majority serves QUORUM while the rest is broken")         \
+  X(kLocalHonest, "local-honest",                                                                 \
+    "an ok at LOCAL means a majority of the replicas in the region that was asked")               \
+  X(kLocalRead, "local-read",                                                                     \
+    "a read at LOCAL sees what was acknowledged at LOCAL in its region, or later")                \
+  X(kLocalOrder, "local-order",                                                                   \
+    "of two writes at LOCAL in one region that do not overlap the later one wins")                \
+  X(kLocalServed, "local-served",                                                                 \
+    "a sound region serves LOCAL, in less than a round trip to another one")                      \
   X(kBounded, "bounded",                                                                          \
     "requests and deltas under way, exchanges, pages, hedges, read repairs, dot logs and what "   \
     "is remembered keep within their limits, whoever is away")                                    \

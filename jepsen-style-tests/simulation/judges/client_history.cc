@@ -22,6 +22,7 @@ std::string policy_in(const std::string& name) {
 }
 
 history::Level plain(Level level) {
+  if (level == Level::kLocal) return history::Level::kLocal;
   return level == Level::kOne      ? history::Level::kOne
          : level == Level::kQuorum ? history::Level::kQuorum
                                    : history::Level::kAll;
@@ -80,6 +81,10 @@ ClientHistory::ClientHistory(const Plan& plan) : reforms_(plan.reforms) {
   history_.setup.replicas = plan.cluster.n;
   for (std::size_t node = 0; node < plan.cluster.shards.size(); ++node)
     history_.setup.nodes.push_back(name_of(node));
+  for (std::size_t node = 0; node < plan.cluster.regions.size(); ++node) {
+    history_.setup.regions[name_of(node)] = plan.cluster.regions[node];
+    ++history_.setup.replicas_in[plan.cluster.regions[node]];  // each node holds every key
+  }
   for (const char* policy : {"lww", "siblings", "counter"})
     history_.setup.policies[policy] = policy;
 }
