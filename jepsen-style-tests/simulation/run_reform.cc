@@ -93,7 +93,7 @@ bool Run::reform(const Action& action) {
     for (std::size_t node = 0; choice % 7 == 1 && node < cluster_.size(); ++node) {
       if (cluster_.is_up(node) || !cluster_.is_member(node) || !may_lose_disk(node)) continue;
       const bool stays = !cluster_.ring().member(index_of(node))->leaves;
-      if (stays && staying <= fewest_members()) continue;
+      if (stays && (staying <= fewest_members() || is_last_of_region(node))) continue;
       asked.kind = ClientChange::Kind::kCommit;
       asked.version = now.version;
       give_up(node, asked);
@@ -109,7 +109,7 @@ bool Run::reform(const Action& action) {
       give_up(node, asked);
     }
   } else {
-    asked.change = chosen_change(choice);
+    asked.change = fitted_to_regions(chosen_change(choice));
   }
   cluster_.change(action.node, std::move(asked));
   return true;

@@ -280,6 +280,8 @@
   X(kWatchSkipsGap, "a watcher that is too old goes on with what is still kept")                \
   X(kWatchTailUnbounded, "the commits kept for watchers in memory are not bounded")             \
   X(kLocalCountsFar, "LOCAL asks and counts replicas of other regions")                         \
+  X(kLocalNotReordered, "of two writes at LOCAL the clocks decide which is later")              \
+  X(kLocalQueriesFar, "a write at LOCAL asks other regions first")                              \
   X(kLocalReadAsksTooFew, "a read at LOCAL waits for one replica too few")                      \
   X(kReadQuorumOffByOne, "a read at QUORUM waits for one replica too few")                      \
   X(kSessionAtReplicasOnly, "a node that holds no replica of the key serves no session")        \

@@ -109,7 +109,9 @@ void Writes::execute(Step& step, Task write) {
   std::vector<NodeIndex> others;
   if (query.id.has_value() || !query.key.empty()) others = neighbours_.reachable(write.partition);
   std::erase(others, neighbours_.self);
-  neighbours_.prefer_near(others, write.level);
+  Level reach = write.level;
+  if (KV_PLANTED(kLocalQueriesFar)) reach = Level::kAll;
+  neighbours_.prefer_near(others, reach);
   if (others.empty()) return write_here(step, std::move(write));
   if (query.id.has_value()) KV_MARK(kRequestAsked);
   if (needs_floor) KV_MARK(kFloorAsked);

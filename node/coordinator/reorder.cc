@@ -100,6 +100,7 @@ bool Writes::is_in_order(Step& step, PendingReorder reorder) {
   if (it == pending_.end() || it->first.first != lost.dot) return true;
   Pending& superseded = it->second;
   if (!superseded.quorum.is_counted(reorder.node)) return true;
+  if (KV_PLANTED(kLocalNotReordered) && superseded.quorum.level() == Level::kLocal) return true;
   if (std::find(superseded.superseded_at.begin(), superseded.superseded_at.end(), reorder.node) !=
       superseded.superseded_at.end())
     return true;
