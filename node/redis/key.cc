@@ -512,6 +512,8 @@ absl::Status Key::apply(Replica& replica, Transaction& tx, HlcClock& hlc,
   if (status.ok() && new_expiry_.value_or(0) != 0 && may_return())
     status = replica.second_end(tx, hlc, database_, name_, deltas);
   if (!status.ok()) return status;
+  status = drop_other_bases(replica, tx, hlc, deltas);
+  if (!status.ok()) return status;
   status = write_some(replica, tx, hlc, deltas, parts && may_take_parts_ ? writes_at_once() : kAll);
   return status.ok() ? write_new_segments(replica, tx, hlc, deltas) : status;
 }

@@ -61,6 +61,10 @@ class Key {
   // A command that reads several large parts of a key reads each at once.
   void gather_nothing() { gathered_ = nullptr; }
 
+  // Where the command runs: region_number() of streams/stream_id.h. 0: the cluster has no regions.
+  void set_region(std::uint64_t number) { region_ = number; }
+  std::uint64_t region() const { return region_; }
+
   WallMs now() const { return now_; }
   // Whether a time, since 1970, has certainly come.
   bool is_past(std::int64_t ms) const { return ms <= now_.ms - replica_.doubt_ms(); }
@@ -211,6 +215,9 @@ class Key {
   // None: the record has another form, or is hidden.
   std::optional<storage::PlainRecord> shown_plain(std::string_view record);
   std::string_view base_bytes();  // valid until the next read
+  void choose_base();             // among several versions of the string
+  absl::Status drop_other_bases(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                std::vector<Delta>& deltas);
   std::string with_segments(Dot base, std::string set);
   std::string shown_segments();  // what their storage keys begin with
   // What the segments of other strings than the one shown add to Replica::digest.
@@ -262,6 +269,7 @@ class Key {
   Orders* const orders_;
   std::shared_ptr<KeyIndexes> indexes_;  // held, once an order was asked for
   const bool at_once_;
+  std::uint64_t region_ = 0;
   bool is_being_read_ = false;
   Gathered* gathered_ = nullptr;
   absl::Status status_;
@@ -277,6 +285,8 @@ class Key {
   bool is_cleared_ = false;
   bool may_take_parts_ = true;
   std::vector<Change> changes_;
+  std::optional<Version> chosen_base_;
+  Clock other_bases_;                                              // that it has won against
   std::vector<std::pair<std::size_t, std::string>> new_segments_;  // whose base has no dot yet
 };
 

@@ -8,6 +8,7 @@
 #include "node/base/check.h"
 #include "node/base/simulation.h"
 #include "node/replica/replica.h"
+#include "node/resolution/sums.h"
 #include "node/storage/database.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
@@ -38,6 +39,17 @@ constexpr std::uint64_t kMostUnseenOfExpired = 100;
 // key, what has expired is deleted at once.
 constexpr std::size_t kMostEnded = 50'000;
 constexpr std::size_t kMostEndings = 8;
+
+// Sums that wait in memory for their resets. Beyond so many, what was deleted of a sum returns.
+constexpr std::size_t kMostOvertaken = 20'000;
+
+// Whether the object has a later version of this sum.
+bool continues(const Object& object, const Version& sum) {
+  return std::any_of(object.versions.begin(), object.versions.end(), [&](const Version& each) {
+    return is_value(each) && each.dot.actor == sum.dot.actor &&
+           each.dot.counter > sum.dot.counter && sum_in(each).began == sum_in(sum).began;
+  });
+}
 
 enum class Standing { kHolds, kUnclear, kVoid };
 
@@ -88,6 +100,27 @@ void Ended::Delete::judge(const Object& times, const Clock& clock) {
 bool Ended::Delete::is_by(Actor actor) const {
   return std::any_of(writes.runs().begin(), writes.runs().end(),
                      [&](const Clock::Run& run) { return run.actor == actor; });
+}
+
+Hidden Ended::Delete::final_by(Actor actor) const {
+  Hidden all;
+  for (const Ending& ending : endings)
+    if (!ending.time.has_value() && ending.dot.actor == actor) all.join(ending.hidden);
+  return all;
+}
+
+void Ended::note_overtaken(const std::string& key, const Object& before, const Object& after,
+                           Actor own) {
+  if ((deletes_.empty() && !is_flushing_) || !storage::policy_of(key).adds()) return;
+  if (KV_PLANTED(kDeletedSumReturns)) return;
+  Hidden hidden;
+  if (const Delete* ended = find(storage::collection_prefix(key)); ended != nullptr)
+    hidden = ended->final_by(own);
+  if (const Flush* flush = flush_over(key); flush != nullptr) hidden.join(flush->end.final_by(own));
+  for (const Version& sum : before.versions)
+    if (is_value(sum) && hidden.seen.contains(sum.dot) && continues(after, sum) &&
+        overtaken_.size() < kMostOvertaken)
+      overtaken_.push_back({key, sum});
 }
 
 absl::Status Ended::ready(const storage::View& view) {
@@ -372,9 +405,10 @@ absl::StatusOr<std::size_t> Replica::delete_ended(Transaction& tx, HlcClock& hlc
                                                   std::size_t limit) {
   const absl::Status ready = ended_.ready(tx.view);
   if (!ready.ok()) return noted(ready);
-  if (ended_.empty() && ended_.flushes().empty()) return 0;
-  const Clock stable = state_.pruned.minus(state_.cut);
   std::size_t left = limit;
+  if (const absl::Status status = reset_overtaken(tx, hlc, left); !status.ok()) return status;
+  if (ended_.empty() && ended_.flushes().empty()) return limit - left;
+  const Clock stable = state_.pruned.minus(state_.cut);
   std::vector<std::string> to_settle;
   std::vector<std::string> done;
   for (auto& [prefix, ended] : ended_.all()) {
@@ -383,7 +417,11 @@ absl::StatusOr<std::size_t> Replica::delete_ended(Transaction& tx, HlcClock& hlc
     const std::int64_t wait_ms =
         ended.is_provisional ? kOthersSettleAfterMs : kOthersDeleteLeavesAfterMs;
     if (!is_own && tx.wall.ms < ended.at.ms + wait_ms) continue;
-    if (ended.is_provisional && !stable.covers(ended.writes)) continue;
+    if (ended.is_provisional && !stable.covers(ended.writes)) {
+      const absl::Status status = sweep_final(tx, hlc, ended, prefix, left);
+      if (!status.ok()) return status;
+      continue;
+    }
     if (!ended.after.has_value()) {
       if (const auto judged = end_of(tx.view, ended.end_key); !judged.ok()) return judged.status();
       if (awaits_writes(ended)) continue;
@@ -420,6 +458,45 @@ absl::StatusOr<std::size_t> Replica::delete_ended(Transaction& tx, HlcClock& hlc
     deletes_.push_back(*std::move(deleted));
   }
   return limit - left;
+}
+
+absl::Status Replica::reset_overtaken(Transaction& tx, HlcClock& hlc, std::size_t& left) {
+  for (auto& all = ended_.overtaken(); !all.empty() && left > 0; all.pop_back()) {
+    const auto& [key, sum] = all.back();
+    left -= std::min(left, kLeafCosts);
+    auto object = read(tx.view, key);
+    if (!object.ok()) return object.status();
+    if (!continues(*object, sum) || dots_of(*object).contains(sum.dot)) continue;
+    // A delete resets the versions that it finds, so the old one is put back for it in this batch.
+    const Traits before = traits_of(key, *object);
+    const Object stored = *object;
+    object->versions.push_back(sum);
+    sort_by_dot(object->versions);
+    save(tx.batch, key, *object, before);
+    auto reset = write(tx, hlc, {.key = key, .token = Token{Clock{sum.dot}, {}}});
+    if (!reset.ok()) {
+      save(tx.batch, key, stored, traits_of(key, *object));
+      return reset.status();
+    }
+    deletes_.push_back(*std::move(reset));
+  }
+  return absl::OkStatus();
+}
+
+// A key that expires more often than its ends become stable always has a provisional one. Its earlier
+// lives would pile up.
+absl::Status Replica::sweep_final(Transaction& tx, HlcClock& hlc, Ended::Delete& ended,
+                                  const std::string& prefix, std::size_t& left) {
+  if (ended.has_swept_final) return absl::OkStatus();
+  Ended::Delete part{.end_key = ended.end_key, .hidden = ended.final_by(state_.actor)};
+  if (!part.hidden.empty()) {
+    part.next = ended.next;
+    const absl::Status status = delete_some(tx, hlc, part, prefix, left);
+    if (!status.ok()) return status;
+  }
+  ended.has_swept_final = part.hidden.empty() || part.after.has_value();
+  ended.next = ended.has_swept_final ? "" : part.next;
+  return absl::OkStatus();
 }
 
 // What is unclear even now stays so, and then nothing is deleted: the key's times alone decide.

@@ -40,13 +40,16 @@ class Ended {
     std::optional<Ending> holding{};  // the latest provisional one that holds
     bool is_unclear = false;          // that depends on writes which have yet to arrive
 
+    // What its final writes hide has been deleted, while provisional ones wait.
+    bool has_swept_final = false;
     std::string next{};  // where deleting its leaves goes on; empty: at the first one
     // What the replica had processed when all were made.
     std::optional<Clock> after{};
 
     // Finds what is hidden. `times`: all that the key has, if it is provisional. `clock`: of the replica.
     void judge(const Object& times, const Clock& clock);
-    bool is_by(Actor actor) const;  // one of the writes
+    bool is_by(Actor actor) const;       // one of the writes
+    Hidden final_by(Actor actor) const;  // what its writes that are not provisional hide
   };
 
   // Each replica *sweeps* the database in the order of its keys: it deletes what is hidden, or waits
@@ -93,6 +96,16 @@ class Ended {
   // without a change of their leaves.
   std::uint64_t generation(std::string_view storage_key) const;
 
+  // A hidden sum that its actor has added to before it heard of the end. The new sum holds the hidden
+  // one, and is shown; so the writer of the end owes it a reset (node/resolution/sums.h).
+  struct Overtaken {
+    std::string key;
+    Version sum;
+  };
+  // A write of another replica changes the leaf. `own`: the actor of this one.
+  void note_overtaken(const std::string& key, const Object& before, const Object& after, Actor own);
+  std::vector<Overtaken>& overtaken() { return overtaken_; }
+
   void clear() { *this = Ended(partition_); }
 
  private:
@@ -105,6 +118,7 @@ class Ended {
   std::map<std::string, Delete, std::less<>> deletes_;
   std::map<std::string, Flush, std::less<>> flushes_;
   bool is_flushing_ = false;
+  std::vector<Overtaken> overtaken_;
   std::map<std::string, std::uint64_t, std::less<>> generations_;  // they outlast the flushes
 };
 

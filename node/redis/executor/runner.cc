@@ -17,6 +17,7 @@
 #include "node/redis/keyspace.h"
 #include "node/redis/names.h"
 #include "node/redis/parts.h"
+#include "node/redis/streams/stream_id.h"
 #include "node/storage/memory_engine.h"
 
 namespace kv {
@@ -177,6 +178,8 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
   const std::size_t written = deltas_.size();
   Replica& replica = replicas_.at(partition);
   redis::Key key(replica, step.tx.view, step.now.wall, database, args.at(1), &orders_, at_once);
+  if (const Ring& ring = neighbours_.ring; ring.has_regions())
+    key.set_region(redis::region_number(ring.regions(), ring.region_of(neighbours_.self)));
   if (progress != nullptr) key.gather_in(progress->gathered);
   redis::Call call{args, key, rng_, cursors_};
   RedisReply reply = command->run(call);

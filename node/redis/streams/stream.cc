@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/base/simulation.h"
 #include "node/redis/arguments.h"
 #include "node/redis/streams/stream_group.h"
 
@@ -80,7 +81,8 @@ Lines to_lines(std::string_view text) {
 std::string StreamSummary::to_text() const {
   return absl::StrCat(length.has_value() ? absl::StrCat(*length) : "?", " ", or_dash(first), " ",
                       to_string(last), " ", to_string(deleted), " ", added, " ",
-                      redis::to_text(lines), " ", redis::to_text(begins));
+                      redis::to_text(lines), " ", redis::to_text(begins),
+                      merged.is_zero() ? "" : " " + to_string(merged));
 }
 
 std::optional<StreamSummary> StreamSummary::of(std::string_view text) {
@@ -98,6 +100,7 @@ std::optional<StreamSummary> StreamSummary::of(std::string_view text) {
   summary.deleted = *deleted;
   summary.lines = to_lines(words[5]);
   summary.begins = to_lines(words[6]);
+  if (words.size() > 7) summary.merged = to_id(words[7]).value_or(StreamId{});
   return summary;
 }
 
@@ -106,6 +109,7 @@ void StreamSummary::join(const StreamSummary& other) {
   if (first.empty() || (!other.first.empty() && other.first < first)) first = other.first;
   last = std::max(last, other.last);
   deleted = std::max(deleted, other.deleted);
+  merged = std::max(merged, other.merged);
   added = std::max(added, other.added);
   redis::join(lines, other.lines);
   for (const auto& [line, id] : other.begins)
@@ -157,6 +161,7 @@ RedisReply reply_of(const std::vector<StreamEntry>& entries) {
 }
 
 std::string summary_prefix(std::string_view key) {
+  if (KV_PLANTED(kReaderNotWoken)) return storage::ordered_prefix(key, storage::kListField);
   return storage::ordered_prefix(key, storage::kStreamField) + '\1' + storage::kStreamSummary;
 }
 
@@ -171,8 +176,13 @@ Stream::Stream(Key& key) : key_(key) {
       summary_.join(*summary);
     else
       summary_ = *std::move(summary);
+    if (is_known && key.region() != 0) summary_.merged = summary_.last;
     is_known = true;
   }
+  bool is_merged = !summary_.merged.is_zero() && !summary_.first.empty() &&
+                   summary_.first < end_name(summary_.merged);
+  if (KV_PLANTED(kMergedLengthTrusted)) is_merged = false;
+  if (is_merged) summary_.length.reset();
   if (!is_known && key.type() == Type::kStream) count_anew();
   // Who has added nothing that the summary names brings one of its own.
   lacks_some_ = key.lacks_some(storage::kStreamSummary, [this](std::uint64_t writer) {
@@ -212,6 +222,8 @@ std::int64_t Stream::length() {
   if (!summary_.length.has_value())
     summary_.length = static_cast<std::int64_t>(key_.order(storage::kStreamEntries).size() +
                                                 (added_.has_value() ? 1 : 0));
+  // Of concurrent additions only one side's were counted.
+  if (key_.region() != 0) summary_.added = std::max(summary_.added, *summary_.length);
   return *summary_.length;
 }
 

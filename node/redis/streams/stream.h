@@ -4,8 +4,8 @@
 //   i, id, line             an entry: its fields and values
 //   g, group                how far a group has come, its consumers, and what they have yet to acknowledge (stream_group.h)
 //
-// The replica that adds an entry names itself in it: that is the entry's *line*. One replica adds at a time as long as all can be reached,
-// and both sides of a partition may add entries of one id: they have different names, and both stay. In one line ids ascend in the order in
+// The replica that adds an entry names itself in it: that is the entry's *line*. One replica of a region adds at a time as long as all can
+// be reached. Two may add entries of one id: they have different names, and both stay. In one line ids ascend in the order in
 // which they were added. So an id for each line says what somebody has seen, whatever arrives later.
 //
 // Whatever changes the entries writes the summary, too. If it has several versions, or its first entry is gone, then others have changed the
@@ -40,6 +40,9 @@ struct StreamSummary {
   std::int64_t added = 0;                  // entries, ever
   Lines lines{};                           // the last id that was added to each
   Lines begins{};                          // the first one
+  // Regions have added entries up to this one concurrently. A DEL may have seen some of them but not
+  // the first, so `length` is not trusted until all have gone.
+  StreamId merged{};
 
   std::string to_text() const;
   static std::optional<StreamSummary> of(std::string_view text);

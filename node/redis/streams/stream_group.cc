@@ -4,6 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "node/base/simulation.h"
 #include "node/base/wide_hash.h"
 #include "node/redis/arguments.h"
 
@@ -90,6 +91,12 @@ StreamGroup StreamGroup::make(Key& key, const std::string& name) {
   return group;
 }
 
+StreamGroup StreamGroup::of_reader(Key& key, std::string_view progress) {
+  StreamGroup group(key, "", "");
+  group.read({std::string(progress)});
+  return group;
+}
+
 void StreamGroup::remove() {
   for (const Order::Element& each : key_->order(kGroups).in(span(part_, part_ + kByDigest)))
     key_->remove_part(each.name);
@@ -101,6 +108,7 @@ void StreamGroup::read(const std::vector<std::string>& texts) {
   for (const std::string& text : texts) {
     const auto words = words_in(std::string_view(text).substr(0, text.find('\n')), ' ');
     if (words.size() < 4) continue;
+    if (KV_PLANTED(kGroupForgetsOthers) && !is_first) continue;
     const StreamId last = to_id(words[0]).value_or(StreamId{});
     const StreamId later = to_id(words[2]).value_or(StreamId{});
     Lines lines = to_lines(words[3]);
@@ -116,12 +124,13 @@ void StreamGroup::read(const std::vector<std::string>& texts) {
   }
 }
 
-std::string StreamGroup::to_text() const {
-  return with_name(absl::StrCat(to_string(last_), " ",
-                                entries_read_.has_value() ? absl::StrCat(*entries_read_) : "-", " ",
-                                to_string(later_), " ", redis::to_text(lines_)),
-                   name_);
+std::string StreamGroup::progress() const {
+  return absl::StrCat(to_string(last_), " ",
+                      entries_read_.has_value() ? absl::StrCat(*entries_read_) : "-", " ",
+                      to_string(later_), " ", redis::to_text(lines_));
 }
+
+std::string StreamGroup::to_text() const { return with_name(progress(), name_); }
 
 void StreamGroup::save() { key_->put_part(part_, to_text()); }
 
@@ -207,6 +216,7 @@ const StreamId& StreamGroup::given(const std::string& line) const {
 }
 
 bool StreamGroup::was_given(const StreamEntry& entry) const {
+  if (KV_PLANTED(kGroupSkipsLate) && entry.id <= last_) return true;
   return entry.id <= given(entry.line) || lines_.contains(early(entry));
 }
 

@@ -4,7 +4,7 @@
 //   g, group, 1, c, consumer    when that was there last
 //   g, group, 1, p, id, line    an entry that was given to a consumer, and has yet to be acknowledged
 //
-// How far it has come is an id for each line (stream.h). So it gets what the other side of a partition has added, although it has been
+// How far it has come is an id for each line (stream.h). So it gets what another region, or the other side of a partition, has added, although it has been
 // given later ids already. While an earlier entry of a line has yet to arrive, the later ones that were given are named by themselves.
 #pragma once
 
@@ -46,6 +46,9 @@ class StreamGroup {
   static std::optional<StreamGroup> find(Key& key, const std::string& name);
   static std::vector<StreamGroup> all(Key& key);
   static StreamGroup make(Key& key, const std::string& name);
+  // One that is not stored: a StreamReader keeps its progress().
+  static StreamGroup of_reader(Key& key, std::string_view progress);
+  std::string progress() const;
 
   const std::string& name() const { return name_; }
   const StreamId& last() const { return last_; }  // that it was given

@@ -4,9 +4,12 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/base/hash.h"
+#include "node/base/simulation.h"
 
 namespace kv::redis {
 namespace {
@@ -53,6 +56,31 @@ std::optional<StreamId> after(const StreamId& id) {
 std::optional<StreamId> before(const StreamId& id) {
   if (id.is_zero()) return std::nullopt;
   return id.number == 0 ? StreamId{id.ms - 1, kMostNumber} : StreamId{id.ms, id.number - 1};
+}
+
+std::uint64_t region_number(const std::vector<std::string>& regions, const std::string& region) {
+  // Above what a node without regions counts to in a millisecond.
+  constexpr std::uint64_t kLeast = kRegionNumbers / 10;
+  if (KV_PLANTED(kRegionsShareIds)) return kLeast;
+  std::set<std::uint64_t> taken;
+  const auto number_for = [&](const std::string& name) {
+    std::uint64_t number = stable_hash(name) % (kRegionNumbers - kLeast);
+    while (taken.contains(number)) number = (number + 1) % (kRegionNumbers - kLeast);
+    return number;
+  };
+  for (const std::string& name : regions)
+    if (name < region) taken.insert(number_for(name));
+  return kLeast + number_for(region);
+}
+
+std::optional<StreamId> first_after(const StreamId& last, std::uint64_t ms, std::uint64_t region) {
+  if (ms != last.ms) return ms > last.ms ? std::optional(StreamId{ms, region}) : std::nullopt;
+  const std::uint64_t step =
+      region == 0
+          ? 1
+          : 1 + (region + kRegionNumbers - 1 - last.number % kRegionNumbers) % kRegionNumbers;
+  if (last.number > kMostNumber - step) return std::nullopt;
+  return StreamId{ms, last.number + step};
 }
 
 std::optional<StreamId> to_id(std::string_view text, std::uint64_t number) {

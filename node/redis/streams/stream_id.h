@@ -33,6 +33,14 @@ inline RedisReply reply_of_count(std::size_t count) {
 std::optional<StreamId> after(const StreamId& id);  // none: it is the last one there can be
 std::optional<StreamId> before(const StreamId& id);
 
+// With regions, the numbers that XADD chooses end in the six digits of its region. They follow from
+// the region's name, so they stay when other regions come and go. `regions`: all, sorted.
+constexpr std::uint64_t kRegionNumbers = 1'000'000;
+std::uint64_t region_number(const std::vector<std::string>& regions, const std::string& region);
+// The first id after `last` that has this time and is the region's (0: there are no regions); none:
+// there is no such id.
+std::optional<StreamId> first_after(const StreamId& last, std::uint64_t ms, std::uint64_t region);
+
 // As clients write it. `number`: if it is left out.
 std::optional<StreamId> to_id(std::string_view text, std::uint64_t number = 0);
 RedisReply not_an_id();

@@ -42,7 +42,7 @@ std::optional<std::int64_t> lag(Stream& stream, const StreamGroup& group) {
   if (added == 0) return 0;
   const bool is_known = group.entries_read().has_value() && !stream.has_gap_from(group.last());
   const auto read = is_known ? group.entries_read() : stream.place_of(group.last());
-  return read.has_value() ? std::optional(added - *read) : std::nullopt;
+  return read.has_value() ? std::optional(std::max<std::int64_t>(added - *read, 0)) : std::nullopt;
 }
 
 RedisReply describe_groups(Call& call) {

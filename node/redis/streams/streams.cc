@@ -5,6 +5,8 @@
 
 #include "node/redis/commands.h"
 #include "node/redis/streams/stream.h"
+#include "node/redis/streams/stream_group.h"
+#include "node/redis/streams/stream_reader.h"
 
 namespace kv::redis {
 namespace {
@@ -141,16 +143,14 @@ RedisReply read_addition(const Args& args, Addition& addition) {
 }
 
 // Greater than all before it; none: there can be no such id.
-std::optional<StreamId> next_id(const Addition& addition, const StreamId& last, WallMs now) {
-  const auto next = after(last);
+std::optional<StreamId> next_id(const Addition& addition, const StreamId& last, const Key& key) {
   if (!addition.id.has_value()) {
-    const auto ms = static_cast<std::uint64_t>(now.ms);
-    return ms > last.ms ? std::optional(StreamId{ms, 0}) : next;
+    const std::uint64_t ms = std::max(static_cast<std::uint64_t>(key.now().ms), last.ms);
+    const auto id = first_after(last, ms, key.region());
+    return id.has_value() || ms == kMostNumber ? id : first_after(last, ms + 1, key.region());
   }
   if (addition.is_numbered) return *addition.id > last ? addition.id : std::nullopt;
-  if (addition.id->ms > last.ms) return addition.id;
-  const bool has_number = addition.id->ms == last.ms && last.number != kMostNumber;
-  return has_number ? next : std::nullopt;
+  return first_after(last, addition.id->ms, key.region());
 }
 
 RedisReply xadd(Call& call) {
@@ -167,7 +167,7 @@ RedisReply xadd(Call& call) {
   if (stream.summary().last == kLastId)
     return RedisReply::error(
         "ERR The stream has exhausted the last possible ID, unable to add more items");
-  const auto id = next_id(addition, stream.summary().last, call.key.now());
+  const auto id = next_id(addition, stream.summary().last, call.key);
   if (!id.has_value())
     return RedisReply::error(
         "ERR The ID specified in XADD is equal or smaller than the target stream top item");
@@ -281,16 +281,31 @@ RedisReply range(Call& call, bool from_end) {
 RedisReply xrange(Call& call) { return range(call, false); }
 RedisReply xrevrange(Call& call) { return range(call, true); }
 
+// For a StreamReader: what it has not been given, and then its new progress.
+RedisReply read_on(Key& key, const StreamId& id, std::string_view progress, std::size_t count) {
+  Stream stream(key);
+  StreamGroup reader = StreamGroup::of_reader(key, progress);
+  if (progress.empty()) reader.set(id, std::nullopt, stream.summary());
+  const std::vector<StreamEntry> entries = reader.next(stream, count);
+  reader.note_given(stream, entries, entries.size() < count);
+  RedisReply reply = reply_of(entries);
+  reply.items.push_back(RedisReply::of(reader.progress()));
+  return reply;
+}
+
 // After an id; $ is the last one. Null: there is nothing.
 RedisReply read_stream(Call& call) {
   if (call.key.is_other_than(Type::kStream)) return wrong_type();
-  const auto id = call.args[2] == "$" ? std::optional(kLastId) : to_id(call.args[2]);
-  const auto count = to_number(call.args[3]);
+  const std::string_view given = call.args[2];
+  const std::size_t end = given.find(kProgress);
+  const auto id = given == "$" ? std::optional(kLastId) : to_id(given.substr(0, end));
+  const std::int64_t wanted = to_number(call.args[3]).value_or(0);
+  const std::size_t count = wanted == 0 ? Key::kAll : static_cast<std::size_t>(wanted);
   if (!id.has_value()) return not_an_id();
+  if (end != std::string_view::npos) return read_on(call.key, *id, given.substr(end + 1), count);
   const auto from = after(*id);
   if (!from.has_value() || call.key.type() == Type::kNone) return {};
-  const auto entries = Stream(call.key).in(
-      *from, kLastId, count.value_or(0) == 0 ? Key::kAll : static_cast<std::size_t>(*count));
+  const auto entries = Stream(call.key).in(*from, kLastId, count);
   return entries.empty() ? RedisReply{} : reply_of(entries);
 }
 

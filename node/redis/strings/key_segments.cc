@@ -10,19 +10,45 @@
 namespace kv::redis {
 
 std::string_view Key::base_bytes() {
+  if (chosen_base_.has_value()) return *chosen_base_->value;
   const auto plain = shown_plain(record(leaf_at(register_leaf(storage::kStringField))));
   return plain.has_value() ? plain->value.value_or("") : std::string_view();
 }
 
-// Several versions are joined by each read, until a write of the whole string replaces them.
+void Key::choose_base() {
+  if (KV_PLANTED(kBasesRewritten)) return;
+  const Object all = read(register_leaf(storage::kStringField));
+  const Version* latest = latest_of(all.versions);
+  if (latest == nullptr || !latest->value.has_value()) return;
+  chosen_base_ = *latest;
+  other_bases_ = dots_of(all).minus(Clock{latest->dot});
+}
+
+// So later commands need not read them.
+absl::Status Key::drop_other_bases(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                   std::vector<Delta>& deltas) {
+  if (other_bases_.empty() || changes_.empty() || !storage::is_segment(changes_.front().leaf))
+    return absl::OkStatus();
+  auto delta = replica.write(tx, hlc,
+                             {.key = storage_key(leaf_at(register_leaf(storage::kStringField))),
+                              .token = Token{other_bases_, {}}});
+  if (!delta.ok()) return delta.status();
+  deltas.push_back(*std::move(delta));
+  return absl::OkStatus();
+}
+
+// Several versions are joined by each read, until a write of the whole string replaces them. Regions
+// would do that concurrently again and again, each time losing the changes of one. So they go on
+// with the latest version.
 std::optional<Dot> Key::segment_base() {
   if (type() != Type::kString) return std::nullopt;
   const auto plain = shown_plain(record(leaf_at(register_leaf(storage::kStringField))));
-  if (!plain.has_value()) return std::nullopt;
-  const std::string_view bytes = plain->value.value_or("");
+  if (!plain.has_value() && region_ != 0) choose_base();
+  if (!plain.has_value() && !chosen_base_.has_value()) return std::nullopt;
+  const std::string_view bytes = plain.has_value() ? plain->value.value_or("") : base_bytes();
   if (bytes.size() < storage::kLeastBaseBytes || HyperLogLog::may_be(bytes)) return std::nullopt;
   if (is_stored(leaf_at(string_place().path, PolicyKind::kCounter))) return std::nullopt;
-  return plain->dot;
+  return plain.has_value() ? plain->dot : chosen_base_->dot;
 }
 
 void Key::visit_segments(const std::string& from, const std::string& end, VisitSegment visit) {

@@ -43,6 +43,7 @@ class Database {
     wall_.ms = ms;
     replica_.set_wall_ms(ms);
   }
+  void set_region(std::uint64_t number) { region_ = number; }
   WallMs wall() const { return wall_; }
   void restart() {
     replica_.news().leaves.note_all();
@@ -218,6 +219,7 @@ class Database {
     change_counted([&](Transaction& tx) {
       Key key(*replica_.operator->(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
       key.gather_in(gathered);
+      key.set_region(region_);
       Call call{args, key, rng_, cursors_};
       reply = command.run(call);
       if (key.is_being_read()) reply.reset();
@@ -247,6 +249,7 @@ class Database {
   std::size_t turns_ = 0;
   storage::Bucket bucket_{PolicyKind::kRedis, "redis0"};
   WallMs wall_;
+  std::uint64_t region_ = 0;
   Rng rng_{1};
   ScanCursors cursors_;
   std::vector<Delta> deltas_;
