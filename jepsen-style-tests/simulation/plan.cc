@@ -400,6 +400,7 @@ std::string to_string(const Action& action) {
 Plan make_plan(std::uint64_t seed) {
   // Some, so that all others keep their meaning.
   if (seed % 100 == 98 || seed % 1000 / 50 == 13) return make_one_server_plan(seed);
+  if (seed % 1000 >= 300 && seed % 1000 < 336) return make_regions_redis_plan(seed);
   Rng rng = stream(seed, "shape");
   Plan plan;
   plan.seed = seed;
@@ -472,6 +473,7 @@ std::string describe(const Plan& plan) {
       plan.history ? "their history judged, " : "", plan.redis ? "of Redis, " : "",
       c.redis_is_single_partition ? "all keys in one partition, " : "",
       plan.one_server ? "judged as one server, " : "",
+      plan.regions_redis ? "judged by the merge table, " : "",
       plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",
       plan.regions ? absl::StrCat("in ", absl::StrJoin(c.regions, " "), ", ",
                                   c.region_delay_us / 500, " ms apart, ")

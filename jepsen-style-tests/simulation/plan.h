@@ -109,6 +109,7 @@ struct Plan {
   bool history = false;                   // whether the run is judged by what its clients saw, too
   bool redis = false;                     // whether its clients speak the commands of Redis
   bool one_server = false;           // whether Redis clients are judged against a single server
+  bool regions_redis = false;        // or against the merge table, in several regions
   std::int64_t clocks_apart_ms = 0;  // at most, in such a plan
   bool reforms = false;              // whether nodes join and leave
   bool upgrades = false;             // whether the cluster votes on the disk format meanwhile
@@ -129,7 +130,8 @@ using Weights = std::array<std::uint32_t, kKinds>;
 // A swarm (Groce et al., "Swarm Testing", ISSTA 2012): each seed switches kinds of fault and operation off at random and
 // draws every limit and timeout anew, so that rare branches become common in some seeds.
 Plan make_plan(std::uint64_t seed);
-Plan make_one_server_plan(std::uint64_t seed);  // what make_plan gives for some seeds
+Plan make_one_server_plan(std::uint64_t seed);     // what make_plan gives for some seeds
+Plan make_regions_redis_plan(std::uint64_t seed);  // and for some others
 
 // Steps of make_plan for the seeds with regions: the first before there are actions, the second after all others.
 void shape_regions(Plan& plan);

@@ -61,6 +61,9 @@ Run::Run(const Plan& plan, bool with_transcript)
   if (plan.one_server)
     one_database_.emplace(
         plan, cluster_, [this](Check check, std::string text) { violate(check, std::move(text)); });
+  if (plan.regions_redis)
+    regional_.emplace(plan, cluster_,
+                      [this](Check check, std::string text) { violate(check, std::move(text)); });
   if (plan.redis)
     redis_.emplace(cluster_, truth_,
                    [this](Check check, std::string text) { violate(check, std::move(text)); });
@@ -87,6 +90,7 @@ void Run::chaos() {
   for (Action action : plan_.actions) {
     cluster_.run_for(std::max<std::int64_t>(0, action.at_ms - now_ms()));
     if (plan_.one_server) stop_who_has_left(0);
+    if (regional_.has_value() && action.kind != Kind::kPut) regional_->before_fault(action);
     if (action.at_primary) action.node = static_cast<std::uint32_t>(one_database_->primary());
     if (static_cast<std::size_t>(action.kind) < kFirstFault) {
       start(action);
@@ -99,6 +103,7 @@ void Run::chaos() {
     check_bounds();
   }
   if (plan_.one_server) one_database_->await_answers();
+  if (regional_.has_value()) regional_->await_answers();
 }
 
 // More than half of the nodes are mended. The rest stays as it is, cut off; or worse, silent: nobody notices.
@@ -273,6 +278,7 @@ void Run::mend_and_rest() {
       truth_.not_applied(request.value);
   if (redis_.has_value()) redis_->check_at_end(truth_.lost_something());
   if (one_database_.has_value()) say([judged = one_database_->check_at_end()] { return judged; });
+  if (regional_.has_value()) say([judged = regional_->check_at_end()] { return judged; });
   if (strict_.has_value()) strict_->check_at_end();
   truth_.check_winners();
   truth_.check_numbers();
@@ -348,11 +354,13 @@ std::string Run::announce(const std::string& key, std::uint64_t number, const Cl
 
 void Run::start(const Action& action) {
   if (!cluster_.is_up(action.node)) return;
-  if (action.is_strict || redis_.has_value() || one_database_.has_value()) {
+  if (action.is_strict || redis_.has_value() || one_database_.has_value() ||
+      regional_.has_value()) {
     ++outcome_.done[static_cast<std::size_t>(action.kind)];
-    const std::string asked = action.is_strict     ? strict_->start(action)
-                              : redis_.has_value() ? redis_->start(action)
-                                                   : one_database_->start(action);
+    const std::string asked = action.is_strict        ? strict_->start(action)
+                              : redis_.has_value()    ? redis_->start(action)
+                              : regional_.has_value() ? regional_->start(action)
+                                                      : one_database_->start(action);
     return say([&] { return absl::StrCat("n", action.node + 1, " ", asked); });
   }
   const auto& [name, place] = keys_[action.key];
@@ -485,8 +493,9 @@ bool Run::on_reply(const ClientReply& reply) {
     return true;
   }
   if (const auto* command = std::get_if<ClientCommandReply>(&reply); command != nullptr) {
-    const std::string told =
-        redis_.has_value() ? redis_->answered(*command) : one_database_->answered(*command);
+    const std::string told = redis_.has_value()      ? redis_->answered(*command)
+                             : regional_.has_value() ? regional_->answered(*command)
+                                                     : one_database_->answered(*command);
     say([&] { return absl::StrCat("  ", told); });
     return !told.empty();
   }

@@ -19,6 +19,7 @@
 #include "jepsen-style-tests/simulation/judges/client_session.h"
 #include "jepsen-style-tests/simulation/judges/one_database.h"
 #include "jepsen-style-tests/simulation/judges/redis_clients.h"
+#include "jepsen-style-tests/simulation/judges/region_clients.h"
 #include "jepsen-style-tests/simulation/judges/strict_clients.h"
 #include "jepsen-style-tests/simulation/plan.h"
 #include "jepsen-style-tests/simulation/truth.h"
@@ -221,6 +222,7 @@ class Run final : private Observer {
   std::optional<ClientHistory> history_;     // if the plan wants it
   std::optional<RedisClients> redis_;        // likewise
   std::optional<OneDatabase> one_database_;  // likewise
+  std::optional<RegionClients> regional_;    // likewise
   std::optional<StrictClients> strict_;      // likewise
   std::map<std::uint64_t, Operation> pending_;
   std::map<std::uint64_t, Request> requests_;         // by Action::request

@@ -102,6 +102,17 @@ namespace kv::sim {
     "told")                                                                                       \
   X(kOnlySlow, "only-slow",                                                                       \
     "a slow node slows Redis clients down; a command fails only if a node goes or is cut off")    \
+  X(kMergeTable, "merge-table",                                                                   \
+    "what Redis clients of several regions read is what the merge table makes of all writes")     \
+  X(kOneRegion, "one-region",                                                                     \
+    "a region executes its own commands, and pops an element, grants a lock and delivers an "     \
+    "entry once")                                                                                 \
+  X(kWholeTransactions, "whole-transactions",                                                     \
+    "while the links keep up, no region shows a part of a transaction or script")                 \
+  X(kStreamIds, "stream-ids", "two regions never give out the same id in a stream")               \
+  X(kDelivered, "delivered",                                                                      \
+    "a consumer group gets every entry of every region, and an XREAD loop gets each once")        \
+  X(kWoken, "woken", "a blocked reader of a stream wakes for an entry of any region")             \
   X(kStrictOrder, "strict-order",                                                                 \
     "all answers about a strict key have one order that fits their times")                        \
   X(kFenceGrows, "fence-grows",                                                                   \

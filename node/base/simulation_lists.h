@@ -348,6 +348,13 @@
   X(kPrimaryNotAwaited, "a write that the primary does not answer soon is executed locally")    \
   X(kPipelineOvertakes, "the commands of a connection overtake each other")                     \
   X(kPartsHoldNothing, "other commands come between the parts of one")                          \
+  X(kRegionsShareIds, "all regions number the entries of streams alike")                        \
+  X(kGroupSkipsLate, "a consumer is not given entries below its last id")                       \
+  X(kGroupForgetsOthers, "of concurrent versions of a consumer group only one counts")          \
+  X(kMergedLengthTrusted, "the length of a stream is trusted after a concurrent delete")        \
+  X(kReaderNotWoken, "a blocked reader of a stream sleeps through a write")                     \
+  X(kBasesRewritten, "each region rewrites a large string that two have set")                   \
+  X(kDeletedSumReturns, "a number of a large deleted key returns with a concurrent addition")   \
   X(kTwoDecide, "new replicas decide conditions while old ones still do")                       \
   X(kLostSideWins, "a node takes a later version that has not come through its recovery")       \
   X(kMajorityYields, "a majority follows a few nodes that have given it up")                    \

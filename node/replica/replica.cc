@@ -317,6 +317,7 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object));
     lost_.reset();
     file_orphans(tx, delta.key, *mine, false);
+    ended_.note_overtaken(delta.key, *mine, object, state_.actor);
     const bool is_shown = !was_hidden || !is_hidden(delta.key, object);
     save(tx.batch, delta.key, std::move(object), before, is_shown);
     if (storage::is_end(delta.key)) end_of(tx.view, delta.key).IgnoreError();
@@ -442,6 +443,7 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (announced && !values_differ) KV_MARK(kAnnouncedUnchanged);
   if (mine != before || announced) {
     file_orphans(tx, item.key, before, false);
+    ended_.note_overtaken(item.key, before, mine, state_.actor);
     const bool is_shown = !is_hidden(item.key, before) || !is_hidden(item.key, mine);
     save(tx.batch, item.key, std::move(mine), traits_of(item.key, before), is_shown);
     if (storage::is_end(item.key)) end_of(tx.view, item.key).IgnoreError();

@@ -560,6 +560,9 @@ class Replica {
                             std::size_t& left);
   // Of the key that the leaf belongs to, judged as things are now; or null.
   absl::StatusOr<Ended::Delete*> end_of(const storage::View& view, std::string_view leaf) const;
+  absl::Status reset_overtaken(Transaction& tx, HlcClock& hlc, std::size_t& left);
+  absl::Status sweep_final(Transaction& tx, HlcClock& hlc, Ended::Delete& ended,
+                           const std::string& prefix, std::size_t& left);
   absl::Status settle_end(Transaction& tx, HlcClock& hlc, const std::string& end_key);
   // The leaf without what is hidden.
   absl::StatusOr<Object> read_shown(const storage::View& view, const std::string& leaf) const;

@@ -264,6 +264,9 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
   }
 
  private:
+  static constexpr std::int64_t kSoonestAgainMs = 4;
+  static constexpr std::int64_t kLongestAgainMs = 4096;
+
   void finish(RedisReply reply) {
     if (!queue_.empty()) blocked_.access.queues.leave(queue_, this);
     done_(reply.is_null() ? redis::no_array() : std::move(reply));
@@ -278,7 +281,13 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
 
   void resume() {
     if (blocked_.is_over()) return finish({});
-    const Instant until = blocked_.next_look();
+    Instant until = blocked_.next_look();
+    // This replica may get a write of another region before the primary does, which answers the
+    // tries. So a change is followed by more tries, ever more rarely.
+    if (blocked_.access.nodes.ring.has_regions()) {
+      until = std::min(until, after_ms(monotonic_now(), again_ms_));
+      again_ms_ = std::min(4 * again_ms_, kLongestAgainMs);
+    }
     // The first change and the answer that there is nothing: the second of them goes on.
     const auto has_changed = std::make_shared<std::atomic<bool>>(false);
     const auto has_met = std::make_shared<std::atomic<bool>>(false);
@@ -288,6 +297,8 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
           [me = shared_from_this(), has_changed, has_met](const RedisReply& reply) {
             if (has_changed->exchange(true)) return;
             me->is_known_ = !reply.is_null();
+            if (reply.kind == RedisReply::Kind::kNumber && reply.number == 1)
+              me->again_ms_ = kSoonestAgainMs;
             if (has_met->exchange(true)) me->resume_soon();
           });
     look(has_met);
@@ -341,18 +352,26 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
   const bool is_group_;
   const std::string queue_;  // empty: it waits for nobody
   const Done done_;
+  std::atomic<std::int64_t> again_ms_{kSoonestAgainMs};
   std::atomic<bool> is_known_{true};
   std::atomic<bool> has_turn_{false};  // or needs none any more
 };
 
 }  // namespace
 
+void RedisClient::read_streams(const Args& args, const Done& done) {
+  if (args[0] != "XREAD" || is_strict_ || !access_.nodes.ring.has_regions())
+    return multi_key(args, done);
+  multi_key(stream_reader_.ask(database_, args),
+            [this, done](RedisReply reply) { done(stream_reader_.take(std::move(reply))); });
+}
+
 void RedisClient::block(const Args& args, const Done& done) {
   if (is_executing_) return multi_key(args, done);  // nothing waits in a transaction
   redis::Waiting waiting;
   if (RedisReply error = redis::read_waiting(args, waiting); error.is_error())
     return done(std::move(error));
-  if (!waiting.waits) return multi_key(args, done);
+  if (!waiting.waits) return read_streams(args, done);
   const Instant until =
       waiting.seconds == 0
           ? kNever
@@ -381,7 +400,7 @@ void RedisClient::block(const Args& args, const Done& done) {
         [this, answer, waiting, blocked](const Args& again, RedisReply error) {
           if (error.is_error()) return answer(std::move(error));
           const auto read = [this, again](std::optional<std::size_t>, const Done& tried) {
-            multi_key(again, tried);
+            read_streams(again, tried);
           };
           std::make_shared<BlockedReader>(blocked(waiting.keys, read), waiting, answer)
               ->start(again != waiting.again);

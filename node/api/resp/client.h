@@ -25,6 +25,7 @@
 #include "node/api/resp/subscribers.h"
 #include "node/base/mutex.h"
 #include "node/redis/commands.h"
+#include "node/redis/streams/stream_reader.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/memory/budget.h"
 #include "node/runtime/tls/origin.h"
@@ -259,7 +260,8 @@ class RedisClient {
   void copy(const Args& args, const Done& done);
   void move(const Args& args, const Done& done);
   void block(const Args& args, const Done& done);  // BLPOP and the like (blocking_commands.cc)
-  void wait(const Args& args, const Done& done);   // for other replicas, or for disks
+  void read_streams(const Args& args, const Done& done);  // one try of XREAD or XREADGROUP
+  void wait(const Args& args, const Done& done);          // for other replicas, or for disks
 
   // About all keys (keyspace_commands.cc).
   void scan(const Args& args, const Done& done);
@@ -292,6 +294,7 @@ class RedisClient {
   bool is_queue_broken_ = false;                  // it holds a command that cannot be
   std::atomic<bool> is_executing_{false};         // what was queued
   std::vector<Watched> watched_;                  // by WATCH
+  redis::StreamReader stream_reader_;
   std::size_t queued_bytes_ = 0;
   std::size_t watched_bytes_ = 0;
   std::size_t published_bytes_ = 0;  // since it last waited for the shard
