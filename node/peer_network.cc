@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/grpc/peer/session.h"
 #include "node/api/peer/limits.h"
+#include "node/api/peer/send_queues.h"
 #include "node/core/identity.h"
 #include "node/messages/frames.h"
 #include "node/messages/message_codec.h"
@@ -47,7 +48,8 @@ PeerNetwork::PeerNetwork(const ServerOptions& options, const PeerIdentity& ident
           [this](const std::string& id) { return addresses_.peer_to_try(id); },
           LivenessOptions{options.config.replication.heartbeat_interval_ms,
                           options.config.replication.failure_timeout_ms},
-          link_handlers(handlers.on_link_change), open_over_grpc, &setup),
+          link_handlers(handlers.on_link_change), open_over_grpc, &setup,
+          std::make_shared<SendQueues>(memory_plan(options.config).max_peer_queue_bytes())),
       gate_(identity, rings.shown()),
       older_peers_(gate_, std::bind_front(&PeerNetwork::receive, this)),
       overview_service_(handlers.collect_overview),
@@ -55,7 +57,8 @@ PeerNetwork::PeerNetwork(const ServerOptions& options, const PeerIdentity& ident
                 {std::bind_front(&PeerNetwork::receive, this),
                  [this](int socket) { grpc_listener_.accept(socket); },
                  std::bind_front(&PeerNetwork::handle_hello, this),
-                 [&shards] { return is_any_hung(shards); }},
+                 [&shards] { return is_any_hung(shards); },
+                 std::bind_front(&PeerLinks::note_received, &links_)},
                 &setup) {
   if (!told_by.node.empty()) addresses_.note(told_by);
 }
@@ -159,6 +162,9 @@ std::vector<StatusReport::Link> PeerNetwork::links() const {
   for (const LinkStatus& link : links_.status()) {
     all.push_back({link.alive, link.is_tls, link.unreachable_ms});
     if (link.wall.has_value()) all.back().clock_skew_ms = offset_ms(*link.wall, kv::now());
+    all.back().round_trip_us = link.round_trip_us;
+    all.back().bytes_sent = link.bytes_sent;
+    all.back().bytes_received = link.bytes_received;
   }
   return all;
 }

@@ -37,6 +37,7 @@ constexpr std::int64_t kErasedUs = 5'000;
 // What a damaged replica still takes notice of: what others have, and what they ask for.
 bool helps_others(const Message& message) {
   return std::holds_alternative<Ack>(message.body) || std::holds_alternative<Probe>(message.body) ||
+         std::holds_alternative<Statement>(message.body) ||
          std::holds_alternative<SyncRequest>(message.body);
 }
 
@@ -154,10 +155,10 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
     const absl::Status kept = committed.ok() ? engine_.sync() : committed;
     if (!kept.ok()) return kept;
   }
-  replication_.emplace(options_.replication, replicas_, Rng(rng_.next()));
+  replication_.emplace(options_.replication, ring_, neighbours_.self, replicas_, Rng(rng_.next()));
   Effects none;
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
-  replication_->follow(before_all, ring_, std::vector<bool>(ring_.nodes().size()));
+  replication_->follow(before_all, std::vector<bool>(ring_.nodes().size()));
   if (options_.shard != 0 || !options_.votes) return absl::OkStatus();
   membership_.emplace(neighbours_, options_.configured, options_.format, Rng(Rng(rng_).next() ^ 1));
   return membership_->recover(engine_, is_empty || !is_same_disk);
@@ -244,8 +245,7 @@ void Core::on_repair(Step& step, Partition partition, const Repair& repair) {
 }
 
 void Core::push_writes(Step& step) {
-  for (const auto& [partition, delta] : std::exchange(step.outbox.pushes, {}))
-    replication_->push(step, partition, delta);
+  replication_->push(step, std::exchange(step.outbox.pushes, {}));
   for (Envelope& envelope : std::exchange(step.outbox.messages, {}))
     step.effects.messages.push_back(std::move(envelope));
 }
@@ -280,8 +280,11 @@ bool Core::has_space_for(const Message& message, Instant now) const {
 }
 
 void Core::take(Step& step, NodeIndex from, Message& message) {
+  const auto* const group = std::get_if<Group>(&message.body);
+  if (group != nullptr && group->to_pass_on)
+    replication_->pass_on(step, from, message.partition, *group);
   // On a disk that is nearly full, each write is taken or left out by itself.
-  if (const auto* group = std::get_if<Group>(&message.body); group != nullptr && is_low_on_disk_) {
+  if (group != nullptr && is_low_on_disk_) {
     for (Delta& delta : deltas_in(*group)) {
       Message single{message.partition, std::move(delta), message.version};
       take(step, from, single);
@@ -347,7 +350,8 @@ absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& repli
   }
   if (auto* ack = std::get_if<Ack>(&message.body)) {
     replica.note_acknowledged(from, ack->dots, ack->durable);
-    replication_->on_acknowledged(step, from, replica, ack->dots);
+    replication_->on_acknowledged(step, from, replica, ack->dots,
+                                  !ack->is_repeated && !ack->durable);
     writes_.on_acknowledged(step, from, replica.partition(), *ack);
     commands_.on_confirmed(step, from, replica.partition(), ack->dots, ack->durable);
     return absl::OkStatus();
@@ -357,6 +361,12 @@ absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& repli
     replication_->on_probe(step, from, replica, *probe, message.version);
     const bool is_equal = probe->applied == replica.clock().digest();
     confirm_known(step, from, replica, is_equal ? replica.clock() : Clock{});
+    return absl::OkStatus();
+  }
+  if (auto* statement = std::get_if<Statement>(&message.body)) {
+    guard_actor(step, replica, statement->applied);
+    replication_->on_statement(step, from, replica, *statement, message.version);
+    confirm_known(step, from, replica, statement->applied);
     return absl::OkStatus();
   }
   if (auto* request = std::get_if<SyncRequest>(&message.body)) {
@@ -373,7 +383,7 @@ absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& repli
   auto* page = std::get_if<SyncPage>(&message.body);
   KV_CHECK(page != nullptr, "every kind of message is handled");
   guard_actor(step, replica, page->applied);
-  if (page->more || page->full) commands_.on_page(replica.partition());
+  if (page->more || page->full || page->is_part) commands_.on_page(replica.partition());
   const absl::Status status =
       replication_->on_sync_page(step, from, replica, *page, message.version);
   confirm_known(step, from, replica, page->applied);
@@ -529,10 +539,13 @@ void Core::decide_sync(Step& step) {
   step.effects.sync = true;
 }
 
+std::uint64_t Core::max_log_entries(Partition partition) const {
+  const std::uint64_t shares = options_.of_databases.contains(partition) ? ring_.partitions() : 1;
+  return shares * options_.max_log_entries;
+}
+
 std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
   std::size_t most = 0;
-  const std::uint64_t shares =
-      options_.of_databases.contains(replica.partition()) ? ring_.partitions() : 1;
   const auto note = [&](const absl::Status& status, std::size_t entries = 0) {
     most = std::max(most, entries);
     if (!status.ok())
@@ -554,7 +567,7 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
              Quorum(ring_, replica.partition(), Level::kQuorum), neighbours_.self};
   for (const absl::StatusOr<std::size_t>& done :
        {replica.prune_log(step.tx, step.now.wall, limit),
-        replica.cut_log(step.tx, neighbours_.up, shares * options_.max_log_entries, limit),
+        replica.cut_log(step.tx, neighbours_.up, max_log_entries(replica.partition()), limit),
         strict_.can_expire_more() ? replica.drop_due(step.tx, step.now.wall, limit, agreed)
                                   : absl::StatusOr<std::size_t>(0),
         is_skewed(step.now) ? absl::StatusOr<std::size_t>(0)
@@ -562,8 +575,10 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
         delete_ended(), replica.delete_orphans(step.tx, hlc_, limit),
         replica.drop_requests(step.tx, step.now.wall, options_.requests, limit)})
     note(done.status(), done.ok() ? *done : 0);
-  for (const Delta& delta : replica.take_deletes())
-    replication_->push(step, replica.partition(), delta);
+  std::vector<Replication::Push> deletes;
+  for (Delta& delta : replica.take_deletes())
+    deletes.emplace_back(replica.partition(), std::move(delta));
+  replication_->push(step, deletes);
   note(replica.strip_contexts(step.tx, hlc_, limit));
   note(replica.trim_conflicts(step.tx, limit));
   return most;
@@ -600,6 +615,7 @@ bool Core::maintain(Step& step) {
   keep_up(step);
   if (!is_time) return false;
   replication_->set_busy(std::exchange(served_, 0) >= kManyServed);
+  replication_->maintain(step);
   note_debts(step.now.mono);
   strict_.maintain(step.now.mono);
   tell_clock(step);
@@ -739,6 +755,30 @@ absl::StatusOr<std::vector<NotedConflict>> Core::conflicts() const {
   return all;
 }
 
+RegionStatus Core::region_status(std::size_t region, Instant now) const {
+  constexpr double kLeastWritesPerS = 0.01;
+  RegionStatus status;
+  for (const auto& [partition, replica] : replicas_) {
+    bool is_held = false;
+    bool is_owed = true;  // a full transfer, to each of its replicas
+    for (const auto& [peer, known] : replica.peers()) {
+      if (ring_.region_of(peer) != ring_.regions()[region]) continue;
+      is_held = true;
+      is_owed &= replica.owes_transfer(peer);
+    }
+    if (!is_held) continue;
+    RegionStatus here{replication_->lag_ms(replica, region, now)};
+    const std::uint64_t most = max_log_entries(partition);
+    const auto room = static_cast<double>(most - std::min(most, replica.logged().count()));
+    if (is_owed)
+      here.full_transfer_in_ms = 0;
+    else if (const double rate = replication_->writes_per_s(partition); rate >= kLeastWritesPerS)
+      here.full_transfer_in_ms = static_cast<std::int64_t>(std::min(room / rate * 1000, 1e15));
+    status.join(here);
+  }
+  return status;
+}
+
 CoreStatus Core::status(Now now) const {
   CoreStatus status;
   status.peers.resize(ring_.nodes().size());
@@ -761,6 +801,9 @@ CoreStatus Core::status(Now now) const {
   for (std::size_t i = 0; i < status.peers.size(); ++i) status.peers[i].up = neighbours_.up[i];
   for (const auto& [peer, debt] : debts_)
     status.peers[peer.value].debt_age_ms = elapsed_us(debt.since, now.mono) / 1000;
+  for (std::size_t i = 0; ring_.has_regions() && i < ring_.regions().size(); ++i)
+    if (ring_.regions()[i] != ring_.region_of(neighbours_.self))
+      status.regions[ring_.regions()[i]] = region_status(i, now.mono);
   status.replicas_discarded = discarded_;
   status.key_cache_bytes = residents_.bytes();
   status.max_key_cache_bytes = options_.resident_bytes;

@@ -267,6 +267,8 @@ class Core {
   void decide_sync(Step& step);
   bool maintain(Step& step);  // false: it is not time yet
   void note_debts(Instant now);
+  RegionStatus region_status(std::size_t region, Instant now) const;
+  std::uint64_t max_log_entries(Partition partition) const;
   void tell_damage(Step& step);
   void tell_clock(Step& step);
   void discard_damaged(Step& step);

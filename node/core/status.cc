@@ -4,6 +4,13 @@
 
 namespace kv {
 
+void RegionStatus::join(const RegionStatus& other) {
+  lag_ms = std::max(lag_ms, other.lag_ms);
+  if (other.full_transfer_in_ms.has_value())
+    full_transfer_in_ms =
+        std::min(full_transfer_in_ms.value_or(INT64_MAX), *other.full_transfer_in_ms);
+}
+
 CoreStatus sum_of(const std::vector<CoreStatus>& shards) {
   if (shards.empty()) return {};
   CoreStatus sum = shards.front();
@@ -20,6 +27,7 @@ CoreStatus sum_of(const std::vector<CoreStatus>& shards) {
       database.evicted_keys += part.evicted_keys;
       database.rejected_commands += part.rejected_commands;
     }
+    for (const auto& [name, region] : one->regions) sum.regions[name].join(region);
     sum.skewed |= one->skewed;
     // A shard may know of a later version of the topology, with more nodes.
     sum.peers.resize(std::max(sum.peers.size(), one->peers.size()));

@@ -28,6 +28,8 @@ struct PeerStatus : PeerCounters {
 struct RegionStatus {
   std::int64_t lag_ms = 0;
   std::optional<std::int64_t> full_transfer_in_ms{};  // none: nothing is written
+
+  void join(const RegionStatus& other);  // takes the worse of each
 };
 
 // clang-format off

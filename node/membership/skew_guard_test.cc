@@ -46,6 +46,21 @@ TEST(SkewGuard, AMajorityThatIsFurtherOffThanTheLimitIsNeeded) {
   EXPECT_FALSE(hearing({ahead(9000), ahead(-9000), ahead(0), ahead(1)}).is_off(at(0)));
 }
 
+// 75 ms each way, and a queue in one direction.
+TEST(SkewGuard, ALongOrFullLinkCondemnsNobodyAndHidesNoWrongClock) {
+  for (const std::int64_t queued_ms : {0, 300, 1500}) {
+    for (const std::int64_t on_way_there_ms : {std::int64_t{0}, queued_ms}) {
+      PeerWall far;
+      far.add(at(0).mono, at(150 + queued_ms).mono, at(75 + on_way_there_ms).wall);
+      const SkewGuard guard = hearing({*far.bounds(), *far.bounds(), *far.bounds()}, at(2000));
+      EXPECT_FALSE(guard.is_off(at(2000)));
+      EXPECT_FALSE(guard.seems_off(kA, at(2000)));
+      for (const std::int64_t sign : {-1, 1})
+        EXPECT_TRUE(guard.is_off(at(2000, sign * (kLimitMs + 80 + queued_ms))));
+    }
+  }
+}
+
 TEST(SkewGuard, OfTwoNodesNeitherIsOffAndALoneOneNeverIs) {
   EXPECT_FALSE(hearing({ahead(1'000'000)}).is_off(at(0)));
   EXPECT_EQ(hearing({ahead(1'000'000)}).skew_ms(at(0)), 0);

@@ -19,6 +19,9 @@
 
 namespace kv {
 
+// A replica takes a group in one step. Its last write may exceed this, or its last command.
+constexpr std::size_t kGroupBytes = 64 << 10;
+
 // A Delta as a group holds it. The views are of the group.
 struct GroupWrite {
   Replaces replaces = Replaces::kUnknown;

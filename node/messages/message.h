@@ -47,6 +47,8 @@ struct Delta {
   Replaces replaces = Replaces::kUnknown;
   std::uint64_t state = 0;  // of its replica before it; one in the same state may copy it
   KeyTime replaced_time{};  // of the version that it replaces
+  // Not sent. Its client waits for other regions, so no replica there is to wait for a relay.
+  bool goes_to_all = false;
   bool operator==(const Delta&) const = default;
 };
 
@@ -56,7 +58,8 @@ struct Group {
   bool wants_durable = false;  // as in Delta, like the next two
   bool answered = false;
   bool is_bulk = false;
-  bool has_next = false;  // of the last one
+  bool has_next = false;    // of the last one
+  bool to_pass_on = false;  // by the receiver, to the other replicas of its region
   bool operator==(const Group&) const = default;
 };
 
@@ -241,7 +244,23 @@ struct Probe {
   bool lost_data = false;              // and its node had data that it had to put aside
   bool knows_provisional_ends = true;  // node/replica/ended.h
   bool takes_groups = false;
+  // From a region's gateway to its other replicas (node/replication/far_repair.cc).
+  bool is_fetching = false;             // from another region: the receiver need not
+  std::vector<std::int64_t> lags_ms{};  // of each region, as in Ring::regions(); -1: not known
   bool operator==(const Probe&) const = default;
+};
+
+// "These are my clocks." Between regions, where digests would differ by what is under way.
+struct Statement {
+  Clock applied;
+  Clock durable;
+  bool unfit = false;  // as in SyncRequest, like the next two
+  bool rebuilding = false;
+  bool lost_data = false;
+  bool is_urgent = false;      // a client waits: what is lacking is to be fetched soon
+  std::uint64_t question = 0;  // not 0: the receiver is to answer with its own
+  std::uint64_t answer = 0;    // to that question
+  bool operator==(const Statement&) const = default;
 };
 
 // "Send me what I lack."
@@ -254,6 +273,8 @@ struct SyncRequest {
   bool unfit = false;         // as in Probe
   bool rebuilding = false;    // it is not damaged: it has all that its clocks name
   bool lost_data = false;     // likewise
+  Clock only{};  // not empty: send these dots. Such a request states nothing, and is not `full`
+  std::uint32_t extra_pages = 0;  // `full`: the page may be larger by so many usual ones
   bool operator==(const SyncRequest&) const = default;
 };
 
@@ -274,6 +295,7 @@ struct SyncPage {
   bool busy = false;       // the sender has clients to serve: the next page can wait
   // Behind the last keys of a full transfer: writes that their clients may send again.
   std::vector<storage::RequestRecord> requests{};
+  bool is_part = false;  // answers SyncRequest::only; `durable` is empty
   bool operator==(const SyncPage&) const = default;
 };
 
@@ -503,7 +525,7 @@ struct Message {
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
                TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
                RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage,
-               Group>
+               Group, Statement>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
   // first (Core::is_early).
@@ -531,6 +553,7 @@ inline bool is_routed(const Message& message) {
 
 inline bool is_anti_entropy(const Message& message) {
   return std::holds_alternative<Probe>(message.body) ||
+         std::holds_alternative<Statement>(message.body) ||
          std::holds_alternative<SyncRequest>(message.body) ||
          std::holds_alternative<SyncPage>(message.body);
 }

@@ -54,6 +54,7 @@ void encode(const Group& group, Record& out) {
   record->set_answered(group.answered);
   record->set_bulk(group.is_bulk);
   record->set_has_next(group.has_next);
+  record->set_pass_on(group.to_pass_on);
 }
 
 void encode(const Ack& ack, Record& out) {
@@ -218,6 +219,20 @@ void encode(const Probe& probe, Record& out) {
   out.mutable_probe()->set_lost_data(probe.lost_data);
   out.mutable_probe()->set_knows_provisional_ends(probe.knows_provisional_ends);
   out.mutable_probe()->set_takes_groups(probe.takes_groups);
+  out.mutable_probe()->set_fetching(probe.is_fetching);
+  for (const std::int64_t lag_ms : probe.lags_ms) out.mutable_probe()->add_lags_ms(lag_ms);
+}
+
+void encode(const Statement& statement, Record& out) {
+  auto* record = out.mutable_statement();
+  encode_clock(statement.applied, record->mutable_applied());
+  encode_clock(statement.durable, record->mutable_durable());
+  record->set_unfit(statement.unfit);
+  record->set_rebuilding(statement.rebuilding);
+  record->set_lost_data(statement.lost_data);
+  record->set_urgent(statement.is_urgent);
+  record->set_question(statement.question);
+  record->set_answer(statement.answer);
 }
 
 void encode(const SyncRequest& request, Record& out) {
@@ -230,6 +245,8 @@ void encode(const SyncRequest& request, Record& out) {
   record->set_unfit(request.unfit);
   record->set_rebuilding(request.rebuilding);
   record->set_lost_data(request.lost_data);
+  if (!request.only.empty()) encode_clock(request.only, record->mutable_only());
+  record->set_extra_pages(request.extra_pages);
 }
 
 void encode(const SyncPage& page, Record& out) {
@@ -243,6 +260,7 @@ void encode(const SyncPage& page, Record& out) {
   record->set_after(page.after);
   record->set_last(page.last);
   record->set_request(page.request);
+  record->set_part(page.is_part);
   record->set_floor(page.floor.bits);
   record->set_unfit(page.unfit);
   record->set_lost_data(page.lost_data);
@@ -459,8 +477,8 @@ Delta decode(Reader& in, const Record::Delta& record) {
 }
 
 Group decode(Reader& in, const Record::Group& record) {
-  Group group{record.writes(), record.wants_durable(), record.answered(), record.bulk(),
-              record.has_next()};
+  Group group{record.writes(), record.wants_durable(), record.answered(),
+              record.bulk(),   record.has_next(),      record.pass_on()};
   if (const absl::Status checked = check_writes(group); !checked.ok())
     in.require(false, std::string(checked.message()));
   return group;
@@ -566,16 +584,32 @@ WriteAnswer decode(Reader& in, const Record::WriteAnswer& record) {
   return {record.request(), record.known(), in.hlc(record.after()), in.clock(record.versions())};
 }
 
-Probe decode(Reader&, const Record::Probe& record) {
+Probe decode(Reader& in, const Record::Probe& record) {
+  for (const std::int64_t lag_ms : record.lags_ms())
+    in.require(lag_ms >= -1 && lag_ms <= kMaxExpiresMs, "probe: a lag is out of range");
   return {record.applied(),
           record.durable(),
           record.unfit(),
           record.lost_data(),
           record.knows_provisional_ends(),
-          record.takes_groups()};
+          record.takes_groups(),
+          record.fetching(),
+          {record.lags_ms().begin(), record.lags_ms().end()}};
+}
+
+Statement decode(Reader& in, const Record::Statement& record) {
+  return {in.clock(record.applied()),
+          in.clock(record.durable()),
+          record.unfit(),
+          record.rebuilding(),
+          record.lost_data(),
+          record.urgent(),
+          record.question(),
+          record.answer()};
 }
 
 SyncRequest decode(Reader& in, const Record::SyncRequest& record) {
+  in.require(!record.full() || !record.has_only(), "sync: a full transfer names no dots");
   return {in.clock(record.applied()),
           in.clock(record.durable()),
           record.full(),
@@ -583,7 +617,9 @@ SyncRequest decode(Reader& in, const Record::SyncRequest& record) {
           record.request(),
           record.unfit(),
           record.rebuilding(),
-          record.lost_data()};
+          record.lost_data(),
+          in.clock(record.only()),
+          record.extra_pages()};
 }
 
 SyncPage decode(Reader& in, const Record::SyncPage& record) {
@@ -601,6 +637,7 @@ SyncPage decode(Reader& in, const Record::SyncPage& record) {
   page.unfit = record.unfit();
   page.lost_data = record.lost_data();
   page.busy = record.busy();
+  page.is_part = record.part();
   for (const auto& request : record.requests()) page.requests.push_back(in.request(request));
   in.require(!page.full || page.more == !page.last.empty(), "sync: the last page ends at the end");
   return page;
@@ -737,6 +774,8 @@ void decode_body(Reader& in, const Record& record, Message& out) {
     out.body = decode(in, record.delta());
   else if (record.has_group())
     out.body = decode(in, record.group());
+  else if (record.has_statement())
+    out.body = decode(in, record.statement());
   else if (record.has_ack())
     out.body = decode(in, record.ack());
   else if (record.has_read_request())

@@ -130,6 +130,7 @@ SyncPage any_page() {
   page.floor = any_hlc();
   page.unfit = coin();
   page.lost_data = coin();
+  page.is_part = coin();
   if (!page.full || page.more) page.last = *rc::gen::nonEmpty(rc::gen::arbitrary<std::string>());
   return page;
 }
@@ -203,8 +204,14 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 7:
       return any_scan_reply();
     case 8:
-      return Probe{*rc::gen::arbitrary<std::uint64_t>(), *rc::gen::arbitrary<std::uint64_t>()};
+      return Probe{.applied = *rc::gen::arbitrary<std::uint64_t>(),
+                   .durable = *rc::gen::arbitrary<std::uint64_t>(),
+                   .is_fetching = coin(),
+                   .lags_ms = std::vector<std::int64_t>(up_to(2), coin() ? -1 : 70'000)};
     case 9:
+      if (coin())
+        return SyncRequest{
+            .applied = {}, .durable = {}, .after = "", .only = any_clock(), .extra_pages = 3};
       return SyncRequest{any_clock(), any_clock(), coin(), any_bytes(),
                          up_to(9),    coin(),      coin(), coin()};
     case 10:
@@ -268,8 +275,11 @@ decltype(Message::body) any_body(std::size_t kind) {
       return ProgressQuery{up_to(9), up_to(9), coin()};
     case 30:
       return Published{up_to(9), {any_bytes(), any_bytes()}, up_to(9), coin() ? "n2" : ""};
+    case 33:
+      return Statement{any_clock(), any_clock(), coin(),   coin(),
+                       coin(),      coin(),      up_to(9), up_to(9)};
     case 32: {
-      Group group{"", coin(), coin(), coin()};
+      Group group{"", coin(), coin(), coin(), false, coin()};
       for (std::size_t left = up_to(3); left > 0; --left)
         add_write(group, std::get<Delta>(any_body(0)));
       return group;
@@ -494,6 +504,14 @@ TEST(MessageCodec, RefusesRepliesThatSayNothingThatIsSo) {
             "sync: the last page ends at the end");
   EXPECT_EQ(refusal_of(last, [](Record& r) { r.mutable_sync_page()->set_more(true); }),
             "sync: the last page ends at the end");
+}
+
+TEST(MessageCodec, RefusesWhatNoRegionSays) {
+  EXPECT_EQ(refusal_of(Probe{1, 2}, [](Record& r) { r.mutable_probe()->add_lags_ms(-2); }),
+            "probe: a lag is out of range");
+  const SyncRequest part{.applied = {}, .durable = {}, .after = "", .only = Clock{kDot}};
+  EXPECT_EQ(refusal_of(part, [](Record& r) { r.mutable_sync_request()->set_full(true); }),
+            "sync: a full transfer names no dots");
 }
 
 TEST(MessageCodec, RefusesRequestsOfNoWrite) {

@@ -17,14 +17,14 @@ namespace {
 // Storage keys begin with a policy's number, which is less. From here on a full transfer goes through requests.
 constexpr char kBehindAllKeys[] = "\xff";
 
+}  // namespace
+
 std::size_t item_bytes(const Item& item) {
   std::size_t bytes = item.key.size() + 64;
   for (const Version& version : item.object.versions)
     bytes += 32 + (version.value ? version.value->size() : 0);
   return bytes;
 }
-
-}  // namespace
 
 absl::Status Replica::read_range(const storage::View& view, std::string_view from,
                                  std::string_view end, std::size_t max_items, std::size_t max_bytes,
@@ -59,11 +59,13 @@ absl::StatusOr<SyncPage> Replica::answer(const storage::View& view, const SyncRe
                                          const PageLimits& limits) const {
   SyncPage page;
   page.applied = state_.clock;
-  page.durable = durable_;
+  page.is_part = !request.only.empty();
+  if (!page.is_part) page.durable = durable_;
   page.floor = state_.floor;
   page.full = request.full;
   page.request = request.request;
-  const Clock missing = state_.clock.minus(request.applied);
+  const Clock missing =
+      page.is_part ? state_.clock.intersect(request.only) : state_.clock.minus(request.applied);
   if (!request.full) page.unnamed = missing.intersect(state_.pruned);
   if (KV_PLANTED(kCutNotTold)) page.unnamed = page.unnamed.minus(state_.cut);
   absl::Status status;
@@ -131,11 +133,14 @@ absl::Status Replica::answer_from_log(const storage::View& view, const Clock& mi
       status =
           absl::DataLossError(absl::StrCat("the dot log lacks entries of actor ", run.actor.id));
   }
+  // Who asks for a part may lack any other dot, too.
+  const bool is_cut = page.more || page.is_part;
+  const Clock& may_lack = page.is_part ? state_.clock : missing;
   for (Item& item : page.items) {
     Named& known = by_key[item.key];
     item.dots = std::move(known.dots);
     item.requests = std::move(known.requests);
-    if (status.ok() && page.more && state_.requests > 0) status = name_all(view, missing, item);
+    if (status.ok() && is_cut && state_.requests > 0) status = name_all(view, may_lack, item);
   }
   return noted(status);
 }

@@ -21,7 +21,8 @@ void Outbound::disconnect() {
   up_ = false;
 }
 
-bool Outbound::admit(Partition partition, Dot dot, std::size_t bytes, Instant now) {
+bool Outbound::admit(Partition partition, Dot dot, std::size_t bytes, Instant now,
+                     std::size_t writes) {
   if (!up_ || paused_) return false;
   bool is_full = !sent_.empty() && bytes_ + bytes > max_bytes_;
   if (KV_PLANTED(kWindowUnbounded)) is_full = false;
@@ -29,7 +30,7 @@ bool Outbound::admit(Partition partition, Dot dot, std::size_t bytes, Instant no
     paused_ = true;
     return false;
   }
-  sent_.push_back({partition, dot, bytes, now});
+  sent_.push_back({partition, dot, bytes, now, writes});
   bytes_ += bytes;
   return true;
 }
@@ -41,7 +42,7 @@ bool Outbound::acknowledge(Partition partition, const Clock& dots) {
   for (auto it = sent_.begin(); it != sent_.end() && left > 0; ++it) {
     if (it->acknowledged || it->partition != partition || !dots.contains(it->dot)) continue;
     it->acknowledged = true;
-    --left;
+    left -= std::min<std::uint64_t>(left, it->writes);
   }
   while (!sent_.empty() && sent_.front().acknowledged) {
     KV_CHECK(bytes_ >= sent_.front().bytes, "what is acknowledged was counted");

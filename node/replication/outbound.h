@@ -36,7 +36,8 @@ class Outbound {
   void disconnect();  // what was under way may be lost
 
   // True if a delta of this size may be sent now; it is then under way. False pauses until all before it is acknowledged.
-  bool admit(Partition partition, Dot dot, std::size_t bytes, Instant now);
+  // Several `writes` that travel in one message count as one delta, with the dot of the last.
+  bool admit(Partition partition, Dot dot, std::size_t bytes, Instant now, std::size_t writes = 1);
 
   // The peer has these dots. True if pushing was paused and can go on: the peer lacks what was skipped.
   bool acknowledge(Partition partition, const Clock& dots);
@@ -62,6 +63,7 @@ class Outbound {
     Dot dot;
     std::size_t bytes;
     Instant at;
+    std::size_t writes;
     bool acknowledged = false;
   };
 

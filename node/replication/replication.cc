@@ -13,8 +13,10 @@ constexpr std::int64_t kDistantAtOnce = 32;  // probed in one interval
 constexpr std::int64_t kRest = 4;
 // Pages that fill a replica while clients are served, who wait for one at most.
 constexpr std::size_t kShorter = 4;
-// A replica takes a group in one step. Its last write may exceed this.
-constexpr std::size_t kGroupBytes = 64 << 10;
+// With regions, so much of one command stays in one group.
+constexpr std::size_t kWholeCommandBytes = 8 << 20;
+// Of a full transfer between regions, while clients are served.
+constexpr std::size_t kMostPagesInOneWhenBusy = 4;
 
 std::size_t bytes_of(const Delta& delta) {
   return delta.key.size() + (delta.version.value ? delta.version.value->size() : 0) + 64;
@@ -22,8 +24,11 @@ std::size_t bytes_of(const Delta& delta) {
 
 }  // namespace
 
-Replication::Replication(const ReplicationOptions& options, Replicas& replicas, Rng rng)
+Replication::Replication(const ReplicationOptions& options, const Ring& ring, NodeIndex self,
+                         Replicas& replicas, Rng rng)
     : options_(options),
+      ring_(ring),
+      self_(self),
       replicas_(replicas),
       rng_(rng),
       distant_interval_ms_(options.probe_interval_ms) {}
@@ -36,11 +41,11 @@ Probe Replication::probe_of(const Replica& replica) const {
           .takes_groups = options_.has_groups};
 }
 
-void Replication::follow(Step& step, const Ring& ring, const std::vector<bool>& up) {
+void Replication::follow(Step& step, const std::vector<bool>& up) {
   std::map<NodeIndex, std::vector<Partition>> before;
   for (auto& [node, peer] : peers_) before.emplace(node, std::exchange(peer.shared, {}));
   for (const auto& [partition, replica] : replicas_) {
-    for (const NodeIndex node : ring.holders(partition)) {
+    for (const NodeIndex node : ring_.holders(partition)) {
       if (!replica.peers().contains(node)) continue;
       const auto [it, is_new] = peers_.try_emplace(
           node, Peer{Outbound(options_.max_in_flight_bytes, options_.overdue_ms),
@@ -59,9 +64,16 @@ void Replication::follow(Step& step, const Ring& ring, const std::vector<bool>& 
       peer.outbound.forget(partition);
       peer.acks.erase(partition);
       peer.durable_acks.erase(partition);
+      if (peer.far == nullptr) continue;
+      peer.far->relayed.forget(partition);
+      peer.far->fetches.forget(partition);
+      peer.far->probed.erase(partition);
+      peer.far->urgent.erase(partition);
+      peer.far->walks_since.erase(partition);
     }
   }
-  catalog_ = ring.catalog();
+  catalog_ = ring_.catalog();
+  follow_regions();
   note_distant(step.now.mono);
 }
 
@@ -87,6 +99,7 @@ void Replication::on_peer_up(Step& step, NodeIndex node) {
   Peer& peer = it->second;
   peer.outbound.connect();
   peer.sessions.reset();
+  if (peer.far != nullptr) peer.far = make_far(peer.far->region);
   send_probes(step, node, peer);
   schedule_probe(peer, step.now.mono);
 }
@@ -102,6 +115,23 @@ void Replication::on_peer_down(NodeIndex node) {
   peer.acks_awaited = false;
   peer.durable_acks.clear();
   peer.next_probe = kNever;
+  if (peer.far != nullptr) peer.far = make_far(peer.far->region);
+}
+
+void Replication::push(Step& step, std::span<const Push> pushes) {
+  if (regions_.empty()) {
+    for (const auto& [partition, delta] : pushes) push(step, partition, delta);
+    return;
+  }
+  while (!pushes.empty()) {
+    std::size_t writes = 1;
+    std::size_t bytes = bytes_of(pushes.front().second);
+    while (writes < pushes.size() && pushes[writes - 1].second.has_next &&
+           pushes[writes].first == pushes.front().first && bytes < kWholeCommandBytes)
+      bytes += bytes_of(pushes[writes++].second);
+    push_command(step, pushes.first(writes), bytes);
+    pushes = pushes.subspan(writes);
+  }
 }
 
 void Replication::push(Step& step, Partition partition, const Delta& delta) {
@@ -116,7 +146,11 @@ void Replication::push(Step& step, Partition partition, const Delta& delta) {
   }
   if (!alone.empty()) step.effects.send(std::move(alone), partition, delta, delta.answered);
   if (in_group.empty()) return;
-  Group& group = group_for(step, partition, std::move(in_group), delta);
+  const Group form{"", delta.wants_durable, delta.answered, delta.is_bulk};
+  add_to(group_for(step, partition, std::move(in_group), form, bytes_of(delta)), partition, delta);
+}
+
+void Replication::add_to(Group& group, Partition partition, const Delta& delta) const {
   if (delta.replaces == Replaces::kUnknown || transfers(partition).empty())
     return add_write(group, delta);
   Delta to_join = delta;
@@ -124,28 +158,31 @@ void Replication::push(Step& step, Partition partition, const Delta& delta) {
   add_write(group, to_join);
 }
 
-// The partition's latest group, if the delta fits it, or a new one.
-Group& Replication::group_for(Step& step, Partition partition, Envelope::Recipients to,
-                              const Delta& delta) {
+// The partition's latest group, if it is of that form and has room, or a new one.
+Group& Replication::group_for(Step& step, Partition partition, Envelope::Recipients to, Group form,
+                              std::size_t bytes) {
   std::vector<Envelope>& messages = step.effects.messages;
   // A replica serves reads when its clock is the one that it was told: later writes stay behind that.
   for (; messages_seen_ < messages.size(); ++messages_seen_) {
     const Message& sent = messages[messages_seen_].message;
     const auto* reply = std::get_if<CommandReply>(&sent.body);
-    if (reply != nullptr && !reply->has.empty()) open_groups_.erase(sent.partition);
+    if (reply == nullptr || reply->has.empty()) continue;
+    open_groups_.erase(open_groups_.lower_bound({sent.partition, NodeIndex{0}}),
+                       open_groups_.upper_bound({sent.partition, NodeIndex{UINT16_MAX}}));
   }
-  if (const auto open = open_groups_.find(partition); open != open_groups_.end()) {
+  const std::pair name{partition, form.to_pass_on ? to.front() : self_};
+  if (const auto open = open_groups_.find(name); open != open_groups_.end()) {
     Envelope& envelope = messages[open->second];
     Group& group = std::get<Group>(envelope.message.body);
     if (envelope.to == to && group.writes.size() < kGroupBytes &&
-        group.wants_durable == delta.wants_durable && group.answered == delta.answered &&
-        group.is_bulk == delta.is_bulk)
+        group.wants_durable == form.wants_durable && group.answered == form.answered &&
+        group.is_bulk == form.is_bulk)
       return group;
   }
-  open_groups_[partition] = messages.size();
-  Group group{"", delta.wants_durable, delta.answered, delta.is_bulk};
-  group.writes.reserve(2 * bytes_of(delta));
-  step.effects.send(std::move(to), partition, std::move(group), delta.answered);
+  open_groups_[name] = messages.size();
+  form.writes.reserve(bytes + std::min(bytes, kGroupBytes));
+  const bool can_wait = form.answered;
+  step.effects.send(std::move(to), partition, std::move(form), can_wait);
   return std::get<Group>(messages.back().message.body);
 }
 
@@ -212,8 +249,11 @@ absl::Status Replication::on_delta(Step& step, NodeIndex from, Replica& replica,
   return absl::OkStatus();
 }
 
-void Replication::on_acknowledged(Step& step, NodeIndex node, Replica& replica, const Clock& dots) {
+void Replication::on_acknowledged(Step& step, NodeIndex node, Replica& replica, const Clock& dots,
+                                  bool is_prompt) {
   Peer& peer = peers_.at(node);
+  if (peer.far != nullptr)
+    peer.far->relayed.acknowledge(replica.partition(), dots, step.now.mono, is_prompt);
   if (!peer.outbound.acknowledge(replica.partition(), dots)) return;
   KV_MARK(kPushResumed);
   send_probes(step, node, peer);
@@ -244,8 +284,17 @@ void Replication::on_probe(Step& step, NodeIndex from, Replica& replica, const P
   if (same)
     replica.note_peer(from, replica.clock(), probe.durable == here ? replica.clock() : known,
                       !probe.unfit, version, probe.lost_data);
-  if (!same || replica.peers().at(from).durable.digest() != probe.durable)
-    peers_.at(from).sessions.want(replica.partition());
+  Far* const far = far_of(peers_.at(from), replica.partition());
+  if (!same || replica.peers().at(from).durable.digest() != probe.durable) {
+    if (far != nullptr)
+      ask_clocks(step, from, replica);
+    else
+      peers_.at(from).sessions.want(replica.partition());
+  }
+  if (same && far != nullptr)
+    note_stated(*far, replica, {replica.clock(), step.now.mono, !probe.unfit, probe.lost_data});
+  if (!probe.lags_ms.empty())
+    hear_of_regions(from, replica, probe, version == ring_.version(), step.now.mono);
   // Only what is known to be up to date tells that the peer has what this replica has.
   if (same || probe.unfit) replica.note_fit(from, !probe.unfit, step.now.mono);
 }
@@ -264,7 +313,10 @@ void Replication::start_over(Partition partition) {
     peer.sessions.drop(partition);
     peer.acks.erase(partition);
     peer.durable_acks.erase(partition);
-    if (peer.outbound.is_up()) peer.sessions.want(partition);
+    if (Far* const far = far_of(peer, partition); far != nullptr)
+      far->fetches.forget(partition);
+    else if (peer.outbound.is_up())
+      peer.sessions.want(partition);
   }
 }
 
@@ -272,17 +324,31 @@ void Replication::exchange(Step& step, NodeIndex node, Partition partition) {
   const auto replica = replicas_.find(partition);
   const auto peer = peers_.find(node);
   if (replica == replicas_.end() || peer == peers_.end() || !peer->second.outbound.is_up()) return;
+  if (Far* const far = far_of(peer->second, partition); far != nullptr) {
+    if (replica->second.peers().contains(node)) far->urgent.insert(partition);
+    return;
+  }
   peer->second.sessions.want(partition);
   step.effects.send(node, partition, probe_of(replica->second));
 }
 
 absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& replica,
                                           const SyncRequest& request, std::uint64_t version) {
-  replica.note_peer(from, request.applied, request.durable, !request.unfit, version,
-                    request.lost_data);
-  replica.note_fit(from, !request.unfit, step.now.mono, request.rebuilding);
-  on_acknowledged(step, from, replica, request.applied.intersect(replica.clock()));
+  Far* const far = far_of(peers_.at(from), replica.partition());
+  if (request.only.empty()) {
+    replica.note_peer(from, request.applied, request.durable, !request.unfit, version,
+                      request.lost_data);
+    replica.note_fit(from, !request.unfit, step.now.mono, request.rebuilding);
+    on_acknowledged(step, from, replica, request.applied.intersect(replica.clock()));
+    if (far != nullptr)
+      note_stated(
+          *far, replica,
+          {request.applied, step.now.mono, !request.unfit, request.lost_data, !request.full});
+  }
   PageLimits limits = options_.page;
+  if (request.full)
+    limits.bytes *= std::min(std::size_t{request.extra_pages} + 1,
+                             is_busy_ ? kMostPagesInOneWhenBusy : kMostPagesInOne);
   if (is_busy_ && request.unfit) limits.bytes /= kShorter;
   auto page = replica.answer(step.tx.view, request, limits);
   if (!page.ok()) return page.status();
@@ -292,17 +358,13 @@ absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& r
   counters_.objects_sent += page->items.size();
   ++counters_.pages_sent;
   step.effects.send(from, replica.partition(), *std::move(page));
-  if (!replica.clock().covers(request.applied)) peers_.at(from).sessions.want(replica.partition());
+  if (far == nullptr && !replica.clock().covers(request.applied))
+    peers_.at(from).sessions.want(replica.partition());
   return absl::OkStatus();
 }
 
-absl::Status Replication::on_sync_page(Step& step, NodeIndex from, Replica& replica,
-                                       const SyncPage& page, std::uint64_t version) {
-  Peer& peer = peers_.at(from);
-  if (!peer.sessions.expects(replica.partition(), page)) {
-    KV_MARK(kPageUnexpected);
-    return absl::OkStatus();
-  }
+absl::Status Replication::take_page(Step& step, Peer& peer, Replica& replica,
+                                    const SyncPage& page) {
   const absl::Status status = replica.apply_page(step.tx, page, transfers(replica.partition()));
   if (!status.ok()) return status;
   ++counters_.pages_received;
@@ -313,6 +375,25 @@ absl::Status Replication::on_sync_page(Step& step, NodeIndex from, Replica& repl
       peer.acks[replica.partition()].add_repeated(item.dots);
       peer.acks_awaited = true;
     }
+  if (far_of(peer, replica.partition()) != nullptr) loses_pages_ = false;
+  return absl::OkStatus();
+}
+
+absl::Status Replication::on_sync_page(Step& step, NodeIndex from, Replica& replica,
+                                       const SyncPage& page, std::uint64_t version) {
+  Peer& peer = peers_.at(from);
+  Far* const far = far_of(peer, replica.partition());
+  if (far != nullptr)
+    if (const auto asked = far->fetches.take(replica.partition(), page, step.now.mono))
+      return on_fetched(step, from, replica, page, *asked, version);
+  if (!peer.sessions.expects(replica.partition(), page)) {
+    KV_MARK(kPageUnexpected);
+    return absl::OkStatus();
+  }
+  const absl::Status status = take_page(step, peer, replica, page);
+  if (!status.ok()) return status;
+  if (far != nullptr && page.full && page.more)
+    far->fetches.note_walked(page, far->walks_since[replica.partition()], step.now.mono);
   const Sessions::Progress progress =
       peer.sessions.advance(replica.partition(), page, replica.clock(), step.now.mono);
   counters_.full_transfers += progress.turned_full ? 1U : 0U;
@@ -339,13 +420,24 @@ Transfers Replication::transfers(Partition partition) const {
   return all;
 }
 
-void Replication::request_page(Step& step, NodeIndex node, Peer& peer, Partition partition) {
-  const Replica& replica = replicas_.at(partition);
-  SyncRequest request = peer.sessions.request_for(partition, replica.clock(), replica.durable());
+SyncRequest Replication::with_fitness(const Replica& replica, SyncRequest request) const {
   request.unfit = !replica.is_fit();
   request.rebuilding = request.unfit && !replica.is_damaged();
   request.lost_data = replica.lost_data();
-  step.effects.send(node, partition, std::move(request));
+  return request;
+}
+
+void Replication::request_page(Step& step, NodeIndex node, Peer& peer, Partition partition) {
+  const Replica& replica = replicas_.at(partition);
+  SyncRequest request = peer.sessions.request_for(partition, replica.clock(), replica.durable());
+  if (Far* const far = far_of(peer, partition); far != nullptr && request.full) {
+    // Each page begins where the last one ended, so only larger pages can fill the link.
+    const std::size_t pages = far->fetches.window() / peer.sessions.active() / options_.page.bytes;
+    request.extra_pages =
+        static_cast<std::uint32_t>(std::clamp<std::size_t>(pages, 1, kMostPagesInOne) - 1);
+    far->walks_since[partition] = step.now.mono;
+  }
+  step.effects.send(node, partition, with_fitness(replica, std::move(request)));
 }
 
 void Replication::schedule_probe(Peer& peer, Instant now) {
@@ -358,13 +450,21 @@ void Replication::send_probes(Step& step, NodeIndex node, Peer& peer) {
   for (const Partition partition : peer.shared) {
     const Replica& replica = replicas_.at(partition);
     if (KV_PLANTED(kProbesStop) && !replica.clock().empty() && replica.debt(node).empty()) continue;
-    step.effects.send(node, partition, probe_of(replica));
+    Probe probe = probe_of(replica);
+    if (!regions_.empty() && peer.far == nullptr) tell_of_regions(replica, step.now.mono, probe);
+    step.effects.send(node, partition, std::move(probe));
   }
 }
 
 void Replication::tick(Step& step) {
   for (auto& [node, peer] : peers_) {
     if (!peer.outbound.is_up()) continue;
+    if (peer.far != nullptr) {  // what is overdue there is left to maintain()
+      if (peer.next_probe > step.now.mono) continue;
+      probe_far(step, node, peer);
+      schedule_probe(peer, step.now.mono);
+      continue;
+    }
     const bool overdue = peer.outbound.give_up_overdue(step.now.mono);
     if (overdue) KV_MARK(kPushGivenUp);
     if (overdue || peer.next_probe <= step.now.mono) {
@@ -399,6 +499,7 @@ void Replication::flush(Step& step) {
     peer.acks.clear();
     peer.acks_awaited = false;
     if (!peer.outbound.is_up()) continue;
+    if (peer.far != nullptr) flush_far(step, node, peer);
     for (const Partition partition : peer.sessions.start_wanted(step.now.mono))
       request_page(step, node, peer, partition);
     // It is small, and a right that was taken away must not wait for the data.
@@ -420,9 +521,14 @@ std::size_t Replication::max_exchanges() const {
 
 Instant Replication::next_wake() const {
   Instant next = resting_.empty() ? kNever : rest_until_;
-  for (const auto& [node, peer] : peers_)
-    next = std::min(
-        {next, peer.next_probe, peer.outbound.next_overdue(), peer.sessions.next_deadline()});
+  for (const auto& [node, peer] : peers_) {
+    next = std::min(next, peer.next_probe);
+    if (peer.far == nullptr)
+      next = std::min({next, peer.outbound.next_overdue(), peer.sessions.next_deadline()});
+    else if (peer.outbound.is_up())
+      next = std::min(
+          {next, peer.far->next_fetch, peer.far->urgent.empty() ? kNever : peer.far->next_urgent});
+  }
   return next;
 }
 

@@ -7,12 +7,19 @@
 //
 // Filling a replica yields to clients: while a node at either end has some to serve, the receiver takes one page at a time, and rests
 // many times as long as the page has cost it.
+//
+// Between regions one copy of each write travels: pushes go through a relay (relays.cc), and one replica of each region fetches what
+// the region lacks (far_repair.cc). The catalog is small, and is treated as if all nodes were near.
 // Not thread-safe: one shard owns it.
 #pragma once
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
+#include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,8 +27,11 @@
 #include "node/base/rng.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
+#include "node/replication/fetches.h"
+#include "node/replication/lag.h"
 #include "node/replication/outbound.h"
 #include "node/replication/owed_acks.h"
+#include "node/replication/relay_queue.h"
 #include "node/replication/sessions.h"
 
 namespace kv {
@@ -36,6 +46,9 @@ struct ReplicationOptions {
   bool has_groups = true;  // else it sends and asks for single deltas, as older releases do
 };
 
+// A page of a full transfer between regions may be so many times as large as others.
+constexpr std::size_t kMostPagesInOne = 16;
+
 // Totals since the start of the process (node/base/counter.h). The bytes are counted by whoever encodes.
 // clang-format off
 #define KV_ANTI_ENTROPY_COUNTERS(X)                                                       \
@@ -46,17 +59,23 @@ KV_COUNTERS(AntiEntropyCounters, KV_ANTI_ENTROPY_COUNTERS);
 
 class Replication {
  public:
-  Replication(const ReplicationOptions& options, Replicas& replicas, Rng rng);
+  using Push = std::pair<Partition, Delta>;
+
+  // `ring` outlives it.
+  Replication(const ReplicationOptions& options, const Ring& ring, NodeIndex self,
+              Replicas& replicas, Rng rng);
 
   // The replicas here, or those elsewhere, are others than before. `up`: by NodeIndex, who can be reached.
-  void follow(Step& step, const Ring& ring, const std::vector<bool>& up);
+  void follow(Step& step, const std::vector<bool>& up);
 
   void on_peer_up(Step& step, NodeIndex peer);
   void on_peer_down(NodeIndex peer);
 
-  // Pushes a delta of this node's replica to the others that are connected.
+  // Pushes deltas of this node's replicas to the others that are connected.
   // Those of one commit travel together.
-  void push(Step& step, Partition partition, const Delta& delta);
+  void push(Step& step, std::span<const Push> pushes);
+  // A group from another region goes on to the other replicas of this one.
+  void pass_on(Step& step, NodeIndex from, Partition partition, const Group& group);
   void on_flushed();  // the messages of all steps so far have left
 
   // From `from`, for a partition that both hold a replica of. A status other than OK: this node could not read its disk; the
@@ -71,6 +90,8 @@ class Replication {
                             std::uint64_t version);
   void on_probe(Step& step, NodeIndex from, Replica& replica, const Probe& probe,
                 std::uint64_t version);
+  void on_statement(Step& step, NodeIndex from, Replica& replica, const Statement& statement,
+                    std::uint64_t version);
 
   absl::Status on_repair(Step& step, Replica& replica, const Repair& repair) {
     return replica.apply(step.tx, repair, transfers(replica.partition()));
@@ -88,8 +109,9 @@ class Replication {
   // The replica here holds nothing any more: what was under way to it is off, and everything is asked for.
   void start_over(Partition partition);
 
-  // `peer` has applied these dots.
-  void on_acknowledged(Step& step, NodeIndex peer, Replica& replica, const Clock& dots);
+  // `peer` has applied these dots. `is_prompt`: it says so because they have just been pushed.
+  void on_acknowledged(Step& step, NodeIndex peer, Replica& replica, const Clock& dots,
+                       bool is_prompt = false);
 
   // Everything up to now is on this node's disk: acknowledges what waited for it. `clocks`: by partition, what is durable.
   void on_durable(Step& step, const FlatMap<Partition, Clock>& clocks);
@@ -97,6 +119,11 @@ class Replication {
   void tick(Step& step);   // probes, timeouts
   void flush(Step& step);  // the step's acknowledgements and requests; call once at its end
   Instant next_wake() const;
+  void maintain(Step& step);  // what concerns other regions; a few times a second
+
+  // For how long the region, by its place in Ring::regions(), has lacked a write of the replica here.
+  std::int64_t lag_ms(const Replica& replica, std::size_t region, Instant now) const;
+  double writes_per_s(Partition partition) const;  // lately; only with regions
 
   const AntiEntropyCounters& counters() const { return counters_; }
 
@@ -105,6 +132,36 @@ class Replication {
   std::size_t max_exchanges() const;
 
  private:
+  // What a peer in another region has beside the rest.
+  struct Far {
+    std::size_t region;  // its place in Ring::regions()
+    RelayQueue relayed;
+    Fetches fetches;
+    std::uint64_t rounds;  // of probes
+    struct Probed {
+      std::uint64_t digest = 0;  // of both clocks, at the last round
+      int changed = 0;  // rounds in a row in which it was new, and those in which it was not
+      int still = 0;
+      bool is_told = false;
+      bool was_unfit = true;    // relays are chosen by it, so a change is told at once
+      Instant asks_all_from{};  // see ask_urgently()
+    };
+    std::map<Partition, Probed> probed{};
+    std::set<Partition> urgent{};  // exchanges that somebody waits for
+    Instant next_urgent{};
+    Instant next_fetch = kNever;                 // beside those of maintain()
+    Instant next_question{};                     // about what is overdue
+    Instant shunned_until{};                     // as a relay
+    std::map<Partition, Instant> walks_since{};  // when the page of a full transfer was asked for
+  };
+  // What a replica here knows of other regions.
+  struct Abroad {
+    std::vector<Lag> lags;                // by region
+    Instant defers_until{};               // the gateway is fetching
+    bool has_fetched = false;             // something that near replicas have not been told of
+    std::optional<std::uint64_t> dots{};  // in its clock, at the last maintain()
+    double writes_per_s = 0;
+  };
   struct Peer {
     Outbound outbound;
     Sessions sessions;
@@ -115,10 +172,17 @@ class Replication {
     FlatMap<Partition, OwedAcks> acks{};           // to be sent at the end of this step
     bool acks_awaited = false;                     // somebody waits for one of them
     std::map<Partition, OwedAcks> durable_acks{};  // to be sent once durable
+    std::unique_ptr<Far> far{};                    // null: it is near
   };
 
   Probe probe_of(const Replica& replica) const;
-  Group& group_for(Step& step, Partition partition, Envelope::Recipients to, const Delta& delta);
+  void push(Step& step, Partition partition, const Delta& delta);
+  void add_to(Group& group, Partition partition, const Delta& delta) const;
+  // `form`: a group without writes.
+  Group& group_for(Step& step, Partition partition, Envelope::Recipients to, Group form,
+                   std::size_t bytes);
+  absl::Status take_page(Step& step, Peer& peer, Replica& replica, const SyncPage& page);
+  SyncRequest with_fitness(const Replica& replica, SyncRequest request) const;
   void send_probes(Step& step, NodeIndex node, Peer& peer);
   void note_distant(Instant now);
   void schedule_probe(Peer& peer, Instant now);
@@ -126,7 +190,43 @@ class Replication {
   void request_page(Step& step, NodeIndex node, Peer& peer, Partition partition);
   void ask_rested(Step& step);
 
+  Far* far_of(const Peer& peer, Partition partition) const {
+    return partition == catalog_ ? nullptr : peer.far.get();
+  }
+
+  // relays.cc
+  void follow_regions();
+  std::unique_ptr<Far> make_far(std::size_t region);
+  // The replica that speaks for the region, if any can be reached. `now`: it is to be a relay then.
+  std::optional<NodeIndex> gateway(const Replica& replica, std::size_t region,
+                                   std::optional<Instant> now = {}) const;
+  void push_command(Step& step, std::span<const Push> command, std::size_t bytes);
+  void relay(Step& step, NodeIndex node, std::span<const Push> command, std::size_t bytes);
+
+  // far_repair.cc
+  Statement statement_of(const Replica& replica) const;
+  void ask_clocks(Step& step, NodeIndex node, const Replica& replica, bool is_urgent = false);
+  void probe_far(Step& step, NodeIndex node, Peer& peer);
+  void tell_of_regions(const Replica& replica, Instant now, Probe& probe) const;
+  void hear_of_regions(NodeIndex from, const Replica& replica, const Probe& probe,
+                       bool is_same_ring, Instant now);
+  void note_stated(Far& far, const Replica& replica, Fetches::Stated stated);
+  void ask_urgently(Step& step, NodeIndex node, Peer& peer);
+  void fetch(Step& step, NodeIndex node, Peer& peer);
+  Clock to_fetch(const Far& far, const Replica& replica, Instant now) const;
+  Clock comes_otherwise(const Replica& replica) const;
+  bool is_walked(const Replica& replica) const;
+  absl::Status on_fetched(Step& step, NodeIndex from, Replica& replica, const SyncPage& page,
+                          const Clock& asked, std::uint64_t version);
+  void ask_about_overdue(Step& step, NodeIndex node, Peer& peer);
+  void give_up_before(Peer& peer, Instant asked, Instant now);
+  void flush_far(Step& step, NodeIndex node, Peer& peer);
+  Clock held_in(const Replica& replica, std::size_t region) const;
+  void note_lags(Step& step, const Replica& replica, Abroad& abroad);
+
   const ReplicationOptions options_;
+  const Ring& ring_;
+  const NodeIndex self_;
   Replicas& replicas_;
   Rng rng_;
   FlatMap<NodeIndex, Peer> peers_;  // those that share a partition with this node, or did
@@ -134,8 +234,16 @@ class Replication {
   std::int64_t distant_interval_ms_;  // between probes of a distant one
   AntiEntropyCounters counters_;
 
-  FlatMap<Partition, std::size_t> open_groups_;  // by their places among the messages
-  std::size_t messages_seen_ = 0;                // by group_for()
+  std::vector<std::string> regions_;  // as followed; none: the cluster has no regions
+  std::size_t own_region_ = 0;
+  std::map<Partition, Abroad> abroad_;
+  bool loses_pages_ =
+      false;  // of other regions, as with a full disk: none has come since one was lost
+  std::optional<Instant> maintained_at_;
+
+  // Their places among the messages, by partition and relay; this node stands for no relay.
+  FlatMap<std::pair<Partition, NodeIndex>, std::size_t> open_groups_;
+  std::size_t messages_seen_ = 0;  // by group_for()
 
   bool is_busy_ = false;
   std::deque<std::pair<NodeIndex, Partition>> resting_;  // being filled, the next to go on first

@@ -38,6 +38,9 @@ class Sessions {
   void want(Partition partition) {
     if (!active_.contains(partition)) wanted_.insert(partition);
   }
+  bool has(Partition partition) const {
+    return wanted_.contains(partition) || active_.contains(partition);
+  }
   void reset();  // the connection broke: the next probe starts again
   void drop(Partition partition) {
     active_.erase(partition);

@@ -24,8 +24,11 @@ constexpr std::size_t kSealBytes = 64 * 1024;  // at once
 }  // namespace
 
 Connection::Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms,
-                       std::unique_ptr<tls::Stream> tls_stream)
-    : socket_(std::move(socket)), tls_stream_(std::move(tls_stream)) {
+                       std::unique_ptr<tls::Stream> tls_stream, std::shared_ptr<SendQueues> queues)
+    : socket_(std::move(socket)),
+      queues_(queues != nullptr ? std::move(queues)
+                                : std::make_shared<SendQueues>(kMaxWaitingBytes)),
+      tls_stream_(std::move(tls_stream)) {
   boost::system::error_code ignored;
   socket_.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
   socket_.set_option(boost::asio::socket_base::keep_alive(true), ignored);
@@ -92,23 +95,40 @@ void Connection::send(std::string_view frames) { send(frames, false); }
 void Connection::send_first(std::string_view frames) { send(frames, true); }
 
 void Connection::send(std::string_view frames, bool is_first) {
+  if (write_or_queue(frames, is_first)) queues_->enforce();
+}
+
+// True: some of it waits.
+bool Connection::write_or_queue(std::string_view frames, bool is_first) {
   const MutexLock lock(mutex_);
-  if (!is_open_) return;
+  if (!is_open_) return false;
   const bool is_waiting = !waiting_.empty();
   const std::size_t bytes = frames.size();
-  if (!is_waiting && !write(frames)) return;
-  if (frames.empty()) return;
-  waiting_bytes_ += frames.size();
+  if (!is_waiting && !write(frames)) return false;
+  if (frames.empty()) return false;
+  if (queue_ == nullptr)
+    queue_ = queues_->open([weak = weak_from_this()](const std::string& reason) {
+      const auto me = weak.lock();
+      if (me == nullptr) return;
+      me->close(reason);
+      const MutexLock locked(me->mutex_);
+      me->drop_waiting();
+    });
+  queue_->add(frames.size());
   if (!is_waiting) is_begun_ = frames.size() < bytes || !sealed_.empty();
   const auto place = !is_first ? waiting_.end() : waiting_.begin() + (is_begun_ ? 1 : 0);
   waiting_.emplace(place, frames);
-  if (waiting_bytes_ > kMaxWaitingBytes)
-    boost::asio::post(socket_.get_executor(), [me = shared_from_this()] {
-      me->end("it takes too little of what it is sent");
-    });
-  else if (!is_waiting)
+  if (!is_waiting)
     boost::asio::post(socket_.get_executor(),
                       [me = shared_from_this()] { me->write_when_possible(); });
+  return true;
+}
+
+// Nothing is written after this.
+void Connection::drop_waiting() {
+  is_open_ = false;
+  waiting_.clear();
+  if (queue_ != nullptr) queue_->remove(queue_->bytes());
 }
 
 // Removes from `bytes` what the kernel has taken. False: the connection is broken, which the next
@@ -147,7 +167,7 @@ bool Connection::write_waiting() {
     left.remove_prefix(written_);
     const std::size_t before = left.size();
     if (!write(left)) return false;
-    waiting_bytes_ -= before - left.size();
+    queue_->remove(before - left.size());
     written_ += before - left.size();
     is_begun_ |= left.size() < before || !sealed_.empty();
     if (!left.empty()) return true;
@@ -184,7 +204,7 @@ void Connection::end(const std::string& reason) {
   is_closed_ = true;
   {
     const MutexLock lock(mutex_);
-    is_open_ = false;
+    drop_waiting();
     boost::system::error_code ignored;
     socket_.close(ignored);
   }

@@ -1,7 +1,7 @@
 // A TCP connection that carries frames (node/messages/frames.h) both ways.
 //
 // send() writes from the thread that calls it, as far as the kernel takes it; the rest goes as soon as it does. What waits is
-// bounded. Thread-safe; handlers are called on the thread of the io_context, one at a time.
+// bounded (send_queues.h). Thread-safe; handlers are called on the thread of the io_context, one at a time.
 //
 // After close() nothing begins: what has come by then, and what a read brings that was complete, is dropped.
 #pragma once
@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/api/peer/send_queues.h"
 #include "node/base/mutex.h"
 #include "node/messages/frames.h"
 #include "node/runtime/tls/stream.h"
@@ -36,9 +37,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // `socket` is connected. It breaks by itself once the other side has acknowledged nothing for
   // `silence_ms` of what it was sent; 0: as long as TCP goes on trying.
-  // `tls_stream`: has shaken hands; null: the connection is plain.
+  // `tls_stream`: has shaken hands; null: the connection is plain. `queues`: null for a limit of its own.
   Connection(boost::asio::ip::tcp::socket socket, std::int64_t silence_ms,
-             std::unique_ptr<tls::Stream> tls_stream = nullptr);
+             std::unique_ptr<tls::Stream> tls_stream = nullptr,
+             std::shared_ptr<SendQueues> queues = nullptr);
 
   void start(Handlers handlers);
 
@@ -53,6 +55,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void write_when_possible();
   bool write_waiting() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void send(std::string_view frames, bool is_first);
+  bool write_or_queue(std::string_view frames, bool is_first);
+  void drop_waiting() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool write(std::string_view& bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool write_raw(std::string_view& bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void end(const std::string& reason);
@@ -72,7 +76,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::deque<std::string> waiting_ ABSL_GUARDED_BY(mutex_);
   std::size_t written_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_begun_ ABSL_GUARDED_BY(mutex_) = false;  // a part of the first has been written
-  std::size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  const std::shared_ptr<SendQueues> queues_;
+  std::shared_ptr<SendQueues::Queue> queue_ ABSL_GUARDED_BY(mutex_);  // once something has waited
   const std::unique_ptr<tls::Stream> tls_stream_ ABSL_PT_GUARDED_BY(mutex_);
   // What the kernel has yet to take of the next sealed_from_ bytes that wait.
   std::string sealed_ ABSL_GUARDED_BY(mutex_);

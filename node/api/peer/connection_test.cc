@@ -96,6 +96,46 @@ TEST_F(ConnectionTest, WhatIsSentFirstOvertakesWhatWaits) {
   running.join();
 }
 
+// Neither peer reads.
+TEST(SendQueues, AllPeersShareOneLimitAndTheLongestQueueIsCut) {
+  constexpr std::size_t kLimit = 16 << 20;
+  const auto queues = std::make_shared<SendQueues>(kLimit);
+  boost::asio::io_context io;
+  tcp::acceptor acceptor(io, {boost::asio::ip::address_v4::loopback(), 0});
+  std::vector<tcp::socket> peers;
+  std::vector<std::shared_ptr<Connection>> connections;
+  std::vector<std::string> reasons(2);
+  for (std::string& reason : reasons) {
+    peers.emplace_back(io).connect(acceptor.local_endpoint());
+    connections.push_back(std::make_shared<Connection>(acceptor.accept(), 0, nullptr, queues));
+    connections.back()->start(
+        {[](const std::vector<Frame>&) {}, [&reason](const std::string& why) { reason = why; }});
+  }
+  const std::string some(64 << 10, 'x');
+  while (queues->bytes() < kLimit * 3 / 4) connections[0]->send(some);
+  for (std::size_t sent = 0; sent < kLimit * 7 / 8; sent += some.size()) {
+    connections[1]->send(some);
+    ASSERT_LE(queues->bytes(), kLimit + some.size());
+  }
+  connections[1]->close("enough");
+  io.run();
+  EXPECT_THAT(reasons, ElementsAre(testing::HasSubstr("takes too little"), "enough"));
+  EXPECT_EQ(queues->bytes(), 0U);
+}
+
+TEST(SendQueues, OneMessageMayBeLargerThanTheLimit) {
+  SendQueues queues(1000);
+  bool is_cut = false;
+  const auto queue = queues.open([&](const std::string&) { is_cut = true; });
+  queue->add(50'000);
+  queue->add(1000);
+  queues.enforce();
+  EXPECT_FALSE(is_cut);
+  queue->add(1);
+  queues.enforce();
+  EXPECT_TRUE(is_cut);
+}
+
 absl::Status start_with_new_certificates(tls::Setup& setup) {
   std::string dir = testing::TempDir() + "certificates-XXXXXX";
   if (::mkdtemp(dir.data()) == nullptr) return absl::InternalError("no folder");

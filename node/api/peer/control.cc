@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <utility>
 
 #include "kv/v1/peer.pb.h"
 #include "node/messages/frames.h"
@@ -72,6 +73,12 @@ std::string refusal_frame(std::string_view reason) {
   return frame_of(control);
 }
 
+std::string compressed_frame(std::string block) {
+  v1::PeerFrame control;
+  control.set_compressed(std::move(block));
+  return frame_of(control);
+}
+
 std::optional<PeerControl> decode_control(std::string_view bytes) {
   v1::PeerFrame frame;
   if (bytes.size() > INT_MAX || !frame.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
@@ -81,6 +88,7 @@ std::optional<PeerControl> decode_control(std::string_view bytes) {
   if (frame.has_heartbeat())
     control.heartbeat = {frame.heartbeat().sent_us(), WallMs{frame.heartbeat().wall_ms()}};
   control.refused = frame.refused();
+  if (!frame.compressed().empty()) control.compressed = std::move(*frame.mutable_compressed());
   return control;
 }
 

@@ -16,13 +16,15 @@ struct PeerControl {
     WallMs wall;
   };
   std::optional<Heartbeat> heartbeat{};
-  std::string refused{};  // the reason; empty: it is not
+  std::string refused{};     // the reason; empty: it is not
+  std::string compressed{};  // compression.h
 };
 
 std::string hello_frame(const PeerIdentity& self);
 std::string heartbeat_frame(std::uint64_t sent_us);  // with the wall clock of now
 std::string refusal_frame(std::string_view reason, const PeerIdentity& self);
 std::string refusal_frame(std::string_view reason);  // tells nothing of this node
+std::string compressed_frame(std::string block);
 
 // None: the bytes are no such frame.
 std::optional<PeerControl> decode_control(std::string_view bytes);

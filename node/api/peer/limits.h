@@ -8,7 +8,7 @@ namespace kv {
 // A frame is closed at this size; one message may exceed it.
 constexpr std::size_t kFrameBytes = 1 << 20;
 constexpr int kMaxFrameBytes = 32 << 20;            // what gRPC accepts
-constexpr std::size_t kMaxWaitingBytes = 64 << 20;  // per connection, before it is given up
+constexpr std::size_t kMaxWaitingBytes = 64 << 20;  // for a connection that shares no SendQueues
 constexpr std::size_t kMaxEarlyBytes = 1 << 20;     // for a peer that was not reached yet
 constexpr int kEarlyMs = 2000;                      // and so long they wait for it
 constexpr int kSignOfLifeMs = 100;                  // between two, from whoever is reading

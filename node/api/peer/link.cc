@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/api/peer/address.h"
+#include "node/api/peer/compression.h"
 #include "node/api/peer/connection.h"
 #include "node/api/peer/control.h"
 #include "node/api/peer/names.h"
@@ -29,10 +30,11 @@ bool is_http2(std::string_view bytes) { return bytes.size() >= 4 && bytes[3] == 
 
 class TcpLink final : public PeerLink, public std::enable_shared_from_this<TcpLink> {
  public:
-  TcpLink(boost::asio::io_context& io, tls::Setup* setup, std::string peer_id, PeerIdentity self,
-          std::int64_t silence_ms, Handlers handlers)
+  TcpLink(boost::asio::io_context& io, tls::Setup* setup, std::shared_ptr<SendQueues> queues,
+          std::string peer_id, PeerIdentity self, std::int64_t silence_ms, Handlers handlers)
       : io_(io),
         setup_(setup),
+        queues_(std::move(queues)),
         socket_(io),
         peer_id_(std::move(peer_id)),
         self_(std::move(self)),
@@ -53,6 +55,14 @@ class TcpLink final : public PeerLink, public std::enable_shared_from_this<TcpLi
 
   void send(const std::string& frames) override {
     if (const auto connection = current()) connection->send(frames);
+  }
+  std::size_t send_compressed(const std::string& frames) override {
+    const auto connection = current();
+    if (connection == nullptr) return 0;
+    const MutexLock lock(compressing_);  // blocks leave in the order in which they were made
+    const std::string compressed = compressor_.compress(frames);
+    connection->send(compressed);
+    return compressed.size();
   }
   void send_heartbeat(std::uint64_t sent_us) override {
     if (const auto connection = current()) connection->send_first(heartbeat_frame(sent_us));
@@ -104,8 +114,8 @@ class TcpLink final : public PeerLink, public std::enable_shared_from_this<TcpLi
   }
 
   void greet(std::unique_ptr<tls::Stream> tls_stream) {
-    const auto connection =
-        std::make_shared<Connection>(std::move(socket_), silence_ms_, std::move(tls_stream));
+    const auto connection = std::make_shared<Connection>(std::move(socket_), silence_ms_,
+                                                         std::move(tls_stream), queues_);
     connection->start({[me = shared_from_this()](const std::vector<Frame>& frames) {
                          for (const Frame& frame : frames) me->hear(frame);
                        },
@@ -163,6 +173,7 @@ class TcpLink final : public PeerLink, public std::enable_shared_from_this<TcpLi
   // On the thread of the io_context.
   boost::asio::io_context& io_;
   tls::Setup* const setup_;
+  const std::shared_ptr<SendQueues> queues_;
   Names::Endpoints endpoints_;
   tcp::socket socket_;  // until it is connected
   const std::string peer_id_;
@@ -176,19 +187,22 @@ class TcpLink final : public PeerLink, public std::enable_shared_from_this<TcpLi
 
   Mutex mutex_;
   std::shared_ptr<Connection> connection_ ABSL_GUARDED_BY(mutex_);  // while there is one
+  Mutex compressing_;
+  Compressor compressor_ ABSL_GUARDED_BY(compressing_);
 };
 
 }  // namespace
 
-PeerLink::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup) {
-  return
-      [&io, setup](const std::string& address, const std::string& peer_id, const PeerIdentity& self,
-                   std::int64_t silence_ms, PeerLink::Handlers handlers) {
-        auto link =
-            std::make_shared<TcpLink>(io, setup, peer_id, self, silence_ms, std::move(handlers));
-        link->start(address);
-        return link;
-      };
+PeerLink::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup,
+                             std::shared_ptr<SendQueues> queues) {
+  return [&io, setup, shared = std::move(queues)](
+             const std::string& address, const std::string& peer_id, const PeerIdentity& self,
+             std::int64_t silence_ms, PeerLink::Handlers handlers) {
+    auto link = std::make_shared<TcpLink>(io, setup, shared, peer_id, self, silence_ms,
+                                          std::move(handlers));
+    link->start(address);
+    return link;
+  };
 }
 
 }  // namespace kv

@@ -1,6 +1,6 @@
 // One outgoing connection to a peer: on it this node sends everything that it has to say to that peer.
 //
-// What waits while the peer's kernel takes no more is bounded: past the bound the connection is given up, since a peer that far
+// What waits while the peer's kernel takes no more is bounded (send_queues.h): past the bound the connection is given up, since a peer that far
 // behind is caught up faster by anti-entropy.
 //
 // Thread-safe. Handlers are called one at a time and in order: on_accepted at most once, on_heartbeat any number of times,
@@ -19,6 +19,8 @@ class io_context;
 }
 
 namespace kv {
+
+class SendQueues;
 
 namespace tls {
 class Setup;
@@ -74,13 +76,19 @@ class PeerLink {
 
   // Frames: node/messages/frames.h. Lost before on_accepted.
   virtual void send(const std::string& frames) = 0;
+  // The same for a peer in another region. Returns how many bytes they became.
+  virtual std::size_t send_compressed(const std::string& frames) {
+    send(frames);
+    return frames.size();
+  }
   virtual void send_heartbeat(std::uint64_t sent_us) = 0;
   virtual void close() = 0;  // on_closed follows
 };
 
 // Links over TCP; proto/kv/v1/peer.proto says what travels on them. Handlers are called on the
 // thread of `io`, which outlives the link, as `setup` does. If `setup` has certificates, the link
-// has TLS; it is plain only if the peer has none, and nothing is required.
-PeerLink::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup = nullptr);
+// has TLS; it is plain only if the peer has none, and nothing is required. `queues`: as for Connection.
+PeerLink::Open open_over_tcp(boost::asio::io_context& io, tls::Setup* setup = nullptr,
+                             std::shared_ptr<SendQueues> queues = nullptr);
 
 }  // namespace kv

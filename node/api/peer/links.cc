@@ -27,6 +27,9 @@ namespace kv {
 
 namespace asio = boost::asio;
 
+// From this one on nodes take compressed frames.
+constexpr std::uint32_t kCompressionProtocol = 6;
+
 struct PeerLinks::Impl {
   struct Peer {
     Peer(NodeIndex n, std::string i, asio::io_context& io, const LivenessOptions& options)
@@ -48,6 +51,9 @@ struct PeerLinks::Impl {
     std::atomic<std::uint32_t> protocol{0};  // as it said last
     std::atomic<bool> has_tls{false};        // likewise
     std::atomic<std::uint32_t> format{1};
+    std::atomic<bool> is_far{false};
+    std::atomic<std::uint64_t> bytes_sent{0};
+    std::atomic<std::uint64_t> bytes_received{0};
     std::string dismissal;  // why this node has closed the connection; on the links' thread
 
     Mutex mutex;
@@ -60,6 +66,12 @@ struct PeerLinks::Impl {
     std::string early ABSL_GUARDED_BY(mutex);
     Instant early_until ABSL_GUARDED_BY(mutex){};
 
+    void send(PeerLink& on, const std::string& frames) {
+      if (is_far.load(std::memory_order_relaxed) && protocol >= kCompressionProtocol)
+        bytes_sent += on.send_compressed(frames);
+      else
+        on.send(frames);
+    }
     void keep(const std::string& frames) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
       const Instant at = monotonic_now();
       if (early_until < at) early.clear();
@@ -75,14 +87,14 @@ struct PeerLinks::Impl {
   using Peers = std::vector<std::shared_ptr<Peer>>;  // by NodeIndex; none at this node's own place
 
   Impl(const PeerIdentity& s, const Ring& r, AddressOf a, const LivenessOptions& o, Handlers h,
-       PeerLink::Open older, tls::Setup* setup)
+       PeerLink::Open older, tls::Setup* setup, std::shared_ptr<SendQueues> queues)
       : self(s),
         ring(r),
         address_of(std::move(a)),
         options(o),
         handlers(std::move(h)),
         open_older(std::move(older)),
-        open_tcp(open_over_tcp(io, setup)),
+        open_tcp(open_over_tcp(io, setup, std::move(queues))),
         rng(s.incarnation) {}
 
   const Peers& peers() const { return *now.load(std::memory_order_acquire); }
@@ -135,6 +147,7 @@ void PeerLinks::Impl::follow_ring() {
       here.has_value() ? ring.neighbours(*here) : std::set<NodeIndex>();
   for (const std::shared_ptr<Peer>& peer : peers()) {
     if (peer == nullptr) continue;
+    peer->is_far = here.has_value() && !ring.is_near(peer->node, *here);
     peer->liveness.set_distant(!near.contains(peer->node));
     if (!peer->is_closed && (peer->protocol != 0 || peer->speaks_grpc)) dismiss_if_too_old(*peer);
     if (peer->is_wanted == ring.is_member(peer->node)) continue;
@@ -228,8 +241,9 @@ void PeerLinks::Impl::act(Peer& peer, const LivenessActions& actions) {
                    peer.speaks_grpc ? 0 : peer.protocol.load()};
     peer.status.is_tls = peer.status.alive && self.has_tls && peer.has_tls && !peer.speaks_grpc;
     peer.status.format = peer.speaks_grpc ? 1 : peer.format.load();
+    peer.status.round_trip_us = peer.liveness.smoothed_rtt_us().value_or(0);
   }
-  if (!early.empty() && current != nullptr) current->send(early);
+  if (!early.empty() && current != nullptr) peer.send(*current, early);
   if (actions.became_not_alive) {
     log::warn(absl::StrCat("lost ", peer.id));
     handlers.on_down(peer.node);
@@ -278,9 +292,9 @@ void PeerLinks::Impl::arm(Peer& peer, Instant at) {
 
 PeerLinks::PeerLinks(const PeerIdentity& self, const Ring& ring, AddressOf address_of,
                      const LivenessOptions& liveness, Handlers handlers, PeerLink::Open open_older,
-                     tls::Setup* setup)
+                     tls::Setup* setup, std::shared_ptr<SendQueues> queues)
     : impl_(std::make_unique<Impl>(self, ring, std::move(address_of), liveness, std::move(handlers),
-                                   std::move(open_older), setup)) {
+                                   std::move(open_older), setup, std::move(queues))) {
   impl_->add_peers();
 }
 
@@ -322,13 +336,19 @@ void PeerLinks::send(NodeIndex to, const std::string& frames) {
   const Impl::Peers& peers = impl_->peers();
   if (to.value >= peers.size()) return;
   std::shared_ptr<PeerLink> link;
+  Impl::Peer& peer = *peers[to.value];
   {
-    Impl::Peer& peer = *peers[to.value];
     const MutexLock lock(peer.mutex);
     link = peer.link;
     if (link == nullptr) peer.keep(frames);
   }
-  if (link != nullptr) link->send(frames);
+  if (link != nullptr) peer.send(*link, frames);
+}
+
+void PeerLinks::note_received(NodeIndex from, std::size_t compressed_bytes) {
+  const Impl::Peers& peers = impl_->peers();
+  if (from.value < peers.size() && peers[from.value] != nullptr)
+    peers[from.value]->bytes_received += compressed_bytes;
 }
 
 std::vector<LinkStatus> PeerLinks::status() const {
@@ -340,6 +360,8 @@ std::vector<LinkStatus> PeerLinks::status() const {
     }
     const MutexLock lock(peer->mutex);
     all.push_back(peer->status);
+    all.back().bytes_sent = peer->bytes_sent;
+    all.back().bytes_received = peer->bytes_received;
     if (!peer->status.alive)
       all.back().unreachable_ms = elapsed_us(peer->lost_at, monotonic_now()) / 1000;
   }

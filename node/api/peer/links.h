@@ -23,7 +23,11 @@ struct LinkStatus {
   std::int64_t unreachable_ms =
       0;  // for how long it has not been alive, since this process has started
   bool is_tls = false;
-  std::uint32_t format = 1;  // the disk format that it wrote when it connected
+  std::uint32_t format = 1;        // the disk format that it wrote when it connected
+  std::int64_t round_trip_us = 0;  // of heartbeats, smoothed; 0: not known
+  // Of messages while it was in another region, compressed, since this process has started.
+  std::uint64_t bytes_sent = 0;
+  std::uint64_t bytes_received = 0;
 };
 
 class PeerLinks {
@@ -38,10 +42,10 @@ class PeerLinks {
   using AddressOf = std::function<std::string(const std::string& id)>;
 
   // `address_of`: asked before every attempt. `ring`: as all shards show it; outlives it. `open_older`: for peers that speak gRPC
-  // only. `setup`: as for open_over_tcp.
+  // only. `setup`, `queues`: as for open_over_tcp.
   PeerLinks(const PeerIdentity& self, const Ring& ring, AddressOf address_of,
             const LivenessOptions& liveness, Handlers handlers, PeerLink::Open open_older,
-            tls::Setup* setup = nullptr);
+            tls::Setup* setup = nullptr, std::shared_ptr<SendQueues> queues = nullptr);
   ~PeerLinks();  // closes them all
 
   void start();
@@ -50,7 +54,9 @@ class PeerLinks {
 
   // Lost if the link is down, or there is none. But a peer may ask this node before this node has reached it, as when both have just
   // started: the answers wait for the first connection, for a moment. Frames: node/messages/frames.h.
+  // What goes to another region is compressed.
   void send(NodeIndex to, const std::string& frames);
+  void note_received(NodeIndex from, std::size_t compressed_bytes);
 
   std::vector<LinkStatus> status() const;  // by NodeIndex
 

@@ -16,10 +16,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/peer/compression.h"
 #include "node/api/peer/connection.h"
 #include "node/api/peer/control.h"
 #include "node/api/peer/limits.h"
 #include "node/api/peer/listen.h"
+#include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/shard.h"
 #include "node/runtime/tls/handshake.h"
@@ -154,13 +156,27 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
         greet(frame);
       else if (!frame.is_control)
         listener.handlers.receive(*peer, frame.bytes);
-      else if (const auto control = decode_control(frame.bytes);
-               control.has_value() && control->heartbeat.has_value())
-        answer_heartbeat(control->heartbeat->sent_us);
+      else if (const auto control = decode_control(frame.bytes); control.has_value())
+        hear_control(*control, kFrameHead + frame.bytes.size());
     }
     // What is behind a large message, or on a slow line behind many, comes late. The peer is not to take that for silence.
     if (heartbeat_us.has_value() && after_ms(answered, kSignOfLifeMs) <= monotonic_now())
       answer_heartbeat(*heartbeat_us);
+  }
+
+  void hear_control(const PeerControl& control, std::size_t bytes) {
+    if (control.heartbeat.has_value()) answer_heartbeat(control.heartbeat->sent_us);
+    if (control.compressed.empty()) return;
+    listener.handlers.on_compressed(*peer, bytes);
+    const absl::Status taken = decompressor.take(
+        control.compressed,
+        [this](std::string_view message) { listener.handlers.receive(*peer, message); });
+    if (taken.ok()) return;
+    const std::string why =
+        absl::StrCat("closing the connection from ", name, ": ", taken.message());
+    log::warn(why);
+    is_refused = true;
+    connection->close(why);
   }
 
   void answer_heartbeat(std::uint64_t sent_us) {
@@ -188,6 +204,7 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
           absl::StrCat("a shard of ", listener.gate.self().node, " has made no progress for ",
                        Shard::kHungMs / 1000, " s: check that node's disk"));
     peer = *found;
+    name = control->hello->node;
     stop_waiting();
     listener.gate.enter(*peer, this,
                         [cut = connection] { cut->close("a later one has taken its place"); });
@@ -214,6 +231,8 @@ struct PeerListener::Impl::Incoming : std::enable_shared_from_this<Incoming> {
   boost::asio::steady_timer timer;
   std::shared_ptr<Connection> connection;
   std::optional<NodeIndex> peer;
+  std::string name;  // of that peer
+  Decompressor decompressor;
   bool is_refused = false;
   std::optional<std::uint64_t> heartbeat_us;  // the latest
   Instant answered{};

@@ -27,6 +27,8 @@ class PeerListener {
     std::function<void(const PeerIdentity&)> on_hello = [](const PeerIdentity&) {};
     // While it says so, heartbeats get no answer and no peer is let in: others are to take over.
     std::function<bool()> is_hung = [] { return false; };
+    std::function<void(NodeIndex from, std::size_t bytes)> on_compressed = [](NodeIndex,
+                                                                              std::size_t) {};
   };
 
   // `gate` and `setup` outlive it.

@@ -12,6 +12,7 @@
 #include <future>
 #include <limits>
 
+#include "node/api/peer/compression.h"
 #include "node/api/peer/control.h"
 #include "node/messages/frames.h"
 
@@ -58,6 +59,41 @@ TEST(PeerListener, ANodeWithAHungShardAnswersNoHeartbeatAndLetsNoPeerIn) {
   is_hung = true;
   EXPECT_THAT(answers_to("", [](const auto&) { return true; }).second,
               testing::HasSubstr("a shard of n1 has made no progress for 10 s"));
+}
+
+// A plan may put a peer into another region, or into this one, while it is connected.
+TEST(PeerListener, TakesPlainAndCompressedMessagesInTheirOrder) {
+  const Ring ring = Ring::make({{"n1", ""}, {"n2", ""}}, 4, 2).value();
+  PeerGate gate({.cluster = "c", .node = "n1", .ring_digest = ring.digest()}, ring);
+  std::vector<std::string> heard;
+  std::size_t counted = 0;
+  PeerListener::Handlers handlers{
+      [&](NodeIndex, std::string_view what) { heard.emplace_back(what); }, [](int) {}};
+  handlers.on_compressed = [&](NodeIndex, std::size_t bytes) { counted += bytes; };
+  PeerListener listener(gate, handlers);
+  ASSERT_TRUE(listener.start("127.0.0.1:0").ok());
+  boost::asio::io_context io;
+  tcp::socket peer(io);
+  peer.connect(
+      {boost::asio::ip::address_v4::loopback(), static_cast<std::uint16_t>(listener.port())});
+  std::string bytes = hello_frame({.cluster = "c", .node = "n2", .ring_digest = ring.digest()});
+  Compressor compressor;
+  std::size_t compressed = 0;
+  for (const std::string word : {"near", "far", "near again", "far again"}) {
+    std::string frame;
+    append_frame(frame, word);
+    if (word.starts_with("far")) compressed += (frame = compressor.compress(frame)).size();
+    bytes += frame;
+  }
+  const std::string corrupt = compressed_frame("no block of LZ4");
+  bytes += corrupt;
+  append_frame(bytes, "too late");
+  boost::asio::write(peer, boost::asio::buffer(bytes));
+  boost::system::error_code closed;
+  for (std::array<char, 4096> some{}; !closed;) peer.read_some(boost::asio::buffer(some), closed);
+  listener.stop();
+  EXPECT_THAT(heard, testing::ElementsAre("near", "far", "near again", "far again"));
+  EXPECT_EQ(counted, compressed + corrupt.size());
 }
 
 // A message of some MiB takes longer on a slow line than a peer may be silent.
