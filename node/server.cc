@@ -58,7 +58,8 @@ MemoryBudget::Options budget_of(const MemoryPlan& plan) {
                        {"block_cache", plan.block_cache},
                        {"key_cache", plan.key_cache},
                        {"write_buffers", plan.write_buffers},
-                       {"replication", plan.replication}},
+                       {"replication", plan.replication},
+                       {"peer_queues", plan.peer_queues}},
           .lendable = {"block_cache", plan.lendable}};
 }
 

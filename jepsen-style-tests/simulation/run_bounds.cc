@@ -57,7 +57,8 @@ void Run::check_page(std::size_t node, const SyncPage& page) {
     bytes += last_bytes;
   }
   check_bound(node, "dots in a page", dots, limits.dots);
-  check_bound(node, "bytes in a page", bytes - last_bytes, limits.bytes);
+  check_bound(node, "bytes in a page", bytes - last_bytes,
+              limits.bytes * (page.full && cluster_.sites().size() > 1 ? kMostPagesInOne : 1));
 }
 
 // Nothing has been written for a while, and the members are up and well. What is silent counts as connected.

@@ -18,6 +18,9 @@
   X(kPushPaused, "pushing paused: the window to a peer was full")                                \
   X(kPushResumed, "pushing resumed after a pause")                                               \
   X(kPushGivenUp, "deltas under way were given up as lost")                                      \
+  X(kGroupPassedOn, "a relay passed a group on to its region")                                   \
+  X(kRelayQueued, "writes waited for the link to another region")                                \
+  X(kFetchedFromAfar, "a replica asked another region for writes that its own lacks")            \
   X(kPageCut, "a page of the dot log was cut by its limits")                                     \
   X(kPageUnexpected, "a page arrived that nobody asked for any more")                            \
   X(kPageTimedOut, "a page did not come in time, and was asked for again")                       \
@@ -185,6 +188,7 @@
   X(kDebtNeverSynced, "writes at durability os are not synced in the background")               \
   X(kPendingUnbounded, "the limit of requests under way is not looked at")                      \
   X(kKeysMiscounted, "a delete does not reduce the count of keys")                              \
+  X(kNeverFetched, "what a region lacks is not fetched from another")                           \
   X(kProbesStop, "a replica that is up to date stops probing")                                  \
   X(kForeignDisk, "a node starts on another node's disk")                                       \
   X(kClockReplaced, "a full transfer replaces the clock instead of joining it")                 \

@@ -224,6 +224,7 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
   step.outbox.wants_sync |= delta->wants_durable;
   delta->answered = own_quorum(write).suffices();
   delta->is_bulk = write.is_bulk;
+  delta->goes_to_all = write.level == Level::kQuorum || write.level == Level::kAll;
   step.outbox.pushes.emplace_back(write.partition, *std::move(delta));
   if (KV_PLANTED(kReplyTellsOldTime) && of_token > Hlc{}) made.hlc = of_token;
   return made;

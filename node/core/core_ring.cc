@@ -101,7 +101,7 @@ void Core::show_next(Step& step) {
   neighbours_.up.resize(ring_.nodes().size());
   neighbours_.acquit_if_too_few();
   std::set<Partition> changed = follow_ring(step, before);
-  replication_->follow(step, ring_, neighbours_.up);
+  replication_->follow(step, neighbours_.up);
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {
     const Partition partition{static_cast<std::uint16_t>(p)};
     if (p >= before.all_partitions() || before.replicas(partition) != ring_.replicas(partition))
@@ -147,7 +147,7 @@ bool Core::is_ready_for(Step& step, const Ring& next) {
   }
   neighbours_.up[neighbours_.self.value] = released_.empty();
   if (!gone.empty()) {
-    replication_->follow(step, ring_, neighbours_.up);
+    replication_->follow(step, neighbours_.up);
     writes_.on_new_ring(step, gone);
   }
   return released_.empty();

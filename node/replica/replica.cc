@@ -626,12 +626,19 @@ void Replica::note_peer(NodeIndex peer, const Clock& applied, const Clock& durab
   stated.durable = durable;
   if (!durable.covers(known.settled))  // it has lost its disk
     known.settled = known.settled.intersect(durable);
-  if (state_.clock.covers(applied)) {
-    // Of two empty replicas, one of which has lost its data, neither knows that there is nothing.
-    if (is_fit || (!has_lost_data && !lost_data())) unheard_.erase(peer);
-    has_caught_up_ |= is_fit;
-    if (KV_PLANTED(kCaughtUpWithAnyone)) has_caught_up_ = true;
-  }
+  if (state_.clock.covers(applied)) return note_caught_up(peer, is_fit, has_lost_data);
+  end_rebuilding();
+}
+
+void Replica::note_caught_up(NodeIndex peer, bool is_fit, bool has_lost_data) {
+  // Of two empty replicas, one of which has lost its data, neither knows that there is nothing.
+  if (is_fit || (!has_lost_data && !lost_data())) unheard_.erase(peer);
+  has_caught_up_ |= is_fit;
+  if (KV_PLANTED(kCaughtUpWithAnyone)) has_caught_up_ = true;
+  end_rebuilding();
+}
+
+void Replica::end_rebuilding() {
   if (!state_.rebuilding || is_catching_up()) return;
   state_.rebuilding = false;
   touch();

@@ -101,6 +101,8 @@ struct PageLimits {
   std::size_t dots = 4096;         // log entries looked at
 };
 
+std::size_t item_bytes(const Item& item);  // as those limits count it
+
 // What has happened to replicas since somebody looked, who then need not look at each.
 struct ReplicaNews {
   // Their records are to be written (Replica::flush); one may be named twice.
@@ -310,6 +312,9 @@ class Replica {
   void note_peer(NodeIndex peer, const Clock& applied, const Clock& durable, bool is_fit = true,
                  std::uint64_t version = 1, bool has_lost_data = false);
 
+  // All that a peer has stated is here now.
+  void note_caught_up(NodeIndex peer, bool is_fit, bool has_lost_data);
+
   // What a peer says that it has of these dots.
   void note_acknowledged(NodeIndex peer, const Clock& dots, bool durable);
 
@@ -507,7 +512,8 @@ class Replica {
   absl::StatusOr<std::string_view> checked(absl::StatusOr<std::string_view> record) const;
   void put_record(storage::WriteBatch& batch) const;
   void note_covered(PeerClock& peer) const;
-  void touch() {  // the replica record is to be written
+  void end_rebuilding();  // if it has caught up
+  void touch() {          // the replica record is to be written
     if (!std::exchange(changed_, true) && news_ != nullptr) news_->changed.push_back(partition_);
   }
   void settle();

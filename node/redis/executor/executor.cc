@@ -422,6 +422,7 @@ void CommandExecutor::push(Step& step, Task& task, bool is_enough) {
     delta.answered = is_enough && !task.route.from.has_value();
     delta.wants_durable = task.durability == Durability::kDisk;
     delta.is_bulk = task.progress.has_begun() || task.progress.is_done;
+    delta.goes_to_all = task.level == Level::kQuorum || task.level == Level::kAll;
     delta.has_next = i + 1 < deltas.size();
     if (KV_PLANTED(kHalfOfACommand)) delta.has_next = false;
     step.outbox.wants_sync |= delta.wants_durable;

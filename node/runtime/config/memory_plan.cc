@@ -41,6 +41,7 @@ MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shar
       given_or(config.limits.max_replication_in_flight_bytes,
                std::clamp(budget / 32 / shards, kMinQueueBytes, 16 * kMiB));
   plan.replication = plan.max_replication_in_flight_bytes * shards * (config.replicas - 1);
+  plan.peer_queues = std::min(left_of(budget, 256 * kMiB) / 16, 256 * kMiB);
   const std::uint64_t rest = left_of(budget, plan.total());
 
   // Without a given budget, a large cache makes the total grow instead of taking from clients.

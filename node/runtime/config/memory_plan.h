@@ -2,6 +2,7 @@
 // taken as they are; the others follow from the budget. Pure functions.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -23,7 +24,8 @@ struct MemoryPlan {
   std::uint64_t key_cache = 0;
   std::uint64_t write_buffers = 0;
   std::uint64_t replication = 0;
-  std::uint64_t clients = 0;  // shared by all that is held for clients
+  std::uint64_t peer_queues = 0;  // what waits for other nodes beside replicated writes
+  std::uint64_t clients = 0;      // shared by all that is held for clients
 
   // The sizes that keep to them.
   std::uint64_t spare = 0;     // freed, and kept for reuse
@@ -35,7 +37,11 @@ struct MemoryPlan {
   std::uint64_t max_replication_in_flight_bytes = 0;
 
   std::uint64_t total() const {
-    return process + block_cache + key_cache + write_buffers + replication + clients;
+    return process + block_cache + key_cache + write_buffers + replication + peer_queues + clients;
+  }
+  // In the send queues of all peers together. With less, a few large replies would break a connection.
+  std::uint64_t max_peer_queue_bytes() const {
+    return std::max(replication + peer_queues, 32 * kMiB);
   }
 };
 

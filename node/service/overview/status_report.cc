@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
@@ -73,7 +74,8 @@ void describe_scripts(v1::StatusResponse::Scripts* out) {
 }
 
 // Of the members and peers that `out` has.
-void add_regions(v1::StatusResponse& out) {
+void add_regions(const Ring& ring, const CoreStatus& core,
+                 const std::vector<StatusReport::Link>& links, v1::StatusResponse& out) {
   std::set<std::string> alive;
   for (const auto& peer : out.peers())
     if (peer.alive()) alive.insert(peer.id());
@@ -84,6 +86,24 @@ void add_regions(v1::StatusResponse& out) {
     region.set_name(member.region());
     region.set_nodes(region.nodes() + 1);
     region.set_nodes_alive(region.nodes_alive() + alive.count(member.id()));
+  }
+  for (std::size_t i = 0; i < std::min(links.size(), ring.nodes().size()); ++i) {
+    const auto found = others.find(ring.nodes()[i].region);
+    if (found == others.end()) continue;
+    v1::StatusResponse::Region& region = found->second;
+    region.set_bytes_sent(region.bytes_sent() + links[i].bytes_sent);
+    region.set_bytes_received(region.bytes_received() + links[i].bytes_received);
+    const auto ms = static_cast<std::uint64_t>((links[i].round_trip_us + 999) / 1000);
+    if (ms > 0 && (region.round_trip_ms() == 0 || ms < region.round_trip_ms()))
+      region.set_round_trip_ms(ms);
+  }
+  for (const auto& [name, status] : core.regions) {
+    const auto found = others.find(name);
+    if (found == others.end()) continue;
+    found->second.set_lag_ms(static_cast<std::uint64_t>(status.lag_ms));
+    if (status.full_transfer_in_ms.has_value())
+      found->second.set_full_transfer_in_ms(
+          static_cast<std::uint64_t>(*status.full_transfer_in_ms));
   }
   for (auto& [name, region] : others) *out.add_regions() = std::move(region);
 }
@@ -133,7 +153,7 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
     out.mutable_requests()->add_batched(count);
   if (parts_.redis_commands) out.mutable_requests()->add_redis(parts_.redis_commands());
   add_members(now, core, out);
-  add_regions(out);
+  add_regions(now, core, links(), out);
   return out;
 }
 

@@ -25,6 +25,9 @@ class StatusReport {
     bool is_tls = false;
     std::int64_t unreachable_ms = 0;
     std::optional<std::int64_t> clock_skew_ms{};
+    std::int64_t round_trip_us = 0;  // as in LinkStatus, like the next two
+    std::uint64_t bytes_sent = 0;
+    std::uint64_t bytes_received = 0;
   };
   // What is given by reference outlives the report. The functions are called on any thread.
   struct Parts {
