@@ -9,14 +9,14 @@ namespace kv::sim {
 namespace {
 
 ClusterOptions make_regional_cluster(std::uint64_t seed) {
-  constexpr std::array kNames{"eu", "us", "ap"};
+  constexpr std::array kRegionNames{"eu", "us", "ap"};
   Rng rng = stream(seed, "regions of redis");
   ClusterOptions options;
   options.seed = seed;
   const std::uint64_t regions = 2 + rng.below(2);
   const std::uint64_t in_each = regions == 2 ? 2 + rng.below(2) : 2;
   for (std::uint64_t node = 0; node < regions * in_each; ++node)
-    options.regions.emplace_back(kNames.at(node / in_each));
+    options.regions.emplace_back(kRegionNames.at(node / in_each));
   options.shards.assign(options.regions.size(), 1);
   options.n = static_cast<std::uint32_t>(options.regions.size());
   options.partitions = 1;

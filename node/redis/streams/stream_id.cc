@@ -60,17 +60,17 @@ std::optional<StreamId> before(const StreamId& id) {
 
 std::uint64_t region_number(const std::vector<std::string>& regions, const std::string& region) {
   // Above what a node without regions counts to in a millisecond.
-  constexpr std::uint64_t kLeast = kRegionNumbers / 10;
-  if (KV_PLANTED(kRegionsShareIds)) return kLeast;
+  constexpr std::uint64_t kFirstOfLength = kRegionNumbers / 10;
+  if (KV_PLANTED(kRegionsShareIds)) return kFirstOfLength;
   std::set<std::uint64_t> taken;
   const auto number_for = [&](const std::string& name) {
-    std::uint64_t number = stable_hash(name) % (kRegionNumbers - kLeast);
-    while (taken.contains(number)) number = (number + 1) % (kRegionNumbers - kLeast);
+    std::uint64_t number = stable_hash(name) % (kRegionNumbers - kFirstOfLength);
+    while (taken.contains(number)) number = (number + 1) % (kRegionNumbers - kFirstOfLength);
     return number;
   };
   for (const std::string& name : regions)
     if (name < region) taken.insert(number_for(name));
-  return kLeast + number_for(region);
+  return kFirstOfLength + number_for(region);
 }
 
 std::optional<StreamId> first_after(const StreamId& last, std::uint64_t ms, std::uint64_t region) {
