@@ -41,6 +41,8 @@ void fit_to_distance(ClusterOptions& options) {
   replication.page.bytes += 500;
   replication.page.dots += 16;
   options.core.scrub.reply_timeout_ms += 3 * round_trip_ms;
+  // A clock that was off is cleared only by peers whose clocks are known within the limit.
+  options.core.max_clock_skew_ms = std::max(options.core.max_clock_skew_ms, round_trip_ms / 2 + 2);
   options.max_turn_delay_us = std::min<std::int64_t>(options.max_turn_delay_us, 1000);
 }
 
@@ -126,6 +128,9 @@ void add_region_actions(Plan& plan) {
   if (plan.only_link_fails) {
     std::erase_if(plan.actions, [](const Action& action) { return !is_operation(action); });
     plan.cluster.core.requests.most = RequestLimits{}.most;
+    // A retry that asks for more durability than its first attempt waits for the next probe.
+    for (Action& action : plan.actions)
+      if (action.request > 0) action.durability = Durability::kOs;
   }
   const std::uint64_t local_of_ten = 3 + rng.below(7);
   for (Action& action : plan.actions)
