@@ -40,10 +40,9 @@ std::int64_t ScanStream::pause_ms() const {
 void ScanStream::next() {
   // With this code, clients go on from their last key.
   if (paid_at_ >= deadline_)
-    return finish_page(
-        {},
-        not_applied(absl::DeadlineExceededError("the deadline came while the scan waited for its "
-                                                "user's rate limit; continue after the last key")));
+    return finish_page({}, not_applied(absl::DeadlineExceededError(
+                               "the deadline came while the scan waited for its "
+                               "user's rate limit; continue after the last key")));
   admission_.resume([this](const v1::Failure& failure) {
     failure.code() == 0 ? read_page() : finish_page({}, failure);
   });

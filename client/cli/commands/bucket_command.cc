@@ -10,6 +10,7 @@
 #include "client/cli/commands/bucket_drop.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/input.h"
+#include "client/cli/commands/keys.h"
 #include "client/cli/commands/output.h"
 #include "client/cli/text/human.h"
 #include "kv/limits.h"
@@ -159,7 +160,7 @@ class BucketCommand : public ClientCommand {
       print({*set}, options, console);
       return finish_output(kOk, options.output, console);
     }
-    auto buckets = client.buckets(options.timeout);
+    auto buckets = known_buckets(options, client);
     if (!buckets.ok()) return report(buckets.failure(), false, options.output, console);
     if (action_ == "show")
       std::erase_if(*buckets,

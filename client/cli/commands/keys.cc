@@ -38,6 +38,17 @@ absl::StatusOr<std::string> key_in(absl::string_view line, bool base64) {
 
 }  // namespace
 
+client::Result<std::vector<client::Bucket>> known_buckets(const Options& options,
+                                                          client::Client& client) {
+  const auto deadline = std::chrono::steady_clock::now() + options.timeout;
+  auto all = client.buckets(options.timeout);
+  if (all.ok() || all.failure().code != absl::StatusCode::kUnavailable) return all;
+  const auto left =
+      std::chrono::floor<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+  auto near = client.buckets(left, client::Level::kLocal);
+  return near.ok() ? near : all;
+}
+
 Holds holds(const client::Bucket& bucket) {
   const bool is_collection =
       bucket.policy == "set" || bucket.policy == "map" || bucket.policy == "redis";
@@ -47,7 +58,7 @@ Holds holds(const client::Bucket& bucket) {
 client::Result<Holds> holds(const std::string& bucket, const Options& options,
                             client::Client& client) {
   if (bucket.empty() || bucket == "default") return Holds::kValues;
-  const auto buckets = client.buckets(options.timeout);
+  const auto buckets = known_buckets(options, client);
   if (!buckets.ok()) return buckets.failure();
   for (const client::Bucket& each : *buckets)
     if (each.name == bucket) return holds(each);

@@ -15,6 +15,10 @@
 
 namespace kv::cli {
 
+// At QUORUM, or as the node's region knows them while that is cut off.
+client::Result<std::vector<client::Bucket>> known_buckets(const Options& options,
+                                                          client::Client& client);
+
 // What a bucket stores under a key: one value, or a set or map, of which each piece is an entry of a scan.
 enum class Holds { kValues, kCollections };
 Holds holds(const client::Bucket& bucket);

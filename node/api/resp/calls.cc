@@ -562,12 +562,14 @@ Task<RedisCalls::KeyPage> RedisCalls::page_after(const storage::Bucket& database
 
 Task<RedisCalls::Databases> RedisCalls::list_databases() const {
   return Task<Databases>([this](const Task<Databases>::Done& done) {
-    buckets_.list(deadline(),
-                  [done](std::vector<storage::Bucket> buckets, const v1::Failure& failure) {
-                    if (failure.code() != 0) return done({.error = unavailable(failure)});
-                    std::erase_if(buckets, std::not_fn(is_database));
-                    done({std::move(buckets)});
-                  });
+    buckets_.list(
+        deadline(),
+        [done](std::vector<storage::Bucket> buckets, const v1::Failure& failure) {
+          if (failure.code() != 0) return done({.error = unavailable(failure)});
+          std::erase_if(buckets, std::not_fn(is_database));
+          done({std::move(buckets)});
+        },
+        ring_.has_regions() ? Level::kLocal : Level::kQuorum);
   });
 }
 

@@ -62,7 +62,8 @@ void RedisClient::sentinel(const Args& args, const Done& done) {
   };
   // Clients select no database before they ask, and their user may have rights only in another one.
   if (login_->grant(redis_database(database_)) == redis::kGrantOfNothing) return answer({});
-  with_database(done, [this, answer] {
+  // Without a majority the database cannot be looked up, but the client may want another one.
+  with_database(answer, [this, answer] {
     // The primary of a spread database is another one for each key.
     if (!is_single_partition_) return answer({});
     calls_.find_primary(database(), answer);
