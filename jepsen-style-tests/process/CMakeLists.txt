@@ -1,7 +1,7 @@
 # End-to-end tests: the real binaries, as a user runs them. harness/ starts and hurts them.
 kv_library(kv_e2e_process SRCS harness/idle_clients.cc harness/place.cc harness/process.cc)
 kv_library(kv_e2e_harness
-  SRCS harness/cluster.cc harness/direct_cluster.cc harness/kv.cc harness/script_cluster.cc
+  SRCS harness/cluster.cc harness/direct_cluster.cc harness/kv.cc harness/plans.cc harness/script_cluster.cc
   DEPS kv_e2e_process nlohmann_json::nlohmann_json GTest::gtest
   PRIVATE_DEPS kv_client)
 kv_use_precompiled(kv_e2e_harness kv_precompiled_e2e)
@@ -29,7 +29,7 @@ kv_test(e2e_proxy_test E2E TIMEOUT 180 SRCS proxy_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_queues_test E2E EXTENDED TIMEOUT 300 SRCS queues_test.cc DEPS kv_e2e_harness)
 add_dependencies(e2e_queues_test slow_link)
 kv_test(e2e_redis_test E2E TIMEOUT 300 SRCS redis_test.cc DEPS kv_e2e_harness)
-kv_test(e2e_two_regions_test E2E TIMEOUT 180 SRCS two_regions_test.cc DEPS kv_e2e_harness)
+kv_test(e2e_regions_test E2E TIMEOUT 300 SRCS region_changes_test.cc two_regions_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_replication_test E2E TIMEOUT 180 SRCS replication_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_requests_test E2E TIMEOUT 240 SRCS requests_test.cc DEPS kv_e2e_harness kv_client)
 kv_test(e2e_script_test E2E TIMEOUT 240 SRCS script_test.cc DEPS kv_e2e_harness)
@@ -42,9 +42,14 @@ kv_test(e2e_watch_test E2E TIMEOUT 180 SRCS watch_test.cc DEPS kv_e2e_harness kv
 kv_test(e2e_traps_test E2E TIMEOUT 180 SRCS traps_test.cc DEPS kv_e2e_harness)
 
 set(arg_TIMEOUT 120)
-add_test(NAME e2e_levels_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/levels_test.py")
-kv_register_test(e2e_levels_test)
-set_property(TEST e2e_levels_test APPEND PROPERTY LABELS e2e)
+foreach(name IN ITEMS
+    levels
+    redis_in_regions
+)
+  add_test(NAME e2e_${name}_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py")
+  kv_register_test(e2e_${name}_test)
+  set_property(TEST e2e_${name}_test APPEND PROPERTY LABELS e2e)
+endforeach()
 unset(arg_TIMEOUT)
 
 # The node with a bug of one's choice: kvnode's own objects around the core, linked with the core that simulations run.

@@ -13,13 +13,6 @@ using testing::HasSubstr;
 
 class TwoRegions : public testing::Test {
  protected:
-  std::string redis(const std::string& id, const Arguments& command) const {
-    const std::string& address = cluster_.node(id).redis;
-    Arguments argv = {"redis-cli", "-p", address.substr(address.rfind(':') + 1)};
-    argv.insert(argv.end(), command.begin(), command.end());
-    return run({.argv = argv}).out;
-  }
-
   // What eu says of us.
   Json link() const {
     return cluster_.at("n1").json({"status"}).at("regions").at(0).at("links").at(0);
@@ -41,9 +34,9 @@ TEST_F(TwoRegions, BothWriteWhileTheLinkIsCutAndMergeAfterwards) {
   if (read_file(cluster_.dir() / "cluster/network") != "netns\n") {
     std::cout
         << "[   NOTE   ] no partition is possible here: only what holds without one is tested.\n";
-    ASSERT_EQ(redis("n1", {"INCR", "visits"}), "1\n");
+    ASSERT_EQ(cluster_.redis("n1", {"INCR", "visits"}), "1\n");
     converge();
-    EXPECT_EQ(redis("n4", {"INCR", "visits"}), "2\n");
+    EXPECT_EQ(cluster_.redis("n4", {"INCR", "visits"}), "2\n");
     EXPECT_EQ(link().at("nodes_alive"), 2);
     return;
   }
@@ -53,7 +46,7 @@ TEST_F(TwoRegions, BothWriteWhileTheLinkIsCutAndMergeAfterwards) {
     EXPECT_TRUE(eventually([&] { return link().at("round_trip_ms") >= 150; })) << slowed << link();
   }
   cluster_.await_connected();
-  ASSERT_EQ(redis("n1", {"INCR", "visits"}), "1\n");
+  ASSERT_EQ(cluster_.redis("n1", {"INCR", "visits"}), "1\n");
   converge();
   EXPECT_THAT(cluster_.kv()({"status"}).out, HasSubstr("healthy: 4 nodes in 2 regions"));
 
@@ -63,8 +56,8 @@ TEST_F(TwoRegions, BothWriteWhileTheLinkIsCutAndMergeAfterwards) {
       cluster_.await_unheard(eu, us);
       cluster_.await_unheard(us, eu);
     }
-  EXPECT_EQ(redis("n2", {"INCRBY", "visits", "10"}), "11\n");
-  EXPECT_EQ(redis("n4", {"INCRBY", "visits", "5"}), "6\n");
+  EXPECT_EQ(cluster_.redis("n2", {"INCRBY", "visits", "10"}), "11\n");
+  EXPECT_EQ(cluster_.redis("n4", {"INCRBY", "visits", "5"}), "6\n");
   EXPECT_EQ(cluster_.at("n1")({"put", "from", "eu"}).code, 0);
   EXPECT_EQ(cluster_.at("n3")({"put", "and", "us"}).code, 0);
   EXPECT_EQ(cluster_.at("n1")({"put", "all", "agree", "--level", "quorum"}).code, 5);
@@ -75,7 +68,7 @@ TEST_F(TwoRegions, BothWriteWhileTheLinkIsCutAndMergeAfterwards) {
   ASSERT_EQ(cluster_.script({"heal"}).code, 0);
   converge();
   for (const Node& node : cluster_.nodes()) {
-    EXPECT_EQ(redis(node.id, {"GET", "visits"}), "16\n") << node.id;
+    EXPECT_EQ(cluster_.redis(node.id, {"GET", "visits"}), "16\n") << node.id;
     EXPECT_EQ(cluster_.at(node.id).get("from", "one") + cluster_.at(node.id).get("and", "one"),
               "euus");
   }

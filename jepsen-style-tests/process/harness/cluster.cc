@@ -81,6 +81,13 @@ Kv Cluster::kv() const {
 
 Kv Cluster::at(const std::string& id) const { return Kv(node(id).client); }
 
+std::string Cluster::redis(const std::string& id, const Arguments& arguments) const {
+  const std::string& address = node(id).redis;
+  Arguments argv = {"redis-cli", "-p", address.substr(address.rfind(':') + 1)};
+  argv.insert(argv.end(), arguments.begin(), arguments.end());
+  return run({.argv = argv}).out;
+}
+
 std::string Cluster::log(const std::string& id) const { return read_file(folder(id) + "/log"); }
 
 void Cluster::wipe(const std::string& id) {

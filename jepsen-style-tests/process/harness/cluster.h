@@ -62,6 +62,8 @@ class Cluster {
 
   Kv kv() const;                       // with every node as an endpoint
   Kv at(const std::string& id) const;  // through this node only
+  // What redis-cli prints for these arguments at this node.
+  std::string redis(const std::string& id, const Arguments& arguments) const;
   std::string log(const std::string& id) const;
   virtual std::string folder(const std::string& id) const = 0;  // holds data/ and log
 
