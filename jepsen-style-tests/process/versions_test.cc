@@ -363,8 +363,12 @@ TEST_P(VersionsWithSecurity, RedisDataStaysTheSameAcrossTheVoteAndCanBeChanged) 
             "OK OK OK OK OK 0 0 1 OK OK 0 ");
   cluster.await_nothing_owed();
   restart_all_as(cluster, kvnode_binary());
+  const std::string field_ttl = "HSETEX hash EXAT 4000000000 FIELDS 1 f v";
+  EXPECT_NE(replies("n1", field_ttl).find("kv cluster upgrade"), std::string::npos);
   ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 2);
   cluster.await_votes();
+  EXPECT_EQ(replies("n1", "EXISTS hash\n" + field_ttl), "0 1 ");
+  expect_everywhere("HEXPIRETIME hash FIELDS 1 f", "4000000000 ");
   expect_everywhere(
       "MGET kept replaced persisted count ending\nEXPIRETIME kept\nBITCOUNT bits\nSTRLEN bits\n"
       "GETBIT bits 4000000\nEXPIRETIME bits\nSELECT 1\nDBSIZE",

@@ -400,7 +400,7 @@ std::string to_string(const Action& action) {
 Plan make_plan(std::uint64_t seed) {
   // Some, so that all others keep their meaning.
   if (seed % 100 == 98 || seed % 1000 / 50 == 13) return make_one_server_plan(seed);
-  if (seed % 1000 >= 300 && seed % 1000 < 336) return make_regions_redis_plan(seed);
+  if (seed % 1000 >= 300 && seed % 1000 < 340) return make_regions_redis_plan(seed);
   Rng rng = stream(seed, "shape");
   Plan plan;
   plan.seed = seed;

@@ -51,6 +51,8 @@ class RegionalPlanner {
 
   // Few, so that each key has many writes in flight. Consecutive seeds go through all.
   void choose_uses() {
+    if (plan_.seed % 1000 >= 336)
+      return uses_.push_back(static_cast<std::uint32_t>(Use::kTimedFields));
     constexpr auto kUses = static_cast<std::uint32_t>(Use::kCount);
     constexpr auto kFlush = static_cast<std::uint32_t>(Use::kFlush);
     const auto first = static_cast<std::uint32_t>(plan_.seed % kUses);

@@ -231,6 +231,7 @@
   X(kExpiredUnheard, "a key that has expired is deleted though others may have given it time")  \
   X(kHalfOfACommand, "what one command has written is taken elsewhere one after the other")     \
   X(kTimeOfAnyValue, "a time counts for a value that was set without knowledge of it")          \
+  X(kFieldTimeOfAnyValue, "the TTL of a hash field also ends a value that it had not seen")     \
   X(kSetTimeNotOverridden, "the time that a string was set with counts despite EXPIRE")         \
   X(kSegmentsOfAnySet, "a segment of a string is shown with a value that another SET wrote")    \
   X(kOrphansKept, "the segments of a string that was replaced are never deleted")               \

@@ -6,6 +6,7 @@ kv_library(kv_redis SRCS all_keys.cc arguments.cc strings/bitmaps.cc command_tab
                 multi_key/sorted.cc multi_key/streams.cc multi_key/strings_and_sets.cc sort.cc sorted_sets/sorted_sets.cc streams/stream.cc
                 streams/stream_claims.cc streams/stream_group.cc streams/stream_groups.cc streams/stream_id.cc streams/stream_info.cc streams/stream_parts.cc streams/stream_reader.cc streams/stream_whole.cc streams/streams.cc strings/strings.cc
                 strings/key_segments.cc strings/text.cc
+                hashes/field_ttls.cc hashes/field_words.cc hashes/key_fields.cc hashes/whole_hash.cc
            DEPS kv_replica PRIVATE_DEPS absl::str_format absl::strings)
 kv_library(kv_redis_executor SRCS executor/acknowledgements.cc executor/control.cc executor/dispatch.cc executor/eviction.cc executor/executor.cc executor/lanes.cc executor/may_call.cc
                 executor/peer_commands.cc executor/regions.cc executor/replica_reads.cc executor/runner.cc executor/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
@@ -15,4 +16,5 @@ kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc command_tab
         TIMEOUT 150 DEPS kv_redis)
 kv_test(dump_test SRCS dump_test.cc DEPS kv_redis rapidcheck rapidcheck_gtest)
 kv_test(streams_test SRCS regions_test.cc streams/streams_test.cc types_test.cc DEPS kv_redis)
+kv_test(field_ttls_test SRCS hashes/field_ttls_test.cc DEPS kv_redis)
 kv_fuzz(payload_fuzz SRCS rdb/payload_fuzz.cc DEPS kv_redis)

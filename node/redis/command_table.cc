@@ -108,7 +108,8 @@ const std::vector<Command>& all_commands() {
                             multi_stream_commands, multi_string_and_set_commands,
                             set_commands,          sort_commands,
                             sorted_set_commands,   stream_commands,
-                            stream_group_commands, string_commands}) {
+                            stream_group_commands, string_commands,
+                            field_ttl_commands}) {
       const std::vector<Command> more = part();
       rows.insert(rows.end(), more.begin(), more.end());
     }

@@ -157,6 +157,7 @@ bool writes_key(const Args& args, std::size_t place);
 // The parts of the table, each from the file that has its functions.
 std::vector<Command> bitmap_commands();
 std::vector<Command> dump_commands();
+std::vector<Command> field_ttl_commands();
 std::vector<Command> geo_commands();
 std::vector<Command> hash_commands();
 std::vector<Command> hyperloglog_commands();

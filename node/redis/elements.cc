@@ -7,6 +7,7 @@
 #include "node/redis/arguments.h"
 #include "node/redis/key.h"
 #include "node/redis/names.h"
+#include "node/storage/field_times.h"
 
 namespace kv::redis {
 
@@ -14,11 +15,16 @@ void Key::visit_fields(const storage::KeyRange& range, VisitField visit) {
   std::optional<std::pair<std::string, std::string>> last;
   bool was_added = false;  // what was added to a field comes before what was set
   bool goes_on = true;
+  std::int64_t expires_ms = 0;  // of the last one
   const auto give = [&] {
     if (last.has_value() && goes_on)
-      goes_on = visit(std::move(last->first), std::move(last->second));
+      goes_on =
+          visit(std::move(last->first), std::move(last->second), std::exchange(expires_ms, 0));
   };
   Key::visit(range, [&](std::string_view leaf, std::string_view value) {
+    if (storage::is_field_time_name(leaf) && last.has_value() &&
+        element_of(storage::field_value_beside(leaf, PolicyKind::kRegister)) == last->first)
+      expires_ms = field_expiry(leaf);
     std::optional<std::string> name = element_of(leaf);
     if (!name.has_value()) return true;
     if (was_added && last->first == *name) {
@@ -43,18 +49,26 @@ std::vector<Order::Element> Key::named(std::vector<Order::Element> members) {
   return members;
 }
 
-std::vector<std::pair<std::string, std::string>> Key::fields(char kind) {
-  if (gathered_ == nullptr) return elements_after(kind, "", kAll).elements;
+std::vector<std::pair<std::string, std::string>> Key::fields(char kind, Expiries* expiries) {
+  if (gathered_ == nullptr) {
+    ElementPage all = elements_after(kind, "", kAll);
+    if (expiries != nullptr) *expiries = std::move(all.expiries);
+    return std::move(all.elements);
+  }
   // What there was has gone since the last turn.
   if (is_expired() || gathered_->ended != ended()) *gathered_ = {{}, "", ended()};
   ElementPage page = elements_after(kind, gathered_->last, orders_->left());
   if (!status_.ok()) return {};
-  orders_->spend(page.elements.size());
+  orders_->spend(page.has_more ? orders_->left() : page.elements.size());
+  if (expiries != nullptr)
+    for (const auto& [place, ms] : page.expiries)
+      gathered_->expiries.emplace_back(gathered_->fields.size() + place, ms);
   std::move(page.elements.begin(), page.elements.end(), std::back_inserter(gathered_->fields));
   gathered_->last = std::move(page.last);
   if (page.has_more) put_off();
   if (!status_.ok()) return {};
   gathered_->last.clear();
+  if (expiries != nullptr) *expiries = std::exchange(gathered_->expiries, {});
   return std::exchange(gathered_->fields, {});
 }
 
@@ -74,6 +88,7 @@ bool Key::is_in_memory(char kind) const {
 
 // Of a large key that was deleted, where many leaves may come before the first that is there.
 bool Key::has_any(char kind) {
+  if (kind == storage::kHashField) return has_live_field("");
   if (kind != storage::kStreamField) return order(kind).size() > 0;
   return has_summary() || order(storage::kStreamEntries).size() > 0 ||
          order(storage::kStreamGroups).size() > 0;
@@ -118,6 +133,7 @@ std::optional<std::string> Key::read_some(char kind, Order& order, const std::st
     bytes += leaf.size() + record.size();
     const auto value = shown_in(policy, record, made);
     if (!value.has_value()) return status_.ok();
+    if (storage::is_field_time_name(leaf)) read_again(kind, order, leaf);
     if (kind == storage::kSetField) name = storage::leaf_named(leaf).value().element;
     if (!name.has_value()) return true;
     if (kind != storage::kSortedField) {
@@ -138,7 +154,8 @@ std::optional<std::string> Key::read_some(char kind, Order& order, const std::st
 }
 
 void Key::read_again(char kind, Order& order, std::string_view changed) {
-  const auto leaf = storage::leaf_named(changed);
+  auto leaf = storage::leaf_named(changed);
+  if (leaf.has_value() && storage::is_field_time_name(changed)) leaf->path.pop_back();
   if (!leaf.has_value() || leaf->path.size() > 2) return;
   if (kind == storage::kSetField)
     return is_shown(leaf_at(*leaf)) ? order.put(leaf->element, 0) : order.erase(leaf->element);
@@ -149,7 +166,9 @@ void Key::read_again(char kind, Order& order, std::string_view changed) {
     score = to_score(value({leaf->path}).value_or(""));
   else if (is_shown(leaf_at(leaf->path, PolicyKind::kRegister)) ||
            is_shown(leaf_at(leaf->path, PolicyKind::kCounter)))
-    score = 0;
+    score = kind == storage::kHashField
+                ? static_cast<double>(field_expiry(field_time_leaf({leaf->path}).name))
+                : 0;
   score.has_value() ? order.put(name, *score) : order.erase(name);
 }
 
@@ -244,12 +263,15 @@ storage::KeyRange Key::leaves_of(char kind, const std::string& name) const {
 Key::ElementPage Key::elements_after(char kind, const std::string& after, std::size_t count) {
   ElementPage page;
   if (is_expired()) return page;
-  const auto add = [&](std::string name, std::string value) {
-    if (page.elements.size() == count) {
+  std::size_t found = 0;
+  const auto add = [&](std::string name, std::string value, std::int64_t expires_ms) {
+    if (found++ == count) {
       page.has_more = true;
       return false;
     }
     page.last = name;
+    if (is_over(expires_ms)) return true;
+    if (expires_ms != 0) page.expiries.emplace_back(page.elements.size(), expires_ms);
     page.elements.emplace_back(whole_name(std::move(name)), std::move(value));
     return true;
   };
@@ -257,7 +279,7 @@ Key::ElementPage Key::elements_after(char kind, const std::string& after, std::s
   if (kind != storage::kStreamField && may_hide_many() && order(kind).size() <= kFew) {
     const Order& all = order(kind);
     std::vector<Order::Element> next;
-    if (kind == storage::kSortedField) {
+    if (kind == storage::kSortedField || (all.size() > 0 && all.at(all.size() - 1).score != 0)) {
       next = all.in({0, all.size()});
       std::erase_if(next, [&](const Order::Element& each) { return each.name <= after; });
       std::sort(next.begin(), next.end(),
@@ -270,7 +292,9 @@ Key::ElementPage Key::elements_after(char kind, const std::string& after, std::s
     for (Order::Element& each : next) {
       std::string value =
           kind == storage::kSetField ? "" : Key::value({{field_of(kind), each.name}}).value_or("");
-      if (!add(std::move(each.name), std::move(value))) break;
+      const auto expires_ms =
+          static_cast<std::int64_t>(kind == storage::kHashField ? each.score : 0);
+      if (!add(std::move(each.name), std::move(value), expires_ms)) break;
     }
     return page;
   }
@@ -279,7 +303,7 @@ Key::ElementPage Key::elements_after(char kind, const std::string& after, std::s
   if (kind == storage::kSetField)
     visit(range, [&](std::string_view name, std::string_view) {
       auto leaf = storage::leaf_named(name);
-      return !leaf.has_value() || add(std::move(leaf->element), "");
+      return !leaf.has_value() || add(std::move(leaf->element), "", 0);
     });
   else
     visit_fields(range, add);

@@ -7,6 +7,7 @@
 #include "node/base/simulation.h"
 #include "node/redis/arguments.h"
 #include "node/redis/names.h"
+#include "node/storage/field_times.h"
 #include "node/storage/plain_record.h"
 #include "node/storage/segments.h"
 
@@ -263,8 +264,8 @@ std::string Key::newly_expired() {
 std::int64_t Key::expires_ms() { return type() == Type::kNone ? 0 : *expiry_; }
 
 // By the first leaf that is shown.
-Type Key::first_type() {
-  constexpr char kFrom = storage::kExpiryField + 1;
+Type Key::first_type(char from) {
+  std::string first_field;
   Type type = Type::kNone;
   std::string made;
   bool has_segments = false;  // that wait to be deleted: there may be many
@@ -273,9 +274,12 @@ Type Key::first_type() {
     for (const auto& [kind, of_kind] : kCollections)
       if (leaf.front() == kind && shown_in(policy_named(leaf), record, made).has_value())
         type = of_kind;
+    if (type == Type::kHash) first_field = leaf;
     return type == Type::kNone && !has_segments;
   };
-  visit_records({&kFrom, 1}, "", look);
+  visit_records({&from, 1}, "", look);
+  if (type == Type::kHash && !has_live_field(first_field))
+    return first_type(storage::kHashField + 1);
   if (has_segments) visit_records(storage::kSegmentsEnd, "", look);
   return type;
 }
@@ -287,7 +291,7 @@ Type Key::type() {
   if (is_shown(kStringLeaf) || is_shown(kSumLeaf)) {
     type_ = Type::kString;
   } else if (!may_hide_many()) {
-    type_ = first_type();
+    type_ = first_type(storage::kExpiryField + 1);
   } else {  // before the first leaf that is shown there may be many that are not
     for (const auto& [kind, type] : kCollections)
       if (type_ == Type::kNone && has_any(kind)) type_ = type;
@@ -448,7 +452,10 @@ absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
   }
   if (!status_.ok()) return status_;
   for (std::string& leaf : gone) {
-    auto delta = replica.write(tx, hlc, {.key = std::move(leaf)});
+    KeyWrite write{.key = std::move(leaf)};
+    if (storage::is_field_time(write.key)) status_ = replica.bind_field_time(tx.view, write);
+    if (!status_.ok()) return status_;
+    auto delta = replica.write(tx, hlc, std::move(write));
     if (!delta.ok()) return delta.status();
     deltas.push_back(*std::move(delta));
   }
@@ -505,7 +512,8 @@ absl::Status Key::apply(Replica& replica, Transaction& tx, HlcClock& hlc,
   if (!is_cleared_ && changes_.empty()) return status_;
   // What has expired is not to come back with what is written now; nor is a time whose key was deleted while it was set elsewhere.
   const bool has_leftovers = type() == Type::kNone && has_times_;
-  const bool is_to_go = is_cleared_ && (has_leftovers || type() != Type::kNone || may_return());
+  const bool is_to_go = is_cleared_ && (has_leftovers || has_expired_fields_ ||
+                                        type() != Type::kNone || may_return());
   absl::Status status = status_;
   if (status.ok() && is_to_go) status = delete_all(replica, tx, hlc, deltas);
   if (status.ok() && !is_cleared_ && has_leftovers) status = put_aside(replica, tx, hlc, deltas);
@@ -535,16 +543,19 @@ absl::Status Key::write_some(Replica& replica, Transaction& tx, HlcClock& hlc,
   // What was added to a number goes together with what replaces it.
   if (count < changes_.size() && storage::policy_of(changes_[count - 1].leaf).adds()) ++count;
   // A time follows what it is for.
+  if (count < changes_.size() && storage::is_field_time(changes_[count].leaf)) ++count;
   while (count < changes_.size() && storage::is_expiry(changes_[count].leaf)) ++count;
   for (std::size_t i = 0; i < count; ++i) {
     Change& change = changes_[i];
-    const absl::Status status = delete_ended(replica, tx, hlc, change.leaf, deltas);
+    KeyWrite write{.key = std::move(change.leaf),
+                   .value = std::move(change.value),
+                   .after = change.after,
+                   .until = change.until};
+    const absl::Status status = storage::is_field_time(write.key)
+                                    ? replica.bind_field_time(tx.view, write)
+                                    : delete_ended(replica, tx, hlc, write.key, deltas);
     if (!status.ok()) return status;
-    auto delta = replica.write(tx, hlc,
-                               {.key = std::move(change.leaf),
-                                .value = std::move(change.value),
-                                .after = change.after,
-                                .until = change.until});
+    auto delta = replica.write(tx, hlc, std::move(write));
     if (!delta.ok()) return delta.status();
     deltas.push_back(*std::move(delta));
   }

@@ -44,12 +44,15 @@ RedisReply check_string(const std::string& key, const std::string& value);
 
 class Key {
  public:
+  // Of those fields in a list that have a TTL: their places in it, and when they expire.
+  using Expiries = std::vector<std::pair<std::size_t, std::int64_t>>;
   // All outlive it. `orders` may be null if neither scores() nor positions() is called.
   // What a command has read of a large key, if it does so over several turns.
   struct Gathered {
     std::vector<std::pair<std::string, std::string>> fields;  // or positions and elements of a list
     std::string last;                                         // of the fields, as stored
     Hidden ended;                                             // by a delete before that
+    Expiries expiries{};
   };
   // `at_once`: nothing is put off because it takes long.
   Key(const Replica& replica, const storage::View& view, WallMs now,
@@ -68,6 +71,7 @@ class Key {
   WallMs now() const { return now_; }
   // Whether a time, since 1970, has certainly come.
   bool is_past(std::int64_t ms) const { return ms <= now_.ms - replica_.doubt_ms(); }
+  bool is_over(std::int64_t expires_ms) const { return expires_ms != 0 && is_past(expires_ms); }
   const absl::Status& status() const { return status_; }  // of the reads so far
   bool is_being_read() const { return is_being_read_; }   // the command is to be run again later
 
@@ -83,26 +87,44 @@ class Key {
     load_expiry();
     return *expiry_;
   }
+  // It exists at least until then, unless it is written: a hash also ends with its last field. 0: for ever.
+  std::int64_t may_end_ms();
   // Whether to remove its last element takes clear(), so that its time goes too. Otherwise the next write deletes that.
   bool is_cleared_when_empty() { return expires_ms() > 0 && !may_return(); }
 
   // ---- Reads: of the type that the key has ---------------------------------------------------------------------------
 
-  std::optional<std::string> value(const Place& place);
+  std::optional<std::string> value(const Place& place);  // also of a field that has expired
+  struct Field {
+    std::string value;
+    std::int64_t expires_ms = 0;  // since 1970; 0: never
+  };
+  std::optional<Field> field(const Place& place);  // of a hash; none if it has expired
   // Of a hash, or the parts of a stream: ascending, with their values.
-  std::vector<std::pair<std::string, std::string>> fields(char kind = storage::kHashField);
+  std::vector<std::pair<std::string, std::string>> fields(char kind = storage::kHashField,
+                                                          Expiries* expiries = nullptr);
   bool has_member(const std::string& member);
   std::vector<std::string> members();  // ascending
   // Some of a hash, set or sorted set, by the kind of their leaves: those that come after a stored name, in the order of these.
   struct ElementPage {
     std::vector<std::pair<std::string, std::string>> elements;  // with their values
     std::string last;                                           // as stored
-    bool has_more = false;
+    bool has_more = false;  // it may be empty all the same: expired fields count, and are left out
+    Expiries expiries{};
   };
   ElementPage elements_after(char kind, const std::string& after, std::size_t count);
   // By stored names (names.h): the fields of a hash, the members of a set or sorted set, the positions of a list.
   const Order& order(char kind);
-  const Order& field_names() { return order(storage::kHashField); }
+  // The fields that have not expired. In their order, the score of a field is when it expires.
+  struct FieldNames {
+    const Order& all;
+    Order::Span expired;
+    std::size_t size() const { return all.size() - expired.size(); }
+    const std::string& at(std::size_t i) const {
+      return all.at(i < expired.first ? i : i + expired.size()).name;
+    }
+  };
+  FieldNames field_names();
   const Order& member_names() { return order(storage::kSetField); }
   const Order& scores() { return order(storage::kSortedField); }
   const Order& positions() { return order(storage::kListField); }
@@ -149,6 +171,11 @@ class Key {
   void set(const Place& place, std::string value);  // in place of what was set and added
   void add(const Place& place, std::int64_t number);
   void remove(const Place& place);
+  // Of a hash. 0: never.
+  void set_field(const Place& place, std::string value, std::int64_t expires_ms = 0);
+  void set_field_expiry(const Place& place, std::int64_t ms);
+  void remove_fields(const std::vector<Place>& places);  // that exist, each once
+  void begin_field(const Place& place);  // before add() to an absent one: removes what has expired
   void put_element(const std::string& position, std::string value);
   void remove_element(const std::string& position);
   void reserve(const std::string& position, std::int64_t ms);  // see Orders
@@ -184,7 +211,12 @@ class Key {
   void put_off();                                                             // until the next turn
   void visit_elements(const std::string& first, ResidentKey::Visitor visit);  // of a list
   void add_name(const Place& place);
-  Type first_type();
+  Type first_type(char from);
+  // `first_leaf`: of the hash, that is shown; empty: not known.
+  bool has_live_field(const std::string& first_leaf);
+  LeafName field_time_leaf(const Place& field);  // valid as that of leaf_at()
+  std::int64_t field_expiry(std::string_view time_leaf);
+  void remove_field(const Place& place);
   std::string prefix_of(char kind) const;
   bool has_any(char kind);
   bool has_summary();  // of a stream
@@ -243,7 +275,8 @@ class Key {
   std::size_t writes_at_once() const;
   absl::Status delete_ended(Replica& replica, Transaction& tx, HlcClock& hlc,
                             const std::string& leaf, std::vector<Delta>& deltas);
-  using VisitField = absl::FunctionRef<bool(std::string name, std::string value)>;
+  using VisitField =
+      absl::FunctionRef<bool(std::string name, std::string value, std::int64_t expires_ms)>;
   // Of a hash or sorted set, with what was added, until `visit` returns false.
   void visit_fields(const storage::KeyRange& range, VisitField visit);
   std::optional<std::string> read_some(char kind, Order& order, const std::string& from,
@@ -281,6 +314,8 @@ class Key {
   bool has_time_leaf_ = false;              // some of them in e
   std::optional<std::int64_t> new_expiry_;  // set by the command
   std::optional<Type> type_;
+  std::int64_t live_field_ms_ = 0;       // when the field expires that has shown it to be a hash
+  bool has_expired_fields_ = false;      // known only if it has no others
   std::optional<bool> has_many_leaves_;  // stored ones; none: not counted yet
   bool is_cleared_ = false;
   bool may_take_parts_ = true;

@@ -18,7 +18,7 @@ absl::Status count_key(const Keyspace& keys, const std::string& stored, KeyRange
     count.since_ms = keys.now.ms;
   } else {
     ++count.keys;
-    if (key.expires_ms() > 0) count.until_ms = std::min(count.until_ms, key.expires_ms());
+    if (key.may_end_ms() > 0) count.until_ms = std::min(count.until_ms, key.may_end_ms());
   }
   if (!key.status().ok()) return key.status();
   // What a provisional end hides may return without a change of the key (replica/ended.h).

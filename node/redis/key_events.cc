@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/redis/hashes/field_words.h"
 #include "node/redis/multi_key/multi_key.h"
 
 namespace kv::redis::key_events {
@@ -57,6 +58,11 @@ std::vector<std::string> names(const Args& args, const Args& whole, const RedisR
   if (name.empty() || (adds_only && reply.kind == RedisReply::Kind::kNumber && reply.number == 0))
     return {};
   if (name == "rename_from" || name == kEvicted) return {name};
+  if (name == "hexpire") {
+    std::vector<std::string> events = field_events(args, reply);
+    if (!is_there) events.emplace_back(kDeleted);
+    return events;
+  }
   const bool only_deletes = begins_with(name, {"del", "expire", "set"});
   if (!is_there)
     return only_deletes ? std::vector<std::string>{kDeleted}

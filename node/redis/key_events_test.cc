@@ -29,6 +29,16 @@ TEST(KeyEventsTest, ACommandIsToldByTheNameThatRedisGivesIt) {
   EXPECT_THAT(alone({"XACK", "k", "g", "1-1"}), ElementsAre());
 }
 
+TEST(KeyEventsTest, FieldTtlsHaveNamesOfTheirOwn) {
+  EXPECT_THAT(alone({"HPEXPIRE", "k", "5", "FIELDS", "1", "f"}), ElementsAre("hexpire"));
+  EXPECT_THAT(alone({"HSETEX", "k", "FIELDS", "1", "EX", "5"}), ElementsAre("hset"));
+  EXPECT_THAT(alone({"HSETEX", "k", "EX", "5", "FIELDS", "1", "f", "v"}),
+              ElementsAre("hset", "hexpire"));
+  EXPECT_THAT(alone({"HGETEX", "k", "PERSIST", "FIELDS", "1", "f"}), ElementsAre("hpersist"));
+  EXPECT_THAT(alone({"HGETEX", "k", "EX", "0", "FIELDS", "1", "f"}, false),
+              ElementsAre("hdel", "del"));
+}
+
 TEST(KeyEventsTest, WhatEmptiesAKeyHasDeletedIt) {
   EXPECT_THAT(alone({"LPOP", "k"}, false), ElementsAre("lpop", "del"));
   EXPECT_THAT(alone({"DEL", "k"}, false), ElementsAre("del"));

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "node/redis/commands.h"
+#include "node/redis/hashes/whole_hash.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/position.h"
 #include "node/redis/streams/stream_group.h"
@@ -22,6 +23,21 @@ RedisReply type(Call& call) { return {RedisReply::Kind::kStatus, to_string(call.
 
 // ---- Whole keys -------------------------------------------------------------------------------------------------------
 
+// In place of the type: when a field expires follows its value. Nodes of format 1 never meet it.
+constexpr char kHashWithTtls[] = "hash with ttls";
+
+void dump_hash(Key& key, std::vector<RedisReply>& all) {
+  WholeHash hash = whole_hash(key);
+  const bool has_ttls =
+      std::ranges::any_of(hash, [](const HashField& field) { return field.expires_ms != 0; });
+  if (has_ttls) all.front().text = kHashWithTtls;
+  for (HashField& field : hash) {
+    all.push_back(RedisReply::of(std::move(field.name)));
+    all.push_back(RedisReply::of(std::move(field.value)));
+    if (has_ttls) all.push_back(RedisReply::of(std::to_string(field.expires_ms)));
+  }
+}
+
 RedisReply dump(Call& call) {
   Key& key = call.key;
   std::vector<RedisReply> all{RedisReply::of(to_string(key.type())),
@@ -34,10 +50,7 @@ RedisReply dump(Call& call) {
       add(key.value(string_place()).value_or(""));
       break;
     case Type::kHash:
-      for (auto& [field, value] : key.fields()) {
-        add(std::move(field));
-        add(std::move(value));
-      }
+      dump_hash(key, all);
       break;
     case Type::kStream:
       for (auto& [part, value] : key.fields(storage::kStreamField)) {
@@ -82,7 +95,7 @@ RedisReply confirmed(Call& call) {
 void put(Key& key, const std::string& type, const std::string& name, const std::string& value) {
   if (type == to_string(Type::kString)) key.set(string_place(), value);
   if (type == to_string(Type::kSet)) key.add_member(name);
-  if (type == to_string(Type::kHash)) key.set(field_place(name), value);
+  if (type == to_string(Type::kHash)) key.set_field(field_place(name), value);
   if (type == to_string(Type::kList)) key.put_element(name, value);
   if (type == to_string(Type::kSortedSet)) key.set(score_place(name), value);
   if (type == to_string(Type::kStream)) key.put_part(name, value);
@@ -116,6 +129,13 @@ RedisReply fill(Call& call) {
   }
   if (key.is_being_read()) return {};
   key.set_expiry(to_number(args[3]).value_or(0));  // first, or a part of it might stay for ever
+  if (type == kHashWithTtls) {
+    WholeHash hash;
+    for (std::size_t i = 4; i + 2 < args.size(); i += 3)
+      hash.push_back({args[i], args[i + 1], storage::expiry_ms(args[i + 2])});
+    put_whole_hash(key, std::move(hash));
+    return RedisReply::ok();
+  }
   for (std::size_t i = 4; i + width <= args.size(); i += width)
     put(key, type, args[i], args[i + width - 1]);
   return RedisReply::ok();
@@ -132,9 +152,14 @@ RedisReply restore(Call& call) {
   const bool is_stream = type == to_string(Type::kStream);
   if (is_stream && !is_stream_part(args[3], args[4]))
     return RedisReply::error("ERR this is not a part of a stream, as a backup names them");
+  const std::int64_t field_ms = args.size() > 6 ? storage::expiry_ms(args[6]) : 0;  // of a hash
+  if (key.is_over(field_ms)) return RedisReply::ok();
   const bool is_replaced = key.type() != Type::kNone && type != to_string(key.type());
   if (is_replaced) key.clear();
-  is_stream ? restore_part(key, args[3], args[4]) : put(key, type, args[3], args[4]);
+  if (field_ms != 0)
+    key.set_field(field_place(args[3]), args[4], field_ms);
+  else
+    is_stream ? restore_part(key, args[3], args[4]) : put(key, type, args[3], args[4]);
   const std::int64_t expires_ms = to_number(args[5]).value_or(0);
   if (is_replaced || key.expires_ms() != expires_ms) key.set_expiry(expires_ms);
   return RedisReply::ok();
@@ -232,7 +257,7 @@ std::vector<Command> key_commands() {
       {kDigest, 2, kPrimaryRead, digest},
       {kConfirmed, -2, kPrimaryRead | kPreauthorized, confirmed},
       {kFill, -5, kWrite, fill, "restore"},
-      {kRestore, 6, kWrite, restore},
+      {kRestore, -6, kWrite, restore},
       {"EXPIRE", -3, kWrite | kAddsNoData, expire},
       {"PEXPIRE", -3, kWrite | kAddsNoData, pexpire, "expire"},
       {"EXPIREAT", -3, kWrite | kAddsNoData, expireat, "expire"},

@@ -12,6 +12,7 @@
 #include "node/replica/due_entries.h"
 #include "node/replica/replica.h"
 #include "node/storage/database.h"
+#include "node/storage/field_times.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -30,12 +31,6 @@ constexpr std::int64_t kOthersDeleteAfterMs = 30'000;
 std::int64_t skew_ms(const HlcClock& hlc) { return hlc.latest_elsewhere(WallMs{}).wall_ms(); }
 
 }  // namespace
-
-struct Replica::Expiring {
-  WallMs wall;
-  WallMs until;  // keys that have expired by then may go
-  const std::optional<Grace>& grace;
-};
 
 WallMs Replica::filed_at(KeyTime time) const {
   const std::int64_t wait_ms = time.by == state_.actor ? 0 : kOthersDeleteAfterMs;
@@ -141,7 +136,10 @@ absl::Status Replica::delete_expired_since(Transaction& tx, HlcClock& hlc, const
                                            WallMs from, std::size_t& left) {
   const auto remove = [&](const std::string& entry, const storage::Due& due) {
     tx.batch.erase(Family::kMeta, entry);
-    absl::Status deleted = delete_key(tx, hlc, expiring, std::string(due.storage_key), left);
+    const std::string time(due.storage_key);
+    absl::Status deleted = storage::is_field_time(time)
+                               ? delete_field(tx, hlc, expiring, time, left)
+                               : delete_key(tx, hlc, expiring, time, left);
     if (!deleted.ok()) tx.batch.put(Family::kMeta, entry, "");
     return deleted;
   };

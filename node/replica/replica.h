@@ -114,7 +114,7 @@ struct ReplicaNews {
   // Keys of databases whose time is over, as upkeep finds them; while somebody wants to know.
   struct Expired {
     Partition partition;
-    std::string expiry;  // the storage key of the time
+    std::string expiry;  // the storage key of the time, or of that of a hash field
     bool is_own;  // set by this replica; else whoever has set it should have deleted the key by now
   };
   bool wants_expired = false;
@@ -171,6 +171,9 @@ class Replica {
   // not there; the write supersedes it. Its request is recorded with it, so that whoever processes it knows the request.
   // Precondition: that is not known here.
   absl::StatusOr<Delta> write(Transaction& tx, HlcClock& hlc, KeyWrite write);
+
+  // Completes a write of a hash field's time: which values it is for, and which times it replaces.
+  absl::Status bind_field_time(const storage::View& view, KeyWrite& write) const;
 
   // A delta from the replica that issued it. No-op when its dot has been processed.
   // `transfers`: those of the partition that are under way.
@@ -534,7 +537,11 @@ class Replica {
   struct Notices;
   absl::Status give_notice(Transaction& tx, HlcClock& hlc, Notices& notices, WallMs at);
   bool is_settled_at_majority(const Grace& grace, const Clock& dots) const;
-  struct Expiring;
+  struct Expiring {
+    WallMs wall;
+    WallMs until;  // what has expired by then may go
+    const std::optional<Grace>& grace;
+  };
   absl::Status delete_expired_since(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
                                     WallMs from, std::size_t& left);
   absl::Status forget_times(Transaction& tx, HlcClock& hlc, const std::string& expiry);
@@ -549,6 +556,19 @@ class Replica {
   absl::StatusOr<Object> read_strings(const storage::View& view, std::string_view leaf) const;
   absl::Status delete_key(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
                           const std::string& expiry, std::size_t& left);
+  // A hash field by the storage key of its time, without what is hidden (expired_fields.cc).
+  struct TimedField {
+    Object times;
+    Object values;     // that were set
+    Dot counts{};      // of the times
+    WallMs expires{};  // 0: none counts
+  };
+  absl::StatusOr<TimedField> timed_field(const storage::View& view, const std::string& time) const;
+  // Leaves only the time that counts, as a number.
+  absl::Status show_field_times(const storage::View& view, std::vector<Item>& items) const;
+  void note_expired_field(const storage::View& view, const std::string& time, WallMs at) const;
+  absl::Status delete_field(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
+                            const std::string& time, std::size_t& left);
   // Of the leaves whose storage keys begin with `prefix`.
   absl::Status delete_some(Transaction& tx, HlcClock& hlc, Ended::Delete& ended,
                            const std::string& prefix, std::size_t& left);

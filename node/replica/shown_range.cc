@@ -33,6 +33,7 @@ absl::Status Replica::read_shown_range(const storage::View& view, std::string_vi
   if (!more && first < end && storage::is_leaf_key(first) && storage::is_expiry(first))
     add_time(first);
   if (status.ok()) status = hide_ended(view, items);
+  if (status.ok()) status = show_field_times(view, items);
   if (status.ok()) status = name_early_segments(view, from, end, items, more);
   return status.ok() ? fold_segments(view, max_bytes, items, more) : status;
 }

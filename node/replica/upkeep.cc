@@ -9,6 +9,7 @@
 #include "node/replica/replica.h"
 #include "node/resolution/sums.h"
 #include "node/storage/database.h"
+#include "node/storage/field_times.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -278,6 +279,12 @@ absl::Status Replica::drop_due_since(Transaction& tx, WallMs wall, std::optional
                                      WallMs from, std::size_t& left) {
   const auto drop = [&](const std::string& entry, const storage::Due& due) -> absl::Status {
     const std::string key(due.storage_key);
+    if (storage::is_field_time(key)) {
+      tx.batch.erase(Family::kMeta, entry);
+      note_expired_field(tx.view, key, due.at);
+      delete_later(tx.batch, key, due.at);
+      return absl::OkStatus();
+    }
     if (storage::is_expiry(key) || storage::is_string(key)) {
       tx.batch.erase(Family::kMeta, entry);
       note_expired(tx.view, key, due.at);

@@ -145,16 +145,23 @@ absl::StatusOr<Operations::Command> Operations::command_for(const v1::UpdateRequ
   const v1::Leaf& leaf = request.leaf();
   const redis::Type type = leaf.path().empty() ? redis::Type::kNone : type_of(leaf.path(0));
   const bool has_name = type != redis::Type::kString && type != redis::Type::kSet;
-  if (type == redis::Type::kNone || leaf.path_size() != (has_name ? 2 : 1))
+  const bool has_field_ttl = type == redis::Type::kHash && leaf.path_size() == 3;
+  if (has_field_ttl && storage::expiry_ms(leaf.path(2)) == 0)
+    return absl::InvalidArgumentError(
+        "what follows a hash field in a path is when it expires, in milliseconds since 1970; "
+        "export field TTLs with a kv that is as new as the nodes");
+  if (type == redis::Type::kNone || (!has_field_ttl && leaf.path_size() != (has_name ? 2 : 1)))
     return absl::InvalidArgumentError(
         "a path that no key of Redis clients has; kv export shows those that there are");
   if (request.expires_ms() != 0) {
     const absl::Status end = check_not_expired(request.expires_ms(), wall_now().ms);
     if (!end.ok()) return end;
   }
-  return Command{redis::kRestore, request.key(),
-                 to_string(type), has_name ? leaf.path(1) : leaf.element(),
-                 request.put(),   absl::StrCat(request.expires_ms())};
+  Command command{redis::kRestore, request.key(),
+                  to_string(type), has_name ? leaf.path(1) : leaf.element(),
+                  request.put(),   absl::StrCat(request.expires_ms())};
+  if (has_field_ttl) command.push_back(leaf.path(2));
+  return command;
 }
 
 template <typename Request>

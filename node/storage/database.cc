@@ -8,6 +8,7 @@
 #include "node/base/hash.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/storage/field_times.h"
 #include "node/storage/record_codec.h"
 
 namespace kv::storage {
@@ -95,6 +96,7 @@ std::int64_t due_ms(std::string_view value) {
 }
 
 WallMs due_time(std::string_view storage_key, std::string_view value, WallMs until) {
+  if (is_field_time(storage_key)) return WallMs{field_expiry_ms(value)};
   return until.ms == 0 && is_expiry(storage_key) ? WallMs{due_ms(value)} : until;
 }
 

@@ -9,6 +9,7 @@
 //   v           register, counter   a string: what was set, and what was added to it
 //   w, dot, index register          a part of a large string that was changed in place (segments.h). It says nothing of the type
 //   h, field    register, counter   a field of a hash, likewise
+//   h, field, t register            when that field expires (field_times.h)
 //   l, position register            an element of a list (node/redis/position.h)
 //   s           set                 the members of a set
 //   x, name     register            a part of a stream: an entry, a group ... (node/redis/streams/stream.h)

@@ -40,6 +40,19 @@ TEST(RedisKeys, EachRecordSaysWhenItsKeyExpires) {
       << "the key has nothing";
 }
 
+TEST(RedisKeys, AFieldSaysWhenItExpiresAndThenHidesNoOtherType) {
+  EXPECT_EQ(complete({R"({"key":"a","path":["h","f"],"policy":"register","value":"1"})",
+                      R"({"key":"a","path":["h","f","t"],"policy":"register","value":"5"})",
+                      R"({"key":"a","path":["s"],"policy":"set","element":"x"})",
+                      R"({"key":"b","path":["h","f"],"policy":"register","value":"1"})",
+                      R"({"key":"b","path":["h","gone","t"],"policy":"register","value":"5"})",
+                      R"({"key":"b","path":["s"],"policy":"set","element":"x"})"}),
+            R"({"key":"a","path":["h","f","5"],"value":"1"}
+{"key":"a","path":["s"],"element":"x"}
+{"key":"b","path":["h","f"],"value":"1"}
+)");
+}
+
 TEST(RedisKeys, LongNamesAreWhole) {
   EXPECT_EQ(complete({R"({"key":"a","path":["N","job~1"],"policy":"register","value":"job one"})",
                       R"({"key":"a","path":["s"],"policy":"set","element":"job~1"})",

@@ -26,6 +26,9 @@ NOT_JUDGED = {
     "WATCH UNWATCH": "it misses a change that is undone before EXEC, which one server would notice",
     "FLUSHALL": "it is FLUSHDB of each database",
     "EVALSHA EVALSHA_RO SCRIPT": "they find a script, which then runs as with EVAL",
+    "HEXPIRE HEXPIREAT HEXPIRETIME HGETDEL HGETEX HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HSETEX HTTL": (
+        "the model of one server follows Redis 7.0; the merge table judges field TTLs"
+    ),
     "DISCARD": "it reaches no key",
     "MEMORY OBJECT": "they answer with estimates",
 }

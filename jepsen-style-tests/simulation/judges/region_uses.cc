@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "jepsen-style-tests/simulation/judges/field_uses.h"
 #include "node/base/check.h"
 #include "node/redis/exec.h"
 #include "node/redis/multi_key/multi_key.h"
@@ -220,6 +221,8 @@ Request write_of(Use use, const Turn& turn) {
       return change_mixed(turn);
     case Use::kLog:
       return change_log(turn);
+    case Use::kTimedFields:
+      return use_timed_field(turn);
     default:
       KV_CHECK(use <= Use::kScores, "the merge table alone judges this use");
       return change_number(use, turn);
@@ -230,6 +233,8 @@ Request read_of(Use use, const std::string& key) {
   switch (use) {
     case Use::kHash:
       return reading({"HGETALL", "hash"}, as_pairs);
+    case Use::kTimedFields:
+      return read_timed_hash();
     case Use::kScores:
       return reading({"ZRANGE", "scores", "0", "-1", "WITHSCORES"}, as_pairs);
     case Use::kSet:

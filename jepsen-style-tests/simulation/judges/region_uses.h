@@ -33,7 +33,8 @@ enum class Use : std::uint8_t {
   kTransfer,  // transactions and scripts that move an amount from one key to another
   kEvents,    // a stream with a group and a reader in each region
   kLog,       // a stream that is trimmed and deleted
-  kCount
+  kCount,
+  kTimedFields,  // in plans of its own (field_uses.h)
 };
 
 // One command, transaction or script.

@@ -18,6 +18,7 @@
 #include "node/redis/names.h"
 #include "node/redis/parts.h"
 #include "node/redis/streams/stream_id.h"
+#include "node/storage/field_times.h"
 #include "node/storage/memory_engine.h"
 
 namespace kv {
@@ -139,6 +140,7 @@ std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, const std::strin
   ReplicaNews news;
   Replicas replicas;
   replicas.emplace(partition, Replica(partition, {Actor{1}, {}, {}}, {}, &news));
+  replicas.at(partition).use_format(1, neighbours_.ring.format());
   HlcClock hlc(0);
   const storage::MemoryEngine empty;
   Effects effects;
@@ -246,9 +248,11 @@ void CommandRunner::tell(Step& step, Partition partition, const storage::Bucket&
 
 void CommandRunner::tell_expired(const std::string& expiry) {
   const std::string key = redis::shown_key(std::string(storage::collection_of(expiry)));
-  published_.push_back({redis::key_events::kChannel,
-                        redis::key_events::encode({std::string(storage::bucket_of(expiry)),
-                                                   redis::key_events::kExpired, key})});
+  const char* const name =
+      storage::is_field_time(expiry) ? "hexpired" : redis::key_events::kExpired;
+  published_.push_back(
+      {redis::key_events::kChannel,
+       redis::key_events::encode({std::string(storage::bucket_of(expiry)), name, key})});
 }
 
 RedisReply CommandRunner::not_applied(Step& step, const absl::Status& status) {

@@ -78,6 +78,7 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
   ReplicaNews news;
   Replicas replicas;
   replicas.emplace(partition, Replica(partition, {Actor{1}, {}, {}}, {}, &news));
+  replicas.at(partition).use_format(1, neighbours_.ring.format());
   Now now;
   now.mono = mono;
   now.wall = draft.now().latest;

@@ -14,8 +14,8 @@ namespace {
 using Kind = RedisReply::Kind;
 
 RedisReply value_of(Key& key, const std::string& field) {
-  auto value = key.value(field_place(field));
-  return value.has_value() ? RedisReply::of(*std::move(value)) : RedisReply{};
+  auto found = key.field(field_place(field));
+  return found.has_value() ? RedisReply::of(std::move(found->value)) : RedisReply{};
 }
 
 RedisReply hget(Call& call) {
@@ -39,9 +39,9 @@ RedisReply set_fields(Call& call, bool counts) {
   std::vector<std::string_view> fresh;
   for (std::size_t i = 2; i < args.size(); i += 2) {
     const Place place = field_place(args[i]);
-    if (counts && (is_new || !call.key.value(place).has_value())) fresh.emplace_back(args[i]);
+    if (counts && (is_new || !call.key.field(place).has_value())) fresh.emplace_back(args[i]);
     // Also if it is equal: it has to outlive a concurrent HDEL.
-    call.key.set(place, args[i + 1]);
+    call.key.set_field(place, args[i + 1]);
   }
   std::sort(fresh.begin(), fresh.end());
   const auto added = std::unique(fresh.begin(), fresh.end()) - fresh.begin();
@@ -52,8 +52,8 @@ RedisReply hmset(Call& call) { return set_fields(call, false); }
 
 RedisReply hsetnx(Call& call) {
   if (call.key.is_other_than(Type::kHash)) return wrong_type();
-  if (call.key.value(field_place(call.args[2])).has_value()) return RedisReply::of(0);
-  call.key.set(field_place(call.args[2]), call.args[3]);
+  if (call.key.field(field_place(call.args[2])).has_value()) return RedisReply::of(0);
+  call.key.set_field(field_place(call.args[2]), call.args[3]);
   return RedisReply::of(1);
 }
 
@@ -67,7 +67,6 @@ RedisReply hstrlen(Call& call) {
   return value.is_error() ? value : RedisReply::of(static_cast<std::int64_t>(value.text.size()));
 }
 
-// A key exists as long as it holds something, and its time goes with it.
 RedisReply hdel(Call& call) {
   if (call.key.is_other_than(Type::kHash)) return wrong_type();
   std::set<std::string_view> named;
@@ -75,13 +74,9 @@ RedisReply hdel(Call& call) {
   for (std::size_t i = 2; i < call.args.size(); ++i) {
     if (!named.insert(call.args[i]).second) continue;
     Place place = field_place(call.args[i]);
-    if (call.key.value(place).has_value()) gone.push_back(std::move(place));
+    if (call.key.field(place).has_value()) gone.push_back(std::move(place));
   }
-  if (call.key.is_cleared_when_empty() && gone.size() == call.key.field_names().size()) {
-    call.key.clear();
-    return RedisReply::of(static_cast<std::int64_t>(gone.size()));
-  }
-  for (const Place& place : gone) call.key.remove(place);
+  call.key.remove_fields(gone);
   return RedisReply::of(static_cast<std::int64_t>(gone.size()));
 }
 
@@ -116,12 +111,12 @@ RedisReply hrandfield(Call& call) {
   const bool is_one = call.args.size() == 2;
   const auto count = is_one ? std::optional<std::int64_t>(1) : to_number(call.args[2]);
   if (!count.has_value()) return not_a_number();
-  const Order& fields = call.key.field_names();
+  const Key::FieldNames fields = call.key.field_names();
   const auto picked = pick(*count, fields.size(), call.rng);
   if (!picked.has_value()) return out_of_range();
   std::vector<RedisReply> items;
   for (const std::size_t i : *picked) {
-    std::string field = call.key.whole_name(fields.at(i).name);
+    std::string field = call.key.whole_name(fields.at(i));
     RedisReply value = with_values ? value_of(call.key, field) : RedisReply{};
     items.push_back(RedisReply::of(std::move(field)));
     if (with_values) items.push_back(std::move(value));
@@ -135,11 +130,13 @@ RedisReply hincrby(Call& call) {
   if (!by.has_value()) return not_a_number();
   if (call.key.is_other_than(Type::kHash)) return wrong_type();
   const Place place = field_place(call.args[2]);
-  const auto before = to_number(call.key.value(place).value_or("0"));
+  const auto field = call.key.field(place);
+  const auto before = to_number(field.has_value() ? field->value : "0");
   if (!before.has_value()) return RedisReply::error("ERR hash value is not an integer");
   std::int64_t sum = 0;
   if (__builtin_add_overflow(*before, *by, &sum))
     return RedisReply::error("ERR increment or decrement would overflow");
+  if (!field.has_value()) call.key.begin_field(place);
   call.key.add(place, *by);
   return RedisReply::of(sum);
 }
@@ -150,12 +147,13 @@ RedisReply hincrbyfloat(Call& call) {
   if (!by.has_value()) return not_a_decimal();
   if (call.key.is_other_than(Type::kHash)) return wrong_type();
   const Place place = field_place(call.args[2]);
-  const auto before = to_decimal(call.key.value(place).value_or("0"));
+  const Key::Field field = call.key.field(place).value_or(Key::Field{"0"});
+  const auto before = to_decimal(field.value);
   if (!before.has_value()) return RedisReply::error("ERR hash value is not a float");
   if (!std::isfinite(*before + *by))
     return RedisReply::error("ERR increment would produce NaN or Infinity");
   std::string sum = from_decimal(*before + *by);
-  call.key.set(place, sum);
+  call.key.set_field(place, sum, field.expires_ms);
   return RedisReply::of(std::move(sum));
 }
 

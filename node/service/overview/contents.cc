@@ -9,6 +9,7 @@
 #include "node/runtime/shard/clock.h"
 #include "node/storage/collections.h"
 #include "node/storage/database.h"
+#include "node/storage/field_times.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
 #include "node/storage/segments.h"
@@ -25,7 +26,8 @@ constexpr std::int64_t kRests = 20;  // so many times as long as it works
 // Leaves that say something of a key which others make up.
 bool is_about_key(std::string_view storage_key) {
   return storage::is_expiry(storage_key) || storage::is_timed(storage_key) ||
-         storage::is_end(storage_key) || storage::is_segment(storage_key);
+         storage::is_end(storage_key) || storage::is_segment(storage_key) ||
+         storage::is_field_time(storage_key);
 }
 
 void keep_latest(std::vector<v1::Lost>& lost) {

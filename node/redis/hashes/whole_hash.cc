@@ -1,0 +1,25 @@
+#include "node/redis/hashes/whole_hash.h"
+
+#include <utility>
+
+#include "node/redis/key.h"
+
+namespace kv::redis {
+
+WholeHash whole_hash(Key& key) {
+  Key::Expiries expiries;
+  auto fields = key.fields(storage::kHashField, &expiries);
+  WholeHash hash;
+  hash.reserve(fields.size());
+  for (auto& [name, value] : fields) hash.push_back({std::move(name), std::move(value)});
+  for (const auto& [place, ms] : expiries) hash.at(place).expires_ms = ms;
+  return hash;
+}
+
+void put_whole_hash(Key& key, WholeHash fields) {
+  for (HashField& field : fields)
+    if (!key.is_over(field.expires_ms))
+      key.set_field(field_place(std::move(field.name)), std::move(field.value), field.expires_ms);
+}
+
+}  // namespace kv::redis
