@@ -4,7 +4,8 @@
 #   kv_proto_services       the services of kv.proto and admin.proto: gRPC
 #   kv_proto_overview       overview.proto, messages only
 #   kv_proto_node_services  what else a node serves: peer.proto, overview.proto and the standard service for health
-# Beside them kv_cluster_health, the sentence that the nodes' page and `kv status` share.
+# Beside them kv_cluster_health, the sentence that the nodes' page and `kv status` share, and kv_rdb, the format of
+# Redis' snapshots and of DUMP.
 
 set(generated "${CMAKE_CURRENT_BINARY_DIR}/gen")
 file(MAKE_DIRECTORY "${generated}/kv/v1" "${generated}/grpc/health/v1")
@@ -57,6 +58,9 @@ endif()
 
 kv_library(kv_cluster_health SRCS cluster_health.cc)
 kv_test(cluster_health_test SRCS cluster_health_test.cc DEPS kv_cluster_health)
+
+kv_library(kv_rdb SRCS rdb/packed.cc rdb/payload.cc rdb/reader.cc rdb/snapshot.cc rdb/stream_codec.cc PRIVATE_DEPS absl::strings)
+kv_fuzz(payload_fuzz SRCS rdb/payload_fuzz.cc DEPS kv_base kv_rdb)
 
 kv_generate(kv/v1/record record_messages "")
 kv_generate(kv/v1/peer peer_messages peer_service kv/v1/record.proto)

@@ -6,10 +6,10 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "node/redis/rdb/packed.h"
-#include "node/redis/rdb/payload.h"
-#include "node/redis/rdb/reader.h"
 #include "node/redis/testing/database.h"
+#include "proto/rdb/packed.h"
+#include "proto/rdb/payload.h"
+#include "proto/rdb/reader.h"
 
 namespace kv::redis {
 namespace {
@@ -81,6 +81,63 @@ TEST(Dump, WhatOtherVersionsWriteIsRead) {
       {"a set of Redis 7.2", "140c0c00000002008161020701ff", "SMEMBERS k", "[\"7\" \"a\"]"}};
   for (const Sample& sample : samples)
     expect_restored(sample, rdb::sealed(absl::HexStringToBytes(sample.payload)));
+}
+
+std::string restore_hex(Database& db, const std::string& hex, std::uint64_t version = 14) {
+  return say(
+      db.run({"RESTORE", "k", "0", rdb::sealed(absl::HexStringToBytes(hex), version), "REPLACE"}));
+}
+
+TEST(Dump, FieldsKeepTheirTtls) {
+  Database db;
+  ASSERT_EQ(restore_hex(db,
+                        "19d690dcb8a2010000242400000009008161020101f4d690dcb8a201000009816202020100"
+                        "0181630203010001ff"),
+            "OK");
+  EXPECT_EQ(db.run("HPEXPIRETIME k FIELDS 3 a b c"), "[1798397792470 -1 -1]");
+  const std::string of_valkey =
+      "16030161c001d995dcb8a20100000162c002ffffffffffffffff0163c003ffffffffffffffff";
+  EXPECT_EQ(restore_hex(db, of_valkey), "ERR Bad data format");
+  ASSERT_EQ(restore_hex(db, of_valkey, rdb::kValkey9), "OK");
+  EXPECT_EQ(db.run("HPEXPIRETIME k FIELDS 3 a b c"), "[1798397793753 -1 -1]");
+  ASSERT_EQ(restore_hex(db, "18d690dcb8a201000003000163c003220162c002010161c001"), "OK");
+  ASSERT_EQ(say(db.run({"RESTORE", "copy", "0", db.run(Args{"DUMP", "k"}).text})), "OK");
+  EXPECT_EQ(db.run("HPEXPIRETIME copy FIELDS 3 a b c"), "[1798397792470 1798397792503 -1]");
+  EXPECT_EQ(db.run("HMGET copy a b c"), "[\"1\" \"2\" \"3\"]");
+  // Its only field expired in 1970.
+  ASSERT_EQ(restore_hex(db, "18010000000000000001010161c001"), "OK");
+  EXPECT_EQ(db.run("EXISTS k"), "0");
+}
+
+// After XADD IDMP, and XNACK of the first entry.
+TEST(Dump, AStreamOfRedis8IsRead) {
+  Database db;
+  ASSERT_EQ(
+      restore_hex(
+          db,
+          "1b01100000000000000001000000000000000140777700000023000601000101018161020001020100010001"
+          "816202040102010101000181620204010201f4164fcdb8a201000009dfff0281620204010201f4164fcdb8a2"
+          "01000009000181620204010201f4764fcdb8a201000009dfff0281620204010201f4774fcdb8a201000009df"
+          "ff028162020401ff0681000001a2b8cd4f7800010100000601016781000001a2b8cd4f170003020000000000"
+          "000001000000000000000100000000000000000200000000000000020000000000000001184fcdb8a2010000"
+          "02020163184fcdb8a2010000174fcdb8a201000001000000000000000200000000000000010164364fcdb8a2"
+          "010000ffffffffffffffff000100000000000000010000000000000001406440640102707002026969810000"
+          "01a2b8cd4f770010d6d908589f096a8947096f2ddd9dc09c81000001a2b8cd4f78000200"),
+      "OK");
+  EXPECT_EQ(db.run("XLEN k"), "6");
+  EXPECT_EQ(db.run("XPENDING k g"), "[2 \"1-1\" \"2-1\" [[\"\" \"1\"] [\"c\" \"1\"]]]");
+  EXPECT_EQ(db.run("XCLAIM k g d 1000 1-1 JUSTID"), "[\"1-1\"]");
+}
+
+TEST(Dump, TypesThatCannotBeStoredAreNamed) {
+  Database db;
+  db.run("SET k old");
+  EXPECT_EQ(restore_hex(db, "1c01010000030161"), "ERR Dunlin does not store arrays");
+  EXPECT_EQ(restore_hex(db,
+                        "0781bde72da2bb1eb40002020201025001020005016505023f7f020f020102800100000302"
+                        "000220020002000210020002000210020002000210020002813f64f92e400f1bbd00"),
+            "ERR Dunlin does not store values of the module type vectorset");
+  EXPECT_EQ(db.run("GET k"), "\"old\"");
 }
 
 TEST(Dump, StreamsComeWithTheirGroups) {

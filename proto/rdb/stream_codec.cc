@@ -1,4 +1,6 @@
-#include "node/redis/rdb/stream_codec.h"
+#include "proto/rdb/stream_codec.h"
+
+#include <absl/strings/numbers.h>
 
 #include <algorithm>
 #include <limits>
@@ -6,11 +8,9 @@
 #include <set>
 #include <utility>
 
-#include "node/base/limits.h"
-#include "node/redis/arguments.h"
-#include "node/redis/rdb/packed.h"
+#include "proto/rdb/packed.h"
 
-namespace kv::redis::rdb {
+namespace kv::rdb {
 namespace {
 
 constexpr std::size_t kEntriesAtOnce = 100;
@@ -39,14 +39,14 @@ StreamId read_raw_id(Reader& reader) {
 
 std::int64_t read_time(Reader& reader) {
   const auto ms = static_cast<std::int64_t>(reader.little(8));
-  if (ms > kMaxExpiresMs) reader.give_up();
+  if (ms > kLatestMs) reader.give_up();
   return reader.is_broken() ? 0 : std::max<std::int64_t>(ms, 0);
 }
 
 // ---- Entries ----------------------------------------------------------------------------------------------------------
 
 void add_entry(Listpack& pack, const StreamEntry& entry, const StreamId& first) {
-  const std::vector<std::string> fields = to_fields(entry.content);
+  const Texts& fields = entry.fields;
   pack.add_number(0);  // no flags
   pack.add_number(static_cast<std::int64_t>(entry.id.ms - first.ms));
   pack.add_number(static_cast<std::int64_t>(entry.id.number - first.number));
@@ -87,9 +87,10 @@ class Items {
   Items(Texts texts, Reader& reader) : texts_(std::move(texts)), reader_(reader) {}
   bool is_at_end() const { return at_ == texts_.size(); }
   std::int64_t number() {
-    const auto number = at_ < texts_.size() ? to_number(texts_[at_++]) : std::nullopt;
-    if (!number.has_value()) reader_.give_up();
-    return number.value_or(0);
+    std::int64_t number = 0;
+    if (at_ < texts_.size() && absl::SimpleAtoi(texts_[at_++], &number)) return number;
+    reader_.give_up();
+    return 0;
   }
   // So many of the next ones; null: there are fewer.
   const std::string* next(std::int64_t count) {
@@ -115,21 +116,23 @@ void read_entry(Items& items, Reader& reader, const StreamId& first, const Texts
   const bool has_same = (flags & kSameFields) != 0;
   const std::int64_t count =
       has_same ? static_cast<std::int64_t>(same_fields.size()) : items.number();
-  if (count > std::numeric_limits<std::int32_t>::max()) reader.give_up();
+  if (count < 0 || count > std::numeric_limits<std::int32_t>::max()) reader.give_up();
   const std::string* texts =
       reader.is_broken() ? nullptr : items.next(has_same ? count : 2 * count);
   items.number();  // of the items of this entry, for who reads backwards
   if (reader.is_broken() || (flags & kDeleted) != 0) return;
-  std::string content;
+  Texts fields;
+  fields.reserve(2 * static_cast<std::size_t>(count));
   for (std::int64_t i = 0; i < count; ++i) {
     const std::string* field = has_same ? &same_fields[static_cast<std::size_t>(i)] : texts + 2 * i;
     const std::string* value = has_same ? texts + i : field + 1;
     if (!reader.keep(field->size() + value->size())) return;
-    content += to_content(field, field + 1) + to_content(value, value + 1);
+    fields.push_back(*field);
+    fields.push_back(*value);
   }
-  const bool is_next = entries.empty() ? !id.is_zero() : id > entries.back().id;
+  const bool is_next = entries.empty() ? id != StreamId{} : id > entries.back().id;
   if (!is_next || count == 0) return reader.give_up();
-  entries.push_back({id, "", std::move(content)});
+  entries.push_back({id, std::move(fields)});
 }
 
 std::vector<StreamEntry> read_entries(Reader& reader) {
@@ -159,7 +162,7 @@ std::vector<StreamEntry> read_entries(Reader& reader) {
 
 // ---- Groups -----------------------------------------------------------------------------------------------------------
 
-void add_group(std::string& bytes, const StreamGroup::Whole& group) {
+void add_group(std::string& bytes, const StreamGroup& group) {
   add_text(bytes, group.name);
   add_id(bytes, group.last);
   add_length(bytes, group.entries_read.has_value() ? static_cast<std::uint64_t>(*group.entries_read)
@@ -190,8 +193,20 @@ void add_group(std::string& bytes, const StreamGroup::Whole& group) {
   }
 }
 
+// Moves the pending entries of one consumer into the group.
+void read_owned(Reader& reader, const std::string& name, StreamGroup& group,
+                std::map<StreamId, StreamGroup::Pending>& pending) {
+  for (std::uint64_t ids = reader.length(); ids > 0 && !reader.is_broken(); --ids) {
+    const auto found = pending.find(read_raw_id(reader));
+    if (found == pending.end() || !reader.keep(name.size())) return reader.give_up();
+    found->second.consumer = name;
+    group.pending.push_back(found->second);
+    pending.erase(found);
+  }
+}
+
 // Each has to be a consumer's.
-void read_consumers(Reader& reader, StreamVersion version, StreamGroup::Whole& group,
+void read_consumers(Reader& reader, StreamVersion version, StreamGroup& group,
                     std::map<StreamId, StreamGroup::Pending>& pending) {
   std::set<std::string> names;
   for (std::uint64_t consumers = reader.length(); consumers > 0 && !reader.is_broken();
@@ -199,33 +214,32 @@ void read_consumers(Reader& reader, StreamVersion version, StreamGroup::Whole& g
     const std::string name = reader.text();
     if (!names.insert(name).second) reader.give_up();
     group.consumers.push_back({name, read_time(reader)});
-    if (version == StreamVersion::kThird) reader.little(8);  // -1: it was never active
-    for (std::uint64_t ids = reader.length(); ids > 0 && !reader.is_broken(); --ids) {
-      const auto found = pending.find(read_raw_id(reader));
-      if (found == pending.end() || !reader.keep(name.size())) return reader.give_up();
-      found->second.consumer = name;
-      group.pending.push_back(found->second);
-      pending.erase(found);
-    }
+    if (version >= StreamVersion::kThird) reader.little(8);  // -1: it was never active
+    read_owned(reader, name, group, pending);
+  }
+  if (version >= StreamVersion::kFifth) {
+    // Released entries have no owner. XPENDING of Redis shows an empty name for them.
+    if (!pending.empty() && !names.contains("")) group.consumers.emplace_back();
+    read_owned(reader, "", group, pending);
   }
   if (!pending.empty()) reader.give_up();
 }
 
 // How many entries were ever added up to this one, as far as it can be told of a stream from which none was deleted.
-std::optional<std::int64_t> place_of_id(const WholeStream& stream, const StreamId& id) {
+std::optional<std::int64_t> place_of_id(const Stream& stream, const StreamId& id) {
   if (stream.entries.empty() || id < stream.entries.front().id) return 0;
   if (id == stream.last) return stream.added;
   return id == stream.entries.front().id ? std::optional<std::int64_t>(1) : std::nullopt;
 }
 
-StreamGroup::Whole read_group(Reader& reader, StreamVersion version, const WholeStream& stream) {
-  StreamGroup::Whole group;
+StreamGroup read_group(Reader& reader, StreamVersion version, const Stream& stream) {
+  StreamGroup group;
   group.name = reader.text();
   group.last = read_id(reader);
   if (version == StreamVersion::kFirst) {
     group.entries_read = place_of_id(stream, group.last);
   } else if (const std::uint64_t read = reader.length(); read != kNotKnown) {
-    if (read > static_cast<std::uint64_t>(kMaxExpiresMs)) reader.give_up();
+    if (read > static_cast<std::uint64_t>(kLatestMs)) reader.give_up();
     group.entries_read = static_cast<std::int64_t>(read);
   }
   std::map<StreamId, StreamGroup::Pending> pending;
@@ -234,7 +248,7 @@ StreamGroup::Whole read_group(Reader& reader, StreamVersion version, const Whole
     const std::int64_t given_ms = read_time(reader);
     const std::int64_t count = reader.count();
     if (!reader.keep(0) ||
-        !pending.emplace(id, StreamGroup::Pending{id, "", "", given_ms, count}).second)
+        !pending.emplace(id, StreamGroup::Pending{id, "", given_ms, count}).second)
       reader.give_up();
   }
   read_consumers(reader, version, group, pending);
@@ -243,9 +257,24 @@ StreamGroup::Whole read_group(Reader& reader, StreamVersion version, const Whole
   return group;
 }
 
+// What XADD IDMP remembers for a while, to drop duplicates. Nodes do not have that option.
+void skip_producers(Reader& reader) {
+  reader.length();  // for how long
+  reader.length();  // how many
+  for (std::uint64_t left = reader.length(); left > 0 && !reader.is_broken(); --left) {
+    reader.text();
+    for (std::uint64_t ids = reader.length(); ids > 0 && !reader.is_broken(); --ids) {
+      reader.text();
+      read_id(reader);
+    }
+  }
+  reader.length();  // two statistics
+  reader.length();
+}
+
 }  // namespace
 
-void add_stream(std::string& bytes, const WholeStream& stream) {
+void add_stream(std::string& bytes, const Stream& stream) {
   add_entries(bytes, stream.entries);
   add_length(bytes, stream.entries.size());
   add_id(bytes, stream.last);
@@ -253,11 +282,11 @@ void add_stream(std::string& bytes, const WholeStream& stream) {
   add_id(bytes, stream.deleted);
   add_length(bytes, static_cast<std::uint64_t>(stream.added));
   add_length(bytes, stream.groups.size());
-  for (const StreamGroup::Whole& group : stream.groups) add_group(bytes, group);
+  for (const StreamGroup& group : stream.groups) add_group(bytes, group);
 }
 
-WholeStream read_stream(Reader& reader, StreamVersion version) {
-  WholeStream stream;
+Stream read_stream(Reader& reader, StreamVersion version) {
+  Stream stream;
   stream.entries = read_entries(reader);
   if (reader.length() != stream.entries.size()) reader.give_up();
   stream.last = read_id(reader);
@@ -275,7 +304,8 @@ WholeStream read_stream(Reader& reader, StreamVersion version) {
     stream.groups.push_back(read_group(reader, version, stream));
     if (!names.insert(stream.groups.back().name).second) reader.give_up();
   }
+  if (version >= StreamVersion::kFourth) skip_producers(reader);
   return stream;
 }
 
-}  // namespace kv::redis::rdb
+}  // namespace kv::rdb

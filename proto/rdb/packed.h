@@ -6,11 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "node/redis/rdb/reader.h"
+#include "proto/rdb/reader.h"
+#include "proto/rdb/value.h"
 
-namespace kv::redis::rdb {
-
-using Texts = std::vector<std::string>;
+namespace kv::rdb {
 
 // A text that the reader comes to, and what is in it. If that is wrong, the reader is broken.
 Texts read_listpack(Reader& reader);
@@ -32,4 +31,4 @@ class Listpack {
   std::size_t count_ = 0;
 };
 
-}  // namespace kv::redis::rdb
+}  // namespace kv::rdb

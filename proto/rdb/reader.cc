@@ -1,8 +1,8 @@
-#include "node/redis/rdb/reader.h"
+#include "proto/rdb/reader.h"
 
 #include <limits>
 
-namespace kv::redis::rdb {
+namespace kv::rdb {
 namespace {
 
 // The two highest bits of the first byte say how a length is written.
@@ -13,6 +13,8 @@ constexpr std::uint64_t kCompressed = 3;  // the encodings before it are numbers
 
 // LZF: texts as they are, and places before in what there is so far. None: it is no such text.
 std::optional<std::string> from_lzf(std::string_view packed, std::size_t size) {
+  constexpr std::size_t kBestRatio = 88;  // three bytes repeat at most 264
+  if (size / kBestRatio > packed.size()) return std::nullopt;
   std::string text;
   text.reserve(size);
   std::size_t at = 0;
@@ -62,6 +64,7 @@ bool Reader::keep(std::size_t size) {
 }
 
 std::string_view Reader::take(std::uint64_t size) {
+  if (input_ != nullptr && !is_broken_) bytes_ = input_->take(size);
   if (size > bytes_.size()) give_up();
   if (is_broken_) return {};
   const std::string_view taken = bytes_.substr(0, size);
@@ -169,4 +172,4 @@ void add_text(std::string& bytes, std::string_view text) {
   bytes.append(text);
 }
 
-}  // namespace kv::redis::rdb
+}  // namespace kv::rdb

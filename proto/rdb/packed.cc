@@ -1,8 +1,8 @@
-#include "node/redis/rdb/packed.h"
+#include "proto/rdb/packed.h"
 
 #include <algorithm>
 
-namespace kv::redis::rdb {
+namespace kv::rdb {
 namespace {
 
 constexpr std::uint8_t kEnd = 0xff;
@@ -105,11 +105,10 @@ Texts read_entries(Reader& outer, const Head& head) {
       reader.take(static_cast<std::uint64_t>(bytes_behind(before - reader.left())));
     if (!outer.keep(texts.back().size())) return {};
   }
-  const bool is_single_partition = size == whole.size() && reader.byte() == kEnd &&
-                                   !reader.is_broken() &&
-                                   (count == kManyItems || count == texts.size());
-  if (!is_single_partition) outer.give_up();
-  return is_single_partition ? texts : Texts{};
+  const bool is_complete = size == whole.size() && reader.byte() == kEnd && !reader.is_broken() &&
+                           (count == kManyItems || count == texts.size());
+  if (!is_complete) outer.give_up();
+  return is_complete ? texts : Texts{};
 }
 
 }  // namespace
@@ -181,4 +180,4 @@ std::string Listpack::take() {
   return whole;
 }
 
-}  // namespace kv::redis::rdb
+}  // namespace kv::rdb

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace kv::redis::rdb {
+namespace kv::rdb {
 
 // What one payload may take in memory, for compressed texts can be a hundred times as large.
 class Room {
@@ -22,10 +22,20 @@ class Room {
   bool is_full_ = false;
 };
 
+// Bytes that are not all in memory.
+class Input {
+ public:
+  virtual ~Input() = default;
+  // Fewer at the end. Valid until the next call.
+  virtual std::string_view take(std::uint64_t size) = 0;
+};
+
 class Reader {
  public:
   // `room` outlives it.
   Reader(std::string_view bytes, Room& room) : bytes_(bytes), room_(&room) {}
+  // Then is_at_end() and left() mean nothing.
+  Reader(Input& input, Room& room) : input_(&input), room_(&room) {}
 
   bool is_broken() const { return is_broken_; }
   bool is_at_end() const { return bytes_.empty(); }
@@ -52,6 +62,7 @@ class Reader {
   std::string decompressed();
 
   std::string_view bytes_;
+  Input* input_ = nullptr;
   Room* room_;
   bool is_broken_ = false;
 };
@@ -63,4 +74,4 @@ void add_big(std::string& bytes, std::uint64_t number, int size);
 void add_length(std::string& bytes, std::uint64_t length);
 void add_text(std::string& bytes, std::string_view text);
 
-}  // namespace kv::redis::rdb
+}  // namespace kv::rdb
