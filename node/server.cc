@@ -343,6 +343,7 @@ void Server::Impl::make_status_report() {
       .can_rejoin = [this](const Ring& now) { return member_to_name(options, now) == nullptr; },
       .disk_format = [this] { return directory.engine().format(); }};
   if (redis_server != nullptr) {
+    parts.redis_address = [this] { return network->redis_address_of(""); };
     parts.redis_commands = [this] { return redis_server->commands(); };
     parts.redis_latencies = [this] {
       const auto times = redis_server->times();

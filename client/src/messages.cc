@@ -345,6 +345,7 @@ NodeReport to_report(const v1::StatusResponse& response) {
   report.uptime_ms = response.uptime_ms();
   report.version = response.version();
   report.commit = response.commit();
+  report.redis_address = response.redis_address();
   report.keys = response.keys();
   report.partitions = response.partitions();
   report.partitions_total = response.partitions_total();

@@ -66,3 +66,10 @@ kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted_test.cc DEPS kv_e2e_harnes
 add_dependencies(kv_tests_nodes kvnode kv)
 add_dependencies(kv_tests_e2e kvnode kv kvnode_planted jepsen bad_disk slow_link
                  example_account example_balancing example_cart example_feed example_resilience example_sessions example_views example_weather)
+
+# With Debian's Redis only. The stage "migrate" of scripts/test runs the rest.
+set(arg_TIMEOUT 240)
+add_test(NAME e2e_migrate_test
+         COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/migrate/migrate_test.py" --source redis7 --keys 1000 --test all_types --test snapshot_file)
+kv_register_test(e2e_migrate_test)
+set_property(TEST e2e_migrate_test APPEND PROPERTY LABELS e2e)

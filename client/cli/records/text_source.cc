@@ -27,7 +27,6 @@ absl::Status check_kind(absl::string_view head, bool trusted) {
       {"%PDF-", "a PDF document", "export its table as CSV"},
       {"SQLite format 3", "an SQLite database",
        "sqlite3 FILE .tables lists its tables, and docs/import.md shows how to import one"},
-      {"REDIS0", "a Redis snapshot", "kv reads JSON lines, TSV and CSV"},
   };
   for (const Kind& kind : kKinds)
     if (absl::StartsWith(head, kind.start))
@@ -56,6 +55,11 @@ absl::StatusOr<TextSource> TextSource::open(std::istream& raw, std::optional<Rec
       last = &add(std::make_unique<HeadBuffer>(add(gunzip(*last))));
     }
     const absl::string_view head = last->head();
+    source.snapshot_ = absl::StartsWith(head, "REDIS0") || absl::StartsWith(head, "VALKEY0");
+    if (source.snapshot_) {
+      source.text_ = std::make_unique<std::istream>(last);
+      return source;
+    }
     const bool little = absl::StartsWith(head, "\xff\xfe");
     source.utf16_ = little || absl::StartsWith(head, "\xfe\xff");
     if (source.utf16_) {

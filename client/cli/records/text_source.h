@@ -27,6 +27,8 @@ class TextSource {
   // Whether the text has another size than the file.
   bool is_converted() const { return converted_; }
   bool was_utf16() const { return utf16_; }
+  // Of Redis or Valkey. Then text() has its bytes.
+  bool is_snapshot() const { return snapshot_; }
 
  private:
   TextSource() = default;
@@ -35,6 +37,7 @@ class TextSource {
   std::unique_ptr<std::istream> text_;
   bool converted_ = false;
   bool utf16_ = false;
+  bool snapshot_ = false;
 };
 
 }  // namespace kv::cli

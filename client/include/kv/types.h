@@ -464,6 +464,7 @@ struct NodeReport {
   std::string commit{};  // from which its program was built; empty: too old to say
   std::string region{};  // empty: the cluster has no regions
   std::vector<Region> regions{};
+  std::string redis_address{};  // empty: it has no Redis port, or is too old to say
 };
 
 // Who has one write.

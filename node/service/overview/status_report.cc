@@ -128,6 +128,7 @@ v1::StatusResponse StatusReport::make(const std::vector<CoreStatus>& statuses) c
   out.set_id(parts_.id);
   out.set_version(program_version());
   out.set_commit(program_commit());
+  if (parts_.redis_address) out.set_redis_address(parts_.redis_address());
   out.set_incarnation(parts_.incarnation);
   out.set_uptime_ms(static_cast<std::uint64_t>(elapsed_us(parts_.started, monotonic_now()) / 1000));
   const Ring now(parts_.ring);  // one version

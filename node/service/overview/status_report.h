@@ -48,7 +48,8 @@ class StatusReport {
     std::function<std::string(const std::string& id)> client_address_of;
     std::function<bool(const Ring&)> can_rejoin;  // after the loss of its disk
     std::function<std::uint32_t()> disk_format;
-    // Both are null for a node without a Redis port.
+    // These are null for a node without a Redis port.
+    std::function<std::string()> redis_address{};
     std::function<std::uint64_t()> redis_commands{};
     std::function<std::vector<std::uint64_t>()> redis_latencies{};  // classes of RequestMeter
   };

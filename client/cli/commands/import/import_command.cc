@@ -4,6 +4,8 @@
 #include "client/cli/commands/import/importer.h"
 #include "client/cli/commands/import/unfinished.h"
 #include "client/cli/commands/input.h"
+#include "client/cli/commands/migrate/redis_port.h"
+#include "client/cli/commands/migrate/snapshot_import.h"
 #include "client/cli/commands/output.h"
 #include "client/cli/records/text_source.h"
 #include "kv/limits.h"
@@ -38,6 +40,7 @@ class Import : public ClientCommand {
     flags.number("--in-flight", settings_.in_flight, 1, 256, "Concurrent requests [8]");
     flags.duration("--retry-for", settings_.retry_for, "How long to retry what fails [30s]");
     flags.base64("The columns of TSV are base64");
+    redis_port_.declare(flags);
   }
 
   absl::Status check(const Options&) override {
@@ -60,6 +63,7 @@ class Import : public ClientCommand {
       return report_usage(absl::InvalidArgumentError(
                               completed(std::string(source.status().message()), settings_.typed)),
                           options.output, console);
+    if (source->is_snapshot()) return ask_for_snapshot(*input, *source, options, client, console);
     reading.base64 = options.base64;
     reading.is_foreign = source->was_utf16();
     if (!source->is_converted()) settings_.bytes = input->size;
@@ -75,6 +79,22 @@ class Import : public ClientCommand {
   }
 
  private:
+  ExitCode ask_for_snapshot(Input& input, TextSource& source, const Options& options,
+                            client::Client& client, Console& console) const {
+    if (options.bucket != Options{}.bucket || skip_.given() ||
+        settings_.reading.format.has_value() || settings_.durability != client::Durability::kOs)
+      return report_usage(
+          absl::InvalidArgumentError(
+              "nothing is imported: the file is a snapshot of Redis, whose keys go into their own "
+              "databases. Leave out --bucket, --durability, --format and --skip"),
+          options.output, console);
+    return redis_port_.run(options, client, console, settings_.retry_for,
+                           [&](const auto& nodes, const auto& dialogue) {
+                             return import_snapshot(input, source, nodes, dialogue);
+                           });
+  }
+
+  RedisPort redis_port_;
   std::string file_;  // "-": standard input
   Flag skip_;
   ImportSettings settings_;
@@ -120,6 +140,10 @@ A strict key that has a value keeps it, and its line is rejected. New fencing
 tokens are greater than all from before the backup, if an admin restores it.
 Values that have expired are not stored. Users are left to kv user restore.
 
+A snapshot of Redis or Valkey (dump.rdb) goes through the nodes' Redis port into
+the databases that it names, and replaces keys of the same name. Each key that
+cannot be stored is named, and the exit code is 5. See docs/migrate.md.
+
 Blank lines are skipped. A line that is rejected is reported on standard error
 with its number and the reason, and the others are imported. After ten such
 lines the reasons are counted. Lines with the same key are stored in their
@@ -146,9 +170,11 @@ Examples
   kv import users.csv --header --key email
   kv import rows.jsonl --key id
   kv import backup.jsonl.gz
+  kv import dump.rdb
   kv import countries.tab --skip 30 --level one --in-flight 16
 )help";
-  return {"import", "Store records from JSON, CSV, TSV or a backup", kHelp, make_command<Import>};
+  return {"import", "Store records from JSON, CSV, TSV, RDB or a backup", kHelp,
+          make_command<Import>};
 }
 
 }  // namespace kv::cli

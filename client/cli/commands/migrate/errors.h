@@ -1,0 +1,21 @@
+// The two ways in which a step of a migration fails.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+#include "client/cli/commands/exit_code.h"
+
+namespace kv::cli::migrate {
+
+// A new connection may help. The outcome of commands in flight is unknown.
+struct Broken : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Ends the command.
+struct Fatal : std::runtime_error {
+  Fatal(ExitCode exit_code, const std::string& what) : std::runtime_error(what), code(exit_code) {}
+  ExitCode code;
+};
+
+}  // namespace kv::cli::migrate

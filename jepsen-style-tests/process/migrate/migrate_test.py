@@ -1,0 +1,300 @@
+#!/usr/bin/python3
+"""Tests kv migrate and kv import with real servers: Debian's Redis 7, and Redis 8 and Valkey 9 from conda-forge.
+
+KV_BIN_DIR names the directory of kv and kvnode. Exit code 4: a server is left out, because micromamba is missing.
+"""
+
+import argparse
+import gzip
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+
+from data import Writer, expect_equal, fill, library
+from servers import PACKAGES, PORTS, Cluster, Lab, Source, install, until
+
+SWITCH = "clients can switch"
+IN_SYNC = "in sync."
+ONCE = ("--until-idle", "100ms")
+FEW = 300
+TESTS = {}
+
+
+def test(*kinds):
+    return lambda function: TESTS.setdefault(function.__name__, (function, kinds or list(PACKAGES)))
+
+
+def caught_up(source, cluster):
+    mark = str(time.time_ns()).encode()
+    source("SET mark", mark)
+    until(lambda: cluster.answers("GET mark") and cluster("GET mark") == mark, "the latest write", cluster.lab.patience)
+
+
+@test()
+def all_types(lab, kind):
+    """Keys of all types, under writes, the tool killed once, and no difference afterwards."""
+    source, cluster = Source(lab, kind), Cluster(lab, options.nodes)
+    fill(source, options.keys)
+    with Writer(source, options.keys, options.rate) as writer:
+        began = time.monotonic()
+        tool = cluster.kv("migrate", source.url).says("the snapshot is stored")
+        stored = time.monotonic() - began
+        tool.says(IN_SYNC)
+        in_sync = time.monotonic() - began
+        writer.write_more(1000)
+        caught_up(source, cluster)
+        tool.kill()
+        writer.write_more(200)
+        tool = cluster.kv("migrate", source.url).says("resuming").says(IN_SYNC)
+        writer.write_more(1000)
+    tool.signal().ends(0, SWITCH)
+    assert source.number("sync_full") == 1
+    keys = expect_equal(source, cluster)
+    print(f"  {keys} keys equal after {writer.sent} commands; snapshot stored after {stored:.0f} s, in sync after {in_sync:.0f} s")
+
+
+@test()
+def snapshot_file(lab, kind):
+    source, cluster = Source(lab, kind, "--maxmemory-policy", "allkeys-lfu" if kind == "redis8" else "allkeys-lru"), Cluster(lab)
+    fill(source, FEW)
+    with Writer(source, FEW, 10000) as writer:
+        writer.write_more()
+    source("SAVE")
+    whole = source.file.read_bytes()
+    for bad, why in (whole[:-20], "breaks off"), (whole.replace(b"empty name", b"other name"), "checksum"), (whole + b"*1\r\n", "append-only"):
+        (lab.folder / "bad").write_bytes(bad)
+        cluster.kv("import", "bad").ends(2, "nothing is imported", why)
+    assert cluster("DBSIZE") == 0
+    cluster.kv("import", source.file).ends(0)
+    expect_equal(source, cluster)
+    cluster("FLUSHALL")
+    (lab.folder / "packed").write_bytes(gzip.compress(whole))
+    with (lab.folder / "packed").open() as packed:
+        cluster.kv("import", "-", stdin=packed).ends(0)
+    for key in source("KEYS *", db=1):
+        cluster("RESTORE", key, max(source("PEXPIRETIME", key, db=1), 0), source("DUMP", key, db=1), "REPLACE", "ABSTTL", db=1)
+        if kind != "valkey9" or source("TYPE", key, db=1) != b"hash":
+            source("RESTORE back 0", cluster("DUMP", key, db=1), "REPLACE")
+    source("DEL back")
+    expect_equal(source, cluster)
+
+
+@test()
+def libraries(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    cluster("FUNCTION LOAD", library("own", 0))
+    for name in "kept", "changed", "deleted":
+        source("FUNCTION LOAD", library(name, 1))
+    source("SAVE")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    assert cluster("FCALL deleted 0") == 1
+    source("FUNCTION LOAD REPLACE", library("changed", 2))
+    source("FUNCTION DELETE deleted")
+    tool.signal().ends(0)
+    assert [cluster("FCALL", name, 0) for name in ("own", "kept", "changed")] == [0, 1, 2]
+    assert not cluster.answers("FCALL deleted 0")
+    cluster.kv("import", source.file).ends(0)
+    cluster.kv("migrate", source.url, "--compare").ends(8, "differs: function library changed")
+
+
+@test("redis8", "valkey9")
+def late_renewals(lab, kind):
+    """Each TTL has ended in Dunlin when the writes after it arrive."""
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source.transaction("MSET a 5 b 5; RPUSH from x y; RPUSH to z; HSET h f 5 g 5; HSET i f 5 g 5; HSET j f 5 g 5")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC).signal(signal.SIGSTOP)
+    source.transaction(
+        """PEXPIRE a 500; INCR a; EXPIRE a 9000; PEXPIRE b 500; PERSIST b; PEXPIRE from 500; LMOVE from to LEFT LEFT
+        ; HPEXPIRE h 500 FIELDS 1 f; HINCRBY h f 1; HEXPIRE h 9000 FIELDS 1 f; HPEXPIRE i 500 FIELDS 1 f; HPERSIST i FIELDS 1 f
+        ; HPEXPIRE j 500 FIELDS 1 f; HSETEX j FXX FIELDS 2 f 6 g 6"""
+    )
+    until(lambda: not source("EXISTS from"), "the TTLs")
+    tool.signal(signal.SIGCONT).signal().ends(0)
+    expect_equal(source, cluster)
+
+
+@test("redis7")
+def breaks(lab, kind):
+    """The tool dies during the snapshot, the source drops it, and a node dies. One database is sharded."""
+    source, cluster = Source(lab, kind, "--repl-diskless-sync", "no"), Cluster(lab, 3)
+    cluster.kv("bucket", "create", "redis2", "--policy", "redis", "--sharded").ends(0)
+    fill(source, 2 * FEW)
+    tool = cluster.kv("migrate", source.url).says("copying a snapshot")
+    until(lambda: cluster.answers("DBSIZE") and cluster("DBSIZE"), "the first keys")
+    tool.kill()
+    source("DEL", *cluster("KEYS *")[:20])
+    with Writer(source, FEW, options.rate) as writer:
+        tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+        cluster.kv("migrate", source.url, "--retry-for", "100ms").ends(3, "another kv-migrate")
+        source("CLIENT KILL TYPE replica")
+        tool.says(IN_SYNC, 2)
+        source("FLUSHDB", db=15)
+        for i in range(6):
+            source("INCR", "{tag}" + str(i % 2), db=2)
+            writer.write_more(50)
+        cluster.nodes[0].kill()
+        writer.write_more()
+        caught_up(source, cluster)
+    tool.signal().ends(0, SWITCH)
+    expect_equal(source, cluster)
+
+
+@test("redis7")
+def guards(lab, kind):
+    source, cluster = Source(lab, kind, "--repl-backlog-size", "16kb"), Cluster(lab)
+    for url, code, why in (
+        ("127.0.0.1", 2, "write redis://"),
+        (source.url + "/3", 2, "all databases"),
+        (source.url.replace("//", "//:secret@"), 2, "--source-password-file"),
+        (f"redis://127.0.0.1:{next(PORTS)}", 3, "cannot reach the source"),
+        (f"redis://127.0.0.1:{cluster.port}", 2, "is a node of Dunlin"),
+    ):
+        assert "secret" not in cluster.kv("migrate", url).ends(code, why).text()
+    source("SET theirs 1")
+    cluster.kv("migrate", source.url, "--replace", "--to", f"127.0.0.1:{source.port}").ends(2, "not a node of Dunlin")
+    for db in 0, 5:
+        cluster("SET ours 1", db=db)
+    cluster.kv("migrate", source.url).ends(8, "database 0 of Dunlin is not empty")
+    assert cluster("KEYS *") == [b"ours"]
+    tool = cluster.kv("migrate", source.url, "--replace").says(IN_SYNC)
+    assert cluster("KEYS *") == [b"theirs"]
+    source("FLUSHALL")
+    tool.signal()
+    until(lambda: source("INCR busy") and tool.process.poll() is not None, "the end")
+    assert SWITCH not in tool.ends(-signal.SIGINT, "do not switch").text()
+    assert cluster("KEYS *") == [b"busy"] and cluster("DEL ours", db=5) == 1
+    cluster("SET switched 1")
+    for _ in range(100):
+        source("SET filler", "x" * 10000)
+    cluster.kv("migrate", source.url).ends(8, "repl-backlog-size", "--replace")
+    assert cluster("EXISTS switched")
+    tool = cluster.kv("migrate", source.url, "--replace").says(IN_SYNC)
+    expect_equal(source, cluster)
+    source("SWAPDB 0 1")
+    tool.ends(8, "SWAPDB")
+
+
+@test("redis8")
+def rejected_keys(lab, kind):
+    source, cluster = Source(lab, kind, "--databases", "20"), Cluster(lab)
+    source.transaction("VADD vectors VALUES 2 1 2 e; ARSET array 0 a 12 1.5 a-much-longer-text; SETRANGE huge 5000000 x; MSET fine 1 grows 1")
+    source("SET", "k" * 5000, 1)
+    source("SET far 1", db=17)
+    names = 'db 0 "vectors": Dunlin does not store values of the module type vectorset', '"array"', '"huge"', '"kkkk', 'db 17 "far"'
+    source("SAVE")
+    cluster.kv("import", source.file).ends(5, "imported 2 keys; 5 not stored", *names)
+    cluster.kv("migrate", source.url, "--scan", "--replace").ends(5, *names)
+    tool = cluster.kv("migrate", source.url, "--replace").says(IN_SYNC)
+    source.transaction("SETRANGE grows 5000000 x; INCR fine; ARSET later 0 a")
+    assert SWITCH not in tool.signal().ends(5, '"grows"', '"later"', *names).text()
+    assert cluster("KEYS *") == [b"fine"]
+    cluster.kv("migrate", source.url, *ONCE).ends(5, "resuming", *names)
+    source("DEL vectors array grows later", "k" * 5000)
+    source("SET huge small")
+    source("MOVE far 3", db=17)
+    cluster.kv("migrate", source.url, *ONCE).ends(0, SWITCH)
+    expect_equal(source, cluster)
+
+
+@test("redis8")
+def large_keys(lab, kind):
+    """Each is stored in pieces."""
+    source, cluster = Source(lab, kind), Cluster(lab)
+    for i in range(1, 46):
+        for command in "RPUSH l", "SADD s", f"HSET h f{i}", f"ZADD z {i / 7}", f"XADD x {i}-1 f":
+            source(command, f"{i:05}" * 20000)
+    source.transaction(
+        "EXPIRE l 9000; HEXPIRE h 9000 FIELDS 1 f7; XGROUP CREATE x g 0; XREADGROUP GROUP g c COUNT 5 STREAMS x >; XDEL x 3-1; XTRIM x MINID 2"
+    )
+    cluster.kv("migrate", source.url, *ONCE).ends(0)
+    for read in "LRANGE l 0 -1; PEXPIRETIME l; ZRANGE z 0 -1; XRANGE x - +; XPENDING x g; HPEXPIRETIME h FIELDS 2 f7 f8".split(";"):
+        assert source(read) == cluster(read), read
+    for read in "SMEMBERS s", "HGETALL h":
+        assert sorted(source(read)) == sorted(cluster(read)), read
+    cluster.kv("migrate", source.url, "--compare").ends(0)
+
+
+@test("valkey9")
+def scan_and_compare(lab, kind):
+    source, cluster = Source(lab, kind, "--rename-command", "PSYNC", ""), Cluster(lab)
+    fill(source, FEW)
+    source.transaction("MSET value 1 ttl 1 type 1 lost 1; ZADD score 1 m; HSET field f 1; XADD group 1 a b; PFADD count a")
+    with Writer(source, FEW, options.rate):
+        tool = cluster.kv("migrate", source.url, "--until-idle", "2s").says("scanning instead").says("pass 2")
+    tool.ends(0, SWITCH)
+    expect_equal(source, cluster)
+    cluster.kv("migrate", source.url, "--compare").ends(0, "no difference")
+    cluster.transaction(
+        """INCR value; EXPIRE ttl 9000; DEL type lost; SADD type 1; SET extra 1; ZADD score 2 m; HEXPIRE field 9000 FIELDS 1 f
+        ; XGROUP CREATE group g 0; PFADD count b"""
+    )
+    names = [f'differs: db 0 "{key}"' for key in "value ttl type lost extra score field group count".split()]
+    cluster.kv("migrate", source.url).ends(8, "--replace")
+    cluster.kv("migrate", source.url, "--compare").ends(8, ": 9 different", *names)
+
+
+@test("redis7")
+def tls_and_passwords(lab, kind):
+    def openssl(name, *more):
+        usual = f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /OU={name}/CN=node -keyout {name}.key -out {name}.crt"
+        subprocess.run([*usual.split(), *more], cwd=lab.folder, check=True, capture_output=True)
+
+    openssl("ca")
+    openssl("n0", *"-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:false -addext subjectAltName=IP:127.0.0.1".split())
+    port = next(PORTS)
+    source = Source(lab, kind, *f"--tls-port {port} --tls-cert-file n0.crt --tls-key-file n0.key --tls-ca-cert-file ca.crt".split())
+    fill(source, FEW)
+    source("ACL SETUSER mover on >theirs ~* +@read +@connection +@transaction +info +psync +replconf +function|list")
+    (lab.folder / "theirs").write_text("theirs\n")
+    (lab.folder / "ours").write_text("a password of ours\n")
+    settings = '[server]\nredis_password_file = "ours"\n[tls]\ncertificate = "n0.crt"\nkey = "n0.key"\nauthority = "ca.crt"\nrequired = "nodes"'
+    cluster = Cluster(lab, settings=settings)
+    cluster.login = {"password": "a password of ours"}
+
+    def migrate(flags, host="127.0.0.1"):
+        usual = "--tls-ca ca.crt --source-tls-certificate n0.crt --source-tls-key n0.key --source-password-file "
+        return cluster.kv("migrate", f"rediss://mover@{host}:{port}", *(usual + flags).split())
+
+    migrate("theirs").ends(3, "not trusted")
+    migrate("theirs --source-tls-ca ca.crt", "localhost").ends(3, "hostname mismatch")
+    migrate("ours --source-tls-ca ca.crt").ends(4, "WRONGPASS")
+    migrate("theirs --source-tls-ca ca.crt").ends(4, "NOAUTH")
+    with Writer(source, FEW, options.rate) as writer:
+        tool = migrate("theirs --source-tls-ca ca.crt --to-password-file ours").says(IN_SYNC)
+        writer.write_more()
+    tool.signal().ends(0)
+    expect_equal(source, cluster)
+    cluster.kv(*"--tls-ca ca.crt user add ada --write default --read redis0 --new-password-file ours".split()).ends(0)
+    migrate("theirs --source-tls-ca ca.crt --user ada --password-file ours --replace").ends(4, "NOPERM")
+    assert cluster("DBSIZE") == source("DBSIZE")
+
+
+def main():
+    available = [kind for kind in options.source or PACKAGES if install(kind)]
+    failed = False
+    for name in options.test or TESTS:
+        function, kinds = TESTS[name]
+        for kind in (each for each in kinds if each in available):
+            began = time.monotonic()
+            try:
+                with tempfile.TemporaryDirectory() as folder, Lab(folder, 180 + options.keys / 200) as lab:
+                    function(lab, kind)
+                print(f"passed: {name}, {kind} ({time.monotonic() - began:.0f} s)", flush=True)
+            except Exception:
+                failed = True
+                print(f"{traceback.format_exc()}FAILED: {name}, {kind}", flush=True)
+    sys.exit(1 if failed else 4 if len(available) < len(options.source or PACKAGES) else 0)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--test", action="append", choices=TESTS, help="only these tests")
+    parser.add_argument("--source", action="append", choices=PACKAGES, help="only these servers")
+    parser.add_argument("--keys", type=int, default=20000, help="in all_types, at least 100 (%(default)s)")
+    parser.add_argument("--nodes", type=int, default=3, help="in all_types (%(default)s)")
+    parser.add_argument("--rate", type=int, default=500, help="commands per second at the source (%(default)s)")
+    options = parser.parse_args()
+    main()

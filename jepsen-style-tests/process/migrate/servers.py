@@ -1,0 +1,153 @@
+"""The processes of a migration: a source, a cluster, and kv."""
+
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import redis
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "manuals"))
+from pages_test import free_ports
+
+BIN = Path(os.environ.get("KV_BIN_DIR", "build/bin")).resolve()
+CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "dunlin")
+PACKAGES = {"redis7": None, "redis8": "redis-server=8.8", "valkey9": "valkey-server=9.1"}
+PORTS = map(int, free_ports())
+
+
+def install(kind):
+    """Returns the server's program, or None if that needs micromamba."""
+    if PACKAGES[kind] is None:
+        return shutil.which("redis-check-rdb")  # Debian's redis-tools has the server under this name
+    prefix = CACHE / PACKAGES[kind].replace("=", "-")
+    if not (prefix / "complete").exists():
+        if not shutil.which("micromamba"):
+            return None
+        shutil.rmtree(prefix, ignore_errors=True)
+        create = "micromamba create --quiet --yes --override-channels --channel conda-forge --prefix"
+        subprocess.run([*create.split(), prefix, PACKAGES[kind]], check=True)
+        (prefix / "complete").touch()
+    return prefix / "bin" / PACKAGES[kind].split("=")[0]
+
+
+def until(condition, what, seconds=180):
+    """The limit only ends a test that hangs."""
+    end = time.monotonic() + seconds
+    while not condition():
+        assert time.monotonic() < end, f"still waiting for {what}"
+        time.sleep(0.05)
+
+
+class Side:
+    def __init__(self):
+        self.port, self.login, self.clients = next(PORTS), {}, {}
+
+    def client(self, db=0):
+        if db not in self.clients:
+            self.clients[db] = redis.Redis("127.0.0.1", self.port, db, socket_timeout=180, **self.login)
+            self.clients[db].response_callbacks.clear()
+        return self.clients[db]
+
+    def __call__(self, command, *more, db=0):
+        return self.client(db).execute_command(*command.split(), *more)
+
+    def transaction(self, commands):
+        pipeline = self.client().pipeline()
+        for command in commands.split(";"):
+            pipeline.execute_command(*command.split())
+        pipeline.execute()
+
+    def answers(self, command):
+        try:
+            self(command)
+            return True
+        except redis.RedisError:
+            return False
+
+    def number(self, name):
+        return int(self("INFO").decode().split(f"\n{name}:")[1].split()[0])
+
+
+class Source(Side):
+    def __init__(self, lab, kind, *settings):
+        super().__init__()
+        self.kind, self.url, self.file = kind, f"redis://127.0.0.1:{self.port}", lab.folder / f"{self.port}.rdb"
+        self.has_field_ttls = kind != "redis7"
+        usual = f"redis-server --bind 127.0.0.1 --port {self.port} --repl-diskless-sync-delay 0 --repl-backlog-size 256mb"
+        lab.start("source", [*usual.split(), "--save", "", "--dbfilename", self.file.name, *settings], executable=install(kind))
+        until(lambda: self.answers("PING"), kind)
+
+
+class Cluster(Side):
+    """Its client talks to the last node, and kv migrate first to the first."""
+
+    def __init__(self, lab, size=1, settings=""):
+        super().__init__()
+        self.lab = lab
+        self.endpoints = [f"127.0.0.1:{next(PORTS)}" for _ in range(size)]
+        config = f'cluster = "c"\nreplicas = {min(size, 3)}\n{settings}\n'
+        for i, endpoint in enumerate(self.endpoints):
+            self.port = next(PORTS)
+            config += f'[[node]]\nid = "n{i}"\nclient = "{endpoint}"\npeer = "127.0.0.1:{next(PORTS)}"\nredis = "127.0.0.1:{self.port}"\n'
+        (lab.folder / "cluster.toml").write_text(config)
+        self.nodes = [self.start(i) for i in range(size)]
+        until(lambda: self.kv("put", "up", "1", "--level", "all").process.wait() == 0, "the cluster")
+
+    def start(self, i):
+        return self.lab.start(f"n{i}", [BIN / "kvnode", "--config", "cluster.toml", "--node", f"n{i}", "--data-dir", f"n{i}"])
+
+    def kv(self, *arguments, **options):
+        return self.lab.start("kv", [BIN / "kv", "--endpoints", ",".join(self.endpoints), "--timeout", "20s", *arguments], **options)
+
+
+class Program:
+    def __init__(self, log, patience, arguments, **options):
+        self.log, self.patience = log, patience
+        with log.open("w") as out:
+            self.process = subprocess.Popen(list(map(str, arguments)), cwd=log.parent, stdout=out, stderr=out, **options)
+
+    def text(self):
+        return self.log.read_text(errors="replace")
+
+    def says(self, text, times=1):
+        until(lambda: self.process.poll() is not None or self.text().count(text) >= times, text, self.patience)
+        assert self.text().count(text) >= times, f"it ended without saying '{text}'"
+        return self
+
+    def ends(self, code, *texts):
+        assert self.process.wait(self.patience) == code, f"exit code {self.process.returncode} instead of {code}"
+        for text in texts:
+            self.says(text)
+        return self
+
+    def signal(self, number=signal.SIGINT):
+        self.process.send_signal(number)
+        return self
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+
+class Lab:
+    """Ends all its processes, and shows their output after a failure."""
+
+    def __init__(self, folder, patience):
+        self.folder, self.patience, self.programs = Path(folder), patience, []
+
+    def start(self, name, arguments, **options):
+        self.programs.append(Program(self.folder / f"{len(self.programs)}-{name}.log", self.patience, arguments, **options))
+        return self.programs[-1]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        for program in reversed(self.programs):
+            program.kill()
+        for program in self.programs if failure else []:
+            print(f"--- {program.log.name}", *(line[:300] for line in program.text().splitlines()[-12:]), sep="\n")
