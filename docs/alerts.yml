@@ -56,6 +56,20 @@ groups:
         annotations:
           summary: "More than 1 % of the requests at {{ $labels.instance }} fail: too few replicas, overload, or a full disk."
 
+      - alert: DunlinRedisCommandsFail
+        expr: |
+          sum by (instance) (rate(dunlin_redis_errors_total{code=~"TRYAGAIN|NOREPLICAS|LOADING|OOM|MISCONF|TIMEOUT|PARTIAL"}[5m]))
+            > 0.01 * sum by (instance) (rate(dunlin_redis_commands_total[5m]))
+        for: 5m
+        annotations:
+          summary: "More than 1 % of the Redis commands at {{ $labels.instance }} fail: too few replicas, overload, a size limit, or a full disk."
+
+      - alert: DunlinRedisCommandsSlow
+        expr: histogram_quantile(0.99, sum by (instance, le) (rate(dunlin_redis_command_duration_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        annotations:
+          summary: "The p99 of Redis commands at {{ $labels.instance }} is {{ $value | humanizeDuration }}. SLOWLOG GET names them."
+
       - alert: DunlinClockOff
         expr: abs(dunlin_clock_skew_seconds) > 0.1
         for: 5m

@@ -150,6 +150,8 @@ absl::Status Server::Impl::start_monitoring() {
   monitoring.set_entrance(
       {tls_setup.get(), std::bind_front(&Impl::admit_to_page, this), host_names(options.config)});
   monitoring.set_obstacle([this] { return readiness->obstacle(authorizer->refuses_everybody()); });
+  monitoring.set_redis(
+      [this] { return redis_server == nullptr ? RedisMetrics{} : redis_server->metrics(); });
   const absl::Status listening = monitoring.start(address, options.client_netns);
   if (!listening.ok())
     log::error(absl::StrCat("no metrics page: ", std::string(listening.message()),
@@ -208,6 +210,7 @@ absl::Status Server::Impl::recover_shards() {
       pubsub.deliver(channel, payload);
     };
     shard.on_missed = [this](PublicationKind kind) { pubsub.note_missed(kind); };
+    shard.on_stored = [this](const auto& batch) { pubsub.tracking().note_commit(batch); };
     shard.on_commit = [this] {
       watch_hub->committed();
       if (readiness->lacks_data()) ticker.poke();
@@ -257,7 +260,11 @@ absl::Status Server::Impl::start_budget() {
 absl::Status Server::Impl::start_peers() {
   readiness = std::make_unique<Readiness>(*shards, ring(), self, *tls_setup, client_listener);
   const PeerNetwork::Handlers handlers{
-      .on_link_change = [this] { ticker.poke(); },
+      .on_link_change =
+          [this] {
+            ticker.poke();
+            pubsub.tracking().note_link_change();
+          },
       .collect_overview = std::bind_front(&Impl::collect_overview, this)};
   network = std::make_unique<PeerNetwork>(options, identity, directory.found().told_by, *rings,
                                           *shards, *tls_setup, handlers);
@@ -389,7 +396,12 @@ absl::Status Server::Impl::start_redis() {
   redis.tls = tls_setup.get();
   redis.threads = shards->all().size();
   redis.is_member = [this] { return ring().is_member(self); };
-  redis.address_of = [this](const std::string& id) { return network->redis_address_of(id); };
+  redis.mode = options.config.server.redis_mode;
+  redis.failover = {
+      .self = options.node,
+      .master_name = options.config.server.redis_master_name,
+      .address_of = [this](const std::string& id) { return network->redis_address_of(id); },
+      .is_reachable = [this](const std::string& id) { return network->link_to(id).alive; }};
   redis.max_commands = options.config.limits.max_pending_requests / 2;
   redis.memory = &memory;
   redis.was_paused = [this] { return pause_detector.is_just_over(monotonic_now()); };

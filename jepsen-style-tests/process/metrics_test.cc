@@ -179,7 +179,8 @@ std::set<std::string> metrics_in(const std::string& text) {
 }
 
 TEST(Metrics, TheDashboardAndTheAlertsAskForMetricsThatExist) {
-  const DirectCluster cluster({.nodes = 2, .regions = {"eu", "us"}, .with_metrics = true});
+  const DirectCluster cluster(
+      {.nodes = 2, .regions = {"eu", "us"}, .with_metrics = true, .with_redis = true});
   ASSERT_EQ(cluster.kv()({"put", "key", "value"}).code, 0);
   std::set<std::string> shown;
   for (const Node& node : cluster.nodes()) shown.merge(metrics_in(fetch(node, "/metrics").body));

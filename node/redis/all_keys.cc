@@ -164,7 +164,8 @@ RedisReply count_keys(const Args& args, const Keyspace& keys, KeyCounts& counts,
   return RedisReply::list(
       RedisReply::Kind::kArray,
       {RedisReply::of(page->next), RedisReply::of(found.keys),
-       found.picked.has_value() ? RedisReply::of(*found.picked) : RedisReply{}});
+       found.picked.has_value() ? RedisReply::of(*found.picked) : RedisReply{},
+       RedisReply::of(found.expiring), RedisReply::of(found.expiry_sum_s)});
 }
 
 }  // namespace kv::redis

@@ -6,8 +6,10 @@
 // clang-format off
 #define KV_REDIS_CONNECTION_COMMANDS(X) \
   X(acl, "ACL", -2, 0, {Permission::kAdmin, "WHOAMI HELP"}) \
+  X(asking, "ASKING", 1, kUnmetered, {Permission::kAnyUser}) \
   X(auth, "AUTH", -2, kNoAuth | kUnmetered, {Permission::kAnyUser}) \
   X(client, "CLIENT", -2, kUnmetered, {Permission::kAnyUser, "KILL PAUSE UNPAUSE"}) \
+  X(cluster, "CLUSTER", -2, kUnmetered, {Permission::kAnyUser}) \
   X(command, "COMMAND", -1, 0, {Permission::kAnyUser}) \
   X(config, "CONFIG", -2, 0, {Permission::kAdmin, "GET HELP"}) \
   X(dbsize, "DBSIZE", 1, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kDatabase}) \
@@ -24,7 +26,10 @@
   X(hello, "HELLO", -1, kNoAuth | kUnmetered, {Permission::kAnyUser}) \
   X(info, "INFO", -1, 0, {Permission::kAnyUser}) \
   X(keys, "KEYS", 2, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kMatchingKeys}) \
+  X(latency, "LATENCY", -2, 0, {Permission::kAdmin, "HELP"}) \
   X(memory, "MEMORY", -2, kUsesDatabase, {Permission::kKeys}, kKeyOfSubcommand) \
+  X(modules, "MODULE", -2, 0, {Permission::kAnyUser}) \
+  X(monitor, "MONITOR", 1, 0, {Permission::kAdmin}) \
   X(move, "MOVE", 3, kWrite | kUsesDatabase, {Permission::kKeys}, kOneKey) \
   X(multi, "MULTI", 1, kNotQueued | kUnmetered, {Permission::kAnyUser}) \
   X(object, "OBJECT", -2, kUsesDatabase, {Permission::kKeys}, kKeyOfSubcommand) \
@@ -43,7 +48,11 @@
   X(script, "SCRIPT", -2, 0, {Permission::kAdmin, "LOAD EXISTS HELP"}) \
   X(select, "SELECT", 2, kUnmetered, {Permission::kAnyUser}) \
   X(sentinel, "SENTINEL", -2, kUnmetered, {Permission::kAnyUser}) \
+  X(slowlog, "SLOWLOG", -2, 0, {Permission::kAdmin, "HELP"}) \
+  X(publish, "SPUBLISH", 3, kWrite | kAllowedInScripts, {Permission::kPublish}) \
+  X(subscribe, "SSUBSCRIBE", -2, kAllowedSubscribed, {Permission::kSubscribe}) \
   X(subscribe, "SUBSCRIBE", -2, kAllowedSubscribed, {Permission::kSubscribe}) \
+  X(unsubscribe, "SUNSUBSCRIBE", -1, kAllowedSubscribed | kUnmetered, {Permission::kAnyUser}) \
   X(time, "TIME", 1, kAllowedInScripts, {Permission::kAnyUser}) \
   X(unsubscribe, "UNSUBSCRIBE", -1, kAllowedSubscribed | kUnmetered, {Permission::kAnyUser}) \
   X(unwatch, "UNWATCH", 1, kUnmetered, {Permission::kAnyUser}) \

@@ -302,6 +302,8 @@ const std::map<std::string, std::vector<std::string>>& unmeasured() {
        {"EVAL", "EVALSHA", "EVALSHA_RO", "EVAL_RO", "EXEC", kEval, kExec}},
       {"is DBSIZE or FLUSHDB of each database", {"INFO", "FLUSHALL"}},
       {"is COPY and DEL, across databases", {"MOVE"}},
+      {"is about the node", {"ASKING", "CLUSTER", "LATENCY", "MODULE", "MONITOR", "SLOWLOG"}},
+      {"is about shard channels", {"SPUBLISH", "SSUBSCRIBE", "SUNSUBSCRIBE"}},
       {"reads the size and one page, by commands that have a case", {"MEMORY", "OBJECT"}},
       {"costs what its arguments hold", {"RESTORE", kRestore}},
       {"is DEL, LPUSH, RPUSH or ZADD", {kEvict, kPutBackLeft, kPutBackRight, kPutBackScored}},

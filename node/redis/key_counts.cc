@@ -19,6 +19,11 @@ absl::Status count_key(const Keyspace& keys, const std::string& stored, KeyRange
   } else {
     ++count.keys;
     if (key.may_end_ms() > 0) count.until_ms = std::min(count.until_ms, key.may_end_ms());
+    if (const std::int64_t expires_ms = key.expires_ms(); expires_ms > 0) {
+      constexpr std::int64_t kLatestS = std::int64_t{1} << 32;  // so that the sum fits
+      ++count.expiring;
+      count.expiry_sum_s += std::min(expires_ms / 1000, kLatestS);
+    }
   }
   if (!key.status().ok()) return key.status();
   // What a provisional end hides may return without a change of the key (replica/ended.h).
@@ -49,6 +54,8 @@ absl::StatusOr<std::optional<std::string>> pick_key(const Keyspace& keys,
 
 void KeyTally::add(KeyTally other, Rng& rng) {
   keys += other.keys;
+  expiring += other.expiring;
+  expiry_sum_s += other.expiry_sum_s;
   if (!other.picked.has_value() || other.keys <= 0) return;
   if (static_cast<std::int64_t>(rng.below(static_cast<std::uint64_t>(keys))) < other.keys)
     picked = std::move(other.picked);
@@ -126,7 +133,8 @@ absl::StatusOr<KeyCounts::Page> KeyCounts::count_in(KeyRanges& ranges, const Key
   }
   const storage::KeyRange span{from, stale.from};
   Page page;
-  page.tally.keys = static_cast<std::int64_t>(ranges.keys_in(span));
+  const KeyRanges::Count sum = ranges.count_in(span);
+  page.tally = {static_cast<std::int64_t>(sum.keys), {}, sum.expiring, sum.expiry_sum_s};
   if (span.end != all.end) page.next = span.end;
   if (rng != nullptr && page.tally.keys > 0) {
     auto picked = pick_key(keys, ranges.pick(span, *rng), *rng);

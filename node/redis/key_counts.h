@@ -25,6 +25,8 @@ namespace kv::redis {
 struct KeyTally {
   std::int64_t keys = 0;
   std::optional<std::string> picked{};  // if one is asked for, and there is one
+  std::int64_t expiring = 0;            // keys with a TTL
+  std::int64_t expiry_sum_s = 0;        // of the times at which they expire
 
   void add(KeyTally other, Rng& rng);  // of other keys
 };

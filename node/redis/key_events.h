@@ -15,6 +15,7 @@ namespace kv::redis::key_events {
 constexpr char kExpired[] = "expired";
 constexpr char kDeleted[] = "del";
 constexpr char kEvicted[] = "evicted";
+constexpr char kFlushed[] = "flushed";  // of no class: only for clients that track keys
 
 // What somebody listens to: most programs want to know when something ends, and the rest costs a message for each write.
 enum class Wanted : std::uint8_t { kNothing, kEnds, kEverything };

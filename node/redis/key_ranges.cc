@@ -8,6 +8,8 @@ namespace kv::redis {
 void KeyRanges::Count::add(const Count& other) {
   keys += other.keys;
   names += other.names;
+  expiring += other.expiring;
+  expiry_sum_s += other.expiry_sum_s;
   since_ms = std::max(since_ms, other.since_ms);
   until_ms = std::min(until_ms, other.until_ms);
 }
@@ -25,8 +27,10 @@ void KeyRanges::add(const std::string& from) {
 
 void KeyRanges::assign(Ranges::Iterator range, const Count& count, bool is_stale) {
   const Count last = ranges_.assign(range, {{count, range->second.tally.slot}, is_stale}).tally;
-  keys_ = keys_ - last.keys + count.keys;
-  names_ = names_ - last.names + count.names;
+  total_.keys = total_.keys - last.keys + count.keys;
+  total_.names = total_.names - last.names + count.names;
+  total_.expiring = total_.expiring - last.expiring + count.expiring;
+  total_.expiry_sum_s = total_.expiry_sum_s - last.expiry_sum_s + count.expiry_sum_s;
   since_ms_ = std::max(since_ms_, count.since_ms);
   most_keys_ = std::max(most_keys_, count.keys);
 }
@@ -60,12 +64,12 @@ void KeyRanges::set(const storage::KeyRange& range, const Count& count) {
   assign(ranges_.find(range.from), count, false);
 }
 
-std::size_t KeyRanges::keys_in(const storage::KeyRange& span) const {
-  if (is_all(span)) return keys_;
-  std::size_t keys = 0;
+KeyRanges::Count KeyRanges::count_in(const storage::KeyRange& span) const {
+  if (is_all(span)) return total_;
+  Count count;
   for (auto it = ranges_.find(span.from); it != ranges_.end() && it->first < span.end; ++it)
-    keys += it->second.tally.keys;
-  return keys;
+    count.add(it->second.tally);
+  return count;
 }
 
 storage::KeyRange KeyRanges::pick(const storage::KeyRange& span, Rng& rng) const {
@@ -76,7 +80,7 @@ storage::KeyRange KeyRanges::pick(const storage::KeyRange& span, Rng& rng) const
     if (rng.below(most_keys_) < range->second.tally.keys) return ranges_.bounds_of(range);
   }
   auto range = ranges_.find(span.from);
-  for (std::size_t rank = rng.below(keys_in(span)); rank >= range->second.tally.keys; ++range)
+  for (std::size_t rank = rng.below(count_in(span).keys); rank >= range->second.tally.keys; ++range)
     rank -= range->second.tally.keys;
   return ranges_.bounds_of(range);
 }

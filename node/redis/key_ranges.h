@@ -21,6 +21,8 @@ class KeyRanges {
     // It holds in [since_ms, until_ms) by the wall clock, unless a key changes.
     std::int64_t since_ms = INT64_MIN;
     std::int64_t until_ms = INT64_MAX;
+    std::int64_t expiring = 0;      // keys with a TTL
+    std::int64_t expiry_sum_s = 0;  // of the times at which they expire
 
     void add(const Count& other);
   };
@@ -29,7 +31,7 @@ class KeyRanges {
   explicit KeyRanges(storage::KeyRange all);
 
   const storage::KeyRange& all() const { return ranges_.all(); }
-  std::size_t names() const { return names_; }           // as last counted
+  std::size_t names() const { return total_.names; }     // as last counted
   std::size_t bytes() const { return ranges_.bytes(); }  // of memory, about
 
   // A range is stale until it is set, and again after a change or when its count no longer holds.
@@ -43,7 +45,7 @@ class KeyRanges {
   void set(const storage::KeyRange& range, const Count& count);
 
   // Precondition of both: `span` consists of whole ranges, none of them stale.
-  std::size_t keys_in(const storage::KeyRange& span) const;
+  Count count_in(const storage::KeyRange& span) const;  // without the time for which it holds
   // Each with a probability in proportion to its keys. Precondition: there is a key.
   storage::KeyRange pick(const storage::KeyRange& span, Rng& rng) const;
 
@@ -56,7 +58,7 @@ class KeyRanges {
     std::size_t slot = 0;
   };
   using Ranges = RangeMap<Slotted>;
-  static constexpr std::size_t kBytesOfRange = 208;
+  static constexpr std::size_t kBytesOfRange = 224;
 
   bool is_all(const storage::KeyRange& span) const {
     return span.from == all().from && span.end == all().end;
@@ -70,8 +72,7 @@ class KeyRanges {
   std::vector<Ranges::Iterator> slots_;  // all ranges, in any order
   std::int64_t since_ms_ = INT64_MIN;    // no range has a later one
   std::size_t most_keys_ = 0;            // no range has more
-  std::size_t keys_ = 0;
-  std::size_t names_ = 0;
+  Count total_;
 };
 
 }  // namespace kv::redis

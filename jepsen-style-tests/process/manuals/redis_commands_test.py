@@ -78,7 +78,7 @@ def main():
 
     section = re.search(r"^## Commands\n(.*?)^## ", (SOURCE / "docs/redis.md").read_text(), re.M | re.S)[1]
     present = named_in("\n".join(re.findall(r"^\|.*", section, re.M)))
-    # A missing subcommand, such as `CLIENT TRACKING`, says nothing about its command.
+    # A missing subcommand, such as `CLIENT UNBLOCK`, says nothing about its command.
     missing = named_in(re.sub(r"`[A-Z]+ [A-Z-]+`", "", re.search(r"^Missing.*?\n\n", section, re.M | re.S)[0]))
     problems = {
         "the table of commands lacks": ours - present,

@@ -231,10 +231,29 @@ void add_latencies(Page& page, const RequestMeter& requests) {
   }
 }
 
+void add_redis(Page& page, const RedisMetrics& redis) {
+  for (const RedisMetrics::Command& command : redis.commands)
+    page.add("dunlin_redis_commands_total", "commands of this node's Redis clients",
+             MetricType::kCounter, {{"command", command.name}}, static_cast<double>(command.calls));
+  for (const RedisMetrics::Command& command : redis.commands)
+    page.add("dunlin_redis_command_errors_total", "Redis commands that ended with an error",
+             MetricType::kCounter, {{"command", command.name}},
+             static_cast<double>(command.errors));
+  for (const auto& [code, count] : redis.errors)
+    page.add("dunlin_redis_errors_total", "errors of Redis commands, by their first word",
+             MetricType::kCounter, {{"code", code}}, static_cast<double>(count));
+  for (const RedisMetrics::Command& command : redis.commands) {
+    page.begin("dunlin_redis_command_duration_seconds",
+               "from the start of a Redis command until its reply is ready; 0 if it may block",
+               MetricType::kHistogram);
+    add_histogram(page, {{"command", command.name}}, command.latencies);
+  }
+}
+
 }  // namespace
 
 std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& requests,
-                         std::uint64_t memory_limit_bytes) {
+                         std::uint64_t memory_limit_bytes, const RedisMetrics& redis) {
   Page page;
   add_status(page, status);
   add_peers(page, status);
@@ -252,6 +271,7 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
              MetricType::kGauge, Labels(), static_cast<double>(memory_limit_bytes));
   add_ends(page, requests);
   add_latencies(page, requests);
+  add_redis(page, redis);
   return std::move(page).text();
 }
 

@@ -8,12 +8,13 @@
 #include <string>
 
 #include "kv/v1/admin.pb.h"
+#include "node/service/redis_metrics.h"
 #include "node/service/request_meter.h"
 
 namespace kv {
 
 // `memory_limit_bytes`: 0 if it is not known.
 std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& requests,
-                         std::uint64_t memory_limit_bytes = 0);
+                         std::uint64_t memory_limit_bytes = 0, const RedisMetrics& redis = {});
 
 }  // namespace kv

@@ -14,6 +14,7 @@
 #include "kv/v1/admin.pb.h"
 #include "node/api/http/http_server.h"
 #include "node/service/overview/cluster_view.h"
+#include "node/service/redis_metrics.h"
 #include "node/service/request_meter.h"
 
 namespace kv {
@@ -42,6 +43,7 @@ class Monitoring {
   Stage stage() const { return stage_; }
   // Before start(); asked only while the node serves.
   void set_obstacle(std::function<Obstacle()> ask) { obstacle_ = std::move(ask); }
+  void set_redis(std::function<RedisMetrics()> ask) { redis_ = std::move(ask); }
   int port() const { return server_.port(); }  // once started
 
  private:
@@ -55,6 +57,7 @@ class Monitoring {
   const std::uint64_t memory_limit_bytes_;  // 0: not known
   std::atomic<Stage> stage_ = Stage::kStarting;
   std::function<Obstacle()> obstacle_ = [] { return Obstacle::kNone; };
+  std::function<RedisMetrics()> redis_ = [] { return RedisMetrics{}; };
   HttpServer server_;
 };
 

@@ -278,6 +278,11 @@ void RedisCalls::send(const storage::Bucket& database, ClientCommand command, Do
                        connection_ != 0 && has_parts_)
                      connection_ += kNextConnection;
                    charge(reply);
+                   // Only a database's one primary is never behind this node.
+                   if (is_strict(database) ||
+                       (reply.is_elsewhere &&
+                        (!database.is_single_partition || ring_.has_regions() || may_be_stale_)))
+                     is_uncacheable_.store(true, std::memory_order_relaxed);
                    if (reply.wrote.counter > 0) note(partition, database, reply);
                    done(std::move(reply.reply));
                  });
@@ -560,8 +565,8 @@ Task<RedisCalls::KeyPage> RedisCalls::page_after(const storage::Bucket& database
   return Task<KeyPage>([](const Task<KeyPage>::Done& done) { done({.error = stopping()}); });
 }
 
-Task<RedisCalls::Databases> RedisCalls::list_databases() const {
-  return Task<Databases>([this](const Task<Databases>::Done& done) {
+Task<RedisCalls::Databases> RedisCalls::list_databases(bool is_local) const {
+  return Task<Databases>([this, is_local](const Task<Databases>::Done& done) {
     buckets_.list(
         deadline(),
         [done](std::vector<storage::Bucket> buckets, const v1::Failure& failure) {
@@ -569,7 +574,9 @@ Task<RedisCalls::Databases> RedisCalls::list_databases() const {
           std::erase_if(buckets, std::not_fn(is_database));
           done({std::move(buckets)});
         },
-        ring_.has_regions() ? Level::kLocal : Level::kQuorum);
+        is_local              ? Level::kOne
+        : ring_.has_regions() ? Level::kLocal
+                              : Level::kQuorum);
   });
 }
 
@@ -586,6 +593,10 @@ Task<RedisCalls::Tally> RedisCalls::tally(storage::Bucket database, std::uint32_
     if (reply.is_error()) co_return Tally{.error = std::move(reply)};
     redis::KeyTally page{reply.items.at(1).number};
     if (!reply.items.at(2).is_null()) page.picked = std::move(reply.items[2].text);
+    if (reply.items.size() > 4) {
+      page.expiring = reply.items[3].number;
+      page.expiry_sum_s = reply.items[4].number;
+    }
     all.found.add(std::move(page), rng);
     args[1] = std::move(reply.items[0].text);
   } while (!args[1].empty());
@@ -609,14 +620,21 @@ Task<RedisCalls::Tally> RedisCalls::tally_by_pages(storage::Bucket database, std
   co_return all;
 }
 
-Task<RedisReply> RedisCalls::count_keys(storage::Bucket database) const {
-  std::int64_t count = 0;
+Task<RedisCalls::Tally> RedisCalls::tally_all(storage::Bucket database) const {
+  Rng rng(0);
+  Tally all;
   for (std::uint32_t place = 0; place < partitions(database); ++place) {
     const Tally each = co_await tally(database, place, std::nullopt);
-    if (each.error.is_error()) co_return each.error;
-    count += each.found.keys;
+    if (each.error.is_error()) co_return each;
+    all.found.add(each.found, rng);
   }
-  co_return RedisReply::of(count);
+  co_return all;
+}
+
+Task<RedisReply> RedisCalls::count_keys(storage::Bucket database) const {
+  const Tally all = co_await tally_all(std::move(database));
+  if (all.error.is_error()) co_return all.error;
+  co_return RedisReply::of(all.found.keys);
 }
 
 // Of the first partition that has keys, in a random order: hashing spreads keys about evenly.
@@ -633,19 +651,18 @@ Task<RedisReply> RedisCalls::random_key(storage::Bucket database, std::uint64_t 
   co_return RedisReply();
 }
 
-Task<RedisReply> RedisCalls::count_all() const {
-  const Databases databases = co_await list_databases();
-  if (databases.error.is_error()) co_return databases.error;
-  std::map<int, std::int64_t> counts;  // by the database's number
+Task<RedisCalls::Counts> RedisCalls::count_all(bool is_local) const {
+  const Databases databases = co_await list_databases(is_local);
+  Counts counts;
+  counts.error = databases.error;
   for (const storage::Bucket& database : databases.all) {
-    const RedisReply count = co_await count_keys(database);
-    if (count.is_error()) co_return count;
-    if (count.number > 0) counts[number_of_database(database.name).value()] = count.number;
+    const Tally all = co_await tally_all(database);
+    if (all.error.is_error())
+      counts.error = all.error;
+    else
+      counts.databases[number_of_database(database.name).value()] = all.found;
   }
-  std::string lines;
-  for (const auto& [number, keys] : counts)
-    absl::StrAppend(&lines, "db", number, ":keys=", keys, "\r\n");
-  co_return RedisReply::of(std::move(lines));
+  co_return counts;
 }
 
 Task<RedisReply> RedisCalls::clear(storage::Bucket database) const {

@@ -78,6 +78,9 @@ class RedisCalls {
   // Of the client's next command. One with parts runs alone, and goes on after a part of unknown outcome. Any other ends its connection
   // then, and what was pipelined behind it must not be executed.
   void set_has_parts(bool has) { has_parts_ = has; }
+  // Whether a reply since the last call may lack a change that this node has already reported to
+  // tracking clients (tracking.h). No invalidation would follow it.
+  bool take_uncacheable() { return is_uncacheable_.exchange(false); }
 
   // Finds the database: a bucket of policy redis, or a strict one. If there is none, `database` is the one that the first command to store
   // something will create. The error is null, or says why there is no database.
@@ -153,7 +156,12 @@ class RedisCalls {
   // Each of these may end with an error.
   Task<RedisReply> count_keys(storage::Bucket database) const;
   Task<RedisReply> random_key(storage::Bucket database, std::uint64_t seed) const;  // or null
-  Task<RedisReply> count_all() const;  // a text, with a line for each database that has keys
+  struct Counts {
+    std::map<int, redis::KeyTally> databases{};  // by their numbers
+    RedisReply error{};                          // why some are missing; or null
+  };
+  // `is_local`: the databases are those of this node's copy of the catalog.
+  Task<Counts> count_all(bool is_local) const;
   Task<RedisReply> clear(storage::Bucket database) const;
   Task<RedisReply> clear_all() const;
 
@@ -183,6 +191,7 @@ class RedisCalls {
   // `seed`: it picks a key, too.
   Task<Tally> tally(storage::Bucket database, std::uint32_t place,
                     std::optional<std::uint64_t> seed) const;
+  Task<Tally> tally_all(storage::Bucket database) const;
   Task<Tally> tally_by_pages(storage::Bucket database, std::uint32_t place,
                              std::uint64_t seed) const;
   Task<RedisReply> clear_partitions(storage::Bucket database) const;
@@ -197,7 +206,7 @@ class RedisCalls {
     std::vector<storage::Bucket> all{};
     RedisReply error{};  // or null
   };
-  Task<Databases> list_databases() const;
+  Task<Databases> list_databases(bool is_local = false) const;
   // Two databases of one partition may have their primaries in different regions.
   using Place = std::pair<Partition, std::string>;
   Clock seen(Partition partition, const std::string& database) const;
@@ -212,6 +221,7 @@ class RedisCalls {
   Durability durability_ = Durability::kOs;
   std::atomic<bool> has_parts_{false};
   std::atomic<bool> may_be_stale_{false};
+  mutable std::atomic<bool> is_uncacheable_{false};
   mutable std::atomic<std::uint64_t> connection_{0};
   // Databases that open() did not find when it looked last, by their numbers.
   mutable std::array<std::atomic<bool>, kRedisDatabases> was_missing_{};

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/unknown_commands.h"
 #include "node/base/check.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/commands.h"
@@ -23,14 +24,6 @@ namespace {
 using Kind = RedisReply::Kind;
 
 constexpr std::array kClientLevels{Level::kOne, Level::kLocal, Level::kQuorum, Level::kAll};
-
-RedisReply unknown_command(const RedisClient::Args& args) {
-  std::string text = absl::StrCat("ERR unknown command '", args[0].substr(0, 128),
-                                  "', with args beginning with: ");
-  for (std::size_t i = 1; i < args.size() && text.size() < 256; ++i)
-    absl::StrAppend(&text, "'", args[i].substr(0, 128), "' ");
-  return RedisReply::error(std::move(text));
-}
 
 // Too large to be forwarded, or for an older node: each part has to be executed by itself.
 bool is_too_large(const RedisReply& reply) {
@@ -82,10 +75,26 @@ bool RedisClient::may_block(const Args& args) {
   return command != nullptr && command->has(redis::kBlocking);
 }
 
-std::optional<RedisClient::Counted> RedisClient::counted(const Args& args) {
-  const redis::Command* command = row_for_client(args[0]);
-  if (command == nullptr) return std::nullopt;
-  return Counted{command->number, command->has(redis::kBlocking)};
+const redis::Command* RedisClient::row_for(const Args& args) { return row_for_client(args[0]); }
+
+void RedisClient::after_replies() {
+  if (info_->is_blocked) info_->is_blocked = false;
+  if (info_->is_monitor) start_monitor();
+  if (!tracking_.has_value()) return;
+  const bool may_be_cached = !calls_.take_uncacheable();
+  if (std::exchange(has_tracked_reads_, false))
+    access_.pubsub.tracking().end_reads(id_, may_be_cached);
+}
+
+void RedisClient::end() {
+  is_ended_ = true;
+  info_->has_ended = true;
+  access_.client_list.remove(id_);
+  access_.pubsub.tracking().stop(id_);
+  stop_monitor();
+  unsubscribe_all();
+  const MutexLock lock(info_->mutex);
+  info_->memory = nullptr;
 }
 
 bool RedisClient::must_wait(const Args& args) {
@@ -116,6 +125,7 @@ void RedisClient::execute(Args args, Instant now, Done done) {
   };
   if (RedisReply error = check_known(name); !error.is_null()) return refuse(std::move(error));
   if (row == nullptr) return refuse(unknown_command(args));
+  if (!access_.monitors.is_empty()) show_to_monitors(args);
   args[0] = name;
   show_command(name, now);
   if (!redis::fits(row->arity, args.size()))
@@ -139,6 +149,8 @@ void RedisClient::execute(Args args, Instant now, Done done) {
     charge_transaction();
     return done(std::move(error));
   }
+  if (tracking_.has_value()) track(args);
+  if (row->has(redis::kBlocking)) info_->is_blocked = true;
   calls_.set_has_parts(!row->is_single_key(args.size()));
   run(std::move(args), std::move(done));
 }
@@ -333,7 +345,7 @@ RedisReply RedisClient::greet(int protocol, std::string name) {
       {RedisReply::of("server"), RedisReply::of("redis"), RedisReply::of("version"),
        RedisReply::of(redis::kVersion), RedisReply::of("proto"), RedisReply::of(protocol_),
        RedisReply::of("id"), RedisReply::of(static_cast<std::int64_t>(id_)), RedisReply::of("mode"),
-       RedisReply::of("standalone"), RedisReply::of("role"), RedisReply::of("master"),
+       RedisReply::of(access_.shown_mode()), RedisReply::of("role"), RedisReply::of("master"),
        RedisReply::of("modules"), RedisReply::list(Kind::kArray, {})});
 }
 
@@ -344,6 +356,12 @@ void RedisClient::select(const Args& args, const Done& done) {
   database_ = static_cast<int>(*database);
   show_state();
   done(RedisReply::ok());
+}
+
+std::optional<int> RedisClient::selected_by(const Args& args) {
+  const std::int64_t number = args[0] == "SELECT" ? redis::to_number(args[1]).value_or(-1) : -1;
+  if (number < 0 || number >= kRedisDatabases) return std::nullopt;
+  return static_cast<int>(number);
 }
 
 void RedisClient::client(const Args& args, const Done& done) {
@@ -394,7 +412,8 @@ RedisReply RedisClient::set_replies(const Args& args) {
 }
 
 void RedisClient::read_only(const Args& args, const Done& done) {
-  calls_.set_may_be_stale(args[0] == "READONLY");
+  info_->is_read_only = args[0] == "READONLY";
+  calls_.set_may_be_stale(info_->is_read_only);
   done(RedisReply::ok());
 }
 
@@ -403,6 +422,9 @@ void RedisClient::reset(const Args&, const Done& done) {
   unsubscribe_all();
   calls_.set_level(access_.level);
   calls_.set_may_be_stale(false);
+  info_->is_read_only = false;
+  stop_tracking();
+  stop_monitor();
   name_.clear();
   protocol_ = 2;
   login_->log_out();

@@ -2,6 +2,7 @@
 // the replica that executes them (node/redis/commands.h); the others are members of RedisClient.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -19,13 +21,19 @@
 #include "node/api/resp/command_counts.h"
 #include "node/api/resp/error_counts.h"
 #include "node/api/resp/login.h"
+#include "node/api/resp/monitors.h"
+#include "node/api/resp/primaries.h"
 #include "node/api/resp/pubsub.h"
 #include "node/api/resp/queues.h"
+#include "node/api/resp/recent_counts.h"
 #include "node/api/resp/script_cache.h"
+#include "node/api/resp/sent_commands.h"
+#include "node/api/resp/slow_log.h"
 #include "node/api/resp/subscribers.h"
 #include "node/base/mutex.h"
 #include "node/redis/commands.h"
 #include "node/redis/streams/stream_reader.h"
+#include "node/runtime/config/settings.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/memory/budget.h"
 #include "node/runtime/tls/origin.h"
@@ -37,6 +45,7 @@ struct RedisAccess {
   RedisCalls::Nodes nodes;
   PubSub& pubsub;
   Subscribers subscribers{pubsub};
+  Primaries primaries{nodes.ring, pubsub};
   ScriptCache scripts{};
   Cursors cursors{};
   Queues queues{};  // of blocked clients, by their key or group
@@ -50,8 +59,9 @@ struct RedisAccess {
   Durability durability = Durability::kOs;
   std::function<bool()> was_paused{};  // the process, just now; none: never
   std::function<bool()> is_member{};   // of the cluster: else the node serves no keys
-  // Where a node listens for Redis clients, "host:port", by its name; "": this one. Empty: it is not known.
-  std::function<std::string(const std::string& node)> address_of{};
+  RedisMode mode = RedisMode::kStandalone;
+  std::string node{};    // its id
+  std::string run_id{};  // another one after each start
   std::function<void(std::chrono::milliseconds, std::function<void()>)> after{};  // calls back then
   Instant started{};
   std::size_t max_clients = 0;
@@ -63,9 +73,19 @@ struct RedisAccess {
   std::atomic<std::uint64_t> commands{0};     // since the start
   std::atomic<std::uint64_t> empty_tries{0};  // after which a blocked pop went on waiting
   ErrorCounts errors{};
-  CommandCounts counts{redis::command_names()};
+  CommandCounts counts{};
+  std::atomic<std::uint64_t> commands_per_s{0};
+  std::atomic<std::uint64_t> rejected_clients{0};
+  std::atomic<std::uint64_t> bytes_in{0};
+  std::atomic<std::uint64_t> bytes_out{0};
+  RecentCounts recent_counts{};
+  SlowLog slow_log{};
+  Monitors monitors{};
   std::atomic<bool> is_stopping{false};  // what has many parts ends before it is done
   std::atomic<Instant> warned_of_http{Instant{}};
+
+  void answer_about_clients();  // to other nodes, from now on (client_commands.cc)
+  const char* shown_mode() const { return mode == RedisMode::kCluster ? "cluster" : "standalone"; }
 
   // `after`, to be awaited.
   Task<std::monostate> delay(std::chrono::milliseconds time) const {
@@ -82,10 +102,19 @@ class RedisClient {
 
   struct Transport {
     std::function<bool()>
-        is_connected;   // whether the client is still there, as far as that can be told
-    PubSub::Push push;  // sends what is no answer; from any thread
+        is_connected;  // whether the client is still there, as far as that can be told
     std::shared_ptr<RedisClientInfo> info;
     tls::Origin origin{};
+  };
+
+  struct TrackingMode {  // the options of CLIENT TRACKING ON
+    std::optional<std::uint64_t> redirect{};
+    std::set<std::string> prefixes{};
+    bool broadcasts = false;
+    bool opts_in = false;
+    bool opts_out = false;
+    bool has_no_loop = false;
+    bool has_opted = false;  // by CLIENT CACHING
   };
 
   // `access` and `account` outlive it.
@@ -101,6 +130,8 @@ class RedisClient {
     calls_.set_connection(id, transport_.is_connected);
     info_->user = [login = login_] { return login->name(); };
     access_.client_list.add(info_);
+    const MutexLock lock(info_->mutex);
+    info_->memory = &account;
   }
   void end();  // of the connection: no command begins any more
 
@@ -112,12 +143,12 @@ class RedisClient {
   bool must_wait(const Args& args);
   // Whether its answer may take as long as the client wants to wait.
   static bool may_block(const Args& args);
-  // What is counted of it when it has been answered; none: there is no such command. `waits`: its time says nothing.
-  struct Counted {
-    std::size_t number = 0;
-    bool waits = false;
-  };
-  static std::optional<Counted> counted(const Args& args);
+  static const redis::Command* row_for(const Args& args);  // null: there is no such command
+
+  // Both with nothing under way. The samples from `first` on are new.
+  void log_slow(std::span<const CommandCounts::Sample> samples, std::size_t first,
+                const SentCommands& sent) const;
+  void after_replies();  // what is pushed from now on follows them
 
   int protocol() const { return protocol_; }
   bool is_known() const { return login_->is_known(); }
@@ -147,6 +178,7 @@ class RedisClient {
   void hello(const Args& args, const Done& done);
   RedisReply greet(int protocol, std::string name);
   void select(const Args& args, const Done& done);
+  static std::optional<int> selected_by(const Args& args);  // none: it is no valid SELECT
   void client(const Args& args, const Done& done);
   RedisReply level(const Args& args);
   RedisReply set_replies(const Args& args);
@@ -181,7 +213,7 @@ class RedisClient {
   RedisReply check_known(const std::string& command);
   RedisReply check_rate(const Args& args);
   RedisReply check_to_queue(const Args& args);
-  void subscribe_while_permitted(const Args& command);  // SUBSCRIBE or PSUBSCRIBE, and one name
+  void subscribe_while_permitted(PubSub::Space space, const Args& command);  // with one name
   void auth(const Args& args, const Done& done);
   void acl(const Args& args, const Done& done);
 
@@ -189,8 +221,8 @@ class RedisClient {
   void other_clients(const std::string& what, const Args& args, const Done& done);
   static RedisReply check_client_name(const std::string& name);  // an error, or null
   RedisReply set_client_library(const Args& args);
-  RedisReply list_clients(const Args& args) const;
-  RedisReply kill_clients(const Args& args);
+  void list_clients(const Args& args, const Done& done) const;
+  void kill_clients(const Args& args, const Done& done);
   RedisReply pause_clients(const Args& args);
   bool put_off(const Args& args, const Done& done);
   void show_state();  // to those who list the clients
@@ -208,15 +240,37 @@ class RedisClient {
   void load_script(const std::string& source, const Done& done);  // on the checking thread
   void script_exists(const Args& args, const Done& done);
   void script(const Args& args, const Done& done);
+
+  // Failover (sentinel_commands.cc, cluster_commands.cc).
   void sentinel(const Args& args, const Done& done);
   void role(const Args& args, const Done& done);
-  std::string replication_section() const;  // of INFO
+  Task<Primaries::Node> shown_master() const;
+  std::string replication_section(const Primaries::Node& master) const;  // of INFO
+  void cluster(const Args& args, const Done& done);
+  void asking(const Args& args, const Done& done);
+
+  // Client-side caching (tracking_commands.cc).
+  void set_tracking(const Args& args, const Done& done);
+  void stop_tracking();
+  RedisReply set_caching(const Args& args);
+  RedisReply tracking_info() const;
+  void track(const Args& args);  // before it is executed
+  void track_keys(const Args& args, int database, bool caches);
+
+  // Finding slow and unexpected commands (diagnostic_commands.cc).
+  void slowlog(const Args& args, const Done& done);
+  void latency(const Args& args, const Done& done);
+  void monitor(const Args& args, const Done& done);
+  void start_monitor();
+  void stop_monitor();
+  void show_to_monitors(const Args& args) const;
 
   // Messages (pubsub_commands.cc).
   void subscribe(const Args& args, const Done& done);
   void subscribe_here(const Args& args, const Done& done);
   void unsubscribe(const Args& args, const Done& done);
   void publish(const Args& args, const Done& done);
+  void publish_on(const std::string& channel, const std::string& payload, const Done& done);
   void pubsub(const Args& args, const Done& done);
   void unsubscribe_all();
   RedisReply subscription(const std::string& command, RedisReply name) const
@@ -240,12 +294,12 @@ class RedisClient {
   void command(const Args& args, const Done& done);  // introspection_commands.cc
   void function(const Args& args, const Done& done);
   void info(const Args& args, const Done& done);
-  void answer_info(const Args& args, const redis::SizeLimit& limit, const Usage& usage,
-                   const Done& done);
+  Task<RedisReply> collect_info(Args args) const;  // info_command.cc
   std::string server_section() const;
   std::string budget_lines() const;  // of INFO memory (client.cc)
   void config(const Args& args, const Done& done);
   void set_config(const Args& args, const Done& done) const;
+  void modules(const Args& args, const Done& done);
   void time(const Args& args, const Done& done);
   // `known`: subcommands that were given with a wrong number of arguments, if they are given.
   static RedisReply no_such_subcommand(const Args& args,
@@ -294,6 +348,8 @@ class RedisClient {
   bool is_queue_broken_ = false;                  // it holds a command that cannot be
   std::atomic<bool> is_executing_{false};         // what was queued
   std::vector<Watched> watched_;                  // by WATCH
+  std::optional<TrackingMode> tracking_;
+  bool has_tracked_reads_ = false;  // since after_replies()
   redis::StreamReader stream_reader_;
   std::size_t queued_bytes_ = 0;
   std::size_t watched_bytes_ = 0;
@@ -301,8 +357,8 @@ class RedisClient {
   std::atomic<bool> is_ended_{false};
   std::atomic<bool> is_subscribed_{false};  // every command asks, so this needs no lock
   Mutex subscribing_;
-  std::set<std::string> channels_ ABSL_GUARDED_BY(subscribing_);
-  std::set<std::string> patterns_ ABSL_GUARDED_BY(subscribing_);
+  std::array<std::set<std::string>, PubSub::kSpaces.size()> subscriptions_
+      ABSL_GUARDED_BY(subscribing_);
   std::size_t subscribed_bytes_ ABSL_GUARDED_BY(subscribing_) = 0;
 };
 

@@ -1,5 +1,6 @@
 // CLIENT: what clients say of themselves, and ask about each other.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -16,7 +17,7 @@ using Args = RedisClient::Args;
 
 // Which clients CLIENT LIST and CLIENT KILL are about; what is empty says nothing.
 struct ClientFilter {
-  std::vector<std::uint64_t> ids{};
+  std::set<std::uint64_t> ids{};
   std::string type{};
   std::string address{};
   std::string local_address{};
@@ -28,7 +29,7 @@ struct ClientFilter {
     return is_its_type && (user.empty() || user == client.user()) &&
            (address.empty() || address == client.address) &&
            (local_address.empty() || local_address == client.local_address) &&
-           (ids.empty() || std::find(ids.begin(), ids.end(), client.id) != ids.end());
+           (ids.empty() || ids.contains(client.id));
   }
 };
 
@@ -42,7 +43,7 @@ RedisReply read_client_filter(const std::string& word, const std::string& value,
   if (redis::is_word(word, "ID")) {
     const auto id = redis::to_number(value);
     if (id.value_or(0) < 1) return RedisReply::error("ERR client-id should be greater than 0");
-    filter.ids.push_back(static_cast<std::uint64_t>(*id));
+    filter.ids.insert(static_cast<std::uint64_t>(*id));
   } else if (redis::is_word(word, "TYPE")) {
     filter.type = absl::AsciiStrToUpper(value);
     if (filter.type != "NORMAL" && filter.type != "PUBSUB" && filter.type != "MASTER" &&
@@ -64,6 +65,35 @@ RedisReply read_client_filter(const std::string& word, const std::string& value,
   return {};
 }
 
+// Questions to other nodes, which are a filter.
+constexpr char kListClients[] = "list";
+constexpr char kKillClients[] = "kill";
+constexpr std::chrono::milliseconds kAnswerWithin{1000};
+constexpr std::size_t kMostQuestionBytes = 64 << 10;
+constexpr std::size_t kMostAnswerBytes = 4 << 20;
+
+void ask_about_clients(RedisAccess& access, const char* topic, const ClientFilter& filter,
+                       const NodeQuestions::Done& done) {
+  Args words{filter.type, filter.address, filter.local_address, filter.user};
+  for (const std::uint64_t id : filter.ids) words.push_back(absl::StrCat(id));
+  std::string question;
+  encode_resp(RedisReply::texts(RedisReply::Kind::kArray, std::move(words)), 2, question);
+  if (question.size() > kMostQuestionBytes) return done({});
+  access.subscribers.questions().ask(topic, question, kAnswerWithin, done);
+}
+
+RedisClientList::Clients clients_meant_by(const RedisAccess& access, std::string_view question) {
+  const auto parsed = RespParser().pop_command(question);
+  if (!parsed.ok() || !parsed->has_value() || (*parsed)->size() < 4) return {};
+  const Args& words = **parsed;
+  ClientFilter filter{{}, words[0], words[1], words[2], words[3]};
+  for (std::size_t i = 4; i < words.size(); ++i)
+    if (read_client_filter("ID", words[i], filter).is_error()) return {};
+  RedisClientList::Clients clients = access.client_list.all();
+  std::erase_if(clients, [&](const auto& client) { return !filter.admits(*client); });
+  return clients;
+}
+
 constexpr std::int64_t kLongestPauseMs = std::int64_t{1} << 40;
 
 bool is_client_name(const std::string& name) {
@@ -71,6 +101,22 @@ bool is_client_name(const std::string& name) {
 }
 
 }  // namespace
+
+void RedisAccess::answer_about_clients() {
+  subscribers.questions().answer(kListClients, [this](const std::string& question) {
+    std::string lines;
+    for (const auto& client : clients_meant_by(*this, question))
+      if (const std::string line = client->line(monotonic_now(), node);
+          lines.size() + line.size() <= kMostAnswerBytes)
+        lines += line;
+    return lines;
+  });
+  subscribers.questions().answer(kKillClients, [this](const std::string& question) {
+    const RedisClientList::Clients meant = clients_meant_by(*this, question);
+    for (const auto& client : meant) client->close();
+    return absl::StrCat(meant.size());
+  });
+}
 
 RedisReply RedisClient::check_client_name(const std::string& name) {
   return is_client_name(name)
@@ -95,42 +141,48 @@ RedisReply RedisClient::set_client_library(const Args& args) {
   return RedisReply::ok();
 }
 
-RedisReply RedisClient::list_clients(const Args& args) const {
+void RedisClient::list_clients(const Args& args, const Done& done) const {
   ClientFilter filter;
   if (args.size() == 4 && redis::is_word(args[2], "TYPE")) {
     if (RedisReply error = read_client_filter(args[2], args[3], filter); error.is_error())
-      return error;
+      return done(std::move(error));
   } else if (args.size() > 3 && redis::is_word(args[2], "ID")) {
     for (std::size_t i = 3; i < args.size(); ++i)
       if (read_client_filter("ID", args[i], filter).is_error())
-        return RedisReply::error("ERR Invalid client ID");
+        return done(RedisReply::error("ERR Invalid client ID"));
   } else if (args.size() > 2) {
-    return redis::syntax_error();
+    return done(redis::syntax_error());
   }
   if (!login_->may_do_all()) filter.user = login_->name();
   std::string lines;
   for (const auto& client : access_.client_list.all())
-    if (filter.admits(*client)) lines += client->line(monotonic_now());
-  return verbatim(std::move(lines));
+    if (filter.admits(*client)) lines += client->line(monotonic_now(), access_.node);
+  ask_about_clients(access_, kListClients, filter,
+                    [here = std::move(lines), done](const auto& answers) {
+                      std::string all = here;
+                      for (const std::string& answer : answers)
+                        if (answer.starts_with("id=")) all += answer;
+                      done(verbatim(std::move(all)));
+                    });
 }
 
 // CLIENT KILL address, or words with values. Who ends itself gets its answer before that.
-RedisReply RedisClient::kill_clients(const Args& args) {
+void RedisClient::kill_clients(const Args& args, const Done& done) {
   const bool is_short = args.size() == 3;
   ClientFilter filter;
   if (is_short) {
     filter.address = args[2];
     filter.spares_self = false;
   } else if (args.size() % 2 != 0) {
-    return redis::syntax_error();
+    return done(redis::syntax_error());
   }
   for (std::size_t i = 2; !is_short && i < args.size(); i += 2)
     if (RedisReply error = read_client_filter(args[i], args[i + 1], filter); error.is_error())
-      return error;
+      return done(std::move(error));
   if (!filter.user.empty() && filter.user != RedisLogin::kDefaultUser &&
       (access_.authorizer == nullptr ||
        access_.authorizer->user_cache().get()->find(filter.user) == nullptr))
-    return no_user_named(filter.user);
+    return done(no_user_named(filter.user));
   std::int64_t killed = 0;
   for (const auto& client : access_.client_list.all()) {
     if (!filter.admits(*client) || (client->id == id_ && filter.spares_self)) continue;
@@ -140,8 +192,14 @@ RedisReply RedisClient::kill_clients(const Args& args) {
     else
       client->close();
   }
-  if (!is_short) return RedisReply::of(killed);
-  return killed > 0 ? RedisReply::ok() : RedisReply::error("ERR No such client");
+  const auto answer = [is_short, killed, done](const NodeQuestions::Answers& others) {
+    const std::int64_t all = killed + static_cast<std::int64_t>(NodeQuestions::sum_of(others));
+    if (!is_short) return done(RedisReply::of(all));
+    done(all > 0 ? RedisReply::ok() : RedisReply::error("ERR No such client"));
+  };
+  // A single client that CLIENT LIST has shown may be at another node.
+  if (killed > 0 || (filter.ids.empty() && filter.address.empty())) return answer({});
+  ask_about_clients(access_, kKillClients, filter, answer);
 }
 
 RedisReply RedisClient::pause_clients(const Args& args) {
@@ -193,9 +251,14 @@ void RedisClient::show_command(const std::string& name, Instant now) {
 void RedisClient::other_clients(const std::string& what, const Args& args, const Done& done) {
   const std::size_t size = args.size();
   if (what == "SETINFO" && size == 4) return done(set_client_library(args));
-  if (what == "LIST") return done(list_clients(args));
-  if (what == "INFO" && size == 2) return done(verbatim(info_->line(monotonic_now())));
-  if (what == "KILL" && size > 2) return done(kill_clients(args));
+  if (what == "LIST") return list_clients(args, done);
+  if (what == "INFO" && size == 2)
+    return done(verbatim(info_->line(monotonic_now(), access_.node)));
+  if (what == "KILL" && size > 2) return kill_clients(args, done);
+  if (what == "TRACKING" && size > 2) return set_tracking(args, done);
+  if (what == "CACHING" && size == 3) return done(set_caching(args));
+  if (what == "TRACKINGINFO" && size == 2) return done(tracking_info());
+  if (what == "GETREDIR" && size == 2) return done(RedisReply::of(info_->redirect.load()));
   if (what == "PAUSE" && (size == 3 || size == 4)) return done(pause_clients(args));
   if (what == "UNPAUSE" && size == 2) {
     access_.client_list.pause({}, false);
@@ -207,7 +270,8 @@ void RedisClient::other_clients(const std::string& what, const Args& args, const
   if ((what == "NO-EVICT" || what == "NO-TOUCH") && size == 3)
     return done(is_switch ? RedisReply::ok() : redis::syntax_error());
   done(no_such_subcommand(args, {"ID", "GETNAME", "SETNAME", "SETINFO", "LEVEL", "INFO", "KILL",
-                                 "LIST", "REPLY", "PAUSE", "UNPAUSE", "NO-EVICT", "NO-TOUCH"}));
+                                 "LIST", "REPLY", "PAUSE", "UNPAUSE", "NO-EVICT", "NO-TOUCH",
+                                 "TRACKING", "TRACKINGINFO", "CACHING", "GETREDIR"}));
 }
 
 }  // namespace kv

@@ -8,19 +8,40 @@ namespace kv {
 
 bool RedisClientInfo::is_subscribed() const {
   const MutexLock lock(mutex);
-  return channels + patterns > 0;
+  return channels + patterns + shard_channels > 0;
 }
 
-std::string RedisClientInfo::line(Instant now) const {
+bool RedisClientInfo::speaks_resp3() const {
+  const MutexLock lock(mutex);
+  return protocol == 3;
+}
+
+// The fields of buffers that only Redis has are 0.
+std::string RedisClientInfo::line(Instant now, const std::string& node) const {
   const MutexLock lock(mutex);
   const auto seconds = [now](Instant then) { return elapsed_us(then, now) / 1'000'000; };
-  const char* flags = channels + patterns > 0 ? "P" : queued >= 0 ? "x" : "N";
-  return absl::StrCat("id=", id, " addr=", address, " laddr=", local_address, " name=", name,
-                      " age=", seconds(since), " idle=", seconds(active), " flags=", flags,
-                      " db=", database, " sub=", channels, " psub=", patterns, " multi=", queued,
-                      " cmd=", command.empty() ? "NULL" : absl::AsciiStrToLower(command),
-                      " user=", user(), " resp=", protocol, " lib-name=", library,
-                      " lib-ver=", library_version, "\n");
+  const auto held = [account = memory](MemoryKind kind) {
+    return account == nullptr ? 0 : account->held(kind);
+  };
+  const std::size_t messages = memory == nullptr ? 0 : memory->held_shared();
+  std::size_t total = messages;
+  for (std::size_t kind = 0; kind < kMemoryKinds; ++kind)
+    total += held(static_cast<MemoryKind>(kind));
+  const std::string flags =
+      absl::StrCat(is_monitor ? "O" : "", channels + patterns + shard_channels > 0 ? "P" : "",
+                   queued >= 0 ? "x" : "", is_blocked ? "b" : "", redirect >= 0 ? "t" : "",
+                   is_read_only ? "r" : "");
+  return absl::StrCat("id=", id, " addr=", address, " laddr=", local_address, " fd=", socket,
+                      " name=", name, " age=", seconds(since), " idle=", seconds(active),
+                      " flags=", flags.empty() ? "N" : flags, " db=", database, " sub=", channels,
+                      " psub=", patterns, " ssub=", shard_channels, " multi=", queued,
+                      " qbuf=", held(MemoryKind::kRedisCommands),
+                      " qbuf-free=0 argv-mem=0 multi-mem=", held(MemoryKind::kTransactions),
+                      " rbs=0 rbp=0 obl=0 oll=0 omem=", held(MemoryKind::kRedisReplies) + messages,
+                      " tot-mem=", total,
+                      " events=r cmd=", command.empty() ? "NULL" : absl::AsciiStrToLower(command),
+                      " user=", user(), " redir=", redirect.load(), " resp=", protocol,
+                      " node=", node, " lib-name=", library, " lib-ver=", library_version, "\n");
 }
 
 std::string RedisClientInfo::description() const {
@@ -39,6 +60,12 @@ void RedisClientList::add(const std::shared_ptr<RedisClientInfo>& client) {
 void RedisClientList::remove(std::uint64_t id) {
   const MutexLock lock(mutex_);
   clients_.erase(id);
+}
+
+std::shared_ptr<RedisClientInfo> RedisClientList::find(std::uint64_t id) const {
+  const MutexLock lock(mutex_);
+  const auto found = clients_.find(id);
+  return found == clients_.end() ? nullptr : found->second;
 }
 
 RedisClientList::Clients RedisClientList::all() const {

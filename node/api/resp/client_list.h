@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/api/resp/mailbox.h"
 #include "node/base/mutex.h"
 #include "node/base/time.h"
 
@@ -17,20 +18,31 @@ namespace kv {
 
 struct RedisClientInfo {
   RedisClientInfo(std::uint64_t its_id, std::string from, std::string to, Instant now,
-                  std::function<void()> closing)
+                  std::function<void()> closing, PushMessage pushing, int its_socket)
       : id(its_id),
         address(std::move(from)),
         local_address(std::move(to)),
         since(now),
         close(std::move(closing)),
+        push(std::move(pushing)),
+        socket(its_socket),
         active(now) {}
 
   const std::uint64_t id;
   const std::string address;        // of the client
   const std::string local_address;  // where it has connected
   const Instant since;
-  const std::function<void()> close;    // from any thread
-  std::function<std::string()> user{};  // likewise; set before it is listed
+  const std::function<void()> close;  // from any thread
+  const PushMessage push;             // sends what is no answer; from any thread
+  const int socket;
+  std::function<std::string()> user{};  // from any thread; set before it is listed
+
+  std::atomic<bool> has_ended{false};
+  std::atomic<bool> is_monitor{false};
+  std::atomic<bool> is_read_only{false};
+  std::atomic<bool> is_blocked{false};
+  std::atomic<std::int64_t> redirect{-1};  // of invalidations; 0: to itself; -1: it tracks nothing
+  const MemoryAccount* memory ABSL_GUARDED_BY(mutex) = nullptr;  // until it ends
 
   mutable Mutex mutex;
   std::string name ABSL_GUARDED_BY(mutex){};
@@ -42,10 +54,12 @@ struct RedisClientInfo {
   int protocol ABSL_GUARDED_BY(mutex) = 2;
   std::size_t channels ABSL_GUARDED_BY(mutex) = 0;
   std::size_t patterns ABSL_GUARDED_BY(mutex) = 0;
+  std::size_t shard_channels ABSL_GUARDED_BY(mutex) = 0;
   std::int64_t queued ABSL_GUARDED_BY(mutex) = -1;  // commands since MULTI
 
   bool is_subscribed() const;
-  std::string line(Instant now) const;
+  bool speaks_resp3() const;
+  std::string line(Instant now, const std::string& node) const;
   std::string description() const;  // for the log
 };
 
@@ -55,8 +69,9 @@ class RedisClientList {
 
   void add(const std::shared_ptr<RedisClientInfo>& client);
   void remove(std::uint64_t id);
-  Clients all() const;                                        // ascending
-  std::uint64_t connections() const { return connections_; }  // since the start
+  std::shared_ptr<RedisClientInfo> find(std::uint64_t id) const;  // or null
+  Clients all() const;                                            // ascending
+  std::uint64_t connections() const { return connections_; }      // since the start
 
   // Until then nobody's commands are executed, or only reads.
   void pause(Instant until, bool only_writes);

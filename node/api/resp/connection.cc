@@ -101,20 +101,21 @@ void RedisConnection::serve(tls::Begun begun) {
   tls_stream_ = std::move(begun.tls_stream);
   boost::system::error_code ignored;
   const std::weak_ptr<RedisConnection> weak = weak_from_this();
+  const auto push = [weak](const SharedMessage& message) {
+    if (const auto me = weak.lock(); me != nullptr) me->push(message);
+  };
   const auto info = std::make_shared<RedisClientInfo>(
       id_, begun.origin.address, tls::address_of(socket_.local_endpoint(ignored)), monotonic_now(),
       [weak] {
         if (const auto me = weak.lock(); me != nullptr) me->close();
-      });
+      },
+      push, descriptor_);
   const auto is_connected = [weak] {
     const auto me = weak.lock();
     return me != nullptr && me->is_connected();
   };
-  const auto push = [weak](const SharedMessage& message) {
-    if (const auto me = weak.lock(); me != nullptr) me->push(message);
-  };
   client_.emplace(access_, memory_, id_,
-                  RedisClient::Transport{is_connected, push, info, std::move(begun.origin)});
+                  RedisClient::Transport{is_connected, info, std::move(begun.origin)});
   memory_.set_owner(
       [id = id_, known = std::weak_ptr(info)] {
         const auto still = known.lock();
@@ -224,6 +225,7 @@ void RedisConnection::read() {
   const std::size_t before = into.size();
   if (!open({buffer.data(), static_cast<std::size_t>(bytes)}, into)) return end();
   memory_.note_moved(static_cast<std::size_t>(bytes));
+  access_.bytes_in += static_cast<std::size_t>(bytes);
   hold(held_ + into.size() - before);
   if (std::exchange(wants_input_, false)) return resume();
   ahead_bytes_ += into.size();
@@ -248,25 +250,29 @@ bool RedisConnection::open(std::string_view come, std::string& into) {
 
 void RedisConnection::parse() {
   std::string_view left = incoming_;
+  sent_.clear();
   // What comes behind AUTH is looked at after its answer.
   while (commands_.size() < (is_known_ ? kMostCommands : 1)) {
+    const bool is_split = !parser_.is_idle();
     auto taken = parser_.pop_command(left, is_known_);
     if (!taken.ok()) {
       encode_resp(RedisReply::error(std::string(taken.status().message())), 2, last_words_);
       ends_after_these_ = true;
-      return;
+      break;
     }
     if (!taken->has_value()) break;
     if ((*taken)->empty()) continue;
     if (is_http((*taken)->front())) {
       warn_of_http(access_, socket_);
       ends_after_these_ = true;
-      return;
+      break;
     }
+    sent_.add(**taken, incoming_.size() - left.size(), is_split);
     commands_.push_back(*std::move(*taken));
   }
   const std::size_t parsed = incoming_.size() - left.size();
-  incoming_.erase(0, parsed);
+  sent_.take(incoming_, parsed);
+  memory_.set(MemoryKind::kSlowLog, is_known_ ? sent_.bytes() : 0);
   if (incoming_.empty() || parsed > kWriteBytes) incoming_.shrink_to_fit();
 }
 
@@ -309,15 +315,14 @@ void RedisConnection::start_some() {
       const std::size_t command = next_++;
       ++under_way_;
       ++access_.under_way;
-      const auto counted = RedisClient::counted(commands_[command]);
-      has_waited_ |= counted.has_value() && counted->waits;
+      const redis::Command* row = RedisClient::row_for(commands_[command]);
+      has_waited_ |= row != nullptr && row->has(redis::kBlocking);
       const Instant begun = monotonic_now();
       client_->execute(std::move(commands_[command]), begun,
-                       [me = shared_from_this(), command, counted, begun](const RedisReply& reply) {
-                         if (counted.has_value())
+                       [me = shared_from_this(), command, row, begun](const RedisReply& reply) {
+                         if (row != nullptr)
                            me->samples_[command] = CommandCounts::sample(
-                               counted->number,
-                               counted->waits ? 0 : elapsed_us(begun, monotonic_now()), reply);
+                               *row, elapsed_us(begun, monotonic_now()), reply);
                          me->answered(command, reply);
                        });
       if (is_alone) break;
@@ -365,6 +370,7 @@ void RedisConnection::write() {
   is_executing_ = false;
   memory_.set_served(false);
   access_.counts.add(samples_.data() + first_, samples_.data() + next_);
+  client_->log_slow({samples_.data(), next_}, first_, sent_);
   const std::size_t last = std::min(next_, lost_.load());
   if (first_ + 1 == last && outgoing_.empty()) outgoing_.swap(answers_[first_++]);
   std::size_t bytes = outgoing_.size();
@@ -378,6 +384,7 @@ void RedisConnection::write() {
   if (was_subscribed_ && !client_->is_subscribed()) mailbox_.admit();
   was_subscribed_ = client_->is_subscribed();
   mailbox_.mark_replies();
+  client_->after_replies();
   after_write_ = [this, ends] { ends ? end() : resume(); };
   flush();
 }
@@ -416,6 +423,7 @@ void RedisConnection::flush() {
 bool RedisConnection::send_at_once() {
   if (writing_.empty()) return true;
   if (tls_stream_ != nullptr) writing_ = tls_stream_->seal(writing_);
+  access_.bytes_out += writing_.size();
   const ssize_t sent =
       send(socket_.native_handle(), writing_.data(), writing_.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
   if (sent > 0) {
@@ -454,6 +462,8 @@ void RedisConnection::end() {
   ahead_.clear();
   std::string().swap(incoming_);
   parser_ = {};
+  sent_.clear();
+  memory_.set(MemoryKind::kSlowLog, 0);
   hold(0);
   boost::system::error_code ignored;
   socket_.close(ignored);

@@ -99,6 +99,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   std::vector<Args> commands_;  // of one group
   std::size_t next_ = 0;        // of those, to be started
   std::size_t first_ = 0;       // not yet in outgoing_
+  SentCommands sent_;
   std::vector<std::string> answers_;
   std::vector<CommandCounts::Sample> samples_;  // likewise
   bool is_executing_ = false;  // from the start of commands until their answers are written

@@ -40,7 +40,8 @@ class RedisLogin {
   RedisReply check_command(const redis::Args& args, int database) const;  // needs.h
   RedisReply check_rate(std::size_t requests) const;
   RedisReply check_uses(const std::string& database) const;  // has some right there
-  // These three neither count nor log.
+  // These four neither count nor log.
+  bool may_read(const std::string& database, std::string_view key) const;
   bool may_see(const std::string& name,
                bool is_pattern) const;  // that others have subscribed to it
   // Of a channel that it has subscribed to. False for an event of a key that it may not read.
@@ -70,7 +71,6 @@ class RedisLogin {
   }
   void log_in_by_file(const std::string& password, const std::function<void(RedisReply)>& done);
   bool has_default_user() const;
-  bool may_read(const std::string& database, std::string_view key) const;
   Known caller() const;
   absl::StatusOr<auth::Caller> caller_by(const Proof& proof) const;
   void set_proof(Proof proof);

@@ -5,15 +5,22 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/resp.h"
 
 namespace kv {
 
-PushedMessage::PushedMessage(const std::string* pattern, std::string channel, std::string payload)
+PushedMessage::PushedMessage(std::initializer_list<std::string_view> before, std::string channel,
+                             std::string payload)
     : channel_(std::move(channel)), payload_(std::move(payload)) {
-  head_ = pattern == nullptr ? "*3\r\n$7\r\nmessage\r\n"
-                             : absl::StrCat("*4\r\n$8\r\npmessage\r\n$", pattern->size(), "\r\n",
-                                            *pattern, "\r\n");
+  head_ = absl::StrCat("*", before.size() + 2, "\r\n");
+  for (const std::string_view word : before)
+    head_.append(absl::StrCat("$", word.size(), "\r\n")).append(word).append("\r\n");
   absl::StrAppend(&head_, "$", channel_.size(), "\r\n", channel_, "\r\n$", payload_.size(), "\r\n");
+}
+
+PushedMessage::PushedMessage(const RedisReply& message, int protocol) {
+  encode_resp(message, protocol, head_);
+  head_.resize(head_.size() - 2);  // the line ends after the empty payload
 }
 
 PushedMessage::~PushedMessage() {
@@ -35,7 +42,7 @@ void PushedMessage::encode(int protocol, std::size_t from, std::size_t most,
     from -= skipped;
     out.append(part.substr(skipped, most - (out.size() - start)));
   }
-  if (is_first && protocol == 3) out[start] = '>';
+  if (is_first && protocol == 3 && out[start] == '*') out[start] = '>';
 }
 
 bool Mailbox::add(const SharedMessage& message) {

@@ -4,12 +4,16 @@
 
 #include <atomic>
 #include <cstddef>
+#include <functional>
+#include <initializer_list>
 #include <list>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "node/base/mutex.h"
+#include "node/messages/redis_reply.h"
 #include "node/runtime/memory/budget.h"
 
 namespace kv {
@@ -17,8 +21,10 @@ namespace kv {
 // Thread-safe.
 class PushedMessage {
  public:
-  // `pattern`: by which its subscribers get it; null: they have named the channel.
-  PushedMessage(const std::string* pattern, std::string channel, std::string payload);
+  // `before`: what precedes the channel, such as "pmessage" and a pattern.
+  PushedMessage(std::initializer_list<std::string_view> before, std::string channel,
+                std::string payload);
+  PushedMessage(const RedisReply& message, int protocol);  // of no channel
   ~PushedMessage();
   PushedMessage(const PushedMessage&) = delete;
   PushedMessage& operator=(const PushedMessage&) = delete;
@@ -40,6 +46,7 @@ class PushedMessage {
   mutable std::atomic<MemoryBudget*> charged_to_{nullptr};
 };
 using SharedMessage = std::shared_ptr<const PushedMessage>;
+using PushMessage = std::function<void(const SharedMessage&)>;  // does not block
 
 // add() is thread-safe; the rest is for the connection, one call at a time.
 class Mailbox {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "node/api/resp/calls.h"
+#include "node/redis/channels.h"
 #include "node/redis/command_table.h"
 #include "node/redis/grant.h"
 
@@ -87,6 +88,7 @@ std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database, b
     case Permission::kMatchingKeys:
       return {{NeedKind::kPrefix, redis_database(database), redis::prefix_used_by(args)}};
     case Permission::kSubscribe:
+      if (redis::subscribes_only_to_own(args)) return {};
       return has_channels ? needs_to_subscribe_to_own(args) : needs_to_subscribe(args, database);
     case Permission::kChannels:
       return has_channels ? Needs{} : Needs{all_keys_of(database, false)};
@@ -106,6 +108,7 @@ std::vector<RedisNeed> needs_of_command(const redis::Args& args, int database, b
 std::size_t requests_in(const redis::Args& args) {
   const redis::Command* command = redis::find_command(args[0]);
   if (command == nullptr || command->is_single_key(args.size())) return 1;
+  if (args[0] == "CLIENT" && redis::is_word(args[1], "LIST")) return 1;  // it asks all nodes
   // Libraries send INFO without a section to connect.
   if (command->has(redis::kUnmetered) || (args[0] == "INFO" && args.size() == 1)) return 0;
   return std::max<std::size_t>(1, redis::keys_in(args).size());

@@ -16,6 +16,11 @@ using redis::key_events::Wanted;
 constexpr char kListenToEnds[] = "keyspace events: ends";
 constexpr char kListen[] = "keyspace events";
 
+SharedMessage message_of(std::initializer_list<std::string_view> before, const std::string& channel,
+                         const std::string& payload) {
+  return std::make_shared<PushedMessage>(before, channel, payload);
+}
+
 }  // namespace
 
 PubSub::PubSub() : unsure_until_us_(after_ms(monotonic_now(), kListenMs).us) {
@@ -25,18 +30,18 @@ PubSub::PubSub() : unsure_until_us_(after_ms(monotonic_now(), kListenMs).us) {
   }
 }
 
-void PubSub::subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push,
+void PubSub::subscribe(std::uint64_t client, Space space, const std::string& name, Push push,
                        Review review) {
   const MutexLock lock(mutex_);
-  Clients& clients = (by_pattern ? patterns_ : channels_)[name];
+  Clients& clients = spaces_.at(space)[name];
   const bool is_new =
       clients.insert_or_assign(client, Subscription{std::move(push), std::move(review)}).second;
   if (is_new) ++listeners_.at(redis::key_events::wanted_by(name));
 }
 
-void PubSub::unsubscribe(std::uint64_t client, bool by_pattern, const std::string& name) {
+void PubSub::unsubscribe(std::uint64_t client, Space space, const std::string& name) {
   const MutexLock lock(mutex_);
-  auto& all = by_pattern ? patterns_ : channels_;
+  auto& all = spaces_.at(space);
   const auto it = all.find(name);
   if (it == all.end()) return;
   if (it->second.erase(client) > 0) --listeners_.at(redis::key_events::wanted_by(name));
@@ -45,8 +50,8 @@ void PubSub::unsubscribe(std::uint64_t client, bool by_pattern, const std::strin
 
 void PubSub::review_all() const {
   const MutexLock lock(mutex_);
-  for (const auto* all : {&channels_, &patterns_})
-    for (const auto& [name, clients] : *all)
+  for (const auto& all : spaces_)
+    for (const auto& [name, clients] : all)
       for (const auto& [client, subscription] : clients)
         if (subscription.review) subscription.review();
 }
@@ -58,7 +63,8 @@ void PubSub::hear_nodes(Hear hear) {
 
 Wanted PubSub::listens_to() const {
   for (const Wanted what : {Wanted::kEverything, Wanted::kEnds})
-    if (listeners_.at(what) > 0) return what;
+    if (listeners_.at(what) > 0 || (tracking_.clients() > 0 && tracking_.needed_events() == what))
+      return what;
   return Wanted::kNothing;
 }
 
@@ -67,8 +73,9 @@ bool PubSub::is_unsure_of_listeners() const { return monotonic_now().us < unsure
 Wanted PubSub::wants_key_events() const {
   const std::int64_t now_us = monotonic_now().us;
   if (now_us < unsure_until_us_) return Wanted::kEverything;
+  const Wanted here = listens_to();
   for (const Wanted what : {Wanted::kEverything, Wanted::kEnds})
-    if (listeners_.at(what) > 0 || now_us < others_listen_until_us_.at(what)) return what;
+    if (here == what || now_us < others_listen_until_us_.at(what)) return what;
   return Wanted::kNothing;
 }
 
@@ -101,9 +108,12 @@ void PubSub::on_missed(Missed missed) {
 void PubSub::note_missed(PublicationKind kind) const {
   const MutexLock lock(mutex_);
   std::set<std::uint64_t> clients;
-  for (const auto* all : {&channels_, &patterns_})
-    for (const auto& [name, subscribers] : *all) {
-      const bool is_of_events = redis::key_events::wanted_by(name) != Wanted::kNothing;
+  if (kind == PublicationKind::kKeyEvent) tracking_.note_lost_events();
+  for (const Space space : kSpaces)
+    for (const auto& [name, subscribers] : spaces_.at(space)) {
+      if (redis::is_own_channel(name)) continue;
+      const bool is_of_events =
+          space == kShardChannel || redis::key_events::wanted_by(name) != Wanted::kNothing;
       if (is_of_events != (kind == PublicationKind::kKeyEvent)) continue;
       for (const auto& subscriber : subscribers) clients.insert(subscriber.first);
     }
@@ -116,21 +126,34 @@ std::size_t PubSub::deliver(const std::string& channel, const std::string& paylo
     if (!hear_listeners(payload) && hear_) hear_(payload);
     return 0;
   }
+  if (redis::is_own_channel(channel)) return 0;
   if (channel != redis::key_events::kChannel) return hand_out(channel, payload);
+  if (const auto message = redis::decode_shard_message(payload); message.has_value())
+    return hand_out_in(kShardChannel, message->channel, message->payload);
   tell_key_event(payload);
   return 0;
 }
 
+void PubSub::announce(const std::string& channel, const std::string& payload) const {
+  const MutexLock lock(mutex_);
+  hand_out(channel, payload);
+}
+
+std::size_t PubSub::hand_out_in(Space space, const std::string& channel,
+                                const std::string& payload) const {
+  const auto it = spaces_.at(space).find(channel);
+  if (it == spaces_.at(space).end()) return 0;
+  const SharedMessage message =
+      message_of({space == kShardChannel ? "smessage" : "message"}, channel, payload);
+  for (const auto& [client, subscription] : it->second) subscription.push(message);
+  return it->second.size();
+}
+
 std::size_t PubSub::hand_out(const std::string& channel, const std::string& payload) const {
-  std::size_t receivers = 0;
-  if (const auto it = channels_.find(channel); it != channels_.end()) {
-    const SharedMessage message = std::make_shared<PushedMessage>(nullptr, channel, payload);
-    for (const auto& [client, subscription] : it->second) subscription.push(message);
-    receivers += it->second.size();
-  }
-  for (const auto& [pattern, subscribers] : patterns_) {
+  std::size_t receivers = hand_out_in(kChannel, channel, payload);
+  for (const auto& [pattern, subscribers] : spaces_[kPattern]) {
     if (!redis::matches(pattern, channel)) continue;
-    const SharedMessage message = std::make_shared<PushedMessage>(&pattern, channel, payload);
+    const SharedMessage message = message_of({"pmessage", pattern}, channel, payload);
     for (const auto& [client, subscription] : subscribers) subscription.push(message);
     receivers += subscribers.size();
   }
@@ -140,38 +163,32 @@ std::size_t PubSub::hand_out(const std::string& channel, const std::string& payl
 void PubSub::tell_key_event(const std::string& payload) const {
   const redis::key_events::Event event = redis::key_events::decode(payload);
   const std::optional<int> database = number_of_database(event.database);
-  if (!database.has_value() || !classes_.has_event(event.name)) return;
+  if (!database.has_value()) return;
+  tracking_.note_event(*database, event);
+  if (!classes_.has_event(event.name)) return;
   if (classes_.has('K'))
     hand_out(absl::StrCat("__keyspace@", *database, "__:", event.key), event.name);
   if (classes_.has('E'))
     hand_out(absl::StrCat("__keyevent@", *database, "__:", event.name), event.key);
 }
 
-std::vector<std::string> PubSub::channels() const {
+std::vector<std::string> PubSub::names(Space space) const {
   const MutexLock lock(mutex_);
   std::vector<std::string> names;
-  names.reserve(channels_.size());
-  for (const auto& [name, subscribers] : channels_) names.push_back(name);
+  names.reserve(spaces_.at(space).size());
+  for (const auto& [name, subscribers] : spaces_.at(space)) names.push_back(name);
   return names;
 }
 
-std::size_t PubSub::subscribers(const std::string& channel) const {
+std::size_t PubSub::count(Space space) const {
   const MutexLock lock(mutex_);
-  const auto it = channels_.find(channel);
-  return it == channels_.end() ? 0 : it->second.size();
+  return spaces_.at(space).size();
 }
 
-std::size_t PubSub::patterns() const {
+std::size_t PubSub::subscribers(const std::string& name, Space space) const {
   const MutexLock lock(mutex_);
-  return patterns_.size();
-}
-
-std::vector<std::string> PubSub::pattern_names() const {
-  const MutexLock lock(mutex_);
-  std::vector<std::string> names;
-  names.reserve(patterns_.size());
-  for (const auto& [name, subscribers] : patterns_) names.push_back(name);
-  return names;
+  const auto it = spaces_.at(space).find(name);
+  return it == spaces_.at(space).end() ? 0 : it->second.size();
 }
 
 }  // namespace kv

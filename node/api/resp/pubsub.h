@@ -1,6 +1,7 @@
 // Who of this node's clients has subscribed to what. Messages are not stored: who is not there does not get them. Thread-safe.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -12,8 +13,10 @@
 #include <vector>
 
 #include "node/api/resp/mailbox.h"
+#include "node/api/resp/tracking.h"
 #include "node/base/mutex.h"
 #include "node/messages/message.h"
+#include "node/redis/channels.h"
 #include "node/redis/key_events.h"
 
 namespace kv {
@@ -22,13 +25,15 @@ class PubSub {
  public:
   PubSub();
 
-  using Push = std::function<void(const SharedMessage&)>;  // does not block
-  using Review = std::function<void()>;                    // nor does this
+  using Push = PushMessage;
+  using Review = std::function<void()>;  // does not block
 
-  // `by_pattern`: the name is a pattern of channels (node/redis/glob.h).
-  void subscribe(std::uint64_t client, bool by_pattern, const std::string& name, Push push,
+  // What a name is. Patterns (node/redis/glob.h) match no shard channels.
+  enum Space : std::uint8_t { kChannel, kPattern, kShardChannel };
+  static constexpr std::array kSpaces{kChannel, kPattern, kShardChannel};
+  void subscribe(std::uint64_t client, Space space, const std::string& name, Push push,
                  Review review = nullptr);
-  void unsubscribe(std::uint64_t client, bool by_pattern, const std::string& name);
+  void unsubscribe(std::uint64_t client, Space space, const std::string& name);
   void review_all() const;  // calls the `review` of each subscription
 
   // What nodes say to each other is a message on a channel of this name, which no client hears.
@@ -58,11 +63,15 @@ class PubSub {
 
   // Returns how many clients got it.
   std::size_t deliver(const std::string& channel, const std::string& payload) const;
+  // On a channel that only this node publishes to (node/redis/channels.h).
+  void announce(const std::string& channel, const std::string& payload) const;
 
-  std::vector<std::string> channels() const;
-  std::size_t subscribers(const std::string& channel) const;
-  std::size_t patterns() const;
-  std::vector<std::string> pattern_names() const;
+  std::vector<std::string> names(Space space) const;
+  std::size_t count(Space space) const;  // of those
+  std::size_t subscribers(const std::string& name, Space space = kChannel) const;
+
+  // Its clients count as listeners to keyspace events.
+  Tracking& tracking() const { return tracking_; }
 
  private:
   struct Subscription {
@@ -73,12 +82,14 @@ class PubSub {
 
   std::size_t hand_out(const std::string& channel, const std::string& payload) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::size_t hand_out_in(Space space, const std::string& channel, const std::string& payload) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void tell_key_event(const std::string& payload) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool hear_listeners(const std::string& text) const;
 
   mutable Mutex mutex_;
-  std::map<std::string, Clients> channels_ ABSL_GUARDED_BY(mutex_);
-  std::map<std::string, Clients> patterns_ ABSL_GUARDED_BY(mutex_);
+  std::array<std::map<std::string, Clients>, kSpaces.size()> spaces_ ABSL_GUARDED_BY(mutex_);
+  mutable Tracking tracking_;
   Missed missed_ ABSL_GUARDED_BY(mutex_);
   Hear hear_ ABSL_GUARDED_BY(mutex_);
   redis::key_events::Classes classes_ ABSL_GUARDED_BY(mutex_);

@@ -18,13 +18,18 @@ RedisReply number(std::size_t n) { return RedisReply::of(static_cast<std::int64_
 // The client and PubSub keep the name, and what checks the permission for each message.
 std::size_t bytes_of_subscription(const std::string& name) { return 4 * name.size() + 768; }
 
+PubSub::Space space_of(const std::string& command) {
+  if (command == "SSUBSCRIBE" || command == "SUNSUBSCRIBE") return PubSub::kShardChannel;
+  return command.starts_with('P') ? PubSub::kPattern : PubSub::kChannel;
+}
+
 // PUBSUB NUMSUB channel ... A channel that the user may not see has no subscribers.
 Task<RedisReply> count_subscribers(Subscribers& subscribers, const RedisLogin& login,
-                                   redis::Args args) {
+                                   redis::Args args, PubSub::Space space) {
   std::vector<RedisReply> items;
   for (std::size_t i = 2; i < args.size(); ++i) {
     Task<std::size_t> counting([&](const Subscribers::Done& done) {
-      login.may_see(args[i], false) ? subscribers.count(args[i], done) : done(0);
+      login.may_see(args[i], false) ? subscribers.count(args[i], done, space) : done(0);
     });
     const std::size_t count = co_await counting;
     items.push_back(RedisReply::of(args[i]));
@@ -45,14 +50,14 @@ void RedisClient::subscribe(const Args& args, const Done& done) {
 
 // Each name has an answer of its own.
 void RedisClient::subscribe_here(const Args& args, const Done& done) {
-  const bool by_pattern = args[0].starts_with('P');
+  const PubSub::Space space = space_of(args[0]);
   std::vector<RedisReply> replies;
   const MutexLock lock(subscribing_);
-  auto& names = by_pattern ? patterns_ : channels_;
+  auto& names = subscriptions_.at(space);
   if (is_ended_) return done({});
   for (std::size_t i = 1; i < args.size(); ++i) {
     if (!names.contains(args[i])) subscribed_bytes_ += bytes_of_subscription(args[i]);
-    if (names.insert(args[i]).second) subscribe_while_permitted({args[0], args[i]});
+    if (names.insert(args[i]).second) subscribe_while_permitted(space, {args[0], args[i]});
     replies.push_back(subscription(args[0], RedisReply::of(args[i])));
   }
   note_subscriptions();
@@ -61,15 +66,15 @@ void RedisClient::subscribe_here(const Args& args, const Done& done) {
 }
 
 void RedisClient::unsubscribe(const Args& args, const Done& done) {
-  const bool by_pattern = args[0].starts_with('P');
+  const PubSub::Space space = space_of(args[0]);
   const MutexLock lock(subscribing_);
-  auto& names = by_pattern ? patterns_ : channels_;
+  auto& names = subscriptions_.at(space);
   std::vector<std::string> gone(args.begin() + 1, args.end());
   if (gone.empty()) gone.assign(names.begin(), names.end());
   std::vector<RedisReply> replies;
   for (const std::string& name : gone) {
     if (names.contains(name)) subscribed_bytes_ -= bytes_of_subscription(name);
-    if (names.erase(name) > 0) access_.pubsub.unsubscribe(id_, by_pattern, name);
+    if (names.erase(name) > 0) access_.pubsub.unsubscribe(id_, space, name);
     replies.push_back(subscription(args[0], RedisReply::of(name)));
   }
   if (replies.empty()) replies.push_back(subscription(args[0], {}));
@@ -78,49 +83,53 @@ void RedisClient::unsubscribe(const Args& args, const Done& done) {
 }
 
 RedisReply RedisClient::subscription(const std::string& command, RedisReply name) const {
-  return RedisReply::list(Kind::kPush,
-                          {RedisReply::of(absl::AsciiStrToLower(command)), std::move(name),
-                           number(channels_.size() + patterns_.size())});
+  const std::size_t count =
+      space_of(command) == PubSub::kShardChannel
+          ? subscriptions_[PubSub::kShardChannel].size()
+          : subscriptions_[PubSub::kChannel].size() + subscriptions_[PubSub::kPattern].size();
+  return RedisReply::list(Kind::kPush, {RedisReply::of(absl::AsciiStrToLower(command)),
+                                        std::move(name), number(count)});
 }
 
 void RedisClient::note_subscriptions() {
-  is_subscribed_ = !channels_.empty() || !patterns_.empty();
+  is_subscribed_ =
+      std::ranges::any_of(subscriptions_, [](const auto& names) { return !names.empty(); });
   if (!is_subscribed_) subscribed_bytes_ = 0;
   memory_.set(MemoryKind::kSubscriptions, subscribed_bytes_);
   const MutexLock lock(info_->mutex);
-  info_->channels = channels_.size();
-  info_->patterns = patterns_.size();
-}
-
-void RedisClient::end() {
-  is_ended_ = true;
-  access_.client_list.remove(id_);
-  unsubscribe_all();
+  info_->channels = subscriptions_[PubSub::kChannel].size();
+  info_->patterns = subscriptions_[PubSub::kPattern].size();
+  info_->shard_channels = subscriptions_[PubSub::kShardChannel].size();
 }
 
 void RedisClient::unsubscribe_all() {
   const MutexLock lock(subscribing_);
-  for (const std::string& name : channels_) access_.pubsub.unsubscribe(id_, false, name);
-  for (const std::string& name : patterns_) access_.pubsub.unsubscribe(id_, true, name);
-  channels_.clear();
-  patterns_.clear();
+  for (const PubSub::Space space : PubSub::kSpaces)
+    for (const std::string& name : std::exchange(subscriptions_.at(space), {}))
+      access_.pubsub.unsubscribe(id_, space, name);
   note_subscriptions();
 }
 
 // To the clients of this node, which are counted, and to the other nodes, which hand it to theirs.
 void RedisClient::publish(const Args& args, const Done& done) {
   if (PubSub::is_of_nodes(args[1])) return done(number(0));
-  const std::size_t receivers = access_.pubsub.deliver(args[1], args[2]);
+  if (args[0] == "PUBLISH") return publish_on(args[1], args[2], done);
+  publish_on(redis::key_events::kChannel, redis::encode_shard_message(args[1], args[2]), done);
+}
+
+void RedisClient::publish_on(const std::string& channel, const std::string& payload,
+                             const Done& done) {
+  const std::size_t receivers = access_.pubsub.deliver(channel, payload);
   // The shard takes every message, so a publisher waits for it now and then.
   constexpr std::size_t kMostAhead = 256 * 1024;
   constexpr std::size_t kBytesOfRequest = 512;
-  published_bytes_ += args[1].size() + args[2].size() + kBytesOfRequest;
+  published_bytes_ += channel.size() + payload.size() + kBytesOfRequest;
   if (published_bytes_ < kMostAhead) {
-    calls_.publish(args[1], args[2], [](const RedisReply&) {});
+    calls_.publish(channel, payload, [](const RedisReply&) {});
     return done(number(receivers));
   }
   published_bytes_ = 0;
-  calls_.publish(args[1], args[2],
+  calls_.publish(channel, payload,
                  [done, receivers](const RedisReply&) { done(number(receivers)); });
 }
 
@@ -130,16 +139,20 @@ void RedisClient::pubsub(const Args& args, const Done& done) {
   std::vector<RedisReply> items;
   if (what == "NUMPAT" && args.size() == 2) {
     const auto is_seen = [this](const std::string& name) { return login_->may_see(name, true); };
-    return done(RedisReply::of(std::ranges::count_if(access_.pubsub.pattern_names(), is_seen)));
+    return done(
+        RedisReply::of(std::ranges::count_if(access_.pubsub.names(PubSub::kPattern), is_seen)));
   }
-  if (what == "CHANNELS" && args.size() <= 3) {
-    for (std::string& name : access_.pubsub.channels())
+  const PubSub::Space space = what.starts_with("SHARD") ? PubSub::kShardChannel : PubSub::kChannel;
+  if ((what == "CHANNELS" || what == "SHARDCHANNELS") && args.size() <= 3) {
+    for (std::string& name : access_.pubsub.names(space))
       if (login_->may_see(name, false) && (args.size() == 2 || redis::matches(args[2], name)))
         items.push_back(RedisReply::of(std::move(name)));
     return done(RedisReply::list(Kind::kArray, std::move(items)));
   }
-  if (what != "NUMSUB") return done(no_such_subcommand(args, {"CHANNELS", "NUMPAT", "NUMSUB"}));
-  count_subscribers(access_.subscribers, *login_, args).start(done);
+  if (what != "NUMSUB" && what != "SHARDNUMSUB")
+    return done(
+        no_such_subcommand(args, {"CHANNELS", "NUMPAT", "NUMSUB", "SHARDCHANNELS", "SHARDNUMSUB"}));
+  count_subscribers(access_.subscribers, *login_, args, space).start(done);
 }
 
 }  // namespace kv

@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -39,12 +41,32 @@ class RespParser {
   std::size_t size_ = 0;           // of those so far
 };
 
-// `version`: 2 or 3. Appends.
 // Text that version 3 shows people as it is: INFO and the like. It does not leave this node.
 inline RedisReply verbatim(std::string text) {
   return {RedisReply::Kind::kText, std::move(text), 1};
 }
 
+// Of texts, numbers and replies.
+template <typename... Items>
+RedisReply array_reply(Items... items) {
+  RedisReply all{RedisReply::Kind::kArray};
+  [[maybe_unused]] const auto add = [&all](auto item) {
+    if constexpr (std::is_same_v<decltype(item), RedisReply>)
+      all.items.push_back(std::move(item));
+    else
+      all.items.push_back(RedisReply::of(std::move(item)));
+  };
+  (add(std::move(items)), ...);
+  return all;
+}
+
+// Key, value, key, value...
+template <typename... Items>
+RedisReply map_reply(Items... items) {
+  return RedisReply::list(RedisReply::Kind::kMap, array_reply(std::move(items)...).items);
+}
+
+// `version`: 2 or 3. Appends.
 void encode_resp(const RedisReply& reply, int version, std::string& out);
 
 }  // namespace kv

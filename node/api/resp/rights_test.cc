@@ -54,15 +54,19 @@ constexpr std::array<std::array<const char*, 2>, 5> kAboutNoKey = {{
      "ACL WHOAMI; AUTH default x; CLIENT LIST; CLIENT SETNAME x; COMMAND COUNT; CONFIG GET save; "
      "DISCARD; ECHO x; EXEC; FUNCTION LIST; HELLO; INFO; MULTI; PING; PUNSUBSCRIBE; QUIT; RESET; "
      "SCRIPT LOAD return; SELECT 1; SENTINEL MASTERS; TIME; UNSUBSCRIBE; UNWATCH; WAIT 0 1; "
-     "WAITAOF 0 0 1; ROLE; READONLY; READWRITE; KEYS mine*; SCAN 0 MATCH mine*"},
+     "WAITAOF 0 0 1; ROLE; READONLY; READWRITE; KEYS mine*; SCAN 0 MATCH mine*; "
+     "ASKING; CLUSTER SLOTS; MODULE LIST; SUNSUBSCRIBE; SUBSCRIBE +switch-master; CLIENT TRACKING "
+     "ON"},
     {"r=redis0",
      "DBSIZE; INFO keyspace; KEYS min*; PSUBSCRIBE x*; PUBSUB CHANNELS; RANDOMKEY; SCAN 0; "
-     "SUBSCRIBE x; EVAL return(redis.call(ARGV[1])) 0 DBSIZE"},
+     "SUBSCRIBE x; SSUBSCRIBE x; EVAL return(redis.call(ARGV[1])) 0 DBSIZE"},
     {"w=redis0",
      "FLUSHDB; PUBLISH x y; EVAL return(redis.call(unpack(ARGV))) 0 PUBLISH x y; "
+     "SPUBLISH x y; EVAL return(redis.call(unpack(ARGV))) 0 SPUBLISH x y; "
      "EVAL return(redis.call(ARGV[1])) 0 FLUSHDB"},
     {"w=*", "FLUSHALL; SUBSCRIBE __keyevent@1__:del; MOVE mine 1; COPY mine mine DB 1"},
     {"admin",
+     "LATENCY LATEST; MONITOR; SLOWLOG GET; "
      "ACL GETUSER ada; ACL LIST; ACL USERS; CLIENT KILL ID 99999; CLIENT PAUSE 0; CLIENT UNPAUSE; "
      "CONFIG RESETSTAT; CONFIG SET maxmemory 0; "
      "CONFIG SET timeout 0; FUNCTION FLUSH; SCRIPT FLUSH; PUBLISH __keyevent@0__:del x; "
@@ -229,6 +233,30 @@ TEST_F(RedisRights, CommandsAboutNoKeyNeedWhatTheTableSays) {
         EXPECT_EQ(as_ada(command).starts_with("-NOPERM"), has < needs)
             << command << " with " << kAboutNoKey[has][0];
   }
+}
+
+TEST_F(RedisRights, TrackingAndInfoLeaveOutWhatTheUserMayNotRead) {
+  start_guarded();
+  set("ada", "r=redis0/mine");
+  once("SET k v");
+  while (once("INFO").find("|db0:") == std::string::npos) continue;
+  SocketClient ada = connect();
+  ada.ask("AUTH ada secret");
+  EXPECT_THAT(ada.ask("INFO"), Not(HasSubstr("|db0:")));
+  ada.ask("HELLO 3|CLIENT TRACKING ON BCAST");
+  for (const char* key : {"other", "mine"}) pubsub_.tracking().note_event(0, {"redis0", "expired", key});
+  EXPECT_EQ(ada.ask("ECHO x"), ">2|$10|invalidate|*1|$4|mine|$1|x|");
+}
+
+TEST_F(RedisRights, AMonitorEndsWithItsPermission) {
+  start_guarded();
+  set("ada", "admin");
+  SocketClient ada = connect();
+  ada.ask("AUTH ada secret");
+  EXPECT_EQ(ada.ask("MONITOR"), "+OK|");
+  set("ada", "r=redis0/mine");
+  once("SET k v");
+  EXPECT_EQ(ada.read_to_end(), "");
 }
 
 TEST_F(RedisRights, AScriptIsToldWhatItsUserMayDo) {

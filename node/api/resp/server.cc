@@ -1,5 +1,6 @@
 #include "node/api/resp/server.h"
 
+#include <algorithm>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -11,6 +12,7 @@
 #include <condition_variable>
 #include <future>
 #include <map>
+#include <random>
 #include <set>
 #include <thread>
 #include <utility>
@@ -23,6 +25,7 @@
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
+#include "node/runtime/tls/sha1.h"
 
 namespace kv {
 
@@ -47,6 +50,12 @@ std::shared_ptr<void> begin_life(const std::shared_ptr<Lives>& lives) {
           }};
 }
 
+// CLIENT LIST shows the clients of all nodes, so each counts from a random million. Ids stay below
+// kNextConnection (calls.cc).
+std::uint64_t first_client_id() {
+  return std::uint64_t{std::random_device{}() % 8'000'000} * 1'000'000 + 1;
+}
+
 }  // namespace
 
 struct RedisServer::Impl {
@@ -55,6 +64,10 @@ struct RedisServer::Impl {
 
   void serve();
   void accept();
+  void start_own_requests();
+  void tick();
+  void follow_topology();
+  void measure_rate();
   void handle_accepted(tcp::socket socket);
   void charge_to(MemoryBudget& memory);
   void drop_subscribers(const std::set<std::uint64_t>& ids);
@@ -70,7 +83,16 @@ struct RedisServer::Impl {
   tcp::acceptor acceptor{boost::asio::make_strand(io)};
   boost::asio::steady_timer retry{acceptor.get_executor()};
   std::vector<std::thread> threads;
-  std::uint64_t next_id = 1;
+  std::uint64_t next_id = first_client_id();
+
+  std::shared_ptr<RedisCalls> calls;  // of the node itself
+  std::shared_ptr<void> charge_of_slow_log;
+  std::shared_ptr<void> charge_of_tracking;
+  // Of tick().
+  std::optional<std::uint64_t> topology_version;
+  Instant rate_since;
+  std::uint64_t commands_before = 0;
+  std::atomic<bool> is_finding_primary{false};
 
   log::Lasting refused;
   log::Lasting missed;
@@ -107,6 +129,7 @@ void RedisServer::Impl::accept() {
 void RedisServer::Impl::handle_accepted(tcp::socket socket) {
   const bool is_full = access.clients >= options.max_clients;
   if (is_full || !move_up(socket, options.lowest_socket)) {
+    ++access.rejected_clients;
     refused.met("", is_full ? absl::StrCat("new clients are rejected: ", options.max_clients,
                                            " Redis clients are connected, and a node takes no more")
                             : refused_without_files(options.lowest_socket));
@@ -134,6 +157,12 @@ void RedisServer::Impl::handle_accepted(tcp::socket socket) {
 
 void RedisServer::Impl::charge_to(MemoryBudget& memory) {
   access.memory = &memory;
+  Tracking& tracking = access.pubsub.tracking();
+  tracking.set_limit(memory.limit() / 8);
+  charge_of_tracking =
+      memory.add_source(MemoryKind::kTracking, [&tracking] { return tracking.bytes(); });
+  charge_of_slow_log =
+      memory.add_source(MemoryKind::kSlowLog, [this] { return access.slow_log.bytes(); });
   access.scripts.set_limit(memory.limit() / 8);
   charge_of_scripts = memory.add_source(
       MemoryKind::kScripts, [this] { return access.scripts.bytes(); },
@@ -147,6 +176,70 @@ void RedisServer::Impl::drop_subscribers(const std::set<std::uint64_t>& ids) {
     for (const auto& client : access.client_list.all())
       if (ids.contains(client->id)) client->close();
   });
+}
+
+void RedisServer::Impl::start_own_requests() {
+  calls = std::make_shared<RedisCalls>(access.nodes, Level::kOne, access.is_stopping);
+  access.answer_about_clients();
+  access.subscribers.start(
+      [this](const std::string& text, const Subscribers::Told& told) {
+        calls->publish(PubSub::kAmongNodes, text, [told](const RedisReply& nodes) {
+          told(static_cast<std::size_t>(nodes.number));
+        });
+      },
+      access.after);
+  access.subscribers.ask_for_listeners([this] {
+    const bool is_member = access.is_member == nullptr || access.is_member();
+    return access.nodes.ring.topology().members.size() - (is_member ? 1 : 0);
+  });
+  access.recent_counts.start(
+      [this](const RecentCounts::Done& done) {
+        calls->count_all(true).start([life = begin_life(lives), done](RedisCalls::Counts counts) {
+          done(std::move(counts));
+        });
+      },
+      access.after);
+  tick();
+}
+
+void RedisServer::Impl::tick() {
+  constexpr std::chrono::milliseconds kTick{200};
+  const std::shared_ptr<void> life = begin_life(lives);  // stop() waits for what begins here
+  if (access.is_stopping) return;
+  follow_topology();
+  measure_rate();
+  if (access.primaries.is_watched() && !is_finding_primary.exchange(true))
+    access.primaries.find(*calls, 0,
+                          [this, life](const Primaries::Node&) { is_finding_primary = false; });
+  access.after(kTick, [this] { tick(); });
+}
+
+void RedisServer::Impl::follow_topology() {
+  if (topology_version == access.nodes.ring.version()) return;
+  const Ring ring(access.nodes.ring);  // one version
+  topology_version = ring.version();
+  const std::optional<NodeIndex> self = ring.find(access.node);
+  bool holds_all = self.has_value();
+  for (std::uint32_t place = 0; holds_all && place < ring.partitions(); ++place) {
+    const Partition partition{static_cast<std::uint16_t>(ring.first_partition(0).value + place)};
+    holds_all = std::ranges::count(ring.replicas(partition), *self) > 0;
+  }
+  Tracking& tracking = access.pubsub.tracking();
+  if (holds_all || tracking.clients() == 0) return tracking.note_topology(holds_all);
+  // Caches are dropped once the other nodes send the events that this one needs from now on.
+  access.subscribers.expect_listener(redis::key_events::Wanted::kEverything,
+                                     [&tracking] { tracking.note_topology(false); });
+}
+
+void RedisServer::Impl::measure_rate() {
+  constexpr std::uint64_t kSecondUs = 1'000'000;
+  const Instant now = monotonic_now();
+  const auto us = static_cast<std::uint64_t>(elapsed_us(rate_since, now));
+  if (us < kSecondUs) return;
+  const std::uint64_t commands = access.commands;  // CONFIG RESETSTAT lowers it
+  access.commands_per_s = (commands - std::min(commands, commands_before)) * kSecondUs / us;
+  commands_before = commands;
+  rate_since = now;
 }
 
 RedisServer::RedisServer(const Shards& shards, const Ring& ring, const Buckets& buckets,
@@ -179,7 +272,10 @@ absl::Status RedisServer::start(Options options) {
   impl_->access.level = options.level;
   impl_->access.durability = options.durability;
   impl_->access.is_member = options.is_member;
-  impl_->access.address_of = options.address_of;
+  impl_->access.primaries.start(options.failover);
+  impl_->access.mode = options.mode;
+  impl_->access.node = options.failover.self;
+  impl_->access.run_id = sha1_of(absl::StrCat(impl_->next_id, " ", wall_now().ms));
   impl_->access.login_time = options.login_time;
   impl_->charge_to(*options.memory);
   impl_->access.pubsub.on_missed(std::bind_front(&Impl::drop_subscribers, impl_.get()));
@@ -193,19 +289,7 @@ absl::Status RedisServer::start(Options options) {
     timer->async_wait(
         [timer, call = std::move(call)](const boost::system::error_code&) { call(); });
   };
-  const auto calls =
-      std::make_shared<RedisCalls>(impl_->access.nodes, Level::kOne, impl_->access.is_stopping);
-  impl_->access.subscribers.start(
-      [calls](const std::string& text, const Subscribers::Told& told) {
-        calls->publish(PubSub::kAmongNodes, text, [calls, told](const RedisReply& nodes) {
-          told(static_cast<std::size_t>(nodes.number));
-        });
-      },
-      impl_->access.after);
-  impl_->access.subscribers.ask_for_listeners([access = &impl_->access] {
-    const bool is_member = access->is_member == nullptr || access->is_member();
-    return access->nodes.ring.topology().members.size() - (is_member ? 1 : 0);
-  });
+  impl_->start_own_requests();
   impl_->accept();
   for (std::size_t i = 0; i < threads; ++i)
     impl_->threads.emplace_back([impl = impl_.get()] { impl->serve(); });
@@ -244,6 +328,15 @@ void RedisServer::stop() {
 std::uint64_t RedisServer::commands() const { return impl_->access.commands; }
 std::uint64_t RedisServer::empty_tries() const { return impl_->access.empty_tries; }
 CommandCounts::Times RedisServer::times() const { return impl_->access.counts.times(); }
+
+// Most commands are never sent. The two most usual are always there, so that graphs begin at 0.
+RedisMetrics RedisServer::metrics() const {
+  RedisMetrics metrics{.errors = impl_->access.errors.since_start()};
+  for (const RedisMetrics::Command& each : impl_->access.counts.since_start())
+    if (each.calls > 0 || each.name == "get" || each.name == "set")
+      metrics.commands.push_back(each);
+  return metrics;
+}
 
 int RedisServer::port() const { return impl_->acceptor.local_endpoint().port(); }
 

@@ -27,7 +27,8 @@ class RedisServer {
     Level level = Level::kOne;                // of clients that choose none
     Durability durability = Durability::kOs;  // of a write, before it is acknowledged
     std::function<bool()> is_member{};        // of the cluster; none: it always is
-    std::function<std::string(const std::string& node)> address_of{};  // as in RedisAccess
+    Primaries::Options failover{};
+    RedisMode mode = RedisMode::kStandalone;
     // Whether this process was paused until a moment ago; none: it never is.
     std::function<bool()> was_paused{};
     DatabaseSet strict_databases{};
@@ -53,6 +54,7 @@ class RedisServer {
   std::uint64_t commands() const;     // since then
   std::uint64_t empty_tries() const;  // of blocked pops, after which they went on waiting
   CommandCounts::Times times() const;
+  RedisMetrics metrics() const;
 
  private:
   struct Impl;

@@ -129,7 +129,7 @@ TEST_F(RedisServerTest, AScanNamesEveryKeyOnce) {
 
 TEST_F(RedisServerTest, ThePrimaryIsTheMasterThatSentinelsAreAskedFor) {
   RedisServer::Options options;
-  options.address_of = [](const std::string& node) {
+  options.failover.address_of = [](const std::string& node) {
     return node.empty() ? "[::1]:1" : "10.0.0.7:6379";
   };
   start(std::move(options));
@@ -157,7 +157,9 @@ TEST_F(RedisServerTest, AConnectionChoosesTheLevelLocal) {
 // A primary that has joined is in no file of the older nodes.
 TEST_F(RedisServerTest, ANodeThatKnowsNoAddressOfThePrimaryIsTheMasterItself) {
   RedisServer::Options options;
-  options.address_of = [](const std::string& node) { return node.empty() ? "10.0.0.1:6379" : ""; };
+  options.failover.address_of = [](const std::string& node) {
+    return node.empty() ? "10.0.0.1:6379" : "";
+  };
   start(std::move(options));
   EXPECT_EQ(connect().ask("SENTINEL GET-MASTER-ADDR-BY-NAME any"), "*2|$8|10.0.0.1|$4|6379|");
 }
@@ -352,9 +354,10 @@ TEST_F(RedisServerTest, WhatProgramsReadAboutTheServer) {
       client.ask("INFO"),
       testing::AllOf(HasSubstr("|arch_bits:64|"), HasSubstr("|role:master|"),
                      HasSubstr("|maxmemory_policy:noeviction|"), HasSubstr("|connected_clients:1|"),
-                     HasSubstr("|used_memory:"), testing::Not(HasSubstr("# Keyspace"))));
+                     HasSubstr("|used_memory:"), HasSubstr("# Keyspace")));
   client.ask("SET a 1|SELECT 2|SET b 1|SET c 1");
-  EXPECT_EQ(client.ask("INFO keyspace"), "$36|# Keyspace|db0:keys=1|db2:keys=2||");
+  EXPECT_EQ(client.ask("INFO keyspace"),
+            "$76|# Keyspace|db0:keys=1,expires=0,avg_ttl=0|db2:keys=2,expires=0,avg_ttl=0||");
   EXPECT_EQ(client.ask("HELLO 3|INFO replication").substr(0, 2), "%7");
   EXPECT_EQ(client.ask("INFO replication"),
             "=52|txt:# Replication|role:master|connected_slaves:0||");

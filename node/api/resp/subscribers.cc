@@ -1,11 +1,8 @@
 #include "node/api/resp/subscribers.h"
 
 #include <utility>
-#include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 
 namespace kv {
 namespace {
@@ -13,8 +10,8 @@ namespace {
 using redis::key_events::Wanted;
 
 constexpr std::chrono::milliseconds kPatience{250};  // nodes of earlier versions do not answer
-constexpr char kAsks[] = "?";
-constexpr char kAnswers[] = "!";
+constexpr char kOfChannel[] = "";
+constexpr char kOfShardChannel[] = "shard";
 // In place of a channel: a node counts as 1 if none of its clients listens to keyspace events.
 // Earlier versions answer 0.
 constexpr char kWithoutListeners[] = "\1without listeners";
@@ -28,7 +25,16 @@ constexpr int kRounds = 8;
 void Subscribers::start(Tell tell, After after) {
   tell_ = std::move(tell);
   after_ = std::move(after);
-  pubsub_.hear_nodes([this](const std::string& text) { after_({}, [this, text] { hear(text); }); });
+  questions_.start(tell_, after_);
+  questions_.answer(kOfChannel, [this](const std::string& channel) {
+    if (channel != kWithoutListeners) return absl::StrCat(pubsub_.subscribers(channel));
+    return absl::StrCat(pubsub_.listens_to() == Wanted::kNothing ? 1 : 0);
+  });
+  questions_.answer(kOfShardChannel, [this](const std::string& channel) {
+    return absl::StrCat(pubsub_.subscribers(channel, PubSub::kShardChannel));
+  });
+  pubsub_.hear_nodes(
+      [this](const std::string& text) { after_({}, [this, text] { questions_.hear(text); }); });
 }
 
 void Subscribers::stop() {
@@ -36,20 +42,11 @@ void Subscribers::stop() {
   pubsub_.hear_nodes({});
 }
 
-void Subscribers::count(const std::string& channel, const Done& done) {
-  std::string id;
-  {
-    const MutexLock lock(mutex_);
-    id = absl::StrCat(node_, "-", ++last_);
-    questions_.emplace(id, Question{.count = pubsub_.subscribers(channel), .done = done});
-  }
-  after_(kPatience, [this, id] { note(id, [](Question&) { return true; }); });
-  tell_(absl::StrCat(kAsks, " ", id, " ", channel), [this, id](std::size_t nodes) {
-    note(id, [nodes](Question& question) {
-      question.nodes = nodes;
-      return question.answers >= nodes;
-    });
-  });
+void Subscribers::count(const std::string& channel, const Done& done, PubSub::Space space) {
+  questions_.ask(space == PubSub::kShardChannel ? kOfShardChannel : kOfChannel, channel, kPatience,
+                 [here = pubsub_.subscribers(channel, space), done](const auto& answers) {
+                   done(here + NodeQuestions::sum_of(answers));
+                 });
 }
 
 void Subscribers::ask_for_listeners(const std::function<std::size_t()>& others) {
@@ -81,37 +78,6 @@ void Subscribers::repeat_listeners(int rounds) {
     is_repeating_ = false;
     note_listeners();
   });
-}
-
-void Subscribers::hear(const std::string& text) {
-  const std::vector<std::string> words = absl::StrSplit(text, absl::MaxSplits(' ', 2));
-  if (words.size() < 3) return;
-  if (words[0] == kAsks) {
-    const std::size_t here =
-        words[2] == kWithoutListeners
-            ? static_cast<std::size_t>(pubsub_.listens_to() == Wanted::kNothing)
-            : pubsub_.subscribers(words[2]);
-    return tell_(absl::StrCat(kAnswers, " ", words[1], " ", here), [](std::size_t) {});
-  }
-  std::size_t count = 0;
-  if (words[0] != kAnswers || !absl::SimpleAtoi(words[2], &count)) return;
-  note(words[1], [count](Question& question) {
-    question.count += count;
-    ++question.answers;
-    return question.nodes.has_value() && question.answers >= *question.nodes;
-  });
-}
-
-void Subscribers::note(const std::string& id, const std::function<bool(Question&)>& change) {
-  Question answered;
-  {
-    const MutexLock lock(mutex_);
-    const auto found = questions_.find(id);
-    if (found == questions_.end() || !change(found->second)) return;
-    answered = std::move(found->second);
-    questions_.erase(found);
-  }
-  answered.done(answered.count);
 }
 
 }  // namespace kv

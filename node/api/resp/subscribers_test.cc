@@ -62,7 +62,7 @@ TEST_F(TwoNodes, EventsAreMadeAfterAStartUntilAllHaveSaidThatNobodyListens) {
 }
 
 TEST_F(TwoNodes, EventsAreMadeForWhoListenedBeforeTheStart) {
-  there_.subscribe(1, true, "__keyspace@0__:*", [](const SharedMessage&) {});
+  there_.subscribe(1, PubSub::kPattern, "__keyspace@0__:*", [](const SharedMessage&) {});
   ask();
   EXPECT_EQ(here_.wants_key_events(), Wanted::kEverything);
 }

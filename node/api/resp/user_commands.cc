@@ -106,8 +106,7 @@ RedisReply RedisClient::check_rate(const Args& args) {
 
 RedisReply RedisClient::check_to_queue(const Args& args) {
   if (queued_->empty()) queued_database_ = database_;
-  const std::int64_t selected = args[0] == "SELECT" ? redis::to_number(args[1]).value_or(-1) : -1;
-  if (selected >= 0 && selected < kRedisDatabases) queued_database_ = static_cast<int>(selected);
+  queued_database_ = selected_by(args).value_or(queued_database_);
   if (!login_->is_free() && args[0].starts_with("EVALSHA") && !access_.scripts.find(args[1]))
     if (RedisReply error = login_->check_rate(1); error.is_error())
       return error;  // others are asked now
@@ -115,18 +114,17 @@ RedisReply RedisClient::check_to_queue(const Args& args) {
 }
 
 // Who has lost the right to subscribe is disconnected, so that it does not take silence for the absence of messages.
-void RedisClient::subscribe_while_permitted(const Args& command) {
+void RedisClient::subscribe_while_permitted(PubSub::Space space, const Args& command) {
   const auto goes_on = [login = login_, info = info_, command, database = database_] {
     const bool is_permitted = !login->check_command(command, database).is_error();
     if (!is_permitted) info->close();
     return is_permitted;
   };
-  const auto push = [goes_on, login = login_,
-                     send = transport_.push](const SharedMessage& message) {
+  const auto push = [goes_on, login = login_, send = info_->push](const SharedMessage& message) {
     if (login->is_free() || (goes_on() && login->may_hear(message->channel(), message->payload())))
       send(message);
   };
-  access_.pubsub.subscribe(id_, command[0] == "PSUBSCRIBE", command[1], push, goes_on);
+  access_.pubsub.subscribe(id_, space, command[1], push, goes_on);
 }
 
 void RedisClient::auth(const Args& args, const Done& done) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
+#include "node/redis/channels.h"
 #include "node/redis/command_table.h"
 #include "node/redis/grant.h"
 #include "node/redis/multi_key/multi_key.h"
@@ -81,7 +82,7 @@ bool permits(std::string_view grant, std::string_view database, const Command& c
     case Permission::kPublish:
       return !check_grant_to_publish(grant, args[1]).is_error();
     case Permission::kSubscribe:
-      return may_subscribe(grant, database, args);
+      return subscribes_only_to_own(args) || may_subscribe(grant, database, args);
     case Permission::kAllDatabases:
       return false;
     case Permission::kAdmin:

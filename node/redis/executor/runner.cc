@@ -8,6 +8,7 @@
 #include "node/base/check.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/all_keys.h"
+#include "node/redis/channels.h"
 #include "node/redis/commands.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/may_call.h"
@@ -126,9 +127,14 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
 std::optional<RedisReply> CommandRunner::flush_at_once(Step& step, Partition partition,
                                                        const storage::Bucket& database) {
   if (RedisReply error = redis::check_grant(grant_, "", true); error.is_error()) return error;
-  return redis::flush_at_once(
+  std::optional<RedisReply> reply = redis::flush_at_once(
       replicas_.at(partition), step.tx, hlc_, database, orders_,
       [this](std::string_view key) { return partition_of(key); }, deltas_);
+  if (reply.has_value() && !reply->is_error() && wants_key_events() == KeyEvents::kEverything)
+    published_.push_back(
+        {redis::key_events::kChannel,
+         redis::key_events::encode({database.name, redis::key_events::kFlushed, ""})});
+  return reply;
 }
 
 std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, const std::string& name,
@@ -334,11 +340,15 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
   if (name == "TIME" && command.size() == 1) return redis::time_reply(step.now.wall);
   if (name == "PING" && command.size() == 1) return {RedisReply::Kind::kStatus, "PONG"};
   if ((name == "PING" || name == "ECHO") && command.size() == 2) return RedisReply::of(command[1]);
-  if (name == "PUBLISH" && command.size() == 3) {
+  if (known->permission.kind == redis::Permission::kPublish && command.size() == 3) {
     if (RedisReply error = redis::check_grant_to_publish(grant_, command[1]); error.is_error())
       return error;
     if (command[1].starts_with('\1')) return RedisReply::of(0);  // among nodes
-    published_.push_back({std::move(command[1]), std::move(command[2])});
+    if (name == "SPUBLISH")
+      published_.push_back(
+          {redis::key_events::kChannel, redis::encode_shard_message(command[1], command[2])});
+    else
+      published_.push_back({std::move(command[1]), std::move(command[2])});
     return RedisReply::of(0);  // it is sent once the script's writes are stored
   }
   // As in Redis, a script that has written goes on: it would be left half done.

@@ -23,6 +23,7 @@ constexpr std::uint64_t kTiB = 1024 * kGiB;
 constexpr std::uint64_t kMinQueueBytes = 2 * kMaxBatchBytes;
 
 enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
+enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
 
 }  // namespace kv
 
@@ -119,6 +120,12 @@ enum class TlsRequired : std::uint8_t { kNothing, kNodes, kEverything };
   X(Durability, redis_durability, Durability::kOs, \
     rule::one_of<Durability>({{"os", Durability::kOs}, {"disk", Durability::kDisk}}), \
     "How durable a Redis write is before it is acknowledged.") \
+  X(RedisMode, redis_mode, RedisMode::kStandalone, \
+    rule::one_of<RedisMode>({{"standalone", RedisMode::kStandalone}, {"replicated", RedisMode::kReplicated}, \
+                             {"cluster", RedisMode::kCluster}}), \
+    "What the nodes look like to Redis clients.") \
+  X(std::string, redis_master_name, "dunlin", rule::name("dunlin"), \
+    "The name that `SENTINEL MASTERS` lists besides `mymaster`.") \
   X(std::set<std::uint32_t>, redis_databases, {}, rule::numbers(0, 15), \
     "Redis databases that are not strict or sharded, and need no majority at their first use.") \
   X(std::set<std::uint32_t>, strict_databases, {}, rule::numbers(0, 15), \

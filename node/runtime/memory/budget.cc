@@ -11,10 +11,10 @@ namespace kv {
 namespace {
 
 constexpr std::array<const char*, kMemoryKinds> kKindNames = {
-    "requests",      "redis_commands",  "redis_replies",   "messages",
-    "transactions",  "subscriptions",   "client_names",    "scripts",
-    "lua_states",    "running_scripts", "merge_functions", "key_indexes",
-    "grpc_requests", "grpc_responses",  "watchers",        "without_login"};
+    "requests",        "redis_commands", "redis_replies", "messages",       "transactions",
+    "subscriptions",   "client_names",   "scripts",       "lua_states",     "running_scripts",
+    "merge_functions", "key_indexes",    "grpc_requests", "grpc_responses", "watchers",
+    "tracking",        "slow_log",       "without_login"};
 constexpr std::array kKindsOfWork = {MemoryKind::kRunningScripts, MemoryKind::kMergeFunctions,
                                      MemoryKind::kKeyIndexes};
 

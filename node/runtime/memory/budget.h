@@ -45,6 +45,8 @@ enum class MemoryKind : std::uint8_t {
   kGrpcRequests,  // that are not whole yet
   kGrpcResponses,
   kWatchers,
+  kTracking,  // what clients have cached
+  kSlowLog,
   kWithoutLogin,  // makes no other client wait
 };
 constexpr std::size_t kMemoryKinds = static_cast<std::size_t>(MemoryKind::kWithoutLogin) + 1;
@@ -190,6 +192,8 @@ class MemoryAccount {
     return !must_take_turns() || budget_.take_turn(*this, now);
   }
 
+  std::size_t held(MemoryKind kind) const { return exact_[static_cast<std::size_t>(kind)]; }
+  std::size_t held_shared() const { return exact_[kShared]; }
   MemoryBudget& budget() const { return budget_; }
 
  private:

@@ -530,6 +530,7 @@ void Shard::Impl::execute(Effects& effects) {
     if (!committed.ok()) die(committed);
     if (changes_catalog(effects.batch)) ++catalog_changes;
     options.on_commit();
+    options.on_stored(effects.batch);
   }
   if (effects.sync) {
     boost::asio::post(sync_pool, [this, asked_by = core_number] {

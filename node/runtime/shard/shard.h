@@ -44,6 +44,8 @@ class Shard {
     std::function<void()> on_commit = [] {};  // after each; does not block
     std::function<void(const std::string& channel, const std::string& payload)> on_published =
         [](const std::string&, const std::string&) {};  // likewise
+    // With what a commit has stored, before any request that it answers. Does not block.
+    std::function<void(const storage::WriteBatch&)> on_stored = [](const storage::WriteBatch&) {};
     // Publications of another node were lost on their way here. Does not block.
     std::function<void(PublicationKind)> on_missed = [](PublicationKind) {};
     // A later version of the topology is on the disk; all shards are to be told of it (NewTopology).

@@ -1,0 +1,190 @@
+// INFO. Figures that a node does not have, or that a primary has not told, are left out.
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "node/api/resp/client.h"
+#include "node/api/resp/resp.h"
+#include "node/redis/scripts.h"
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+// The sections that a client has asked for.
+class InfoText {
+ public:
+  explicit InfoText(redis::Args args) : args_(std::move(args)) {}
+
+  bool names(const char* section) const {
+    return std::any_of(args_.begin() + 1, args_.end(), [&](const std::string& word) {
+      return absl::EqualsIgnoreCase(word, section);
+    });
+  }
+  bool wants(const char* section, bool by_default = true) const {
+    return names(section) || names("all") || names("everything") ||
+           (by_default && (args_.size() == 1 || names("default")));
+  }
+  // False: it is not wanted.
+  bool begin(const char* section, bool by_default = true) {
+    if (!wants(section, by_default)) return false;
+    absl::StrAppend(&text_, text_.empty() ? "" : "\r\n", "# ", section, "\r\n");
+    return true;
+  }
+  void add(const std::string& lines) { text_ += lines; }
+  void add(const absl::AlphaNum& name, const absl::AlphaNum& value) {
+    absl::StrAppend(&text_, name, ":", value, "\r\n");
+  }
+  RedisReply take() { return verbatim(std::move(text_)); }
+
+ private:
+  const redis::Args args_;
+  std::string text_;
+};
+
+// A node that serves has loaded its data, and has no background saves.
+constexpr char kPersistence[] =
+    "loading:0\r\nasync_loading:0\r\nrdb_bgsave_in_progress:0\r\naof_enabled:1\r\n"
+    "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n";
+
+std::string in_units(std::uint64_t bytes) {
+  constexpr std::array<char, 4> kUnits = {'K', 'M', 'G', 'T'};
+  double size = static_cast<double>(bytes);
+  std::size_t unit = 0;
+  if (bytes < 1024) return absl::StrCat(bytes, "B");
+  for (size /= 1024; size >= 1024 && unit + 1 < kUnits.size(); ++unit) size /= 1024;
+  return absl::StrFormat("%.2f%c", size, kUnits[unit]);
+}
+
+// In bytes, from a line of /proc such as "VmRSS:   1234 kB".
+std::uint64_t memory_of(const char* file, const std::string& name) {
+  std::ifstream lines(file);
+  for (std::string line; std::getline(lines, line);)
+    if (line.starts_with(name + ":")) return std::stoull(line.substr(name.size() + 1)) * 1024;
+  return 0;
+}
+
+std::string memory_section() {
+  const std::uint64_t used = memory_of("/proc/self/status", "VmRSS");
+  const std::uint64_t peak = memory_of("/proc/self/status", "VmHWM");
+  const std::uint64_t total = memory_of("/proc/meminfo", "MemTotal");
+  return absl::StrCat("used_memory:", used, "\r\nused_memory_human:", in_units(used),
+                      "\r\nused_memory_rss:", used, "\r\nused_memory_rss_human:", in_units(used),
+                      "\r\nused_memory_peak:", peak, "\r\nused_memory_peak_human:", in_units(peak),
+                      "\r\ntotal_system_memory:", total,
+                      "\r\ntotal_system_memory_human:", in_units(total), "\r\n");
+}
+
+std::string limit_lines(const redis::SizeLimit& limit) {
+  return absl::StrCat("maxmemory:", limit.max_bytes,
+                      "\r\nmaxmemory_human:", in_units(limit.max_bytes),
+                      "\r\nmaxmemory_policy:", redis::name_of(limit.eviction), "\r\n");
+}
+
+std::string cpu_section() {
+  rusage used{};
+  getrusage(RUSAGE_SELF, &used);
+  const auto seconds = [](const timeval& time) {
+    return absl::StrFormat("%d.%06d", time.tv_sec, time.tv_usec);
+  };
+  return absl::StrCat("used_cpu_sys:", seconds(used.ru_stime),
+                      "\r\nused_cpu_user:", seconds(used.ru_utime), "\r\n");
+}
+
+void add_clients(InfoText& text, const RedisAccess& access) {
+  text.add("connected_clients", access.clients.load());
+  text.add("maxclients", access.max_clients);
+  text.add("blocked_clients", access.blocked.load());
+  text.add("tracking_clients", access.pubsub.tracking().clients());
+}
+
+void add_stats(InfoText& text, const RedisAccess& access) {
+  text.add("total_connections_received", access.client_list.connections());
+  text.add("total_commands_processed", access.commands.load());
+  text.add("instantaneous_ops_per_sec", access.commands_per_s.load());
+  text.add("total_net_input_bytes", access.bytes_in.load());
+  text.add("total_net_output_bytes", access.bytes_out.load());
+  text.add("rejected_connections", access.rejected_clients.load());
+  text.add("total_error_replies", access.errors.count());
+  text.add("keyspace_hits", access.counts.hits());
+  text.add("keyspace_misses", access.counts.misses());
+  text.add("pubsub_channels", access.pubsub.count(PubSub::kChannel));
+  text.add("pubsub_patterns", access.pubsub.count(PubSub::kPattern));
+  text.add("pubsubshard_channels", access.pubsub.count(PubSub::kShardChannel));
+  text.add("tracking_total_keys", access.pubsub.tracking().keys());
+}
+
+void add_keyspace(InfoText& text, const RedisCalls::Counts& counts, const RedisLogin& login) {
+  for (const auto& [database, found] : counts.databases) {
+    if (found.keys == 0 || !login.may_read(redis_database(database), "")) continue;
+    const std::int64_t mean_ms =
+        found.expiring == 0 ? 0 : found.expiry_sum_s / found.expiring * 1000;
+    text.add(absl::StrCat("db", database),
+             absl::StrCat("keys=", found.keys, ",expires=", found.expiring,
+                          ",avg_ttl=", std::max<std::int64_t>(0, mean_ms - wall_now().ms)));
+  }
+}
+
+}  // namespace
+
+std::string RedisClient::server_section() const {
+  const std::int64_t uptime_s = elapsed_us(access_.started, monotonic_now()) / 1'000'000;
+  return absl::StrCat(
+      "redis_version:", redis::kVersion, "\r\ndunlin_version:", access_.version,
+      "\r\ndunlin_node:", access_.node, "\r\nredis_mode:", access_.shown_mode(),
+      "\r\nos:Linux\r\narch_bits:", 8 * sizeof(void*), "\r\nprocess_id:", getpid(),
+      "\r\nrun_id:", access_.run_id, "\r\nserver_time_usec:", wall_now().ms * 1000,
+      "\r\ntcp_port:", info_->local_address.substr(info_->local_address.rfind(':') + 1),
+      "\r\nuptime_in_seconds:", uptime_s, "\r\nuptime_in_days:", uptime_s / 86'400, "\r\n");
+}
+
+void RedisClient::info(const Args& args, const Done& done) { collect_info(args).start(done); }
+
+Task<RedisReply> RedisClient::collect_info(Args args) const {
+  InfoText text(std::move(args));
+  const redis::SizeLimit limit = size_limit();
+  Usage usage;
+  if (text.wants("memory") || text.wants("stats")) usage = co_await usage_for_info(limit);
+  Primaries::Node master;
+  if (text.wants("replication")) master = co_await shown_master();
+  RedisCalls::Counts counts;
+  if (text.names("keyspace"))
+    counts = co_await calls_.count_all(false);
+  else if (text.wants("keyspace"))
+    counts = co_await access_.recent_counts.get();
+  if (counts.error.is_error()) co_return counts.error;
+  co_await access_.delay(std::chrono::milliseconds(0));  // a shard's thread must not read /proc
+
+  if (text.begin("Server")) text.add(server_section());
+  if (text.begin("Clients")) add_clients(text, access_);
+  if (text.begin("Memory")) {
+    text.add(memory_section());
+    if (limit.max_bytes > 0 && usage.is_complete) text.add("used_memory_dataset", usage.bytes);
+    text.add(limit_lines(limit) + budget_lines());
+    text.add("used_memory_lua", memory_.budget().used(MemoryKind::kLuaStates));
+    text.add("used_memory_scripts", memory_.budget().used(MemoryKind::kScripts));
+  }
+  if (text.begin("Persistence")) text.add(kPersistence);
+  if (text.begin("Stats")) {
+    add_stats(text, access_);
+    if (usage.is_complete) text.add("evicted_keys", usage.evicted_keys);
+  }
+  if (text.begin("Replication")) text.add(replication_section(master));
+  if (text.begin("CPU")) text.add(cpu_section());
+  if (text.begin("Commandstats", false)) text.add(access_.counts.command_lines());
+  if (text.begin("Errorstats")) text.add(access_.errors.lines());
+  if (text.begin("Latencystats", false)) text.add(access_.counts.latency_lines());
+  if (text.begin("Cluster"))
+    text.add("cluster_enabled", access_.mode == RedisMode::kCluster ? 1 : 0);
+  if (text.begin("Keyspace")) add_keyspace(text, counts, *login_);
+  co_return text.take();
+}
+
+}  // namespace kv
