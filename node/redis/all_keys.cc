@@ -7,9 +7,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/base/hash.h"
 #include "node/redis/commands.h"
 #include "node/redis/glob.h"
-#include "node/redis/scan.h"
+#include "node/redis/names.h"
 
 namespace kv::redis {
 namespace {
@@ -28,11 +29,11 @@ RedisReply too_many_keys(const AllKeys& keys) {
 }
 
 // An error, or null.
-RedisReply each(const AllKeys& keys, const std::string& prefix, const Visit& visit) {
+RedisReply each(const AllKeys& keys, const Visit& visit) {
   std::size_t count = 0;
   std::string after;
   do {
-    auto page = keys_after(keys.keyspace, after, kAtOnce, prefix);
+    auto page = keys_after(keys.keyspace, after, kAtOnce);
     if (!page.ok()) return error_of(page.status());
     count += page->keys.size();
     if (count > keys.most_keys) return too_many_keys(keys);
@@ -43,27 +44,70 @@ RedisReply each(const AllKeys& keys, const std::string& prefix, const Visit& vis
   return {};
 }
 
-// An error, or those that fit.
-RedisReply names(const AllKeys& keys, const ScanWords& words) {
-  std::vector<RedisReply> found;
+struct MatchingKeys {
+  std::vector<RedisReply> names;
+  std::string last;  // that was looked at; empty: no more follow
+};
+
+// Stops once it has looked at more than `most_keys`, or has found more than a script can hold.
+absl::StatusOr<MatchingKeys> match_keys(const AllKeys& keys, const ScanWords& words,
+                                        std::string after, std::size_t most_keys) {
+  constexpr std::size_t kMostBytesOfNames = 64 * 1024 * 1024;
   const std::string prefix = literal_prefix(words.pattern.value_or(""));
-  RedisReply error = each(keys, prefix, [&](const KeyPage::Found& key) {
-    if ((!words.pattern.has_value() || matches(*words.pattern, key.name)) &&
-        (!words.type.has_value() || absl::AsciiStrToLower(*words.type) == to_string(key.type)))
-      found.push_back(RedisReply::of(key.name));
-    return RedisReply{};
-  });
-  return error.is_error() ? std::move(error)
-                          : RedisReply::list(RedisReply::Kind::kArray, std::move(found));
+  MatchingKeys found{{}, std::move(after)};
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  do {
+    auto page = keys_after(keys.keyspace, found.last, kAtOnce, prefix);
+    if (!page.ok()) return page.status();
+    for (KeyPage::Found& key : page->keys) {
+      if (++count > most_keys || bytes > kMostBytesOfNames) return found;
+      found.last = stored_key(key.name);
+      if ((words.pattern.has_value() && !matches(*words.pattern, key.name)) ||
+          (words.type.has_value() && absl::AsciiStrToLower(*words.type) != to_string(key.type)))
+        continue;
+      bytes += key.name.size();
+      found.names.push_back(RedisReply::of(std::move(key.name)));
+    }
+    found.last = std::move(page->last);
+  } while (!found.last.empty());
+  return found;
 }
 
+RedisReply names(const AllKeys& keys, const ScanWords& words) {
+  auto found = match_keys(keys, words, "", keys.most_keys);
+  if (!found.ok()) return error_of(found.status());
+  if (!found->last.empty()) return too_many_keys(keys);
+  return RedisReply::list(RedisReply::Kind::kArray, std::move(found->names));
+}
+
+// Lua prints a number with 14 digits, so that is all that a script's cursor has.
+std::uint64_t cursor_for_script(const std::string& key) {
+  return 1 + stable_hash("script " + key) % 99'999'999'999'999;
+}
+
+// Scripts rely on getting all keys by one call, with any cursor, while there are few enough.
 RedisReply scan(const Args& args, const AllKeys& keys) {
   ScanWords words;
-  if (!to_number(args[1]).has_value()) return RedisReply::error("ERR invalid cursor");
+  const auto number = to_number(args[1]);
+  if (!number.has_value()) return RedisReply::error("ERR invalid cursor");
   if (RedisReply error = read_scan_words(args, 2, true, words); error.is_error()) return error;
-  RedisReply found = names(keys, words);
-  if (found.is_error()) return found;
-  return RedisReply::list(RedisReply::Kind::kArray, {RedisReply::of("0"), std::move(found)});
+  const auto cursor = static_cast<std::uint64_t>(*number);
+  const std::string after = keys.cursors.use(cursor).value_or("");
+  const bool continues = !after.empty() && cursor_for_script(after) == cursor;
+  // One more key is read, to tell whether any follows.
+  const std::size_t page_size = std::min(kAtOnce - 1, keys.most_keys);
+  auto found = continues ? match_keys(keys, words, after, page_size)
+                         : match_keys(keys, words, "", keys.most_keys);
+  if (!found.ok()) return error_of(found.status());
+  if (found->last.empty()) return scan_reply(0, std::move(found->names));
+  if (found->names.size() > page_size) {  // unpack() takes a page
+    found->names.resize(page_size);
+    found->last = stored_key(found->names.back().text);
+  }
+  const std::uint64_t next = cursor_for_script(found->last);
+  keys.cursors.keep(next, std::move(found->last));
+  return scan_reply(next, std::move(found->names));
 }
 
 // Of as many pages as it takes to read `most_keys`, which a later call need not read again.
@@ -106,7 +150,7 @@ RedisReply flush(const AllKeys& keys) {
   if (!all.ok()) return error_of(all.status());
   if (!all->next.empty() || static_cast<std::size_t>(all->tally.keys) > keys.most_keys)
     return too_many_keys(keys);
-  RedisReply error = each(keys, "", [&](const KeyPage::Found& key) {
+  RedisReply error = each(keys, [&](const KeyPage::Found& key) {
     return keys.run({"DEL", key.name});
   });
   return error.is_error() ? error : RedisReply::ok();

@@ -9,6 +9,7 @@
 #include "node/redis/arguments.h"
 #include "node/redis/key_counts.h"
 #include "node/redis/keyspace.h"
+#include "node/redis/scan.h"
 
 namespace kv::redis {
 
@@ -17,6 +18,7 @@ struct AllKeys {
   KeyCounts& counts;
   std::function<RedisReply(const Args& command)> run;  // one about one key
   Rng& rng;
+  ScanCursors& cursors;
   std::size_t most_keys = 100'000;  // it is one step: other clients wait
   // The answer, if it has flushed the database by one write, or has failed.
   std::function<std::optional<RedisReply>()> flush_at_once{};
@@ -31,7 +33,7 @@ std::optional<RedisReply> flush_at_once(Replica& replica, Transaction& tx, HlcCl
 
 bool is_about_all(const Args& args);
 
-// Precondition: it is. SCAN shows all keys at once.
+// Precondition: it is. SCAN shows up to `most_keys` at once, whatever its COUNT, and more in pages.
 RedisReply run_about_all(const Args& args, const AllKeys& keys);
 
 // kListKeys and kCountKeys, of which the same commands are made outside scripts.

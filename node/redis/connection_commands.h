@@ -18,9 +18,11 @@
   X(eval, "EVALSHA_RO", -3, kUsesDatabase, {Permission::kKeys}, kWordAndCountedKeys) \
   X(eval, "EVAL_RO", -3, kUsesDatabase, {Permission::kKeys}, kWordAndCountedKeys) \
   X(exec, "EXEC", 1, kWrite | kNotQueued, {Permission::kAnyUser}) \
+  X(fcall, "FCALL", -3, kWrite | kUsesDatabase, {Permission::kKeys}, kWordAndCountedKeys) \
+  X(fcall, "FCALL_RO", -3, kUsesDatabase, {Permission::kKeys}, kWordAndCountedKeys) \
   X(flushall, "FLUSHALL", -1, kWrite | kUsesDatabase, {Permission::kAllDatabases}) \
   X(flushdb, "FLUSHDB", -1, kWrite | kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kDatabase}) \
-  X(function, "FUNCTION", -2, 0, {Permission::kAdmin, "LIST HELP"}) \
+  X(function, "FUNCTION", -2, 0, {Permission::kAdmin, "LIST DUMP STATS HELP"}) \
   X(hello, "HELLO", -1, kNoAuth | kUnmetered, {Permission::kAnyUser}) \
   X(info, "INFO", -1, 0, {Permission::kAnyUser}) \
   X(keys, "KEYS", 2, kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kMatchingKeys}) \

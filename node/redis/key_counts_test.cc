@@ -161,10 +161,11 @@ TEST(KeyCounts, MemoryIsBoundedAndGivenBack) {
 TEST(AllKeys, AScriptReadsOrFlushesOnlyFewEnough) {
   Database db(0, 1, 2048, kNarrow);
   Rng rng(1);
+  ScanCursors cursors;
   const auto run = [&](const Args& args) {
     return say(db.with_keys([&](const Keyspace& keys) {
       const auto run_one = [&](const Args& one) { return db.run(one); };
-      return run_about_all(args, {keys, db.counts(), run_one, rng, 20});
+      return run_about_all(args, {keys, db.counts(), run_one, rng, cursors, 20});
     }));
   };
   set_keys(db, 30);
@@ -179,6 +180,54 @@ TEST(AllKeys, AScriptReadsOrFlushesOnlyFewEnough) {
   db.run("DEL k1020");
   EXPECT_EQ(run({"FLUSHDB"}), "OK");
   EXPECT_EQ(run({"DBSIZE"}), "0");
+}
+
+TEST(AllKeys, AScriptScansFewKeysAtOnceAndMoreInPages) {
+  Database db;
+  Rng rng(1);
+  ScanCursors cursors;
+  const auto scan = [&](const std::string& cursor) {
+    return db.with_keys([&](const Keyspace& keys) {
+      return run_about_all({"SCAN", cursor, "COUNT", "1"},
+                           {keys, db.counts(), nullptr, rng, cursors, 1100});
+    });
+  };
+  set_keys(db, 1100);
+  cursors.keep(7, "k1500");  // of another command
+  for (const char* any : {"0", "7", "-1"}) {
+    const RedisReply all = scan(any);
+    EXPECT_EQ(all.items.at(0).text, "0");
+    EXPECT_EQ(all.items.at(1).items.size(), 1100U);
+  }
+  set_keys(db, 2100);
+  std::string cursor = "0";
+  int seen = 0;
+  do {
+    const RedisReply page = scan(cursor);
+    cursor = page.items.at(0).text;
+    EXPECT_LE(cursor.size(), 14U);
+    EXPECT_LE(page.items.at(1).items.size(), 1000U);
+    for (const RedisReply& key : page.items[1].items)
+      ASSERT_EQ(key.text, absl::StrCat("k", 1000 + seen++));
+    db.run("DEL " + page.items[1].items.back().text);
+  } while (cursor != "0");
+  EXPECT_EQ(seen, 2100);
+}
+
+TEST(ScanCursors, ALongScanDisplacesNoOtherButManyOpenOnesDo) {
+  ScanCursors cursors;
+  cursors.keep(1, "waits");
+  cursors.keep(2, "waits too");
+  for (std::uint64_t cursor = 3; cursor < 5000; ++cursor) {
+    cursors.keep(cursor, "key");
+    cursors.use(cursor);
+  }
+  EXPECT_EQ(cursors.use(1), "waits");
+  EXPECT_EQ(cursors.use(1), "waits") << "a client may retry";
+  EXPECT_EQ(cursors.use(3), std::nullopt);
+  for (std::uint64_t cursor = 3; cursor < 200; ++cursor)
+    cursors.keep(cursor, std::string(4000, 'k'));
+  EXPECT_EQ(cursors.use(2), std::nullopt);
 }
 
 TEST(KeyCounts, ARandomKeyIsAnyLiveKeyAboutEquallyOften) {

@@ -229,6 +229,7 @@ std::vector<Command> key_commands() {
       {"TYPE", 2, kRead | kNoTouch, type},
       {kEvict, 2, kWrite | kFreesSpace, del, "evicted"},
       {kDump, 2, kRead | kReadsWholeKey, dump},
+      {kShareCursor, -3, kPrimaryRead | kFast | kNoTouch, share_cursor},
       {kDigest, 2, kPrimaryRead, digest},
       {kConfirmed, -2, kPrimaryRead | kPreauthorized, confirmed},
       {kFill, -5, kWrite, fill, "restore"},

@@ -15,38 +15,59 @@ namespace {
 constexpr std::int64_t kLeast = 128;
 constexpr std::int64_t kMost = 10'000;
 
+constexpr std::size_t kBytesOfCursor = 144;  // beside its name
+constexpr std::size_t kBytesOfLatestCursors = 512 * 1024;
+
+std::uint64_t cursor_of_element(const std::string& name) {
+  return std::max<std::uint64_t>(stable_hash(name) % kCursorLimit, 1);
+}
+
 // The name of an element by its cursor; none: it is not there any more.
 std::optional<std::string> find(Call& call, char kind, std::uint64_t cursor) {
-  if (const std::string* known = call.cursors.find(cursor); known != nullptr) return *known;
+  if (auto known = call.cursors.use(cursor); known.has_value()) return known;
   const Order& order = call.key.order(kind);
   for (std::size_t i = 0; i < order.size(); ++i)
-    if (const std::string& name = order.at(i).name; ScanCursors::cursor_of(name) == cursor)
-      return name;
+    if (const std::string& name = order.at(i).name; cursor_of_element(name) == cursor) return name;
   return std::nullopt;
 }
 
 }  // namespace
 
-std::uint64_t ScanCursors::cursor_of(const std::string& name) {
-  // A client in JavaScript reads it as a double.
-  constexpr std::uint64_t kGreatest = (1ULL << 53) - 1;
-  return std::max<std::uint64_t>(stable_hash(name) & kGreatest, 1);
+void ScanCursors::Latest::put(std::uint64_t cursor, std::string name) {
+  take(cursor);
+  bytes_ += name.size() + kBytesOfCursor;
+  by_cursor_[cursor] = names_.emplace(names_.end(), cursor, std::move(name));
+  while (bytes_ > kBytesOfLatestCursors) take(names_.front().first);
 }
 
-std::uint64_t ScanCursors::keep(const std::string& name) {
-  const std::uint64_t cursor = cursor_of(name);
-  if (!names_.insert_or_assign(cursor, name).second) return cursor;
-  kept_.push_back(cursor);
-  if (kept_.size() > kMost) {
-    names_.erase(kept_.front());
-    kept_.pop_front();
-  }
-  return cursor;
+std::optional<std::string> ScanCursors::Latest::take(std::uint64_t cursor) {
+  const auto it = by_cursor_.find(cursor);
+  if (it == by_cursor_.end()) return std::nullopt;
+  std::string name = std::move(it->second->second);
+  bytes_ -= name.size() + kBytesOfCursor;
+  names_.erase(it->second);
+  by_cursor_.erase(it);
+  return name;
 }
 
-const std::string* ScanCursors::find(std::uint64_t cursor) const {
-  const auto it = names_.find(cursor);
-  return it == names_.end() ? nullptr : &it->second;
+void ScanCursors::keep(std::uint64_t cursor, std::string name) {
+  unused_.put(cursor, std::move(name));
+}
+
+std::optional<std::string> ScanCursors::use(std::uint64_t cursor) {
+  std::optional<std::string> name = unused_.take(cursor);
+  if (!name.has_value()) name = used_.take(cursor);
+  if (name.has_value()) used_.put(cursor, *name);
+  return name;
+}
+
+RedisReply share_cursor(Call& call) {
+  const auto cursor_at = [&](std::size_t i) {
+    return static_cast<std::uint64_t>(to_number(call.args[i]).value_or(0));
+  };
+  std::optional<std::string> name = call.cursors.use(cursor_at(2));
+  if (call.args.size() == 5) call.cursors.keep(cursor_at(3), call.args[4]);
+  return name.has_value() ? RedisReply::of(*std::move(name)) : RedisReply{};
 }
 
 RedisReply read_scan_words(const Args& args, std::size_t first, bool takes_type, ScanWords& out) {
@@ -85,10 +106,15 @@ RedisReply scanned(Call& call, char kind) {
     if (kind == storage::kSortedField) value = from_score(to_score(value).value_or(0));
     if (kind != storage::kSetField) found.push_back(RedisReply::of(std::move(value)));
   }
-  const std::uint64_t next = page.has_more ? call.cursors.keep(page.last) : 0;
-  return RedisReply::list(RedisReply::Kind::kArray,
-                          {RedisReply::of(std::to_string(next)),
-                           RedisReply::list(RedisReply::Kind::kArray, std::move(found))});
+  const std::uint64_t next = page.has_more ? cursor_of_element(page.last) : 0;
+  if (page.has_more) call.cursors.keep(next, std::move(page.last));
+  return scan_reply(next, std::move(found));
+}
+
+RedisReply scan_reply(std::uint64_t next, std::vector<RedisReply> found) {
+  RedisReply reply = RedisReply::texts(RedisReply::Kind::kArray, {std::to_string(next)});
+  reply.items.push_back(RedisReply::list(RedisReply::Kind::kArray, std::move(found)));
+  return reply;
 }
 
 }  // namespace kv::redis

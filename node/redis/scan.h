@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "node/redis/arguments.h"
 
@@ -14,23 +16,51 @@ namespace kv::redis {
 
 struct Call;
 
-// The elements that cursors stand for. A cursor follows from its element's name, so another node finds the element, too, by looking at all.
-// Not thread-safe.
+// JavaScript and Lua read a cursor as a double.
+constexpr std::uint64_t kCursorLimit = std::uint64_t{1} << 53;
+
+// A cache of the names after which scans continue. A cursor is a hash of its name, so a search finds
+// the name too. Not thread-safe.
 class ScanCursors {
  public:
-  std::uint64_t keep(const std::string& name);  // never 0
-  const std::string* find(std::uint64_t cursor) const;
-  static std::uint64_t cursor_of(const std::string& name);
+  void keep(std::uint64_t cursor, std::string name);
+  // The cursor then counts as used. Those are kept apart, so a long scan displaces no other.
+  std::optional<std::string> use(std::uint64_t cursor);
 
  private:
-  static constexpr std::size_t kMost = 1000;  // the latest
+  class Latest {
+   public:
+    Latest() = default;
+    Latest(Latest&&) = default;
+    Latest& operator=(Latest&&) = default;
 
-  std::map<std::uint64_t, std::string> names_;
-  std::deque<std::uint64_t> kept_;  // the oldest first
+    void put(std::uint64_t cursor, std::string name);
+    std::optional<std::string> take(std::uint64_t cursor);
+
+   private:
+    using Names = std::list<std::pair<std::uint64_t, std::string>>;
+    Names names_;  // the oldest first
+    std::map<std::uint64_t, Names::iterator> by_cursor_;
+    std::size_t bytes_ = 0;
+  };
+
+  Latest unused_;
+  Latest used_;
 };
+
+// Only nodes send it, to share the cursors of SCAN: any key and a cursor, whose name it answers, or
+// null. The scan's next cursor and its name may follow.
+constexpr char kShareCursor[] = "share cursor";
+RedisReply share_cursor(Call& call);
+
+inline bool scans_elements(const Args& args) {
+  return args.front().size() == 5 && args.front().ends_with("SCAN");
+}
 
 // `kind`: of the leaves (node/storage/database.h). Precondition: the key is of that type, or there is none.
 RedisReply scanned(Call& call, char kind);
+
+RedisReply scan_reply(std::uint64_t next, std::vector<RedisReply> found);
 
 // Reads MATCH and COUNT, which SCAN has, too; an error, or null.
 struct ScanWords {

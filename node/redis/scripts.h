@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "node/redis/arguments.h"
 
@@ -18,6 +19,15 @@ constexpr char kEval[] = "eval";
 // Before the arguments of a command, for redis.acl_check_cmd: RunCommand answers 1 if the script's
 // user may send it, or 0. A script cannot call it, since its commands are put in capitals.
 constexpr char kMayCall[] = "may call";
+
+// What becomes of a script in a database that is over its size limit, by the flags in its first line.
+enum class WhenFull { kRejectsFirstWrite, kIsRejected, kRuns };
+inline WhenFull when_full(std::string_view source) {
+  if (!source.starts_with("#!")) return WhenFull::kRejectsFirstWrite;
+  const std::string_view line = source.substr(0, source.find('\n'));
+  const auto has = [line](const char* flag) { return line.find(flag) != std::string_view::npos; };
+  return has("allow-oom") || has("no-writes") ? WhenFull::kRuns : WhenFull::kIsRejected;
+}
 
 using RunCommand = std::function<RedisReply(const Args& args)>;
 

@@ -29,6 +29,7 @@ PAGES = [
     "docs/policies.md",
     "docs/strict.md",
     "docs/redis.md",
+    "docs/functions.md",
     "client/examples/redis/README.md",
     "client/examples/python/README.md",
     *([] if "KV_NO_NODEJS" in os.environ else ["client/examples/node/README.md"]),

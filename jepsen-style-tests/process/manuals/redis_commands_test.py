@@ -25,7 +25,7 @@ NOT_JUDGED = {
     "MOVE": "it copies and then deletes, at no single moment",
     "WATCH UNWATCH": "it misses a change that is undone before EXEC, which one server would notice",
     "FLUSHALL": "it is FLUSHDB of each database",
-    "EVALSHA EVALSHA_RO SCRIPT": "they find a script, which then runs as with EVAL",
+    "EVALSHA EVALSHA_RO FCALL FCALL_RO FUNCTION SCRIPT": "they find a script, which then runs as with EVAL",
     "DISCARD": "it reaches no key",
     "MEMORY OBJECT": "they answer with estimates",
 }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/function_store.h"
 #include "node/api/resp/login.h"
 #include "node/base/limits.h"
 #include "node/base/mutex.h"
@@ -203,7 +204,8 @@ RedisReply RedisCalls::check_rights(ClientCommand& command) const {
   if (login_ == nullptr || login_->is_free()) return {};
   const Args& args = command.args;
   command.payer = login_->payer();
-  if (command.database == kept_scripts().name) return {};  // about no key of a database
+  if (command.database == kept_scripts().name || command.database == FunctionStore::kBucket)
+    return {};  // about no key of a database
   if (redis::has_flag(args, redis::kPreauthorized)) return {};
   if (args[0] == kListKeys && args.size() > 3)
     return login_->check({auth::Permission::Kind::kPrefix, command.database, args[3]});

@@ -266,6 +266,7 @@ std::string RedisClient::budget_lines() const {
       absl::StrCat("memory_budget:", budget.total(), "\r\nclient_memory:", budget.used(),
                    "\r\nmax_client_memory:", budget.limit(), "\r\nslowed_clients:", budget.slowed(),
                    "\r\nevicted_clients:", budget.disconnected(), "\r\n");
+  absl::StrAppend(&lines, "number_of_cached_scripts:", access_.scripts.count(), "\r\n");
   for (const MemoryBudget::Use& use : budget.uses())
     absl::StrAppend(&lines, "charged_", use.kind, ":", use.bytes, "\r\n");
   return lines;
@@ -469,12 +470,19 @@ void RedisClient::unwatch(const Args&, const Done& done) {
 }
 
 // What its replica gets of a queued command; none: it is not about keys that are named.
-std::optional<RedisClient::Args> RedisClient::as_part(const Args& queued) const {
+std::optional<RedisClient::Args> RedisClient::as_part(
+    const Args& queued, const FunctionStore::Snapshot* functions) const {
   const redis::Command& row = row_of(queued[0]);
   if (row.is_single_key(queued.size())) return queued;
   if (handler_of(row) == &RedisClient::eval) {
     Args command;
     return read_script(queued, command).is_error() ? std::nullopt : std::optional(command);
+  }
+  if (handler_of(row) == &RedisClient::fcall) {
+    Args command;
+    if (functions == nullptr || read_fcall(queued, *functions, command).is_error())
+      return std::nullopt;
+    return command;
   }
   const bool is_known = is_single_partition_ && redis::find_multi_key(queued) != nullptr &&
                         !may_name_database(queued);
@@ -483,16 +491,19 @@ std::optional<RedisClient::Args> RedisClient::as_part(const Args& queued) const 
 
 // None: not all of it is about keys of one partition.
 std::optional<RedisClient::Transaction> RedisClient::as_one(
-    const std::vector<Args>& queued, const std::vector<Watched>& watched_keys) const {
+    const std::vector<Args>& queued, const std::vector<Watched>& watched_keys,
+    const FunctionStore::Snapshot* functions) const {
   const storage::Bucket database = this->database();
   redis::Exec exec;
   std::vector<std::size_t> rest;
   for (std::size_t i = 0; i < queued.size(); ++i) {
     const redis::Command& row = row_of(queued[i][0]);
-    if (std::optional<Args> part = as_part(queued[i]); part.has_value())
+    const bool is_script = handler_of(row) == &RedisClient::eval ||
+                           (handler_of(row) == &RedisClient::fcall && functions != nullptr);
+    if (std::optional<Args> part = as_part(queued[i], functions); part.has_value())
       exec.commands.push_back(*std::move(part));
     else if (handler_of(row) == &RedisClient::select ||
-             (row.has(redis::kUsesDatabase) && handler_of(row) != &RedisClient::eval))
+             (row.has(redis::kUsesDatabase) && !is_script))
       return std::nullopt;
     else
       rest.push_back(i);
@@ -551,7 +562,9 @@ Task<RedisReply> RedisClient::run_transaction(std::vector<Args> queued,
                                               std::vector<Watched> watched) {
   for (const Watched& each : watched)
     if (is_replaced(each.database, database())) co_return redis::no_array();
-  std::optional<Transaction> together = as_one(queued, watched);
+  const FunctionStore::Read functions = co_await functions_for(queued);
+  if (functions.error.is_error()) co_return functions.error;
+  std::optional<Transaction> together = as_one(queued, watched, functions.snapshot.get());
   if (!together.has_value() && is_about_strict(queued, watched)) co_return one_key_only();
   if (together.has_value()) {
     RedisReply all = co_await calls_.reply_to(database(), std::move(together->command));

@@ -18,6 +18,7 @@
 #include "node/api/resp/client_list.h"
 #include "node/api/resp/command_counts.h"
 #include "node/api/resp/error_counts.h"
+#include "node/api/resp/function_store.h"
 #include "node/api/resp/login.h"
 #include "node/api/resp/pubsub.h"
 #include "node/api/resp/queues.h"
@@ -38,6 +39,7 @@ struct RedisAccess {
   PubSub& pubsub;
   Subscribers subscribers{pubsub};
   ScriptCache scripts{};
+  FunctionStore functions{};
   Cursors cursors{};
   Queues queues{};  // of blocked clients, by their key or group
   MemoryBudget* memory = nullptr;
@@ -166,8 +168,9 @@ class RedisClient {
         rest{};  // the others of what was queued: they are answered here, afterwards
   };
   std::optional<Transaction> as_one(const std::vector<Args>& queued,
-                                    const std::vector<Watched>& watched_keys) const;
-  std::optional<Args> as_part(const Args& queued) const;
+                                    const std::vector<Watched>& watched_keys,
+                                    const FunctionStore::Snapshot* functions) const;
+  std::optional<Args> as_part(const Args& queued, const FunctionStore::Snapshot* functions) const;
   Task<RedisReply> run_transaction(std::vector<Args> queued, std::vector<Watched> watched);
   Task<RedisReply> run_queued(Args args);
   bool is_about_strict(const std::vector<Args>& queued, const std::vector<Watched>& watched) const;
@@ -196,7 +199,16 @@ class RedisClient {
   void show_state();  // to those who list the clients
   void show_command(const std::string& name, Instant now);
 
+  // Functions (function_commands.cc).
+  void function(const Args& args, const Done& done);
+  void fcall(const Args& args, const Done& done);
+  static RedisReply read_fcall(const Args& args, const FunctionStore::Snapshot& all, Args& command);
+  Task<FunctionStore::Read> functions_for(const std::vector<Args>& queued) const;
+  FunctionStore::Client as_function_client() const;
+
   // Scripts (script_commands.cc).
+  static RedisReply check_key_count(const Args& args);  // an error, or null
+  static Args script_command(const Args& args, std::string source);
   void eval(const Args& args, const Done& done);
   RedisReply read_script(const Args& args, Args& command) const;  // an error, or null
   // Makes the script of an EVAL known, on trial. Returns as ScriptCache::add_on_trial().
@@ -238,7 +250,6 @@ class RedisClient {
 
   // About the server (server_commands.cc).
   void command(const Args& args, const Done& done);  // introspection_commands.cc
-  void function(const Args& args, const Done& done);
   void info(const Args& args, const Done& done);
   void answer_info(const Args& args, const redis::SizeLimit& limit, const Usage& usage,
                    const Done& done);

@@ -1,16 +1,21 @@
-// Where the scans of Redis clients go on: a client holds a number, and the node what it stands for. The latest are kept. Thread-safe.
+// The cursors of SCAN. A cursor holds a partition, and a hash of the key after which the scan continues.
+// A node looks that key up in its own cache, then in one that the nodes of its region share, and
+// then searches the partition. If the key is gone too, the partition is scanned again.
+// Thread-safe.
 #pragma once
 
 #include <cstdint>
-#include <deque>
-#include <map>
 #include <optional>
-#include <random>
 #include <string>
 
 #include "node/base/mutex.h"
+#include "node/redis/scan.h"
+#include "node/runtime/shard/shard.h"
+#include "node/service/task.h"
 
 namespace kv {
+
+class RedisCalls;
 
 class Cursors {
  public:
@@ -18,17 +23,21 @@ class Cursors {
     std::uint32_t partition = 0;  // among those of the database
     std::string after;            // a key there; "": the first comes next
   };
+  struct Scan {
+    storage::Bucket database;
+    std::uint64_t cursor = 0;
+    redis::ScanWords words{};
+  };
 
-  std::uint64_t keep(Position position);                 // never 0
-  std::optional<Position> find(std::uint64_t id) const;  // none: forgotten, or of another node
+  // The reply to SCAN. `calls` and `shards` outlive the task.
+  Task<RedisReply> next_page(const RedisCalls& calls, const Shards& shards, Scan scan);
 
  private:
-  static constexpr std::size_t kMost = 10'000;
+  std::optional<std::string> use(std::uint64_t cursor);
+  void keep(std::uint64_t cursor, const std::string& key);
 
-  mutable Mutex mutex_;
-  std::mt19937_64 random_ ABSL_GUARDED_BY(mutex_){std::random_device{}()};
-  std::map<std::uint64_t, Position> positions_ ABSL_GUARDED_BY(mutex_);
-  std::deque<std::uint64_t> order_ ABSL_GUARDED_BY(mutex_);  // the oldest first
+  Mutex mutex_;
+  redis::ScanCursors keys_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kv

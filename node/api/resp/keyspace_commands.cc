@@ -1,9 +1,7 @@
 // Commands about all keys of a database.
-#include <algorithm>
 #include <utility>
 
 #include "absl/hash/hash.h"
-#include "absl/strings/ascii.h"
 #include "node/api/resp/client.h"
 #include "node/redis/glob.h"
 #include "node/redis/pick.h"
@@ -36,26 +34,8 @@ void RedisClient::scan(const Args& args, const Done& done) {
   if (!cursor.has_value() || *cursor < 0) return done(RedisReply::error("ERR invalid cursor"));
   if (RedisReply error = redis::read_scan_words(args, 2, true, words); error.is_error())
     return done(std::move(error));
-  std::optional<Cursors::Position> from{std::in_place};
-  if (*cursor != 0) from = access_.cursors.find(static_cast<std::uint64_t>(*cursor));
-  if (!from.has_value())
-    return done(RedisReply::error(
-        "ERR this node does not know the cursor: begin again with SCAN 0, at one node"));
-  constexpr std::int64_t kMost = 10'000;
-  calls_
-      .list_keys(database(), *from, static_cast<std::size_t>(std::min(words.count, kMost)),
-                 redis::literal_prefix(words.pattern.value_or("")))
-      .start([this, done, words](KeyPage page) {
-        if (page.error.is_error()) return done(std::move(page.error));
-        std::vector<RedisReply> names;
-        for (RedisCalls::Found& key : page.keys)
-          if ((!words.pattern.has_value() || redis::matches(*words.pattern, key.name)) &&
-              (!words.type.has_value() || absl::AsciiStrToLower(*words.type) == key.type))
-            names.push_back(RedisReply::of(std::move(key.name)));
-        const std::uint64_t next = page.has_more ? access_.cursors.keep(std::move(page.next)) : 0;
-        done(RedisReply::list(Kind::kArray, {RedisReply::of(std::to_string(next)),
-                                             RedisReply::list(Kind::kArray, std::move(names))}));
-      });
+  Cursors::Scan asked{database(), static_cast<std::uint64_t>(*cursor), std::move(words)};
+  access_.cursors.next_page(calls_, access_.nodes.shards, std::move(asked)).start(done);
 }
 
 void RedisClient::keys(const Args& args, const Done& done) {

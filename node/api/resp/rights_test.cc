@@ -43,6 +43,7 @@ XACK >x g 1-1; XADD >x * f 1; XAUTOCLAIM >x g c 0 0; XCLAIM >x g c 0 1-1; XDEL >
 XPENDING <x g; XRANGE <x - +; XREAD BLOCK 9 STREAMS <x <n 0 $; XREADGROUP GROUP g c STREAMS >x 0; XREVRANGE <x + -; XSETID >x 9-9
 XTRIM >x MAXLEN 0; WATCH <s <l
 EVAL return(redis.call(ARGV[1],ARGV[2])) 1 >s DEL >s; EVAL_RO return(redis.call(ARGV[1],ARGV[2])) 1 <s GET <s
+FCALL f 2 >s >l; FCALL_RO f 2 <s <l
 EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 2 >s >l; EVALSHA_RO e0e1f9fabfc9d4800c877a703b823ac0578ff8db 2 <s <l)";
 
 // Of the others: by the first of these users who may use them.
@@ -63,6 +64,7 @@ constexpr std::array<std::array<const char*, 2>, 5> kAboutNoKey = {{
      "ACL GETUSER ada; ACL LIST; ACL USERS; CLIENT KILL ID 99999; CLIENT PAUSE 0; CLIENT UNPAUSE; "
      "CONFIG RESETSTAT; CONFIG SET maxmemory 0; "
      "CONFIG SET timeout 0; FUNCTION FLUSH; SCRIPT FLUSH; PUBLISH __keyevent@0__:del x; "
+     "FUNCTION LOAD x; FUNCTION RESTORE x; FUNCTION DELETE x; "
      "EVAL return(redis.call(unpack(ARGV))) 0 PUBLISH __keyspace@1__:x del"},
 }};
 
@@ -126,6 +128,8 @@ class RedisRights : public RedisServerTest {
     start_guarded();
     set("ada", "w=redis0/mine r=redis0/shown w=redis1");
     once("SCRIPT LOAD \"return 1\"");
+    once(R"(FUNCTION LOAD "#!lua name=l\nredis.register_function{function_name='f', )"
+         R"(callback=function() return 1 end, flags={'no-writes'}}")");
     for (const char* prefix : {"mine", "shown", "hidden"}) fill(prefix);
     const std::string before = contents();
     for (const std::string& entry : entries_in(kAboutKeys))

@@ -77,6 +77,11 @@ void ScriptCache::clear() {
   bytes_ = 0;
 }
 
+std::size_t ScriptCache::count() const {
+  const MutexLock lock(mutex_);
+  return scripts_.size();
+}
+
 std::size_t ScriptCache::bytes() const {
   const MutexLock lock(mutex_);
   return bytes_;

@@ -29,6 +29,7 @@ class ScriptCache {
   Source find(const std::string& sha1);  // null: it is unknown
   void clear();
 
+  std::size_t count() const;
   std::size_t bytes() const;
   void shrink();  // by half
 

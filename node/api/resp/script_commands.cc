@@ -54,26 +54,37 @@ void RedisClient::with_script(const Args& args, const std::function<void()>& the
   });
 }
 
-// EVAL, EVALSHA or what only reads, as a replica gets it.
-RedisReply RedisClient::read_script(const Args& args, Args& command) const {
+RedisReply RedisClient::check_key_count(const Args& args) {
   const auto count = redis::to_number(args[2]);
   if (!count.has_value()) return redis::not_a_number();
   if (*count < 0) return RedisReply::error("ERR Number of keys can't be negative");
   if (*count > static_cast<std::int64_t>(args.size() - 3))
     return RedisReply::error("ERR Number of keys can't be greater than number of args");
+  return {};
+}
+
+RedisClient::Args RedisClient::script_command(const Args& args, std::string source) {
+  Args command;
+  command.reserve(args.size() + 1);
+  command.emplace_back(redis::kEval);
+  // Where its first key is; without keys, anywhere.
+  command.push_back(redis::to_number(args[2]) > 0 ? args[3] : "-");
+  command.push_back(std::move(source));
+  command.insert(command.end(), args.begin() + 2, args.end());
+  return command;
+}
+
+// EVAL, EVALSHA or what only reads, as a replica gets it.
+RedisReply RedisClient::read_script(const Args& args, Args& command) const {
+  if (RedisReply error = check_key_count(args); error.is_error()) return error;
   ScriptCache::Source known;
   if (args[0].starts_with("EVALSHA")) {
     known = access_.scripts.find(args[1]);
     if (known == nullptr) return RedisReply::error("NOSCRIPT No matching script. Please use EVAL.");
   }
   const std::string& source = known == nullptr ? args[1] : *known;
-  command.clear();
-  command.reserve(args.size() + 1);
-  command.emplace_back(redis::kEval);
-  // Where its first key is; without keys, anywhere.
-  command.push_back(*count > 0 ? args[3] : "-");
-  command.push_back(args[0].ends_with("_RO") ? scripts::only_reading(source) : std::string(source));
-  command.insert(command.end(), args.begin() + 2, args.end());
+  command = script_command(
+      args, args[0].ends_with("_RO") ? scripts::only_reading(source) : std::string(source));
   return {};
 }
 

@@ -136,7 +136,7 @@ void RedisServer::Impl::charge_to(MemoryBudget& memory) {
   access.memory = &memory;
   access.scripts.set_limit(memory.limit() / 8);
   charge_of_scripts = memory.add_source(
-      MemoryKind::kScripts, [this] { return access.scripts.bytes(); },
+      MemoryKind::kScripts, [this] { return access.scripts.bytes() + access.functions.bytes(); },
       [this] { access.scripts.shrink(); });
 }
 

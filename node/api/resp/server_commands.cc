@@ -250,14 +250,6 @@ void RedisClient::config(const Args& args, const Done& done) {
   done(no_such_subcommand(args, {"GET", "SET", "RESETSTAT"}));
 }
 
-// Libraries of functions cannot be loaded, so there are none.
-void RedisClient::function(const Args& args, const Done& done) {
-  const std::string what = absl::AsciiStrToUpper(args[1]);
-  if (what == "FLUSH" && args.size() <= 3) return done(RedisReply::ok());
-  if (what == "LIST") return done(RedisReply::list(Kind::kArray, {}));
-  done(no_such_subcommand(args, {"FLUSH", "LIST"}));
-}
-
 void RedisClient::time(const Args&, const Done& done) { done(redis::time_reply(wall_now())); }
 
 }  // namespace kv

@@ -122,9 +122,8 @@ TEST_F(RedisServerTest, AScanNamesEveryKeyOnce) {
   EXPECT_EQ(found.size(), 100U);
   // A page goes on in the next partition, and has no more than was asked for.
   EXPECT_THAT(client.ask("SCAN 0 COUNT 40"), HasSubstr("|*40|"));
-  EXPECT_EQ(client.ask("DBSIZE|KEYS other|SCAN 0 TYPE set COUNT 1000|SCAN 5"),
-            ":101|*1|$5|other|*2|$1|0|*1|$5|other|"
-            "-ERR this node does not know the cursor: begin again with SCAN 0, at one node|");
+  EXPECT_EQ(client.ask("DBSIZE|KEYS other|SCAN 0 TYPE set COUNT 1000|SCAN x"),
+            ":101|*1|$5|other|*2|$1|0|*1|$5|other|-ERR invalid cursor|");
 }
 
 TEST_F(RedisServerTest, ThePrimaryIsTheMasterThatSentinelsAreAskedFor) {

@@ -42,6 +42,7 @@ bool CommandExecutor::may_join_group(const Step& step, const Task& task, NodeInd
   if (task.writes || task.must_be_sent || !task.is_single_partition ||
       redis::has_flag(task.args, redis::kOnPrimary) || pin_of(task.database) != nullptr)
     return false;
+  if (redis::scans_elements(task.args)) return false;  // the primary has the cursors of all nodes
   const auto lags = lags_until_.find(partition);
   return (lags == lags_until_.end() || lags->second <= step.now.mono) &&
          election_.known(partition) == primary && may_read_here(partition);

@@ -307,8 +307,17 @@ RedisReply CommandRunner::evaluate(Together& together, const Args& args) {
     return redis::syntax_error();
   if (run_script_ == nullptr) return RedisReply::error("ERR this node runs no scripts");
   const auto after_keys = args.begin() + 4 + *count;
-  return run_script_(args[2], {args.begin() + 4, after_keys}, {after_keys, args.end()},
-                     [&](const Args& command) { return call_from_script(together, command); });
+  const redis::WhenFull when_full = redis::when_full(args[2]);
+  if (is_full_ && when_full == redis::WhenFull::kIsRejected && !together.has_written()) {
+    has_rejected_ = true;
+    return RedisReply::error(redis::kOutOfMemory);
+  }
+  const bool was_full = std::exchange(is_full_, is_full_ && when_full != redis::WhenFull::kRuns);
+  RedisReply reply =
+      run_script_(args[2], {args.begin() + 4, after_keys}, {after_keys, args.end()},
+                  [&](const Args& command) { return call_from_script(together, command); });
+  is_full_ = was_full;
+  return reply;
 }
 
 // Errors are in Redis' words.
@@ -317,14 +326,14 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
   const Step& step = together.at.step;
   if (command.front() == redis::kMayCall)
     return redis::may_call(grant_, database.name, {command.begin() + 1, command.end()});
-  const std::string given = command.front();
-  command.front() = absl::AsciiStrToUpper(given);
+  absl::AsciiStrToUpper(&command.front());
   const redis::Command* known = redis::find_command(command.front());
   if (known == nullptr) return RedisReply::error(kUnknownInScript);
   const std::string& name = command.front();
   if (name.starts_with("XREAD") && redis::waits(command))
-    return RedisReply::error(
-        absl::StrCat("ERR ", given, " command is not allowed with BLOCK option from scripts"));
+    return RedisReply::error(absl::StrCat("ERR ", absl::AsciiStrToLower(name),
+                                          " command is not allowed with BLOCK option from "
+                                          "scripts"));
   if (!known->has(redis::kAllowedInScripts) || redis::waits(command))
     return RedisReply::error("ERR This Redis command is not allowed from script");
   if (name == "TIME" && command.size() == 1) return redis::time_reply(step.now.wall);
@@ -356,6 +365,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
                                  .counts = key_counts_,
                                  .run = [&](const Args& one) { return together.run(one); },
                                  .rng = rng_,
+                                 .cursors = cursors_,
                                  .flush_at_once = flush});
   }
   const bool is_several = database.is_single_partition && known->is_multi_key(command.size());

@@ -178,17 +178,20 @@ bool is_sound(const Value& value) {
 
 }  // namespace
 
-RedisReply read_payload(std::string_view payload, Value& value) {
-  const auto bad = [] {
-    return RedisReply::error("ERR DUMP payload version or checksum are wrong");
-  };
-  if (payload.size() < kSealBytes) return bad();
+std::optional<std::string_view> unsealed(std::string_view payload) {
+  if (payload.size() < kSealBytes) return std::nullopt;
   Room plenty(payload.size());
   Reader seal(payload.substr(payload.size() - 8), plenty);
   // The version says nothing that the first byte does not: what it names is never written otherwise.
-  if (seal.little(8) != checksum(payload.substr(0, payload.size() - 8))) return bad();
+  if (seal.little(8) != checksum(payload.substr(0, payload.size() - 8))) return std::nullopt;
+  return payload.substr(0, payload.size() - kSealBytes);
+}
+
+RedisReply read_payload(std::string_view payload, Value& value) {
+  const std::optional<std::string_view> body = unsealed(payload);
+  if (!body.has_value()) return RedisReply::error("ERR DUMP payload version or checksum are wrong");
   Room room(kMostBytes);
-  Reader reader(payload.substr(0, payload.size() - kSealBytes), room);
+  Reader reader(*body, room);
   value = read_value(reader);
   if (room.is_full())
     return RedisReply::error("ERR the key is too large to be restored as a whole");

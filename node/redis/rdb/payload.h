@@ -2,6 +2,7 @@
 // Written is what Redis 7 reads, and read what Redis 4 to 7.2 write.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,5 +27,6 @@ RedisReply read_payload(std::string_view payload, Value& value);
 
 // Version and checksum, which are the end of a payload.
 std::string sealed(std::string bytes);
+std::optional<std::string_view> unsealed(std::string_view payload);  // none: a wrong checksum
 
 }  // namespace kv::redis::rdb

@@ -195,6 +195,7 @@ class Database {
                                   .counts = counts_,
                                   .run = run_one,
                                   .rng = rng_,
+                                  .cursors = cursors_,
                                   .flush_at_once = flush});
     });
   }

@@ -58,7 +58,7 @@ std::size_t Interpreter::idle_bytes() {
   return idle.bytes;
 }
 
-void Interpreter::prepare(const redis::Args& keys, const redis::Args& arguments) {
+void Interpreter::prepare(const redis::Args* keys, const redis::Args* arguments) {
   lua_State* const lua = state_.lua();
   if (!std::exchange(is_open_, true)) {
     open_libraries(lua);
@@ -68,17 +68,24 @@ void Interpreter::prepare(const redis::Args& keys, const redis::Args& arguments)
   reset_cjson(lua);
   state_.set_frozen(false);
   lua_pushliteral(lua, "KEYS");
-  push_texts(lua, keys);
+  keys == nullptr ? lua_pushnil(lua) : push_texts(lua, *keys);
   lua_rawset(lua, LUA_GLOBALSINDEX);
   lua_pushliteral(lua, "ARGV");
-  push_texts(lua, arguments);
+  arguments == nullptr ? lua_pushnil(lua) : push_texts(lua, *arguments);
   lua_rawset(lua, LUA_GLOBALSINDEX);
   state_.set_frozen(true);
 }
 
-int Interpreter::load(std::string_view source) {
+int Interpreter::load(std::string_view source) { return load_as(source, source, "@user_script"); }
+
+// Scripts come without their first line, so none has the key of a library.
+int Interpreter::load_library(std::string_view source) {
+  return load_as(source, source.substr(source.find('\n')), "@user_function");
+}
+
+int Interpreter::load_as(std::string_view key, std::string_view source, const char* name) {
   lua_State* const lua = state_.lua();
-  if (const auto found = functions_.find(source); found != functions_.end()) {
+  if (const auto found = functions_.find(key); found != functions_.end()) {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, found->second);
     return 0;
   }
@@ -87,12 +94,12 @@ int Interpreter::load(std::string_view source) {
     return LUA_ERRSYNTAX;
   }
   state_.charge(static_cast<std::int64_t>(source.size()) / 4);
-  const int result = state_.compile(source, "@user_script");
+  const int result = state_.compile(source, name);
   if (result != 0) return result;
   lua_pushvalue(lua, -1);
-  functions_.emplace(source, luaL_ref(lua, LUA_REGISTRYINDEX));
+  functions_.emplace(key, luaL_ref(lua, LUA_REGISTRYINDEX));
   constexpr std::size_t kBytesOfEntry = 80;
-  source_bytes_ += source.size() + kBytesOfEntry;
+  source_bytes_ += key.size() + kBytesOfEntry;
   return 0;
 }
 

@@ -33,10 +33,13 @@ class Interpreter {
   std::size_t compiled() const { return functions_.size(); }
   void spoil() { is_spoiled_ = true; }
 
-  // Both may raise an error: call them protected, during a State::Call.
-  void prepare(const redis::Args& keys, const redis::Args& arguments);
+  // These may raise an error: call them protected, during a State::Call.
+  // Null: there is no KEYS or ARGV.
+  void prepare(const redis::Args* keys, const redis::Args* arguments);
   // Pushes the script's function. As luaL_loadbuffer(): unless it returns 0, it pushes an error.
   int load(std::string_view source);
+  // The same for a function library. Precondition: it begins with its line "#!lua name=...".
+  int load_library(std::string_view source);
 
  private:
   // Sources mostly differ in size, so a lookup reads only the one that it finds.
@@ -47,6 +50,7 @@ class Interpreter {
     }
   };
 
+  int load_as(std::string_view key, std::string_view source, const char* name);
   std::size_t bytes() const { return state_.heap_bytes() + source_bytes_; }
 
   State state_;

@@ -406,8 +406,6 @@ void open_libraries(lua_State* lua) {
   open(lua, LUA_STRLIBNAME, luaopen_string);
   lua_getglobal(lua, LUA_STRLIBNAME);
   add(lua, lua_gettop(lua), kString);
-  lua_pushnil(lua);
-  lua_setfield(lua, -2, "dump");
   lua_pushcfunction(lua, repeat);
   lua_setfield(lua, -2, "rep");
   add_patterns(lua);

@@ -3,7 +3,7 @@
 //
 //   _G _VERSION assert collectgarbage error getmetatable ipairs load loadstring next pairs pcall rawequal rawget rawset select setmetatable
 //   tonumber tostring type unpack xpcall
-//   string table math     but string.dump; math.randomseed leads to the numbers that Redis gives
+//   string table math     math.randomseed leads to the numbers that Redis gives
 //   bit cjson cmsgpack coroutine struct
 #pragma once
 

@@ -224,6 +224,19 @@ RedisReply measure_arguments(lua_State* lua, std::size_t& bytes) {
   return {};
 }
 
+bool is_long_scan(const redis::Args& args, const RedisReply& reply) {
+  constexpr std::size_t kManyKeys = 10'000;
+  return reply.items.size() == 2 && args.front() == "SCAN" &&
+         (reply.items[0].text != "0" || reply.items[1].items.size() > kManyKeys);
+}
+
+// An estimate: a record, a log entry and a delta for each key.
+std::size_t uncommitted_bytes(const redis::Args& args) {
+  constexpr std::size_t kBytesOfWrite = 1024;
+  const bool deletes_each = args.front() == "DEL" || args.front() == "UNLINK";
+  return kBytesOfWrite * (deletes_each ? args.size() - 1 : 1);
+}
+
 RedisReply run_command(lua_State* lua) {
   std::size_t bytes = 0;
   if (RedisReply error = measure_arguments(lua, bytes); error.is_error()) return error;
@@ -247,6 +260,9 @@ RedisReply run_command(lua_State* lua) {
   RedisReply reply = (*script.call)(args);
   if (is_read)
     state.give_back(bytes);  // what is written or sent stays in memory until the script has ended
+  else
+    state.note_uncommitted(uncommitted_bytes(args));
+  if (is_long_scan(args, reply)) state.allow_long_scan();
   if (reply.is_error() && failure_of(reply) == RedisFailure::kRefused)
     state.end("it is run again later");
   return reply;

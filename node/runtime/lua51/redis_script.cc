@@ -1,7 +1,6 @@
 #include "node/runtime/lua51/redis_script.h"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <boost/asio/post.hpp>
 #include <boost/asio/thread_pool.hpp>
@@ -11,8 +10,11 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "node/runtime/lua51/function_library.h"
 #include "node/runtime/lua51/interpreter.h"
 #include "node/runtime/lua51/redis_api.h"
 #include "node/runtime/lua51/state.h"
@@ -23,6 +25,10 @@ namespace {
 
 // Before a script that must not write. Nodes that know such first lines, but not this one, take it for what it says.
 constexpr char kOnlyReading[] = "#!lua flags=no-writes flags=\n";
+
+// In the first line of a script whose other lines are a library: which of its functions is called.
+constexpr char kFunctionOption[] = "function=";
+constexpr char kUnknownOption[] = "ERR Unknown lua shebang option: ";
 
 std::atomic<std::uint64_t> late_scripts{0};
 std::atomic<std::uint64_t> scripts_without_memory{0};
@@ -36,6 +42,10 @@ struct Run {
   bool may_write = true;
   Interpreter* interpreter = nullptr;
   RedisReply result{};
+  std::string function{};  // of the library that the source is; empty: it is a script
+  std::vector<FunctionLibrary::Function> registered{};
+
+  std::string name() const { return function.empty() ? sha1_of(whole_source) : function; }
 };
 
 // ---- The call -------------------------------------------------------------------------------------------------------
@@ -96,30 +106,75 @@ RedisReply error_at_top(lua_State* lua, const std::string& name) {
   return RedisReply::error(std::move(all));
 }
 
+// Of a protected call, whose result or error is at the top.
+void take_result(lua_State* lua, Run& run, int code) {
+  // Lua recovers from an ordinary error, which a script can also catch itself.
+  if (code != 0 && code != LUA_ERRRUN) run.interpreter->spoil();
+  run.result = code == 0 ? reply_at_top(lua, run.interpreter->script().protocol)
+                         : error_at_top(lua, run.name());
+}
+
 int run(lua_State* lua) {
   Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
   lua_settop(lua, 0);
   lua_pushcfunction(lua, note_error);
   Interpreter& interpreter = *run.interpreter;
-  interpreter.prepare(run.keys, run.arguments);
+  interpreter.prepare(&run.keys, &run.arguments);
   if (interpreter.load(run.source) != 0) {
     run.result = error_of_compiling(text_at(lua, -1));
     return 0;
   }
-  const int code = lua_pcall(lua, 0, 1, 1);
-  // Lua recovers from an ordinary error, which a script can also catch itself.
-  if (code != 0 && code != LUA_ERRRUN) interpreter.spoil();
-  run.result = code == 0 ? reply_at_top(lua, interpreter.script().protocol)
-                         : error_at_top(lua, sha1_of(run.whole_source));
+  take_result(lua, run, lua_pcall(lua, 0, 1, 1));
+  return 0;
+}
+
+// ---- Functions ------------------------------------------------------------------------------------------------------
+
+RedisReply error_of_registering(const std::string& why) {
+  return RedisReply::error("ERR Error registering functions: " + why);
+}
+
+// Leaves the error handler and the callbacks on the stack. False: the result is an error.
+bool open_library(lua_State* lua, Run& run) {
+  lua_settop(lua, 0);
+  lua_pushcfunction(lua, note_error);
+  run.interpreter->prepare(nullptr, nullptr);
+  if (run.interpreter->load_library(run.source) != 0) {
+    run.result = RedisReply::error("ERR Error compiling function: " + text_at(lua, -1));
+    return false;
+  }
+  const int code = register_functions(lua, 1, run.function.empty(), run.registered);
+  if (code == 0) return true;
+  if (code != LUA_ERRRUN) run.interpreter->spoil();
+  const std::string why = lua_istable(lua, -1) ? field_at_top(lua, "err") : text_at(lua, -1);
+  run.result =
+      error_of_registering(State::of(lua).was_late() ? "FUNCTION LOAD timeout: " + why : why);
+  return false;
+}
+
+int list_functions(lua_State* lua) {
+  open_library(lua, *static_cast<Run*>(lua_touserdata(lua, 1)));
+  return 0;
+}
+
+int run_function(lua_State* lua) {
+  Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
+  run.source.remove_prefix(1);  // the end of the first line
+  std::string library;
+  run.result = read_library_name(run.source, library);
+  if (run.result.is_error() || !open_library(lua, run)) return 0;
+  lua_getfield(lua, -1, absl::AsciiStrToLower(run.function).c_str());
+  push_texts(lua, run.keys);
+  push_texts(lua, run.arguments);
+  take_result(lua, run, lua_pcall(lua, 2, 1, 1));
   return 0;
 }
 
 // ---- The first line -------------------------------------------------------------------------------------------------
 
 // #!lua flags=no-writes. An error, or null; what is left of the source begins with the end of that line.
-RedisReply read_first_line(std::string_view& source, bool& may_write) {
-  constexpr std::array kFlags{"no-writes", "allow-oom", "allow-stale", "no-cluster",
-                              "allow-cross-slot-keys"};
+RedisReply read_first_line(Run& run) {
+  std::string_view& source = run.source;
   if (!source.starts_with("#!")) return {};
   const std::size_t end = source.find('\n');
   if (end == std::string_view::npos) return RedisReply::error("ERR Invalid script shebang");
@@ -130,16 +185,19 @@ RedisReply read_first_line(std::string_view& source, bool& may_write) {
     return RedisReply::error(
         absl::StrCat("ERR Unexpected engine in script shebang: ", words.front()));
   for (std::size_t i = 1; i < words.size(); ++i) {
+    if (words[i].starts_with(kFunctionOption)) {
+      run.function = words[i].substr(std::size(kFunctionOption) - 1);
+      continue;
+    }
     constexpr std::string_view kOption = "flags=";
     if (!words[i].starts_with(kOption))
-      return RedisReply::error(absl::StrCat("ERR Unknown lua shebang option: ", words[i]));
+      return RedisReply::error(absl::StrCat(kUnknownOption, words[i]));
     const std::string flags = words[i].substr(kOption.size());
     if (flags.empty()) continue;
     for (const absl::string_view flag : absl::StrSplit(flags, ',')) {
-      if (std::none_of(kFlags.begin(), kFlags.end(),
-                       [&](const char* known) { return flag == known; }))
+      if (std::ranges::count(kScriptFlags, std::string_view(flag.data(), flag.size())) == 0)
         return RedisReply::error(absl::StrCat("ERR Unexpected flag in script shebang: ", flag));
-      may_write &= flag != "no-writes";
+      run.may_write &= flag != "no-writes";
     }
   }
   return {};
@@ -147,7 +205,7 @@ RedisReply read_first_line(std::string_view& source, bool& may_write) {
 
 int compile(lua_State* lua) {
   Run& run = *static_cast<Run*>(lua_touserdata(lua, 1));
-  run.interpreter->prepare(run.keys, run.arguments);
+  run.interpreter->prepare(&run.keys, &run.arguments);
   if (run.interpreter->load(run.source) != 0) run.result = error_of_compiling(text_at(lua, -1));
   return 0;
 }
@@ -184,10 +242,10 @@ RedisReply run_bounded(const Bounds& bounds, const std::string& source, const re
   const std::string_view own =
       std::string_view(source).substr(may_write ? 0 : std::size(kOnlyReading) - 1);
   Run of_this{own, own, keys, arguments, call, may_write};
-  if (RedisReply error = read_first_line(of_this.source, of_this.may_write); error.is_error())
-    return error;
-  if (const auto why = interpret(bounds, run, of_this); why.has_value())
-    return error_of_run(sha1_of(own), *why);
+  if (RedisReply error = read_first_line(of_this); error.is_error()) return error;
+  const lua_CFunction how = of_this.function.empty() ? run : run_function;
+  if (const auto why = interpret(bounds, how, of_this); why.has_value())
+    return error_of_run(of_this.name(), *why);
   return std::move(of_this.result);
 }
 
@@ -225,11 +283,35 @@ RedisReply check_redis_script(const std::string& source, MemoryBudget& budget) {
   const redis::Args none;
   const redis::RunCommand no_commands;
   Run of_this{source, source, none, none, no_commands};
-  if (RedisReply error = read_first_line(of_this.source, of_this.may_write); error.is_error())
-    return error;
+  if (RedisReply error = read_first_line(of_this); error.is_error()) return error;
   if (const auto why = interpret({.budget = &budget}, compile, of_this); why.has_value())
     return error_of_compiling(*why);
   return std::move(of_this.result);
+}
+
+RedisReply read_library(FunctionLibrary& library, bool is_new, MemoryBudget& budget) {
+  if (RedisReply error = read_library_name(library.source, library.name); error.is_error())
+    return error;
+  const redis::Args none;
+  const redis::RunCommand no_commands;
+  Run of_this{library.source, library.source, none, none, no_commands};
+  const Bounds bounds{.processor_ms = kMaxProcessorMs / (is_new ? 2 : 1), .budget = &budget};
+  if (const auto why = interpret(bounds, list_functions, of_this); why.has_value())
+    return error_of_registering(*why);
+  if (of_this.result.is_error()) return std::move(of_this.result);
+  if (of_this.registered.empty()) return RedisReply::error("ERR No functions registered");
+  library.functions = std::move(of_this.registered);
+  return {};
+}
+
+std::string script_calling(const FunctionLibrary& library,
+                           const FunctionLibrary::Function& function) {
+  return absl::StrCat("#!lua ", kFunctionOption, function.name,
+                      " flags=", absl::StrJoin(function.flags, ","), "\n", library.source);
+}
+
+bool knows_no_functions(const RedisReply& reply) {
+  return reply.is_error() && reply.text.starts_with(absl::StrCat(kUnknownOption, kFunctionOption));
 }
 
 void on_checking_thread(std::function<void()> work) {

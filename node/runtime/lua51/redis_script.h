@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "node/redis/scripts.h"
 #include "node/runtime/memory/budget.h"
@@ -37,6 +39,29 @@ std::string only_reading(const std::string& source);
 // An error if that is no script; else null.
 RedisReply check_redis_script(const std::string& source,
                               MemoryBudget& budget = MemoryBudget::unlimited());
+
+// What FUNCTION LOAD is given, and what its code registers.
+struct FunctionLibrary {
+  struct Function {
+    std::string name;
+    std::optional<std::string> description{};
+    std::vector<std::string> flags{};
+  };
+  std::string source;
+  std::string name{};
+  std::vector<Function> functions{};
+};
+
+// Runs the library's source to fill in the rest. An error, or null.
+// `is_new`: it gets less time than later, so that a slower node can read it too.
+RedisReply read_library(FunctionLibrary& library, bool is_new,
+                        MemoryBudget& budget = MemoryBudget::unlimited());
+
+// A script that calls the function with its KEYS and ARGV.
+std::string script_calling(const FunctionLibrary& library,
+                           const FunctionLibrary::Function& function);
+// Whether that is how a node answers such a script if it is too old for functions.
+bool knows_no_functions(const RedisReply& reply);
 
 // Calls `work` on a thread that only checks scripts, one after another. A check may take a second,
 // which no shard and no other connection should wait for.

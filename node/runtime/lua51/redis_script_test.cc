@@ -371,7 +371,7 @@ TEST_F(RedisScript, NothingThatReachesOutIsThere) {
   for (const char* name : {"io", "os", "debug", "package", "require", "dofile", "loadfile", "print",
                            "newproxy", "getfenv", "setfenv"})
     EXPECT_EQ(run("return tostring(rawget(_G, ARGV[1]))", {name}), "\"nil\"") << name;
-  EXPECT_EQ(run("return tostring(string.dump)"), "\"nil\"");
+  EXPECT_EQ(run("return loadstring(string.dump(function() end))"), "nil");
 }
 
 // ---- One script after another -------------------------------------------------------------------
@@ -644,6 +644,43 @@ TEST_F(RedisScript, ItsHeapIsChargedWhileItRunsAndOtherClientsDoNotEndIt) {
   EXPECT_EQ(budget.used(MemoryKind::kRunningScripts), 0U);
   EXPECT_EQ(memory_of_script(std::nullopt), kMaxMemoryBytes);
   EXPECT_EQ(memory_of_script(1), kMaxBlockBytes);
+}
+
+TEST_F(RedisScript, ALongScanGetsMoreTimeWhileItsWritesFit) {
+  const auto answer = [](const redis::Args& args) {
+    return RedisReply::texts(RedisReply::Kind::kArray, {args.at(1), ""});
+  };
+  const std::string endless = "redis.call('SCAN', ARGV[1]) while true do end";
+  EXPECT_THAT(say(run_within(50, endless, {}, {"7"}, answer)), HasSubstr("longer than 250 ms"));
+  EXPECT_THAT(say(run_within(50, endless, {}, {"0"}, answer)), HasSubstr("longer than 50 ms"));
+
+  MemoryBudget budget({.client_bytes = 1 << 20});
+  std::size_t seen = 0;
+  const RedisReply reply =
+      charged_to(budget, 2 << 20)("for i = 1, 4000 do redis.call('DEL', i) end " + endless, {},
+                                  {"7"}, [&](const redis::Args& args) {
+                                    seen = budget.used(MemoryKind::kRunningScripts);
+                                    return answer(args);
+                                  });
+  EXPECT_THAT(reply.text, HasSubstr("not enough memory for more writes"));
+  EXPECT_GT(seen, 3U << 20);
+  EXPECT_EQ(budget.used(MemoryKind::kRunningScripts), 0U);
+}
+
+TEST_F(RedisScript, AFunctionLeavesNothingToOtherCalls) {
+  FunctionLibrary library{
+      "#!lua name=l\nlocal n = 0 server.register_function('F', function(keys, args) "
+      "n = n + 1 loadstring(args[1])() return {n, keys[1], server.call('SET', 'a', 1)} end)"};
+  ASSERT_EQ(say(read_library(library, true)), "nil");
+  const std::string call = script_calling(library, library.functions.at(0));
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(run(call, {""}), "[1 \"key\" OK]");
+  for (const char* change : {"string.x = 1", "rawset(_G, 'x', 1)", "setmetatable(bit, {})",
+                             "table.insert(math, 1)", "coroutine.wrap(function() bit.x = 1 end)()"})
+    EXPECT_THAT(run(call, {change}), HasSubstr("readonly table")) << change;
+  EXPECT_THAT(run(call, {"return KEYS"}), HasSubstr("nonexistent global variable 'KEYS'"));
+  EXPECT_THAT(run(only_reading(call), {""}), HasSubstr("Write commands are not allowed"));
+  EXPECT_EQ(run("string.x = KEYS[1] return string.x"), "\"key\"") << "a script may still do so";
+  EXPECT_EQ(run("#!lua function=f\n"), "ERR Missing library metadata");
 }
 
 TEST_F(RedisScript, ItsLogIsBoundedAndTellsWhatIsLeftOut) {

@@ -61,6 +61,9 @@ State::Call::Call(State& state, const Bounds& bounds) : state_(state) {
   state.started_us_ = thread_cpu_us();
   state.heap_before_ = state.heap_;
   state.charged_ = 0;
+  state.uncommitted_ = 0;
+  state.may_take_long_ = false;
+  state.rejects_changes_ = false;
   state.charge_.emplace(*bounds.budget, MemoryKind::kRunningScripts);
   state.charge_budget();
   state.has_collected_ = false;
@@ -83,6 +86,11 @@ State::Call::~Call() {
 void State::freeze(const void* table) {
   frozen_.push_back(table);
   frozen_filter_.set(filter_bit(table));
+}
+
+void State::note_change() {
+  if (rejects_changes_) luaL_error(running_, "Attempt to modify a readonly table");
+  is_changed_ = true;
 }
 
 std::size_t State::used_bytes() {
@@ -162,14 +170,29 @@ void State::note(std::size_t steps) {
   set_hook(running_);
 }
 
+void State::note_uncommitted(std::size_t bytes) {
+  uncommitted_ += bytes;
+  charge_budget();
+}
+
+bool State::has_room_for_writes() const {
+  return uncommitted_ <= std::max<std::size_t>(bounds_.memory_bytes, bounds_.budget->limit() / 2);
+}
+
+std::int64_t State::allowed_ms() const {
+  return bounds_.processor_ms * (may_take_long_ && has_room_for_writes() ? kTimesOfLongScan : 1);
+}
+
 bool State::is_out_of_time() {
-  is_late_ |= thread_cpu_us() - started_us_ > bounds_.processor_ms * 1000;
+  is_late_ |= thread_cpu_us() - started_us_ > allowed_ms() * 1000;
   return is_late_;
 }
 
 const char* State::push_why_late() {
+  if (may_take_long_ && !has_room_for_writes())
+    return lua_pushfstring(running_, "not enough memory for more writes; those so far are kept");
   return lua_pushfstring(running_, "it takes longer than %d ms, the limit",
-                         static_cast<int>(bounds_.processor_ms));
+                         static_cast<int>(allowed_ms()));
 }
 
 // A source that is cut short may still be valid, so what it was compiled to is dropped.

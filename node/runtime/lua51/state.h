@@ -22,6 +22,7 @@
 namespace kv::scripts {
 
 constexpr std::int64_t kMaxProcessorMs = 1000;
+constexpr std::int64_t kTimesOfLongScan = 5;  // see State::allow_long_scan()
 constexpr std::size_t kMaxMemoryBytes = 64 * 1024 * 1024;
 constexpr std::size_t kMaxBlockBytes = 8 * 1024 * 1024;  // one text, or one table's array
 // What the heap may have beyond the bound: garbage, a string, its pieces and Lua's buffer.
@@ -65,7 +66,11 @@ class State {
   void freeze(const void* table);
   // While it is not set, writes to frozen tables do not.
   void set_frozen(bool is_frozen) { is_frozen_ = is_frozen; }
-  void note_write(const void* table) { is_changed_ |= is_frozen(table); }
+  // For the rest of the call, such a write raises an error instead.
+  void reject_changes() { rejects_changes_ = true; }
+  void note_write(const void* table) {
+    if (is_frozen(table)) note_change();
+  }
   bool is_frozen(const void* table) const {
     return frozen_filter_[filter_bit(table)] && is_frozen_ &&
            std::find(frozen_.begin(), frozen_.end(), table) != frozen_.end();
@@ -94,6 +99,11 @@ class State {
   void charge_memory(std::size_t bytes);
   void give_back(std::size_t bytes) { charged_ -= bytes; }
 
+  // What the shard holds of a write until the script has ended. It is charged to the budget.
+  void note_uncommitted(std::size_t bytes);
+  // The script scans very many keys. It gets more time, as long as its writes fit into the budget.
+  void allow_long_scan() { may_take_long_ = true; }
+
   // While a coroutine runs, errors are raised in it, and it is stopped in time. An error if too many have been resumed by each other: they
   // share the stack of this thread.
   class Within {
@@ -117,13 +127,16 @@ class State {
   static void* allocate(void* self, void* block, std::size_t old_bytes, std::size_t new_bytes);
   static void look(lua_State* lua, lua_Debug* event);
   void set_hook(lua_State* lua) const;
+  void note_change();
+  bool has_room_for_writes() const;
+  std::int64_t allowed_ms() const;
   bool is_out_of_time();
   const char* push_why_late();
   void check_time();
   bool has_room(std::size_t bytes, std::size_t limit) const;
   bool has_room(std::size_t bytes) const { return has_room(bytes, bounds_.memory_bytes); }
   void charge_budget() {
-    if (charge_.has_value()) charge_->set(heap_ + charged_);
+    if (charge_.has_value()) charge_->set(heap_ + charged_ + uncommitted_);
   }
   bool make_room(std::size_t bytes);
   void note_growth(std::size_t bytes);
@@ -146,6 +159,9 @@ class State {
   std::int64_t started_us_ = 0;
   std::size_t heap_before_ = 0;
   std::size_t charged_ = 0;  // bytes beside the heap
+  std::size_t uncommitted_ = 0;
+  bool may_take_long_ = false;
+  bool rejects_changes_ = false;
   bool has_collected_ = false;
   bool is_large_ = false;           // the collector works in whole cycles
   bool may_hold_too_much_ = false;  // the next hook finds out
