@@ -2,6 +2,7 @@
 // Valkey up to 9.1 write. Writes what Redis 7.0 reads, or 7.4 for a hash with field TTLs.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,6 +22,7 @@ std::string read_payload(std::string_view payload, std::size_t most_bytes, Value
 
 // Version and checksum, which are the end of a payload.
 std::string sealed(std::string bytes, std::uint64_t version = kRedis70);
+std::optional<std::string_view> unsealed(std::string_view payload);  // none: a wrong checksum
 
 // ---- Parts that snapshots have too ---------------------------------------------------------------
 
