@@ -408,7 +408,8 @@ Plan make_plan(std::uint64_t seed) {
   plan.reforms = seed % 1000 / 100 == 8;  // some, so that all others keep their meaning
   const bool has_strict = seed % 5 == 4;
   plan.reforms |= has_strict && seed % 20 == 19;
-  plan.regions = seed % 1000 >= 910 && seed % 1000 < 970;
+  plan.cluster.topology_has_regions = seed % 1000 / 10 != 98;
+  plan.regions = (seed % 1000 >= 910 && seed % 1000 < 970) || !plan.cluster.topology_has_regions;
   if (plan.reforms) add_spares(plan.cluster);
   plan.clients = static_cast<std::uint32_t>(1 + rng.below(5));
   plan.keys = static_cast<std::uint32_t>(1 + rng.below(rng.below(3) == 0 ? 60 : 12));
@@ -478,6 +479,7 @@ std::string describe(const Plan& plan) {
       plan.regions ? absl::StrCat("in ", absl::StrJoin(c.regions, " "), ", ",
                                   c.region_delay_us / 500, " ms apart, ")
                    : "",
+      c.topology_has_regions ? "" : "regions come by a plan, ",
       plan.only_link_fails ? "only the link fails, " : "",
       plan.outage_ms > 0 ? absl::StrCat("cut for ", plan.outage_ms / 1000, " s, ") : "",
       plan.upgrades ? "a vote on the format, " : "",

@@ -87,6 +87,16 @@ void add_link_faults(Plan& plan, Rng& rng) {
   }
 }
 
+// Under all faults few plans would be committed, so those begin only with the commit.
+void add_placement(Plan& plan) {
+  constexpr std::int64_t kCommitAtMs = kWarmUpMs + 1'000;
+  std::erase_if(plan.actions, [](const Action& action) {
+    return !is_operation(action) && action.at_ms < kCommitAtMs + 400;
+  });
+  for (const std::int64_t at_ms : {kWarmUpMs, kCommitAtMs})
+    plan.actions.push_back({.at_ms = at_ms, .kind = Kind::kReform, .amount = 2});
+}
+
 // A third of the plan is stretched over the outage, without what would end it.
 void add_outage(Plan& plan, Rng& rng) {
   const std::int64_t length_ms = plan.chaos_ms / 3;
@@ -108,13 +118,14 @@ void add_outage(Plan& plan, Rng& rng) {
 
 void shape_regions(Plan& plan) {
   Rng rng = stream(plan.seed, "regions");
-  plan.reforms |= rng.below(6) == 0;
+  plan.reforms |= rng.below(6) == 0 || !plan.cluster.topology_has_regions;
   plan.only_link_fails = !plan.reforms && rng.below(4) == 0;
   place_nodes(plan, rng);
   plan.cluster.region_delay_us = rng.between(50, 150) * 1000 / 2;
   plan.cluster.voted_format = plan.cluster.core.format = kLatestFormat;
   plan.cluster.core.replication.has_groups = true;  // every member runs this release
   plan.chaos_ms = std::min<std::int64_t>(plan.chaos_ms, 20'000);
+  if (!plan.cluster.topology_has_regions) plan.chaos_ms = 15'000;
   plan.keys = std::min(plan.keys, 12U);  // so that regions meet on the same ones
   fit_to_distance(plan.cluster);
   if (plan.only_link_fails) leave_room(plan);
@@ -132,11 +143,13 @@ void add_region_actions(Plan& plan) {
     for (Action& action : plan.actions)
       if (action.request > 0) action.durability = Durability::kOs;
   }
-  const std::uint64_t local_of_ten = 3 + rng.below(7);
+  // LOCAL promises nothing until the plan that brings the regions is done.
+  const std::uint64_t local_of_ten = plan.cluster.topology_has_regions ? 3 + rng.below(7) : 0;
   for (Action& action : plan.actions)
     if (is_operation(action) && !action.is_strict && rng.below(10) < local_of_ten)
       action.level = Level::kLocal;
   add_link_faults(plan, rng);
+  if (!plan.cluster.topology_has_regions) add_placement(plan);
   if (plan.outage_ms > 0) add_outage(plan, rng);
   if (plan.only_link_fails || rng.below(2) == 0)
     for (Action& action : plan.actions) action.at_ms += kWarmUpMs;

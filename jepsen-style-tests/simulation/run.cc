@@ -71,9 +71,13 @@ Run::Run(const Plan& plan, bool with_transcript)
 
 Outcome Run::play() {
   chaos();
-  if (plan_.regions) region_alone();
+  if (plan_.regions && plan_.cluster.topology_has_regions) region_alone();
   majority();
   mend_and_rest();
+  if (plan_.regions)
+    say([&] {
+      return cluster_.ring().has_regions() ? "it ends with regions" : "it ends without regions";
+    });
   outcome_.trace = cluster_.trace();
   outcome_.simulated_us = cluster_.now().us;
   return std::move(outcome_);

@@ -82,11 +82,13 @@ bool Run::is_last_of_region(std::size_t node) const {
   return plan_.regions;
 }
 
-// Who joins names its region, and no region goes.
+// Every node is given its region, and no region goes.
 MemberChange Run::fitted_to_regions(MemberChange change) const {
   if (!plan_.regions) return change;
   const auto node_of = [&](const std::string& id) { return cluster_.ring().find(id)->value; };
   for (Member& member : change.adds) member.region = cluster_.site(node_of(member.id));
+  for (const Member& member : cluster_.ring().topology().members)
+    if (member.region.empty()) change.regions[member.id] = cluster_.site(node_of(member.id));
   std::erase_if(change.removes,
                 [&](const std::string& id) { return is_last_of_region(node_of(id)); });
   return change;
@@ -95,6 +97,8 @@ MemberChange Run::fitted_to_regions(MemberChange change) const {
 // One region is mended. The others stay as they are, cut off or silent.
 void Run::region_alone() {
   constexpr std::int64_t kWithinMs = 20'000;
+  // The last requests were promised a sound region, and this cuts inside the others.
+  if (plan_.only_link_fails) cluster_.run_for(2 * plan_.cluster.region_delay_us / 1000 + 1);
   Rng rng = stream(plan_.seed, "region alone");
   const std::string region = cluster_.sites()[rng.below(cluster_.sites().size())];
   const bool silent = rng.below(2) == 0;

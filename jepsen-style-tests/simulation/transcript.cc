@@ -132,6 +132,7 @@ void Scene::make_cluster(const Words& words) {
       options.shards.assign(options.regions.size(), 1);
     }
     if (option == "delay") options.region_delay_us = std::int64_t{value} * 1000 / 2;
+    if (option == "placed") options.topology_has_regions = value != 0;
     if (option == "n") options.n = value;
     if (option == "members") options.members = value;
     options.core.votes |= option == "members";
@@ -393,19 +394,26 @@ std::string Scene::events(std::size_t node) {
   return out.empty() ? "no event\n" : out;
 }
 
-// plan NODE add ID remove ID; commit NODE VERSION lost ID; abort NODE
+// plan NODE add ID remove ID; commit NODE VERSION lost ID; abort NODE; recover NODE without REGION
 std::string Scene::plan(const Words& words) {
   ClientChange asked;
   const std::size_t node = node_of(words.at(1));
   if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
   asked.deadline = after_ms(cluster_->now(), 2000);
-  asked.kind = words[0] == "plan"     ? ClientChange::Kind::kPlan
-               : words[0] == "commit" ? ClientChange::Kind::kCommit
-                                      : ClientChange::Kind::kAbort;
+  asked.kind = words[0] == "plan"      ? ClientChange::Kind::kPlan
+               : words[0] == "commit"  ? ClientChange::Kind::kCommit
+               : words[0] == "recover" ? ClientChange::Kind::kRecover
+                                       : ClientChange::Kind::kAbort;
   for (std::size_t i = 2; i < words.size(); ++i) {
     if (words[0] == "commit" && i == 2)
       asked.version = static_cast<std::uint64_t>(number_of(words[i]));
-    if (words[i - 1] == "add") asked.change.adds.push_back({words[i], ""});
+    if (words[i - 1] == "add")
+      asked.change.adds.push_back(
+          {.id = words[i], .zone = "", .region = cluster_->site(node_of(words[i]))});
+    if (words[i - 1] == "place") asked.change.regions[words[i]] = cluster_->site(node_of(words[i]));
+    if (words[i - 1] == "replicas")
+      asked.change.replicas = static_cast<std::uint32_t>(number_of(words[i]));
+    if (words[i - 1] == "without") asked.without.insert(words[i]);
     if (words[i - 1] == "remove") asked.change.removes.push_back(words[i]);
     if (words[i - 1] == "lost") asked.lost.push_back(words[i]);
   }
@@ -533,7 +541,10 @@ std::string Scene::fault(const Words& words) {
   const std::size_t b = node_of(words.at(2));
   if (what == "cut") cluster_->cut(a, b);
   if (what == "hold")
-    cluster_->hold(a, b, [words](const Message& message) { return has(words, kind_of(message)); });
+    cluster_->hold(a, b, [words](const Message& message) {
+      return has(words, kind_of(message)) ||
+             (has(words, "news") && std::holds_alternative<TopologyNews>(message.body));
+    });
   if (what == "release") cluster_->unclog(a, b);
   if (what == "link") cluster_->heal(a, b);
   if (what == "block") cluster_->block(a, b, true);
@@ -616,7 +627,7 @@ std::string Scene::command(const Words& line) {
     out = events(node_of(words.at(1)));
   else if (what == "conflicts")
     out = conflicts();
-  else if (what == "plan" || what == "commit" || what == "abort")
+  else if (what == "plan" || what == "commit" || what == "abort" || what == "recover")
     out = plan(words);
   else if (what == "until")
     out = until(words);

@@ -15,6 +15,8 @@
 //     pin NODE REGION (the database; it takes members=N)
 //   regions: cluster regions=eu,eu,us,us (one for each node) delay=MS (the round trip between them)   the level `local`
 //     cut REGION REGION   link REGION REGION   isolate REGION   narrow BYTES_PER_S   across (messages' bytes since the last time)
+//     cluster placed=0 (the topology has no regions yet)   plan NODE [place NODE]... [add NODE]... [replicas N]
+//     recover NODE without REGION   hold NODE NODE news (of topologies)
 //     timed COMMAND... (also says how many round trips between regions it took)
 //   clock NODE OFFSET_MS   run MS   show KEY   converge   warnings   clocks   logs   conflicts
 #pragma once

@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <map>
 #include <utility>
-#include <vector>
 
 #include "node/base/time.h"
+#include "node/coordinator/publish_queue.h"
 #include "node/messages/message.h"
 
 namespace kv {
@@ -18,7 +18,8 @@ struct LastPublished {
   std::map<Series, std::uint64_t> sent;
   std::map<std::pair<NodeIndex, Series>, std::uint64_t> received;
 
-  std::vector<NodeIndex> relays;  // in other regions; of several in one the first counts
+  // In other regions; of several in one the first counts.
+  std::map<NodeIndex, PublishQueue> relays;
 
   // Of publications from other regions that were missed.
   struct Report {

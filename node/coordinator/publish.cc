@@ -10,6 +10,9 @@ namespace {
 // On the channel of nodes, in place of a publication. Earlier versions ignore them.
 constexpr char kLastMessage[] = "last:message";
 constexpr char kLastKeyEvent[] = "last:event";
+// Between a node and its relay. Published::previous names the publication.
+constexpr char kAskReceipt[] = "receipt?";
+constexpr char kReceipt[] = "receipt";
 
 // None: it is for nodes. Of the other channels that clients cannot name, keyspace events use one.
 std::optional<PublicationKind> kind_of(const Publication& publication) {
@@ -42,18 +45,57 @@ Published naming(Router& router, PublicationKind kind, std::uint64_t last) {
 // Of the region of `far`. None: no node there is connected.
 std::optional<NodeIndex> relay_for(const Neighbours& neighbours, Router& router, NodeIndex far) {
   const Ring& ring = neighbours.ring;
-  std::vector<NodeIndex>& relays = router.last_published().relays;
-  std::erase_if(relays, [&](NodeIndex node) { return !neighbours.is_up(node); });
-  for (const NodeIndex relay : relays)
+  auto& relays = router.last_published().relays;
+  std::erase_if(relays, [&](const auto& each) { return !neighbours.is_up(each.first); });
+  for (const auto& [relay, queue] : relays)
     if (ring.is_near(relay, far)) return relay;
   const NearNodes there = ring.near(neighbours.connected_peers(), far);
   if (there.empty()) return std::nullopt;
-  return relays.emplace_back(there[neighbours.self.value % there.size()]);
+  return relays.try_emplace(there[neighbours.self.value % there.size()]).first->first;
 }
 
 void name_own(Step& step, Router& router, NodeIndex to) {
   for (const auto& [series, last] : router.last_published().sent)
     step.effects.send(to, series.first, naming(router, series.second, last));
+}
+
+void release_to(Step& step, Router& router, NodeIndex relay, PublishQueue& queue) {
+  while (auto entry = queue.release(step.now.mono)) {
+    const std::uint64_t request = entry->message.request;
+    step.effects.send({relay}, entry->partition, std::move(entry->message), true);
+    if (entry->needs_receipt)
+      step.effects.send(relay, entry->partition,
+                        Published{router.next_number(), {kChannelOfNodes, kAskReceipt}, request});
+  }
+  if (queue.take_gap()) name_own(step, router, relay);
+}
+
+// Names take the way of the publications, or they would overtake some.
+void name_to_region(Step& step, const Neighbours& neighbours, Router& router, NodeIndex far) {
+  const auto relay = relay_for(neighbours, router, far);
+  if (!relay.has_value()) return;
+  PublishQueue& queue = router.last_published().relays.at(*relay);
+  queue.note_gap();
+  release_to(step, router, *relay, queue);
+}
+
+// False: the message is about something else.
+bool handle_receipt(Step& step, Router& router, NodeIndex from, Partition partition,
+                    const Published& message) {
+  if (message.publication.channel != kChannelOfNodes) return false;
+  if (message.publication.payload == kAskReceipt) {
+    step.effects.send(
+        from, partition,
+        Published{router.next_number(), {kChannelOfNodes, kReceipt}, message.previous});
+    return true;
+  }
+  if (message.publication.payload != kReceipt) return false;
+  auto& relays = router.last_published().relays;
+  if (const auto relay = relays.find(from); relay != relays.end()) {
+    relay->second.on_receipt(message.previous, step.now.mono);
+    release_to(step, router, from, relay->second);
+  }
+  return true;
 }
 
 void pass_on(Step& step, const Neighbours& neighbours, NodeIndex origin, Partition partition,
@@ -78,13 +120,24 @@ void note_missed(Step& step, LastPublished& state, PublicationKind kind, bool is
 std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& router,
                              Partition partition, Publication publication) {
   Published message{router.next_number(), std::move(publication)};
-  if (const auto kind = kind_of(message.publication); kind.has_value())
+  const auto kind = kind_of(message.publication);
+  if (kind.has_value())
     message.previous =
         std::exchange(router.last_published().sent[{partition, *kind}], message.request);
   const std::vector<NodeIndex> peers = neighbours.connected_peers();
   Envelope::Recipients to;
-  for (const NodeIndex peer : peers)
-    if (neighbours.is_near(peer) || relay_for(neighbours, router, peer) == peer) to.push_back(peer);
+  for (const NodeIndex peer : peers) {
+    const bool is_near = neighbours.is_near(peer);
+    if (!is_near && relay_for(neighbours, router, peer) != peer) continue;
+    // Nobody would notice the loss of a message for nodes.
+    if (is_near || !kind.has_value()) {
+      to.push_back(peer);
+      continue;
+    }
+    PublishQueue& queue = router.last_published().relays.at(peer);
+    queue.push(partition, message, step.now.mono);
+    release_to(step, router, peer, queue);
+  }
   if (!to.empty()) step.effects.send(std::move(to), partition, std::move(message), true);
   return peers.size();
 }
@@ -99,6 +152,7 @@ void publish(Step& step, const Neighbours& neighbours, Router& router, Partition
 
 void on_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex from,
                   Partition partition, Published message) {
+  if (handle_receipt(step, router, from, partition, message)) return;
   const bool is_passed_on = !message.origin.empty();
   const auto origin = is_passed_on ? neighbours.ring.find(message.origin) : from;
   if (!origin.has_value() || *origin == neighbours.self) return;
@@ -119,12 +173,8 @@ void on_published(Step& step, const Neighbours& neighbours, Router& router, Node
   if (!named.has_value()) step.effects.published.push_back(std::move(message.publication));
 }
 
-// Names take the way of the publications, or they would overtake some.
 void name_last_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer) {
-  if (!neighbours.is_near(peer)) {
-    if (const auto relay = relay_for(neighbours, router, peer)) name_own(step, router, *relay);
-    return;
-  }
+  if (!neighbours.is_near(peer)) return name_to_region(step, neighbours, router, peer);
   name_own(step, router, peer);
   for (const auto& [of, last] : router.last_published().received) {
     const auto& [origin, series] = of;
@@ -136,8 +186,13 @@ void name_last_published(Step& step, const Neighbours& neighbours, Router& route
 }
 
 void replace_relay(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer) {
-  if (std::erase(router.last_published().relays, peer) == 0 || neighbours.is_near(peer)) return;
-  if (const auto relay = relay_for(neighbours, router, peer)) name_own(step, router, *relay);
+  if (router.last_published().relays.erase(peer) > 0 && !neighbours.is_near(peer))
+    name_to_region(step, neighbours, router, peer);
+}
+
+void release_published(Step& step, Router& router) {
+  for (auto& [relay, queue] : router.last_published().relays)
+    release_to(step, router, relay, queue);
 }
 
 void report_missed(Step& step, Router& router) {

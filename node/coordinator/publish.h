@@ -2,7 +2,8 @@
 // Each names the one before it, so a node finds out that it has missed some (Effects::missed).
 //
 // One copy goes to each other region, to a node that passes it on there: the relay. A node keeps
-// its relay while that is connected, so its messages keep their order.
+// its relay while that is connected, so its messages keep their order. What the link cannot carry is
+// dropped (publish_queue.h).
 #pragma once
 
 #include <cstddef>
@@ -28,6 +29,9 @@ void name_last_published(Step& step, const Neighbours& neighbours, Router& route
 
 // The connection to `peer` has broken. If it was a relay, the last ones may be lost with it.
 void replace_relay(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer);
+
+// Sends or drops what waits for other regions. To be called in every turn.
+void release_published(Step& step, Router& router);
 
 // Losses between regions come in numbers, from every node and partition. They are reported together,
 // and not often. To be called in every turn, and by LastPublished::next_report().

@@ -71,7 +71,10 @@ class Relays : public testing::Test {
     }
     now_ = after_ms(now_, ms);
     for (std::uint16_t i = 0; i < 6; ++i)
-      at(i, [](Step& step, Node& node) { report_missed(step, node.router); });
+      at(i, [](Step& step, Node& node) {
+        release_published(step, node.router);
+        report_missed(step, node.router);
+      });
   }
   void connect(std::uint16_t a, std::uint16_t b, bool is_up) {
     for (const auto& ends : {std::pair(a, b), std::pair(b, a)})
@@ -112,7 +115,7 @@ TEST_F(Relays, EachMessageCrossesOnceAndAllHearThemInOrder) {
 
 TEST_F(Relays, AnotherTakesOverAndNobodyIsDisconnectedIfNothingWasLost) {
   send(0, "a");
-  const std::uint16_t relay = under_way_.back().to;
+  const std::uint16_t relay = under_way_.front().to;
   pass(1);
   connect(0, relay, false);
   send(0, "b");
@@ -127,8 +130,8 @@ TEST_F(Relays, AnotherTakesOverAndNobodyIsDisconnectedIfNothingWasLost) {
 
 TEST_F(Relays, WhatTheNextOneHasOvertakenIsLostAndReported) {
   send(0, "a");
-  const Sent slow = under_way_.back();
-  under_way_.pop_back();
+  const Sent slow = under_way_.front();
+  under_way_.pop_front();
   connect(0, slow.to, false);
   pass(3000);
   EXPECT_EQ(nodes_[4].disconnects, 1) << "although no message has followed";
@@ -145,7 +148,7 @@ TEST_F(Relays, WhatTheNextOneHasOvertakenIsLostAndReported) {
 TEST_F(Relays, ANodeThatWasCutOffFromTheRelayLearnsWhatItMissed) {
   connect(3, 4, false);
   send(0, "a");
-  ASSERT_EQ(under_way_.back().to, 3);
+  ASSERT_EQ(under_way_.front().to, 3);
   pass(1);
   connect(3, 4, true);
   pass(3000);
@@ -167,6 +170,34 @@ TEST_F(Relays, ALinkThatBreaksAgainAndAgainDisconnectsRarelyButAfterEveryLoss) {
   pass(60'000);
   EXPECT_EQ(nodes_[5].disconnects, 2);
   EXPECT_EQ(nodes_[1].disconnects, 0);
+}
+
+TEST_F(Relays, ABurstWaitsForTheLinkAndArrivesWhole) {
+  for (int i = 0; i < 200; ++i) send(0, std::to_string(i) + std::string(10'000, 'x'));
+  EXPECT_LT(crossed_, 60);
+  connect(0, 4, true);  // the names of the last ones overtake nothing
+  pass(60'000);
+  EXPECT_TRUE(nodes_[5].heard == nodes_[0].heard);
+  EXPECT_EQ(nodes_[5].disconnects, 0);
+}
+
+TEST_F(Relays, WhatTheLinkCannotCarryIsDroppedAndReported) {
+  for (int i = 0; i < 1000; ++i) send(0, std::string(10'000, 'x'));
+  pass(3000);
+  EXPECT_LT(nodes_[5].heard.size(), 500U);
+  EXPECT_EQ(nodes_[5].disconnects, 1) << "although no message has followed";
+  EXPECT_EQ(nodes_[1].heard.size(), 1000U);
+  EXPECT_EQ(nodes_[1].disconnects, 0);
+}
+
+TEST_F(Relays, LostReceiptsDoNotCloseTheWindowForGood) {
+  for (int i = 0; i < 100; ++i) send(0, std::string(10'000, 'x'));
+  under_way_.clear();
+  pass(PublishQueue::kMaxWaitMs);
+  send(0, "a");
+  pass(3000);
+  EXPECT_THAT(nodes_[5].heard, ElementsAre("a"));
+  EXPECT_EQ(nodes_[5].disconnects, 1);
 }
 
 }  // namespace

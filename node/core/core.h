@@ -301,9 +301,9 @@ class Core {
   std::vector<FromPeer> early_;             // of peers that know a later version
   HeldWrites held_;
   std::vector<Event> ahead_;  // requests about partitions that only the next version has
-  // Peers that were told that there is a later version; at this node's own place, when it asked for
-  // one.
+  // When a peer was last told that it is behind, and when a region was asked for a later version.
   std::map<NodeIndex, Instant> told_at_;
+  std::map<std::string, Instant> asked_at_;
 
   Effects effects_;
   std::size_t replies_seen_ = 0;  // of those, by pass_queries_on()

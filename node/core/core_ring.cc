@@ -34,16 +34,19 @@ bool Core::is_topology_message(Step& step, FromPeer& event) {
 }
 
 // News without a document: to one that is ahead, a request for it; to one that is behind, the hint to ask. All that are ahead may give
-// the hint, and one is asked.
+// the hint, and one of each region is asked: a node that has voted to give a region up takes nothing from there.
 void Core::exchange_topology(Step& step, const FromPeer& event) {
   const bool is_ahead = event.message.version < ring_.version();
   const auto* news = std::get_if<TopologyNews>(&event.message.body);
   if (is_ahead && news != nullptr && news->document.empty()) return;  // it is answered
-  const auto [told, is_first] =
-      told_at_.try_emplace(is_ahead ? event.from : neighbours_.self, step.now.mono);
-  if (!is_first && elapsed_us(told->second, step.now.mono) < kTellAgainMs * 1000) return;
-  told->second = step.now.mono;
-  step.effects.send(event.from, Partition{0}, TopologyNews{""});
+  const auto send_if_due = [&](auto& times, const auto& whom) {
+    const auto [last, is_first] = times.try_emplace(whom, step.now.mono);
+    if (!is_first && elapsed_us(last->second, step.now.mono) < kTellAgainMs * 1000) return;
+    last->second = step.now.mono;
+    step.effects.send(event.from, Partition{0}, TopologyNews{""});
+  };
+  if (is_ahead) return send_if_due(told_at_, event.from);
+  send_if_due(asked_at_, ring_.region_of(event.from));
 }
 
 // A version takes a moment to get to the disk, for which a read need not wait.

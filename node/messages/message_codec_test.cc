@@ -473,7 +473,7 @@ TEST(MessageCodec, RefusesForwardsOutOfBounds) {
   EXPECT_EQ(spoil([](auto& f) { f.clear_value(); }), content);
   EXPECT_EQ(spoil([](auto& f) { f.set_marker(true); }), content);
   EXPECT_EQ(spoil([](auto& f) { f.set_level(0); }), "enumerator out of range");
-  EXPECT_EQ(spoil([](auto& f) { f.set_level(4); }), "enumerator out of range");
+  EXPECT_EQ(spoil([](auto& f) { f.set_level(5); }), "enumerator out of range");
   EXPECT_EQ(spoil([](auto& f) { f.set_durability(3); }), "enumerator out of range");
   EXPECT_EQ(spoil([](auto& f) { f.set_timeout_ms(kMaxDeadlineMs + 1); }),
             "forward: timeout out of range");

@@ -141,5 +141,15 @@ TEST_F(TwoRegions, AKeyThatExpiresAgainAndAgainDoesNotGrow) {
   EXPECT_LT(eu_.stored_objects(), 20);
 }
 
+TEST_F(TwoRegions, ADeleteInAShardedDatabaseTakesTheIncrementsThatItHasSeen) {
+  ASSERT_FALSE(eu_.bucket().is_single_partition);
+  at(us_, "INCRBY visits 10");
+  exchange();
+  at(eu_, "DEL visits");
+  at(us_, "INCR visits");
+  exchange();
+  for (Database* db : {&eu_, &us_}) EXPECT_EQ(db->run("GET visits"), "\"1\"");
+}
+
 }  // namespace
 }  // namespace kv::redis

@@ -75,7 +75,7 @@ void erase_partition(storage::WriteBatch& batch, Partition partition) {
        {storage::context_prefix(partition), storage::due_prefix(partition),
         storage::expiry_prefix(partition), storage::conflict_prefix(partition),
         storage::requests_prefix(partition), storage::request_age_prefix(partition),
-        storage::orphans_prefix(partition)})
+        storage::orphans_prefix(partition), storage::pins_prefix(partition)})
     batch.erase_range(Family::kMeta, index, storage::prefix_end(index));
   batch.erase(Family::kMeta, storage::replica_key(partition));
 }

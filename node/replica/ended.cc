@@ -296,7 +296,10 @@ bool Replica::may_end_provisionally(const storage::Bucket& database,
   const auto knows = [](const auto& peer) { return peer.second.knows_provisional_ends; };
   if (peers_.empty() || !std::all_of(peers_.begin(), peers_.end(), knows)) return false;
   const Ended::Delete* ended = ended_.find(storage::leaves_under(database, name, {}).from);
-  return ended == nullptr ? ended_.all().size() < kMostEnded : ended->endings.size() < kMostEndings;
+  if (ended == nullptr) return ended_.all().size() < kMostEnded;
+  std::set<std::pair<Actor, std::optional<Dot>>> unrepeated;
+  for (const Ending& each : ended->endings) unrepeated.emplace(each.dot.actor, each.time);
+  return unrepeated.size() < kMostEndings;
 }
 
 absl::StatusOr<Delta> Replica::end_provisionally(Transaction& tx, HlcClock& hlc,
@@ -309,19 +312,33 @@ absl::StatusOr<Delta> Replica::end_provisionally(Transaction& tx, HlcClock& hlc,
                 .token = Token{}});
 }
 
+// New writes overtake those that anti-entropy has yet to bring. A replica that got the new time
+// without the end would take the key for renewed, and its own next time would revive it for good.
+// So the end is repeated with each time, until every replica is known to have it.
 absl::Status Replica::second_end(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
                                  const std::string& name, std::vector<Delta>& deltas) {
   const Ended::Delete* ended = ended_.find(storage::leaves_under(database, name, {}).from);
   if (ended == nullptr || !ended->holding.has_value()) return absl::OkStatus();
   const WallMs expired = ended->holding->hidden.expired;
-  if (std::any_of(ended->endings.begin(), ended->endings.end(), [&](const Ending& each) {
-        return each.dot.actor == state_.actor && each.at >= expired;
-      }))
+  std::optional<Dot> first;
+  Clock repeats;
+  for (const Ending& each : ended->endings) {
+    if (each.dot.actor != state_.actor || each.at < expired) continue;
+    const Dot begun = deltas.empty() ? Dot{} : deltas.front().version.dot;
+    const bool is_of_command = begun.actor == state_.actor && begun.counter <= each.dot.counter;
+    if (is_of_command) return absl::OkStatus();
+    if (!first.has_value())
+      first = each.dot;
+    else if (each.time == ended->holding->time && each.hidden == ended->holding->hidden)
+      repeats.add(each.dot);
+  }
+  const auto has_it = [&](const auto& peer) { return peer.second.applied.contains(*first); };
+  if (first.has_value() && std::all_of(peers_.begin(), peers_.end(), has_it))
     return absl::OkStatus();
   auto delta = write(tx, hlc,
                      {.key = ended->end_key,
                       .value = encode_ending(*ended->holding),
-                      .token = Token{},
+                      .token = Token{repeats, {}},
                       .after = hlc_from_wall(expired)});
   if (!delta.ok()) return delta.status();
   deltas.push_back(*std::move(delta));

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/ring/plan.h"
+#include "node/ring/recovery.h"
 
 namespace kv {
 
@@ -72,6 +73,8 @@ std::string Neighbours::being_rebuilt() const {
 
 // Of several sets of replicas, the one that lacks some.
 std::string Neighbours::too_few(Partition partition, Level level) const {
+  if (ring.topology().given_up.contains(ring.node_id(self)))
+    return given_up_with_region(ring.node_id(self));
   const auto count_up = [this](const std::vector<NodeIndex>& nodes) {
     return static_cast<std::size_t>(
         std::count_if(nodes.begin(), nodes.end(), [this](NodeIndex node) { return is_up(node); }));

@@ -233,8 +233,9 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   auto change = policy.admit(seen_by_client, dot, std::move(write.value),
                              token.has_value() ? &token->context : nullptr);
   if (!change.ok()) return change.status();
-  // Nodes of earlier versions, which serve such databases, too, would show it as 0.
-  if (is_delete && storage::is_of_spread(key)) change = Change{{}, std::move(change->context)};
+  // Before the vote, a node that shows a reset as 0 may still serve sharded databases.
+  if (is_delete && voted_format_ < 2 && storage::is_of_spread(key))
+    change = Change{{}, std::move(change->context)};
   delta.context = spared.empty() ? std::move(change->context) : change->context.minus(spared);
   for (const Version& version : object->versions)
     if (is_expired(version, wall)) delta.context.add(version.dot);

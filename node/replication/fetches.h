@@ -11,10 +11,10 @@
 #include <optional>
 #include <vector>
 
+#include "node/base/pace.h"
 #include "node/base/time.h"
 #include "node/messages/message.h"
 #include "node/replica/replica.h"
-#include "node/replication/pace.h"
 
 namespace kv {
 

@@ -11,9 +11,9 @@
 #include <optional>
 
 #include "absl/functional/function_ref.h"
+#include "node/base/pace.h"
 #include "node/base/time.h"
 #include "node/messages/message.h"
-#include "node/replication/pace.h"
 
 namespace kv {
 

@@ -37,6 +37,8 @@ class Counter final : public Policy {
     // one, which must not be added to this.
     const Sum before = sum_in(*latest);
     std::uint64_t first = 1;
+    // But it may also hold an earlier reset of this actor, and lack the one that has replaced that.
+    if (std::ranges::any_of(current.versions, is_reset)) first = std::max(first, before.began);
     if (KV_PLANTED(kCounterLeavesGaps)) first = latest->dot.counter;
     Clock own;
     own.add_run({latest->dot.actor, first, latest->dot.counter});

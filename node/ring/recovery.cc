@@ -100,6 +100,13 @@ absl::Status not_lost(const Member& member, const std::string& self) {
                    ". Remove nodes that still run with `kv cluster plan --remove`"));
 }
 
+std::string given_up_with_region(const std::string& node) {
+  return absl::StrCat("node \"", node,
+                      "\" was given up with its region, and its data is not merged. ",
+                      "Stop all nodes of that region, start them with empty data directories, ",
+                      "and add them: `kv cluster plan --add ", node, "=ADDRESS`");
+}
+
 const Member* live_member(const Topology& topology, const std::string& id) {
   const auto found = std::ranges::find(topology.members, id, &Member::id);
   return found == topology.members.end() || found->is_lost ? nullptr : &*found;
@@ -109,6 +116,16 @@ bool descends_from(const Topology& later, const Topology& earlier) {
   if (KV_PLANTED(kLostSideWins)) return true;
   return later.recoveries.size() >= earlier.recoveries.size() &&
          std::equal(earlier.recoveries.begin(), earlier.recoveries.end(), later.recoveries.begin());
+}
+
+bool may_exchange(const Topology& a, const std::string& id_a, const Topology& b,
+                  const std::string& id_b) {
+  const auto has_kept = [](const Topology& later, const Topology& earlier, const std::string& id) {
+    const Member* const member = live_member(later, id);
+    return descends_from(later, earlier) && member != nullptr &&
+           generation_of(member->since) <= earlier.recoveries.size();
+  };
+  return a.recoveries == b.recoveries || has_kept(a, b, id_b) || has_kept(b, a, id_a);
 }
 
 bool succeeds(const Topology& other, const Topology& own, const std::string& self) {

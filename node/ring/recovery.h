@@ -26,6 +26,9 @@ absl::StatusOr<Topology> recovered(const Topology& now, const std::set<std::stri
 // The refusal of a recovery: `self` reaches this member of a region that it names, or is that member.
 absl::Status not_lost(const Member& member, const std::string& self);
 
+// Why such a node is rejected, and rejects its clients.
+std::string given_up_with_region(const std::string& node);
+
 constexpr std::uint64_t generation_of(std::uint64_t version) {
   return version / kVersionsPerGeneration;
 }
@@ -35,6 +38,11 @@ const Member* live_member(const Topology& topology, const std::string& id);
 
 // Whether `later` has come through all recoveries of `earlier`.
 bool descends_from(const Topology& later, const Topology& earlier);
+
+// Whether two nodes with these topologies are on the same side of every recovery. One that was given
+// up and added again may still have its old directory. Of the earlier one only the recoveries count.
+bool may_exchange(const Topology& a, const std::string& id_a, const Topology& b,
+                  const std::string& id_b);
 
 // Whether the node `self`, which has `own`, goes on to `other`. A majority never yields to a
 // generation that has given it up: a mistake on a few nodes must not end the cluster.

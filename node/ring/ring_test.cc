@@ -173,9 +173,9 @@ TEST(Ring, RefusesBadInputByValueAndLimit) {
   EXPECT_THAT(refusal(numbered_nodes(3), 63, 3), HasSubstr("63 partitions"));
   EXPECT_THAT(refusal(numbered_nodes(3), 8192, 3), HasSubstr("8192 partitions"));
   EXPECT_THAT(refusal(numbered_nodes(3), 64, 0),
-              HasSubstr("0 replicas per partition; it takes 1 to 7"));
-  EXPECT_THAT(refusal(numbered_nodes(3), 64, 8),
-              HasSubstr("8 replicas per partition; it takes 1 to 7"));
+              HasSubstr("0 replicas per partition; it takes 1 to 9"));
+  EXPECT_THAT(refusal(numbered_nodes(3), 64, 10),
+              HasSubstr("10 replicas per partition; it takes 1 to 9"));
   EXPECT_THAT(refusal({{"a", ""}, {"b", ""}, {"a", "z"}}, 64, 3),
               HasSubstr("two nodes with the id \"a\""));
   EXPECT_THAT(refusal({{"a", ""}, {"", ""}}, 64, 3), HasSubstr("id is empty"));

@@ -7,6 +7,7 @@
 //            'd', partition (2), time (8), storage key   -> nothing: a version to be dropped at that time
 //            'e', partition (2), time (8), storage key   -> nothing: the leaf e of a key that expired then, and is to be deleted
 //            'o', partition (2), prefix of a Redis key   -> nothing: it may have segments that are to be deleted
+//            'p', partition (2), Redis database          -> the version of the pin under which this replica has been its primary
 //            'q', partition (2), name (8), actor (8), counter (8) -> RequestRecord: a write with a request id
 //            'a', partition (2), time (8), name (8), actor (8), counter (8) -> nothing: how old the one before is
 //            'j', partition (2), time (8), actor (8), counter (8) -> ConflictRecord: a version that lost, noted at that time
@@ -78,6 +79,7 @@ std::string context_key(Partition partition, std::string_view storage_key);
 std::string due_prefix(Partition partition);
 std::string due_key(Partition partition, WallMs at, std::string_view storage_key);
 std::string orphans_prefix(Partition partition);
+std::string pins_prefix(Partition partition);
 std::string expiry_prefix(Partition partition);
 std::string expiry_key(Partition partition, WallMs at, std::string_view storage_key);
 struct Due {

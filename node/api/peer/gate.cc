@@ -28,13 +28,6 @@ bool configurations_differ(const PeerIdentity& hello, const Ring& ring) {
   return later.ok() && began_otherwise(*later, ring.digest());
 }
 
-std::string given_up_with_region(const std::string& node) {
-  return absl::StrCat("node \"", node,
-                      "\" was given up with its region, and its data is not merged. ",
-                      "Stop all nodes of that region, start them with empty data directories, ",
-                      "and add them: `kv cluster plan --add ", node, "=ADDRESS`");
-}
-
 }  // namespace
 
 PeerIdentity introduced(const PeerIdentity& self, const Ring& ring, std::uint64_t known) {
@@ -43,7 +36,9 @@ PeerIdentity introduced(const PeerIdentity& self, const Ring& ring, std::uint64_
   identity.ring_digest = now.digest();
   identity.version = now.version();
   identity.format = std::max(self.format, now.format());
-  if (known < now.version()) identity.topology = encode_topology(now.topology());
+  // After a recovery, the version does not say which side a node is on.
+  if (known < now.version() || !now.topology().recoveries.empty())
+    identity.topology = encode_topology(now.topology());
   return identity;
 }
 
@@ -75,16 +70,12 @@ std::string PeerGate::why_no_member(const std::string& node) const {
 // the topology, so a node that has only missed versions takes that and comes again.
 std::string PeerGate::why_of_other_generation(const PeerIdentity& hello, const Ring& ring) const {
   const Topology& own = ring.topology();
-  if (own.recoveries.empty()) return "";
-  const Member* const member = live_member(own, hello.node);
-  bool is_foreign =
-      member != nullptr && generation_of(hello.version) < generation_of(member->since);
-  if (const auto other = decode_topology(hello.topology); other.ok())
-    is_foreign |= !descends_from(*other, own) && !descends_from(own, *other);
-  if (!is_foreign) return "";
-  return absl::StrCat(hello.node, " has not followed ", self_.node, " when a region was given up. ",
-                      "If that lasts, stop ", hello.node,
-                      " and start it with an empty data directory");
+  if (own.recoveries.empty() && generation_of(hello.version) == 0) return "";
+  const Topology other = decode_topology(hello.topology).value_or(Topology{});
+  if (may_exchange(own, self_.node, other, hello.node)) return "";
+  return absl::StrCat(
+      hello.node, " and ", self_.node, " were on different sides when a region was given up. ",
+      "If that lasts, stop the node of that region and start it with an empty data directory");
 }
 
 absl::StatusOr<NodeIndex> PeerGate::check(const PeerIdentity& hello) const {

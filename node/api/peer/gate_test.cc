@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "node/ring/plan.h"
+#include "node/ring/recovery.h"
 #include "node/ring/testing/changes.h"
 
 namespace kv {
@@ -49,6 +50,29 @@ TEST(PeerGate, ConfigurationsAreStillComparedAfterTheVoteOnTheFormat) {
   EXPECT_TRUE(admits(first, voted));
   EXPECT_FALSE(admits(voted, other));
   EXPECT_FALSE(admits(other, voted));
+}
+
+TEST(PeerGate, TheSidesOfARecoveryStayApart) {
+  const Topology first =
+      Ring::make({{"n1", "", "eu"}, {"n2", "", "eu"}, {"n3", "", "us"}}, 8, 3)->topology();
+  const Topology eu = moved(*recovered(first, {"us"}, false, 0));
+  const Topology us = moved(*recovered(first, {"eu"}, true, 0));
+  const Topology again = changed(eu, {.adds = {{.id = "n3", .zone = "", .region = "us"}}});
+  // The peer has tried before, and so knows this node's version.
+  const auto admits = [](const char* self, const Topology& own, const char* peer,
+                         const Topology& of_peer) {
+    const Ring here(own);
+    const Ring there(of_peer);
+    const PeerGate gate(identity(self, here), here);
+    return gate.check(introduced(identity(peer, there), there, own.version)).ok();
+  };
+  EXPECT_TRUE(admits("n1", eu, "n2", first)) << "it has only missed the recovery";
+  EXPECT_TRUE(admits("n2", first, "n1", eu));
+  EXPECT_FALSE(admits("n1", eu, "n3", first));
+  EXPECT_FALSE(admits("n1", again, "n3", first));
+  EXPECT_FALSE(admits("n3", first, "n1", again));
+  EXPECT_FALSE(admits("n1", again, "n3", us));
+  EXPECT_TRUE(admits("n1", again, "n3", again));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "node/base/simulation.h"
 #include "node/core/testing/cluster.h"
 #include "node/messages/message_codec.h"
+#include "node/ring/recovery.h"
 #include "node/ring/topology_codec.h"
 
 namespace kv::sim {
@@ -146,8 +147,9 @@ void Cluster::heal_all() {
 
 bool Cluster::know_each_other(std::size_t a, std::size_t b) const {
   if (!options_.core.votes) return true;
-  return nodes_[a].shards.front().core->ring().is_member(index_of(b)) &&
-         nodes_[b].shards.front().core->ring().is_member(index_of(a));
+  return shown_by(a).is_member(index_of(b)) && shown_by(b).is_member(index_of(a)) &&
+         may_exchange(shown_by(a).topology(), ring_.node_id(index_of(a)), shown_by(b).topology(),
+                      ring_.node_id(index_of(b)));
 }
 
 // Who tries to connect is told of a later version, and tells of it: also where one does not let the other in.

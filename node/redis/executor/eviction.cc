@@ -136,7 +136,7 @@ bool CommandExecutor::may_evict_here(const Step& step, Partition partition,
   return election_.is_here(partition) && !is_pinned_elsewhere(database) &&
          may_write_here(step, partition) && !election_.must_wait(partition) &&
          !runner_.is_low_on_disk() &&
-         !lacks_earlier_decisions(step.now, replicas_.at(partition), database);
+         !lacks_earlier_decisions(step, replicas_.at(partition), database);
 }
 
 bool CommandExecutor::is_held(Partition partition, const std::string& database,

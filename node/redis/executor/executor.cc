@@ -200,7 +200,7 @@ void CommandExecutor::reject_deferred(Step& step, std::optional<NodeIndex> sende
 CommandExecutor::Wait CommandExecutor::why_wait(const Step& step, const Deferred& deferred) {
   const ClientCommand& command = deferred.task;
   const Replica& here = replicas_.at(command.partition);
-  if (deferred.task.needs_primary && (lacks_earlier_decisions(step.now, here, command.database) ||
+  if (deferred.task.needs_primary && (lacks_earlier_decisions(step, here, command.database) ||
                                       election_.must_wait(command.partition)))
     return Wait::kForPrimary;
   bool lacks = !here.clock().covers(command.after);
@@ -516,6 +516,7 @@ void CommandExecutor::expire(Step& step) {
   lanes_.sweep(now);
   std::erase_if(incomplete_, [now](const auto& each) { return each.second.until <= now; });
   expire_waits(step);
+  release_published(step, router_);
   report_missed(step, router_);
   expire_unconfirmed(step);
   answer_hand_over(step);

@@ -191,8 +191,8 @@ class CommandExecutor {
                                        bool may_be_far);
   bool may_find_primary_soon(Now now, const Task& task) const;
   RedisReply pin_unreachable(const Task& task) const;
-  bool lacks_earlier_decisions(Now now, const Replica& here, const std::string& database);
-  bool lacks_writes_before_pin(Now now, const Replica& here, const std::string& database);
+  bool lacks_earlier_decisions(const Step& step, const Replica& here, const std::string& database);
+  bool lacks_writes_before_pin(const Step& step, const Replica& here, const std::string& database);
   void finish_before_pin(Step& step, Task& task);
   void on_far_query_reply(Step& step, ClientReadReply reply);
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/redis/executor/executor.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 
@@ -72,11 +73,11 @@ RedisReply CommandExecutor::pin_unreachable(const Task& task) const {
 
 // Of a primary that the topology has replaced: by a pin, or because the partition moves. Old
 // replicas in other regions have decided for this one only if it had none.
-bool CommandExecutor::lacks_earlier_decisions(Now now, const Replica& here,
+bool CommandExecutor::lacks_earlier_decisions(const Step& step, const Replica& here,
                                               const std::string& database) {
   const Ring& ring = neighbours_.ring;
   if (!ring.has_regions()) return neighbours_.still_deciding(here).has_value();
-  if (lacks_writes_before_pin(now, here, database)) return true;
+  if (lacks_writes_before_pin(step, here, database)) return true;
   if (!neighbours_.still_deciding(here).has_value()) return false;
   const NearNodes near = ring.near(ring.sources(here.partition()), neighbours_.self);
   const std::uint64_t since = ring.move_of(here.partition())->since;
@@ -87,17 +88,23 @@ bool CommandExecutor::lacks_earlier_decisions(Now now, const Replica& here,
 }
 
 // Once it has begun it does not stop for a region that returns: what that wrote meanwhile is
-// concurrent anyway, and may take long to arrive.
-bool CommandExecutor::lacks_writes_before_pin(Now now, const Replica& here,
+// concurrent anyway, and may take long to arrive. So a restart must not forget that it has begun.
+bool CommandExecutor::lacks_writes_before_pin(const Step& step, const Replica& here,
                                               const std::string& database) {
   const Pin* const pin = pin_of(database);
   if (pin == nullptr) return false;
   if (KV_PLANTED(kPinBeginsEarly)) return false;
   std::uint64_t& begun = begun_pins_[{here.partition(), database}];
   if (begun == pin->since) return false;
-  for (const auto& [peer, known] : here.peers()) {
-    if (neighbours_.is_near(peer) || !known.is_fit || known.covered_since >= pin->since) continue;
-    if (neighbours_.is_up(peer) || election_.may_connect_soon(peer, now)) return true;
+  const std::string key = storage::pins_prefix(here.partition()) + database;
+  const std::string since = absl::StrCat(pin->since);
+  if (const auto stored = step.tx.view.get(storage::Family::kMeta, key);
+      !stored.ok() || *stored != since) {
+    for (const auto& [peer, known] : here.peers()) {
+      if (neighbours_.is_near(peer) || !known.is_fit || known.covered_since >= pin->since) continue;
+      if (neighbours_.is_up(peer) || election_.may_connect_soon(peer, step.now)) return true;
+    }
+    if (!runner_.is_low_on_disk()) step.tx.batch.put(storage::Family::kMeta, key, since);
   }
   begun = pin->since;
   return false;

@@ -8,14 +8,17 @@
 
 namespace kv {
 
-inline Topology changed(const Topology& now, const MemberChange& change) {
-  Topology next = committed(*planned(now, change), {}, 0).value();
+inline Topology moved(Topology next) {
   while (!next.moves.empty()) {
     std::set<std::uint16_t> ready;
     for (const Move& move : next.moves) ready.insert(move.partition);
     next = advanced(next, ready, 0);
   }
   return next;
+}
+
+inline Topology changed(const Topology& now, const MemberChange& change) {
+  return moved(committed(*planned(now, change), {}, 0).value());
 }
 
 }  // namespace kv

@@ -1,4 +1,4 @@
-#include "node/replication/pace.h"
+#include "node/base/pace.h"
 
 #include <algorithm>
 
@@ -29,6 +29,10 @@ void Pace::on_delivered(std::size_t bytes, std::int64_t round_trip_us, std::size
     gain = static_cast<double>(queueing_us_ - queued_us) / static_cast<double>(2 * round_trip_us);
   if (gain > 0 && 2 * under_way < window()) return;
   window_ = std::clamp(window_ + std::min(gain, 1.0) * static_cast<double>(bytes), least_, most_);
+}
+
+void Pace::on_lost(std::size_t bytes) {
+  window_ = std::max(window_ - static_cast<double>(bytes), least_);
 }
 
 }  // namespace kv

@@ -21,6 +21,7 @@ class Pace {
 
   // `under_way`: all bytes that were, these included. A window that is not used does not grow.
   void on_delivered(std::size_t bytes, std::int64_t round_trip_us, std::size_t under_way);
+  void on_lost(std::size_t bytes);
 
  private:
   double least_;
