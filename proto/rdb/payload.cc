@@ -287,16 +287,25 @@ Value read_value(Reader& reader, std::uint8_t format, std::uint64_t version, std
   return value;
 }
 
+std::optional<std::string_view> unsealed(std::string_view payload) {
+  if (payload.size() < kSealBytes) return std::nullopt;
+  Room none(0);
+  const std::size_t summed = payload.size() - 8;
+  if (Reader(payload.substr(summed), none).little(8) != checksum(payload.substr(0, summed)))
+    return std::nullopt;
+  return payload.substr(0, payload.size() - kSealBytes);
+}
+
 std::string read_payload(std::string_view payload, std::size_t most_bytes, Value& value) {
   constexpr char kBadSeal[] = "DUMP payload version or checksum are wrong";
   constexpr char kBadFormat[] = "Bad data format";
-  if (payload.size() < kSealBytes) return kBadSeal;
+  const std::optional<std::string_view> body = unsealed(payload);
+  if (!body.has_value()) return kBadSeal;
   Room room(most_bytes);
-  Reader seal(payload.substr(payload.size() - kSealBytes), room);
+  Reader seal(payload.substr(body->size()), room);
   // Later versions are welcome: a format keeps its number for as long as it stays the same.
   const std::uint64_t version = seal.little(2);
-  if (seal.little(8) != checksum(payload.substr(0, payload.size() - 8))) return kBadSeal;
-  Reader reader(payload.substr(0, payload.size() - kSealBytes), room);
+  Reader reader(*body, room);
   value = read_value(reader, reader.byte(), version);
   if (room.is_full()) return "the key is too large to be restored as a whole";
   if (reader.is_broken() || !reader.is_at_end()) return kBadFormat;
