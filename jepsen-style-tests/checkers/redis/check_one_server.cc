@@ -95,6 +95,20 @@ std::vector<Asked> asked_in(const KeyOperations& key, const std::vector<const Op
   return all;
 }
 
+std::string executing_region(const history::Setup& setup, const Operation& op) {
+  const auto pin = setup.pins.find(op.bucket);
+  return pin != setup.pins.end() ? pin->second : region_of(setup, op.node);
+}
+
+// The last digits of the stream ids that the regions of jepsen choose (docs/redis.md). They must not
+// change with a release.
+std::int64_t id_suffix_of(const std::string& region) {
+  const std::map<std::string, std::int64_t> suffixes{
+      {"eu", 858'735}, {"us", 462'397}, {"ap", 741'731}};
+  const auto found = suffixes.find(region);
+  return found == suffixes.end() ? 0 : found->second;
+}
+
 }  // namespace
 
 void check_one_server(const history::History& history, const std::vector<KeyOperations>& keys,
@@ -120,8 +134,11 @@ void check_one_server(const history::History& history, const std::vector<KeyOper
     for (const Excuse& excuse : excuses.at(region))
       if (excuse.to_us >= begin_us) end_us = std::min(end_us, excuse.from_us);
     if (end_us <= begin_us) continue;
-    const Search search = look_for_order(until(asked_in(key, flushes, begin_us), end_us),
-                                         clocks_off.between(begin_us, end_us) ? kClocksApartMs : 0);
+    std::vector<Asked> all = until(asked_in(key, flushes, begin_us), end_us);
+    const std::int64_t id_suffix = id_suffix_of(executing_region(history.setup, first));
+    for (Asked& asked : all) asked.id_suffix = id_suffix;
+    const Search search =
+        look_for_order(all, clocks_off.between(begin_us, end_us) ? kClocksApartMs : 0);
     ++(search.order == Order::kNotKnown ? not_judged : judged);
     if (search.order == Order::kNone) verdict.add(Demand::kOneServer, search.why_none);
   }

@@ -42,6 +42,7 @@ OneServer::Moment moment_of(const Asked& asked) {
 
 // Precondition: its answer is known.
 std::string execute(const Asked& asked, OneServer& server, std::int64_t clocks_apart_ms) {
+  server.set_id_suffix(asked.id_suffix);
   const auto run = [&](const OneServer::Args& args, const std::string& told) {
     return server.run(args, moment_of(asked), told, clocks_apart_ms + kRoundingMs);
   };
@@ -55,6 +56,7 @@ std::string execute(const Asked& asked, OneServer& server, std::int64_t clocks_a
 // What it may leave behind. None: it cannot have been given its answer.
 std::vector<OneServer> outcomes_of(const Asked& asked, OneServer server,
                                    std::int64_t clocks_apart_ms) {
+  server.set_id_suffix(asked.id_suffix);
   std::vector<OneServer> all;
   if (!asked.is_known || execute(asked, server, clocks_apart_ms) == asked.answer)
     all.push_back(std::move(server));

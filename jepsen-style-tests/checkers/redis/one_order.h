@@ -21,6 +21,7 @@ struct Asked {
   std::int64_t start_us = 0;
   std::int64_t end_us = 0;
   std::uint64_t connection = 0;  // 0: one of its own
+  std::int64_t id_suffix = 0;    // as in model::Keyspace
 };
 
 enum class Order : std::uint8_t { kFound, kNone, kNotKnown };  // the last: too many ways to try

@@ -35,6 +35,8 @@ class OneServer {
   // As `earlier` has it, unless there is such a key by now.
   void put_back(const std::string& key, const OneServer& earlier);
 
+  void set_id_suffix(std::int64_t suffix) { keys_.id_suffix = suffix; }
+
   // All that later answers depend on.
   std::string state() const;
 

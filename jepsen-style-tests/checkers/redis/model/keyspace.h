@@ -44,6 +44,8 @@ struct Unfit : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+constexpr std::int64_t kIdSuffixes = 1'000'000;
+
 struct Keyspace {
   // These throw Unfit where the key has another type.
   Value* find(const std::string& key, Type type);  // null: it is not there
@@ -58,6 +60,7 @@ struct Keyspace {
   void expire(const std::string& key, std::string_view option, const std::string& time, Moment now);
 
   std::map<std::string, Value> values;
+  std::int64_t id_suffix = 0;  // of the stream ids that the region chooses; 0: no regions
 };
 
 struct Call {

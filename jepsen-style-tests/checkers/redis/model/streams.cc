@@ -82,7 +82,10 @@ std::string add_entry(const Call& call) {
   const Words& args = call.args;
   if (args[2] == "NOMKSTREAM" && !call.keys.values.contains(args[1])) return kNil;
   Stream& stream = call.keys.make(args[1], Type::kStream).stream;
-  stream.entries[++stream.last] = args.back();
+  ++stream.last;
+  if (const std::int64_t suffix = call.keys.id_suffix; suffix != 0)
+    stream.last += (suffix + kIdSuffixes - stream.last % kIdSuffixes) % kIdSuffixes;
+  stream.entries[stream.last] = args.back();
   trim(stream, args);
   return id_of(stream.last);
 }
