@@ -119,6 +119,22 @@ TEST_F(TwoRegions, ABitmapThatBothHaveCreatedKeepsTheChangesOfBoth) {
   for (Database* db : {&eu_, &us_}) EXPECT_EQ(db->run("BITCOUNT k"), "7");
 }
 
+TEST_F(TwoRegions, AMemberThatIsAddedAgainOutlivesAConcurrentRemoval) {
+  at(eu_, "SADD s a b");
+  at(eu_, "ZADD z 1 a 2 b");
+  exchange();
+  at(us_, "SREM s a b");
+  at(us_, "ZREM z a b");
+  EXPECT_EQ(at(eu_, "SADD s a"), "0");
+  EXPECT_EQ(at(eu_, "ZADD z CH 1 a"), "0");
+  EXPECT_EQ(at(eu_, "SCARD s"), "2");
+  exchange();
+  for (Database* db : {&eu_, &us_}) {
+    EXPECT_EQ(db->run("SCARD s"), "1");
+    EXPECT_EQ(db->run("ZRANGE z 0 -1 WITHSCORES"), R"(["a" "1"])");
+  }
+}
+
 TEST_F(TwoRegions, TheScoresOfALargeDeletedKeyDoNotReturn) {
   for (int i = 0; i < 40; ++i) at(us_, "ZINCRBY z 100 m" + std::to_string(i));
   exchange();

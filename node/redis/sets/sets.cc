@@ -14,9 +14,10 @@ RedisReply sadd(Call& call) {
   const bool is_new = call.key.type() == Type::kNone;
   std::int64_t added = 0;
   for (const std::string& member : members_in(call.args)) {
-    if (!is_new && call.key.has_member(member)) continue;
-    call.key.add_member(member);
-    ++added;
+    const bool is_added = is_new || !call.key.has_member(member);
+    // Another region may have removed it already, and that must not undo this command.
+    if (is_added || call.key.region() != 0) call.key.add_member(member);
+    if (is_added) ++added;
   }
   return RedisReply::of(added);
 }

@@ -330,8 +330,9 @@ RedisReply zadd(Call& call) {
       continue;
     }
     if (words.adds) return add_to(call.key, member, before.value_or(0), given);
+    // Another region may have changed it already, and that must not undo this command.
+    if (before != score || call.key.region() != 0) call.key.set(place, from_score(score));
     if (before == score) continue;
-    call.key.set(place, from_score(score));
     if (at + 2 < args.size()) changed[member] = score;
     before.has_value() ? ++moved : ++added;
   }
