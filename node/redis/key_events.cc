@@ -58,7 +58,6 @@ std::vector<std::string> names(const Args& args, const Args& whole, const RedisR
   if (name.empty() || (adds_only && reply.kind == RedisReply::Kind::kNumber && reply.number == 0))
     return {};
   if (name == "rename_from" || name == kEvicted) return {name};
-  if (args.front() == "SADD" && reply.number == 0) return {};  // it only renewed members
   if (name == "hexpire") {
     std::vector<std::string> events = field_events(args, reply);
     if (!is_there) events.emplace_back(kDeleted);

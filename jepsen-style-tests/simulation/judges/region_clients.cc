@@ -298,6 +298,8 @@ void RegionClients::note_answer(const UnderWay& sent, const ClientCommandReply& 
   command.is_answered = true;
   if (reply.wrote.counter == 0) command.effects.clear();
   if (outcome_of(reply.reply) == kv::Outcome::kNotApplied) return;
+  if (reply.wrote.counter == 0 && !reply.reply.is_error() && sent.request.args.front() == "SADD")
+    violate_(Check::kMergeTable, absl::StrCat(command.words, " would not outlive a far removal"));
   command.writer = reply.wrote.actor.id;
   command.last_write = reply.wrote.counter;
   executed_at_[sent.command] = reply.at.value;
