@@ -264,6 +264,8 @@ TEST(Keys, ATimeOfAnEarlierVersionCountsForWhateverThereIs) {
     db.set_wall(1'005'000);
     EXPECT_EQ(db.run("EXISTS k"), "0") << value;
     db.keep_up();
+    db.set_wall(db.wall().ms + 1);  // the reset of a sum outlasts its millisecond
+    db.keep_up();
     EXPECT_EQ(db.stored_objects(), 1U) << value;
   }
 }
@@ -573,6 +575,7 @@ class StaleTime : public Concurrent, public testing::WithParamInterface<StaleWri
   void expect_nothing_left_after_its_end() {
     both("PEXPIRE k 10");
     redis::live_on(a_, b_, 40'000, 16);
+    redis::live_on(a_, b_, 1);  // the reset of a sum outlasts its millisecond
     EXPECT_EQ(a_.stored_objects() + b_.stored_objects(), 0U);
   }
 };

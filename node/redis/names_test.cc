@@ -26,6 +26,7 @@ TEST(Names, AFieldMayBeAsLongAsAValue) {
     EXPECT_EQ(say(db.run(Args{"HGETALL", "h"})), '[' + quoted(name) + " \"5\"]");
     EXPECT_EQ(say(db.run(Args{"HSCAN", "h", "0"})), "[\"0\" [" + quoted(name) + " \"5\"]]");
     EXPECT_EQ(say(db.run(Args{"HDEL", "h", name})), "1");
+    db.set_wall(db.wall().ms + 1);  // the reset of a sum outlasts its millisecond
     db.keep_up();
     EXPECT_EQ(db.stored_objects(), 0U) << size;
   }
@@ -44,6 +45,7 @@ TEST(Names, AMemberOfASortedSetMayBeAsLongAsAValue) {
     EXPECT_EQ(say(db.run(Args{"ZADD", "z", "1", name})), "1");
     EXPECT_EQ(say(db.run(Args{"ZPOPMIN", "z"})), '[' + quoted(name) + " \"1\"]");
     EXPECT_EQ(say(db.run(Args{"ZPOPMIN", "z"})), "[\"other\" \"2\"]");
+    db.set_wall(db.wall().ms + 1);  // the reset of a sum outlasts its millisecond
     db.keep_up();
     EXPECT_EQ(db.stored_objects(), 0U) << size;
   }

@@ -70,6 +70,8 @@ TEST(Times, WhatWasAddedExpiresWithTheValue) {
     if (db.run("EXISTS k") == "1") db.run("INCR k");
     db.set_wall(db.wall().ms + 5000);
     db.keep_up();
+    db.set_wall(db.wall().ms + 1);  // the reset of a sum outlasts its millisecond
+    db.keep_up();
     EXPECT_EQ(db.stored_objects(), 0U) << set;
   }
 }
