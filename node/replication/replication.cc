@@ -73,7 +73,11 @@ void Replication::follow(Step& step, const std::vector<bool>& up) {
     }
   }
   catalog_ = ring_.catalog();
+  const bool had_regions = !regions_.empty();
   follow_regions();
+  // A peer that was far until now may have pushes whose time has long passed.
+  for (auto& [node, peer] : peers_)
+    if (had_regions && peer.far == nullptr) peer.outbound.give_up_overdue(step.now.mono);
   note_distant(step.now.mono);
 }
 

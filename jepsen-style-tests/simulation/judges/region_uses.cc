@@ -100,6 +100,17 @@ Request rewrite(const redis::Args& change) {
           }};
 }
 
+Request change_text(const Turn& turn) {
+  const std::int64_t code = 'a' + turn.number % 26;
+  const std::string letter(1, static_cast<char>(code));
+  const std::array<redis::Args, 4> changes{
+      {{"APPEND", "text", letter},
+       {"SETRANGE", "text", "0", letter},
+       {"SETBIT", "text", "7", absl::StrCat(code % 2)},
+       {"BITFIELD", "text", "SET", "u8", "0", absl::StrCat(code)}}};
+  return rewrite(changes.at(turn.rng.below(changes.size())));
+}
+
 Request change_bitmap(const Turn& turn) {
   const std::size_t segment = turn.rng.below(kBitmapSegments);
   const std::string mark = absl::StrCat(absl::Dec(turn.number, absl::kZeroPad8));
@@ -115,6 +126,7 @@ Request change_cached(const Turn& turn) {
   if (choice == 1)
     return {{"SET", "cached", value, "PX", absl::StrCat(ttl_ms)},
             {{Effect::kSet, "cached", "", value, ttl_ms}}};
+  if (choice == 4 && turn.rng.below(3) == 0) return deletion("cached", turn);
   if (choice > 3) return read_of(Use::kCached);
   return {{"PEXPIRE", "cached", absl::StrCat(ttl_ms)},
           {{Effect::kRenew, "cached", "", {}, ttl_ms}}};
@@ -210,7 +222,7 @@ Request write_of(Use use, const Turn& turn) {
     case Use::kFloat:
       return rewrite({"INCRBYFLOAT", "float", absl::StrCat(turn.number, ".5")});
     case Use::kText:
-      return rewrite({"APPEND", "text", std::string(1, static_cast<char>('a' + turn.number % 26))});
+      return change_text(turn);
     case Use::kBitmap:
       return change_bitmap(turn);
     case Use::kVisitors:

@@ -22,7 +22,7 @@ enum class Use : std::uint8_t {
   kList,
   kFlush,  // goes only with those before it
   kFloat,
-  kText,      // APPEND to a short string
+  kText,      // changes inside a short string
   kBitmap,    // SETRANGE in a large one
   kVisitors,  // a HyperLogLog
   kCached,    // a string with TTLs
