@@ -298,7 +298,7 @@ void RegionClients::note_answer(const UnderWay& sent, const ClientCommandReply& 
   command.is_answered = true;
   if (reply.wrote.counter == 0) command.effects.clear();
   if (outcome_of(reply.reply) == kv::Outcome::kNotApplied) return;
-  if (reply.wrote.counter == 0 && !reply.reply.is_error() && sent.request.args.front() == "SADD")
+  if (reply.wrote.counter == 0 && !reply.reply.is_error() && command.words.starts_with("SADD "))
     violate_(Check::kMergeTable, absl::StrCat(command.words, " would not outlive a far removal"));
   command.writer = reply.wrote.actor.id;
   command.last_write = reply.wrote.counter;
