@@ -1,5 +1,6 @@
 """Fills a source, writes to it, and compares both sides by ordinary reads: without DUMP, and without kv."""
 
+import os
 import random
 import threading
 import time
@@ -157,7 +158,8 @@ def expect_equal(source, cluster):
             for key, theirs, ours in zip(keys, *(page.split(b"\n") for page in pages)):
                 seen.add(key)
                 if theirs != ours:
-                    differences.append(f"db {db} {key}\n  source {theirs[-600:]}\n  Dunlin {ours[-600:]}")
+                    at = max(len(os.path.commonprefix([theirs, ours])) - 100, 0)
+                    differences.append(f"db {db} {key}\n  source {theirs[at:][:200]}\n  Dunlin {ours[at:][:200]}")
         if (count := cluster("DBSIZE", db=db)) != len(seen):
             differences.append(f"db {db}: {count} keys instead of {len(seen)}")
         total += len(seen)

@@ -117,6 +117,17 @@ def late_renewals(lab, kind):
 
 
 @test("redis7")
+def rounded_scores(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("ZADD z 0 first")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    for i in range(20):
+        source.transaction(f"ZADD z {i / 7} incr {i / 7} a{i} {i / 7} b{i}" + f"; ZINCRBY z 3 a{i}; ZADD z XX INCR 3 b{i}" * 5)
+    tool.signal().ends(0)
+    expect_equal(source, cluster)
+
+
+@test("redis7")
 def breaks(lab, kind):
     """The tool dies during the snapshot, the source drops it, and a node dies. One database is sharded."""
     source, cluster = Source(lab, kind, "--repl-diskless-sync", "no"), Cluster(lab, 3)

@@ -1,5 +1,6 @@
 #include "client/cli/commands/migrate/changes.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 #include <set>
@@ -19,6 +20,25 @@ std::size_t after_option(const Words& words, std::size_t from, const char* optio
 bool overwrites(const Words& words) {
   if (words[0] != "SET") return words[0] == "SETEX" || words[0] == "PSETEX";
   return words.size() == 3 || (words.size() == 5 && absl::EqualsIgnoreCase(words[3], "PXAT"));
+}
+
+bool adds_to_score(const Words& words) {
+  static const auto kOptions = name_set("CH GT LT NX XX");
+  if (words[0] != "ZADD") return words[0] == "ZINCRBY";
+  for (std::size_t i = 2; i < words.size(); ++i)
+    if (const std::string word = absl::AsciiStrToUpper(words[i]); !kOptions.contains(word))
+      return word == "INCR";
+  return false;
+}
+
+// Dunlin sums whole increments apart from the score, so that regions can merge them, and rounds once.
+// Redis rounds after each, as the reply of Dunlin does.
+Words with_rounding(Words words) {
+  words.insert(words.begin(), {"EVAL",
+                               "local score = redis.call(unpack(ARGV)) "
+                               "return score and redis.call('ZADD', KEYS[1], score, ARGV[#ARGV])",
+                               "1", words[1]});
+  return words;
 }
 
 Words fields_that_matter(const Words& words) {
@@ -62,11 +82,9 @@ std::vector<Change> changes_of(std::uint64_t database, const Words& command) {
   using Kind = Change::Kind;
   static const auto kOfOneKey = name_set(
       "APPEND BITFIELD DECR DECRBY EXPIRE EXPIREAT GEOADD GETSET HGETDEL HINCRBY HMSET HPEXPIREAT "
-      "HSET HSETEX HSETNX INCR INCRBY "
-      "LINSERT LPOP LPUSH LPUSHX LREM LSET LTRIM PERSIST PEXPIRE PEXPIREAT PFADD RPOP RPUSH RPUSHX "
-      "SADD SET SETBIT SETNX SETRANGE SREM "
-      "XACK XADD XCLAIM XDEL XSETID XTRIM ZADD ZINCRBY ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYLEX "
-      "ZREMRANGEBYRANK ZREMRANGEBYSCORE");
+      "HSET HSETEX HSETNX INCR INCRBY LINSERT LPOP LPUSH LPUSHX LREM LSET LTRIM PERSIST PEXPIRE "
+      "PEXPIREAT PFADD RPOP RPUSH RPUSHX SADD SET SETBIT SETNX SETRANGE SREM XACK XADD XCLAIM XDEL "
+      "XSETID XTRIM ZADD ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE");
   const std::size_t size = command.size();
   if (size < 2) return {};
   const std::string& name = command[0];
@@ -76,6 +94,8 @@ std::vector<Change> changes_of(std::uint64_t database, const Words& command) {
   };
   if (overwrites(command)) {
     add(Kind::kOverwrite, 1, command);
+  } else if (adds_to_score(command)) {
+    add(Kind::kModify, 1, with_rounding(command));
   } else if (kOfOneKey.contains(name)) {
     add(Kind::kModify, 1, command).fields = fields_that_matter(command);
   } else if (name == "HDEL") {
