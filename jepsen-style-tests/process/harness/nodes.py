@@ -45,6 +45,7 @@ class Nodes:
     def __enter__(self):
         try:
             self.start(*self.ids)
+            eventually(lambda: all(map(self.has_voted, self.ids)), "the vote on the disk format")
         except BaseException:
             self.__exit__()
             raise
@@ -71,6 +72,9 @@ class Nodes:
             process.kill()
             process.wait()
         self.await_views()
+
+    def has_voted(self, node):
+        return json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] > 1
 
     def await_views(self):
         """Until each running node sees the other running ones, and no more."""

@@ -114,8 +114,7 @@ void Tracking::note_link_change() {
 }
 
 void Tracking::note_topology(bool holds_all) {
-  holds_all_ = holds_all;
-  note_lost_events();
+  if (!holds_all_.exchange(holds_all) || !holds_all) note_lost_events();
 }
 
 redis::key_events::Wanted Tracking::needed_events() const {
