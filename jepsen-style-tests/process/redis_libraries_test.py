@@ -77,11 +77,15 @@ class Libraries(unittest.TestCase):
 
     def test_replicated(self):
         self.start_nodes("replicated")
-        self.check_failover([*SENTINEL_CLIENTS, "node client.js glide"])
+        # Outside cluster mode it looks for the master only when it connects.
+        self.check_writes(self.launch_clients(["node client.js glide"]), "before")
+        self.check_failover(SENTINEL_CLIENTS)
 
     def test_cluster(self):
         self.start_nodes("cluster")
-        self.check_failover(["/usr/bin/python3 client.py cluster", *(f"node client.js {name}-cluster" for name in ("ioredis", "node-redis", "glide"))])
+        # Version 4.3 fails in itself ("cannot pickle") when it has lost a node.
+        self.check_writes(self.launch_clients(["/usr/bin/python3 client.py cluster"]), "before")
+        self.check_failover([f"node client.js {name}-cluster" for name in ("ioredis", "node-redis", "glide")])
 
     @unittest.skipUnless(HAS_NODEJS, "needs Node.js")
     def test_caching_shard_channels_and_workers(self):
