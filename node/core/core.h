@@ -169,6 +169,8 @@ class Core {
   // Whether, without this node, enough replicas of the partition for that level can be reached that
   // have all this.
   bool is_backed(const HeldClock& held, Level level) const;
+
+  std::uint64_t expired_keys() const { return news_.expired_keys; }
   // NOT_FOUND: no replica of the partition is here.
   absl::StatusOr<Object> object(Partition partition, const std::string& key) const;
 

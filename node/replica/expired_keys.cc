@@ -288,6 +288,7 @@ absl::Status Replica::delete_key(Transaction& tx, HlcClock& hlc, const Expiring&
   absl::Status status = is_of_string ? delete_leaf(storage::kStringField) : absl::OkStatus();
   if (status.ok() && !in_leaf.empty())
     status = write(tx, hlc, {.key = expiry, .token = Token{in_leaf, {}}}).status();
+  if (status.ok() && news_ != nullptr) ++news_->expired_keys;
   return status.ok() && is_of_string ? delete_leaf(storage::kTimedField) : status;
 }
 

@@ -119,6 +119,7 @@ struct ReplicaNews {
   };
   bool wants_expired = false;
   std::vector<Expired> expired;
+  std::uint64_t expired_keys = 0;  // that upkeep has deleted, ever
 
   // Strict keys whose time is over. No replica drops one by itself: a majority has to delete it.
   struct ToExpire {

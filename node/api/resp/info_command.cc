@@ -113,6 +113,9 @@ void add_stats(InfoText& text, const RedisAccess& access) {
   text.add("total_net_output_bytes", access.bytes_out.load());
   text.add("rejected_connections", access.rejected_clients.load());
   text.add("total_error_replies", access.errors.count());
+  std::uint64_t expired = 0;
+  for (const auto& shard : access.nodes.shards.all()) expired += shard->expired_keys();
+  text.add("expired_keys", expired);
   text.add("keyspace_hits", access.counts.hits());
   text.add("keyspace_misses", access.counts.misses());
   text.add("pubsub_channels", access.pubsub.count(PubSub::kChannel));

@@ -237,6 +237,7 @@ struct Shard::Impl {
   std::optional<Instant> scripts_until ABSL_GUARDED_BY(mutex);  // the core may hold one till then
 
   std::atomic<std::uint64_t> catalog_changes{0};
+  std::atomic<std::uint64_t> expired_keys{0};
   std::atomic<Instant> busy_since{kNever};  // with this group or script
   std::atomic<std::size_t> index_bytes{0};
   std::atomic<Instant> shrink_from{Instant{}};
@@ -529,6 +530,7 @@ void Shard::Impl::execute(Effects& effects) {
     }
     if (!committed.ok()) die(committed);
     if (changes_catalog(effects.batch)) ++catalog_changes;
+    expired_keys.store(core->expired_keys(), std::memory_order_relaxed);
     options.on_commit();
     options.on_stored(effects.batch);
   }
@@ -765,6 +767,7 @@ void Shard::look(std::function<void(const Core&)> callback) {
 }
 
 std::uint64_t Shard::catalog_changes() const { return impl_->catalog_changes; }
+std::uint64_t Shard::expired_keys() const { return impl_->expired_keys; }
 
 bool Shard::is_hung(Instant now) const {
   return impl_->busy_since.load(std::memory_order_relaxed) <= after_ms(now, -kHungMs);

@@ -125,6 +125,7 @@ class Shard {
 
   // How often a commit has changed the catalog, if this shard has it. It counts before anybody hears of the commit.
   std::uint64_t catalog_changes() const;
+  std::uint64_t expired_keys() const;  // of Redis databases, that this shard has deleted
 
   // Whether it has finished neither a group nor a script for kHungMs, as when its disk hangs.
   bool is_hung(Instant now) const;
