@@ -53,6 +53,30 @@ class Tools(unittest.TestCase):
         self.assertEqual((stats["keyspace_hits"], stats["keyspace_misses"]), (3, 4))
         self.assertEqual(len({self.nodes.redis(node).info("server")["run_id"] for node in self.nodes.ids}), 3)
 
+    def test_expired_keys_are_counted(self):
+        for number in range(20):
+            self.nodes.redis("n1").set(f"short:{number}", 1, px=1)
+        eventually(lambda: sum(self.nodes.redis(node).info("stats")["expired_keys"] for node in self.nodes.ids) >= 20, "20 expired keys")
+
+    def test_an_error_inside_a_transaction_is_counted(self):
+        wire = self.wire("n2")
+        for command in ("CONFIG RESETSTAT", "MULTI", "SET word a", "LPUSH word a", "EXEC"):
+            wire(command)
+        info = self.nodes.redis("n2").info("all")
+        self.assertEqual((info["cmdstat_exec"]["failed_calls"], info["errorstat_WRONGTYPE"]), (1, {"count": 1}))
+
+    def test_cluster_clients_learn_where_to_publish(self):
+        publish, spublish = self.wire()("COMMAND INFO PUBLISH SPUBLISH")
+        self.assertIn("pubsub", publish[2])
+        self.assertEqual(spublish[3:6], [1, 1, 1])
+
+    def test_many_lists_of_clients_at_once_are_all_answered(self):
+        wires = [self.wire() for _ in range(20)]
+        for wire in wires:
+            wire.send("CLIENT LIST")
+        for wire in wires:
+            self.assertIn("node=n1", wire.read())
+
     def test_clients_of_all_nodes_are_listed_and_one_is_killed_by_its_id(self):
         workers = {node: self.wire(node) for node in self.nodes.ids}
         for worker in workers.values():

@@ -92,6 +92,22 @@ class OneRegion(Case):
         cache("CLIENT CACHING NO"), cache("GET j1"), cache("GET j2")
         self.assertEqual(self.invalidated(cache, "j1", "j2"), ["j2"])
 
+    def test_opting_out_ends_with_its_transaction_or_a_rejected_command(self):
+        cache = self.tracker("n1", "OPTOUT")
+        for command in ("MULTI", "CLIENT CACHING NO", "EXEC", "GET k1", "CLIENT CACHING NO", "UNKNOWN", "GET k2"):
+            cache(command)
+        self.assertEqual(self.invalidated(cache, "k1", "k2"), ["k1", "k2"])
+
+    def test_it_does_not_begin_inside_a_transaction(self):
+        cache = self.wire("n1")
+        cache("MULTI"), cache("CLIENT TRACKING ON"), cache("GET k")
+        self.assertIsInstance(cache("EXEC")[0], Error)
+
+    def test_the_write_of_an_own_script_is_told_before_its_reply(self):
+        cache = self.tracker("n2")
+        cache("GET scripted"), cache("EVAL", "redis.call('set',KEYS[1],1)", 1, "scripted")
+        self.assertIn(["invalidate", ["scripted"]], cache.pushes)
+
     def test_broadcasts_go_by_prefix(self):
         cache = self.tracker("n2", "BCAST PREFIX cart: PREFIX last:" + self.id())
         self.assertEqual(self.invalidated(cache, "cart:1", "car", "cars", "cart:2", reads_last=False), ["cart:1", "cart:2"])

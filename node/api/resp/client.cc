@@ -121,9 +121,12 @@ void RedisClient::execute(Args args, Instant now, Done done) {
   const redis::Command* row = redis::find_command(name);
   const auto refuse = [&](RedisReply error) {
     is_queue_broken_ |= queued_.has_value();
+    if (tracking_.has_value()) tracking_->has_opted = false;
     done(std::move(error));
   };
   if (RedisReply error = check_known(name); !error.is_null()) return refuse(std::move(error));
+  if (queued_.has_value() && (name == "SAVE" || name == "SHUTDOWN"))
+    return refuse(RedisReply::error("ERR Command not allowed inside a transaction"));
   if (row == nullptr) return refuse(unknown_command(args));
   if (!access_.monitors.is_empty()) show_to_monitors(args);
   args[0] = name;
@@ -147,6 +150,7 @@ void RedisClient::execute(Args args, Instant now, Done done) {
   }
   if (RedisReply error = check_rate(args); error.is_error()) {
     charge_transaction();
+    if (tracking_.has_value()) tracking_->has_opted = false;
     return done(std::move(error));
   }
   if (tracking_.has_value()) track(args);

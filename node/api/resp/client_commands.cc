@@ -1,5 +1,6 @@
 // CLIENT: what clients say of themselves, and ask about each other.
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -71,6 +72,7 @@ constexpr char kKillClients[] = "kill";
 constexpr std::chrono::milliseconds kAnswerWithin{1000};
 constexpr std::size_t kMostQuestionBytes = 64 << 10;
 constexpr std::size_t kMostAnswerBytes = 4 << 20;
+constexpr std::size_t kMostOpenQuestions = 2;
 
 void ask_about_clients(RedisAccess& access, const char* topic, const ClientFilter& filter,
                        const NodeQuestions::Done& done) {
@@ -79,7 +81,7 @@ void ask_about_clients(RedisAccess& access, const char* topic, const ClientFilte
   std::string question;
   encode_resp(RedisReply::texts(RedisReply::Kind::kArray, std::move(words)), 2, question);
   if (question.size() > kMostQuestionBytes) return done({});
-  access.subscribers.questions().ask(topic, question, kAnswerWithin, done);
+  access.subscribers.questions().ask(topic, question, kAnswerWithin, done, kMostOpenQuestions);
 }
 
 RedisClientList::Clients clients_meant_by(const RedisAccess& access, std::string_view question) {
@@ -220,8 +222,13 @@ bool RedisClient::put_off(const Args& args, const Done& done) {
   if (!access_.client_list.is_paused()) return false;
   Args command = args;
   command[0] = absl::AsciiStrToUpper(args[0]);
+  const auto is_subcommand = [&](const char* word) { return redis::is_word(command[1], word); };
+  const bool writes =
+      redis::has_flag(command, redis::kWrite) ||
+      (command[0] == "FUNCTION" && command.size() > 1 &&
+       std::ranges::any_of(std::array{"LOAD", "DELETE", "FLUSH", "RESTORE"}, is_subcommand));
   if (command[0] == "CLIENT" || is_ended_ || access_.is_stopping ||
-      (access_.client_list.pauses_only_writes() && !redis::has_flag(command, redis::kWrite)))
+      (access_.client_list.pauses_only_writes() && !writes))
     return false;
   is_put_off_ = true;
   constexpr std::chrono::milliseconds kLookAgain{5};

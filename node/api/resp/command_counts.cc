@@ -46,6 +46,8 @@ CommandCounts::Sample CommandCounts::sample(const redis::Command& command, std::
     sample.has_failed = !sample.is_rejected;
     return sample;
   }
+  sample.has_failed = !reply.items.empty() && command.name == "EXEC" &&
+                      std::ranges::any_of(reply.items, &RedisReply::is_error);
   if (!command.has(redis::kRead) ||
       (reply.kind == RedisReply::Kind::kStatus && reply.text == "QUEUED"))
     return sample;

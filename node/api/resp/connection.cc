@@ -351,6 +351,8 @@ bool RedisConnection::is_last() const { return client_->is_over() || lost_ != kN
 void RedisConnection::answered(std::size_t command, const RedisReply& reply) {
   --access_.under_way;
   if (reply.is_error()) access_.errors.add(reply.text);
+  for (const RedisReply& item : reply.items)  // of EXEC
+    if (item.is_error()) access_.errors.add(item.text);
   if (reply.is_error() && failure_of(reply) == RedisFailure::kLost) {
     std::size_t first = lost_;
     while (command < first && !lost_.compare_exchange_weak(first, command)) {

@@ -26,10 +26,17 @@ RedisReply keys_of_command(RedisClient::Args args) {
 RedisReply describe_command(std::string_view name) {
   const redis::Command* command = redis::find_command(name);
   if (command == nullptr) return {};
-  const redis::KeyPositions& keys = command->keys;
+  redis::KeyPositions keys = command->keys;
+  // Cluster clients route by a shard channel as by a key.
+  if (name == "SPUBLISH" || name == "SSUBSCRIBE" || name == "SUNSUBSCRIBE") {
+    keys.first = keys.step = 1;
+    keys.last = name == "SPUBLISH" ? 1 : -1;
+  }
   const auto number = [](int n) { return RedisReply::of(std::int64_t{n}); };
   std::vector<RedisReply> flags{
       {Kind::kStatus, command->has(redis::kWrite) ? "write" : "readonly"}};
+  if (name.ends_with("PUBLISH") || name.ends_with("SUBSCRIBE"))
+    flags.push_back({Kind::kStatus, "pubsub"});
   if (keys.movable != redis::KeyPositions::Movable::kNone)
     flags.push_back({Kind::kStatus, "movablekeys"});
   return RedisReply::list(Kind::kArray,

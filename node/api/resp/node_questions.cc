@@ -1,5 +1,6 @@
 #include "node/api/resp/node_questions.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -21,10 +22,19 @@ void NodeQuestions::start(Tell tell, After after) {
 }
 
 void NodeQuestions::ask(const std::string& topic, const std::string& question,
-                        std::chrono::milliseconds patience, Done done) {
+                        std::chrono::milliseconds patience, Done done, std::size_t most_open) {
+  constexpr std::chrono::milliseconds kLookAgain{10};
   std::string id;
   {
-    const MutexLock lock(mutex_);
+    MutexLock lock(mutex_);
+    const auto is_of_topic = [end = ":" + topic](const auto& open) {
+      return open.first.ends_with(end);
+    };
+    if (open_.size() >= most_open &&
+        std::cmp_greater_equal(std::ranges::count_if(open_, is_of_topic), most_open)) {
+      lock.unlock();
+      return after_(kLookAgain, [=, this] { ask(topic, question, patience, done, most_open); });
+    }
     id = absl::StrCat(node_, "-", ++last_, ":", topic);
     open_.emplace(id, Question{std::move(done)});
   }

@@ -29,9 +29,9 @@ class NodeQuestions {
   void answer(const std::string& topic, Answer answer) { topics_[topic] = std::move(answer); }
 
   // With the answers that come in time. Older nodes take every question for a channel's name, and
-  // answer with the number of its subscribers.
+  // answer with the number of its subscribers. Waits while the topic has `most_open` questions.
   void ask(const std::string& topic, const std::string& question,
-           std::chrono::milliseconds patience, Done done);
+           std::chrono::milliseconds patience, Done done, std::size_t most_open = SIZE_MAX);
   void hear(const std::string& text);
 
   static std::size_t sum_of(const Answers& numbers);

@@ -17,7 +17,7 @@ Task<RecentCounts::Counts> RecentCounts::get() {
 }
 
 void RecentCounts::ask(Done done) {
-  constexpr std::chrono::milliseconds kLongestWait{100};
+  constexpr std::int64_t kOutdatedMs = 120'000;
   const Instant now = monotonic_now();
   MutexLock lock(mutex_);
   if (waiting_.empty() && (is_counting_ || now < rests_until_)) {
@@ -28,9 +28,10 @@ void RecentCounts::ask(Done done) {
   waiting_.push_back(std::move(done));
   if (waiting_.size() > 1) return;
   is_counting_ = true;
+  const bool is_outdated = begun_.us == 0 || after_ms(begun_, kOutdatedMs) < now;
   begun_ = now;
   lock.unlock();
-  after_(kLongestWait, [this, now] { answer_waiting(now); });
+  after_(std::chrono::milliseconds(is_outdated ? 1000 : 100), [this, now] { answer_waiting(now); });
   count_([this, now](Counts counts) { finish(now, std::move(counts)); });
 }
 

@@ -17,6 +17,7 @@ constexpr std::size_t kBytesInSlowLog = 128;
 bool may_be_password(const redis::Args& args, std::size_t at) {
   if (redis::is_word(args[0], "AUTH")) return at > 0;
   if (redis::is_word(args[0], "CONFIG")) return at > 2 && at % 2 == 1;
+  if (redis::is_word(args[0], "SENTINEL")) return at > 2;
   return at > 1 && (redis::is_word(args[0], "HELLO") || redis::is_word(args[0], "ACL"));
 }
 

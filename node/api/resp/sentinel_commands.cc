@@ -76,7 +76,8 @@ void RedisClient::sentinel(const Args& args, const Done& done) {
         args, {"GET-MASTER-ADDR-BY-NAME", "MASTER", "MASTERS", "MYID", "REPLICAS", "SENTINELS"}));
   const std::string name = args.size() == 3 ? args[2] : Primaries::kUsualName;
   primaries.note_name(name);
-  primaries.find(calls_, database_, [=, &primaries](const Primaries::Node& primary) {
+  const int database = access_.mode == RedisMode::kStandalone ? database_ : 0;  // as ROLE does
+  primaries.find(calls_, database, [=, &primaries](const Primaries::Node& primary) {
     if (primary.host.empty()) return done(is_address ? RedisReply{} : array_reply());
     if (is_address) return done(array_reply(primary.host, absl::StrCat(primary.port)));
     if (is_one) return done(described_master(primaries, name, primary));

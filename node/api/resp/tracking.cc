@@ -13,6 +13,11 @@ namespace {
 // For each client that has cached it.
 std::size_t bytes_of_tracked(const Tracking::Key& key) { return key.second.size() + 224; }
 
+bool has_prefix_in(const std::set<std::string>& prefixes, const Tracking::Key& key) {
+  auto prefix = prefixes.upper_bound(key.second);
+  return prefix != prefixes.begin() && key.second.starts_with(*--prefix);
+}
+
 }  // namespace
 
 void Tracking::start(std::uint64_t client, const std::set<std::string>& prefixes,
@@ -53,6 +58,12 @@ void Tracking::begin_read(std::uint64_t client, const Key& key) {
   if (!clients.insert(&known).second) return;
   known.cached.insert(&stored);
   for (bytes_ += bytes_of_tracked(key); bytes_ > limit_;) {
+    // A client with more than its share makes room itself.
+    if (known.cached.size() * clients_.size() > readers_.size()) {
+      const auto own = known.cached.upper_bound(&stored);
+      invalidate(readers_.find(**(own == known.cached.end() ? known.cached.begin() : own)));
+      continue;
+    }
     const auto next = readers_.upper_bound(key);
     invalidate(next == readers_.end() ? readers_.begin() : next);
   }
@@ -73,7 +84,9 @@ void Tracking::end_reads(std::uint64_t client, bool may_be_cached) {
 void Tracking::begin_write(std::uint64_t client, const Key& key) {
   const MutexLock lock(mutex_);
   const auto found = clients_.find(client);
-  if (found != clients_.end() && forget(found->second, key)) tell(found->second, key);
+  if (found == clients_.end()) return;
+  if (forget(found->second, key) || has_prefix_in(found->second.prefixes, key))
+    tell(found->second, key);
 }
 
 void Tracking::note_commit(const storage::WriteBatch& batch) {
@@ -135,10 +148,8 @@ void Tracking::tell(Client& client, const Key& key) {
 
 void Tracking::note_change(const Key& key) {
   if (const auto found = readers_.find(key); found != readers_.end()) invalidate(found);
-  for (Client* client : with_prefixes_) {
-    auto prefix = client->prefixes.upper_bound(key.second);
-    if (prefix != client->prefixes.begin() && key.second.starts_with(*--prefix)) tell(*client, key);
-  }
+  for (Client* client : with_prefixes_)
+    if (has_prefix_in(client->prefixes, key)) tell(*client, key);
 }
 
 void Tracking::invalidate(Readers::iterator key) {

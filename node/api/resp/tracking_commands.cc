@@ -96,6 +96,9 @@ void RedisClient::set_tracking(const Args& args, const Done& done) {
     return done(RedisReply::ok());
   }
   if (!redis::is_word(args[2], "ON")) return done(redis::syntax_error());
+  if (is_executing_)
+    return done(RedisReply::error(
+        "ERR CLIENT TRACKING ON would miss the reads of this transaction: send it before MULTI"));
   if (tracking_.has_value())
     mode.prefixes.insert(tracking_->prefixes.begin(), tracking_->prefixes.end());
   if (RedisReply error = check_tracking_mode(mode, tracking_); error.is_error())
@@ -138,7 +141,7 @@ RedisReply RedisClient::set_caching(const Args& args) {
     return RedisReply::error(absl::StrCat("ERR CLIENT CACHING ", is_yes ? "YES" : "NO",
                                           " is only valid when tracking is enabled in ",
                                           is_yes ? "OPTIN" : "OPTOUT", " mode."));
-  tracking_->has_opted = true;
+  tracking_->has_opted = !is_executing_;  // track() has seen to a transaction's own keys
   return RedisReply::ok();
 }
 
@@ -178,10 +181,10 @@ void RedisClient::track_keys(const Args& args, int database, bool caches) {
   Tracking& table = access_.pubsub.tracking();
   for (std::string& name : redis::keys_in(args)) {
     if (name.size() > kMaxKeyBytes) continue;
+    if (!login_->is_free() && !login_->may_read(redis_database(database), name)) continue;
     const Tracking::Key key{database, std::move(name)};
-    if (writes && !is_script) {
-      if (!tracking_->has_no_loop) table.begin_write(id_, key);
-    } else if (caches && !redis::waits(args)) {
+    if (writes && !tracking_->has_no_loop) table.begin_write(id_, key);
+    if ((!writes || is_script) && caches && !redis::waits(args)) {
       table.begin_read(id_, key);
       has_tracked_reads_ = true;
     }
