@@ -17,13 +17,19 @@ from harness.nodes import PATIENCE, PORTS, Nodes, eventually
 from harness.wire import agreed_primary
 
 HAS_NODEJS = "KV_NO_NODEJS" not in os.environ
-PACKAGES = "ioredis@6 redis@6 @valkey/valkey-glide@2 bullmq@6 socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8"
+PACKAGES = "ioredis@6 iovalkey@0 redis@6 @valkey/valkey-glide@2 bullmq@6 socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8"
 SENTINEL_CLIENTS = [
     "/usr/bin/python3 client.py sentinel",
+    "/usr/bin/python3 async_client.py",
     "ruby client.rb",
     "php client.php",
-    "perl client.pl",
+    "php phpredis.php",
+    "perl client.pl Redis",
+    "perl client.pl Redis::Fast",
+    "./client go-redis",
+    "./client redigo",
     "node client.js ioredis",
+    "node client.js iovalkey",
     "node client.js node-redis",
 ]
 
@@ -33,6 +39,8 @@ class Libraries(unittest.TestCase):
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         shutil.copytree(Path(__file__).with_name("redis_libraries"), cls.folder, dirs_exist_ok=True)
+        go = {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "-trimpath", "CGO_ENABLED": "0"}
+        subprocess.run(["go", "build", "client.go"], cwd=cls.folder, env=os.environ | go, check=True)
         (cls.folder / "package.json").write_text('{"private": true}')
         if HAS_NODEJS:
             subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", *PACKAGES.split()], cwd=cls.folder, check=True)
@@ -85,7 +93,7 @@ class Libraries(unittest.TestCase):
         self.start_nodes("cluster")
         # Version 4.3 fails in itself ("cannot pickle") when it has lost a node.
         self.check_writes(self.launch_clients(["/usr/bin/python3 client.py cluster"]), "before")
-        self.check_failover([f"node client.js {name}-cluster" for name in ("ioredis", "node-redis", "glide")])
+        self.check_failover([f"node client.js {name}-cluster" for name in ("ioredis", "iovalkey", "node-redis", "glide")])
 
     @unittest.skipUnless(HAS_NODEJS, "needs Node.js")
     def test_caching_shard_channels_and_workers(self):

@@ -7,6 +7,8 @@ const connected = async (client) => (await quiet(client).connect(), client);
 const libraries = {
   ioredis: () => quiet(new (require("ioredis"))({ sentinels: nodes, name: "dunlin" })),
   "ioredis-cluster": () => quiet(new (require("ioredis").Cluster)(nodes)),
+  iovalkey: () => quiet(new (require("iovalkey"))({ sentinels: nodes, name: "dunlin" })),
+  "iovalkey-cluster": () => quiet(new (require("iovalkey").Cluster)(nodes)),
   "node-redis": () => connected(require("redis").createSentinel({ name: "dunlin", sentinelRootNodes: nodes })),
   "node-redis-cluster": () => connected(require("redis").createCluster({ rootNodes: nodes.map((socket) => ({ socket })) })),
   glide: () => require("@valkey/valkey-glide").GlideClient.createClient({ addresses: nodes }),

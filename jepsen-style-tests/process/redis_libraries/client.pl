@@ -1,8 +1,10 @@
-# Usage: perl client.pl PORT... As client.js, for Redis.pm.
+# Usage: perl client.pl Redis|Redis::Fast PORT... As client.js.
 use strict;
 use Redis;
+use Redis::Fast;
 
-my $client = Redis->new(sentinels => [map {"127.0.0.1:$_"} @ARGV], service => "dunlin", reconnect => 10);
+my $library = shift;
+my $client = $library->new(sentinels => [map {"127.0.0.1:$_"} @ARGV], service => "dunlin", reconnect => 10);
 $| = 1;
 while (my $key = <STDIN>) {
     chomp $key;
