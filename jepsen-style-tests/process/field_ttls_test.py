@@ -1,17 +1,14 @@
 #!/usr/bin/python3
-"""TTLs of hash fields at real nodes. Usage: KV_BIN_DIR=build/bin field_ttls_test.py
-
-KV_REDIS_8: the redis-server to compare replies with.
-"""
+"""TTLs of hash fields at real nodes. Usage: KV_BIN_DIR=build/bin field_ttls_test.py"""
 
 import json
-import os
 import random
 import subprocess
 import unittest
 
 import redis
 from harness.nodes import PATIENCE, Nodes, eventually
+from migrate.servers import install
 
 LATER = 4_000_000_000  # in the year 2096
 
@@ -63,10 +60,10 @@ class FieldTtls(unittest.TestCase):
     def database(self, number):
         return self.nodes.redis("n2", db=number, client_name="test@all")
 
-    @unittest.skipUnless("KV_REDIS_8" in os.environ, "KV_REDIS_8 is not set")
     def test_replies_equal_those_of_redis_8(self):
+        server = install("redis8") or self.skipTest("installing Redis 8 needs micromamba")
         socket = self.nodes.folder / "redis.sock"
-        command = [os.environ["KV_REDIS_8"], "--port", "0", "--unixsocket", socket, "--save", ""]
+        command = [server, "--port", "0", "--unixsocket", socket, "--save", ""]
         self.addCleanup(self.enterContext(subprocess.Popen(command, cwd=self.nodes.folder, stdout=subprocess.DEVNULL)).kill)
         eventually(socket.exists, "Redis to listen")
         ours, theirs = self.nodes.redis("n1"), redis.Redis(unix_socket_path=str(socket), decode_responses=True)
@@ -85,7 +82,8 @@ class FieldTtls(unittest.TestCase):
             "MOVE a 2",
         ):
             self.assertEqual(reply(first, line), 1, line)
-        for line in ("COPY a b", "RENAME b c", "HINCRBY c sum 1", f"HEXPIREAT c {LATER + 1} FIELDS 1 sum"):
+        second.restore("restored", 1000 * (LATER + 2), second.dump("a"), absttl=True)
+        for line in ("COPY restored b", "RENAME b c", "HINCRBY c sum 1", f"HEXPIREAT c {LATER + 1} FIELDS 1 sum"):
             second.execute_command(*line.split())
         backup = self.nodes.kv("--bucket", "redis2", "export").stdout
         self.assertIn(f'"path":["h","set","{LATER}000"]', backup)

@@ -41,10 +41,13 @@ absl::Status Replica::bind_field_time(const storage::View& view, KeyWrite& write
   if (!field.ok()) return field.status();
   if (write.value.has_value()) write.value->append(storage::binding_to(field->values));
   Clock& replaced = write.token.emplace().context;
+  const Version* shown = latest_of(field->values.versions);
+  const Clock stored = dots_of(field->values);
   for (const Version& time : field->times.versions) {
-    // One that has overtaken its value stays, or that value would never expire.
-    const Clock bound = storage::bound_values(time);
-    if (state_.clock.covers(bound) || !bound.intersect(dots_of(field->values)).empty())
+    // A value that has lost, or has yet to arrive, may be shown later. So it keeps its time.
+    const std::optional<Dot> value = storage::bound_value(time);
+    if (!value.has_value() || (shown != nullptr && shown->dot == *value) ||
+        (state_.clock.contains(*value) && !stored.contains(*value)))
       replaced.add(time.dot);
   }
   return absl::OkStatus();

@@ -6,6 +6,7 @@
 #include "node/base/check.h"
 #include "node/base/simulation.h"
 #include "node/replica/replica.h"
+#include "node/storage/field_times.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -88,6 +89,25 @@ absl::Status Replica::answer_from_log(const storage::View& view, const Clock& mi
   std::size_t dots = 0;  // in the page
   std::size_t bytes = 0;
   absl::Status status;
+  // Whether the page has it now.
+  const auto add_unnamed = [&](const std::string& key, bool even_if_absent) {
+    if (by_key.contains(key)) return true;
+    auto object = read(view, key);
+    if (!absl::IsDataLoss(object.status())) status.Update(object.status());
+    if (!object.ok() || (object->empty() && !even_if_absent)) return false;
+    by_key.try_emplace(key);
+    page.items.push_back({key, *std::move(object), {}});
+    bytes += item_bytes(page.items.back());
+    return true;
+  };
+  // An object may hold later writes than those asked for. So a hash field goes with its time, or the
+  // peer would show an expired value whose time has been replaced.
+  const auto add_rest_of_field = [&](std::string_view key) {
+    const std::string time = voted_format_ < 2 ? "" : storage::field_time_key(key);
+    if (time.empty() || !add_unnamed(time, false)) return;
+    add_unnamed(storage::field_value_beside(time, PolicyKind::kRegister), true);
+    add_unnamed(storage::field_value_beside(time, PolicyKind::kCounter), false);
+  };
   const auto add = [&](Dot dot, const storage::LogEntry& entry) {
     const std::string_view key = entry.storage_key;
     const auto [it, is_new] = by_key.try_emplace(std::string(key));
@@ -112,7 +132,8 @@ absl::Status Replica::answer_from_log(const storage::View& view, const Clock& mi
     }
     page.items.push_back({it->first, *std::move(object), {}});
     bytes += item_bytes(page.items.back());
-    return true;
+    add_rest_of_field(it->first);
+    return status.ok();
   };
   for (const Clock::Run& run : missing.runs()) {
     if (!status.ok() || page.more) break;

@@ -1,6 +1,6 @@
 #include "node/storage/field_times.h"
 
-#include <utility>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -39,24 +39,25 @@ std::string field_value_beside(std::string_view time, PolicyKind policy) {
   return std::string(time).append({'\0', '\0', static_cast<char>(policy)});
 }
 
-std::string binding_to(const Object& values) {
-  std::string text;
-  for (const Version& value : values.versions)
-    absl::StrAppend(&text, " ", value.dot.actor.id, ":", value.dot.counter);
-  return text;
+std::string field_time_key(std::string_view storage_key) {
+  if (PolicyKind{storage_key.front()} != PolicyKind::kRedis) return "";
+  const std::string_view leaf = storage_key.substr(collection_prefix(storage_key).size());
+  if (is_field_time_name(leaf)) return std::string(storage_key);
+  return leaf.starts_with(kBeforeField) ? field_time_beside(storage_key) : "";
 }
 
-Clock bound_values(const Version& time) {
-  Clock dots;
-  if (!time.value.has_value()) return dots;
-  for (const absl::string_view word : absl::StrSplit(*time.value, ' ')) {
-    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(word, ':');
-    if (Dot dot; absl::SimpleAtoi(parts.second, &dot.counter) && dot.counter > 0 &&
-                 dot.counter <= kMaxCounter && absl::SimpleAtoi(parts.first, &dot.actor.id) &&
-                 dot.actor.id > 0)
-      dots.add(dot);
-  }
-  return dots;
+std::string binding_to(const Object& values) {
+  const Version* shown = latest_of(values.versions);
+  return shown == nullptr ? "" : absl::StrCat(" ", shown->dot.actor.id, " ", shown->dot.counter);
+}
+
+std::optional<Dot> bound_value(const Version& time) {
+  if (!time.value.has_value()) return std::nullopt;
+  const std::vector<absl::string_view> words = absl::StrSplit(*time.value, ' ');
+  Dot dot;
+  const bool has_dot = words.size() == 3 && absl::SimpleAtoi(words[1], &dot.actor.id) &&
+                       absl::SimpleAtoi(words[2], &dot.counter);
+  return has_dot ? std::optional(dot) : std::nullopt;
 }
 
 std::int64_t field_expiry_ms(std::string_view time) {
@@ -68,8 +69,8 @@ const Version* field_time_of(const Object& times, const Object& values) {
   const Version* shown = latest_of(values.versions);
   const Version* counts = nullptr;
   for (const Version& time : times.versions) {
-    const Clock bound = bound_values(time);
-    const bool is_for_shown = shown == nullptr ? bound.empty() : bound.contains(shown->dot);
+    const std::optional<Dot> bound = bound_value(time);
+    const bool is_for_shown = shown == nullptr ? !bound.has_value() : bound == shown->dot;
     if (is_for_shown && (counts == nullptr || is_earlier(*counts, time))) counts = &time;
   }
   return counts;

@@ -181,6 +181,44 @@ TEST(FieldTtls, ATimeThatOvertakesItsValueOutlivesADelete) {
   }
 }
 
+TEST(FieldTtls, AValueThatHadLostKeepsItsOwnTime) {
+  Database a(0, 2);
+  Database b(1, 2);
+  a.run("HSETEX k EX 5 FIELDS 1 f earlier");
+  pass(b, 10);
+  b.run("HSET k f later");
+  a.apply(b.deltas());
+  a.run("HEXPIRE k 100 FIELDS 1 f");
+  b.apply(a.deltas());
+  b.run("HDEL k f");
+  a.apply(b.deltas());
+  EXPECT_EQ(a.run("HTTL k FIELDS 1 f"), "[5]");
+}
+
+TEST(FieldTtls, ARepairOfOneWriteBringsTheWholeField) {
+  for (const auto& [asked, later] : {std::pair{"HEXPIRE k 2 FIELDS 1 f", "HDEL k f"},
+                                     {"HEXPIRE k 2 FIELDS 1 f", "HSETEX k EX 3 FIELDS 1 f 2"},
+                                     {"HSET k f 3", "HSETEX k EX 3 FIELDS 1 f 2"}}) {
+    Database a(0, 2);
+    Database b(1, 2);
+    a.run("HSETEX k EX 1 FIELDS 1 f 1");
+    a.run("HINCRBY k f 1");
+    live_on(a, b, 0, 1);
+    a.run(asked);
+    SyncRequest request;
+    for (const Delta& delta : a.deltas())
+      if (request.only.empty() && !storage::policy_of(delta.key).adds())
+        request.only.add(delta.version.dot);
+    a.run(later);
+    const auto page = a.with_keys(
+        [&](const Keyspace& keys) { return keys.replica.answer(keys.view, request, {}); });
+    b.replica().change(
+        [&](Transaction& tx) { EXPECT_TRUE(b.replica()->apply_page(tx, page.value()).ok()); });
+    pass(b, 5000);
+    EXPECT_EQ(b.run("HGET k f"), "nil") << asked << ", " << later;
+  }
+}
+
 TEST(FieldTtls, AnyNameLeavesTheDisk) {
   Database db;
   const std::string long_name(5000, 'n');
