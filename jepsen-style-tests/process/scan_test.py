@@ -4,6 +4,7 @@
 import itertools
 import unittest
 
+import redis
 from harness.nodes import Nodes, program
 
 KEYS = [f"a:long:common:prefix:{number:03}" for number in range(60)]
@@ -91,16 +92,24 @@ class Cursors(unittest.TestCase):
 
 
 class InScripts(unittest.TestCase):
-    def test_a_flush_of_110000_keys(self):
+    def filled(self, memory):
         if b"san_init" in program("kvnode").read_bytes():
             self.skipTest("with a sanitizer it exceeds the CPU time of a script")
-        nodes = self.enterContext(Nodes(1, "partitions = 4"))
-        client = nodes.redis("n1")
+        client = self.enterContext(Nodes(1, f'partitions = 1\n[limits]\nmemory_bytes = "{memory}"')).redis("n1")
         for first in range(0, 110_000, 1000):
             client.mset({f"wp:posts:{number}": "text" for number in range(first, first + 1000)})
         client.set("other", 1)
+        return client
+
+    def test_a_flush_of_110000_keys(self):
+        client = self.filled("2GiB")
         self.assertEqual(client.eval(FLUSH, 0), 110_000)
         self.assertEqual(client.keys(), ["other"])
+
+    def test_a_small_node_stops_it_and_keeps_its_deletes(self):
+        client = self.filled("256MiB")
+        self.assertRaisesRegex(redis.ResponseError, "not enough memory for more writes", client.eval, FLUSH, 0)
+        self.assertIn(110_000 - client.dbsize(), range(10_000, 30_000))
 
 
 if __name__ == "__main__":

@@ -231,10 +231,16 @@ bool is_long_scan(const redis::Args& args, const RedisReply& reply) {
 }
 
 // An estimate: a record, a log entry and a delta for each key.
-std::size_t uncommitted_bytes(const redis::Args& args) {
+std::size_t uncommitted_bytes(const redis::Args& args, const RedisReply& reply) {
   constexpr std::size_t kBytesOfWrite = 1024;
+  constexpr std::size_t kCopiesOfKey = 6;
   const bool deletes_each = args.front() == "DEL" || args.front() == "UNLINK";
-  return kBytesOfWrite * (deletes_each ? args.size() - 1 : 1);
+  if (reply.is_error()) return 0;
+  const auto keys = static_cast<std::size_t>(deletes_each ? reply.number : 1);
+  std::size_t bytes = 0;
+  for (std::size_t i = 1; i < args.size() && i <= keys; ++i)
+    bytes += kBytesOfWrite + kCopiesOfKey * args[i].size();
+  return bytes;
 }
 
 RedisReply run_command(lua_State* lua) {
@@ -261,8 +267,8 @@ RedisReply run_command(lua_State* lua) {
   if (is_read)
     state.give_back(bytes);  // what is written or sent stays in memory until the script has ended
   else
-    state.note_uncommitted(uncommitted_bytes(args));
-  if (is_long_scan(args, reply)) state.allow_long_scan();
+    state.note_uncommitted(uncommitted_bytes(args, reply));
+  if (is_long_scan(args, reply)) state.allow_long_scan(reply.items[0].text != "0");
   if (reply.is_error() && failure_of(reply) == RedisFailure::kRefused)
     state.end("it is run again later");
   return reply;

@@ -656,14 +656,14 @@ TEST_F(RedisScript, ALongScanGetsMoreTimeWhileItsWritesFit) {
 
   MemoryBudget budget({.client_bytes = 1 << 20});
   std::size_t seen = 0;
-  const RedisReply reply =
-      charged_to(budget, 2 << 20)("for i = 1, 4000 do redis.call('DEL', i) end " + endless, {},
-                                  {"7"}, [&](const redis::Args& args) {
-                                    seen = budget.used(MemoryKind::kRunningScripts);
-                                    return answer(args);
-                                  });
+  const RedisReply reply = charged_to(budget, 2 << 20)(
+      "redis.call('SCAN', ARGV[1]) for i = 1, 4000 do redis.call('SET', i, 1) end", {}, {"7"},
+      [&](const redis::Args& args) {
+        seen = budget.used(MemoryKind::kRunningScripts);
+        return answer(args);
+      });
   EXPECT_THAT(reply.text, HasSubstr("not enough memory for more writes"));
-  EXPECT_GT(seen, 3U << 20);
+  EXPECT_GE(seen, 2U << 20);
   EXPECT_EQ(budget.used(MemoryKind::kRunningScripts), 0U);
 }
 

@@ -32,6 +32,8 @@ constexpr std::size_t kUrgeEveryBytes = 4 * 1024 * 1024;
 // Of a source, between two looks at the clock.
 constexpr std::size_t kPieceBytes = 256;
 
+constexpr char kTooManyWrites[] = "not enough memory for more writes; those so far are kept";
+
 thread_local State* running = nullptr;
 
 // Each call has other numbers, and so has each node.
@@ -63,6 +65,7 @@ State::Call::Call(State& state, const Bounds& bounds) : state_(state) {
   state.charged_ = 0;
   state.uncommitted_ = 0;
   state.may_take_long_ = false;
+  state.is_paged_ = false;
   state.rejects_changes_ = false;
   state.charge_.emplace(*bounds.budget, MemoryKind::kRunningScripts);
   state.charge_budget();
@@ -171,8 +174,12 @@ void State::note(std::size_t steps) {
 }
 
 void State::note_uncommitted(std::size_t bytes) {
+  if (!may_take_long_) return;
   uncommitted_ += bytes;
   charge_budget();
+  if (!is_paged_ || has_room_for_writes()) return;
+  was_refused_memory_ = true;
+  end(kTooManyWrites);
 }
 
 bool State::has_room_for_writes() const {
@@ -189,8 +196,7 @@ bool State::is_out_of_time() {
 }
 
 const char* State::push_why_late() {
-  if (may_take_long_ && !has_room_for_writes())
-    return lua_pushfstring(running_, "not enough memory for more writes; those so far are kept");
+  if (may_take_long_ && !has_room_for_writes()) return lua_pushfstring(running_, kTooManyWrites);
   return lua_pushfstring(running_, "it takes longer than %d ms, the limit",
                          static_cast<int>(allowed_ms()));
 }

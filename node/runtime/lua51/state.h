@@ -99,10 +99,14 @@ class State {
   void charge_memory(std::size_t bytes);
   void give_back(std::size_t bytes) { charged_ -= bytes; }
 
-  // What the shard holds of a write until the script has ended. It is charged to the budget.
+  // What the shard holds of a write until the script has ended. It counts after a long scan.
   void note_uncommitted(std::size_t bytes);
   // The script scans very many keys. It gets more time, as long as its writes fit into the budget.
-  void allow_long_scan() { may_take_long_ = true; }
+  // `is_paged`: writes that do not fit also fail within its usual time.
+  void allow_long_scan(bool is_paged) {
+    may_take_long_ = true;
+    is_paged_ |= is_paged;
+  }
 
   // While a coroutine runs, errors are raised in it, and it is stopped in time. An error if too many have been resumed by each other: they
   // share the stack of this thread.
@@ -161,6 +165,7 @@ class State {
   std::size_t charged_ = 0;  // bytes beside the heap
   std::size_t uncommitted_ = 0;
   bool may_take_long_ = false;
+  bool is_paged_ = false;
   bool rejects_changes_ = false;
   bool has_collected_ = false;
   bool is_large_ = false;           // the collector works in whole cycles
