@@ -52,9 +52,11 @@ TEST_F(CliInRegions, WaitAtLocalCountsTheClientsRegion) {
   holds.mutable_held(0)->set_applied(true);
   for (const char* id : {"n1", "n2"}) holds.mutable_held(0)->add_replicas(id);
   eu().set_holds(holds);
-  EXPECT_EQ(run({"wait", "abcdef:1", "--level", "local", "--timeout", "20s"}).code, 0);
-  EXPECT_EQ(run({"wait", "abcdef:1", "--level", "local", "--region", "us", "--timeout", "1s"}).code,
-            9);
+  EXPECT_EQ(run({"wait", "0000000000abcdef:1", "--level", "local", "--timeout", "20s"}).code, 0);
+  EXPECT_EQ(
+      run({"wait", "0000000000abcdef:1", "--level", "local", "--region", "us", "--timeout", "1s"})
+          .code,
+      9);
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ TEST_F(BashCompletion, OffersCommands) {
   EXPECT_EQ(offers("kv ''"),
             "bench bucket cluster completion conflicts converged count del explain export get help "
             "import "
-            "incr lock login map put scan set shell status top ttl user wait watch whoami");
+            "incr lock login map migrate put scan set shell status top ttl user wait watch whoami");
   EXPECT_EQ(offers("kv s"), "scan set shell status");
   EXPECT_EQ(offers("kv --level one p"), "put");
   EXPECT_EQ(offers("kv --level = one p"), "put");
@@ -98,7 +98,7 @@ TEST(Completion, OfZshAndFishNamesEverything) {
   }
   EXPECT_NE(
       zsh.find(
-          "'(--level)--level=[Consistency level\\: how many replicas must answer "
+          "'(--level)--level=[Consistency level "
           "\\[quorum, or as the cluster sets\\]]:one|local|quorum|all:(one local quorum all)'"),
       std::string::npos)
       << zsh;

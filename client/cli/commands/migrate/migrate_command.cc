@@ -159,8 +159,7 @@ Examples
   kv migrate redis://10.0.0.5 --compare
   kv migrate rediss://ada@cache.example.com:6380 --source-password-file secret
 )help";
-  return {"migrate", "Copy a running Redis or Valkey, and follow its writes", kHelp,
-          make_command<Migrate>};
+  return {"migrate", "Copy and follow a running Redis or Valkey", kHelp, make_command<Migrate>};
 }
 
 }  // namespace kv::cli
