@@ -150,6 +150,12 @@ class OtherLayouts(Case):
         self.check_caches_follow(1)
         self.check_flush_invalidates_all()
 
+    def test_a_lost_node_invalidates_all(self):
+        self.nodes = self.enterContext(Nodes(settings="partitions = 4"))
+        cache = self.tracker("n1")
+        self.nodes.kill("n2")
+        self.assertEqual(cache.push(), ["invalidate", None])
+
     def test_regions(self):
         self.nodes = self.enterContext(Nodes(settings="replicas = 4\npartitions = 4", regions=["eu", "eu", "us", "us"]))
         self.check_caches_follow(0)

@@ -121,10 +121,8 @@ void Tracking::note_lost_events() {
   invalidate_all();
 }
 
-// A node that has gone may have replicated a write without sending its event.
-void Tracking::note_link_change() {
-  if (!holds_all_) note_lost_events();
-}
+// A node that has gone may have shown a write that is lost with it, or not have sent its event.
+void Tracking::note_link_change() { note_lost_events(); }
 
 void Tracking::note_topology(bool holds_all) {
   if (!holds_all_.exchange(holds_all) || !holds_all) note_lost_events();
