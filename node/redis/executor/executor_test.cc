@@ -440,17 +440,17 @@ TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
 TEST_F(CommandsTest, KeysAreCountedListedAndFlushed) {
   use_whole_database_at(1);
   for (int i = 0; i < 300; ++i) ASSERT_EQ(start({"SET", "k" + std::to_string(i), "v"}), "OK");
-  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 300 nil])");
+  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 300 nil 0 0])");
   EXPECT_EQ(start({"SADD", "set", "a", "b"}), "2");
-  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 301 nil])");
+  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 301 nil 0 0])");
   EXPECT_EQ(start({kListKeys, "", "10", "s"}), R"(["" "set" set])");
   EXPECT_EQ(start({kListKeys, "", "1"}), R"(["k0" "k0" string])");
   EXPECT_EQ(start({kCountKeys, "x", "0"}), "ERR the cursor is not one of this database");
   EXPECT_EQ(start({redis::kFlush, ""}), "");
   EXPECT_EQ(turns(200), std::vector<std::string>{"OK"});
-  EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 0 nil])");
+  EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 0 nil 0 0])");
   EXPECT_EQ(start({"SET", "k7", "v"}), "OK");
-  EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 1 "k7"])");
+  EXPECT_EQ(start({kCountKeys, "", "1"}), R"(["" 1 "k7" 0 0])");
 }
 
 TEST_F(CommandsTest, AfterTheVoteAFlushIsOneWriteInThePartitionOfItsKeys) {
@@ -483,7 +483,7 @@ TEST_F(CommandsTest, AScriptFlushesByOneWrite) {
   left_.pushes.clear();
   EXPECT_EQ(start({redis::kEval, "", "FLUSHDB", "0"}), "OK");
   EXPECT_EQ(left_.pushes.size(), 1U);
-  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 0 nil])");
+  EXPECT_EQ(start({kCountKeys, "", "0"}), R"(["" 0 nil 0 0])");
 }
 
 TEST_F(CommandsTest, EachPartitionOfAShardedDatabaseCountsItsOwnKeys) {
@@ -496,7 +496,7 @@ TEST_F(CommandsTest, EachPartitionOfAShardedDatabaseCountsItsOwnKeys) {
       const ClientCommand count{
           1, each.first, database_, {kCountKeys, "", "0"}, after_ms(now_.mono, 100)};
       EXPECT_EQ(with_step([&](Step& step) { commands_.start(step, count); }),
-                "[\"\" " + std::to_string(each.second) + " nil]");
+                "[\"\" " + std::to_string(each.second) + " nil 0 0]");
     }
   }
 }
