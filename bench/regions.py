@@ -96,7 +96,15 @@ class Cluster:
         return (status or self.status())["regions"][0]["links"][0]
 
     def converge(self, seconds: float = 120) -> None:
-        self.kv("eu", "converged", "--wait", "--timeout", f"{seconds:.0f}s")
+        end = time.monotonic() + seconds
+        while True:
+            try:
+                self.kv("eu", "converged", "--wait", "--timeout", "60s")  # the longest that kv takes
+                return
+            except Failure:
+                if time.monotonic() > end:
+                    raise
+                time.sleep(0.1)
 
     def process(self, name: str) -> Path:
         return Path("/proc") / (self.directory / name / "pid").read_text().strip()
