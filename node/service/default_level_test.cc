@@ -23,9 +23,15 @@ class DefaultLevel : public ::testing::Test {
   template <typename Method, typename Request>
   std::string ask(Method method, Request request) {
     const auto failure = std::make_shared<std::promise<std::string>>();
-    (node_->operations().*method)(
-        request, after_ms(monotonic_now(), patience_ms_),
-        [failure](const auto&, const v1::Failure& why) { failure->set_value(why.message()); });
+    const auto done = [failure](const auto&, const v1::Failure& why) {
+      failure->set_value(why.message());
+    };
+    const Operations& operations = node_->operations();
+    const Instant deadline = after_ms(monotonic_now(), patience_ms_);
+    if constexpr (requires { (operations.*method)(request, deadline, done); })
+      (operations.*method)(request, deadline, done);
+    else
+      (operations.*method)(request, deadline, done, nullptr);  // no bill
     return failure->get_future().get();
   }
 
