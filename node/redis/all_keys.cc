@@ -205,11 +205,10 @@ RedisReply count_keys(const Args& args, const Keyspace& keys, KeyCounts& counts,
   const auto page = counts.count(keys, args[1], args[2] == "1" ? &rng : nullptr);
   if (!page.ok()) return error_of(page.status());
   const KeyTally& found = page->tally;
-  return RedisReply::list(
-      RedisReply::Kind::kArray,
-      {RedisReply::of(page->next), RedisReply::of(found.keys),
-       found.picked.has_value() ? RedisReply::of(*found.picked) : RedisReply{},
-       RedisReply::of(found.expiring), RedisReply::of(found.expiry_sum_s)});
+  return RedisReply::list(RedisReply::Kind::kArray,
+                          {RedisReply::of(page->next), RedisReply::of(found.keys),
+                           found.picked.has_value() ? RedisReply::of(*found.picked) : RedisReply{},
+                           RedisReply::of(found.expiring), RedisReply::of(found.expiry_sum_s)});
 }
 
 }  // namespace kv::redis

@@ -248,7 +248,8 @@ TEST_F(RedisRights, TrackingAndInfoLeaveOutWhatTheUserMayNotRead) {
   ada.ask("AUTH ada secret");
   EXPECT_THAT(ada.ask("INFO"), Not(HasSubstr("|db0:")));
   ada.ask("HELLO 3|CLIENT TRACKING ON BCAST");
-  for (const char* key : {"other", "mine"}) pubsub_.tracking().note_event(0, {"redis0", "expired", key});
+  for (const char* key : {"other", "mine"})
+    pubsub_.tracking().note_event(0, {"redis0", "expired", key});
   EXPECT_EQ(ada.ask("ECHO x"), ">2|$10|invalidate|*1|$4|mine|$1|x|");
 }
 
