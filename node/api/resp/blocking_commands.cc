@@ -190,17 +190,22 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
       key = first.key();
       invites = first.mapped();
     }
+    // An earlier key may have been filled at the same time. It goes first, unless others wait for it.
+    const bool tries_all =
+        key.value_or(0) > 0 && !has_failed_ && std::ranges::all_of(keys_, &Key::is_first);
     lock.unlock();
     if (!blocked_.is_connected()) return finish({}, key, 0);
     if (monotonic_now() >= blocked_.until) key.reset();
-    blocked_.attempt(key, [me = shared_from_this(), key, invites](RedisReply reply) {
-      // It keeps waiting while another type has the key. A move's other key may keep its type.
-      if (!me->is_move_ && is_wrong_type(reply)) reply = {};
-      if (!key.has_value() || (!reply.is_null() && !is_refused(reply)))
-        return me->finish(std::move(reply), key, invites);
-      me->watch(*key, is_refused(reply));
-      me->end_try();
-    });
+    blocked_.attempt(tries_all ? std::nullopt : key,
+                     [me = shared_from_this(), key, invites](RedisReply reply) {
+                       if (reply.is_error()) me->has_failed_ = true;
+                       // It keeps waiting while another type has the key. A move's other key may keep its type.
+                       if (!me->is_move_ && is_wrong_type(reply)) reply = {};
+                       if (!key.has_value() || (!reply.is_null() && !is_refused(reply)))
+                         return me->finish(std::move(reply), key, invites);
+                       me->watch(*key, is_refused(reply));
+                       me->end_try();
+                     });
   }
 
   void end_try() {
@@ -214,17 +219,17 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
 
   // It stays busy, so nothing begins any more.
   void finish(RedisReply reply, std::optional<std::size_t> key, std::size_t invites) {
-    if (key.has_value() && !reply.is_error())
-      blocked_.access.queues.leave(queues_[*key], this, invites);
-    for (const std::string& queue : queues_) blocked_.access.queues.leave(queue, this);
+    for (std::size_t i = 0; i < queues_.size(); ++i)
+      blocked_.access.queues.leave(queues_[i], this, key == i && !reply.is_error() ? invites : 0);
     answer(std::move(reply));
   }
 
   const Blocked blocked_;
   const bool is_sorted_set_;
   const bool is_move_;
-  const Done done_;                  // keeps the connection, and so what `blocked_` refers to
-  std::vector<std::string> queues_;  // of each key
+  const Done done_;                       // keeps the connection, and so what `blocked_` refers to
+  std::vector<std::string> queues_;       // of each key
+  std::atomic<bool> has_failed_ = false;  // a try: one key must not keep it from the others
   Mutex mutex_;
   std::vector<Key> keys_ ABSL_GUARDED_BY(mutex_);
   // The keys that are to be tried, and how many it invites if it gets something there.
