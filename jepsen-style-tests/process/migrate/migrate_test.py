@@ -6,6 +6,7 @@ KV_BIN_DIR names the directory of kv and kvnode. Exit code 4: a server is left o
 
 import argparse
 import gzip
+import os
 import signal
 import subprocess
 import sys
@@ -202,11 +203,11 @@ def rejected_keys(lab, kind):
     source.transaction("SETRANGE grows 5000000 x; INCR fine; ARSET later 0 a")
     assert SWITCH not in tool.signal().ends(5, '"grows"', '"later"', *names).text()
     assert cluster("KEYS *") == [b"fine"]
-    cluster.kv("migrate", source.url, *ONCE).ends(5, "resuming", *names)
+    cluster.kv("migrate", source.url, "--resume", *ONCE).ends(5, "resuming", *names)
     source("DEL vectors array grows later", "k" * 5000)
     source("SET huge small")
     source("MOVE far 3", db=17)
-    cluster.kv("migrate", source.url, *ONCE).ends(0, SWITCH)
+    cluster.kv("migrate", source.url, "--resume", *ONCE).ends(0, SWITCH)
     expect_equal(source, cluster)
 
 
@@ -281,6 +282,143 @@ def tls_and_passwords(lab, kind):
     cluster.kv(*"--tls-ca ca.crt user add ada --write default --read redis0 --new-password-file ours".split()).ends(0)
     migrate("theirs --source-tls-ca ca.crt --user ada --password-file ours --replace").ends(4, "NOPERM")
     assert cluster("DBSIZE") == source("DBSIZE")
+
+
+@test("redis7")
+def finished(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("MSET a 1 b 1")
+    cluster.kv("migrate", source.url, *ONCE).ends(0)
+    source("DEL a")
+    cluster.kv("migrate", source.url, *ONCE).ends(8, "has finished")
+    assert cluster("EXISTS a")
+    cluster.kv("migrate", source.url, "--resume", "--replace").ends(2, "leave out")
+    cluster.kv("migrate", source.url, "--resume", *ONCE).ends(0, "resuming")
+    expect_equal(source, cluster)
+
+
+@test("redis7")
+def interrupted_scan(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("SET a 1")
+    cluster.kv("migrate", source.url, "--scan", "--until-idle", "1h").says("pass 2").signal().ends(-signal.SIGINT)
+    cluster("SET live 1")
+    cluster.kv("migrate", source.url, "--scan").ends(8, "--replace")
+    source("MOVE a 1")
+    cluster.kv("migrate", source.url, "--replace", *ONCE).ends(0, "database 0 is now empty")
+    assert cluster("EXISTS live")
+
+
+@test("redis7")
+def overtaken_run(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("SET n 0")
+    first = cluster.kv("migrate", source.url).says(IN_SYNC).signal(signal.SIGSTOP)
+    cluster.nodes[0].kill()
+    cluster.start(0)
+    until(lambda: cluster.answers("GET n"), "the node")
+    second = cluster.kv("migrate", source.url).says(IN_SYNC)
+    source("INCR n")
+    second.signal().ends(0)
+    cluster("INCR n")
+    first.signal(signal.SIGCONT).ends(8, "taken over")
+    assert cluster("GET n") == b"2"
+
+
+@test("redis7")
+def restart_during_scan(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("SET a 1")
+    tool = cluster.kv("migrate", source.url, "--scan", "--until-idle", "1h").says("pass 1")
+    lab.programs[0].kill()
+    lab.start("source", lab.programs[0].process.args, executable=install(kind))
+    tool.ends(8, "has restarted")
+    cluster.kv("migrate", source.url, "--scan").ends(8, "has restarted")
+    assert cluster("EXISTS a")
+
+
+@test("redis7")
+def cut_off_replica(lab, kind):
+    primary, cluster = Source(lab, kind), Cluster(lab)
+    primary("SET a 1")
+    source = Source(lab, kind, "--replicaof", "127.0.0.1", primary.port)
+    until(lambda: b"master_link_status:up" in source("INFO"), "the replica")
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    lab.programs[0].kill()
+    tool.signal().ends(3, "lost its primary")
+    cluster.kv("migrate", source.url, "--scan", "--replace").ends(3, "lost its primary")
+
+
+@test("redis7")
+def source_memory(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    for i in range(40):
+        source("SET", i, os.urandom(500000))
+    before = source.number("used_memory_peak")
+    cluster.kv("migrate", source.url, "--compare").ends(8, "40 different")
+    assert source.number("used_memory_peak") - before < 5 << 20
+
+
+@test("redis7")
+def full_source(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    source.transaction("HSET h f 1; HSET i f 1; CONFIG SET maxmemory 1")
+    tool.signal().ends(0)
+    assert cluster("HGET h f") == cluster("HGET i f") == b"1"
+
+
+@test("redis7")
+def no_acknowledgement(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    cluster.kv("migrate", source.url).says(IN_SYNC)
+    caught_up(source, cluster)
+    assert source("WAIT 1 1000") == 0
+
+
+@test("redis7")
+def own_library(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    cluster("FUNCTION LOAD", library("both", 0))
+    tool = cluster.kv("migrate", source.url).says(IN_SYNC)
+    source("FUNCTION LOAD", library("both", 1))
+    tool.signal().ends(8, "its own function library both")
+    cluster.kv("migrate", source.url, *ONCE).ends(8, "its own function library both")
+    assert cluster("FCALL both 0") == 0
+    cluster.kv("migrate", source.url, "--replace", *ONCE).ends(0)
+    assert cluster("FCALL both 0") == 1
+
+
+@test("redis7")
+def deletes_are_writes(lab, kind):
+    source, cluster = Source(lab, kind, "--databases", "20"), Cluster(lab)
+    source("HSET h", *range(10000), db=17)
+    fields = iter(range(0, 10000, 2))
+    for write in lambda: source("FLUSHDB"), lambda: source("FUNCTION FLUSH"), lambda: source("HDEL h", next(fields), db=17):
+        tool = cluster.kv("migrate", source.url).says(IN_SYNC).signal()
+        until(lambda write=write, tool=tool: write() and tool.process.poll() is not None, "the end")
+        tool.ends(-signal.SIGINT, "do not switch")
+
+
+@test("redis7")
+def failed_replacement(lab, kind):
+    source, cluster = Source(lab, kind), Cluster(lab)
+    source("RPUSH list a", "x" * 5000000)
+    source("XADD stream 1 a", "x" * 2500000, "b", "x" * 2500000)
+    source("SAVE")
+    cluster("MSET list ours stream ours")
+    cluster.kv("import", source.file).ends(5, "2 not stored")
+    assert cluster("MGET list stream") == [b"ours"] * 2
+
+
+@test("redis7")
+def many_rejected_keys(lab, kind):
+    source, cluster = Source(lab, kind, "--databases", "20"), Cluster(lab)
+    source("MSET", *range(820), db=17)
+    source("SET a 1")
+    cluster.kv("migrate", source.url, *ONCE).ends(5, "10 more keys", "start over with --replace")
+    source("FLUSHDB", db=17)
+    cluster.kv("migrate", source.url, "--replace", *ONCE).ends(0)
 
 
 def main():

@@ -15,6 +15,9 @@ std::string encode(const Checkpoint& checkpoint) {
   add("position", checkpoint.position.offset, checkpoint.position.history);
   add("selected", checkpoint.selected);
   add("in sync", checkpoint.was_in_sync ? 1 : 0);
+  add("finished", checkpoint.is_finished ? 1 : 0);
+  add("writer", 0, checkpoint.writer);
+  add("scanned", 0, checkpoint.scanned);
   add("unlisted", checkpoint.rejections.unlisted);
   for (const std::uint64_t database : checkpoint.databases) add("database", database);
   for (const std::string& name : checkpoint.libraries) add("library", 0, name);
@@ -32,6 +35,9 @@ Checkpoint decode_checkpoint(const std::string& bytes) try {
     if (row[0] == "position") checkpoint.position = {row[2], number_in(row[1])};
     if (row[0] == "selected") checkpoint.selected = number;
     if (row[0] == "in sync") checkpoint.was_in_sync = number != 0;
+    if (row[0] == "finished") checkpoint.is_finished = number != 0;
+    if (row[0] == "writer") checkpoint.writer = row[2];
+    if (row[0] == "scanned") checkpoint.scanned = row[2];
     if (row[0] == "unlisted") checkpoint.rejections.unlisted = number;
     if (row[0] == "database") checkpoint.databases.insert(number);
     if (row[0] == "library") checkpoint.libraries.insert(row[2]);

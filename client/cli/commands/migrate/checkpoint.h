@@ -12,6 +12,9 @@ struct Checkpoint {
   std::set<std::uint64_t> databases{};  // that hold only what the migration wrote
   std::set<std::string> libraries{};
   Rejections rejections{};
+  bool is_finished = false;
+  std::string writer{};   // the run of kv that stored this
+  std::string scanned{};  // the source's run_id, if it was scanned
 };
 
 std::string encode(const Checkpoint& checkpoint);

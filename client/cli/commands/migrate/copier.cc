@@ -23,6 +23,18 @@ std::string library_title(const std::string& code) {
                       "\"");
 }
 
+bool has_oversized_element(const rdb::Value& value) {
+  constexpr std::size_t kLargestElement = 4 << 20;
+  for (const std::string& item : value.items)
+    if (item.size() > kLargestElement) return true;
+  for (const rdb::StreamEntry& entry : value.stream.entries) {
+    std::size_t bytes = 0;
+    for (const std::string& item : entry.fields) bytes += item.size();
+    if (bytes > kLargestElement) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 void Copier::conclude(const KeyId& key, const std::string& error) {
@@ -77,6 +89,8 @@ void Copier::flush() {
 }
 
 void Copier::store_in_pieces(const KeyCopy& copy) {
+  // The first piece deletes the old value.
+  if (has_oversized_element(*copy.value)) return conclude(copy.key, "an element has at most 4 MiB");
   std::string error;
   target_.retry([&] {
     error.clear();

@@ -51,10 +51,10 @@ Feed::~Feed() {
 void Feed::receive() {
   Clock::time_point heard = Clock::now();
   Clock::time_point told = heard;
-  for (std::int64_t acknowledged = 0; !is_stopping_;) {
-    if (acknowledged != applied_ || Clock::now() - told > std::chrono::milliseconds(500)) {
-      acknowledged = applied_;
-      link_->send({"REPLCONF", "ACK", absl::StrCat(acknowledged)});
+  while (!is_stopping_) {
+    if (Clock::now() - told > 2 * kFeedTick) {
+      // A real offset would count for the source's WAIT and FAILOVER.
+      link_->send({"REPLCONF", "ACK", "0"});
       told = Clock::now();
     }
     if (written_ - read_ > kMostUnread) {

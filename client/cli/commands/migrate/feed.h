@@ -19,9 +19,6 @@ class Feed : public PieceBuffer {
   // True also after a failure: reading throws it, once all earlier bytes are read.
   bool wait_for_bytes(std::chrono::milliseconds most);
 
-  // Tells the source that Dunlin has this much, for its WAIT and INFO.
-  void acknowledge(std::int64_t offset) { applied_ = offset; }
-
  private:
   void receive();
   std::string next_piece() override;
@@ -32,7 +29,6 @@ class Feed : public PieceBuffer {
   std::int64_t freed_ = 0;  // positions in the file, like the next two
   std::atomic<std::int64_t> read_ = 0;
   std::atomic<std::int64_t> written_ = 0;
-  std::atomic<std::int64_t> applied_ = 0;
   std::atomic<bool> is_stopping_ = false;
   std::mutex mutex_;
   std::condition_variable arrived_;

@@ -97,9 +97,9 @@ void Follower::handle(Words command) {
   absl::AsciiStrToUpper(&command[0]);
   const std::string& name = command[0];
   if (kWithoutData.contains(name)) return;
+  if (name.starts_with("FLUSH") || name == "FUNCTION") replayer_.note_write(offset_);
   if (name == "FLUSHDB" || name == "FLUSHALL") return flush(name == "FLUSHALL");
-  if (name == "FUNCTION")
-    return migration_.copier.mirror_libraries(migration_.source, state_.libraries);
+  if (name == "FUNCTION") return migration_.mirror_libraries();
   if (name == "SELECT") {
     database_ = static_cast<std::uint64_t>(number_in(command.back()));
     return;
@@ -185,7 +185,6 @@ bool Follower::step() {
   replayer_.passed(offset_);
   state_.position.offset = offset_;
   state_.selected = database_;
-  feed_.acknowledge(offset_);
   if (std::exchange(last_write_, replayer_.last_write()) != replayer_.last_write())
     written_ = Clock::now();
   if (Clock::now() - saved_ >= kSecond) {
@@ -232,9 +231,9 @@ void load(Migration& migration, Feed& feed, const Position& position) {
   if (head.starts_with("$EOF:"))
     for (const char expected : head.substr(5))
       if (feed.sbumpc() != expected) throw Broken("the snapshot lacks its end mark");
-  if (!state.libraries.empty())
-    migration.copier.mirror_libraries(migration.source, state.libraries);
+  const bool had_libraries = !state.libraries.empty();
   for (const std::string& name : migration.copier.loaded_libraries()) state.libraries.insert(name);
+  if (had_libraries) migration.mirror_libraries();
   state.position = position;
   migration.save();
   migration.dialogue.say("the snapshot is stored; following the source's writes");
@@ -264,6 +263,7 @@ bool follow_once(Migration& migration, Outage& outage) {
     uncertain = {words[1], number_in(words[2])};
     load(migration, feed, uncertain);
   } else {
+    migration.save();  // shuts out an earlier run before the first write
     dialogue.say(absl::StrCat("resuming at offset ", state.position.offset));
   }
   for (Follower follower(migration, feed, uncertain); follower.step();) outage.end();

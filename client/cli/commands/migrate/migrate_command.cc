@@ -16,6 +16,7 @@ class Migrate : public ClientCommand {
     flags.on("--compare", compare_, "Only compare both sides, and change nothing");
     flags.on("--replace", settings_.replace,
              "Start over, and delete Dunlin's keys in the source's databases");
+    flags.on("--resume", settings_.resume, "Continue a migration that has finished");
     flags.on("--scan", settings_.scan, "Scan, even if the source allows PSYNC");
     flags.text("--source-password-file", "FILE", password_file_,
                "The source's password [KV_SOURCE_PASSWORD]");
@@ -35,6 +36,8 @@ class Migrate : public ClientCommand {
       return absl::InvalidArgumentError(absl::StrCat("URL: ", parsed.status().message()));
     if (compare_ && (settings_.replace || settings_.scan || settings_.until_idle.count() > 0))
       return bad("--compare copies nothing; leave out --replace, --scan and --until-idle");
+    if (settings_.resume && (compare_ || settings_.replace || settings_.scan))
+      return bad("--resume follows the source again; leave out --compare, --replace and --scan");
     if (options.bucket.starts_with("redis"))
       return bad(
           "each database keeps its number. --bucket only holds the checkpoint, and cannot be a "
@@ -67,6 +70,7 @@ class Migrate : public ClientCommand {
       if (compare_) return conclude(compare(source, target, earlier.databases, dialogue), dialogue);
       migrate::Migration migration(
           source, target, dialogue, settings_, std::move(earlier),
+          [&] { return load(options, client); },
           [&](const std::string& bytes) { store(options, client, bytes); });
       migration.run();
       return conclude(migration.state.rejections, dialogue);
@@ -119,7 +123,8 @@ class Migrate : public ClientCommand {
       dialogue.say(absl::StrCat("  ", what, ": ", why));
     if (rejections.unlisted > 0)
       dialogue.say(absl::StrCat("  up to ", with_commas(rejections.unlisted),
-                                " more keys; --compare names all"));
+                                " more keys; --compare names all. These are not tried again: fix "
+                                "them at the source, then start over with --replace"));
     return kRefused;
   }
 
@@ -151,7 +156,7 @@ pass that finds no difference. docs/migrate.md has the details.
 
 Exit code 0: clients can switch, or --compare found no difference; 5: some keys
 cannot be stored, and each is named; 8: --compare found differences, or the
-migration needs --replace.
+migration needs --replace or --resume.
 
 Examples
   kv migrate redis://10.0.0.5

@@ -7,6 +7,7 @@ namespace kv::cli::migrate {
 
 struct MigrationSettings {
   bool replace = false;
+  bool resume = false;
   bool scan = false;
   std::chrono::milliseconds until_idle{};  // 0: not given
 };
@@ -14,9 +15,10 @@ struct MigrationSettings {
 class Migration {
  public:
   using Store = std::function<void(const std::string& checkpoint)>;  // may throw Broken
+  using Load = std::function<Checkpoint()>;                          // likewise
 
   Migration(Server& from, Server& to, const Dialogue& person, MigrationSettings given,
-            Checkpoint earlier, Store store);
+            Checkpoint earlier, Load load, Store store);
 
   // Returns when Dunlin has all that it can store of the source.
   void run();
@@ -25,6 +27,10 @@ class Migration {
   void start_over(const std::string& why);
   // The same before any write to a database.
   void claim(std::uint64_t database);
+  void claim_databases();  // all in which the source has keys
+  void mirror_libraries();
+  // A scan would take the losses of a restart for deletes.
+  void forbid_source_restart();
   void flush_databases();
   void mark_in_sync();
   void save();
@@ -38,9 +44,14 @@ class Migration {
 
  private:
   void check_is_free(std::uint64_t database);
+  void check_is_only_writer();
+  void claim_libraries();
+  void forget_earlier_run();
   bool holds_nothing();
 
+  const Load load_;
   const Store store_;
+  std::string stored_writer_;  // the earlier run, until this one has saved
 };
 
 }  // namespace kv::cli::migrate

@@ -37,14 +37,17 @@ bool Replayer::can_replay(const KeyId& key, std::int64_t offset) const {
          !is_skipped(key, offset);
 }
 
+void Replayer::note_write(std::int64_t offset) { last_write_ = std::max(last_write_, offset); }
+
 void Replayer::choose(Change change, std::vector<Change>& replayed) {
-  if (change.kind != Change::Kind::kRemove) last_write_ = std::max(last_write_, change.offset);
   bool is_replayed = change.kind != Change::Kind::kCopy && can_replay(change.key, change.offset) &&
                      !is_too_large(change.command);
   if (change.from.has_value() && !(is_replayed && can_replay(*change.from, change.offset))) {
     choose(pop_of(change), replayed);
     is_replayed = false;
   }
+  // Only a replay tells an expiry from a delete.
+  if (change.kind != Change::Kind::kRemove || !is_replayed) note_write(change.offset);
   if (!change.fields.empty() && !source_.knows("HPTTL")) change.fields.clear();
   if (is_replayed)
     replayed.push_back(std::move(change));
@@ -83,7 +86,7 @@ void Replayer::replay(std::uint64_t database, const std::vector<Change>& changes
     }
     const Reply& result = *next++;
     if (change.kind == Change::Kind::kRemove && result.number > 0 && outlives(*ttl, kMostSkewMs))
-      last_write_ = std::max(last_write_, change.offset);
+      note_write(change.offset);
     if (result.is_error()) {
       if (stale_.insert(change.key).second && warned_.insert(change.command[0]).second)
         dialogue_.say(absl::StrCat("Dunlin rejects a client's ", change.command[0], " on ",
@@ -112,13 +115,15 @@ void Replayer::copy_stale() {
     Words names;
     while (!stale_.empty() && stale_.begin()->database == database && names.size() < kCopiedAtOnce)
       names.push_back(std::move(stale_.extract(stale_.begin()).value().name));
-    Position at;
-    const std::vector<KeyCopy> copies = source_.read(database, names, &at);
-    if (at.history != uncertain_.history) throw Broken("it has restarted or failed over");
-    furthest_ = at.offset;
-    for (const KeyCopy& copy : copies) {
-      copier_.add(copy);
-      ahead_[copy.key] = at.offset;
+    for (const Words& page : source_.cut_by_size(database, names)) {
+      Position at;
+      const std::vector<KeyCopy> copies = source_.read(database, page, &at);
+      if (at.history != uncertain_.history) throw Broken("it has restarted or failed over");
+      furthest_ = at.offset;
+      for (const KeyCopy& copy : copies) {
+        copier_.add(copy);
+        ahead_[copy.key] = at.offset;
+      }
     }
     copier_.flush();
   }

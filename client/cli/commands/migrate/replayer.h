@@ -34,6 +34,7 @@ class Replayer {
 
   // The offset of the latest write that was not an expiry.
   std::int64_t last_write() const { return last_write_; }
+  void note_write(std::int64_t offset);
 
  private:
   bool is_skipped(const KeyId& key, std::int64_t offset) const;

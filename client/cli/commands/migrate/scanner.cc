@@ -17,12 +17,14 @@ class Scanner {
   void check(std::uint64_t database, const Words& keys, const Found& found) {
     // Before Redis 7, only the remaining time can be read.
     const std::int64_t tolerance_ms = source_.knows("PEXPIRETIME") ? 0 : 2000;
-    const std::vector<KeyCopy> theirs = source_.read(database, keys);
-    std::vector<KeyCopy> ours = target_.read(database, keys);
-    const std::int64_t now_ms = wall_ms();
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      const std::string what = difference(theirs[i], std::move(ours[i]), now_ms, tolerance_ms);
-      if (!what.empty()) found(theirs[i], what);
+    for (const Words& page : source_.cut_by_size(database, keys)) {
+      const std::vector<KeyCopy> theirs = source_.read(database, page);
+      std::vector<KeyCopy> ours = target_.read(database, page);
+      const std::int64_t now_ms = wall_ms();
+      for (std::size_t i = 0; i < page.size(); ++i) {
+        const std::string what = difference(theirs[i], std::move(ours[i]), now_ms, tolerance_ms);
+        if (!what.empty()) found(theirs[i], what);
+      }
     }
   }
 
@@ -86,25 +88,28 @@ void copy_by_scanning(Migration& migration) {
   Scanner scanner(migration.source, migration.target, migration.dialogue);
   Copier& copier = migration.copier;
   Clock::time_point changed = Clock::now();
+  migration.start_over("scanning makes Dunlin equal to the source");
+  migration.forbid_source_restart();
   for (int pass = 1;; ++pass) {
-    migration.start_over("scanning makes Dunlin equal to the source");
+    migration.claim_databases();
+    migration.state.rejections = {};
     migration.save();
     const Clock::time_point began = Clock::now();
     const std::uint64_t before = copier.stored();
-    copier.mirror_libraries(migration.source, migration.state.libraries);
+    migration.mirror_libraries();
     const std::uint64_t keys =
         scanner.pass(migration.state.databases,
                      [&](const KeyCopy& copy, const std::string&) { copier.add(copy); });
     copier.flush();
     const std::uint64_t copied = copier.stored() - before;
+    if (copied == 0) migration.mark_in_sync();
     migration.dialogue.say(absl::StrCat(
         "pass ", pass, ": ", with_commas(keys), " keys, ", with_commas(copied),
         " copied or deleted, in ",
         human_duration(std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began)),
         copied > 0 && pass > 1 ? ". To switch, stop the writers of the source" : ""));
     if (copied > 0) changed = Clock::now();
-    if (copied == 0 && began - changed >= migration.settings.until_idle)
-      return migration.mark_in_sync();
+    if (copied == 0 && began - changed >= migration.settings.until_idle) return;
     std::this_thread::sleep_until(began + std::chrono::seconds(1));
     migration.dialogue.stop_if_interrupted();
   }

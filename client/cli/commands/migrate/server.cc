@@ -60,6 +60,7 @@ void Server::connect() {
   link_ = std::make_unique<Link>(endpoint());
   database_ = 0;
   greeting_(*link_);
+  if (on_reconnect_ != nullptr) on_reconnect_(*link_);
 }
 
 void Server::reject(const std::string& command, const Reply& reply) const {
@@ -142,6 +143,42 @@ bool Server::knows(const std::string& command) {
   return known_[command];
 }
 
+std::vector<Words> Server::cut_by_size(std::uint64_t database, const Words& keys) {
+  constexpr std::int64_t kBytesInPage = 1 << 20;
+  constexpr std::int64_t kGuessedBytes = kBytesInPage / 16;
+  if (keys.size() == 1) return std::vector<Words>(1, keys);
+  std::vector<Words> questions(keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) questions[i] = {"MEMORY", "USAGE", keys[i]};
+  const std::vector<Reply> sizes = run(database, questions);
+  std::vector<Words> pages;
+  std::int64_t room = 0;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const std::int64_t size = sizes[i].is_error() ? kGuessedBytes : sizes[i].number;
+    if (pages.empty() || size > room) {
+      pages.emplace_back();
+      room = kBytesInPage;
+    }
+    pages.back().push_back(keys[i]);
+    room -= size;
+  }
+  return pages;
+}
+
+// A full Redis rejects transactions. Reads between two equal offsets are as good as one.
+// The last of the commands is INFO.
+std::vector<Reply> Server::read_between_writes(std::uint64_t database,
+                                               std::vector<Words> commands) {
+  commands.insert(commands.begin(), Words{"INFO", "replication"});
+  std::vector<Reply> replies;
+  retry([&] {
+    replies = run_once(database, commands);
+    if (position_in(replies.front().text).offset != position_in(replies.back().text).offset)
+      throw Broken(name_ + " is too full for a transaction; raise its maxmemory");
+  });
+  replies.erase(replies.begin());
+  return replies;
+}
+
 std::vector<KeyCopy> Server::read(std::uint64_t database, const Words& keys, Position* at) {
   const bool is_absolute = knows("PEXPIRETIME");
   std::vector<Words> commands;
@@ -152,7 +189,10 @@ std::vector<KeyCopy> Server::read(std::uint64_t database, const Words& keys, Pos
   if (at != nullptr) commands.push_back({"INFO", "replication"});
   std::vector<Reply> replies = run(database, commands);
   if (at != nullptr) {
-    if (no_transaction_.is_error()) reject("a transaction of DUMP and INFO", no_transaction_);
+    if (no_transaction_.text.starts_with("OOM"))
+      replies = read_between_writes(database, commands);
+    else if (no_transaction_.is_error())
+      reject("a transaction of DUMP and INFO", no_transaction_);
     *at = position_in(replies.back().text);
   }
   const std::int64_t base_ms = is_absolute ? 0 : wall_ms();

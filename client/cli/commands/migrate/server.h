@@ -33,7 +33,11 @@ class Server {
   Reply ask(const Words& command, std::uint64_t database = 0);
   Reply require(const Words& command, std::uint64_t database = 0);  // an error is Fatal
   void retry(const std::function<void()>& attempt);
+  // `check` follows the greeting of each later connection.
+  void on_reconnect(Greeting check) { on_reconnect_ = std::move(check); }
 
+  // Pages to read at once. A reply counts against the server's maxmemory, and could evict keys.
+  std::vector<Words> cut_by_size(std::uint64_t database, const Words& keys);
   // `at`: gets the position at which the keys were read, all at one moment.
   std::vector<KeyCopy> read(std::uint64_t database, const Words& keys, Position* at = nullptr);
   void scan(std::uint64_t database, const std::function<void(const Words&)>& page);
@@ -48,12 +52,14 @@ class Server {
 
  private:
   void connect();
+  std::vector<Reply> read_between_writes(std::uint64_t database, std::vector<Words> commands);
   std::vector<Reply> exchange(const std::vector<Words>& commands);
   [[noreturn]] void reject(const std::string& command, const Reply& reply) const;
 
   const std::string name_;
   std::vector<Endpoint> endpoints_;  // the current one first
   const Greeting greeting_;
+  Greeting on_reconnect_;
   const Dialogue& dialogue_;
   std::unique_ptr<Link> link_;
   std::uint64_t database_ = 0;
