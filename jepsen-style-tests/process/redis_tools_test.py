@@ -63,7 +63,8 @@ class Tools(unittest.TestCase):
         for command in ("CONFIG RESETSTAT", "MULTI", "SET word a", "LPUSH word a", "EXEC"):
             wire(command)
         info = self.nodes.redis("n2").info("all")
-        self.assertEqual((info["cmdstat_exec"]["failed_calls"], info["errorstat_WRONGTYPE"]), (1, {"count": 1}))
+        self.assertEqual(info["cmdstat_exec"]["failed_calls"], 1)
+        self.assertIn("errorstat_WRONGTYPE:count=1", wire("INFO errorstats").split())
 
     def test_cluster_clients_learn_where_to_publish(self):
         publish, spublish = self.wire()("COMMAND INFO PUBLISH SPUBLISH")

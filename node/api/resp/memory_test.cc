@@ -26,7 +26,12 @@ class RedisMemory : public WithBudget, public RedisServerTest {
     budget_.emplace(MemoryBudget::Options{.client_bytes = bytes, .patience = patience});
     budget_->start();
     options.memory = &*budget_;
+    const bool is_open = options.password.empty();
     start(std::move(options));
+    // The slow log is charged too, and outlasts the clients.
+    if (is_open) {
+      ASSERT_EQ(connect().ask("CONFIG SET slowlog-log-slower-than -1"), "+OK|");
+    }
   }
 
   static std::string encoded(const std::vector<std::string>& words) {

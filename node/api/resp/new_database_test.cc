@@ -93,8 +93,12 @@ TEST_F(NewDatabase, ThatIsDeclaredBecomesNoOtherKindAndIsNotDropped) {
   const Buckets& buckets = node_.operations().buckets();
   buckets.declare({"redis1", "redis2"});
   start();
-  EXPECT_THAT(connect().ask("SELECT 2|EVAL return(1) 4 a b c d"), HasSubstr("CROSSSLOT"))
-      << "what exists stays sharded";
+  std::promise<bool> is_sharded;
+  buckets.find("redis2", after_ms(monotonic_now(), 60'000),
+               [&](const storage::Bucket& found, const v1::Failure& failure) {
+                 is_sharded.set_value(failure.code() == 0 && !found.is_single_partition);
+               });
+  EXPECT_TRUE(is_sharded.get_future().get()) << "what exists stays as it is";
   EXPECT_EQ(try_create(1, "strict"), absl::StatusCode::kAlreadyExists);
   EXPECT_EQ(try_create(1, "spread"), absl::StatusCode::kAlreadyExists);
   std::promise<int> dropped;

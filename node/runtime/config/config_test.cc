@@ -313,11 +313,11 @@ TEST(Config, PartitionsAreAPowerOfTwoAndAtLeastTheShards) {
             "test.toml:1: found partitions = 100; expected a power of two from 1 to 4096");
   EXPECT_THAT(refusal(with("partitions = 0", "")), HasSubstr("an integer from 1 to 4096"));
   EXPECT_THAT(refusal(with("partitions = 8192", "")), HasSubstr("an integer from 1 to 4096"));
-  EXPECT_THAT(refusal(with("replicas = 0", "")), HasSubstr("an integer from 1 to 7"));
-  EXPECT_THAT(refusal(with("replicas = 8", "")), HasSubstr("an integer from 1 to 7"));
-  for (const char* list : {"1", "[0]", "[1, 8]", "[\"1\"]", "{}"})
+  EXPECT_THAT(refusal(with("replicas = 0", "")), HasSubstr("an integer from 1 to 9"));
+  EXPECT_THAT(refusal(with("replicas = 10", "")), HasSubstr("an integer from 1 to 9"));
+  for (const char* list : {"1", "[0]", "[1, 10]", "[\"1\"]", "{}"})
     EXPECT_THAT(refusal(with(std::string("bucket_replicas = ") + list, "")),
-                HasSubstr("expected a list of integers from 1 to 7, such as [1, 7]"));
+                HasSubstr("expected a list of integers from 1 to 9, such as [1, 9]"));
   EXPECT_THAT(refusal(with("bucket_replicas = [7]", "")),
               HasSubstr("at most as many replicas as there are nodes"));
   EXPECT_EQ(parsed(with("replicas = 7", "")).replicas, 7u)

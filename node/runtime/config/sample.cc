@@ -13,6 +13,9 @@ SettingRow row_of(const auto& rule, const auto& initial) {
   row.allowed = rule::allowed(rule);
   if constexpr (requires { rule.absent; }) {
     if (*rule.absent == '\0') return row;
+    if constexpr (requires { initial.empty(); }) {
+      if (!initial.empty() && !rule.is_required) return row;
+    }
     row.absent = rule.absent;
     row.value = rule::written(rule, rule.example);
   }

@@ -457,7 +457,8 @@ TEST(PeerLinkOverTcp, APeerThatTakesNothingIsGivenUpBeforeMemoryIsFull) {
   EXPECT_THAT(n2.events.await(1), ElementsAre("accepted")) << "half of the bound";
   for (std::size_t sent = 0; sent < kMaxWaitingBytes; sent += message.size()) n2.send(message);
   EXPECT_THAT(n2.events.await(2), ElementsAre("accepted", "closed"));
-  EXPECT_THAT(n2.reasons.await(1), ElementsAre("it takes too little of what it is sent"));
+  EXPECT_THAT(n2.reasons.await(1),
+              ElementsAre(testing::StartsWith("it takes too little of what it is sent: ")));
 }
 
 TEST(PeerLinkOverTcp, WhatIsNoNodeIsNamed) {
