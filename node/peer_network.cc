@@ -43,13 +43,13 @@ PeerNetwork::PeerNetwork(const ServerOptions& options, const PeerIdentity& ident
       shards_(shards),
       tls_(setup),
       addresses_(addresses_in(options.config), rings.latest()),
+      queues_(std::make_shared<SendQueues>(memory_plan(options.config).max_peer_queue_bytes())),
       links_(
           identity, rings.shown(),
           [this](const std::string& id) { return addresses_.peer_to_try(id); },
           LivenessOptions{options.config.replication.heartbeat_interval_ms,
                           options.config.replication.failure_timeout_ms},
-          link_handlers(handlers.on_link_change), open_over_grpc, &setup,
-          std::make_shared<SendQueues>(memory_plan(options.config).max_peer_queue_bytes())),
+          link_handlers(handlers.on_link_change), open_over_grpc, &setup, queues_),
       gate_(identity, rings.shown()),
       older_peers_(gate_, std::bind_front(&PeerNetwork::receive, this)),
       overview_service_(handlers.collect_overview),
@@ -107,6 +107,10 @@ void PeerNetwork::send(NodeIndex to, const std::string& frames) {
   if (to != self_) return links_.send(to, frames);
   std::string_view left(frames);
   while (const std::optional<Frame> frame = take_frame(left)) receive(self_, frame->bytes);
+}
+
+bool PeerNetwork::is_congested(std::size_t unsent) const {
+  return queues_->bytes() + unsent > queues_->limit() / 4;
 }
 
 void PeerNetwork::receive(NodeIndex from, std::string_view bytes) {

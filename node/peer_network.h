@@ -45,6 +45,8 @@ class PeerNetwork {
 
   void send(NodeIndex to, const std::string& frames);  // also to this node itself
   void follow_ring();                                  // all shards show a new version
+  // With `unsent` more bytes, what can wait should not be sent.
+  bool is_congested(std::size_t unsent) const;
 
   const AddressBook& addresses() const { return addresses_; }
   // Where clients of other nodes reach a node's Redis port; "" means this node. Empty for a node
@@ -79,6 +81,7 @@ class PeerNetwork {
   std::optional<PeerIdentity> found_by_;  // written by the thread that sets is_found_
   log::Lasting refused_messages_;         // by the node that sends them
 
+  const std::shared_ptr<SendQueues> queues_;
   PeerLinks links_;
   PeerGate gate_;
   PeerService older_peers_;

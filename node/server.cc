@@ -206,6 +206,10 @@ absl::Status Server::Impl::recover_shards() {
     shard.core.format = directory.engine().format();
     shard.core.run_script = scripts::charged_to(memory, script_bytes);
     shard.core.wants_key_events = [this] { return pubsub.wants_key_events(); };
+    shard.core.are_replies_full = [this](bool is_for_peer, std::size_t unsent) {
+      return is_for_peer ? network->is_congested(unsent)
+                         : memory.used(MemoryKind::kRedisReplies) + unsent > memory.limit() / 4;
+    };
     shard.on_published = [this](const std::string& channel, const std::string& payload) {
       pubsub.deliver(channel, payload);
     };

@@ -45,6 +45,7 @@ set(arg_TIMEOUT 120)
 foreach(name IN ITEMS
     field_ttls
     functions
+    large_replies
     levels
     redis_failover
     redis_in_regions

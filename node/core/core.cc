@@ -88,7 +88,7 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       time_debts_(options.cpu_clock),
       commands_(neighbours_, replicas_, hlc_, news_.leaves, router_, time_debts_,
                 options.max_pending, Rng(Rng(rng_).next()), options.run_script, options.orders,
-                options.wants_key_events),
+                options.wants_key_events, options.are_replies_full),
       strict_commands_(neighbours_, time_debts_, Rng(Rng(rng_).next() ^ 2), options_.run_script,
                        options_.wants_key_events,
                        {std::bind_front(&CommandExecutor::is_strict_full, &commands_),

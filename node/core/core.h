@@ -60,6 +60,7 @@ struct CoreOptions {
   redis::RunScript run_script;             // none: scripts are refused
   redis::WantsKeyEvents wants_key_events;  // none: nobody listens
   TimeDebts::CpuClock cpu_clock{};         // none: no time is charged
+  ReplyPacing::IsFull are_replies_full{};
   bool votes = false;  // about the topology, if it is the first shard; else that never changes
   // Replicas that begin empty ask the others before they vote about strict keys
   // (node/strict/acceptor_recovery.h); else there must be none.

@@ -44,6 +44,7 @@ class SendQueues {
   std::shared_ptr<Queue> open(Cut cut);
   void enforce();  // after add(), without a lock that a Cut takes
   std::size_t bytes() const { return bytes_; }
+  std::size_t limit() const { return limit_; }
 
  private:
   const std::size_t limit_;

@@ -24,6 +24,7 @@ constexpr std::int64_t kAskAgainUs = 100'000;
 
 // Others have their turn between two parts of a command.
 constexpr std::int64_t kGoOnUs = 100;
+constexpr std::int64_t kLookForMemoryUs = 1000;
 // So long a script or transaction lets others go on while its keys are read.
 constexpr std::int64_t kPutOffMs = 1000;
 
@@ -33,7 +34,8 @@ CommandExecutor::CommandExecutor(const Neighbours& neighbours, Replicas& replica
                                  LeafWatch& leaves, Router& router, TimeDebts& debts,
                                  std::size_t max_pending, Rng rng, redis::RunScript run_script,
                                  const redis::Orders::Limits& orders,
-                                 redis::WantsKeyEvents wants_key_events)
+                                 redis::WantsKeyEvents wants_key_events,
+                                 ReplyPacing::IsFull are_replies_full)
     : neighbours_(neighbours),
       replicas_(replicas),
       max_pending_(max_pending),
@@ -42,6 +44,7 @@ CommandExecutor::CommandExecutor(const Neighbours& neighbours, Replicas& replica
       election_(neighbours, replicas, router),
       runner_(neighbours, replicas, hlc, leaves, rng, debts.limited(std::move(run_script)), orders,
               std::move(wants_key_events)),
+      pacing_(std::move(are_replies_full)),
       leaves_(leaves) {}
 
 // ---- Waiting here -------------------------------------------------------------------------------
@@ -197,7 +200,7 @@ void CommandExecutor::reject_deferred(Step& step, std::optional<NodeIndex> sende
   note_all_deferred();
 }
 
-CommandExecutor::Wait CommandExecutor::why_wait(const Step& step, const Deferred& deferred) {
+CommandExecutor::Wait CommandExecutor::why_wait(Step& step, const Deferred& deferred) {
   const ClientCommand& command = deferred.task;
   const Replica& here = replicas_.at(command.partition);
   if (deferred.task.needs_primary && (lacks_earlier_decisions(step, here, command.database) ||
@@ -207,6 +210,7 @@ CommandExecutor::Wait CommandExecutor::why_wait(const Step& step, const Deferred
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
   if (lacks) return Wait::kForWrites;
   if (is_held_up(deferred)) return Wait::kForKey;
+  if (pacing_.must_wait(step, deferred.task)) return Wait::kForMemory;
   return !sizes_.empty() && waits_for_room(step, deferred) ? Wait::kForRoom : Wait::kNo;
 }
 
@@ -284,9 +288,10 @@ bool CommandExecutor::wait_on(Step& step, Deferred& deferred, Wait wait) {
     answer(step, task, too_late(deferred, wait));
     if (!has_begun) return true;
   }
-  Instant next = after_us(now, wait == Wait::kNo        ? kGoOnUs
-                               : wait == Wait::kForCopy ? kOnItsWayUs
-                                                        : kAskAgainUs);
+  Instant next = after_us(now, wait == Wait::kNo          ? kGoOnUs
+                               : wait == Wait::kForMemory ? kLookForMemoryUs
+                               : wait == Wait::kForCopy   ? kOnItsWayUs
+                                                          : kAskAgainUs);
   if (wait == Wait::kForWrites || wait == Wait::kForPrimary) {
     if (deferred.fetch_at == kNever) deferred.fetch_at = after_us(now, kOnItsWayUs);
     if (deferred.fetch_at <= now) {
@@ -336,6 +341,9 @@ RedisReply CommandExecutor::too_late(const Deferred& deferred, Wait wait) const 
   if (wait == Wait::kForRoom)
     return unavailable(absl::StrCat("the database is over its size limit, and ", self,
                                     " has not made room in time"));
+  if (wait == Wait::kForMemory)
+    return unavailable(
+        absl::StrCat("large replies fill the memory of ", self, "; ask for less at once"));
   if (wait != Wait::kForWrites) return unavailable("commands that came earlier take long");
   RedisReply lacks = unavailable(
       absl::StrCat("the replica at ", self,
@@ -403,6 +411,7 @@ bool CommandExecutor::run_turn(Step& step, Task& task, bool at_once) {
     task.progress.has_begun() ? KV_MARK(kLargeWritten) : KV_MARK(kLargeRead);
     return false;
   }
+  pacing_.note(task, *reply, step.now.mono);
   finish(step, task, *std::move(reply), is_enough);
   return true;
 }
@@ -521,6 +530,7 @@ void CommandExecutor::expire(Step& step) {
   expire_unconfirmed(step);
   answer_hand_over(step);
   plan_sizes(step);
+  pacing_.end_turn(now);
 }
 
 Instant CommandExecutor::next_deadline() const {

@@ -28,6 +28,7 @@
 #include "node/coordinator/router.h"
 #include "node/redis/executor/lanes.h"
 #include "node/redis/executor/peer_commands.h"
+#include "node/redis/executor/reply_pacing.h"
 #include "node/redis/executor/runner.h"
 #include "node/redis/executor/time_debts.h"
 #include "node/redis/executor/waits.h"
@@ -47,7 +48,8 @@ class CommandExecutor {
                   LeafWatch& leaves, Router& router, TimeDebts& debts, std::size_t max_pending,
                   Rng rng, redis::RunScript run_script = nullptr,
                   const redis::Orders::Limits& orders = {},
-                  redis::WantsKeyEvents wants_key_events = nullptr);
+                  redis::WantsKeyEvents wants_key_events = nullptr,
+                  ReplyPacing::IsFull are_replies_full = nullptr);
 
   // Returns the query that the command's level needs. The command waits until on_query_reply() gets
   // its answer.
@@ -151,7 +153,8 @@ class CommandExecutor {
     kForPrimary,
     kForWrites,
     kForCopy,
-    kForRoom
+    kForRoom,
+    kForMemory
   };
 
   struct Unconfirmed {
@@ -220,7 +223,7 @@ class CommandExecutor {
   bool stays(Step& step, Task& task, bool is_new);
   void reject(Step& step, Task& task, const std::string& why);
   void reject_deferred(Step& step, std::optional<NodeIndex> sender, const std::string& why);
-  Wait why_wait(const Step& step, const Deferred& deferred);
+  Wait why_wait(Step& step, const Deferred& deferred);
   bool is_held_up(const Deferred& deferred) const;
   bool ends_waiting(Step& step, Deferred& deferred, Wait wait);
   bool wait_on(Step& step, Deferred& deferred, Wait wait);
@@ -272,6 +275,7 @@ class CommandExecutor {
   Instant resumed_at_{};
   Election election_;
   CommandRunner runner_;
+  ReplyPacing pacing_;
 
   std::uint64_t last_number_ = 0;
   CommandLanes lanes_;

@@ -147,8 +147,15 @@ bool CommandExecutor::serve(Step& step, ReadGroup& group) {
   // A key that has expired since may have been given more time.
   const WallMs wall = std::exchange(step.now.wall, group.wall);
   for (Task& task : group.tasks) {
+    // It joins a later group. From the primary its reply would come here all the same.
+    if (pacing_.must_wait(step, task) && step.now.mono < task.deadline) {
+      task.route.not_before = after_us(step.now.mono, kInStepUs);
+      lanes_.wait(std::move(task));
+      continue;
+    }
     // A read that takes several turns would see what comes in between.
     if (!lanes_.is_behind_waiting(task) && pin_of(task.database) == nullptr &&
+        !pacing_.must_wait(step, task) &&
         replicas_.at(group.partition).clock().covers(task.after) && run_turn(step, task, false))
       continue;
     task.progress = {};
