@@ -190,9 +190,11 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
       key = first.key();
       invites = first.mapped();
     }
-    // An earlier key may have been filled at the same time. It goes first, unless others wait for it.
-    const bool tries_all =
-        key.value_or(0) > 0 && !has_failed_ && std::ranges::all_of(keys_, &Key::is_first);
+    // An earlier key may have been filled too. It goes first, unless another client waits longer,
+    // or was invited together with this one and would overtake it.
+    const bool is_alone = invites == 1 || invites == 2;
+    const bool tries_all = key.value_or(0) > 0 && is_alone && !has_failed_ &&
+                           std::ranges::all_of(keys_, &Key::is_first);
     lock.unlock();
     if (!blocked_.is_connected()) return finish({}, key, 0);
     if (monotonic_now() >= blocked_.until) key.reset();
