@@ -62,7 +62,7 @@ LivenessActions Liveness::tick(Instant now) {
   LivenessActions actions;
   if (alive_) {
     count_silence(now);
-    if (silent_us_ >= options_.failure_timeout_ms * 1000) {
+    if (silent_us_ >= most_silent_us()) {
       actions.became_not_alive = true;
       actions.reset_connection = true;
       end_session();
@@ -80,8 +80,7 @@ LivenessActions Liveness::next(Instant now, LivenessActions actions) {
     actions.send_heartbeat_sent_us = static_cast<std::uint64_t>(now.us);
     next_heartbeat_ = after_ms(now, interval_ms_);
   }
-  const Instant failure_at =
-      after_us(counted_until_, options_.failure_timeout_ms * 1000 - silent_us_);
+  const Instant failure_at = after_us(counted_until_, most_silent_us() - silent_us_);
   actions.wake_at = std::min(next_heartbeat_, failure_at);
   return actions;
 }
@@ -90,6 +89,18 @@ void Liveness::count_silence(Instant now) {
   const std::int64_t most_us = (interval_ms_ + options_.heartbeat_interval_ms) * 1000;
   silent_us_ += std::clamp(elapsed_us(counted_until_, now), std::int64_t{0}, most_us);
   counted_until_ = std::max(counted_until_, now);
+}
+
+std::int64_t Liveness::most_silent_us() const {
+  constexpr std::int64_t kRoundTrips = 40;
+  const std::int64_t timeout_us = options_.failure_timeout_ms * 1000;
+  if (!may_be_congested_) return timeout_us;
+  return std::min(timeout_us + kRoundTrips * smoothed_rtt_us_.value_or(0),
+                  kMostTimeouts * timeout_us);
+}
+
+bool Liveness::has_answered_lately() const {
+  return alive_ && silent_us_ <= options_.failure_timeout_ms * 1000 / 2;
 }
 
 void Liveness::end_session() {

@@ -49,6 +49,8 @@ struct LivenessActions {
 
 class Liveness {
  public:
+  static constexpr std::int64_t kMostTimeouts = 4;  // of silence, even with set_may_be_congested()
+
   explicit Liveness(LivenessOptions options);
 
   // The handshake of a new session is done. A session that was open until now is taken for lost.
@@ -65,6 +67,11 @@ class Liveness {
   // From the next heartbeat on, they are as few as the failure timeout allows: or again as many as the options say.
   void set_distant(bool is_distant);
 
+  // The peer is behind a long link on which others still answer. A full link drops packets, and
+  // TCP's retries take many round trips: the peer may be silent for so much longer.
+  void set_may_be_congested(bool may_be) { may_be_congested_ = may_be; }
+  bool has_answered_lately() const;
+
   // Time has passed. May come early, late or often.
   LivenessActions tick(Instant now);
 
@@ -80,10 +87,12 @@ class Liveness {
  private:
   LivenessActions next(Instant now, LivenessActions actions);
   void count_silence(Instant now);
+  std::int64_t most_silent_us() const;
   void end_session();
 
   const LivenessOptions options_;
   std::int64_t interval_ms_;  // between heartbeats
+  bool may_be_congested_ = false;
   bool alive_ = false;
   std::uint64_t session_ = 0;
   Instant connected_at_;

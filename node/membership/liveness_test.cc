@@ -56,6 +56,23 @@ TEST(Liveness, HeartbeatsGoOutAtTheInterval) {
   EXPECT_EQ(peer.tick(at_ms(801)).wake_at, at_ms(1050));
 }
 
+TEST(Liveness, BehindACongestedLinkAPeerGetsMoreRoundTrips) {
+  const auto silence_until_lost_ms = [](std::int64_t rtt_ms, std::int64_t congested_ms) {
+    Liveness peer = make();
+    peer.on_connected(at_ms(-rtt_ms), 1);
+    reply(peer, at_ms(0), rtt_ms);
+    for (std::int64_t ms = 0;; ms += 100) {
+      peer.set_may_be_congested(ms < congested_ms);
+      if (peer.tick(at_ms(ms)).became_not_alive) return ms;
+      EXPECT_EQ(peer.has_answered_lately(), ms <= 1000);
+    }
+  };
+  EXPECT_EQ(silence_until_lost_ms(100, 0), 2000);
+  EXPECT_EQ(silence_until_lost_ms(100, 3000), 3000);
+  EXPECT_EQ(silence_until_lost_ms(100, 60'000), 6000);
+  EXPECT_EQ(silence_until_lost_ms(900, 60'000), 8000);
+}
+
 TEST(Liveness, ADistantPeerIsAskedAsSeldomAsTheFailureTimeoutAllows) {
   Liveness peer = make();
   peer.set_distant(true);

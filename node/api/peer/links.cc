@@ -105,6 +105,7 @@ struct PeerLinks::Impl {
   void act(Peer& peer, const LivenessActions& actions);
   void closed(Peer& peer, std::uint64_t number, const std::string& reason);
   void retry(Peer& peer);
+  bool is_region_answering(const Peer& peer) const;
   void arm(Peer& peer, Instant at);
 
   const PeerIdentity self;
@@ -212,7 +213,8 @@ void PeerLinks::Impl::open(Peer& peer) {
   peer.speaks_grpc = std::exchange(peer.is_older, false);
   const PeerLink::Open& open = peer.speaks_grpc ? open_older : open_tcp;
   auto link = open(peer.address, peer.id, introduced(self, ring, peer.known_version),
-                   options.failure_timeout_ms, std::move(callbacks));
+                   options.failure_timeout_ms * (peer.is_far ? Liveness::kMostTimeouts : 1),
+                   std::move(callbacks));
   peer.timer.expires_after(std::chrono::milliseconds(options.failure_timeout_ms));
   peer.timer.async_wait([link](const boost::system::error_code& error) {
     if (!error) link->close();  // nobody said hello
@@ -281,12 +283,21 @@ void PeerLinks::Impl::retry(Peer& peer) {
   });
 }
 
+bool PeerLinks::Impl::is_region_answering(const Peer& peer) const {
+  return std::ranges::any_of(peers(), [&](const std::shared_ptr<Peer>& other) {
+    return other != nullptr && other->liveness.has_answered_lately() &&
+           ring.is_near(other->node, peer.node);
+  });
+}
+
 void PeerLinks::Impl::arm(Peer& peer, Instant at) {
   if (at == kNever || is_stopping) return;
   const std::int64_t wait_us = std::max<std::int64_t>(elapsed_us(monotonic_now(), at), 0);
   peer.timer.expires_after(std::chrono::microseconds(wait_us));
   peer.timer.async_wait([this, &peer](const boost::system::error_code& error) {
-    if (!error) act(peer, peer.liveness.tick(monotonic_now()));
+    if (error) return;
+    peer.liveness.set_may_be_congested(peer.is_far && is_region_answering(peer));
+    act(peer, peer.liveness.tick(monotonic_now()));
   });
 }
 
