@@ -27,6 +27,8 @@
 #include "node/options.h"
 #include "node/redis/scripts.h"
 #include "node/ring/topology_codec.h"
+#include "node/runtime/lua51/redis_script.h"
+#include "node/runtime/memory/budget.h"
 #include "node/runtime/rocksdb/rocksdb_engine.h"
 #include "node/runtime/shard/live_ring.h"
 #include "node/storage/collections.h"
@@ -79,6 +81,8 @@ struct Node {
     engine = checked(storage::RocksdbEngine::open(rocksdb));
     CoreOptions of_core = shard_options(options, rings.latest(), 0).core;
     of_core.format = kLatestFormat;  // as in a new directory
+    of_core.run_script =
+        scripts::charged_to(MemoryBudget::unlimited(), scripts::memory_of_script(std::nullopt));
     core.emplace(of_core, rings.latest(), self, *engine, Rng(self.value + 1));
     check(core->recover(false));
   }

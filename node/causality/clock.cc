@@ -83,8 +83,9 @@ std::uint64_t Clock::count() const {
   return n;
 }
 
-void Clock::add_run(const Run& run) {
+[[gnu::flatten]] void Clock::add_run(const Run& run) {
   check(run);
+  if (runs_.empty()) return runs_.push_back(run);
   put(runs_, skip(runs_.begin(), runs_.end(), {run.actor, run.first - 1}), run);
 }
 

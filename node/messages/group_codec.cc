@@ -86,7 +86,7 @@ void add_write(Group& group, const Delta& delta) {
   group.has_next = delta.has_next;
 }
 
-GroupWrite next_write(ByteReader& writes) {
+[[gnu::flatten]] GroupWrite next_write(ByteReader& writes) {
   const unsigned flags = writes.byte();
   GroupWrite write{static_cast<Replaces>(flags & kReplacesBits), writes.fixed64(), writes.sized(),
                    writes.sized(), writes.sized()};

@@ -6,11 +6,12 @@
 #include "node/base/bytes.h"
 #include "node/causality/clock_codec.h"
 #include "node/causality/scratch.h"
+#include "node/storage/field_writer.h"
 
 namespace kv::storage {
 
 // Field by field, for the record is as large as the batch.
-std::string encode_announced(const WriteBatch& batch) {
+[[gnu::flatten]] std::string encode_announced(const WriteBatch& batch) {
   constexpr char kFirstTag = 1 << 3 | 2;  // of `objects`, of its `key`, and of the clock's `dots`
   constexpr char kSecondTag = 2 << 3 | 2;
   const auto field_bytes = [](std::size_t bytes) { return 1 + varint_bytes(bytes) + bytes; };
@@ -23,14 +24,11 @@ std::string encode_announced(const WriteBatch& batch) {
     const std::size_t clock_bytes = field_bytes(clock->dots().size());
     const std::size_t bytes = field_bytes(key.second.size()) + field_bytes(clock_bytes);
     if (out.empty()) out.reserve(std::min<std::size_t>(bytes, 128) * batch.changes().size());
-    out.push_back(kFirstTag);
-    append_varint(out, bytes);
-    out.push_back(kFirstTag);
-    append_sized(out, key.second);
-    out.push_back(kSecondTag);
-    append_varint(out, clock_bytes);
-    out.push_back(kFirstTag);
-    append_sized(out, clock->dots());
+    FieldWriter fields(out, field_bytes(bytes));
+    fields.varint(kFirstTag, bytes);
+    fields.sized(kFirstTag, key.second);
+    fields.varint(kSecondTag, clock_bytes);
+    fields.sized(kFirstTag, clock->dots());
   }
   return out;
 }

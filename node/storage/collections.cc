@@ -44,8 +44,8 @@ std::optional<char> take_component(std::string_view& rest, std::string* componen
 }
 
 // What follows bucket and user key; none if there is no whole user key.
-std::optional<std::string_view> after_user_key(std::string_view storage_key,
-                                               std::string* user_key) {
+[[gnu::flatten]] std::optional<std::string_view> after_user_key(std::string_view storage_key,
+                                                                std::string* user_key) {
   const std::size_t zero = storage_key.find(kZero, 1);
   if (zero == std::string_view::npos) return std::nullopt;
   std::string_view rest = storage_key.substr(zero + 1);
@@ -127,7 +127,8 @@ std::string leaf_key(const Bucket& bucket, std::string_view user_key, const Leaf
   return out;
 }
 
-void append_leaf(std::string& out, const Path& path, PolicyKind policy, std::string_view element) {
+[[gnu::flatten]] void append_leaf(std::string& out, const Path& path, PolicyKind policy,
+                                  std::string_view element) {
   for (std::size_t i = 0; i < path.size(); ++i)
     append_component(out, path[i], i + 1 < path.size() ? kNext : kEnd);
   out.push_back(static_cast<char>(policy));
@@ -169,7 +170,7 @@ std::optional<PolicyKind> leaf_policy(std::string_view storage_key) {
   return name.has_value() ? policy_of_name(*name) : std::nullopt;
 }
 
-std::optional<PolicyKind> policy_of_name(std::string_view name) {
+[[gnu::flatten]] std::optional<PolicyKind> policy_of_name(std::string_view name) {
   std::optional<char> separator = kNext;
   while (separator == kNext) separator = take_component(name, nullptr);
   if (separator != kEnd || name.empty() || !is_policy(name.front())) return std::nullopt;
@@ -212,7 +213,7 @@ std::string placement_of(std::string_view storage_key) {
   return placement.append(prefix.substr(prefix.size() - 2));  // where a user key ends
 }
 
-std::string_view collection_prefix(std::string_view storage_key) {
+[[gnu::flatten]] std::string_view collection_prefix(std::string_view storage_key) {
   if (!is_collection(PolicyKind{storage_key.front()})) return storage_key;
   const auto rest = after_user_key(storage_key, nullptr);
   return rest.has_value() ? storage_key.substr(0, storage_key.size() - rest->size()) : storage_key;

@@ -92,7 +92,7 @@ std::string_view user_key_of(std::string_view storage_key) {
   return storage_key.substr(separator(storage_key) + 1);
 }
 
-const Policy& policy_of(std::string_view storage_key) {
+[[gnu::flatten]] const Policy& policy_of(std::string_view storage_key) {
   const PolicyKind kind{storage_key.front()};
   if (!has_paths(kind)) return policy(kind);
   const auto leaf = leaf_policy(storage_key);

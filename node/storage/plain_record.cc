@@ -3,6 +3,7 @@
 #include "node/base/bytes.h"
 #include "node/base/limits.h"
 #include "node/base/sealed.h"
+#include "node/storage/field_writer.h"
 
 namespace kv::storage {
 namespace {
@@ -43,30 +44,22 @@ std::size_t encoded_bytes(const PlainRecord& record) {
   return kSealBytes + 1 + varint_bytes(version) + version;
 }
 
-void append_record(std::string& out, const PlainRecord& record) {
+[[gnu::flatten]] void append_record(std::string& out, const PlainRecord& record) {
   const std::size_t start = out.size();
-  out.append(kSealBytes, '\0').push_back(kVersionsTag);
-  append_varint(out, version_bytes(record));
-  out.push_back(kActorTag);
-  append_fixed64(out, record.dot.actor.id);
-  out.push_back(kCounterTag);
-  append_varint(out, record.dot.counter);
-  out.push_back(kHlcTag);
-  append_fixed64(out, record.hlc.bits);
-  if (record.value.has_value()) {
-    out.push_back(kValueTag);
-    append_sized(out, *record.value);
-  } else {
-    out.append({kMarkerTag, '\1'});
-  }
-  if (record.until.ms != 0) {
-    out.push_back(kUntilTag);
-    append_varint(out, static_cast<std::uint64_t>(record.until.ms));
-  }
+  FieldWriter fields(out, encoded_bytes(record) - kSealBytes, kSealBytes);
+  fields.varint(kVersionsTag, version_bytes(record));
+  fields.fixed64(kActorTag, record.dot.actor.id);
+  fields.varint(kCounterTag, record.dot.counter);
+  fields.fixed64(kHlcTag, record.hlc.bits);
+  if (record.value.has_value())
+    fields.sized(kValueTag, *record.value);
+  else
+    fields.varint(kMarkerTag, 1);
+  if (record.until.ms != 0) fields.varint(kUntilTag, static_cast<std::uint64_t>(record.until.ms));
   seal_in_place(out, start);
 }
 
-std::optional<PlainRecord> read_plain(std::string_view record) {
+[[gnu::flatten]] std::optional<PlainRecord> read_plain(std::string_view record) {
   ByteReader in(record);
   in.bytes(kSealBytes);
   PlainRecord plain;

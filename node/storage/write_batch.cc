@@ -83,7 +83,7 @@ const WriteBatch::Changes& WriteBatch::changes() const {
   return memory_ == nullptr ? none : memory_->changes;
 }
 
-WriteBatch::Change& WriteBatch::change(Family family, std::string_view key) {
+[[gnu::flatten]] WriteBatch::Change& WriteBatch::change(Family family, std::string_view key) {
   if (memory_ == nullptr) memory_ = std::make_unique<Memory>();
   Changes& changes = memory_->changes;
   auto at = changes.lower_bound(Key{family, key});
