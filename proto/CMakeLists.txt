@@ -1,7 +1,7 @@
 # Libraries, so that gRPC's headers stay out of everything that only needs records, and clients get only what they call:
 #   kv_proto_records        record.proto and peer.proto, messages only (what the disk and the peers' codecs use)
-#   kv_proto_api            kv.proto, admin.proto and status.proto, messages only
-#   kv_proto_services       the services of kv.proto and admin.proto: gRPC
+#   kv_proto_api            kv.proto, admin.proto, backup.proto and status.proto, messages only
+#   kv_proto_services       the services of kv.proto, admin.proto and backup.proto: gRPC
 #   kv_proto_overview       overview.proto, messages only
 #   kv_proto_node_services  what else a node serves: peer.proto, overview.proto and the standard service for health
 # Beside them kv_cluster_health, the sentence that the nodes' page and `kv status` share, and kv_rdb, the format of
@@ -46,10 +46,11 @@ endfunction()
 
 kv_generate(kv/v1/kv kv_messages kv_service)
 kv_generate(kv/v1/admin admin_messages admin_service)
+kv_generate(kv/v1/backup backup_messages backup_service)
 kv_generate(kv/v1/status status_messages "")
 
-kv_proto_library(kv_proto_api ${kv_messages} ${admin_messages} ${status_messages})
-kv_proto_library(kv_proto_services ${kv_service} ${admin_service})
+kv_proto_library(kv_proto_api ${kv_messages} ${admin_messages} ${backup_messages} ${status_messages})
+kv_proto_library(kv_proto_services ${kv_service} ${admin_service} ${backup_service})
 target_link_libraries(kv_proto_services PUBLIC kv_proto_api gRPC::grpc++)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
@@ -74,4 +75,4 @@ kv_proto_library(kv_proto_node_services ${peer_service} ${overview_service} ${he
 target_link_libraries(kv_proto_node_services PUBLIC kv_proto_overview kv_proto_records gRPC::grpc++)
 
 # For who reads the headers and compiles nothing (scripts/lint).
-add_custom_target(kv_generated DEPENDS ${record_messages} ${peer_messages} ${kv_messages} ${admin_messages} ${status_messages} ${overview_messages} ${health_messages})
+add_custom_target(kv_generated DEPENDS ${record_messages} ${peer_messages} ${kv_messages} ${admin_messages} ${backup_messages} ${status_messages} ${overview_messages} ${health_messages})

@@ -14,6 +14,7 @@
 #include "client/src/ordered_cluster.h"
 #include "client/src/survey/status.h"
 #include "kv/limits.h"
+#include "kv/v1/backup.grpc.pb.h"
 
 namespace kv::client {
 namespace {
@@ -446,6 +447,16 @@ Result<std::uint64_t> Client::scan(const ScanOptions& options,
 
 namespace {
 
+template <typename Method>
+v1::KeyValue::Stub& stub_for(Method v1::KeyValue::Stub::*, Node::Stubs& stubs) {
+  return *stubs.key_value;
+}
+
+template <typename Method>
+v1::Backups::Stub stub_for(Method v1::Backups::Stub::*, Node::Stubs& stubs) {
+  return v1::Backups::Stub(stubs.channel);
+}
+
 // Of a method that may be repeated. kUnimplemented: none of the endpoints that answer has it.
 template <typename Method, typename Request, typename Response>
 std::optional<Failure> ask_if_offered(Cluster& cluster, RequestKind kind,
@@ -455,7 +466,7 @@ std::optional<Failure> ask_if_offered(Cluster& cluster, RequestKind kind,
   bool is_not_offered = false;
   std::optional<Failure> failure =
       cluster.run({kind, timeout}, [&](Node::Stubs& stubs, grpc::ClientContext& context) {
-        const grpc::Status status = ((*stubs.key_value).*method)(&context, request, &response);
+        const grpc::Status status = (stub_for(method, stubs).*method)(&context, request, &response);
         is_not_offered |= status.error_code() == grpc::StatusCode::UNIMPLEMENTED &&
                           status.error_message().empty();
         return status;
@@ -502,6 +513,12 @@ std::optional<Failure> Client::raise_fence_floor(const std::string& bucket, std:
   v1::RaiseFenceFloorResponse response;
   return ask_if_offered(*cluster_, RequestKind::kRepeatableWrite, timeout,
                         &v1::KeyValue::Stub::RaiseFenceFloor, request, response);
+}
+
+std::optional<Failure> Client::record_backup(std::chrono::milliseconds timeout) {
+  v1::RecordBackupResponse response;
+  return ask_if_offered(*cluster_, RequestKind::kRepeatableWrite, timeout,
+                        &v1::Backups::Stub::RecordBackup, v1::RecordBackupRequest(), response);
 }
 
 ClientCounters Client::counters() const { return cluster_->counters(); }

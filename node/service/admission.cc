@@ -117,6 +117,11 @@ AdmissionRule rule_for(const v1::RaiseFenceFloorRequest&) {
   return for_admin("raise the floor of fencing tokens");
 }
 
+// Only a user who can make a backup may silence the alert.
+AdmissionRule rule_for(const v1::RecordBackupRequest&) {
+  return {{PermissionKind::kPrefix, auth::kEveryBucket}};
+}
+
 AdmissionRule rule_for(const v1::StatusRequest&) {
   return {.permission = {PermissionKind::kStatus}, .ignores_deadline = true};
 }

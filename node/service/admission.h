@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "kv/v1/admin.pb.h"
+#include "kv/v1/backup.pb.h"
 #include "kv/v1/kv.pb.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/pause_detector.h"
@@ -87,6 +88,7 @@ AdmissionRule rule_for(const v1::WatchRequest& request);
 AdmissionRule rule_for(const v1::TakeSnapshotRequest& request);
 AdmissionRule rule_for(const v1::ReleaseSnapshotRequest& request);
 AdmissionRule rule_for(const v1::RaiseFenceFloorRequest& request);
+AdmissionRule rule_for(const v1::RecordBackupRequest& request);
 AdmissionRule rule_for(const v1::StatusRequest& request);
 AdmissionRule rule_for(const v1::Bucket& request);  // to create it
 AdmissionRule rule_for(const v1::ListBucketsRequest& request);

@@ -151,6 +151,10 @@ class Client {
   std::optional<Failure> raise_fence_floor(const std::string& bucket, std::uint64_t floor,
                                            std::chrono::milliseconds timeout = kDefaultTimeout);
 
+  // Tells the nodes that a backup has just been completed, for their metric. For users who may read
+  // every bucket. kUnimplemented: the endpoints run an earlier version.
+  std::optional<Failure> record_backup(std::chrono::milliseconds timeout = kDefaultTimeout);
+
   // Calls `visit` with each change of what is watched, as it becomes visible at one node, until it returns false: the first of
   // the endpoints that takes the watch, or the one that the token is of. When the connection breaks or the node restarts, the
   // watch goes on at the same node by itself, with nothing missing and nothing twice. Blocks for as long as it lasts; another thread

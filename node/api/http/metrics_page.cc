@@ -253,7 +253,8 @@ void add_redis(Page& page, const RedisMetrics& redis) {
 }  // namespace
 
 std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& requests,
-                         std::uint64_t memory_limit_bytes, const RedisMetrics& redis) {
+                         std::uint64_t memory_limit_bytes, const RedisMetrics& redis,
+                         std::int64_t last_backup_ms) {
   Page page;
   add_status(page, status);
   add_peers(page, status);
@@ -269,6 +270,9 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
              "memory that the process may use: the machine's, or less if a container or a systemd "
              "unit limits it",
              MetricType::kGauge, Labels(), static_cast<double>(memory_limit_bytes));
+  page.add("dunlin_last_backup_timestamp_seconds",
+           "when kv backup last completed a backup of the cluster, since 1970; 0 if it never has",
+           MetricType::kGauge, Labels(), static_cast<double>(last_backup_ms) / 1000);
   add_ends(page, requests);
   add_latencies(page, requests);
   add_redis(page, redis);

@@ -13,8 +13,9 @@
 
 namespace kv {
 
-// `memory_limit_bytes`: 0 if it is not known.
+// `memory_limit_bytes`, `last_backup_ms`: 0 if not known.
 std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& requests,
-                         std::uint64_t memory_limit_bytes = 0, const RedisMetrics& redis = {});
+                         std::uint64_t memory_limit_bytes = 0, const RedisMetrics& redis = {},
+                         std::int64_t last_backup_ms = 0);
 
 }  // namespace kv

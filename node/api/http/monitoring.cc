@@ -96,8 +96,8 @@ void Monitoring::get_metrics(const HttpServer::Respond& respond) const {
   if (stage_ == Stage::kStarting) return respond([this] { return ready(); });
   collect_([this, respond](MakeStatus status) {
     respond([this, status = std::move(status)] {
-      return HttpServer::Answer{200,
-                                metrics_page(status(), requests_, memory_limit_bytes_, redis_())};
+      return HttpServer::Answer{
+          200, metrics_page(status(), requests_, memory_limit_bytes_, redis_(), last_backup_ms_())};
     });
   });
 }

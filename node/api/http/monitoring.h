@@ -44,6 +44,7 @@ class Monitoring {
   // Before start(); asked only while the node serves.
   void set_obstacle(std::function<Obstacle()> ask) { obstacle_ = std::move(ask); }
   void set_redis(std::function<RedisMetrics()> ask) { redis_ = std::move(ask); }
+  void set_last_backup(std::function<std::int64_t()> ask) { last_backup_ms_ = std::move(ask); }
   int port() const { return server_.port(); }  // once started
 
  private:
@@ -58,6 +59,7 @@ class Monitoring {
   std::atomic<Stage> stage_ = Stage::kStarting;
   std::function<Obstacle()> obstacle_ = [] { return Obstacle::kNone; };
   std::function<RedisMetrics()> redis_ = [] { return RedisMetrics{}; };
+  std::function<std::int64_t()> last_backup_ms_ = [] { return 0; };
   HttpServer server_;
 };
 

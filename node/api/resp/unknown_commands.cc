@@ -14,7 +14,7 @@ struct LeftOut {
 constexpr LeftOut kLeftOut[] = {
     {"SAVE BGSAVE LASTSAVE",
      "every write goes to disk, and there are no RDB files. Use WAITAOF to wait for the disk, and "
-     "`kv export` for a backup"},
+     "`kv backup` for a backup"},
     {"BGREWRITEAOF", "the log is compacted automatically. Use `kv status` to see the disk space"},
     {"REPLICAOF SLAVEOF",
      "nodes replicate only within their cluster. Use `kv cluster` to change its members, and "
