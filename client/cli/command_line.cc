@@ -59,7 +59,7 @@ Examples
   kv put photo --file photo.jpg          store a file
   kv scan --prefix user: -o json         list keys and values
   kv import users.jsonl --level quorum   load many records
-  kv export --all > backup.jsonl         save everything
+  kv backup backups --keep 14            save everything
   kv bench put                           benchmark the cluster
   kv shell                               an interactive shell
   kv --endpoints 10.0.0.1:7101,10.0.0.2:7101 status

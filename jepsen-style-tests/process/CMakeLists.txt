@@ -43,6 +43,7 @@ kv_test(e2e_traps_test E2E TIMEOUT 180 SRCS traps_test.cc DEPS kv_e2e_harness)
 
 set(arg_TIMEOUT 120)
 foreach(name IN ITEMS
+    backup
     field_ttls
     functions
     large_replies

@@ -63,10 +63,8 @@ const std::map<std::string, std::string>& other_names() {
       {"acl", "kv user add, set, ls and rm are for users and their permissions"},
       {"passwd", "kv user set NAME --new-password changes a password"},
       {"dbsize", "kv count prints how many keys there are"},
-      {"dump", "kv export --all > FILE makes a backup"},
-      {"backup", "kv export --all > FILE makes a backup"},
+      {"dump", "kv backup DIR makes a backup"},
       {"load", "kv import FILE stores records"},
-      {"restore", "kv import FILE stores records"},
       {"version", "kv --version prints the version"}};
   return names;
 }

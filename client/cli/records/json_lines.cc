@@ -135,6 +135,7 @@ std::string compact(absl::string_view json) {
 
 // Precondition: `text` is a JSON string as Cursor takes it.
 std::string decode_string(absl::string_view text) {
+  if (!absl::StrContains(text, '\\')) return std::string(text.substr(1, text.size() - 2));
   return nlohmann::json::parse(text.begin(), text.end()).get<std::string>();
 }
 

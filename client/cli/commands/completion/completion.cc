@@ -41,7 +41,7 @@ ValueWords value_of(const CLI::Option& option) {
   ValueWords value;
   const std::string type = option.get_type_name();
   value.name = option.get_positional() ? option.get_single_name() : type;
-  value.is_file = value.name == "FILE";
+  value.is_file = value.name == "FILE" || value.name == "DIR";
   value.repeated = option.get_items_expected_max() > 1;
   if (type.find('|') != std::string::npos) value.choices = absl::StrSplit(type, '|');
   return value;

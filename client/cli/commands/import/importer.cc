@@ -58,6 +58,8 @@ Importer::Importer(std::istream& text, const ImportSettings& settings, const Opt
       targets_(options, settings.retry_for, client),
       batcher_(settings.batch),
       log_(options, console),
+      buckets_(settings.buckets),
+      first_bucket_line_(settings.reading.skip + 1),
       pipeline_(client, {.batch = batch_options(options, settings.durability),
                          .in_flight = settings.in_flight,
                          .retry_for = settings.retry_for,
@@ -80,7 +82,7 @@ ExitCode Importer::run() {
     check_end();
     for (const client::Failure& failure : targets_.set_limits()) log_.failed(failure);
   }
-  if (targets_.has_limits())
+  if (targets_.has_limits() && settings_.buckets.empty())
     log_.remarked(
         "the size limits of the backup are not set yet. Once all records are stored: zgrep "
         "'^{\"name\"' FILE | kv import -");
@@ -114,6 +116,7 @@ bool Importer::take(NumberedRecord next) {
                                                   settings_.typed)});
     return true;
   }
+  if (settings_.select && !settings_.select(*next.content)) return true;
   if (const auto* edge = std::get_if<BackupEdge>(&*next.content); edge != nullptr) {
     open_backups_ += edge->is_end ? -1 : 1;
     return true;

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,9 @@ struct ImportSettings {
   std::uint64_t in_flight = 8;  // requests at the same time
   std::chrono::milliseconds retry_for{30'000};
   std::optional<std::uint64_t> bytes{};  // of the text, where that is known
+  // For a restore: the buckets to create first, and which lines to take. `select` may change them.
+  std::vector<client::Bucket> buckets{};
+  std::function<bool(JsonLine&)> select{};
 };
 
 class Importer {

@@ -60,11 +60,16 @@ ExitCode restore_users(const std::string& file, const Options& options, client::
                        Console& console) {
   const absl::StatusOr<client::UserList> saved = users_in(file, console);
   if (!saved.ok()) return report_usage(saved.status(), options.output, console);
+  return restore_users(*saved, options, client, console);
+}
+
+ExitCode restore_users(const client::UserList& saved, const Options& options,
+                       client::Client& client, Console& console) {
   const auto fail = [&](const std::string& what, client::Failure failure) {
     failure.message = absl::StrCat(what, ": ", failure.message);
     return report(failure, true, options.output, console);
   };
-  for (const client::User& user : saved->users) {
+  for (const client::User& user : saved.users) {
     const auto added = client.add_user(as_saved(user), user_options(options));
     // One that is there stays: a password or right that was taken away must not come back.
     if (!added.ok() && exit_code_of(added.failure()) != kCondition)
@@ -74,7 +79,7 @@ ExitCode restore_users(const std::string& file, const Options& options, client::
     else
       console.err << user.name << (added.ok() ? " is added\n" : " is there, and stays as it is\n");
   }
-  if (!saved->login_required) return kOk;
+  if (!saved.login_required) return kOk;
   if (auto failure = client.require_login(true, user_options(options)); failure.has_value()) {
     if (failure->code == absl::StatusCode::kUnauthenticated)
       failure->message = "authenticate as one of the admins for that";

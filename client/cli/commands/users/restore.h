@@ -11,5 +11,7 @@ namespace kv::cli {
 // Adds the users of a backup that are not there, and requires a login if its cluster did. "-": standard input.
 ExitCode restore_users(const std::string& file, const Options& options, client::Client& client,
                        Console& console);
+ExitCode restore_users(const client::UserList& saved, const Options& options,
+                       client::Client& client, Console& console);
 
 }  // namespace kv::cli
