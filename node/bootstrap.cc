@@ -1,6 +1,8 @@
 #include "node/bootstrap.h"
 
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <chrono>
 #include <filesystem>
 #include <optional>
@@ -9,12 +11,15 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/peer/address.h"
 #include "node/api/peer/introduction.h"
 #include "node/core/identity.h"
 #include "node/core/membership.h"
+#include "node/options.h"
 #include "node/ring/plan.h"
 #include "node/ring/recovery.h"
 #include "node/ring/topology_codec.h"
+#include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/rocksdb/damaged_directory.h"
 #include "node/runtime/shard/clock.h"
@@ -26,6 +31,7 @@ namespace {
 constexpr std::int64_t kAskMs = 300;              // each of the others
 constexpr std::int64_t kAskAllMs = 1000;          // they may all be cut off
 constexpr std::int64_t kJoinPatienceMs = 15'000;  // the member may be starting
+constexpr std::int64_t kAskPeerMs = 1500;         // it may be in another region
 
 struct Heard {
   PeerIdentity by;
@@ -34,9 +40,9 @@ struct Heard {
 
 // Lowers `format` to the one that the node writes, also if it tells no topology.
 absl::StatusOr<Heard> ask(const std::string& address, const PeerIdentity& self, tls::Setup& setup,
-                          std::uint32_t& format) {
+                          std::uint32_t& format, std::int64_t ms = kAskMs) {
   // With TLS it takes up to twice as many trips.
-  auto peer = ask_who_is_there(address, self, self.has_tls ? 2 * kAskMs : kAskMs, setup);
+  auto peer = ask_who_is_there(address, self, self.has_tls ? 2 * ms : ms, setup);
   if (!peer.ok()) return peer.status();
   if (!self.cluster.empty() && peer->cluster != self.cluster)
     return absl::FailedPreconditionError(
@@ -76,11 +82,12 @@ bool is_better(const Topology& told, const Topology& best, const std::string& se
          live_member(told, self) != nullptr && live_member(best, self) == nullptr;
 }
 
-void warn_of_other_regions(const Config& config, const Topology& topology) {
+void warn_of_other_regions(const ServerOptions& options, const Topology& topology) {
   const auto shown = [](const std::string& region) {
     return region.empty() ? "no region" : absl::StrCat("region \"", region, "\"");
   };
-  for (const ConfigNode& node : config.nodes) {
+  for (const ConfigNode& node : options.config.nodes) {
+    if (options.asks_peers && node.id != options.node) continue;
     const Member* const member = live_member(topology, node.id);
     if (member == nullptr || member->region == node.region) continue;
     return log::warn(absl::StrCat("the configuration gives ", node.id, " ", shown(node.region),
@@ -107,7 +114,65 @@ std::optional<Heard> ask_configured(const Config& config, const PeerIdentity& se
   return latest;
 }
 
+// Only a member's answer counts: a node that has left, or waits to join, may be far behind.
+std::optional<Heard> ask_peers(const Config& config, const PeerIdentity& self, tls::Setup& setup,
+                               std::uint32_t& format, log::Lasting& silent) {
+  for (const ConfigNode& node : config.nodes) {
+    if (node.id == self.node) continue;
+    auto heard = ask(node.peer, self, setup, format, kAskPeerMs);
+    if (heard.ok() && live_member(heard->topology, heard->by.node) != nullptr)
+      return *std::move(heard);
+    silent.met(node.id, heard.ok() ? node.id + " is not a member of the cluster"
+                                   : std::string(heard.status().message()));
+  }
+  return std::nullopt;
+}
+
+// All founders make the same first topology, and serve only once each has heard from all others. So
+// a founder that overlooks a running cluster starts no second one.
+absl::StatusOr<Heard> await_cluster(const ServerOptions& options, bool is_empty, PeerIdentity self,
+                                    tls::Setup& setup, std::uint32_t& format) {
+  Config founding = options.config;
+  founding.nodes.resize(is_empty ? options.founders : 0);
+  std::optional<Topology> first;
+  if (std::ranges::count(founding.nodes, options.node, &ConfigNode::id) > 0) {
+    const auto ring = make_ring(founding);
+    if (!ring.ok()) return ring.status();
+    self.ring_digest = ring->digest();
+    first = ring->topology();
+    if (founding.nodes.size() == 1) first->format = format;
+  }
+  log::Lasting troubles;
+  while (true) {
+    if (auto heard = ask_peers(options.config, self, setup, format, troubles))
+      return *std::move(heard);
+    if (first.has_value()) return Heard{{.cluster = self.cluster, .node = ""}, *std::move(first)};
+    troubles.met("",
+                 "this node does not know its cluster, and waits until a member answers. Only "
+                 "the first nodes of a new cluster do without one: start those with --founders");
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+}
+
 }  // namespace
+
+void await_names(const ServerOptions& options) {
+  const ConfigNode& own = own_entry(options);
+  boost::asio::io_context io;
+  log::Lasting unknown;
+  for (const std::string& address :
+       {own.listen_client.empty() ? own.client : own.listen_client,
+        own.listen_peer.empty() ? own.peer : own.listen_peer, own.redis})
+    while (const std::optional<HostPort> parts = split_address(address)) {
+      boost::system::error_code error;
+      boost::asio::ip::tcp::resolver(io).resolve(parts->host, parts->port,
+                                                 boost::asio::ip::tcp::resolver::passive, error);
+      if (!error) break;
+      unknown.met(parts->host, absl::StrCat("waiting for DNS: the node is to listen on ", address,
+                                            ", which cannot be resolved: ", error.message()));
+      std::this_thread::sleep_for(std::chrono::seconds(1));
+    }
+}
 
 absl::StatusOr<Ring> make_ring(const Config& config) {
   std::vector<RingNode> nodes;
@@ -116,16 +181,17 @@ absl::StatusOr<Ring> make_ring(const Config& config) {
   return Ring::make(std::move(nodes), config.partitions, config.replicas, config.bucket_replicas);
 }
 
-absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const Config& config,
-                                       const PeerIdentity& self, const std::string& join,
+absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const ServerOptions& options,
+                                       const PeerIdentity& self,
                                        const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup) {
+  const Config& config = options.config;
   const auto recorded = recorded_cluster(engine);
   if (!recorded.ok()) return recorded.status();
   const auto stored = stored_topology(engine);
   if (!stored.ok()) return stored.status();
   if (stored->has_value()) {
-    warn_of_other_regions(config, **stored);
+    warn_of_other_regions(options, **stored);
     return Bootstrap{config.cluster.empty() ? *recorded : config.cluster,
                      Ring(**stored, {self.node})};
   }
@@ -139,8 +205,10 @@ absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const Con
     if (!topology.ok()) return topology.status();
     heard = Heard{*told_by, *std::move(topology)};
     format = std::min(format, told_by->format);
-  } else if (!join.empty()) {
-    auto told = ask_member(join, asking, setup, format);
+  } else if (!options.names_members()) {
+    auto told = options.asks_peers
+                    ? await_cluster(options, recorded->empty(), asking, setup, format)
+                    : ask_member(options.join, asking, setup, format);
     if (!told.ok()) return told.status();
     heard = *std::move(told);
   } else if (recorded->empty()) {
@@ -162,8 +230,11 @@ absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const Con
     alone.format = format;
     return Bootstrap{config.cluster, Ring(std::move(alone)), true};
   }
-  log::info(absl::StrCat("other nodes know the cluster's version ", heard->topology.version));
-  warn_of_other_regions(config, heard->topology);
+  log::info(heard->by.node.empty()
+                ? absl::StrCat("founding a cluster, which serves once its ", options.founders,
+                               " founders have met")
+                : absl::StrCat("other nodes know the cluster's version ", heard->topology.version));
+  warn_of_other_regions(options, heard->topology);
   batch.require_format(std::max(format, heard->topology.format));
   batch.put(storage::Family::kMeta, storage::topology_key(), encode_topology(heard->topology));
   const absl::Status written = engine.commit(batch);
@@ -175,7 +246,7 @@ absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const Con
 const Member* member_to_name(const ServerOptions& options, const Ring& ring) {
   const Config& config = options.config;
   const std::string& self = options.node;
-  if (!options.join.empty() || config.storage.expect_data) return nullptr;
+  if (!options.names_members() || config.storage.expect_data) return nullptr;
   const auto staying = [&](const std::string& id) -> const Member* {
     const auto node = ring.find(id);
     const Member* const member = node.has_value() ? ring.member(*node) : nullptr;

@@ -22,16 +22,20 @@ struct Bootstrap {
 
 absl::StatusOr<Ring> make_ring(const Config& config);
 
+// Blocks until the names resolve at which the node listens. A container's name may appear
+// only after it has started.
+void await_names(const ServerOptions& options);
+
 // As its disk says. With an empty one: as others say, if they know of a later version than the file, or of none with this node in it; else
-// as the file says. `join`: peer address of a member to ask, instead of the file; empty: none. What others said is kept on the disk.
+// as the file says. With `join` or `asks_peers` it waits for a member instead, unless it is a founder. What others said is kept on the disk.
 // `told_by`: a member that has said it already, so that nobody is asked. Blocks, and opens connections to others.
 //
 // A new directory gets the latest disk format, unless a node that answers writes an older one: a
 // cluster that has not been upgraded can still go back after a node was added or rebuilt.
 // The only member of a new cluster needs no vote: its first topology has that format. So has that of
 // a cluster with regions.
-absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const Config& config,
-                                       const PeerIdentity& self, const std::string& join,
+absl::StatusOr<Bootstrap> find_cluster(storage::RocksdbEngine& engine, const ServerOptions& options,
+                                       const PeerIdentity& self,
                                        const std::optional<PeerIdentity>& told_by,
                                        tls::Setup& setup);
 

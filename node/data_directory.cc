@@ -23,7 +23,7 @@ std::string boot_id() {
 
 absl::Status DataDirectory::open(const PeerIdentity& self, tls::Setup& setup) {
   if (const absl::Status opened = open_engine(); !opened.ok()) return opened;
-  auto cluster = find_cluster(*engine_, options_.config, self, options_.join, told_by_, setup);
+  auto cluster = find_cluster(*engine_, options_, self, told_by_, setup);
   if (!cluster.ok()) return cluster.status();
   found_.emplace(*std::move(cluster));
   const absl::Status status = claim_for_node();
@@ -43,7 +43,7 @@ absl::Status DataDirectory::open_engine() {
   rocksdb.boot_id = identity_.boot_id;
   rocksdb.expects_data = options_.config.storage.expect_data && !told_by_.has_value();
   auto opened = storage::RocksdbEngine::open(rocksdb);
-  const bool asks_nobody = options_.join.empty() && options_.config.nodes.size() == 1;
+  const bool asks_nobody = options_.names_members() && options_.config.nodes.size() == 1;
   if (absl::IsFailedPrecondition(opened.status()) && rocksdb.expects_data && asks_nobody &&
       !storage::has_data(options_.data_dir))
     return absl::FailedPreconditionError(absl::StrCat(
@@ -60,7 +60,7 @@ absl::Status DataDirectory::claim_for_node() {
   const Ring& ring = found_->ring;
   // A file with other members may be followed, one with another number of partitions may not.
   const std::uint32_t partitions =
-      options_.join.empty() ? options_.config.partitions : ring.partitions();
+      options_.names_members() ? options_.config.partitions : ring.partitions();
   identity_ = {
       found_->cluster,     options_.node, partitions, identity_.boot_id, engine_->directory_found(),
       engine_->directory()};
@@ -72,7 +72,7 @@ absl::Status DataDirectory::claim_for_node() {
 }
 
 void DataDirectory::log_warnings() const {
-  if (claimed_.is_new && options_.join.empty() && !told_by_.has_value() &&
+  if (claimed_.is_new && options_.names_members() && !told_by_.has_value() &&
       storage::put_aside(options_.data_dir).empty())
     log::warn(
         absl::StrCat(options_.data_dir,
@@ -82,7 +82,8 @@ void DataDirectory::log_warnings() const {
     log::warn(
         "what this node last wrote may not be here (an unclean stop and a restart of the machine, "
         "a failed sync, or a directory that was restored or copied): taking new actors");
-  if (options_.join.empty() && options_.config.replicas != found_->ring.topology().replicas_wished)
+  if (options_.names_members() &&
+      options_.config.replicas != found_->ring.topology().replicas_wished)
     log::warn(absl::StrCat("the configuration says replicas = ", options_.config.replicas,
                            " and the cluster has ", found_->ring.topology().replicas_wished,
                            ", which counts: `kv cluster plan --replicas` changes it"));

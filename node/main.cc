@@ -1,5 +1,6 @@
 // kvnode: flags, then one node until it is told to stop.
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -20,12 +21,14 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
 #include "cmake/version.h"
 #include "node/api/grpc/health/health_probe.h"
 #include "node/private_data.h"
 #include "node/runtime/config/config.h"
+#include "node/runtime/config/peers.h"
 #include "node/runtime/config/sample.h"
 #include "node/runtime/config/values.h"
 #include "node/runtime/log/crashes.h"
@@ -46,7 +49,10 @@ struct Flags {
   std::string log_file;
   std::string client_netns;
   std::string join;
+  std::string peers;
+  std::size_t founders = 0;
   std::string client_address;
+  std::string metrics_address;
   std::string zone;
   std::string region;
   std::vector<std::string> peer_addresses;
@@ -70,7 +76,7 @@ struct Flags {
 
 void declare(CLI::App& app, Flags& flags) {
   app.add_option("--config", flags.config,
-                 "the cluster's configuration file (TOML); may be left out with --join");
+                 "the cluster's configuration file (TOML); may be left out with --join or --peers");
   app.add_option("--node", flags.node,
                  "which of its nodes to be; may be left out if the file has only one");
   app.add_option("--data-dir", flags.data_dir, "where this node keeps its data; created if absent");
@@ -84,6 +90,17 @@ void declare(CLI::App& app, Flags& flags) {
                  "a member with `kv cluster plan --add`");
   app.add_option("--client-address", flags.client_address,
                  "HOST:PORT for clients, of a node that no file names");
+  app.add_option("--metrics-address", flags.metrics_address,
+                 "HOST:PORT for /metrics, /alive and /ready, instead of that in the file");
+  app.add_option("--peers", flags.peers,
+                 "HOST,HOST,... instead of [[node]] sections: each runs a node at the standard "
+                 "ports, whose id is the first label of the name. A node without data waits until "
+                 "one of them answers as a member")
+      ->excludes("--join", "--client-address");
+  app.add_option("--founders", flags.founders,
+                 "with --peers: so many of the first hosts found a cluster together, if they have "
+                 "no data and no member answers")
+      ->needs("--peers");
   app.add_option("--zone", flags.zone, "the zone of a node that no file names");
   app.add_option("--region", flags.region, "the region of a node that no file names");
   app.add_option(
@@ -160,6 +177,47 @@ bool add_unnamed(const Flags& flags, kv::Config& config) {
   return false;
 }
 
+// First among the variables, so that those of the environment override them.
+bool add_peers(Flags& flags) {
+  if (flags.peers.empty()) return true;
+  const auto sections = kv::sections_of_peers(flags.peers, flags.node);
+  const auto hosts = static_cast<std::size_t>(std::ranges::count(flags.peers, ',')) + 1;
+  std::string error(sections.status().message());
+  if (flags.founders > hosts)
+    error = absl::StrCat("expected the hosts of all ", flags.founders, " founders");
+  if (flags.founders > 0 && !flags.zone.empty())
+    error = "founders must know each other's zones: set DUNLIN_NODE_1_ZONE and so on, not --zone";
+  for (const std::string& name : {flags.zone, flags.region})
+    if (!name.empty() && !kv::is_name(name))
+      error =
+          "zones and regions have letters, digits, \".\", \"_\" and \"-\"; not \"" + name + "\"";
+  if (!error.empty()) {
+    std::cerr << "kvnode: " << flags.shown("--peers") << flags.peers << ": " << error << "\n";
+    return false;
+  }
+  flags.of_environment.insert(flags.of_environment.begin(), sections->begin(), sections->end());
+  return true;
+}
+
+void complete_peers(const Flags& flags, kv::Config& config) {
+  const int ipv6 = ::socket(AF_INET6, SOCK_STREAM, 0);
+  if (ipv6 >= 0) ::close(ipv6);
+  kv::listen_on_all_addresses(ipv6 >= 0, config);
+  for (kv::ConfigNode& node : config.nodes) {
+    if (node.region.empty()) node.region = flags.region;
+    if (node.zone.empty() && node.id == flags.node) node.zone = flags.zone;
+  }
+}
+
+bool override_metrics(const Flags& flags, kv::ConfigNode& own) {
+  if (flags.metrics_address.empty()) return true;
+  own.metrics = flags.metrics_address;
+  if (kv::is_address(own.metrics)) return true;
+  std::cerr << "kvnode: " << flags.shown("--metrics-address") << own.metrics
+            << ": expected HOST:PORT\n";
+  return false;
+}
+
 bool override_addresses(const Flags& flags, kv::Config& config) {
   for (const std::string& text : flags.peer_addresses) {
     const std::size_t equals = std::min(text.find('='), text.size());
@@ -207,7 +265,7 @@ int check_health(const kv::ConfigNode& node, const kv::Config::Tls& tls) {
 
 absl::StatusOr<kv::Config> read_config(const Flags& flags) {
   return flags.config.empty()
-             ? kv::parse_config("", "no file", true, flags.of_environment)
+             ? kv::parse_config("", "no file", flags.peers.empty(), flags.of_environment)
              : kv::load_config(flags.config, !flags.join.empty(), flags.of_environment);
 }
 
@@ -323,8 +381,9 @@ int run(const char* program, const Flags& flags, const kv::Config& config) {
   kv::keep_data_private(flags.data_dir);
   signals.start();
   raise_open_files();
-  auto server = kv::Server::start({config, flags.node, flags.data_dir, flags.client_netns,
-                                   flags.join, [&] { signals.ask_to_rejoin(); }});
+  auto server =
+      kv::Server::start({config, flags.node, flags.data_dir, flags.client_netns, flags.join,
+                         [&] { signals.ask_to_rejoin(); }, !flags.peers.empty(), flags.founders});
   absl::Status status = server.status();
   if (status.ok())
     signals.wait([&] { read_tls_again(flags, **server); },
@@ -365,22 +424,26 @@ int main(int argc, char** argv) {
     std::cout << kv::sample_config();
     return 0;
   }
-  if (flags.config.empty() && flags.join.empty()) {
-    std::cerr << "--config is required, or --join\nRun with --help for more information.\n";
+  if (flags.config.empty() && flags.join.empty() && flags.peers.empty()) {
+    std::cerr
+        << "--config is required, or --join or --peers\nRun with --help for more information.\n";
     return kUsage;
   }
   flags.of_environment = kv::settings_in_environment(variables);
+  if (!add_peers(flags)) return kUsage;
   auto config = read_config(flags);
   if (!config.ok()) {
     std::cerr << config.status().message() << "\n";
     return kUsage;
   }
+  if (!flags.peers.empty()) complete_peers(flags, *config);
   if (!add_unnamed(flags, *config) || !override_addresses(flags, *config)) return kUsage;
   if (flags.list_nodes) {
     std::cout << kv::list_nodes(*config);
     return 0;
   }
   if (!names_node(flags, *config)) return kUsage;
+  if (!override_metrics(flags, *find_node(*config, flags.node))) return kUsage;
   if (flags.check_health) return check_health(*find_node(*config, flags.node), config->tls);
   if (find_node(*config, flags.node)->peer.empty()) {
     std::cerr << "kvnode: --peer-address " << flags.node

@@ -8,7 +8,6 @@
 #include <memory>
 #include <random>
 #include <set>
-#include <thread>
 
 #include "node/api/resp/calls.h"
 #include "node/base/check.h"
@@ -62,7 +61,9 @@ std::uint32_t shard_count(const Config& config, const Ring& ring) {
 }
 
 MemoryPlan memory_plan(const Config& config) {
-  return plan_memory(config, {storage::usable_memory_bytes(), std::thread::hardware_concurrency()});
+  // A container's limits can change, and the number of shards must not.
+  static const Machine machine{storage::usable_memory_bytes(), storage::usable_cores()};
+  return plan_memory(config, machine);
 }
 
 Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::uint32_t shard) {
@@ -95,7 +96,7 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.core.votes = true;
   options.core.recalls = true;
   options.core.put_aside = storage::put_aside(node.data_dir);
-  if (shard == 0 && node.join.empty()) options.core.configured = topology_in(config);
+  if (shard == 0 && node.names_members()) options.core.configured = topology_in(config);
   return options;
 }
 

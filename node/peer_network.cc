@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/api/grpc/peer/session.h"
+#include "node/api/peer/address.h"
 #include "node/api/peer/limits.h"
 #include "node/api/peer/send_queues.h"
 #include "node/core/identity.h"
@@ -158,7 +159,11 @@ std::string PeerNetwork::redis_address_of(const std::string& id) const {
     const std::string peer = addresses_.of(node.id).peer;
     return peer.substr(0, peer.rfind(':')) + port;
   }
-  return "";
+  // A node that was added since this one started has the same ports.
+  const auto own = split_address(own_entry(options_).redis);
+  if (!options_.asks_peers || !own.has_value()) return "";
+  const std::string peer = addresses_.of(id).peer;
+  return peer.empty() ? "" : absl::StrCat(peer.substr(0, peer.rfind(':')), ":", own->port);
 }
 
 std::vector<StatusReport::Link> PeerNetwork::links() const {

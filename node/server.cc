@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "cmake/version.h"
 #include "node/api/grpc/admin_service.h"
+#include "node/api/grpc/backup_service.h"
 #include "node/api/grpc/key_value_service.h"
 #include "node/api/grpc/listener/listener.h"
 #include "node/api/http/monitoring.h"
@@ -138,6 +139,8 @@ struct Server::Impl {
   std::unique_ptr<OverviewReport> overview_report;
   std::unique_ptr<KeyValueService> key_value_service;
   std::unique_ptr<AdminService> admin_service;
+  std::unique_ptr<LastBackup> last_backup;
+  std::unique_ptr<BackupService> backup_service;
   Listener client_listener;
   bool is_stopped = false;
 };
@@ -152,6 +155,7 @@ absl::Status Server::Impl::start_monitoring() {
   monitoring.set_obstacle([this] { return readiness->obstacle(authorizer->refuses_everybody()); });
   monitoring.set_redis(
       [this] { return redis_server == nullptr ? RedisMetrics{} : redis_server->metrics(); });
+  monitoring.set_last_backup([this] { return last_backup->wall_ms(); });
   const absl::Status listening = monitoring.start(address, options.client_netns);
   if (!listening.ok())
     log::error(absl::StrCat("no metrics page: ", std::string(listening.message()),
@@ -377,6 +381,8 @@ absl::Status Server::Impl::start_clients() {
         status_report->collect([done](const StatusReport::MakeStatus& make) { done(make()); });
       },
       operations->buckets(), *inspection, *layout, *cluster_control);
+  last_backup = std::make_unique<LastBackup>(*shards, ring());
+  backup_service = std::make_unique<BackupService>(*admission, *last_backup);
   tick();
   ticker.start({.period = kTickPeriod}, [this] { tick(); });
   const ClientConnections::Options clients{
@@ -384,7 +390,7 @@ absl::Status Server::Impl::start_clients() {
   return client_listener.start(
       {own().listen_client.empty() ? own().client : own().listen_client, options.client_netns,
        kMaxClientMessageBytes, true, storage::lowest_client_socket(), clients, tls_setup.get()},
-      {key_value_service.get(), admin_service.get()});
+      {key_value_service.get(), admin_service.get(), backup_service.get()});
 }
 
 absl::Status Server::Impl::start_redis() {
@@ -476,6 +482,7 @@ void Server::Impl::tick() {
   readiness->check_data(
       std::any_of(peers.begin(), peers.end(), [](const auto& peer) { return peer.is_connected; }));
   operations->buckets().follow_limits();
+  last_backup->refresh();
   const Ring now(ring());  // one version
   if (!readiness->lacks_data() && now.is_member(self))
     declared_databases.create(operations->buckets(),
@@ -523,6 +530,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(const ServerOptions& optio
 }
 
 absl::Status Server::open() {
+  await_names(options_);
   for (const auto step :
        {&Impl::start_tls, &Impl::start_monitoring, &Impl::start_on_disk, &Impl::start_budget,
         &Impl::start_peers, &Impl::start_clients, &Impl::start_redis}) {

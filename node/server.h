@@ -21,6 +21,12 @@ struct ServerOptions {
   std::string join;
   // The node serves as a cluster of its own, and has been reached by the one that it belongs to: rejoin() is due. Called on any thread.
   std::function<void()> on_found = [] {};
+  // The configuration's nodes are hosts to ask (--peers), and not a list of the members.
+  bool asks_peers = false;
+  std::size_t founders = 0;  // so many of the first of them may found a cluster together
+
+  // Whether the configuration says who the members are.
+  bool names_members() const { return join.empty() && !asks_peers; }
 };
 
 class Server {

@@ -1,4 +1,4 @@
-// How much memory and how many files this process may use: what defaults are chosen by.
+// How much memory and how many cores and files this process may use: what defaults are chosen by.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,9 @@ namespace kv::storage {
 
 // The machine's memory, or less where a control group (a container, a systemd unit) limits it. `root` stands for "/" in tests.
 std::uint64_t usable_memory_bytes(const std::string& root = "");
+
+// The cores that the process may run on, or fewer where a control group limits its CPU time.
+std::uint32_t usable_cores(const std::string& root = "");
 
 // How many tables may be open: half of what the process may open. A table that is not open costs a read several times as much.
 int most_open_tables();

@@ -45,5 +45,21 @@ TEST_F(MachineMemory, FindsTheLimitOfAContainerThatSeesItsOwnGroupAsTheRoot) {
   EXPECT_EQ(usable(), 2'000'000U);
 }
 
+TEST_F(MachineMemory, CoresFollowTheCpuLimitRoundedUp) {
+  const auto cores = [&] { return usable_cores(root_.path().string()); };
+  const std::uint32_t all = cores();
+  write("/proc/self/cgroup", "3:cpu,cpuacct:/docker/1f\n0::/pod/node");
+  write("/sys/fs/cgroup/pod/node/cpu.max", "max 100000");
+  write("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1");
+  write("/sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000");
+  EXPECT_EQ(cores(), all);
+  write("/sys/fs/cgroup/pod/cpu.max", "25000 100000");
+  EXPECT_EQ(cores(), 1U);
+  write("/sys/fs/cgroup/pod/cpu.max", "150000 100000");
+  EXPECT_EQ(cores(), std::min(all, 2U));
+  write("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "100000");
+  EXPECT_EQ(cores(), 1U);
+}
+
 }  // namespace
 }  // namespace kv::storage
