@@ -1,14 +1,18 @@
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <set>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "client/cli/commands/advice.h"
+#include "client/cli/commands/cluster_scale.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/health.h"
 #include "client/cli/commands/output.h"
@@ -184,10 +188,12 @@ class ClusterCommand : public ClientCommand {
     flags
         .choice("ACTION", action_,
                 names({"status", "plan", "commit", "abort", "safe-to-stop", "upgrade", "pin",
-                       "unpin", "recover"}),
+                       "unpin", "recover", "scale"}),
                 "What to do")
         .required();
-    flags.text("NAME", "", name_, "For safe-to-stop: a node. For pin and unpin: a Redis database");
+    flags.text("NAME", "", name_,
+               "For safe-to-stop: a node [$DUNLIN_NODE]. For pin and unpin: a Redis database. For "
+               "scale: a group");
     flags.text("REGION", "", region_, "For pin");
     flags.repeated("--add", "ID=HOST:PORT", adds_,
                    "For plan: a node that runs, and its address for clients; may be repeated");
@@ -202,13 +208,25 @@ class ClusterCommand : public ClientCommand {
     flags.repeated("--without", "REGION", without_,
                    "For recover: a region that will not return; may be repeated");
     flags.on("--dry-run", is_dry_run_, "For recover: say what may be lost, and change nothing");
+    flags.number("--nodes", nodes_, 1, 1024, "For scale: how many the group is to have");
+    flags.text("--domain", "DOMAIN", domain_, "For scale: a new node answers at ID.DOMAIN:7101");
+    flags.choice("--only", only_, names({"remove", "add"}), "For scale: one half of it");
+    flags.number("--region-replicas", region_replicas_, 1, 9,
+                 "For scale: further replicas of each key, if the group has no member yet");
+    flags.on("--wait", waits_, "For safe-to-stop: ask again for as long as the node answers");
     flags.on("--yes", is_sure_, "With --lost or recover: do not ask, also on a terminal");
   }
 
   absl::Status check(const Options&) override {
+    // A container has no shell, and Kubernetes expands no variable in the command of a hook.
+    const char* const own = std::getenv("DUNLIN_NODE");
+    if (action_ == "safe-to-stop" && name_.empty() && own != nullptr) name_ = own;
     const bool plans = action_ == "plan";
     const bool commits = action_ == "commit";
     if (const absl::Status names = check_names(); !names.ok()) return names;
+    if (const absl::Status scaling = check_scaling(); !scaling.ok()) return scaling;
+    if (waits_ && action_ != "safe-to-stop")
+      return absl::InvalidArgumentError("--wait goes with cluster safe-to-stop only");
     const bool recovers = action_ == "recover";
     if (recovers == without_.empty() || (!recovers && is_dry_run_))
       return absl::InvalidArgumentError(
@@ -243,14 +261,16 @@ class ClusterCommand : public ClientCommand {
   }
 
   ExitCode ask(const Options& options, client::Client& client, Console& console) override {
-    if (action_ == "safe-to-stop") return advise(options, client, console);
+    if (action_ == "safe-to-stop")
+      return waits_ ? await_safe(options, client, console) : advise(options, client, console);
     const bool changes = action_ != "status" && !is_dry_run_;
     if (action_ == "recover" && !is_dry_run_)
       if (const ExitCode code = confirm_recovery(options, client, console); code != kOk)
         return code;
     if (!lost_.empty())
       if (const ExitCode code = confirm_loss(options, client, console); code != kOk) return code;
-    const auto state = request(client, options.timeout);
+    const auto state =
+        action_ == "scale" ? scale(scaling(), options, console) : request(client, options.timeout);
     if (!state.ok()) {
       client::Failure failure = state.failure();
       if (changes && failure.code == absl::StatusCode::kDeadlineExceeded)
@@ -280,7 +300,35 @@ class ClusterCommand : public ClientCommand {
     if (action_ == "safe-to-stop") return takes(1, "a NODE");
     if (action_ == "pin") return takes(2, "a BUCKET and a REGION, as in: pin redis0 eu");
     if (action_ == "unpin") return takes(1, "a BUCKET");
+    if (action_ == "scale") return takes(1, "a GROUP, as in: scale dunlin --nodes 5");
     return takes(0, "no further argument");
+  }
+
+  absl::Status check_scaling() const {
+    if (action_ != "scale")
+      return nodes_ + region_replicas_ == 0 && domain_.empty() && only_.empty()
+                 ? absl::OkStatus()
+                 : absl::InvalidArgumentError(
+                       "--nodes, --domain, --only and --region-replicas go with cluster scale "
+                       "only");
+    if (nodes_ == 0) return absl::InvalidArgumentError("cluster scale takes --nodes N");
+    const auto fits = [](unsigned char c) {
+      return absl::ascii_isalnum(c) || c == '-' || c == '.';
+    };
+    for (const std::string& part : {name_, domain_})
+      if (!std::ranges::all_of(part, fits))
+        return absl::InvalidArgumentError(absl::StrCat(
+            part, ": expected a part of a host name, with letters, digits, \"-\" and \".\""));
+    return absl::OkStatus();
+  }
+
+  Scaling scaling() const {
+    return {.group = name_,
+            .nodes = static_cast<std::uint32_t>(nodes_),
+            .domain = domain_,
+            .removes = only_ != "add",
+            .adds = only_ != "remove",
+            .region_replicas = static_cast<std::uint32_t>(region_replicas_)};
   }
 
   client::Result<client::ClusterState> request(client::Client& client,
@@ -347,6 +395,17 @@ class ClusterCommand : public ClientCommand {
     return finish_output(advice->is_safe ? kOk : kTimedOut, options.output, console);
   }
 
+  // A node that does not answer serves nobody, so waiting for it would protect nothing.
+  ExitCode await_safe(const Options& options, client::Client& client, Console& console) const {
+    constexpr int kMostFailures = 3;  // in a row
+    for (int failures = 0;;) {
+      const ExitCode code = advise(options, client, console);
+      failures = code == kTimedOut ? 0 : failures + 1;
+      if (code == kOk || failures == kMostFailures) return code;
+      std::this_thread::sleep_for(std::chrono::seconds(1));
+    }
+  }
+
   std::string action_;
   std::string name_;
   std::string region_;
@@ -359,6 +418,11 @@ class ClusterCommand : public ClientCommand {
   std::uint64_t version_ = 0;
   std::vector<std::string> lost_;
   bool is_sure_ = false;
+  bool waits_ = false;
+  std::uint64_t nodes_ = 0;
+  std::uint64_t region_replicas_ = 0;
+  std::string domain_;
+  std::string only_;
 };
 
 }  // namespace
@@ -373,6 +437,11 @@ CommandEntry cluster_command() {
                 if the lost nodes may have held a majority of a key's replicas,
                 and then asks on a terminal
   abort         back to how it was, as long as no new replica is read from
+  scale         stores --nodes as the desired number of a group, and plans and
+                commits until GROUP-0, GROUP-1, ... are its members. Waits without
+                a limit, and never gives a node up. Exit code 8 if another number
+                is stored meanwhile. --only remove needs no new node to run yet;
+                --only add stores nothing, and waits until the number is stored
   safe-to-stop  exit code 0 if enough other nodes have all that the node has,
                 clients at --level would not miss it, and the others can vote on
                 changes of the members; 9 if not within --timeout
@@ -395,6 +464,7 @@ Examples
   kv cluster plan --add n4=127.0.0.1:7104 --remove n2
   kv cluster commit --version 8
   kv cluster plan --region n1=eu --region n2=eu --region n3=us
+  kv cluster scale dunlin --nodes 5 --domain example.com
   kv cluster pin redis1 eu
   kv cluster recover --without us
   kv cluster safe-to-stop n1 --timeout 60s && systemctl restart kvnode
