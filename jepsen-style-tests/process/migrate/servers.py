@@ -11,10 +11,11 @@ from pathlib import Path
 import redis
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "manuals"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+import conda_forge
 from pages_test import free_ports
 
 BIN = Path(os.environ.get("KV_BIN_DIR", "build/bin")).resolve()
-CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "dunlin")
 PACKAGES = {"redis7": None, "redis8": "redis-server=8.8", "valkey9": "valkey-server=9.1"}
 PORTS = map(int, free_ports())
 
@@ -23,15 +24,7 @@ def install(kind):
     """Returns the server's program, or None if that needs micromamba."""
     if PACKAGES[kind] is None:
         return shutil.which("redis-check-rdb")  # Debian's redis-tools has the server under this name
-    prefix = CACHE / PACKAGES[kind].replace("=", "-")
-    if not (prefix / "complete").exists():
-        if not shutil.which("micromamba"):
-            return None
-        shutil.rmtree(prefix, ignore_errors=True)
-        create = "micromamba create --quiet --yes --override-channels --channel conda-forge --prefix"
-        subprocess.run([*create.split(), prefix, PACKAGES[kind]], check=True)
-        (prefix / "complete").touch()
-    return prefix / "bin" / PACKAGES[kind].split("=")[0]
+    return conda_forge.install(PACKAGES[kind], PACKAGES[kind].split("=")[0])
 
 
 def until(condition, what, seconds=180):

@@ -1,0 +1,32 @@
+{{- $name := include "dunlin.name" . }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $name) }}
+{{- fail (printf "%s cannot name the pods: choose a release name that makes it at most 40 letters, digits and dashes, the first a letter" $name) }}
+{{- end }}
+{{- if lt (int .Values.replicas) (int .Values.replicationFactor) }}
+{{- fail (printf "replicas=%v cannot hold replicationFactor=%v copies of each key: raise replicas" .Values.replicas .Values.replicationFactor) }}
+{{- end }}
+{{- if and .Values.join (not .Values.region) }}
+{{- fail "join adds a region to a cluster: set region too" }}
+{{- end }}
+{{- range .Values.join }}
+{{- if regexMatch (printf "^%s-[0-9]+(\\.|$)" $name) . }}
+{{- fail (printf "join names %s, and this release's nodes would have the same ids: choose another release name" .) }}
+{{- end }}
+{{- end }}
+{{- if dig "storage" "expect_data" false .Values.settings }}
+{{- fail "expect_data would keep new pods from starting, and a pod without data never founds a cluster: remove it" }}
+{{- end }}
+
+{{- if .Release.IsInstall }}
+{{- if and .Values.found .Values.join }}
+{{- fail "found makes a new cluster, and join enters a running one: set one of them" }}
+{{- end }}
+{{- $kept := include "dunlin.keptVolumes" . }}
+{{- /* `helm template` does not. */}}
+{{- $seesCluster := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- if and $kept .Values.found }}
+{{- fail (printf "found=true, but an earlier install has left the volumes %s: install without found to use them, or delete them" $kept) }}
+{{- else if and $seesCluster (not (or $kept .Values.found .Values.join)) }}
+{{- fail "there are no volumes of an earlier install: set found=true for a new cluster, or join for a further region" }}
+{{- end }}
+{{- end }}

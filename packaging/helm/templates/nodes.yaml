@@ -1,0 +1,127 @@
+{{- $name := include "dunlin.name" . -}}
+# Outside the pod template, so that scaling restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "dunlin.metadata" (list . "-peers") | nindent 2 }}
+data:
+  DUNLIN_PEERS: {{ include "dunlin.peers" . | quote }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "dunlin.metadata" (list . "") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "dunlin.nodeLabels" . | nindent 6 }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{- include "dunlin.metadata" (list . "") | nindent 2 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-nodes
+  podManagementPolicy: Parallel # a node without data is not ready without the others
+  selector:
+    matchLabels: {{- include "dunlin.nodeLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "dunlin.nodeLabels" . | nindent 8 }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      {{- include "dunlin.pod" . | nindent 6 }}
+        {{- with .Values.redis.passwordSecret }}
+        - { name: redis, secret: { secretName: {{ quote . }} } }
+        {{- end }}
+      {{- if .Values.onePodPerMachine }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- include "dunlin.nodeLabels" . | nindent 18 }}
+      {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # DoNotSchedule would exclude all machines without a zone
+          labelSelector:
+            matchLabels: {{- include "dunlin.nodeLabels" . | nindent 14 }}
+      containers:
+        - name: kvnode
+          {{- include "dunlin.container" . | nindent 10 }}
+            - { name: data, mountPath: /data }
+            {{- if .Values.redis.passwordSecret }}
+            - { name: redis, mountPath: /run/secrets/redis, readOnly: true }
+            {{- end }}
+          envFrom:
+            - configMapRef: { name: {{ $name }}-peers }
+            - configMapRef: { name: {{ $name }}-founding, optional: true }
+          env:
+            - { name: DUNLIN_NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: DUNLIN_CLUSTER, value: {{ quote .Values.cluster }} }
+            - { name: DUNLIN_PARTITIONS, value: {{ quote .Values.partitions }} }
+            - { name: DUNLIN_REPLICAS, value: {{ quote .Values.replicationFactor }} }
+            {{- with .Values.region }}
+            - { name: DUNLIN_REGION, value: {{ quote . }} }
+            {{- end }}
+            {{- if .Values.redis.passwordSecret }}
+            - { name: DUNLIN_SERVER_REDIS_PASSWORD_FILE, value: /run/secrets/redis/password }
+            {{- end }}
+            {{- if .Values.tls.secret }}
+            - { name: DUNLIN_TLS_AUTHORITY, value: /run/secrets/tls/ca.crt }
+            - { name: DUNLIN_TLS_CERTIFICATE, value: /run/secrets/tls/tls.crt }
+            - { name: DUNLIN_TLS_KEY, value: /run/secrets/tls/tls.key }
+            - { name: DUNLIN_TLS_REQUIRED, value: {{ .Values.tls.required }} }
+            {{- end }}
+            {{- with .Values.settings.default_level }}
+            - { name: DUNLIN_DEFAULT_LEVEL, value: {{ . }} }
+            {{- end }}
+            {{- range $section, $settings := omit .Values.settings "default_level" }}
+            {{- range $key, $value := $settings }}
+            - name: DUNLIN_{{ upper $section }}_{{ upper $key }}
+              value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+            {{- end }}
+            {{- end }}
+            - { name: KV_ENDPOINTS, value: "$(DUNLIN_NODE).{{ include "dunlin.domain" . }}:7101" }
+            {{- include "dunlin.kvCredentials" . | nindent 12 }}
+          ports:
+            - { name: grpc, containerPort: 7101 }
+            - { name: peer, containerPort: 7201 }
+            - { name: redis, containerPort: 6379 }
+            - { name: metrics, containerPort: 7401 }
+          {{- if or .Values.join (gt (int .Values.replicationFactor) 1) }}
+          # The pod's name goes with the release, which ends the wait.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - /bin/kv
+                  - cluster
+                  - safe-to-stop
+                  - --wait
+                  - --timeout=20s
+                  {{- if lt (int .Values.replicationFactor) 3 }}
+                  - --level=one # QUORUM may need every copy
+                  {{- end }}
+          {{- end }}
+          # /alive answers from the first moment of a start, so a long recovery needs no startup probe.
+          livenessProbe:
+            httpGet: { path: /alive, port: metrics, scheme: {{ include "dunlin.scheme" . }} }
+            timeoutSeconds: 5
+            failureThreshold: 6
+            terminationGracePeriodSeconds: 60
+          readinessProbe:
+            httpGet: { path: /ready, port: metrics, scheme: {{ include "dunlin.scheme" . }} }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources: {{ toJson .Values.resources }}
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ quote .Values.storage.size }} }
