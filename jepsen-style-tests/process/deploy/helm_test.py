@@ -104,7 +104,7 @@ class Release:
     def uninstall(self):
         self.helm("uninstall")
         until("all pods to end", lambda: not cluster().running(self.namespace))
-        assert not self.kubectl("get jobs,configmaps -o name")
+        until("all hooks to be gone", lambda: not self.kubectl("get cronjobs,jobs,configmaps -o name"))
 
     def end(self):
         for writer in self.writers:
@@ -172,6 +172,7 @@ class Releases(unittest.TestCase):
             release.helm(line)
             self.assertEqual(list(release.members().values()), ["member"] * count, "Helm has returned too early")
             self.assertEqual(release.kv("--bucket cluster-scale get dunlin"), str(count))
+            self.assertEqual(release.kubectl("get cronjobs -o name"), "")
             release.expect_serving(count)
         self.assertEqual(release.nodes(), first, "scaling has restarted pods")
 

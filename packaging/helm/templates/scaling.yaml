@@ -10,13 +10,38 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec: {{- include "dunlin.scale" (list . "--only=remove") | nindent 2 }}
 ---
-# Adds the new pods. It is no hook: with --wait, Helm runs the next one only once they are ready.
+# With --wait, Helm runs the next hook only once the new pods are ready, so this adds them meanwhile.
+# Helm would wait for a Job that is a hook, and one that is not makes the rollback of a failed upgrade fail.
 apiVersion: batch/v1
-kind: Job
-metadata: {{- include "dunlin.metadata" (list . (printf "-add-%d" .Release.Revision)) | nindent 2 }}
-spec: {{- include "dunlin.scale" (list . "--only=add") | nindent 2 }}
+kind: CronJob
+metadata:
+  {{- include "dunlin.metadata" (list . "-add") | nindent 2 }}
+  annotations:
+    helm.sh/hook: {{ if .Values.join }}pre-install,{{ end }}pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "2"
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  schedule: "* * * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec: {{- include "dunlin.scale" (list . "--only=add") | nindent 6 }}
 ---
-# Helm returns when the data has moved.
+# Replaces and deletes that CronJob.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  {{- include "dunlin.metadata" (list . "-add") | nindent 2 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade,post-rollback,post-delete
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  schedule: "* * * * *"
+  suspend: true
+  jobTemplate:
+    spec: {{- include "dunlin.scale" (list . "--only=add") | nindent 6 }}
+---
+# Adds the new pods. Helm returns when the data has moved.
 apiVersion: batch/v1
 kind: Job
 metadata:
