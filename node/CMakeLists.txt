@@ -11,3 +11,5 @@ if(NOT KV_SANITIZE)
   target_link_options(kvnode PRIVATE "LINKER:--whole-archive" "${KV_TCMALLOC}" "LINKER:--no-whole-archive")
 endif()
 kv_standalone(kvnode)
+# CMake does not pass these on through the libraries that kv_standalone names.
+target_link_options(kvnode_standalone PRIVATE "$<TARGET_PROPERTY:kv_lua51,INTERFACE_LINK_OPTIONS>")
