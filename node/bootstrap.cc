@@ -129,7 +129,7 @@ std::optional<Heard> ask_peers(const Config& config, const PeerIdentity& self, t
 }
 
 // All founders make the same first topology, and serve only once each has heard from all others. So
-// a founder that overlooks a running cluster starts no second one.
+// a second cluster begins only if all founders lose their data and overlook the first.
 absl::StatusOr<Heard> await_cluster(const ServerOptions& options, bool is_empty, PeerIdentity self,
                                     tls::Setup& setup, std::uint32_t& format) {
   Config founding = options.config;

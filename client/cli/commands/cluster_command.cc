@@ -2,6 +2,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
+#include <netdb.h>
 
 #include <algorithm>
 #include <chrono>
@@ -214,6 +215,8 @@ class ClusterCommand : public ClientCommand {
     flags.number("--region-replicas", region_replicas_, 1, 9,
                  "For scale: further replicas of each key, if the group has no member yet");
     flags.on("--wait", waits_, "For safe-to-stop: ask again for as long as the node answers");
+    flags.text("--while-resolves", "HOST", while_resolves_,
+               "With --wait: give up once DNS says that this name does not exist");
     flags.on("--yes", is_sure_, "With --lost or recover: do not ask, also on a terminal");
   }
 
@@ -227,6 +230,8 @@ class ClusterCommand : public ClientCommand {
     if (const absl::Status scaling = check_scaling(); !scaling.ok()) return scaling;
     if (waits_ && action_ != "safe-to-stop")
       return absl::InvalidArgumentError("--wait goes with cluster safe-to-stop only");
+    if (!waits_ && !while_resolves_.empty())
+      return absl::InvalidArgumentError("--while-resolves goes with --wait only");
     const bool recovers = action_ == "recover";
     if (recovers == without_.empty() || (!recovers && is_dry_run_))
       return absl::InvalidArgumentError(
@@ -395,12 +400,21 @@ class ClusterCommand : public ClientCommand {
     return finish_output(advice->is_safe ? kOk : kTimedOut, options.output, console);
   }
 
+  // A DNS server that fails or is silent says nothing about the name.
+  bool is_name_gone() const {
+    if (while_resolves_.empty()) return false;
+    addrinfo* found = nullptr;
+    const int error = getaddrinfo(while_resolves_.c_str(), nullptr, nullptr, &found);
+    if (error == 0) freeaddrinfo(found);
+    return error == EAI_NONAME;
+  }
+
   // A node that does not answer serves nobody, so waiting for it would protect nothing.
   ExitCode await_safe(const Options& options, client::Client& client, Console& console) const {
     constexpr int kMostFailures = 3;  // in a row
     for (int failures = 0;;) {
       const ExitCode code = advise(options, client, console);
-      failures = code == kTimedOut ? 0 : failures + 1;
+      failures = code == kTimedOut && !is_name_gone() ? 0 : failures + 1;
       if (code == kOk || failures == kMostFailures) return code;
       std::this_thread::sleep_for(std::chrono::seconds(1));
     }
@@ -419,6 +433,7 @@ class ClusterCommand : public ClientCommand {
   std::vector<std::string> lost_;
   bool is_sure_ = false;
   bool waits_ = false;
+  std::string while_resolves_;
   std::uint64_t nodes_ = 0;
   std::uint64_t region_replicas_ = 0;
   std::string domain_;

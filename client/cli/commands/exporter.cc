@@ -204,7 +204,9 @@ class ExportScan {
     if (auto old = old_node(nodes); old.has_value()) return old;
     auto buckets = client.buckets(options.timeout, options.level);
     if (!buckets.ok()) return buckets.failure();
-    std::erase_if(*buckets, [](const client::Bucket& each) { return each.name == kScaleBucket; });
+    std::erase_if(*buckets, [](const client::Bucket& each) {
+      return each.name == kScaleBucket && each.policy == "strict";
+    });
     const auto users = users_to_save(nodes, options, client, exporter);
     if (!users.ok()) return users.failure();
     if (!users->users.empty()) exporter.hide_from_others();

@@ -131,6 +131,7 @@ class Container:
         self.environment = [*IMAGE["ENV"].split(), *(f"{name}={value}" for name, value in environment.items())]
         self.root = Path(f"root-{number}").resolve()
         self.log = Path(f"{name}.{number}.log")
+        self.hosts = Path(f"hosts-{number}").resolve()
         self.make_root(mounts, search)
         # Holds the network namespace.
         self.sandbox = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec sleep infinity"], stdout=subprocess.PIPE)
@@ -145,7 +146,8 @@ class Container:
         (self.root / "etc/dunlin").mkdir(parents=True)
         (self.root / "data").mkdir()
         shutil.copy(SOURCE / "packaging/image/dunlin.toml", self.root / "etc/dunlin")
-        (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
+        self.hosts.write_text("127.0.0.1 localhost\n")
+        os.link(self.hosts, self.root / "etc/hosts")
         (self.root / "etc/resolv.conf").write_text(f"nameserver {self.gateway}\n" + (search and f"search {search}\noptions ndots:5\n"))
         run("mount", "--bind", self.root, self.root)
         # The image's programs are static; those of a build need libraries.
@@ -159,6 +161,10 @@ class Container:
                 target.touch()
             run("mount", "--bind", "-o", "ro" if inside in system else "rw", outside, target)
         run("mount", "-o", "remount,bind,ro", self.root)
+
+    def add_own_name(self, name):
+        with self.hosts.open("a") as hosts:
+            hosts.write(f"{self.address} {name}\n")
 
     def command(self, arguments):
         ids = [f"--setuid={self.user}", f"--setgid={self.user}"]

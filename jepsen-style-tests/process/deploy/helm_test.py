@@ -55,6 +55,14 @@ class Release:
     def helm(self, line):
         return output_of(self.try_helm(line))
 
+    def claim(self, name):
+        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        api("POST", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims", {"metadata": {"name": name}, "spec": spec})
+
+    def run_job(self, name, action):
+        self.kubectl(f"create job {name} --from=cronjob/{self.name}-{action}")
+        self.kubectl(f"wait --for=condition=complete job/{name} --timeout=4m")
+
     def nodes(self):
         return {name: pod for name, pod in cluster().running(self.namespace).items() if re.fullmatch(rf"{self.name}-\d+", name)}
 
@@ -212,6 +220,22 @@ class Releases(unittest.TestCase):
         release.expect_serving(3)
         release.end()
 
+    def test_a_broken_release_is_uninstalled_and_restored(self):
+        release = Release(HELM3, "restore")
+        release.claim("b")
+        install = "install --set found=true,backup.claim=b --set 'backup.schedule=0 0 29 2 *'"
+        release.helm(install)
+        release.kv("put cart milk")
+        release.run_job("backup", "backup")
+        release.crash(0)  # so it is never safe to stop the others
+        release.uninstall()
+        release.release(0)
+        release.kubectl("delete pvc -l app.kubernetes.io/component=node --timeout=4m")
+        release.helm(install)
+        release.run_job("restore", "restore")
+        self.assertEqual(release.kv("get cart"), "milk")
+        release.end()
+
     def test_an_update_waits_while_another_node_is_down(self):
         release = self.install(HELM3, "update")
         release.expect_serving(3)
@@ -274,8 +298,7 @@ class Releases(unittest.TestCase):
 
     def test_two_regions_with_tls_logins_and_backups(self):
         eu, us = Release(HELM4, "eu", "dunlin-eu"), Release(HELM3, "us", "dunlin-us")
-        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-        api("POST", "/api/v1/namespaces/eu/persistentvolumeclaims", {"metadata": {"name": "b"}, "spec": spec})
+        eu.claim("b")
         self.assertIn("set found=true", eu.try_helm("install").stderr)
         eu.helm(f"install --set {EVERYTHING},backup.keep=1 --set 'backup.schedule=0 0 29 2 *'")
         eu.kv("user add root --admin --new-password-file -", input=Path("password").read_text())
@@ -312,8 +335,7 @@ class Releases(unittest.TestCase):
         run("openssl", "verify", "-CAfile", "ca.crt", "-verify_hostname", endpoint["tlsConfig"]["serverName"], "eu.crt")
 
         for name in ("first", "second"):
-            eu.kubectl(f"create job {name} --from=cronjob/dunlin-eu-backup")
-            eu.kubectl(f"wait --for=condition=complete job/{name} --timeout=4m")
+            eu.run_job(name, "backup")
         [backup] = (each for each in cluster().volume("eu", "b").glob("[!.]*") if each.is_file())
         run(BIN / "kv", "backup", "verify", backup)
         us.end()

@@ -151,6 +151,8 @@ class Pod:
         mounts = {each["mountPath"]: self.volume(each["name"]) for each in self.recipe.get("volumeMounts", ())}
         search = f"{self.namespace}.svc.cluster.local svc.cluster.local cluster.local"
         container = Container(self.name, self.environment(), mounts, search, self.spec["securityContext"]["runAsUser"])
+        if "subdomain" in self.spec:  # as the kubelet does: a pod resolves its own name without DNS
+            container.add_own_name(f"{self.name}.{self.spec['subdomain']}.{self.namespace}.svc.cluster.local")
         container.start(self.recipe.get("command"), self.recipe.get("args", ()))
         self.container = container
         # Its name resolves only after the first report.

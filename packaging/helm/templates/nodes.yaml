@@ -91,7 +91,7 @@ spec:
             - { name: redis, containerPort: 6379 }
             - { name: metrics, containerPort: 7401 }
           {{- if or .Values.join (gt (int .Values.replicationFactor) 1) }}
-          # The pod's name goes with the release, which ends the wait.
+          # The headless Service's name goes with the release, which ends the wait.
           lifecycle:
             preStop:
               exec:
@@ -100,6 +100,7 @@ spec:
                   - cluster
                   - safe-to-stop
                   - --wait
+                  - --while-resolves={{ include "dunlin.domain" . }}.
                   - --timeout=20s
                   {{- if lt (int .Values.replicationFactor) 3 }}
                   - --level=one # QUORUM may need every copy
