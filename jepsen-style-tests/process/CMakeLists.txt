@@ -52,6 +52,7 @@ foreach(name IN ITEMS
     redis_in_regions
     redis_tools
     redis_tracking
+    safe_to_stop
     scan
 )
   add_test(NAME e2e_${name}_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py")

@@ -214,7 +214,8 @@ class ClusterCommand : public ClientCommand {
     flags.choice("--only", only_, names({"remove", "add"}), "For scale: one half of it");
     flags.number("--region-replicas", region_replicas_, 1, 9,
                  "For scale: further replicas of each key, if the group has no member yet");
-    flags.on("--wait", waits_, "For safe-to-stop: ask again for as long as the node answers");
+    flags.on("--wait", waits_,
+             "For safe-to-stop: ask again until it is safe, or the node has ended");
     flags.text("--while-resolves", "HOST", while_resolves_,
                "With --wait: give up once DNS says that this name does not exist");
     flags.on("--yes", is_sure_, "With --lost or recover: do not ask, also on a terminal");
@@ -409,12 +410,14 @@ class ClusterCommand : public ClientCommand {
     return error == EAI_NONAME;
   }
 
-  // A node that does not answer serves nobody, so waiting for it would protect nothing.
+  // A node whose port is closed serves nobody, and asking it fails at once. A silent one may be slow.
   ExitCode await_safe(const Options& options, client::Client& client, Console& console) const {
     constexpr int kMostFailures = 3;  // in a row
     for (int failures = 0;;) {
+      const auto began = std::chrono::steady_clock::now();
       const ExitCode code = advise(options, client, console);
-      failures = code == kTimedOut && !is_name_gone() ? 0 : failures + 1;
+      const bool is_slow = std::chrono::steady_clock::now() - began >= options.timeout / 4;
+      failures = (code == kTimedOut || is_slow) && !is_name_gone() ? 0 : failures + 1;
       if (code == kOk || failures == kMostFailures) return code;
       std::this_thread::sleep_for(std::chrono::seconds(1));
     }
@@ -456,7 +459,7 @@ CommandEntry cluster_command() {
                 commits until GROUP-0, GROUP-1, ... are its members. Waits without
                 a limit, and never gives a node up. Exit code 8 if another number
                 is stored meanwhile. --only remove needs no new node to run yet;
-                --only add stores nothing, and waits until the number is stored
+                --only add stores nothing, and adds once the number is stored
   safe-to-stop  exit code 0 if enough other nodes have all that the node has,
                 clients at --level would not miss it, and the others can vote on
                 changes of the members; 9 if not within --timeout
