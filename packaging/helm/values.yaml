@@ -46,6 +46,7 @@ jobResources:
   limits: { memory: 1Gi }
 
 service:
+  # Other types also publish gRPC, which the Redis password does not protect. Require logins first.
   type: ClusterIP
   annotations: {}
 clusterDomain: cluster.local

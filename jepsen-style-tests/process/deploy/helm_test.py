@@ -133,11 +133,17 @@ class Chart(unittest.TestCase):
                 run(helm, "lint", "--strict", CHART, "--set", values)
             run(KUBECTL, "create", "--dry-run=server", "--validate=strict", "-f", "-", input=output_of(self.render(values)))
 
+    def test_a_setting_is_removed_by_null(self):
+        for value in ("all", "null"):
+            self.assertEqual("REDIS_LEVEL" in output_of(self.render(f"settings.server.redis_level={value}")), value == "all")
+
     def test_bad_values_are_rejected(self):
         for values, message in {
             "replicas=0": "replicas",
             "replicas=2": "cannot hold",
             "replica=5": "replica",
+            "tls.required=nodes": "set tls.secret",
+            "image.repository=r/dunlin:1": "repository",
             "join={a}": "set region",
             "join={a},region=us,found=true": "one of them",
             "join={dunlin-0.eu},region=us": "same ids",

@@ -3,10 +3,13 @@
 {{- fail (printf "%s cannot name the pods: choose a release name that makes it at most 40 letters, digits and dashes, the first a letter" $name) }}
 {{- end }}
 {{- if lt (int .Values.replicas) (int .Values.replicationFactor) }}
-{{- fail (printf "replicas=%v cannot hold replicationFactor=%v copies of each key: raise replicas" .Values.replicas .Values.replicationFactor) }}
+{{- fail (printf "replicas=%v cannot hold replicationFactor=%v copies of each key: raise replicas or, at the first install, lower replicationFactor" .Values.replicas .Values.replicationFactor) }}
 {{- end }}
 {{- if and .Values.join (not .Values.region) }}
 {{- fail "join adds a region to a cluster: set region too" }}
+{{- end }}
+{{- if and (eq .Values.tls.required "nodes") (not .Values.tls.secret) }}
+{{- fail "tls.required=nodes needs a certificate: set tls.secret" }}
 {{- end }}
 {{- range .Values.join }}
 {{- if regexMatch (printf "^%s-[0-9]+(\\.|$)" $name) . }}

@@ -79,8 +79,10 @@ spec:
             {{- end }}
             {{- range $section, $settings := omit .Values.settings "default_level" }}
             {{- range $key, $value := $settings }}
+            {{- if not (kindIs "invalid" $value) }}
             - name: DUNLIN_{{ upper $section }}_{{ upper $key }}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+            {{- end }}
             {{- end }}
             {{- end }}
             - { name: KV_ENDPOINTS, value: "$(DUNLIN_NODE).{{ include "dunlin.domain" . }}:7101" }
