@@ -128,8 +128,8 @@ std::optional<Heard> ask_peers(const Config& config, const PeerIdentity& self, t
   return std::nullopt;
 }
 
-// All founders make the same first topology, and serve only once each has heard from all others. So
-// a second cluster begins only if all founders lose their data and overlook the first.
+// All founders make the same first topology, and are ready only once each has heard from all others.
+// One that has overlooked a running cluster takes that cluster's topology when they meet.
 absl::StatusOr<Heard> await_cluster(const ServerOptions& options, bool is_empty, PeerIdentity self,
                                     tls::Setup& setup, std::uint32_t& format) {
   Config founding = options.config;
