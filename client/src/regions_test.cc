@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 
 #include "client/testing/clients.h"
@@ -82,6 +83,11 @@ TEST_P(ClientInRegions, FindsANamedRegionThroughAnother) {
 
 TEST_P(ClientInRegions, ARejectedRequestDoesNotTakeLaterOnesAway) {
   const auto client = make(cluster_.addresses(), "eu").value();
+  // connect() does not wait for other regions.
+  const auto end = std::chrono::steady_clock::now() + testing::kPatience;
+  while (!std::ranges::all_of(client->counters().nodes, &ClientCounters::Node::is_well) &&
+         std::chrono::steady_clock::now() < end)
+    testing::pause_before_next_look();
   eu_rejects_ = true;
   EXPECT_EQ(served_by(*client), "us");
   eu_rejects_ = false;
