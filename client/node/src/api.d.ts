@@ -1,0 +1,290 @@
+// The reference of the package. tsc checks the implementation against it.
+/// <reference types="node" />
+
+/** A string is sent as UTF-8. */
+export type Bytes = string | Uint8Array;
+/** The fields that lead to a leaf of a map, the outermost first; or a single field. */
+export type Path = Bytes | readonly Bytes[];
+export type Level = "one" | "local" | "quorum" | "all";
+export type LeafPolicy = "register" | "counter" | "flag" | "set";
+/** The name of a gRPC status code, such as "UNAVAILABLE". */
+export type Code = keyof typeof import("@grpc/grpc-js").status;
+
+export interface Credentials {
+  /** The cluster's CA, in PEM. It turns TLS on. New connections read the three files again. */
+  authorityFile?: string;
+  certificateFile?: string;
+  keyFile?: string;
+  user?: string;
+  password?: string;
+  /** Allows sending the password to other machines without TLS. */
+  plainPassword?: boolean;
+}
+
+/** Reads the variables that `kv` reads: KV_TLS_AUTHORITY, KV_USER, KV_PASSWORD_FILE and so on. */
+export function credentialsFromEnvironment(): Credentials;
+
+export interface ClientOptions extends Credentials {
+  /** Of each call, with all its retries. Default: 10,000. At most 60,000. */
+  timeoutMs?: number;
+  /** Default: the node's `default_level`. */
+  level?: Level;
+}
+
+export interface CallOptions {
+  timeoutMs?: number;
+  /** Fails the call with CANCELLED. A write that was sent already fails with OutcomeUnknown. */
+  signal?: AbortSignal;
+}
+
+export interface ReadOptions extends CallOptions {
+  level?: Level;
+}
+
+export interface GetOptions extends ReadOptions {
+  session?: Session;
+}
+
+export interface WriteOptions extends GetOptions {
+  /** "disk": replicas fsync before they acknowledge. */
+  durability?: "os" | "disk";
+  /** For 10 minutes, all writes of a key with this id count as one. 1 to 64 bytes. Default: a random id. */
+  requestId?: Bytes;
+}
+
+export interface ConditionalOptions extends WriteOptions {
+  /** From a read of this key. The write replaces exactly what that read saw. */
+  token?: Uint8Array;
+  /** "if_current" needs `token`. */
+  condition?: "if_absent" | "if_current";
+}
+
+export interface Expiry {
+  /** Default: the bucket's. */
+  ttlMs?: number;
+}
+
+export interface InMap {
+  /** The place within a map. */
+  path?: Path;
+}
+
+export interface Read {
+  /** None if the key is absent; several if it has siblings. */
+  readonly values: Buffer[];
+  /** The only value. Throws Siblings if there are several. */
+  readonly value: Buffer | undefined;
+  readonly token: Buffer;
+  /** When each value expires, in milliseconds since 1970. 0: never. */
+  readonly expiresMs: number[];
+  /** Of a strict key; otherwise 0. */
+  readonly fence: bigint;
+}
+
+export interface Written {
+  token: Buffer;
+  /** Of a strict key; otherwise 0. */
+  fence: bigint;
+  /** The result of an addition to a strict key. */
+  sum: bigint | undefined;
+  acks: number;
+  coordinator: string;
+}
+
+/** An element of a set, or a field of a map. */
+export interface Leaf {
+  path: Buffer[];
+  /** Empty in a bucket of policy set. */
+  policy: LeafPolicy | "";
+  element: Buffer;
+}
+
+export interface Entry {
+  key: Buffer;
+  /** In a watch, none means deleted or expired. */
+  values: Buffer[];
+  /** In a bucket of sets or maps, each entry is one leaf. */
+  leaf: Leaf | undefined;
+}
+
+export interface ScanOptions extends ReadOptions {
+  prefix?: Bytes;
+  /** Inclusive. */
+  start?: Bytes;
+  /** Exclusive. */
+  end?: Bytes;
+  /** 0: no limit. */
+  limit?: number;
+}
+
+export interface WatchOptions {
+  key?: Bytes;
+  prefix?: Bytes;
+  /** Of an earlier watch of the same keys. Default: from now on. */
+  token?: Uint8Array;
+  /**
+   * True, the default: the latest state of each changed key, at least once, through any node.
+   * False: each change at one node, exactly once; only that node can resume it.
+   */
+  cluster?: boolean;
+  /** Until it has begun. */
+  timeoutMs?: number;
+  /** How long it tries to resume before it fails. Default: 60,000. */
+  patienceMs?: number;
+  /** Acts as close(). */
+  signal?: AbortSignal;
+}
+
+/** Iterating throws TokenTooOld if changes were missed. Leaving the loop closes the watch. */
+export interface Watch extends AsyncIterable<Entry> {
+  /** Resumes without skipping any event that has not been returned yet. Store it after you have handled an event. */
+  readonly token: Buffer;
+  /** Ends the iteration, without an error. */
+  close(): void;
+}
+
+export interface LockOptions {
+  /** How long to wait if another has it. Default: 0. Infinity is allowed. */
+  waitMs?: number;
+  /** Waits in a queue. */
+  fair?: boolean;
+  /** What lockHolder() tells others, such as the leader's address. At most 64 KiB. */
+  value?: Bytes;
+  /** Nobody else gets the lock for this long after it was taken, even if it is released. */
+  minHoldMs?: number;
+  /** For people. Default: this machine and process. */
+  holder?: string;
+  /** Called once if the lock is lost before release(). */
+  onLost?: (why: LockLost) => void;
+  /** Of each request. */
+  timeoutMs?: number;
+  /** Ends the wait. */
+  signal?: AbortSignal;
+}
+
+/** Timers renew it, so blocking the event loop for more than half of its TTL can lose it. */
+export interface Lock {
+  /** Greater than that of each earlier holder. What the lock protects must reject a smaller one than it has seen. */
+  readonly fence: bigint;
+  /** Aborted with a LockLost if the lock is lost before release(). */
+  readonly signal: AbortSignal;
+  /** Asks no node. Once false, it stays false. */
+  isHeld(): boolean;
+  /** Replaces the lock's value. Throws LockLost, or OutcomeUnknown: then the next renewal carries the value. */
+  publish(value: Bytes): Promise<void>;
+  /** Throws LockLost if it had been lost. After any other error the lock is free when its TTL ends. */
+  release(): Promise<void>;
+}
+
+export interface LockHolder {
+  holder: string;
+  value: Buffer;
+}
+
+export type Change = (values: Buffer[]) => Bytes | null | Promise<Bytes | null>;
+
+export interface Bucket {
+  readonly name: string;
+  get(key: Bytes, options?: GetOptions): Promise<Read>;
+  put(key: Bytes, value: Bytes, options?: ConditionalOptions & Expiry): Promise<Written>;
+  delete(key: Bytes, options?: ConditionalOptions): Promise<Written>;
+  /**
+   * Read-merge-write: replaces the key's values by the result of `change`; null deletes the key.
+   * Starts over if another write came in between, so `change` may run several times; never after an unknown outcome.
+   */
+  modify(key: Bytes, change: Change, options?: Omit<WriteOptions, "requestId"> & Expiry): Promise<Written>;
+
+  /** To a counter, or to the number of a strict key. */
+  add(key: Bytes, amount: bigint | number, options?: WriteOptions): Promise<Written>;
+  /** 0 if the key is absent. */
+  counter(key: Bytes, options?: GetOptions): Promise<bigint>;
+
+  setAdd(key: Bytes, element: Bytes, options?: WriteOptions & InMap & Expiry): Promise<Written>;
+  setRemove(key: Bytes, element: Bytes, options?: WriteOptions & InMap): Promise<Written>;
+  setMembers(key: Bytes, options?: ReadOptions & InMap): Promise<Buffer[]>;
+
+  mapPut(key: Bytes, path: Path, value: Bytes, options?: WriteOptions & Expiry): Promise<Written>;
+  mapAdd(key: Bytes, path: Path, amount: bigint | number, options?: WriteOptions): Promise<Written>;
+  mapFlag(key: Bytes, path: Path, isOn: boolean, options?: WriteOptions & Expiry): Promise<Written>;
+  /** The default policy is "register". */
+  mapRemove(key: Bytes, path: Path, options?: WriteOptions & { policy?: Exclude<LeafPolicy, "set"> }): Promise<Written>;
+  /** All that a set or map holds. A counter's value is its decimal number. */
+  leaves(key: Bytes, options?: ReadOptions & InMap): Promise<(Leaf & { value: Buffer })[]>;
+
+  /** In byte order. If its node fails, it continues at another. The timeout is for each page. */
+  scan(options?: ScanOptions): AsyncGenerator<Entry & { token: Buffer }, void>;
+  /** Resolves when the watch has begun: it covers all later writes. */
+  watch(options?: WatchOptions): Promise<Watch>;
+
+  /** In a strict bucket. Throws LockHeld if another has it. If the program dies, it is free after `ttlMs`: 1 s to 24 h. */
+  lock(name: Bytes, ttlMs: number, options?: LockOptions): Promise<Lock>;
+  lockHolder(name: Bytes, options?: CallOptions): Promise<LockHolder | undefined>;
+  /** The holder now, and then each change that it sees by asking four times per second. The signal ends it. */
+  watchLock(name: Bytes, options?: CallOptions): AsyncGenerator<LockHolder | undefined, void>;
+}
+
+export interface BucketSettings {
+  /** 0: values do not expire. */
+  ttlMs: number;
+  /** Of policy custom: Lua that defines merge(a, b). */
+  merge: string;
+  /** Replicas of each key. 0: as many as the cluster's. */
+  n: number;
+}
+
+export interface BucketOptions extends CallOptions, Partial<BucketSettings> {
+  /** Lets a map bucket with a TTL take counter fields, which never expire. */
+  lastingCounters?: boolean;
+}
+
+export interface BucketInfo extends BucketSettings {
+  name: string;
+  policy: string;
+}
+
+/** Uses only the given nodes: the one that answered last, then the others in order. Connects on the first call. */
+export class Client {
+  /** "host:port,host:port", or a list. */
+  constructor(endpoints: string | readonly string[], options?: ClientOptions);
+  /** Asks no node. The options are defaults for the bucket's calls. */
+  bucket(name?: string, options?: { level?: Level; session?: Session }): Bucket;
+  /** Also succeeds if the same bucket exists. */
+  createBucket(name: string, policy: string, options?: BucketOptions): Promise<Bucket>;
+  buckets(options?: ReadOptions): Promise<BucketInfo[]>;
+  /** Removes only the definition: delete the keys first. */
+  dropBucket(name: string, options?: CallOptions): Promise<void>;
+  /** The user's name; empty without a login. */
+  whoAmI(options?: CallOptions): Promise<string>;
+  /** Cancels calls and ends watches. Locks that were not released are lost, and expire. */
+  close(): void;
+}
+
+/**
+ * get() and counter() see what the session has read or written before, at any node and level.
+ * scan(), leaves() and setMembers() take no session. Concurrent calls of one session run one after another.
+ */
+export class Session {
+  constructor(bytes?: Uint8Array);
+  /** To continue the session in another process. */
+  toBytes(): Buffer;
+}
+
+export class DunlinError extends Error {
+  constructor(code: Code, message: string, retryAfterMs?: number);
+  readonly code: Code;
+  /** How long a rate-limited user should wait; otherwise 0. */
+  readonly retryAfterMs: number;
+}
+/** The call has certainly changed nothing. Bad arguments have the code INVALID_ARGUMENT. */
+export class NotApplied extends DunlinError {}
+export class ConditionFailed extends NotApplied {}
+export class LockHeld extends NotApplied {}
+/** Start a watch without a token, then read the keys. */
+export class TokenTooOld extends NotApplied {}
+/** The write may have been stored. */
+export class OutcomeUnknown extends DunlinError {
+  /** Repeat the same write with this id within 10 minutes, and it counts once. */
+  readonly requestId: Buffer | undefined;
+}
+export class Siblings extends DunlinError {}
+export class LockLost extends DunlinError {}

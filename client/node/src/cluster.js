@@ -1,0 +1,210 @@
+// Failover and retries. Every request of the package goes through Cluster.run.
+const { randomBytes } = require("node:crypto");
+const { Connection } = require("./connection");
+const { NotApplied, OutcomeUnknown } = require("./errors");
+const input = require("./input");
+const { Scope, backoff } = require("./scope");
+const { Failure, isTransient } = require("./wire");
+/** @import * as api from "./api" */
+/** @import { Identity } from "./credentials" */
+/** @import { Method } from "./wire" */
+
+/**
+ * @typedef {object} Plan
+ * @property {Scope} scope
+ * @property {number} timeoutMs
+ * @property {number} [attemptMs] default: a share of the timeout
+ * @property {"repeatable" | "once"} [write] none: a read
+ * @property {string} [only] the address of the only node to ask
+ * @property {api.Code[]} [askOthersAfter] rejections that may hold for one node only
+ * @property {boolean} [awaitsAll] after such a rejection, it also waits for nodes that are away
+ */
+
+// An attempt that is cut short would turn a clear rejection into an unknown outcome.
+const TIME_FOR_ANSWER_MS = 200;
+
+class Cluster {
+  #scope = new Scope();
+  #preferred = 0;
+  /** @type {Connection[]} */
+  #connections = [];
+  #endpoints;
+  #identity;
+  #timeoutMs;
+
+  /** @param {{address: string, host: string}[]} endpoints @param {Identity} identity @param {number} timeoutMs */
+  constructor(endpoints, identity, timeoutMs = 10_000) {
+    this.#endpoints = endpoints;
+    this.#identity = identity;
+    this.#timeoutMs = input.timeout(timeoutMs);
+  }
+
+  close() {
+    this.#scope.cancel();
+    for (const connection of this.#connections) connection?.retire();
+  }
+
+  /** @param {api.CallOptions} options @returns {Plan} */
+  plan({ signal, timeoutMs = this.#timeoutMs }) {
+    if (signal && !signal.addEventListener) throw input.mustBe("signal", "an AbortSignal", signal);
+    return { scope: new Scope(this.#scope, signal), timeoutMs: input.timeout(timeoutMs) };
+  }
+
+  /**
+   * @template Request, Response
+   * @param {Method<Request, Response>} method @param {NoInfer<Request>} request @param {Plan} plan
+   */
+  call(method, request, plan) {
+    return this.run(plan, (connection, deadline) => connection.call(method, request, plan.scope, deadline));
+  }
+
+  /**
+   * Gives `request` an id unless it has one, so that all attempts count as one write.
+   * @template {{request_id?: api.Bytes, first_attempt?: boolean}} Request
+   * @template Response
+   * @param {Method<Request, Response>} method @param {NoInfer<Request>} request @param {Plan} plan
+   * @param {(failure: Failure) => void} [onFailure] of each attempt
+   */
+  async write(method, request, plan, onFailure) {
+    if (!request.request_id?.length) {
+      request.request_id = randomBytes(16);
+      request.first_attempt = true;
+    }
+    try {
+      return await this.run({ ...plan, write: "repeatable" }, async (connection, deadline) => {
+        const response = await connection.call(method, request, plan.scope, deadline).catch((failure) => {
+          if (failure.mayBeApplied) request.first_attempt = false;
+          onFailure?.(failure);
+          throw failure;
+        });
+        request.first_attempt = false;
+        return response;
+      });
+    } catch (error) {
+      if (error instanceof OutcomeUnknown) error.requestId = Buffer.from(request.request_id);
+      throw error;
+    }
+  }
+
+  /**
+   * Asks the nodes in rounds, each once in a round.
+   * @template T
+   * @param {Plan} plan @param {(connection: Connection, deadline: number) => Promise<T>} attempt
+   * @returns {Promise<T>}
+   */
+  async run(plan, attempt) {
+    const retries = new Retries(plan, this.#endpoints.length);
+    do {
+      for (const index of this.#order(plan)) {
+        if (plan.scope.isEnded) throw retries.error();
+        const connection = this.#connection(index);
+        connection.acquire();
+        try {
+          await connection.connect(plan.scope, retries.attemptDeadline());
+          const result = await attempt(connection, retries.attemptDeadline());
+          if (!plan.only) this.#preferred = index;
+          return result;
+        } catch (failure) {
+          if (!(failure instanceof Failure)) throw failure;
+          if (failure.isTransient && !failure.retryAfterMs && !plan.scope.isEnded) this.avoid(connection.address);
+          if (!(await retries.allowNextNode(failure))) throw retries.error();
+        } finally {
+          connection.release();
+        }
+      }
+    } while (await retries.allowNextRound());
+    throw retries.error();
+  }
+
+  /**
+   * Later calls begin at another node.
+   * @param {string} address
+   */
+  avoid(address) {
+    if (this.#endpoints[this.#preferred].address !== address) return;
+    this.#preferred = (this.#preferred + 1) % this.#endpoints.length;
+  }
+
+  /** @param {Plan} plan */
+  #order({ only }) {
+    const order = this.#endpoints.map((_, i) => (this.#preferred + i) % this.#endpoints.length);
+    return order.filter((index) => !only || this.#endpoints[index].address === only);
+  }
+
+  /** @param {number} index */
+  #connection(index) {
+    if (this.#connections[index]?.isRetired ?? true) {
+      this.#connections[index] = new Connection(this.#endpoints[index], this.#identity);
+    }
+    return this.#connections[index];
+  }
+}
+
+/** Decides for one call whether it goes on, and what its error is. */
+class Retries {
+  #plan;
+  #deadline;
+  #attemptMs;
+  #pause = backoff();
+  #mayBeStored = false;
+  /** @type {Failure[]} */
+  #round = [];
+  /** It says best why nodes are unreachable, because the last round may be cut short. */
+  #firstRound = this.#round;
+  /** @type {Failure | undefined} the latest, unless an earlier one was final */
+  #answer;
+
+  /** @param {Plan} plan @param {number} nodes */
+  constructor(plan, nodes) {
+    this.#plan = plan;
+    this.#deadline = performance.now() + plan.timeoutMs;
+    // A node that hangs must leave time for the others.
+    this.#attemptMs = plan.attemptMs ?? plan.timeoutMs / Math.min(nodes, 3);
+  }
+
+  attemptDeadline() {
+    return Math.min(performance.now() + this.#attemptMs, this.#deadline);
+  }
+
+  /** @param {Failure} failure */
+  async allowNextNode(failure) {
+    const { write, askOthersAfter } = this.#plan;
+    const isUnknown = write !== undefined && failure.mayBeApplied;
+    this.#round.push(failure);
+    if (failure.isAnswer && (!failure.isTransient || (this.#answer?.isTransient ?? true))) this.#answer = failure;
+    this.#mayBeStored ||= isUnknown;
+    if (isUnknown ? write === "once" : !failure.isTransient && !askOthersAfter?.includes(failure.code)) return false;
+    return failure.retryAfterMs > 0 ? this.#wait(failure.retryAfterMs) : performance.now() < this.#deadline;
+  }
+
+  async allowNextRound() {
+    const isRejected = this.#round.some(({ code }) => this.#plan.askOthersAfter?.includes(code));
+    const mayPass = this.#mayBeStored || this.#round.some(({ code }) => isTransient(code));
+    if (!mayPass || (isRejected && !this.#plan.awaitsAll) || !(await this.#wait(this.#pause()))) return false;
+    this.#round = [];
+    return true;
+  }
+
+  /** @param {number} ms */
+  async #wait(ms) {
+    if (performance.now() + ms + TIME_FOR_ANSWER_MS >= this.#deadline) return false;
+    await this.#plan.scope.sleep(ms);
+    return true;
+  }
+
+  /** That the last attempt was rejected says nothing about an earlier one. */
+  error() {
+    const { code, message, retryAfterMs } = this.#cause();
+    if (this.#mayBeStored) return new OutcomeUnknown(code, `${message}; the write may have been stored`, retryAfterMs);
+    return new NotApplied(code, message, retryAfterMs);
+  }
+
+  #cause() {
+    if (this.#plan.scope.isEnded) return new Failure("CANCELLED", "the call was aborted, or its client is closed");
+    return (
+      this.#answer ?? new Failure(this.#firstRound[0].code, this.#firstRound.map(({ message }) => message).join("; "))
+    );
+  }
+}
+
+module.exports = { Cluster };

@@ -1,0 +1,173 @@
+const grpc = require("@grpc/grpc-js");
+const { Admin, Failure } = require("./wire");
+/** @import { Identity } from "./credentials" */
+/** @import { Scope } from "./scope" */
+/** @import { Method } from "./wire" */
+
+const { READY, TRANSIENT_FAILURE } = grpc.connectivityState;
+// Nodes reject a deadline of more than a minute.
+const LONGEST_CALL_MS = 59_000;
+
+const CHANNEL_OPTIONS = {
+  // A value alone may have the default of 4 MiB.
+  "grpc.max_receive_message_length": 64 << 20,
+  "grpc.enable_retries": 0,
+  "grpc.enable_http_proxy": 0,
+  "grpc.enable_channelz": 0,
+  "grpc.service_config_disable_resolution": 1,
+  // A new channel connects at once, instead of inheriting the backoff of the last.
+  "grpc.use_local_subchannel_pool": 1,
+};
+
+/** A channel to one node. After a failure it takes no new calls, and closes when its last call ends. */
+class Connection {
+  isRetired = false;
+  #users = 0;
+  #client;
+  #identity;
+
+  /** @param {{address: string, host: string}} endpoint @param {Identity} identity */
+  constructor({ address, host }, identity) {
+    const [credentials, options] = identity.forChannel(host);
+    this.address = address;
+    this.#identity = identity;
+    this.#client = new grpc.Client(`dns:${address}`, credentials, { ...CHANNEL_OPTIONS, ...options });
+  }
+
+  acquire() {
+    this.#users++;
+  }
+
+  release() {
+    if (--this.#users === 0 && this.isRetired) this.#client.close();
+  }
+
+  retire() {
+    if (this.#users === 0 && !this.isRetired) this.#client.close();
+    this.isRetired = true;
+  }
+
+  /**
+   * Connecting first separates "never sent" from "outcome unknown".
+   * @param {Scope} scope @param {number} deadline
+   */
+  async connect(scope, deadline) {
+    const channel = this.#client.getChannel();
+    for (;;) {
+      const state = channel.getConnectivityState(true);
+      const left = deadline - performance.now();
+      if (scope.isEnded) throw new Failure("CANCELLED", "cancelled");
+      if (state === READY) return;
+      if (state === TRANSIENT_FAILURE || left <= 0) {
+        this.retire();
+        const reason = left > 0 ? await this.#obstacle(scope, deadline) : "no answer in time";
+        throw new Failure("UNAVAILABLE", `cannot connect to ${this.address}: ${reason}`);
+      }
+      await scope.sleep(left, new Promise((changed) => channel.watchConnectivityState(state, Infinity, changed)));
+    }
+  }
+
+  /**
+   * gRPC tells only a call why a channel has failed.
+   * @param {Scope} scope @param {number} deadline
+   */
+  #obstacle(scope, deadline) {
+    return this.call(Admin.WhoAmI, {}, scope, deadline).then(
+      () => "it was not ready",
+      ({ message }) => message.replace(/^.*(Last error|broke off): (Error: )?|\.? Resolution note.*/gs, ""),
+    );
+  }
+
+  /**
+   * @template Request, Response
+   * @param {Method<Request, Response>} method @param {Request} request @param {Scope} scope @param {number} deadline
+   * @returns {Promise<Response>}
+   */
+  call({ path, requestSerialize, responseDeserialize }, request, scope, deadline) {
+    const metadata = this.#identity.metadata();
+    // Lets a failure carry a long session. Node.js takes 64 KiB of headers.
+    metadata.set("kv-max-metadata-bytes", "45000");
+    const options = { deadline: Date.now() + Math.min(Math.ceil(deadline - performance.now()), LONGEST_CALL_MS) };
+    return new Promise((resolve, reject) => {
+      /** @type {grpc.requestCallback<Response>} */
+      const done = (error, response) => {
+        forget();
+        if (error) reject(this.#failure(error, scope));
+        else resolve(/** @type {Response} */ (response));
+      };
+      const forget = scope.onEnd(() => call.cancel());
+      const call = this.#client.makeUnaryRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        metadata,
+        options,
+        done,
+      );
+    });
+  }
+
+  /**
+   * Resolves when the first message has come, or the stream has ended without one.
+   * @template Request, Response
+   * @param {Method<Request, Response>} method @param {Request} request @param {Scope} scope
+   * @param {{deadline: number, silenceMs: number, isEndless?: boolean}} limits `deadline` is for the first message
+   * @returns {Promise<Stream<Response>>}
+   */
+  async stream({ path, requestSerialize, responseDeserialize }, request, scope, { deadline, silenceMs, isEndless }) {
+    const options = isEndless ? {} : { deadline: Date.now() + LONGEST_CALL_MS };
+    const metadata = this.#identity.metadata();
+    const call = this.#client.makeServerStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      request,
+      metadata,
+      options,
+    );
+    const close = () => call.cancel();
+    const forget = scope.onEnd(close);
+    this.acquire();
+    /** @type {grpc.ServiceError | undefined} */
+    let error;
+    call.on("error", (emitted) => {
+      error ??= /** @type {grpc.ServiceError} */ (emitted);
+    });
+    call.once("status", () => {
+      forget();
+      this.release();
+    });
+    const messages = call[Symbol.asyncIterator]();
+
+    // Silence counts only while somebody waits, so a slow reader does not break the stream.
+    const next = async (ms = silenceMs) => {
+      const timer = setTimeout(() => {
+        error ??= /** @type {grpc.ServiceError} */ ({ code: grpc.status.DEADLINE_EXCEEDED });
+        close();
+      }, ms);
+      const { value } = await messages.next().catch(() => ({ value: undefined }));
+      clearTimeout(timer);
+      if (value === undefined && error) throw this.#failure(error, scope);
+      return value;
+    };
+    return { first: await next(Math.max(deadline - performance.now(), 1)), next, close };
+  }
+
+  /** @param {grpc.ServiceError} error @param {Scope} scope */
+  #failure(error, scope) {
+    const failure = Failure.from(error, this.address);
+    if (!failure.isAnswer && !scope.isEnded) this.retire();
+    return failure;
+  }
+}
+
+/**
+ * @template Message
+ * @typedef {object} Stream
+ * @property {Message | undefined} first
+ * @property {() => Promise<Message | undefined>} next undefined at the end
+ * @property {() => void} close
+ */
+
+module.exports = { Connection };

@@ -1,0 +1,38 @@
+/** @import * as api from "./api" */
+
+class DunlinError extends Error {
+  /** @param {api.Code} code @param {string} message */
+  constructor(code, message, retryAfterMs = 0) {
+    super(message);
+    this.name = new.target.name;
+    this.code = code;
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+class NotApplied extends DunlinError {}
+class ConditionFailed extends NotApplied {}
+class LockHeld extends NotApplied {}
+class TokenTooOld extends NotApplied {}
+class Siblings extends DunlinError {}
+class LockLost extends DunlinError {}
+
+class OutcomeUnknown extends DunlinError {
+  /** @type {Buffer | undefined} */
+  requestId;
+}
+
+/** @param {unknown} error @returns {error is NotApplied} */
+const isFailedCondition = (error) => error instanceof NotApplied && ["ALREADY_EXISTS", "ABORTED"].includes(error.code);
+
+module.exports = {
+  isFailedCondition,
+  DunlinError,
+  NotApplied,
+  ConditionFailed,
+  LockHeld,
+  TokenTooOld,
+  OutcomeUnknown,
+  Siblings,
+  LockLost,
+};

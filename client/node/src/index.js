@@ -1,0 +1,30 @@
+const { Client } = require("./client");
+const { credentialsFromEnvironment } = require("./credentials");
+const {
+  DunlinError,
+  NotApplied,
+  ConditionFailed,
+  LockHeld,
+  TokenTooOld,
+  OutcomeUnknown,
+  Siblings,
+  LockLost,
+} = require("./errors");
+const { Session } = require("./session");
+
+// `import` finds the names only in an object literal of this form.
+module.exports = {
+  Client,
+  Session,
+  credentialsFromEnvironment,
+  DunlinError,
+  NotApplied,
+  ConditionFailed,
+  LockHeld,
+  TokenTooOld,
+  OutcomeUnknown,
+  Siblings,
+  LockLost,
+};
+
+/** @satisfies {typeof import("./api")} */ (module.exports);
