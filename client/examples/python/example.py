@@ -2,44 +2,39 @@
 
 import sys
 
-from dunlin import Code, Refused, Store
-from kv.v1.admin_pb2 import Bucket
-from kv.v1.kv_pb2 import IF_ABSENT, IF_CURRENT, GetRequest, PutRequest, UpdateRequest
+import dunlin
 
-store = Store(sys.argv[1:])
+client = dunlin.Client(sys.argv[1:])
+users = client.bucket()
 
 # Put and get.
-written = store.call("Put", PutRequest(key=b"user:1", value=b"Ada"))
-read = store.call("Get", GetRequest(key=b"user:1"))
+written = users.put("user:1", "Ada")
+read = users.get("user:1")
 print("user:1 is", read.values[0].decode(), "on", written.acks, "replicas")
 
 # Write only if the key has no value.
 try:
-    store.call("Put", PutRequest(key=b"user:1", value=b"Bo", condition=IF_ABSENT))
-except Refused as error:
-    assert error.code == Code.ALREADY_EXISTS, error
+    users.put("user:1", "Bo", condition="if_absent")
+except dunlin.ConditionFailed:
     print("user:1 exists already")
 
 # Write only if nobody has changed the key since it was read.
-store.call("Put", PutRequest(key=b"user:1", value=b"Ada Lovelace", token=read.token, condition=IF_CURRENT))
+users.put("user:1", "Ada Lovelace", token=read.token, condition="if_current")
 try:
-    store.call("Put", PutRequest(key=b"user:1", value=b"Ada Byron", token=read.token, condition=IF_CURRENT))
-except Refused as error:
-    assert error.code == Code.ABORTED, error
+    users.put("user:1", "Ada Byron", token=read.token, condition="if_current")
+except dunlin.ConditionFailed:
     print("user:1 has changed")
 
-# Siblings: two clients write without having read each other's value, and both values stay.
-store.create_bucket(Bucket(name="tasks", policy="siblings"))
-store.call("Put", PutRequest(bucket="tasks", key=b"ada", value=b"buy milk"))
-store.call("Put", PutRequest(bucket="tasks", key=b"ada", value=b"call Bo"))
-# Whoever reads them merges them. The token says which values the result replaces.
-read = store.call("Get", GetRequest(bucket="tasks", key=b"ada"))
-merged = b", ".join(sorted({task for value in read.values for task in value.split(b", ")}))
-store.call("Put", PutRequest(bucket="tasks", key=b"ada", value=merged, token=read.token))
-left = store.call("Get", GetRequest(bucket="tasks", key=b"ada")).values
-print("merged", len(read.values), "values into", len(left), "-", left[0].decode())
+# Siblings: two clients write without having read each other's value, and both values stay until a reader merges them.
+tasks = client.create_bucket("tasks", "siblings")
+tasks.put("ada", "buy milk")
+tasks.put("ada", "call Bo")
+before = tasks.get("ada").values
+tasks.modify("ada", lambda values: b", ".join(sorted({task for value in values for task in value.split(b", ")})))
+after = tasks.get("ada").values
+print("merged", len(before), "values into", len(after), "-", after[0].decode())
 
-# If the outcome of a write is unknown, Store.call sends it again. It still counts once.
-store.create_bucket(Bucket(name="visits", policy="counter"))
-store.call("Update", UpdateRequest(bucket="visits", key=b"home", add=1))
-print("visits:", store.call("Get", GetRequest(bucket="visits", key=b"home")).values[0].decode())
+# If the outcome of a write is unknown, the client sends it again. It still counts once.
+visits = client.create_bucket("visits", "counter")
+visits.add("home", 1)
+print("visits:", visits.counter("home"))

@@ -2,29 +2,24 @@
 
 import sys
 
-from dunlin import Store
-from kv.v1.admin_pb2 import Bucket
-from kv.v1.kv_pb2 import LEVEL_ONE, GetRequest, Leaf, LeavesRequest, PutRequest, UpdateRequest, WatchRequest
+import dunlin
 
-here, there = Store(sys.argv[1:2]), Store(sys.argv[2:3])
+here, there = dunlin.Client(sys.argv[1]), dunlin.Client(sys.argv[2])
 
 # A cart is a map of counters, so what is added at different nodes adds up.
-here.create_bucket(Bucket(name="cart-items", policy="map"))
-cart = {"bucket": "cart-items", "key": b"cy"}
-apples = Leaf(path=[b"apples"], policy="counter")
-here.call("Update", UpdateRequest(**cart, leaf=apples, add=2))
-there.call("Update", UpdateRequest(**cart, leaf=apples, add=1))
-[item] = here.call("Leaves", LeavesRequest(**cart)).entries
+carts = here.create_bucket("cart-items", "map")
+carts.map_add("cy", "apples", 2)
+there.bucket("cart-items").map_add("cy", "apples", 1)
+[apples] = carts.leaves("cy")
 
 # With the session of a write, a read at ONE sees that write at any node.
-written = here.call("Put", PutRequest(key=b"login:cy", value=b"Cy", ttl_ms=1_800_000, level=LEVEL_ONE, session=b""))
-login = there.call("Get", GetRequest(key=b"login:cy", level=LEVEL_ONE, session=written.session))
+session = dunlin.Session()
+here.bucket(level="one", session=session).put("login:cy", "Cy", ttl=1800)
+login = there.bucket(level="one", session=session).get("login:cy")
 
-# A watch reports what changes after its first update.
-updates = there.watch(WatchRequest(prefix=b"order:cy"))
-next(updates)
-here.call("Put", PutRequest(key=b"order:cy", value=b"paid"))
-order = next(event for update in updates for event in update.events)
-updates.close()
+# A watch reports what changes after it has begun.
+with there.bucket().watch(prefix="order:cy") as orders:
+    here.bucket().put("order:cy", "paid")
+    order = next(orders)
 
-print(f"{login.values[0].decode()} has {order.shown[0].value.decode()} for {item.value.decode()} apples")
+print(f"{login.values[0].decode()} has {order.values[0].decode()} for {int(apples.value)} apples")

@@ -1,0 +1,47 @@
+"""Client for Dunlin, a replicated key-value store.
+
+    with dunlin.Client("127.0.0.1:7101,127.0.0.1:7102") as client:
+        client.bucket().put("user:1", "Ada")
+"""
+
+from ._bucket import Bucket
+from ._client import Client
+from ._credentials import credentials_from_environment
+from ._errors import Code, ConditionFailed, DunlinError, LockHeld, LockLost, NotApplied, OutcomeUnknown, Siblings, TokenTooOld
+from ._lock import Lock
+from ._lock_taking import LockHolder
+from ._nodes import OPTIONS
+from ._store import Refused, Store
+from ._types import BucketInfo, Condition, Durability, Entry, Event, Leaf, Level, Read, Session, Written
+from ._watch import Watch
+
+__all__ = [
+    "Bucket",
+    "BucketInfo",
+    "Client",
+    "Code",
+    "Condition",
+    "ConditionFailed",
+    "DunlinError",
+    "Durability",
+    "Entry",
+    "Event",
+    "Leaf",
+    "Level",
+    "Lock",
+    "LockHeld",
+    "LockHolder",
+    "LockLost",
+    "NotApplied",
+    "OPTIONS",
+    "OutcomeUnknown",
+    "Read",
+    "Refused",
+    "Session",
+    "Siblings",
+    "Store",
+    "TokenTooOld",
+    "Watch",
+    "Written",
+    "credentials_from_environment",
+]

@@ -1,0 +1,114 @@
+"""The entry point."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from . import _wire
+from ._bucket import Bucket, list_buckets
+from ._credentials import File, TlsFiles, is_loopback, login
+from ._nodes import Nodes
+from ._retry import call, checked_timeout
+from ._types import BucketInfo, Data, Durability, Level, Session, to_bytes, to_enum, to_ttl_ms
+
+
+class Client:
+    """Sends each request to the endpoint that answered last, and fails over in the given order. Thread-safe; create it after a fork.
+
+    `endpoints` are "host:port", as a list or separated by commas. `timeout` is in seconds, and includes a request's retries.
+    With `authority_file` all connections use TLS. Without TLS a password stays on this machine, unless `plain_password` is set.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str],
+        *,
+        timeout: float = 10,
+        level: Level | None = None,
+        authority_file: File | None = None,
+        certificate_file: File | None = None,
+        key_file: File | None = None,
+        user: str | None = None,
+        password: str | None = None,
+        plain_password: bool = False,
+    ) -> None:
+        addresses = _addresses_in(endpoints)
+        if bool(user) != bool(password):
+            raise ValueError("give both user and password, or neither")
+        if (certificate_file is None) != (key_file is None):
+            raise ValueError("give both certificate_file and key_file, or neither")
+        if authority_file is None and certificate_file is not None:
+            raise ValueError("a certificate needs TLS: give authority_file")
+        if authority_file is None and password and not plain_password and not all(map(is_loopback, addresses)):
+            raise ValueError("the password would leave this machine unencrypted: give authority_file, or set plain_password")
+        tls = None if authority_file is None else TlsFiles(authority_file, certificate_file, key_file)
+        to_enum(level, Level)
+        self._level = level
+        self._timeout = checked_timeout(timeout)
+        self._nodes = Nodes(addresses, tls, login(user, password))
+
+    def bucket(
+        self,
+        name: str = "default",
+        *,
+        level: Level | None = None,
+        durability: Durability | None = None,
+        session: Session | None = None,
+        timeout: float | None = None,
+    ) -> Bucket:
+        """A handle with options for its calls. Asks no node."""
+        handle = Bucket(self._nodes, name, self._timeout)
+        return handle.using(level=level or self._level, durability=durability, session=session, timeout=timeout)
+
+    def create_bucket(
+        self,
+        name: str,
+        policy: str,
+        *,
+        ttl: float | None = None,
+        merge: str = "",
+        samples: Iterable[Data] = (),
+        n: int = 0,
+        lasting_counters: bool = False,
+    ) -> Bucket:
+        """Also succeeds if the same bucket exists. `merge` is the Lua of policy "custom", and is tried on `samples`. `n`: replicas.
+
+        A map bucket with a TTL takes counters, which never expire, only with `lasting_counters`.
+        """
+        request = _wire.Bucket(name=name, policy=policy, ttl_ms=to_ttl_ms(ttl), merge=merge, samples=list(map(to_bytes, samples)), n=n)
+        if lasting_counters:
+            request.lasting_counters = True
+        call(self._nodes, "Admin/CreateBucket", request, _wire.Bucket, self._timeout, is_write=True)
+        return self.bucket(name)
+
+    def buckets(self) -> list[BucketInfo]:
+        return list_buckets(self._nodes, "quorum", self._timeout)
+
+    def drop_bucket(self, name: str) -> bool:
+        """Removes only the definition: delete its keys first. Returns whether all nodes have confirmed, which frees the name."""
+        request = _wire.DropBucketRequest(name=name)
+        return call(self._nodes, "Admin/DropBucket", request, _wire.DropBucketResponse, self._timeout, is_write=True).name_is_free
+
+    def who_am_i(self) -> str | None:
+        """The authenticated user."""
+        return call(self._nodes, "Admin/WhoAmI", _wire.WhoAmIRequest(), _wire.WhoAmIResponse, self._timeout).name or None
+
+    def close(self) -> None:
+        """Running calls and watches fail with CANCELLED. Release locks first, or they last until their TTL is over."""
+        self._nodes.close()
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _addresses_in(endpoints: str | Iterable[str]) -> list[str]:
+    addresses = [address.strip() for address in (endpoints if isinstance(endpoints, str) else ",".join(endpoints)).split(",")]
+    for address in addresses:
+        parts = re.fullmatch(r"([\w.-]+|\[[\w:.%]+\]):([0-9]{1,5})", address)
+        if not parts or not 0 < int(parts[2]) < 65536:
+            raise ValueError(f'the endpoint {address!r} is not "host:port", such as 127.0.0.1:7101 or [::1]:7101')
+    return addresses

@@ -1,0 +1,37 @@
+"""What one failed gRPC call means."""
+
+from dataclasses import dataclass
+
+import grpc
+
+from . import _wire
+from ._errors import Code, NotApplied, is_transient
+
+# gRPC has no other way to say that a request never left. With another wording the outcome counts as unknown, which is safe.
+_NOT_SENT = "failed to connect to all addresses"
+
+
+@dataclass(frozen=True)
+class Failure:
+    error: NotApplied  # what to raise if nothing can have been applied
+    is_answer: bool = False  # from a node, not from the connection
+    may_be_applied: bool = False
+    session: bytes = b""
+
+    @property
+    def is_transient(self) -> bool:
+        return not self.is_answer or is_transient(self.error)
+
+
+def failure_of(error: grpc.RpcError, endpoint: str) -> Failure:
+    trailer = dict(error.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
+    for detail in _wire.RpcStatus.FromString(trailer).details:
+        if detail.type_url.endswith("/kv.v1.Failure"):
+            said = _wire.Failure.FromString(detail.value)
+            rejection = NotApplied(error.code(), said.message, said.retry_after_ms / 1000)
+            return Failure(rejection, True, said.outcome != _wire.Failure.NOT_APPLIED, said.session)
+    details = error.details() or ""
+    if error.code() == Code.UNIMPLEMENTED and not details:
+        return Failure(NotApplied(Code.UNIMPLEMENTED, f"{endpoint} lacks this operation: it is no client port, or the node is too old"))
+    code = Code.DEADLINE_EXCEEDED if error.code() == Code.DEADLINE_EXCEEDED else Code.UNAVAILABLE
+    return Failure(NotApplied(code, f"{endpoint} did not answer: {details}"), may_be_applied=not details.startswith(_NOT_SENT))

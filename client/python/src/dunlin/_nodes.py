@@ -1,0 +1,90 @@
+"""The connections to the endpoints. Thread-safe."""
+
+import threading
+import weakref
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+
+import grpc
+
+from ._credentials import Metadata
+from ._errors import Code, NotApplied
+
+_METADATA_BYTES = 256 << 10
+OPTIONS = [
+    ("grpc.max_receive_message_length", 64 << 20),
+    ("grpc.max_metadata_size", _METADATA_BYTES),  # a failure carries a token and a session
+    ("grpc.use_local_subchannel_pool", 1),  # a new channel inherits neither a dead connection nor its backoff
+]
+
+
+class Connection:
+    """gRPC closes the channel with its last reference, so one that is replaced lasts until its calls have ended."""
+
+    def __init__(self, channel: grpc.Channel) -> None:
+        self.channel = channel
+        self._has_answered = False
+
+    def await_ready(self, timeout: float) -> None:
+        """Raises RpcError. Keeps a write from getting an unknown outcome at a node that was never reached."""
+        if self._has_answered:
+            return
+        try:
+            self.channel.unary_unary("/grpc.health.v1.Health/Check")(b"", timeout=timeout)
+        except grpc.RpcError as error:
+            if error.code() in (Code.UNAVAILABLE, Code.DEADLINE_EXCEEDED, Code.CANCELLED):
+                raise
+        self._has_answered = True
+
+
+class Nodes:
+    def __init__(self, endpoints: Sequence[str], tls: Callable[[], grpc.ChannelCredentials] | None, login: Metadata) -> None:
+        self.endpoints = list(dict.fromkeys(endpoints))
+        self.preferred = self.endpoints[0]
+        self.metadata = [*login, ("kv-max-metadata-bytes", str(_METADATA_BYTES))]
+        self.closed = threading.Event()
+        self._tls = tls
+        self._mutex = threading.Lock()
+        self._current: dict[str, Connection] = {}
+        self._open: weakref.WeakSet[Connection] = weakref.WeakSet()
+
+    def after(self, endpoint: str) -> str:
+        return self.endpoints[(self.endpoints.index(endpoint) + 1) % len(self.endpoints)]
+
+    @contextmanager
+    def use(self, endpoint: str) -> Iterator[Connection]:
+        """Raises NotApplied if the client is closed before a call starts."""
+        with self._mutex:
+            self._check_open()
+            connection = self._current.get(endpoint) or self._connect(endpoint)
+        try:
+            yield connection
+        except ValueError:  # gRPC's answer to a call on a closed channel
+            self._check_open()
+            raise
+
+    def drop(self, endpoint: str, connection: Connection) -> None:
+        """Later calls start at the next node, and get a new connection to this one."""
+        with self._mutex:
+            if self._current.get(endpoint) is connection:
+                del self._current[endpoint]
+            if self.preferred == endpoint:
+                self.preferred = self.after(endpoint)
+
+    def close(self) -> None:
+        with self._mutex:
+            self.closed.set()
+            connections = list(self._open)
+            self._current.clear()
+        for connection in connections:
+            connection.channel.close()
+
+    def _check_open(self) -> None:
+        if self.closed.is_set():
+            raise NotApplied(Code.CANCELLED, "the client is closed")
+
+    def _connect(self, endpoint: str) -> Connection:
+        channel = grpc.secure_channel(endpoint, self._tls(), OPTIONS) if self._tls else grpc.insecure_channel(endpoint, OPTIONS)
+        connection = self._current[endpoint] = Connection(channel)
+        self._open.add(connection)
+        return connection
