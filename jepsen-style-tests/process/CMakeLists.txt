@@ -44,10 +44,12 @@ kv_test(e2e_traps_test E2E TIMEOUT 180 SRCS traps_test.cc DEPS kv_e2e_harness)
 set(arg_TIMEOUT 120)
 foreach(name IN ITEMS
     backup
+    bucket_ttls
     field_ttls
     functions
     large_replies
     levels
+    locks
     redis_failover
     redis_in_regions
     redis_tools
@@ -63,12 +65,15 @@ unset(arg_TIMEOUT)
 
 # The node with a bug of one's choice: kvnode's own objects around the core, linked with the core that simulations run.
 # They are not compiled again, because headers are the same in both builds of the core (scripts/check_layers).
-set(around_the_core kvnode kv_server kv_access kv_admission kv_grpc kv_metrics kv_overview kv_reports kv_redis_server kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_sha1 kv_shards kv_rocksdb_engine kv_config)
+set(around_the_core kvnode kv_server kv_access kv_admission kv_grpc kv_http_api kv_metrics kv_overview kv_reports kv_redis_server kv_request_meter kv_service kv_peers kv_merge kv_scripts kv_sha1 kv_shards kv_rocksdb_engine kv_config)
 list(TRANSFORM around_the_core REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>")
 kv_binary(kvnode_planted SRCS planted_bug.cc ${around_the_core}
           DEPS kv_core_sim kv_feed_sim kv_cluster_health kv_rdb kv_version kv_log kv_memory kv_tls OpenSSL::Crypto kv_proto_services kv_proto_node_services kv_lua kv_lua51 nlohmann_json::nlohmann_json CLI11::CLI11
                kv_rocksdb gRPC::grpc++_reflection)
 kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted_test.cc DEPS kv_e2e_harness)
+
+# For the stage "languages" of scripts/test.
+kv_binary(kv_e2e_client_driver SRCS clients/driver.cc DEPS kv_client nlohmann_json::nlohmann_json absl::strings)
 
 # The programs that these tests start.
 add_dependencies(kv_tests_nodes kvnode kv)

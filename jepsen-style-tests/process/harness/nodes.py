@@ -76,14 +76,17 @@ class Nodes:
     def has_voted(self, node):
         return json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] > 1
 
+    def views(self):
+        """How many peers each node that answers takes for alive."""
+        status = json.loads(self.kv("status", "-o", "json", check=False).stdout or "{}")
+        return [sum(peer["alive"] for peer in node["peers"]) for node in status.get("nodes", []) if "peers" in node]
+
     def await_views(self):
         """Until each running node sees the other running ones, and no more."""
 
         def are_right():
             assert all(process.poll() is None for process in self.processes.values()), "a node has ended"
-            status = json.loads(self.kv("status", "-o", "json", check=False).stdout or "{}")
-            views = [sum(peer["alive"] for peer in node["peers"]) for node in status.get("nodes", []) if "peers" in node]
-            return views == [len(self.processes) - 1] * len(self.processes)
+            return self.views() == [len(self.processes) - 1] * len(self.processes)
 
         if self.processes:
             eventually(are_right, "the nodes to see each other")

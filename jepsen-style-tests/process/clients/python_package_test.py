@@ -1,0 +1,257 @@
+"""The Python package: types, the ways to install it, its pages and examples, and what the shared scenarios cannot reach."""
+
+import os
+import re
+import shutil
+import tempfile
+import textwrap
+import unittest
+from pathlib import Path
+
+from clients.drivers import HERE, LEFTOVERS, SOURCE, base_python, pip_install, run
+from clients.network import Cluster, Relay, background, free_port, secure_cluster
+from harness.nodes import eventually
+
+PACKAGE = SOURCE / "client/python"
+EXAMPLES = SOURCE / "client/examples/python"
+EXAMPLE_OUTPUT = """user:1 is Ada on 2 replicas
+user:1 exists already
+user:1 has changed
+merged 2 values into 1 - buy milk, call Bo
+visits: 1
+"""
+PRELUDE = """
+import os, pickle, shutil, sys, threading, time, unittest
+import dunlin
+raises = unittest.TestCase().assertRaisesRegex
+client = dunlin.Client(sys.argv[1:], timeout=60)
+keys = client.bucket()
+"""
+
+
+class Package(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        copy = shutil.copytree(PACKAGE, cls.folder / "repository/client/python", ignore=LEFTOVERS)
+        for command in ("init", "add .", "-c user.name=Test -c user.email=test@localhost commit --no-gpg-sign -m Package"):
+            run("git", *command.split(), cwd=cls.folder / "repository")
+        run(base_python(), "-m", "build", "--no-isolation", "--outdir", cls.folder / "dist", copy, cwd=cls.folder)
+        cls.python = pip_install(*cls.folder.glob("dist/*.whl"), cls.folder / "wheel")
+        plugin = f"--plugin=protoc-gen-grpc={shutil.which('grpc_python_plugin')}"
+        protos = [f"kv/v1/{name}.proto" for name in ("kv", "admin", "status")]
+        cls.old = shutil.copytree(HERE / "store_programs", cls.folder / "old")
+        run("protoc", f"--python_out={cls.old}", f"--grpc_out={cls.old}", plugin, *protos, cwd=SOURCE / "proto")
+        cls.cluster = cls.enterClassContext(secure_cluster(cls.folder))
+        cls.address = cls.cluster.address("n1")
+
+    def program(self, text, *endpoints, python=None, cwd=None):
+        return run(python or self.python, "-c", PRELUDE + textwrap.dedent(text), *endpoints or [self.address], cwd=cwd or self.folder)
+
+    def mypy(self, *arguments, cwd):
+        run(base_python(), "-m", "mypy", "--strict", "--cache-dir", self.folder / "mypy", *arguments, cwd=cwd)
+
+    def test_the_source_is_typed_and_current(self):
+        self.mypy("src/dunlin", "generate.py", cwd=PACKAGE)
+        run(PACKAGE / "generate.py", "--check")
+        version = re.search(r"project\(dunlin VERSION (\S+)", (SOURCE / "CMakeLists.txt").read_text())[1]
+        self.assertTrue((self.folder / f"dist/dunlin-{version}.tar.gz").exists(), "pyproject.toml has another version")
+
+    def test_it_installs_from_an_sdist_and_a_git_url(self):
+        url = f"git+file://{self.folder}/repository#subdirectory=client/python"
+        for name, what in {"sdist": next(self.folder.glob("dist/*.tar.gz")), "git": url}.items():
+            python = pip_install(what, self.folder / name)
+            self.assertIn(f"{self.folder}/{name}/", self.program("keys.put('from', dunlin.__file__); print(keys.get('from').value)", python=python))
+
+    def test_the_readme_runs_and_users_get_types(self):
+        code = "".join(re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.S))
+        (self.folder / "readme.py").write_text(re.sub(r"127\.0\.0\.1:710.", self.address, code))
+        # mypy rejects an "ignore" that is not needed.
+        (self.folder / "wrong.py").write_text("import dunlin\ndunlin.Client('').bucket(level='two')  # type: ignore[arg-type]\n")
+        self.mypy("--python-executable", self.python, "readme.py", "wrong.py", EXAMPLES, cwd=self.folder)
+        self.assertRegex(run(self.python, self.folder / "readme.py"), r"b'order:1' b'paid'\n\d+ True .*b'worker-1'")
+
+    def run_examples(self, folder):
+        with Cluster() as cluster:
+            cluster.settle()
+            endpoints = [cluster.address(node) for node in cluster.ids]
+            output = run(self.python, folder / "example.py", f"127.0.0.1:{free_port()}", *endpoints)
+            self.assertEqual(output.replace("3 replicas", "2 replicas"), EXAMPLE_OUTPUT)
+            self.assertEqual(run(self.python, folder / "shop.py", *endpoints[:2]), "Cy has paid for 3 apples\n")
+        self.cluster.kv("bucket", "create", "carts", "--policy", "lww")
+        (self.folder / "password").write_text("open sesame\n")
+        self.cluster.kv("user", "add", folder.name, "--write", "carts", "--new-password-file", self.folder / "password")
+        login = {"KV_TLS_AUTHORITY": "ca.crt", "KV_USER": folder.name, "KV_PASSWORD_FILE": "password"}
+        output = run(self.python, folder / "secure.py", self.address, cwd=self.folder, env=os.environ | login)
+        self.assertEqual(output, f"{folder.name} has put pears; hello: PERMISSION_DENIED\n")
+
+    def test_the_examples(self):
+        self.run_examples(EXAMPLES)
+
+    def test_programs_for_the_copied_file(self):
+        self.run_examples(self.old)
+
+    def relay(self):
+        relay = Relay(self.cluster.ports["n1"]["client"])
+        self.addCleanup(relay.close)
+        return relay
+
+    def test_a_write_of_unknown_outcome_can_be_repeated(self):
+        relay = self.relay()
+        relay.lose_answer_to("once")
+        program = """
+            from kv.v1.kv_pb2 import GetRequest, UpdateRequest
+            direct = dunlin.Client(sys.argv[2]).create_bucket("sums", "counter")
+            lossy = dunlin.Client(sys.argv[1]).bucket("sums")
+            lossy.get("connect")
+            with raises(dunlin.OutcomeUnknown, "may have been stored") as caught:
+                lossy.using(timeout=1).add("once")
+            error = pickle.loads(pickle.dumps(caught.exception))
+            assert not isinstance(error, dunlin.NotApplied)
+            direct.add("once", request_id=error.request_id)
+
+            store, request = dunlin.Store(sys.argv[1:2]), UpdateRequest(bucket="sums", key=b"once", add=10)
+            store.call("Get", GetRequest(key=b"connect"))
+            with raises(dunlin.Refused, "^DEADLINE_EXCEEDED") as caught:
+                store.call("Update", request, patience=1)
+            assert isinstance(caught.exception, dunlin.OutcomeUnknown) and not request.first_attempt
+            dunlin.Store(sys.argv[2:]).call("Update", request)
+            print(direct.counter("once"))
+        """
+        self.assertEqual(self.program(program, relay.address, self.address, cwd=self.old), "11\n")
+
+    def test_bad_arguments_change_nothing(self):
+        self.program("""
+            for endpoints in ("", [], "localhost", "http://localhost:1", "localhost:70000"):
+                raises(ValueError, "host:port", dunlin.Client, endpoints)
+            for why, options in {
+                "timeout": dict(timeout=0),
+                "one, local": dict(level="two"),
+                "both user": dict(user="ada"),
+                "needs TLS": dict(certificate_file="root.crt", key_file="root.key"),
+                "not a CA": dict(authority_file="root.key"),
+                "its unencrypted key": dict(authority_file="ca.crt", certificate_file="root.crt", key_file="n1.key"),
+            }.items():
+                raises(ValueError, why, dunlin.Client, sys.argv[1], **options)
+            # A name that the package does not know as loopback.
+            unknown = sys.argv[1].replace("127.0.0.1", "127.1")
+            raises(ValueError, "unencrypted", dunlin.Client, unknown, user="ada", password="x")
+            dunlin.Client(unknown, user="ada", password="x", plain_password=True)
+            raises(TypeError, "bytes or str", keys.put, "bad", 5)
+            raises(ValueError, "positive", keys.put, "bad", "v", ttl=0)
+            raises(ValueError, "if_absent", keys.put, "bad", "v", condition="absent")
+            raises(ValueError, "1 s to 24 h", keys.lock, "bad", 0.5)
+            raises(dunlin.NotApplied, "INVALID_ARGUMENT", keys.watch, token=b"nonsense")
+            raises(dunlin.NotApplied, "4 MiB", keys.put, "bad", bytes(20 << 20))
+            assert keys.get("bad").value is None
+        """)
+
+    def test_results(self):
+        self.program(r"""
+            both = client.create_bucket("both", "siblings").using(durability="disk")
+            both.put(b"\xff\0", b"\x80", ttl=3600), both.put(b"\xff\0", "b", ttl=3600)
+            [entry] = both.scan()
+            assert sorted(entry.values) == [b"b", b"\x80"] and min(entry.expires_at) > time.time()
+            raises(dunlin.Siblings, "2 values", lambda: entry.value)
+            for _ in range(2):
+                both.modify(b"\xff\0", lambda values: None)
+            assert not list(both.scan()) and not list(keys.scan(limit=0))
+            both.modify(b"\xff\0", lambda values: "again")
+
+            large = [letter * 4096 for letter in (b"a", b"b", b"c", b"d", b"e")]
+            for key in large:
+                both.put(key, bytes(3 << 20))
+            assert [entry.key for entry in both.scan(end="z")] == large
+
+            maps = client.create_bucket("maps", "map", ttl=3600, lasting_counters=True)
+            maps.set_add("m", "red", path="tags"), maps.set_add("m", "deep", path=["tags", "more"])
+            maps.map_flag("m", "new", True), maps.map_add("m", "visits")
+            assert maps.set_members("m", path="tags") == {b"red"}
+            assert list(maps.leaves("m", path="new")) == [dunlin.Leaf((b"new",), "flag", b"", b"true")]
+            assert client.create_bucket("ids", "strict").add("next", 7).sum == 7
+        """)
+
+    def test_a_lock_as_a_context(self):
+        self.program("""
+            locks = client.create_bucket("locks", "strict")
+            holders = locks.watch_lock("job")
+            assert next(holders) is None
+            with locks.lock("job", 600, holder="me", value="a") as lock:
+                assert next(holders).name.startswith("me #")
+                raises(dunlin.LockHeld, "held by me", locks.lock, "job", 600, wait=0.3, fair=True)
+                lock.publish("b")
+                assert next(holders).value == b"b"
+            lock.release()
+            raises(dunlin.LockLost, "released", lock.publish, "c")
+            assert next(holders) is None and not list(locks.scan(prefix="job"))
+            with raises(dunlin.LockLost, "deleted"), locks.lock("job", 600):
+                locks.delete("job")
+            with raises(KeyError, "mine"), locks.lock("job", 600):
+                locks.delete("job")
+                raise KeyError("mine")
+        """)
+
+    def test_threads_share_a_client_through_broken_connections_and_leak_none(self):
+        relay = self.relay()
+        relay.answer_limit = 1500
+        self.program("""
+            sums = client.create_bucket("sums", "counter")
+            files = len(os.listdir("/proc/self/fd"))
+            threads = [threading.Thread(target=lambda: [sums.add("shared") for _ in range(100)]) for _ in range(4)]
+            [thread.start() for thread in threads], [thread.join() for thread in threads]
+            assert sums.counter("shared") == 400
+            assert len(os.listdir("/proc/self/fd")) < files + 10
+        """, relay.address)
+
+    def test_closing_ends_watches_and_threads(self):
+        self.program("""
+            closed, failed = keys.watch("quiet"), keys.watch("quiet")
+            keys.watch("abandoned")
+            assert closed.poll(0.1) is None
+            threading.Timer(0.1, closed.close).start()
+            assert list(closed) == []
+            while sum(thread.name == "dunlin-watch" for thread in threading.enumerate()) > 1:
+                time.sleep(0.01)
+            threading.Timer(0.1, client.close).start()
+            raises(dunlin.NotApplied, "CANCELLED", next, failed)
+            raises(dunlin.NotApplied, "closed", keys.put, "k", "v")
+            # These must not keep the program from ending.
+            other = dunlin.Client(sys.argv[1]).create_bucket("locks", "strict")
+            left = other.watch(), other.lock("left", 600)
+        """)
+
+    def test_a_watch_gives_up_after_its_patience(self):
+        relay = self.relay()
+        ended = background(self.program, """
+            watch = keys.watch("quiet", patience=0.5)
+            open("watching", "w").close()
+            raises(dunlin.NotApplied, "UNAVAILABLE", next, watch)
+        """, relay.address)
+        eventually(lambda: ended.done() or (self.folder / "watching").exists(), "the watch")
+        relay.close()
+        ended.result()
+
+    def test_a_token_that_the_cluster_cannot_serve_is_too_old(self):
+        with Cluster(1) as other:
+            self.program("""
+                here, there = (dunlin.Client(endpoint).bucket() for endpoint in sys.argv[1:])
+                with raises(dunlin.TokenTooOld, "OUT_OF_RANGE"):
+                    here.watch(token=there.watch().token).poll(60)
+            """, self.address, other.address("n1"))
+
+    def test_new_connections_read_the_tls_files_again(self):
+        self.program("""
+            shutil.copy("root.crt", "rotated.crt")
+            rotated = dunlin.Client(sys.argv[1], authority_file="rotated.crt").bucket()
+            raises(dunlin.NotApplied, "UNAVAILABLE", rotated.using(timeout=0.5).get, "k")
+            shutil.copy("ca.crt", "rotated.crt")
+            rotated.get("k")
+            half_written = dunlin.Client(sys.argv[1], authority_file="rotated.crt").bucket()
+            open("rotated.crt", "w").close()
+            half_written.get("k")
+        """)
+
+
+if __name__ == "__main__":
+    base_python()
+    unittest.main(verbosity=2)

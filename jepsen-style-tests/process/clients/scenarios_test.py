@@ -1,0 +1,538 @@
+"""What every client must do. Each fault is injected once, and all languages meet it at the same time. See README.md."""
+
+import json
+import os
+import signal
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+from clients.drivers import INSTALLERS, SOURCE, Driver, Failed, base_python, run
+from clients.network import Cluster, Relay, background, free_port, secure_cluster
+from harness.nodes import eventually
+
+LANGUAGES = os.environ.get("KV_LANGUAGES", "cpp,python" if "KV_NO_NODEJS" in os.environ else "cpp,python,node").split(",")
+COMMANDS = {}
+SHORT = {"timeout_ms": 2000}  # for calls that cannot succeed; the packages retry for that long
+
+
+def setUpModule():
+    folder = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+    installing = {language: background(INSTALLERS[language], folder / language) for language in LANGUAGES}
+    COMMANDS.update({language: command.result() for language, command in installing.items()})
+
+
+class Scenario(unittest.TestCase):
+    NODES = 3
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(cls.NODES))
+        for policy in ("counter", "siblings", "set", "map", "strict"):
+            cls.cluster.kv("bucket", "create", policy, "--policy", policy)
+        cls.cluster.settle()
+
+    def setUp(self):
+        self.clients = [self.start(language) for language in LANGUAGES]
+
+    def start(self, language):
+        client = Driver(language, COMMANDS[language])
+        self.addCleanup(client.kill)
+        self.connect(client, *self.cluster.ids)
+        return client
+
+    def connect(self, client, *nodes, **options):
+        client.connect(endpoints=[node.address if isinstance(node, Relay) else self.cluster.address(node) for node in nodes], **options)
+
+    def relay(self, node):
+        relay = Relay(self.cluster.ports[node]["client"])
+        self.addCleanup(relay.close)
+        return relay
+
+    def each(self, step):
+        """Runs the step in all languages at once. Returns the results by client."""
+        running = {client: background(step, client) for client in self.clients}
+        for client, error in [(client, future.exception()) for client, future in running.items()]:
+            if error:
+                error.add_note(f"in {client.name}")
+                raise error
+        return {client: future.result() for client, future in running.items()}
+
+    def next_to(self, client):
+        return self.clients[self.clients.index(client) - 1]
+
+    def stored(self, bucket, key):
+        """As `kv` reads it."""
+        done = eventually(lambda: (got := self.cluster.kv("--bucket", bucket, "get", key, check=False)).returncode in (0, 1) and got, key)
+        return done.stdout
+
+
+def in_each_language(test):
+    return lambda self: self.each(lambda client: test(self, client)) and None
+
+
+def carts(client, **where):
+    return [json.loads(value) for value in client.get(**where)["values"]]
+
+
+class Data(Scenario):
+    @in_each_language
+    def test_keys_and_conditions(self, client):
+        key = f"größe:{client.name}"
+        self.assertEqual(client.get(key=key)["values"], [])
+        first = client.put(key=key, value="", condition="if_absent")["token"]
+        self.assertEqual(client.get(key=key)["values"], [""])
+        client.rejects("ALREADY_EXISTS", "put", key=key, value="no", condition="if_absent")
+        client.put(key=key, value="groß", token=first, condition="if_current")
+        client.rejects("ABORTED", "put", key=key, value="no", token=first, condition="if_current")
+        client.rejects("ABORTED", "delete", key=key, token=first, condition="if_current")
+        self.assertEqual(self.stored("default", key), "groß")
+        client.delete(key=key)
+        self.assertEqual(client.get(key=key)["values"], [])
+        client.put(key=key, value="brief", ttl_ms=300)
+        eventually(lambda: not client.get(key=key)["values"], "expiry")
+
+    @in_each_language
+    def test_limits(self, client):
+        key, value = f"large:{client.name}", "v" * (4 << 20)
+        client.put(key=key, value=value)
+        client.rejects("INVALID_ARGUMENT", "put", key=key, value=value + "v")
+        self.assertTrue(client.get(key=key)["values"] == [value])
+        client.rejects("INVALID_ARGUMENT", "put", key="", value="v")
+
+    @in_each_language
+    def test_buckets(self, client):
+        client.rejects("NOT_FOUND", "put", bucket=client.name, key="k", value="v")
+        for _ in range(2):
+            client.create_bucket(bucket=client.name, policy="siblings", ttl_ms=60_000)
+        client.rejects("ALREADY_EXISTS", "create_bucket", bucket=client.name, policy="siblings")
+        self.assertIn({"name": client.name, "policy": "siblings"}, client.buckets()["buckets"])
+        client.drop_bucket(bucket=client.name)
+        self.assertNotIn(client.name, [bucket["name"] for bucket in client.buckets()["buckets"]])
+
+    @in_each_language
+    def test_counters_sets_and_maps(self, client):
+        at = {"bucket": "counter", "key": client.name}
+        self.assertEqual(client.counter(**at)["value"], "0")
+        for amount in (2**60 + 3, -2):
+            client.add(**at, amount=str(amount))
+        self.assertEqual(client.counter(**at)["value"], str(2**60 + 1))
+
+        at |= {"bucket": "set", "level": "all"}
+        for element in "abca":
+            client.set_add(**at, element=element)
+        client.set_remove(**at, element="b")
+        self.assertCountEqual(client.set_members(**at)["members"], "ac")
+
+        at |= {"bucket": "map"}
+        for path in (["name"], ["home", "city"], ["home", "street"]):
+            client.map_put(**at, path=path, value="Oslo")
+            client.map_add(**at, path=["home", "visits"], amount="2")
+        client.map_remove(**at, path=["home", "street"], policy="register")
+        leaves = [(*leaf["path"], leaf["policy"], leaf["value"]) for leaf in client.leaves(**at, path=["home"])["leaves"]]
+        self.assertCountEqual(leaves, [("home", "city", "register", "Oslo"), ("home", "visits", "counter", "6")])
+
+    def test_concurrent_read_merge_write_loses_nothing(self):
+        at = {"bucket": "strict", "key": "shared"}
+        self.clients += map(self.start, LANGUAGES)
+        self.each(lambda client: [client.modify(**at, item="apples", count=1) for _ in range(5)])
+        self.assertEqual(json.loads(self.stored(**at)), {"apples": 5 * len(self.clients)})
+
+    def test_scans_continue_at_another_node(self):
+        keys = [f"scan:{number:04}" for number in range(2500)]
+        self.cluster.kv("import", "-", text="".join(json.dumps({"key": key, "value": key * 150}) + "\n" for key in keys))
+        elements = [key * 60 for key in keys[:2100]]
+        for first in range(0, len(elements), 700):
+            self.cluster.kv("--bucket", "set", "set", "add", "wide", *elements[first : first + 700])
+
+        @self.each
+        def _(client):
+            def scanned(field="key", **options):
+                return [entry[field] for entry in client.scan(**options)["entries"]]
+
+            relay = self.relay("n1")
+            relay.answer_limit = 3 << 19  # in the second page
+            self.connect(client, relay, "n2")
+            self.assertTrue(scanned("values", prefix="scan:") == [[key * 150] for key in keys])
+            self.assertEqual(scanned(start=keys[7], end=keys[10]), keys[7:10])
+            self.assertTrue(scanned(prefix="scan:", limit=2001) == keys[:2001])
+            self.assertTrue(scanned("element", bucket="set", prefix="wide") == elements)
+            self.assertTrue(sorted(client.set_members(bucket="set", key="wide")["members"]) == elements)
+
+
+class Faults(Scenario):
+    def count_through(self, fault):
+        def add(client):
+            for _ in range(5):
+                client.add(bucket="counter", key=fault.__name__, amount="1", timeout_ms=14_000)
+
+        self.each(lambda client: self.connect(client, *self.cluster.ids, discover=True))
+        self.each(add)
+        with fault("n1"):
+            self.each(add)
+        self.await_count(fault.__name__, 10 * len(self.clients))
+
+    def await_count(self, key, count):
+        # Two nodes that have both made a write count it once soon after they meet.
+        self.cluster.settle()
+        eventually(lambda: self.stored("counter", key) == str(count), f"{key} to be {count}")
+
+    def test_failover_from_a_killed_node(self):
+        self.count_through(self.cluster.killed)
+
+    def test_failover_from_a_paused_node(self):
+        self.count_through(self.cluster.paused)
+
+    @in_each_language
+    def test_a_write_that_reaches_no_node_is_not_applied(self, client):
+        client.connect(endpoints=[f"127.0.0.1:{free_port()}"])
+        client.rejects("UNAVAILABLE", "put", key="k", value="v", timeout_ms=1000)
+
+    def lose_answer(self, client, fallback, op, marker, **fields):
+        """The write with the marker is stored at n1, which the client then cannot reach any more. Returns its error."""
+        relay, spare = self.relay("n1"), self.relay(fallback)
+        spare.admit_only(lambda _: relay.marked)
+        self.connect(client, relay, spare)
+        relay.lose_answer_to(marker)
+        error = background(client.error_of, op, **fields)
+        eventually(lambda: relay.marked and self.stored(fields["bucket"], fields["key"]), "the write")
+        relay.close()
+        return error.result()
+
+    def test_a_lost_answer_counts_once(self):
+        @self.each
+        def _(client):
+            key = f"lost:{client.name}"
+            self.assertIsNone(self.lose_answer(client, "n2", "add", key, bucket="counter", key=key, amount="1"))
+            self.assertIsNone(self.lose_answer(client, "n2", "modify", "apples", bucket="siblings", key=key, item="apples", count=1))
+            self.assertEqual(carts(client, bucket="siblings", key=key), [{"apples": 1}])
+            self.assertIsNone(self.lose_answer(client, "n2", "lock", "leader", id="l", bucket="strict", key=key, ttl_ms=90_000, value="leader"))
+            client.unlock(id="l")
+            self.assertEqual(self.stored("strict", key), "")
+
+        self.each(lambda client: self.await_count(f"lost:{client.name}", 1))
+
+    def test_an_unknown_outcome_stays_unknown(self):
+        def addition(client):
+            return {"bucket": "counter", "key": f"unknown:{client.name}", "amount": "1", "request_id": "order-17"}
+
+        with self.cluster.isolated("n3"):
+            # n3 says "certainly not applied" of the second attempt.
+            self.each(lambda client: self.assertTrue(self.lose_answer(client, "n3", "add", "order-17", **addition(client), timeout_ms=5000)["unknown"]))
+            self.each(lambda client: self.connect(client, "n3", "n2"))
+            self.each(lambda client: client.add(**addition(client)))
+        self.each(lambda client: self.await_count(addition(client)["key"], 1))
+
+    def test_a_session_never_reads_the_past(self):
+        def at(client):
+            return {"key": f"session:{client.name}", "level": "one"}
+
+        def read(client, **fields):
+            try:
+                return client.get(**fields, **SHORT)  # a node waits for the missing write while time is left
+            except Failed as failed:
+                self.assertIn(failed.error["code"], ("UNAVAILABLE", "DEADLINE_EXCEEDED"))
+                return None
+
+        with self.cluster.isolated("n3"):
+            sessions = self.each(lambda client: client.put(**at(client), value="new", session="")["session"])
+
+            @self.each
+            def _(client):
+                writer = self.next_to(client)
+                of_read = client.get(**at(writer) | {"level": "quorum"}, session="")["session"]
+                self.connect(client, "n3")
+                self.assertEqual(client.get(**at(writer))["values"], [])
+                self.assertIsNone(read(client, **at(writer), session=sessions[writer]))
+                self.connect(client, "n3", "n2")
+                self.assertEqual(eventually(lambda: read(client, **at(writer), session=of_read), "a read")["values"], ["new"])
+
+    def test_a_cart_keeps_all_items_through_a_partition(self):
+        # The nodes merge in the bucket "carts", the client in "siblings".
+        def shop(client, node, *items):
+            self.connect(client, node)
+            for bucket in ("carts", "siblings"):
+                for item in items:
+                    client.modify(bucket=bucket, key=client.name, level="one", item=item, count=1)
+
+        for client in self.clients:
+            client.create_bucket(bucket="carts", policy="custom", merge=(SOURCE / "client/examples/cart.lua").read_text())
+        self.each(lambda client: shop(client, "n1", "item2"))
+        self.cluster.settle()
+        left, right = {"item1": 1, "item2": 1}, {"item2": 1, "item3": 1}
+        with self.cluster.isolated("n3"):
+
+            @self.each
+            def _(client):
+                for node, item, cart in (("n1", "item1", left), ("n3", "item3", right)):
+                    shop(client, node, item)
+                    self.assertEqual(carts(client, bucket="carts", key=client.name, level="one" if node == "n3" else "quorum"), [cart])
+                self.assertTrue(client.error_of("get", bucket="carts", key=client.name, level="quorum", **SHORT))
+
+        @self.each
+        def _(client):
+            for node in self.cluster.ids:
+                self.connect(client, node)
+                self.assertEqual(carts(client, bucket="carts", key=client.name, level="one"), [left | right])
+            at = {"bucket": "siblings", "key": client.name}
+            self.assertCountEqual(carts(client, **at), [left, right])
+            client.modify(**at, item="item4", count=1)
+            self.assertEqual(carts(client, **at), [left | right | {"item4": 1}])
+
+    def test_a_watch_of_one_node_gives_each_change_once_through_a_restart(self):
+        writer = self.start(LANGUAGES[0])
+        self.each(lambda client: client.watch(id="w", key="watched", cluster=False))
+
+        def expect(*values):
+            for value in values:
+                for key in ("watched-not", "watched"):
+                    writer.put(key=key, value=value, level="all")
+            return self.each(lambda client: collect(client, [{"key": "watched", "values": [value]} for value in values]))
+
+        def collect(client, expected):
+            polls = []
+            eventually(lambda: polls.append(client.watch_poll(id="w")) or expected[-1] in polls[-1]["events"], "the events")
+            self.assertEqual([event for poll in polls for event in poll["events"]], expected)
+            return polls[-1]["token"]
+
+        expect("1", "2")
+        with self.cluster.killed("n1"):
+            self.each(lambda client: client.watch_poll(id="w"))
+        tokens = expect("3", "4")
+        writer.delete(key="watched", level="all")
+
+        @self.each
+        def _(client):
+            resume = {"id": "w", "key": "watched", "cluster": False, "token": tokens[client]}
+            self.connect(client, "n2")
+            client.rejects("OUT_OF_RANGE", "watch", **resume)
+            self.connect(client, "n2", "n1")
+            client.watch(**resume)
+            collect(client, [{"key": "watched", "values": []}])
+
+
+class ClusterWatch(Scenario):
+    NODES = 5  # none has all keys
+
+    def test_it_covers_all_keys_and_survives_its_node(self):
+        writer = self.start(LANGUAGES[0])
+        self.connect(writer, "n5")
+        expected, seen = {}, {client: {} for client in self.clients}
+
+        def write(phase):
+            for key in [f"w:{phase}:{number}" for number in range(30)] + ["w:same"]:
+                eventually(lambda: not writer.error_of("put", key=key, value=phase, timeout_ms=2000), "a put")
+                expected[key] = [phase]
+
+        def catch_up(client):
+            def poll():
+                polled = client.watch_poll(id="w")
+                seen[client] |= {event["key"]: event["values"] for event in polled["events"]}
+                return seen[client] == expected and polled["token"]
+
+            return eventually(poll, "the latest state of each key")
+
+        self.each(lambda client: client.watch(id="w", prefix="w:"))
+        write("calm")
+        writer.put(key="other", value="v")
+        writer.delete(key="w:calm:0")
+        writer.put(key="w:calm:1", value="brief", ttl_ms=500)
+        expected |= {"w:calm:0": [], "w:calm:1": []}
+        self.each(catch_up)
+        with self.cluster.killed("n1"):
+            write("killed")
+            tokens = self.each(catch_up)
+
+        # Another language resumes at another node.
+        self.each(lambda client: client.watch_close(id="w"))
+        write("away")
+        self.each(lambda client: self.connect(client, "n3", "n4"))
+        self.each(lambda client: client.watch(id="w", prefix="w:", token=tokens[self.next_to(client)]))
+        self.each(catch_up)
+        with self.cluster.paused("n3"):
+            write("paused")
+            self.each(catch_up)
+
+
+def lock(key, **options):
+    return {"id": "l", "bucket": "strict", "key": key, "ttl_ms": 600_000} | options
+
+
+class Locks(Scenario):
+    def holder(self, client, key):
+        answer = client.lock_holder(bucket="strict", key=key)
+        return answer["value"] if answer["held"] else None
+
+    def test_each_language_excludes_and_sees_the_others(self):
+        fences = []
+        for leader in self.clients:
+            fences.append(int(leader.lock(**lock("leader", value=leader.name))["fence"]))
+            self.each(lambda client: client.rejects("ALREADY_EXISTS", "lock", **lock("leader", id="second")))
+            self.each(lambda client: self.assertEqual(self.holder(client, "leader"), leader.name))
+            leader.publish(id="l", value="two\nlines")
+            self.each(lambda client: self.assertEqual(self.holder(client, "leader"), "two\nlines"))
+            leader.unlock(id="l")
+            self.each(lambda client: self.assertIsNone(self.holder(client, "leader")))
+        self.assertEqual(fences, sorted(set(fences)))
+
+    def test_fair_and_unfair_contenders_hold_it_one_at_a_time(self):
+        self.clients += map(self.start, LANGUAGES)
+        fences = []
+
+        @self.each
+        def _(client):
+            for number in range(4):
+                fences.append(int(client.lock(**lock("busy", wait_ms=90_000, fair=number % 2 == 0))["fence"]))
+                at = {"bucket": "strict", "key": "guarded"}
+                client.put(**at, value=str(int(client.counter(**at)["value"]) + 1))
+                client.unlock(id="l")
+
+        self.assertEqual(self.stored("strict", "guarded"), str(4 * len(self.clients)))
+        self.assertEqual(fences, sorted(set(fences)))
+
+    def test_fair_waiters_are_served_in_order_and_skip_a_dead_one(self):
+        holder, dead = self.start(LANGUAGES[0]), self.start(LANGUAGES[-1])
+        waiters = [dead, *self.clients, *map(self.start, LANGUAGES)]
+        holder.lock(**lock("fair"))
+
+        def take_turn(client):
+            fence = client.lock(**lock("fair", fair=True, wait_ms=90_000))["fence"]
+            client.unlock(id="l")
+            return int(fence)
+
+        turns = []
+        for waiter in waiters:
+            turns.append(background(take_turn, waiter))
+            eventually(lambda: len(self.stored("strict", "fair#queue").split()) == len(turns), f"{waiter.name} to queue")
+        dead.process.kill()
+        holder.unlock(id="l")
+        fences = [turn.result() for turn in turns[1:]]
+        self.assertEqual(fences, sorted(fences))
+
+    @in_each_language
+    def test_a_free_lock_is_left_to_the_waiter_ahead(self, client):
+        key, waiter = f"turn:{client.name}", "a" * 24
+        client.put(bucket="strict", key=f"{key}#queue", value=f"{waiter}\n")
+        client.put(bucket="strict", key=f"{key}#waiter:{waiter}", value="slow")
+        client.rejects("ALREADY_EXISTS", "lock", **lock(key, fair=True, wait_ms=500))
+        client.delete(bucket="strict", key=f"{key}#waiter:{waiter}")
+        client.lock(**lock(key, fair=True))
+
+    def test_a_minimum_hold_outlasts_the_release(self):
+        for first in self.clients:
+            key = f"cron:{first.name}"
+            first.lock(**lock(key, min_hold_ms=3_600_000))
+            first.unlock(id="l")
+            self.each(lambda client: client.rejects("ALREADY_EXISTS", "lock", **lock(key)))
+            self.each(lambda client: self.assertIsNone(self.holder(client, key)))
+
+        @self.each
+        def _(client):
+            for _ in range(2):
+                client.lock(**lock(f"brief:{client.name}", min_hold_ms=500, wait_ms=60_000))
+                client.unlock(id="l")
+
+    def test_renewals_fail_over(self):
+        self.each(lambda client: client.lock(**lock(f"kept:{client.name}", ttl_ms=9000, value="kept")))
+        first_ttl_ends = time.monotonic() + 9.5
+        with self.cluster.killed("n1"):
+            eventually(lambda: time.monotonic() > first_ttl_ends, "the first TTL to pass")
+            self.each(lambda client: self.assertEqual(client.lock_state(id="l"), {"held": True, "lost": False}))
+            self.each(lambda client: self.assertEqual(self.holder(client, f"kept:{client.name}"), "kept"))
+            self.each(lambda client: client.unlock(id="l"))
+
+    def lose_lock(self, client, key, fault, repair):
+        rival = self.start(self.next_to(client).name)
+        fence = client.lock(**lock(key, ttl_ms=3000, wait_ms=60_000))["fence"]
+        fault()
+        self.assertGreater(int(rival.lock(**lock(key, wait_ms=60_000, value="rival"))["fence"]), int(fence))
+        repair()
+        self.assertFalse(client.lock_state(id="l")["held"])
+        eventually(lambda: client.lock_state(id="l")["lost"], "on_lost")
+        client.rejects("ABORTED", "unlock", id="l")
+        self.assertEqual(self.holder(rival, key), "rival")
+
+    @in_each_language
+    def test_a_paused_holder_knows_that_it_has_lost(self, client):
+        send = client.process.send_signal
+        self.lose_lock(client, f"paused:{client.name}", lambda: send(signal.SIGSTOP), lambda: send(signal.SIGCONT))
+
+    @in_each_language
+    def test_a_holder_that_is_cut_off_knows_that_it_has_lost(self, client):
+        relay = self.relay("n1")
+        self.connect(client, relay)
+        self.lose_lock(client, f"cut:{client.name}", lambda: relay.admit_only(lambda _: False), lambda: relay.admit_only(lambda _: True))
+
+    @in_each_language
+    def test_a_lock_needs_a_strict_bucket(self, client):
+        client.rejects("INVALID_ARGUMENT", "lock", **lock("weak", bucket="default"))
+        self.assertEqual(self.stored("default", "weak"), "")
+        client.rejects("NOT_FOUND", "lock", **lock("weak", bucket="missing"))
+
+
+class Logins(Scenario):
+    PASSWORD = "sesam: öffne dich"
+
+    @classmethod
+    def setUpClass(cls):
+        folder = cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.cluster = cls.enterClassContext(secure_cluster(folder))
+        (folder / "other").mkdir()
+        run(SOURCE / "scripts/dunlin-certificates", "authority", cwd=folder / "other")
+        (folder / "password").write_text(cls.PASSWORD)
+        rights = ["--write", "default/shop:", "--new-password-file", folder / "password"]
+        cls.cluster.kv("user", "add", "shop", *rights)
+        for language in LANGUAGES:
+            cls.cluster.kv("user", "add", f"slow-{language}", *rights, "--rate", 1)
+        cls.cluster.kv("user", "add", "root", "--admin", "--no-password")
+        cls.cluster.kv("login", "required", "--tls-ca", folder / "ca.crt", "--tls-certificate", folder / "root.crt", "--tls-key", folder / "root.key")
+
+    def connect_securely(self, client, authority="ca.crt", **login):
+        client.connect(endpoints=[self.cluster.address("n1")], authority_file=f"{self.folder}/{authority}", **login)
+
+    @in_each_language
+    def test_tls_with_a_password_or_a_certificate(self, client):
+        self.connect_securely(client, user="shop", password=self.PASSWORD)
+        client.watch(id="w", prefix="shop:", cluster=False)
+        client.put(key="shop:1", value="v")
+        self.assertTrue(client.scan(prefix="shop:")["entries"])
+        client.rejects("PERMISSION_DENIED", "put", key="secret", value="v")
+        client.rejects("PERMISSION_DENIED", "watch", id="denied", prefix="secret")
+        self.connect_securely(client, certificate_file=f"{self.folder}/root.crt", key_file=f"{self.folder}/root.key")
+        client.put(key="secret", value="v")
+        self.connect_securely(client)
+        client.rejects("UNAUTHENTICATED", "get", key="secret")
+        self.connect_securely(client, "other/ca.crt", user="shop", password=self.PASSWORD)
+        client.rejects("UNAVAILABLE", "put", key="shop:1", value="v", timeout_ms=1000)
+
+    def counting_relay(self, client, **login):
+        relay = self.relay("n1")
+        relay.marker = b"shop:counted"
+        self.connect(client, relay, **login)
+        return relay
+
+    @in_each_language
+    def test_wrong_passwords_are_not_retried(self, client):
+        relay = self.counting_relay(client, user="shop", password="wrong")
+        client.rejects("UNAUTHENTICATED", "get", key="shop:counted")
+        self.assertLessEqual(relay.marked, 3)  # a busy node may let an attempt time out
+
+    @in_each_language
+    def test_a_rate_limit_is_waited_for(self, client):
+        relay = self.counting_relay(client, user=f"slow-{client.name}", password=self.PASSWORD)
+
+        def is_limited():
+            error = client.error_of("put", key="shop:hasty", value="v", timeout_ms=300)
+            return error and error["code"] == "RESOURCE_EXHAUSTED" and error["retry_after_ms"] > 0 and not error["unknown"]
+
+        client.get(key="shop:hasty")
+        eventually(is_limited, "a rejection that names the time to wait")
+        for _ in range(3):
+            client.put(key="shop:counted", value="v")
+        self.assertIn(relay.marked, range(3, 10))  # backoff alone would send about 20
+
+
+if __name__ == "__main__":
+    base_python()
+    unittest.main(verbosity=2)
