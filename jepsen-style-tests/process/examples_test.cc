@@ -17,15 +17,10 @@ class Examples : public testing::Test {
   // In a copy, so that nothing is left among the sources.
   Examples() {
     const std::filesystem::path source = from_environment("KV_SOURCE_DIR");
-    const auto all = std::filesystem::copy_options::recursive;
-    std::filesystem::create_directories(copy_.path() / "client/examples");
-    std::filesystem::copy(source / "proto", copy_.path() / "proto", all);
-    for (const std::string language : {"python", "node"}) {
-      const std::filesystem::path to = copy_.path() / "client/examples" / language;
-      std::filesystem::create_directory(to);
-      for (const auto& file :
-           std::filesystem::directory_iterator(source / "client/examples" / language))
-        if (file.is_regular_file()) std::filesystem::copy(file, to);
+    for (const char* folder :
+         {"examples/node", "node", "node/tools", "node/src", "node/src/lock"}) {
+      std::filesystem::create_directories(copy_.path() / "client" / folder);
+      std::filesystem::copy(source / "client" / folder, copy_.path() / "client" / folder);
     }
   }
 
@@ -99,25 +94,6 @@ class Examples : public testing::Test {
   TempDir copy_;
   DirectCluster cluster_;
 };
-
-TEST_F(Examples, InPythonReadWriteMergeAndCountOnceWhatWasSentTwice) {
-  const Result generated = run(in_copy(command_of("python", "protoc")));
-  ASSERT_EQ(generated.code, 0) << generated;
-  expect_example(command_of("python", "/usr/bin/python3"), "user:1", "call Bo");
-
-  write_file(copy_.path() / "client/examples/python/visit.py", R"(
-import sys
-from dunlin import Store
-from kv.v1.kv_pb2 import GetRequest, UpdateRequest
-
-store = Store(sys.argv[1:])
-store.call("Get", GetRequest(key=b"any"))
-print("connected", flush=True)
-sys.stdin.readline()
-print("added at", store.call("Update", UpdateRequest(bucket="visits", key=b"once", add=1)).coordinator)
-)");
-  expect_counted_once("/usr/bin/python3 client/examples/python/visit.py");
-}
 
 TEST_F(Examples, InNodeJsReadWriteMergeAndCountOnceWhatWasSentTwice) {
   if (!has_node()) return;

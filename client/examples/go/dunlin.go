@@ -59,29 +59,61 @@ func (s *Store) Close() {
 	}
 }
 
-// Follow passes the updates of one node to handle, until that returns false. The first has no events: the watch has begun.
+// Follow passes the updates of a watch to handle, until that returns false or the context ends. The first has no events: the
+// watch has begun. request.Token stays current. OutOfRange means that it is too old.
 //
-// After a broken connection or a restart it resumes at the same node, because a token is valid only there.
+// With request.Cluster it resumes at any node. Otherwise it resumes at the same node, because the token is valid only there.
 func (s *Store) Follow(ctx context.Context, request *kvv1.WatchRequest, handle func(*kvv1.WatchResponse) bool) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	node := kvv1.NewKeyValueClient(s.nodes.connections[s.nodes.current.Load()])
+	at, count := int(s.nodes.current.Load()), len(s.nodes.connections)
+	outdated := map[int]bool{}
 	for {
-		updates, err := node.Watch(ctx, request, grpc.WaitForReady(true))
-		for err == nil {
-			var update *kvv1.WatchResponse
-			if update, err = updates.Recv(); err == nil {
-				request.Token = update.Token
-				if !handle(update) {
-					return nil
-				}
-			}
+		err := followAt(ctx, s.nodes.connections[at], request, handle)
+		failure, mayResume := failureIn(err), false
+		switch status.Code(err) {
+		case codes.OK:
+			return nil
+		case codes.Unimplemented:
+			outdated[at] = true
+			mayResume = request.Cluster && len(outdated) < count
+		case codes.Unavailable, codes.ResourceExhausted:
+			mayResume = request.Cluster || failure == nil || len(request.Token) > 0
+		default:
+			mayResume = failure == nil
 		}
-		isBroken := status.Code(err) == codes.Unavailable || status.Code(err) == codes.Canceled
-		mayResume := isBroken && (failureIn(err) == nil || len(request.Token) > 0)
-		if !mayResume || !sleep(ctx, 500*time.Millisecond) {
+		if !mayResume || !sleep(ctx, time.Duration(200+failure.GetRetryAfterMs())*time.Millisecond) {
 			return err
 		}
+		if request.Cluster {
+			at = (at + 1) % count
+		}
+	}
+}
+
+// followAt reads one stream. It returns nil if handle wants no more.
+func followAt(ctx context.Context, node *grpc.ClientConn, request *kvv1.WatchRequest, handle func(*kvv1.WatchResponse) bool) error {
+	const longestSilence = 10 * time.Second // nodes send updates without events more often
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(longestSilence, cancel)
+	defer silence.Stop()
+	updates, err := kvv1.NewKeyValueClient(node).Watch(ctx, request)
+	if err != nil {
+		return err
+	}
+	for isFirst := true; ; isFirst = false {
+		update, err := updates.Recv()
+		if err != nil {
+			return err
+		}
+		if isFirst && request.Cluster && !update.Cluster {
+			return status.Errorf(codes.Unimplemented, "%s has no cluster-wide watch: upgrade it", node.Target())
+		}
+		silence.Stop()
+		request.Token = update.Token
+		if !handle(update) {
+			return nil
+		}
+		silence.Reset(longestSilence)
 	}
 }
 
@@ -128,7 +160,7 @@ func (n *nodes) Invoke(ctx context.Context, method string, request, response any
 			return nil
 		}
 		failure, code := failureIn(err), status.Code(err)
-		isUnknown := reached.Addr != nil && (failure == nil || failure.Outcome == kvv1.Failure_UNKNOWN)
+		isUnknown := reached.Addr != nil && (failure == nil || failure.Outcome != kvv1.Failure_NOT_APPLIED)
 		mayBeStored = mayBeStored || (isUnknown && (id != nil || isBatch))
 		// After any other failure, another node would say the same.
 		mayRetry := failure == nil || isUnknown || code == codes.Unavailable || code == codes.ResourceExhausted

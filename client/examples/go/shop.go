@@ -38,7 +38,7 @@ func main() {
 	login := must(there.Get(ctx, &kvv1.GetRequest{Key: key, Level: one, Session: written.Session}))
 
 	// A watch reports what changes after its first update.
-	orders := &kvv1.WatchRequest{What: &kvv1.WatchRequest_Prefix{Prefix: []byte("order:ed")}}
+	orders := &kvv1.WatchRequest{What: &kvv1.WatchRequest_Prefix{Prefix: []byte("order:ed")}, Cluster: true}
 	hasBegun := false
 	err := there.Follow(ctx, orders, func(update *kvv1.WatchResponse) bool {
 		if !hasBegun {

@@ -1,48 +1,43 @@
 // What an application does with Dunlin. Usage: node example.js HOST:PORT...
-import { Code, Store } from "./dunlin.js";
+import { Client, ConditionFailed } from "dunlin";
 
-const store = new Store(process.argv.slice(2));
-const key = Buffer.from("user:2"); // keys and values are bytes
+const client = new Client(process.argv.slice(2));
+const users = client.bucket();
 
 // Put and get.
-const written = await store.call("Put", { key, value: Buffer.from("Ada") });
-const user = await store.call("Get", { key });
-console.log(`user:2 is ${user.values[0]} on ${written.acks} replicas`);
+const written = await users.put("user:2", "Ada");
+const user = await users.get("user:2");
+console.log(`user:2 is ${user.value} on ${written.acks} replicas`);
 
 // Write only if the key has no value.
 try {
-  await store.call("Put", { key, value: Buffer.from("Bo"), condition: "IF_ABSENT" });
+  await users.put("user:2", "Bo", { condition: "if_absent" });
 } catch (error) {
-  if (error.code !== Code.ALREADY_EXISTS) throw error;
+  if (!(error instanceof ConditionFailed)) throw error;
   console.log("user:2 exists already");
 }
 
 // Write only if nobody has changed the key since it was read.
-const change = { key, token: user.token, condition: "IF_CURRENT" };
-await store.call("Put", { ...change, value: Buffer.from("Ada Lovelace") });
+await users.put("user:2", "Ada Lovelace", { token: user.token, condition: "if_current" });
 try {
-  await store.call("Put", { ...change, value: Buffer.from("Ada Byron") });
+  await users.put("user:2", "Ada Byron", { token: user.token, condition: "if_current" });
 } catch (error) {
-  if (error.code !== Code.ABORTED) throw error;
+  if (!(error instanceof ConditionFailed)) throw error;
   console.log("user:2 has changed");
 }
 
 // Siblings: two clients write without having read each other's value, and both values stay.
-const tasks = { bucket: "tasks", key: Buffer.from("bo") };
-await store.createBucket({ name: "tasks", policy: "siblings" });
-await store.call("Put", { ...tasks, value: Buffer.from("buy milk") });
-await store.call("Put", { ...tasks, value: Buffer.from("call Ada") });
-// Whoever reads them merges them. The token says which values the result replaces.
-const { values, token } = await store.call("Get", tasks);
-const merged = [...new Set(values.flatMap((value) => `${value}`.split(", ")))].sort().join(", ");
-await store.call("Put", { ...tasks, value: Buffer.from(merged), token });
-const left = (await store.call("Get", tasks)).values;
-console.log(`merged ${values.length} values into ${left.length} - ${left[0]}`);
+const tasks = await client.createBucket("tasks", "siblings");
+await tasks.put("bo", "buy milk");
+await tasks.put("bo", "call Ada");
+const before = await tasks.get("bo");
+await tasks.modify("bo", (values) => [...new Set(values.flatMap((value) => `${value}`.split(", ")))].sort().join(", "));
+const after = await tasks.get("bo");
+console.log(`merged ${before.values.length} values into ${after.values.length} - ${after.value}`);
 
-// If the outcome of a write is unknown, Store.call sends it again. It still counts once.
-await store.createBucket({ name: "visits", policy: "counter" });
-await store.call("Update", { bucket: "visits", key: Buffer.from("home"), add: 1 });
-const visits = await store.call("Get", { bucket: "visits", key: Buffer.from("home") });
-console.log(`visits: ${visits.values[0]}`);
+// If the outcome of a write is unknown, the client sends it again. It still counts once.
+const visits = await client.createBucket("visits", "counter");
+await visits.add("home", 1);
+console.log(`visits: ${await visits.counter("home")}`);
 
-store.close();
+client.close();

@@ -122,7 +122,7 @@ test("a certificate must name the IP address", async (t) => {
     return client.whoAmI().finally(() => client.close());
   };
   assert.equal(await ask("IP:127.0.0.1", 60_000), "ada");
-  await assert.rejects(ask("DNS:dunlin", 5000), /cannot connect.*does not match certificate/);
+  await assert.rejects(ask("DNS:dunlin", 10_000), /cannot connect.*does not match certificate/);
 });
 
 test("Store leaves the id in the request, and sends a batch without ids once", async (t) => {

@@ -58,9 +58,10 @@ func main() {
 			written, err = store.Update(ctx, add)
 		case "create":
 			written, err = store.Put(ctx, &kvv1.PutRequest{Key: []byte(key), Condition: kvv1.Condition_IF_ABSENT})
-		case "watch":
+		case "watch", "watch-cluster":
 			hasBegun := false
-			err = store.Follow(ctx, &kvv1.WatchRequest{What: &kvv1.WatchRequest_Key{Key: []byte(key)}}, func(update *kvv1.WatchResponse) bool {
+			request := &kvv1.WatchRequest{What: &kvv1.WatchRequest_Key{Key: []byte(key)}, Cluster: verb == "watch-cluster"}
+			err = store.Follow(ctx, request, func(update *kvv1.WatchResponse) bool {
 				if !hasBegun {
 					hasBegun = true
 					fmt.Println("begun")
@@ -199,6 +200,20 @@ class Go(unittest.TestCase):
         self.start(3)
         self.converge()
         self.assertEqual(ask(), "meanwhile")
+
+    def test_a_cluster_wide_watch_leaves_a_node_that_hangs(self):
+        ask = self.driver(f"127.0.0.1:{next(free_ports())}", self.address(3), self.address(2))
+        self.assertEqual(ask("watch-cluster weather 120"), "begun")
+        self.kv(1, "put", "weather", "before")
+        self.assertEqual(ask(), "before")
+        self.freeze(3)
+        self.kv(1, "put", "weather", "meanwhile")
+        self.assertEqual(next(value for value in iter(ask, None) if value != "before"), "meanwhile")
+
+    def test_all_client_protos_compile(self):
+        (self.root / "all/src").mkdir(parents=True)
+        generate = "protoc -I proto --go_out=all/src --go-grpc_out=all/src kv/v1/{kv,admin,status,backup}.proto"
+        self.shell(self.root, generate, "GOPATH=$PWD/all:/usr/share/gocode go build dunlin/kv/v1")
 
 
 if __name__ == "__main__":

@@ -31,14 +31,15 @@ PAGES = [
     "docs/redis.md",
     "docs/field-ttls.md",
     "docs/functions.md",
+    "docs/clients.md",
     "client/examples/redis/README.md",
     "client/examples/python/README.md",
     *([] if "KV_NO_NODEJS" in os.environ else ["client/examples/node/README.md"]),
 ]
-PROGRAMS = re.compile(r"(kv|redis-cli|scripts/cluster|printf|protoc|npm|node|/usr/bin/python3) |\w+=\$\(kv |\w+\(\) ")
+PROGRAMS = re.compile(r"(kv|redis-cli|scripts/cluster|printf|npm|node|/usr/bin/python3|build/venv/bin/python|build/bin/example_shop) |\w+=\$\(kv |\w+\(\) ")
 # Another machine, a real Redis, or a dialogue with redis-cli.
 ELSEWHERE = re.compile(r"10\.0\.\d+\.\d+|\b6379\b|:7301> ")
-PORTS = re.compile(r"\b7[1-4]0[1-6]\b")
+PORTS = re.compile(r"\b7[1-5]0[1-6]\b")
 
 PRELUDE = r"""
 set -e
@@ -111,7 +112,8 @@ def copy_repository(clone, with_ports):
     (clone / "build/bin").symlink_to(Path(os.environ["KV_BIN_DIR"]).resolve())
     for name in ("scripts", "proto"):
         (clone / name).symlink_to(SOURCE / name)
-    shutil.copytree(SOURCE / "client/examples", clone / "client/examples", ignore=shutil.ignore_patterns("node_modules"))
+    for name in ("client/examples", "client/python", "client/node"):
+        shutil.copytree(SOURCE / name, clone / name, ignore=shutil.ignore_patterns("node_modules"))
     (clone / "cluster-configs").mkdir()
     for config in ("cluster-configs/three-nodes.toml", "cluster-configs/two-regions.toml"):
         (clone / config).write_text(with_ports((SOURCE / config).read_text()))
@@ -134,7 +136,7 @@ def main():
             "KV_TIMEOUT": "20s",
         }
         try:
-            typed = subprocess.run(["bash", "typed"], cwd=clone, env=environment, stdin=subprocess.DEVNULL, timeout=240)
+            typed = subprocess.run(["bash", "typed"], cwd=clone, env=environment, stdin=subprocess.DEVNULL, timeout=420)
         finally:
             subprocess.run([clone / "scripts/cluster", "down"], env=environment)
     sys.exit(typed.returncode)

@@ -20,9 +20,12 @@ fs::path source_path(const std::string& name) {
 void copy_repository(const fs::path& to) {
   fs::create_directories(to / "build/bin");
   for (const char* name : {"scripts", "proto"}) fs::create_symlink(source_path(name), to / name);
-  for (const char* folder : {"client/examples/python", "client/examples/node"}) {
-    fs::create_directories(to / folder);
-    fs::copy(source_path(folder), to / folder);
+  for (const char* folder : {"examples/python", "examples/node", "python", "node"}) {
+    fs::create_directories(to / "client" / folder);
+    for (const auto& entry : fs::directory_iterator(source_path("client") / folder))
+      if (entry.path().filename() != "node_modules")
+        fs::copy(entry, to / "client" / folder / entry.path().filename(),
+                 fs::copy_options::recursive);
   }
   fs::create_symlink(fs::absolute(kv_binary()), to / "build/bin/kv");
   // So that nodes end with the shell, however the test ends.

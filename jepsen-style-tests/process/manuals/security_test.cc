@@ -52,11 +52,13 @@ class Security : public testing::Test {
 };
 
 TEST_F(Security, PythonLogsInByPasswordAndByCertificate) {
-  reader_->follow_command("client/examples/python/README.md", "protoc");
+  reader_->follow_command("client/examples/python/README.md", "/usr/bin/python3");
   reader_->follow(kPage, "Python", "Node.js");
-  EXPECT_THAT(as_root("/usr/bin/python3 ../dunlin/client/examples/python/secure.py localhost:7103"),
+  EXPECT_THAT(as_root("../dunlin/build/venv/bin/python ../dunlin/client/examples/python/secure.py "
+                      "localhost:7103"),
               Ends(0, "root has put pears; hello: world"));
-  EXPECT_THAT(as_saved_on_windows("/usr/bin/python3 ../dunlin/client/examples/python/secure.py"),
+  EXPECT_THAT(as_saved_on_windows(
+                  "../dunlin/build/venv/bin/python ../dunlin/client/examples/python/secure.py"),
               Ends(0, "shop has put pears"));
 }
 
