@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/grpc/listener/credentials.h"
 #include "node/api/grpc/peer/session.h"
 #include "node/api/peer/address.h"
 #include "node/api/peer/limits.h"
@@ -54,6 +55,7 @@ PeerNetwork::PeerNetwork(const ServerOptions& options, const PeerIdentity& ident
       gate_(identity, rings.shown()),
       older_peers_(gate_, std::bind_front(&PeerNetwork::receive, this)),
       overview_service_(handlers.collect_overview),
+      changes_service_(cluster_, options.node, handlers.read_changes),
       listener_(gate_,
                 {std::bind_front(&PeerNetwork::receive, this),
                  [this](int socket) { grpc_listener_.accept(socket); },
@@ -72,6 +74,7 @@ PeerLinks::Handlers PeerNetwork::link_handlers(const std::function<void()>& on_c
   };
   handlers.on_down = [this, on_change](NodeIndex peer) {
     for (const auto& shard : shards_.all()) shard->post(PeerDown{peer});
+    changes_client_.disconnect(ring().node_id(peer));
     on_change();
   };
   handlers.on_wall = [this](NodeIndex peer, const WallBounds& wall) {
@@ -82,8 +85,8 @@ PeerLinks::Handlers PeerNetwork::link_handlers(const std::function<void()>& on_c
 }
 
 absl::Status PeerNetwork::start() {
-  const absl::Status serving =
-      grpc_listener_.start({"", "", kMaxFrameBytes, false}, {&older_peers_, &overview_service_});
+  const absl::Status serving = grpc_listener_.start(
+      {"", "", kMaxFrameBytes, false}, {&older_peers_, &overview_service_, &changes_service_});
   if (!serving.ok()) return serving;
   const ConfigNode& own = own_entry(options_);
   const absl::Status listening = listener_.start(
@@ -94,6 +97,7 @@ absl::Status PeerNetwork::start() {
 }
 
 void PeerNetwork::stop() {
+  changes_client_.stop();
   links_.stop();
   listener_.stop();
   grpc_listener_.stop(0);
@@ -213,10 +217,26 @@ std::string PeerNetwork::member_before(std::uint32_t protocol) const {
 
 void PeerNetwork::ask_for_overview(const std::string& id,
                                    std::function<void(ClusterView::Answer)> done) const {
+  ask_overview(channel_to(id), std::move(done));
+}
+
+Watching::Peers PeerNetwork::for_watches() {
+  const auto up = [this] {
+    std::set<NodeIndex> nodes;
+    const std::vector<LinkStatus> all = links_.status();
+    for (std::size_t i = 0; i < all.size(); ++i)
+      if (all[i].alive) nodes.insert(NodeIndex{static_cast<std::uint16_t>(i)});
+    return nodes;
+  };
+  return {up, [this](NodeIndex node, const ChangesRequest& request, ChangesDone done) {
+            changes_client_.ask(ring().node_id(node), request, std::move(done));
+          }};
+}
+
+std::shared_ptr<grpc::Channel> PeerNetwork::channel_to(const std::string& id) const {
   const bool is_plain = !link_to(id).is_tls && tls_.connections().accepts_plain(tls::Port::kPeer);
   const auto certificates = tls_.certificates();
-  ask_overview(addresses_.of(id).peer, is_plain ? nullptr : &certificates->files(),
-               std::move(done));
+  return channel_to_node(addresses_.of(id).peer, is_plain ? nullptr : &certificates->files());
 }
 
 }  // namespace kv

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "node/api/grpc/listener/listener.h"
+#include "node/api/grpc/peer/changes.h"
 #include "node/api/grpc/peer/overview.h"
 #include "node/api/grpc/peer/service.h"
 #include "node/api/peer/address_book.h"
@@ -24,6 +25,7 @@
 #include "node/runtime/tls/setup.h"
 #include "node/server.h"
 #include "node/service/overview/status_report.h"
+#include "node/service/watch_hub.h"
 
 namespace kv {
 
@@ -32,6 +34,7 @@ class PeerNetwork {
   struct Handlers {
     std::function<void()> on_link_change;  // a peer is up or down
     OverviewService::Collect collect_overview;
+    ChangesService::Answer read_changes;
   };
 
   // What is given by reference outlives it, but for `identity` and `told_by`. `told_by`: the node
@@ -60,6 +63,7 @@ class PeerNetwork {
   // A member that is connected and runs an older protocol; empty: there is none.
   std::string member_before(std::uint32_t protocol) const;
   void ask_for_overview(const std::string& id, std::function<void(ClusterView::Answer)> done) const;
+  Watching::Peers for_watches();
 
   // After ServerOptions::on_found: the member of the cluster that this node belongs to.
   const PeerIdentity& found_by() const { return found_by_.value(); }
@@ -68,6 +72,7 @@ class PeerNetwork {
   PeerLinks::Handlers link_handlers(const std::function<void()>& on_change);
   void receive(NodeIndex from, std::string_view bytes);
   void handle_hello(const PeerIdentity& peer);
+  std::shared_ptr<grpc::Channel> channel_to(const std::string& id) const;
   const Ring& ring() const { return rings_.latest(); }
 
   const ServerOptions& options_;
@@ -81,11 +86,13 @@ class PeerNetwork {
   std::optional<PeerIdentity> found_by_;  // written by the thread that sets is_found_
   log::Lasting refused_messages_;         // by the node that sends them
 
+  ChangesClient changes_client_{cluster_, std::bind_front(&PeerNetwork::channel_to, this)};
   const std::shared_ptr<SendQueues> queues_;
   PeerLinks links_;
   PeerGate gate_;
   PeerService older_peers_;
   OverviewService overview_service_;
+  ChangesService changes_service_;
   Listener grpc_listener_;  // gets its connections from listener_
   PeerListener listener_;
 };

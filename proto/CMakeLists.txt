@@ -1,9 +1,9 @@
 # Libraries, so that gRPC's headers stay out of everything that only needs records, and clients get only what they call:
-#   kv_proto_records        record.proto and peer.proto, messages only (what the disk and the peers' codecs use)
+#   kv_proto_records        record.proto, peer.proto and feed.proto, messages only (what the disk and the peers' codecs use)
 #   kv_proto_api            kv.proto, admin.proto, backup.proto and status.proto, messages only
 #   kv_proto_services       the services of kv.proto, admin.proto and backup.proto: gRPC
 #   kv_proto_overview       overview.proto, messages only
-#   kv_proto_node_services  what else a node serves: peer.proto, overview.proto and the standard service for health
+#   kv_proto_node_services  what else a node serves: peer.proto, feed.proto, overview.proto and the standard service for health
 # Beside them kv_cluster_health, the sentence that the nodes' page and `kv status` share, and kv_rdb, the format of
 # Redis' snapshots and of DUMP.
 
@@ -65,14 +65,15 @@ kv_fuzz(payload_fuzz SRCS rdb/payload_fuzz.cc DEPS kv_base kv_rdb)
 
 kv_generate(kv/v1/record record_messages "")
 kv_generate(kv/v1/peer peer_messages peer_service kv/v1/record.proto)
+kv_generate(kv/v1/feed feed_messages feed_service kv/v1/record.proto)
 kv_generate(kv/v1/overview overview_messages overview_service)
 kv_generate(grpc/health/v1/health health_messages health_service)
 
-kv_proto_library(kv_proto_records ${record_messages} ${peer_messages})
+kv_proto_library(kv_proto_records ${record_messages} ${peer_messages} ${feed_messages})
 kv_proto_library(kv_proto_overview ${overview_messages})
 target_link_libraries(kv_proto_overview PUBLIC kv_proto_api)
-kv_proto_library(kv_proto_node_services ${peer_service} ${overview_service} ${health_messages} ${health_service})
+kv_proto_library(kv_proto_node_services ${peer_service} ${feed_service} ${overview_service} ${health_messages} ${health_service})
 target_link_libraries(kv_proto_node_services PUBLIC kv_proto_overview kv_proto_records gRPC::grpc++)
 
 # For who reads the headers and compiles nothing (scripts/lint).
-add_custom_target(kv_generated DEPENDS ${record_messages} ${peer_messages} ${kv_messages} ${admin_messages} ${backup_messages} ${status_messages} ${overview_messages} ${health_messages})
+add_custom_target(kv_generated DEPENDS ${record_messages} ${peer_messages} ${feed_messages} ${kv_messages} ${admin_messages} ${backup_messages} ${status_messages} ${overview_messages} ${health_messages})

@@ -110,7 +110,8 @@ absl::Status check_watch(const WatchOptions& options) {
   }
   if (absl::Status status = check_size("prefix", options.prefix.size(), kMaxKeyBytes); !status.ok())
     return status;
-  return check_size("token", options.token.size(), kMaxTokenBytes);
+  return check_size("token", options.token.size(),
+                    options.cluster ? kMaxClusterWatchTokenBytes : kMaxTokenBytes);
 }
 
 }  // namespace kv::client

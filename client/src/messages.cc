@@ -270,6 +270,7 @@ v1::WatchRequest watch_request(const WatchOptions& options) {
     request.set_key(*options.key);
   else
     request.set_prefix(options.prefix);
+  request.set_cluster(options.cluster);
   request.set_token(options.token);
   return request;
 }

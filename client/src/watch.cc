@@ -1,12 +1,15 @@
-// A watch: one stream after another from the same node, each from the token of the last.
+// A watch: one stream after another, each from the token of the last. They are of the same node,
+// unless the watch is cluster-wide.
 #include "client/src/watch.h"
 
 #include <absl/strings/str_cat.h>
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "client/src/backoff.h"
@@ -22,6 +25,34 @@ namespace {
 // A node that has fallen silent is noticed when a stream's time is over: its signs of life come far more often. A stream from
 // a node that is well goes on with the next one, on the same connection.
 constexpr std::chrono::seconds kStreamTime{30};
+// A cluster-wide watch has other nodes to go to, so it leaves a silent one earlier.
+constexpr int kMaxSilentSeconds = 10;
+
+// Cancels a stream whose next message is overdue. Time spent on a message does not count.
+class SilenceGuard {
+ public:
+  SilenceGuard(grpc::ClientContext& context, bool is_on) {
+    if (!is_on) return;
+    thread_ = std::jthread([this, &context](const std::stop_token& stop) {
+      while (pause(stop, std::chrono::seconds(1)))
+        if (is_reading_ && ++silent_seconds_ >= kMaxSilentSeconds) return context.TryCancel();
+    });
+  }
+
+  bool read(grpc::ClientReader<v1::WatchResponse>& reader, v1::WatchResponse& message) {
+    is_reading_ = true;
+    if (!reader.Read(&message)) return false;
+    is_reading_ = false;
+    silent_seconds_ = 0;
+    return true;
+  }
+  bool has_cancelled() const { return silent_seconds_ >= kMaxSilentSeconds; }
+
+ private:
+  std::atomic<bool> is_reading_ = true;
+  std::atomic<int> silent_seconds_ = 0;
+  std::jthread thread_;
+};
 
 class Watching {
  public:
@@ -37,11 +68,7 @@ class Watching {
     if (!end.has_value() && !is_over()) return failure_;
     while (!is_over()) {
       if (*end != End::kTimeOver) {
-        // What stops or is overloaded may be back; any other answer is the node's last word.
-        const bool may_pass = *end == End::kBroken ||
-                              failure_.code == absl::StatusCode::kUnavailable ||
-                              failure_.code == absl::StatusCode::kResourceExhausted;
-        if (!may_pass || Clock::now() - heard_ > options_.patience) return failure_;
+        if (!may_pass(*end) || Clock::now() - heard_ > options_.patience) return failure_;
         pause(options_.stop, failure_.retry_after + backoff_.next());
       }
       end = follow(node_, Clock::now() + options_.timeout);
@@ -49,8 +76,43 @@ class Watching {
     return events_;
   }
 
+  // Goes round the nodes. A new watch fails if none of them takes it within its timeout.
+  Result<std::uint64_t> run_anywhere() {
+    std::optional<Failure> refusal;  // says more than that some node is down
+    std::size_t at = cluster_.preferred();
+    for (std::size_t failures = 0; !is_over();) {
+      const std::vector<std::shared_ptr<Node>> nodes = cluster_.nodes();
+      const Clock::time_point heard_before = heard_;
+      const End end = follow(nodes[at % nodes.size()], Clock::now() + options_.timeout);
+      if (heard_ != heard_before) {
+        failures = 0;
+        refusal.reset();
+      }
+      if (is_over() || end == End::kTimeOver) continue;
+      // A node of an earlier version takes the token for invalid.
+      const bool may_be_older =
+          failure_.code == absl::StatusCode::kUnimplemented ||
+          (failure_.code == absl::StatusCode::kInvalidArgument && !request_.token().empty());
+      if (!may_pass(end) && !may_be_older) return failure_;
+      if (end == End::kRefused) refusal = failure_;
+      const bool is_unproven = node_ == nullptr && (request_.token().empty() || may_be_older);
+      const auto limit = is_unproven ? options_.timeout : options_.patience;
+      const bool has_tried_all = ++failures >= nodes.size();
+      if (has_tried_all && Clock::now() - heard_ > limit) return refusal.value_or(failure_);
+      pause(options_.stop, failure_.retry_after + backoff_.next());
+      ++at;
+    }
+    return events_;
+  }
+
  private:
   enum class End { kStopped, kTimeOver, kRefused, kBroken };
+
+  // What stops or is overloaded may be back; any other answer is the node's last word.
+  bool may_pass(End end) const {
+    return end == End::kBroken || failure_.code == absl::StatusCode::kUnavailable ||
+           failure_.code == absl::StatusCode::kResourceExhausted;
+  }
 
   bool is_over() const { return stopped_ || options_.stop.stop_requested(); }
 
@@ -118,20 +180,28 @@ class Watching {
 
   End read(const std::shared_ptr<Node>& node, const std::shared_ptr<Node::Stubs>& stubs,
            grpc::ClientContext& context) {
+    SilenceGuard guard(context, options_.cluster);
     const auto reader = stubs->key_value->Watch(&context, request_);
     v1::WatchResponse message;
     bool any = false;
-    while (reader->Read(&message)) {
+    while (guard.read(*reader, message)) {
       const bool is_first = !std::exchange(any, true);
-      node_ = node;
-      heard_ = Clock::now();
-      if (take(message, is_first)) continue;
-      stopped_ = true;
+      if (!is_first || message.cluster() == options_.cluster) {
+        node_ = node;
+        stopped_ = !take(message, is_first);
+        heard_ = Clock::now();
+        if (!stopped_) continue;
+      }
       context.TryCancel();
       reader->Finish();
-      return End::kStopped;
+      if (stopped_) return End::kStopped;
+      failure_ = {.code = absl::StatusCode::kUnimplemented,
+                  .message = absl::StrCat(
+                      node->address(), " runs a version without cluster-wide watches; upgrade it")};
+      return End::kRefused;
     }
-    const grpc::Status status = reader->Finish();
+    grpc::Status status = reader->Finish();
+    if (guard.has_cancelled()) status = {grpc::StatusCode::UNAVAILABLE, "the node is silent"};
     if (is_over()) return End::kStopped;
     if (any) backoff_ = Backoff(cluster_.next_seed());
     if (any && status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) return End::kTimeOver;
@@ -157,6 +227,8 @@ class Watching {
     }
     for (v1::WatchResponse::Event& event : *message.mutable_events()) {
       std::string token = event.token();
+      if (token.empty())
+        token = &event == &*message.events().rbegin() ? message.token() : request_.token();
       ++events_;
       if (!tell(to_event(std::move(event)), std::move(token))) return false;
     }
@@ -205,7 +277,8 @@ Result<std::uint64_t> watch(Cluster& cluster, const WatchOptions& options,
   if (absl::Status status = cluster.find_region(options.timeout); !status.ok())
     return to_failure(status);
   Visitor<WatchUpdate> visitor(visit);
-  Result<std::uint64_t> ended = Watching(cluster, options, visitor).run();
+  Watching watching(cluster, options, visitor);
+  Result<std::uint64_t> ended = options.cluster ? watching.run_anywhere() : watching.run();
   visitor.rethrow();
   return ended;
 }

@@ -100,6 +100,8 @@ inline bool is_before(const Operation& a, const Operation& b) {
   return std::tie(a.hlc, a.dot) < std::tie(b.hlc, b.dot);
 }
 
+inline constexpr const char* kClusterWatcher = "the cluster";  // in place of a node
+
 // What somebody was told who watches a bucket at one node, in the order in which it came: that the watch begins, or begins anew,
 // or that a key changed. There is one watcher for each node and watched bucket.
 struct Told {
@@ -179,6 +181,7 @@ struct Setup {
   // Where clients are: client i is at places[i % size]. Named in cuts like nodes. Empty: nothing comes between them and nodes.
   std::vector<std::string> places{};
   std::vector<std::string> watched{};  // buckets
+  bool watches_cluster = false;        // by one watcher each, kClusterWatcher, and not at each node
   // Nodes joined and left meanwhile: `nodes` are the members in the end, and these have been at some time.
   std::vector<std::string> others{};
   std::string security{};           // for people: what TLS and users there were; empty: none

@@ -81,6 +81,7 @@ Setup setup_of(const Json& json) {
   get(json, "memory_bytes", setup.memory_bytes);
   get(json, "places", setup.places);
   get(json, "watched", setup.watched);
+  get(json, "watches_cluster", setup.watches_cluster);
   get(json, "others", setup.others);
   get(json, "security", setup.security);
   get(json, "least_percent", setup.least_percent);
@@ -217,6 +218,7 @@ std::string to_line(const Setup& setup) {
   put(json, "memory_bytes", setup.memory_bytes);
   put(json, "places", setup.places);
   put(json, "watched", setup.watched);
+  put(json, "watches_cluster", setup.watches_cluster);
   put(json, "others", setup.others);
   put(json, "security", setup.security);
   put(json, "least_percent", setup.least_percent);

@@ -4,6 +4,8 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <fstream>
+#include <map>
 #include <mutex>
 #include <set>
 #include <sstream>
@@ -53,6 +55,20 @@ class Watcher {
   std::string token() const {
     EXPECT_TRUE(eventually([&] { return !objects().empty(); })) << process_.err();
     return objects().empty() ? "" : objects().back().at("token").get<std::string>();
+  }
+
+  // Waits until the last events of all keys say this; "" of a key without a value.
+  void await_latest(const std::map<std::string, std::string>& expected) const {
+    std::map<std::string, std::string> latest;
+    eventually([&] {
+      for (const Json& object : objects()) {
+        if (!object.contains("key")) continue;
+        std::string& values = latest[object.at("key")] = "";
+        for (const Json& value : object.at("values")) values += value.get<std::string>();
+      }
+      return latest == expected;
+    });
+    EXPECT_EQ(latest, expected) << process_.err();
   }
 
   void kill() {
@@ -197,6 +213,72 @@ TEST(Watch, TheLibraryGoesOnThroughARestartOfItsNode) {
   put(cluster.at("n2"), "k3", "x", "quorum");
   watching.join();
   EXPECT_THAT(seen, ElementsAre("k1", "k2", "k3"));
+}
+
+TEST(ClusterWatch, CoversFiveNodesAndOutlivesAKilledAndAPausedOne) {
+  DirectCluster cluster({.nodes = 5});
+  cluster.await_votes();
+  Watcher watcher(cluster.kv(), {"--cluster", "--prefix", "k"});
+  const std::string begin = watcher.token();
+  std::map<std::string, std::string> expected;
+  const auto put_all = [&](const std::string& value) {
+    for (int i = 0; i < 50; ++i) {
+      const std::string key = "k" + std::to_string(i);
+      ASSERT_TRUE(eventually([&] { return cluster.at("n5")({"put", key, value}).code == 0; }));
+      expected[key] = value;
+    }
+  };
+  put_all("first");
+  watcher.await_latest(expected);
+
+  cluster.kill("n1");
+  put_all("second");
+  ASSERT_TRUE(eventually([&] { return cluster.at("n5")({"del", "k1"}).code == 0; }));
+  ASSERT_TRUE(eventually([&] {
+    return cluster.at("n5")({"put", "k2", "x", "--ttl", "2s"}).code == 0;
+  }));
+  expected["k1"] = expected["k2"] = "";
+  watcher.await_latest(expected);
+
+  cluster.start("n1");
+  cluster.await_nothing_owed();
+  cluster.pause("n2");
+  cluster.await_unheard("n5", "n2");
+  put_all("third");
+  watcher.await_latest(expected);
+  cluster.resume("n2");
+
+  Watcher(cluster.at("n4"), {"--cluster", "--prefix", "k", "--from", begin}).await_latest(expected);
+}
+
+TEST(ClusterWatch, MergesSiblingsAndRejectsForeignTokens) {
+  DirectCluster cluster({.nodes = 1});
+  const Kv kv = cluster.kv();
+  const std::string lua = cluster.dir() / "max.lua";
+  std::ofstream(lua) << "function merge(a, b) if a > b then return a end return b end";
+  ASSERT_EQ(kv({"bucket", "create", "b", "--policy", "custom", "--merge", lua}).code, 0);
+  Watcher watcher(kv, {"--cluster", "--bucket", "b", "k"});
+  const std::string token = watcher.token();
+  ASSERT_EQ(kv({"--bucket", "b", "put", "k", "1"}).code, 0);
+  const std::string seen =
+      Json::parse(kv({"--bucket", "b", "get", "k", "-o", "json"}).out).at("token");
+  for (const char* value : {"2", "3"})
+    ASSERT_EQ(kv({"--bucket", "b", "put", "k", value, "--token", seen}).code, 0);
+  watcher.await_latest({{"k", "3"}});
+
+  EXPECT_THAT(Watcher(kv, {"--bucket", "b", "k", "--from", token}).end().err,
+              HasSubstr("kind of watch"));
+  EXPECT_THAT(Watcher(kv, {"--cluster", "--bucket", "b", "j", "--from", token}).end().err,
+              HasSubstr("something else"));
+}
+
+TEST(ClusterWatch, ATokenIsTooOldOnceItsOnlyReplicaIsLost) {
+  DirectCluster cluster({.nodes = 1});
+  put(cluster.kv(), "k", "v");
+  const std::string token = Watcher(cluster.kv(), {"--cluster", "k"}).token();
+  cluster.wipe("n1");
+  cluster.start("n1");
+  EXPECT_EQ(Watcher(cluster.kv(), {"--cluster", "k", "--from", token}).end().code, 8);
 }
 
 }  // namespace

@@ -242,6 +242,7 @@ void Run::mend_and_rest() {
     while (!condition()) {
       if (elapsed_us(mended, cluster_.now()) > patience * within_ms * 1000) return false;
       cluster_.run_for(kLookEveryMs);
+      watchers_.follow_cluster();
     }
     return true;
   };
@@ -468,6 +469,7 @@ void Run::note_sent(std::uint64_t id, const std::string& name, const Operation& 
 std::int64_t Run::ttl_for(const Action& action, const std::string& key) const {
   if (plan_.max_ttl_ms == 0 || action.value % 3 != 1) return 0;
   if (!storage::policy_of(key).values_expire() || storage::bucket_of(key) == "catalog") return 0;
+  if (storage::policy_of(key).name() == "custom" && !plan_.custom_expires) return 0;
   return 1 + static_cast<std::int64_t>(action.value * 7919) % plan_.max_ttl_ms;
 }
 

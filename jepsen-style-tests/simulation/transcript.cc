@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "jepsen-style-tests/simulation/watch/cluster_watcher.h"
 #include "node/coordinator/session.h"
 #include "node/core/testing/cluster.h"
 #include "node/feed/feed.h"
@@ -80,6 +81,7 @@ class Scene {
   std::string logs();
   std::string watch(const Words& words);
   std::string events(std::size_t node);
+  std::string follow(const Words& words);
   std::string conflicts();
   std::string plan(const Words& words);
   std::string until(const Words& words);
@@ -105,6 +107,7 @@ class Scene {
 
   std::unique_ptr<Cluster> cluster_;
   std::map<std::size_t, Watcher> watchers_;
+  std::optional<ClusterWatcher> cluster_watcher_;
   std::map<std::uint64_t, std::string> actors_;
   std::vector<std::size_t> actors_of_;  // by node: how many it has had
   std::optional<Token> token_;
@@ -152,6 +155,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "skew") options.core.max_clock_skew_ms = number_of(word.substr(at + 1));
   }
   watchers_.clear();
+  cluster_watcher_.reset();
   cluster_ = std::make_unique<Cluster>(options);
   actors_.clear();
   actors_of_.assign(cluster_->size(), 0);
@@ -243,7 +247,8 @@ std::string Scene::write(const Words& words) {
     return "";
   }
   const WriteResult result = cluster_->write_now(
-      node, words.at(2), is_put ? std::optional(words.at(3)) : std::nullopt, options);
+      node, words.at(2),
+      is_put ? std::optional(words.at(3) == R"("")" ? "" : words.at(3)) : std::nullopt, options);
   if (has(rest, "session") && result.outcome == kv::Outcome::kApplied) {
     session_.hlc = std::max(session_.hlc, result.hlc);
     note_write(session_, cluster_->partition_of(words.at(2)), result.dot);
@@ -374,6 +379,17 @@ std::string Scene::watch(const Words& words) {
   watcher.watch = *std::move(opened);
   if (!watcher.token.has_value()) watcher.token = watcher.watch->token_at(watcher.watch->next());
   return "";
+}
+
+std::string Scene::follow(const Words& words) {
+  if (!cluster_watcher_.has_value())
+    cluster_watcher_.emplace(*cluster_, 1, FeedLimits{.events = 2});
+  std::set<std::size_t> unreachable;
+  for (std::size_t i = 3; i < words.size(); ++i) unreachable.insert(node_of(words[i]));
+  cluster_watcher_->move_to(node_of(words.at(1)), unreachable);
+  const ClusterWatcher::Report report = cluster_watcher_->catch_up();
+  return absl::StrCat(absl::StrJoin(report.events, ", "), report.events.empty() ? "no event" : "",
+                      report.error.ok() ? "" : "; ", report.error.message(), "\n");
 }
 
 std::string Scene::events(std::size_t node) {
@@ -623,6 +639,8 @@ std::string Scene::command(const Words& line) {
     out = logs();
   else if (what == "watch")
     out = watch(words);
+  else if (what == "follow")
+    out = follow(words);
   else if (what == "events")
     out = events(node_of(words.at(1)));
   else if (what == "conflicts")

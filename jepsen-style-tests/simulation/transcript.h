@@ -9,6 +9,7 @@
 //   crash NODE [power|wiped]   stop NODE   start NODE [claimed|recovered: how far it gets]   backup NODE   restore NODE [unseen]   swap NODE NODE
 //   rot NODE KEY (its object can no longer be read there)
 //   watch NODE [again: with the token of the last watcher]   events NODE (since the last time)
+//   follow NODE [without NODE...] (the cluster-wide watcher resumes there, and reads to the end)
 //   strict keys: cluster strict=1 window=MS upkeep=MS   put NODE strict:KEY VALUE [absent] [adds] [patient] [&: `answers` shows it]
 //     hold NODE NODE asks|takes|answers|pages|others... (such messages wait)   release NODE NODE   link NODE NODE (ends a cut)
 //   Redis: cluster whole=1 large=LEAVES format=2 grace=MS   redis NODE COMMAND ARGUMENT... [&]   hold NODE NODE replies

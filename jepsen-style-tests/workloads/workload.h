@@ -59,6 +59,7 @@ struct Workload {
   std::vector<Mix> mixes{};
   std::uint32_t batch = 1;  // requests sent in one call, or one pipeline; all to the same bucket
   bool needs_regions = false;
+  bool watches_cluster = false;  // watched buckets have one cluster-wide watcher each
 };
 
 const std::vector<Workload>& all();

@@ -106,6 +106,7 @@
   X(kWatchFromLog, "a watcher that was behind read the log of changes by itself")                \
   X(kWatchCaughtUp, "a watcher that was behind caught up with the others")                       \
   X(kWatchTooOld, "a watcher's token was of another feed, or older than what is kept")           \
+  X(kWatchTakenOver, "a replica took over a cluster-wide watch from another")                    \
   X(kWatchFellOut, "a watcher was so far behind that the log did not reach back to it")          \
   X(kConflictNoted, "a version that lost unseen was noted")                                      \
   X(kConflictTakenBack, "a note was taken back, for an earlier write had seen the loser")        \
@@ -282,6 +283,11 @@
   X(kWatchRepeats, "a watcher that resumes begins anew in the commit it was in")                \
   X(kWatchOfAnyFeed, "a watcher may resume with a token of a feed that has ended")              \
   X(kWatchNeverResumes, "a watcher that resumes is always told that it is too old")             \
+  X(kWatchForgetsExpiry, "a cluster-wide watch does not report what expires")                   \
+  X(kWatchKeepsLostWrite, "a cluster-wide watch that has shown a lost write goes on")           \
+  X(kTakeoverSkipsWrites, "a replica takes over a watch at the watcher's time, not its clock")  \
+  X(kTakeoverSkipsExpiry, "a replica takes over a watch at the watcher's clock, not its time")  \
+  X(kTakeoverTrustsDelivered, "a replica that is behind a watcher skips what that has seen")    \
   X(kWatchSkipsGap, "a watcher that is too old goes on with what is still kept")                \
   X(kWatchTailUnbounded, "the commits kept for watchers in memory are not bounded")             \
   X(kLocalCountsFar, "LOCAL asks and counts replicas of other regions")                         \

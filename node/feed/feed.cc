@@ -13,17 +13,15 @@ namespace kv {
 namespace {
 
 constexpr char kAdvice[] =
-    "; what changed since cannot be told: read the current state, then watch from now on";
+    "; what changed since cannot be told: start a new watch, then read the current state";
 
-absl::Status too_old(std::string_view why) {
-  KV_MARK(kWatchTooOld);
-  return absl::OutOfRangeError(absl::StrCat("the token is too old: ", std::string(why), kAdvice));
-}
+constexpr std::size_t kMaxParked = 32;
 
 std::size_t size_of(const storage::CommittedChange& change) {
   std::size_t bytes = sizeof(change);
   for (const storage::ChangedObject& object : change.objects)
     bytes += sizeof(object) + object.key.size() + (object.record ? object.record->size() : 0);
+  for (const std::string& key : change.due) bytes += sizeof(key) + key.size();
   return bytes;
 }
 
@@ -34,11 +32,30 @@ bool discards(const storage::CommittedChange& change) {
                      [](const storage::ChangedObject& object) { return object.key.empty(); });
 }
 
+}  // namespace
+
+absl::Status watch_too_old(std::string_view why) {
+  KV_MARK(kWatchTooOld);
+  return absl::OutOfRangeError(absl::StrCat("the token is too old: ", std::string(why), kAdvice));
+}
+
 std::uint64_t binding_of(const storage::KeyRange& range) {
   return stable_hash(absl::StrCat(range.from.size(), " ", range.from, range.end));
 }
 
-}  // namespace
+bool is_watched(const storage::KeyRange& range, std::string_view key) {
+  return key >= range.from && (range.end.empty() || key < range.end);
+}
+
+absl::StatusOr<std::vector<Version>> shown_by(std::string_view key,
+                                              const std::optional<std::string>& record,
+                                              WallMs wall) {
+  auto object = record.has_value() ? storage::decode_object(*record) : Object();
+  if (!object.ok()) return object.status();
+  auto shown = storage::policy_of(key).shown(without_expired(std::move(object->versions), wall));
+  std::erase_if(shown, [](const Version& version) { return !version.value.has_value(); });
+  return shown;
+}
 
 absl::StatusOr<std::uint64_t> Feed::identity() const {
   std::string actors;
@@ -67,7 +84,7 @@ absl::StatusOr<Watch> Feed::open(storage::KeyRange range, const std::optional<st
   watch.range_ = std::move(range);
   watch.feed_ = *feed;
   if (!token.has_value()) {
-    watch.next_ = {engine_.position(), 0};
+    watch.place_.next = {engine_.position(), 0};
     return watch;
   }
   const auto from = decode_watch_token(*token, watch.binding_);
@@ -75,22 +92,23 @@ absl::StatusOr<Watch> Feed::open(storage::KeyRange range, const std::optional<st
   bool is_of_another = from->feed != *feed;
   if (KV_PLANTED(kWatchOfAnyFeed)) is_of_another = false;
   if (is_of_another)
-    return too_old(
+    return watch_too_old(
         "it is of another node, or of before this one held other keys or may have lost writes (a "
         "power failure, another disk)");
-  if (KV_PLANTED(kWatchNeverResumes)) return too_old("no token is good enough");
-  watch.next_ = from->next;
-  if (KV_PLANTED(kWatchResumesLate) && watch.next_.event > 0) watch.next_.event = UINT32_MAX;
-  if (KV_PLANTED(kWatchRepeats)) watch.next_.event = 0;
-  auto reader = engine_.changes(watch.next_.commit);
+  if (KV_PLANTED(kWatchNeverResumes)) return watch_too_old("no token is good enough");
+  watch.place_.next = from->next;
+  if (KV_PLANTED(kWatchResumesLate) && watch.place_.next.event > 0)
+    watch.place_.next.event = UINT32_MAX;
+  if (KV_PLANTED(kWatchRepeats)) watch.place_.next.event = 0;
+  auto reader = engine_.changes(watch.place_.next.commit);
   if (KV_PLANTED(kWatchSkipsGap) && absl::IsOutOfRange(reader.status())) {
-    watch.next_ = {engine_.position(), 0};
+    watch.place_.next = {engine_.position(), 0};
     return watch;
   }
   if (absl::IsOutOfRange(reader.status()))
-    return too_old("this node keeps no changes of so long ago");
+    return watch_too_old("this node keeps no changes of so long ago");
   if (!reader.ok()) return reader.status();
-  watch.own_ = *std::move(reader);
+  watch.place_.own = *std::move(reader);
   return watch;
 }
 
@@ -127,22 +145,22 @@ absl::Status Feed::advance() {
   }
 }
 
-absl::StatusOr<const storage::CommittedChange*> Feed::commit_at(Watch& watch) {
-  const std::uint64_t at = watch.next_.commit;
+absl::StatusOr<const storage::CommittedChange*> Feed::commit_at(LogPlace& place) {
+  const std::uint64_t at = place.next.commit;
   if (tail_end_ != 0 && at >= (tail_.empty() ? tail_end_ : tail_.front().at)) {
-    if (watch.own_ != nullptr) KV_MARK(kWatchCaughtUp);
-    watch.own_.reset();
-    watch.read_.reset();
+    if (place.own != nullptr) KV_MARK(kWatchCaughtUp);
+    place.own.reset();
+    place.read.reset();
     const auto it =
         std::lower_bound(tail_.begin(), tail_.end(), at,
                          [](const auto& change, std::uint64_t p) { return change.at < p; });
     return it == tail_.end() ? nullptr : &*it;
   }
-  return commit_in_log(watch);
+  return commit_in_log(place);
 }
 
-absl::StatusOr<const storage::CommittedChange*> Feed::commit_in_log(Watch& watch) {
-  if (watch.read_.has_value() && watch.read_->at == watch.next_.commit) return &*watch.read_;
+absl::StatusOr<const storage::CommittedChange*> Feed::commit_in_log(LogPlace& place) {
+  if (place.read.has_value() && place.read->at == place.next.commit) return &*place.read;
   KV_MARK(kWatchFromLog);
   const auto fell_out = [](const absl::Status& status) {
     if (!absl::IsOutOfRange(status)) return status;
@@ -150,24 +168,44 @@ absl::StatusOr<const storage::CommittedChange*> Feed::commit_in_log(Watch& watch
     return absl::OutOfRangeError(absl::StrCat(
         "the watcher was too slow: what comes next for it is not kept any more", kAdvice));
   };
-  if (watch.own_ == nullptr) {
-    auto reader = engine_.changes(watch.next_.commit);
+  if (place.own == nullptr) {
+    auto reader = engine_.changes(place.next.commit);
     if (!reader.ok()) return fell_out(reader.status());
-    watch.own_ = *std::move(reader);
+    place.own = *std::move(reader);
   }
-  storage::CommittedChange& change = watch.read_.emplace();
-  const auto found = watch.own_->next(change);
+  storage::CommittedChange& change = place.read.emplace();
+  const auto found = place.own->next(change);
   if (found.ok() && *found) return &change;
-  watch.read_.reset();
+  place.read.reset();
   if (!found.ok()) return fell_out(found.status());
   return nullptr;
+}
+
+void Feed::park(LogPlace place) {
+  if (place.own == nullptr || !place.read.has_value() || parked_.size() >= kMaxParked) return;
+  if (place.read->at != place.next.commit) place.read.reset();
+  parked_.push_back({std::move(place)});
+}
+
+LogPlace Feed::unpark(FeedPosition next) {
+  const auto it =
+      std::ranges::find_if(parked_, [&](const Parked& one) { return one.place.next == next; });
+  if (it == parked_.end()) return {.next = next};
+  LogPlace place = std::move(it->place);
+  parked_.erase(it);
+  return place;
+}
+
+void Feed::close_parked() {
+  std::erase_if(parked_, [](const Parked& one) { return one.is_old; });
+  for (Parked& one : parked_) one.is_old = true;
 }
 
 absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall) {
   FeedPage page;
   std::size_t bytes = 0;
   for (std::size_t looked_at = 0; !page.more; ++looked_at) {
-    const auto commit = commit_at(watch);
+    const auto commit = commit_at(watch.place_);
     if (!commit.ok()) return commit.status();
     if (*commit == nullptr) break;
     const bool ends = discards(**commit);
@@ -181,7 +219,7 @@ absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall) {
     const absl::Status taken = take(watch, **commit, wall, page, bytes);
     if (!taken.ok()) return taken;
   }
-  page.next = watch.next_;
+  page.next = watch.place_.next;
   return page;
 }
 
@@ -189,36 +227,29 @@ absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall) {
 absl::Status Feed::take(Watch& watch, const storage::CommittedChange& commit, WallMs wall,
                         FeedPage& page, std::size_t& bytes) const {
   const std::string hidden = storage::partition_prefix(hidden_);
-  while (watch.next_.event < commit.objects.size()) {
-    const storage::ChangedObject& object = commit.objects[watch.next_.event];
+  while (watch.place_.next.event < commit.objects.size()) {
+    const storage::ChangedObject& object = commit.objects[watch.place_.next.event];
     const std::string_view key = std::string_view(object.key).substr(hidden.size());
-    const bool watched = !object.key.starts_with(hidden) && key >= watch.range_.from &&
-                         (watch.range_.end.empty() || key < watch.range_.end);
-    if (!watched) {
-      ++watch.next_.event;
+    if (object.key.starts_with(hidden) || !is_watched(watch.range_, key)) {
+      ++watch.place_.next.event;
       continue;
     }
     page.more = page.events.size() >= limits_.events || bytes >= limits_.bytes;
     if (page.more) return absl::OkStatus();
-    Object state;
-    if (object.record.has_value()) {
-      auto decoded = storage::decode_object(*object.record);
-      if (!decoded.ok()) return decoded.status();
-      state = *std::move(decoded);
-    }
+    auto shown = shown_by(key, object.record, wall);
+    if (!shown.ok()) return shown.status();
     FeedEvent event;
     event.key = key;
     event.dots = object.dots;
-    event.shown = storage::policy_of(key).shown(without_expired(std::move(state.versions), wall));
-    std::erase_if(event.shown, [](const Version& version) { return !version.value.has_value(); });
+    event.shown = *std::move(shown);
     if (KV_PLANTED(kWatchShowsFirst) && event.shown.size() > 1)
       event.shown.erase(event.shown.begin() + 1, event.shown.end());
     bytes += event.key.size() + (object.record ? object.record->size() : 0);
-    ++watch.next_.event;
-    event.next = watch.next_;
+    ++watch.place_.next.event;
+    event.next = watch.place_.next;
     page.events.push_back(std::move(event));
   }
-  watch.next_ = {commit.next, 0};
+  watch.place_.next = {commit.next, 0};
   return absl::OkStatus();
 }
 

@@ -56,10 +56,26 @@ struct FeedLimits {
   std::size_t tail_bytes = 4 << 20;  // of records in memory for all watchers together
 };
 
+// For both kinds of watch.
+absl::Status watch_too_old(std::string_view why);
+std::uint64_t binding_of(const storage::KeyRange& range);  // ties a token to what is watched
+bool is_watched(const storage::KeyRange& range, std::string_view key);
+// The versions with values that a key with this record shows.
+absl::StatusOr<std::vector<Version>> shown_by(std::string_view key,
+                                              const std::optional<std::string>& record,
+                                              WallMs wall);
+
+// Where a reader is in the log.
+struct LogPlace {
+  FeedPosition next{};
+  std::unique_ptr<storage::ChangeReader> own{};    // while it is behind the tail
+  std::optional<storage::CommittedChange> read{};  // by that, and not yet passed
+};
+
 // One watcher: what it watches and where it is.
 class Watch {
  public:
-  FeedPosition next() const { return next_; }
+  FeedPosition next() const { return place_.next; }
   // To go on after `position`, which a page has told.
   std::string token_at(FeedPosition position) const {
     return encode_watch_token({feed_, binding_, position});
@@ -70,9 +86,7 @@ class Watch {
   storage::KeyRange range_;
   std::uint64_t binding_ = 0;
   std::uint64_t feed_ = 0;
-  FeedPosition next_;
-  std::unique_ptr<storage::ChangeReader> own_;    // while it is behind the tail
-  std::optional<storage::CommittedChange> read_;  // by that, and not yet passed
+  LogPlace place_;
 };
 
 class Feed {
@@ -98,10 +112,25 @@ class Feed {
 
   std::size_t tail_bytes() const { return tail_bytes_; }
 
+  // The commit that a reader is at, or null at the end of what has been taken.
+  absl::StatusOr<const storage::CommittedChange*> commit_at(LogPlace& place);
+
+  // To open the log takes long, so a reader that is behind leaves it open for its next request.
+  void park(LogPlace place);
+  LogPlace unpark(FeedPosition next);
+  void close_parked();  // those that were parked before the last call
+
+  const storage::Engine& engine() const { return engine_; }
+  Partition hidden() const { return hidden_; }
+  const FeedLimits& limits() const { return limits_; }
+
  private:
-  // The commit that the watcher is at, or null at the end of what has been taken.
-  absl::StatusOr<const storage::CommittedChange*> commit_at(Watch& watch);
-  absl::StatusOr<const storage::CommittedChange*> commit_in_log(Watch& watch);
+  struct Parked {
+    LogPlace place;
+    bool is_old = false;
+  };
+
+  absl::StatusOr<const storage::CommittedChange*> commit_in_log(LogPlace& place);
   absl::Status take(Watch& watch, const storage::CommittedChange& commit, WallMs wall,
                     FeedPage& page, std::size_t& bytes) const;
 
@@ -113,6 +142,7 @@ class Feed {
   std::size_t tail_bytes_ = 0;
   std::uint64_t tail_end_ = 0;                     // position after it; 0: there is none
   std::unique_ptr<storage::ChangeReader> reader_;  // of the tail
+  std::deque<Parked> parked_;
 };
 
 }  // namespace kv

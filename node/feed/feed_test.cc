@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "node/feed/checkpoints.h"
 #include "node/replica/testing/replica_on_disk.h"
 
 namespace kv {
@@ -68,6 +69,19 @@ class FeedTest : public testing::Test {
 
   ReplicaOnDisk disk_{0, 2};
 };
+
+TEST_F(FeedTest, CheckpointsAreBoundedAndReachFarBack) {
+  Checkpoints checkpoints(disk_.engine());
+  const std::uint64_t first = disk_.engine().position();
+  for (int i = 0; i < 1000; ++i) {
+    checkpoints.take([] { return WallMs{1000}; }, true);
+    disk_.put("k", "v");
+  }
+  EXPECT_EQ(checkpoints.size(), Checkpoints::kMaxCount);
+  const std::uint64_t end = disk_.engine().position();
+  for (std::uint64_t at = first; at + 50 < end; ++at)
+    ASSERT_LT(at - checkpoints.passed_at(at)->after, (end - at) / 2) << at;
+}
 
 TEST_F(FeedTest, TellsWhatIsWrittenFromNowOn) {
   disk_.put("before", "1");

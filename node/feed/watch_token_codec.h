@@ -1,6 +1,7 @@
 // The token of a watcher: where it goes on, as opaque bytes that it hands back.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -13,7 +14,7 @@ namespace kv {
 struct FeedPosition {
   std::uint64_t commit = 0;
   std::uint32_t event = 0;
-  bool operator==(const FeedPosition&) const = default;
+  auto operator<=>(const FeedPosition&) const = default;
 };
 
 struct WatchToken {
@@ -27,5 +28,9 @@ std::string encode_watch_token(const WatchToken& token);
 
 // INVALID_ARGUMENT: no such token, or one of a watch of something else.
 absl::StatusOr<WatchToken> decode_watch_token(std::string_view bytes, std::uint64_t binding);
+
+// For the tokens of both kinds of watch.
+absl::StatusOr<std::string_view> unseal_watch_token(std::string_view bytes, std::size_t limit);
+absl::Status token_of_another_watch();
 
 }  // namespace kv

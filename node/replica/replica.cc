@@ -477,8 +477,10 @@ Replica::Traits Replica::traits_of(std::string_view key, const Object& object) c
     traits.perishables ^= Clock{version.dot}.digest();
     bool may_go = is_stable(version.dot);
     if (KV_PLANTED(kExpiredDroppedUnstable)) may_go = true;
-    if (may_go && is_needed(version, object.versions)) continue;
-    if (may_go || may_be_emptied(version) || (version.lineage && version.value.has_value()))
+    // Every value that expires is filed, even if it must stay: watchers learn of it by the entry.
+    const bool expires =
+        version.value.has_value() && (version.lineage || version.expires > kEmptiedTime);
+    if (expires || (may_go && !is_needed(version, object.versions)))
       traits.drop_times.push_back(*at);
     if (!may_go && state_.cut.contains(version.dot)) traits.kept.add(version.dot);
   }

@@ -90,6 +90,9 @@ class Operations {
   void raise_fence_floor(const v1::RaiseFenceFloorRequest& request, Instant deadline,
                          FloorDone done) const;
 
+  // In a bucket of policy custom, a callback that merges the values before it calls `done`.
+  GetDone merged(const storage::Bucket& bucket, GetDone done, const Bill& bill) const;
+
   // Of this node; empty if the cluster has no regions.
   std::string region() const;
   const Buckets& buckets() const { return buckets_; }
@@ -145,7 +148,6 @@ class Operations {
   void release_parts(const BucketSnapshot& snapshot, Instant deadline) const;
 
   // In buckets of policy custom (operations_merged.cc); of all others the same callback.
-  GetDone merged(const storage::Bucket& bucket, GetDone done, const Bill& bill) const;
   PageDone merged(const storage::Bucket& bucket, PageDone done, const Bill& bill) const;
   void put_merged(const storage::Bucket& bucket, ClientWrite write, std::optional<Session> session,
                   WriteDone done, const Bill& bill) const;

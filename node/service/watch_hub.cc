@@ -1,7 +1,7 @@
 #include "node/service/watch_hub.h"
 
 #include <algorithm>
-#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/dispatch.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -9,188 +9,264 @@
 #include <map>
 #include <thread>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/shard/clock.h"
-#include "node/service/convert.h"
 
 namespace kv {
 namespace {
 
-constexpr std::int64_t kMaxLookEveryMs = 1000;  // for who is due a sign of life
-constexpr std::chrono::milliseconds kWaitForMemory{20};
+constexpr std::int64_t kHubTickMs = 250;  // for heartbeats and timeouts
+constexpr std::int64_t kCheckpointEveryMs = 500;
+constexpr std::int64_t kClusterHeartbeatMs = 1000;
+// A message of a cluster-wide watch has a large token, so frequent changes share one.
+constexpr std::int64_t kBatchMs = 10;
+constexpr std::size_t kReadsPerWatcher = 4;  // other nodes' watchers read here, too
 
-void tell(const Watch& watch, const FeedEvent& event, v1::WatchResponse::Event* out) {
-  if (storage::is_collection(PolicyKind{event.key.front()})) {
-    out->set_key(storage::collection_of(event.key));
-    to_proto(*storage::leaf_of(event.key), out->mutable_leaf());
-  } else {
-    out->set_key(std::string(storage::user_key_of(event.key)));
-  }
-  for_each_dot(event.dots, [&](Dot dot) { *out->add_dots() = to_proto(dot); });
-  for (const Version& version : event.shown) {
-    auto* shown = out->add_shown();
-    shown->set_value(*version.value);
-    *shown->mutable_dot() = to_proto(version.dot);
-    shown->set_expires_ms(version.expires.ms);
-  }
-  out->set_token(watch.token_at(event.next));
-}
-
-v1::WatchResponse to_response(const Watch& watch, const FeedPage& page) {
-  v1::WatchResponse response;
-  for (const FeedEvent& event : page.events) tell(watch, event, response.add_events());
-  response.set_token(watch.token_at(page.next));
-  return response;
-}
-
-absl::Status stopping() {
-  return absl::UnavailableError("the node is stopping; continue from the last token at this node");
+absl::Status stopping(bool is_cluster_wide) {
+  return absl::UnavailableError(
+      absl::StrCat("the node is stopping; continue from the last token at ",
+                   is_cluster_wide ? "another node" : "this node"));
 }
 
 }  // namespace
 
 struct WatchHub::Impl {
+  struct OfCluster {
+    std::shared_ptr<ClusterWatch> watch;
+    const Watching* watching;
+    Instant plan_at{};
+    Instant pause_until{};
+  };
   struct Watcher {
-    Watch watch;
+    std::variant<Watch, OfCluster> kind;
     std::shared_ptr<const std::atomic<bool>> gone;
-    Deliver waiting;  // for the next message; empty while one is under way
-    Instant told;     // when the last was given out
+    DeliverWatch waiting;         // for the next message; empty while one is under way
+    std::optional<Instant> told;  // when the last was given out
+
+    bool is_due(std::int64_t heartbeat_ms) const {
+      return !told.has_value() || monotonic_now() >= after_ms(*told, heartbeat_ms);
+    }
+    void answer(absl::StatusOr<v1::WatchResponse> response) {
+      told = monotonic_now();
+      std::exchange(waiting, {})(std::move(response));
+    }
   };
 
   Impl(const storage::Engine& engine, Partition hidden, const Options& o)
-      : options(o), feed(engine, hidden, o.limits), timer(io) {}
+      : options(o),
+        feed(engine, hidden, o.limits),
+        sources(feed, kReadsPerWatcher * o.max_watchers) {}
 
+  absl::Status check_room(bool is_cluster_wide) const;
   void open(std::uint64_t id, storage::KeyRange range, const std::optional<std::string>& token,
-            std::shared_ptr<const std::atomic<bool>> gone, const Deliver& done);
+            std::shared_ptr<const std::atomic<bool>> gone, const DeliverWatch& done);
+  void read_changes(ChangesRequest request, ChangesDone done);
+  void wake();
+  void wake_soon();
   void serve();
-  void serve(Watcher& watcher, bool& more);
-  void close(std::uint64_t id);
-  void look_later();
-  void wait_for_memory();
+  void serve(Watcher& watcher, Watch& watch);
+  void serve(std::uint64_t id, Watcher& watcher, OfCluster& cluster);
+  absl::Status ask_sources(std::uint64_t id, OfCluster& cluster);
+  void handle_reply(std::uint64_t id, std::uint64_t ask, ChangesReply reply);
+  bool rests();
+  void tick();
 
   const Options options;
   std::atomic<bool> is_watched{false};
   std::atomic<bool> is_woken{false};
-  std::atomic<std::size_t> tail_bytes{0};
+  std::atomic<std::size_t> bytes{0};
 
   // On the hub's thread only.
   Feed feed;
+  WatchSources sources;
   log::Lasting troubles;
   std::map<std::uint64_t, Watcher> watchers;
+  Instant checkpoint_at{};
   bool is_stopping = false;
-  bool waits_for_memory = false;
+  bool wakes_soon = false;
 
   boost::asio::io_context io;
-  boost::asio::steady_timer timer;
-  boost::asio::steady_timer memory_timer{io};
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{io.get_executor()};
+  boost::asio::steady_timer tick_timer{io};
+  boost::asio::steady_timer soon_timer{io};
   std::thread thread;
 };
 
+absl::Status WatchHub::Impl::check_room(bool is_cluster_wide) const {
+  if (is_stopping) return stopping(is_cluster_wide);
+  if (watchers.size() < options.max_watchers) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("this node has ", watchers.size(),
+                   " watchers, which is the limit (limits.max_watchers); watch at another node, or "
+                   "try again later"));
+}
+
 void WatchHub::Impl::open(std::uint64_t id, storage::KeyRange range,
                           const std::optional<std::string>& token,
-                          std::shared_ptr<const std::atomic<bool>> gone, const Deliver& done) {
-  if (is_stopping) return done(stopping());
-  if (watchers.size() >= options.max_watchers)
-    return done(absl::ResourceExhaustedError(absl::StrCat(
-        "this node has ", watchers.size(),
-        " watchers, which is the limit (limits.max_watchers); watch at another node, or "
-        "try again later")));
+                          std::shared_ptr<const std::atomic<bool>> gone, const DeliverWatch& done) {
+  if (const absl::Status room = check_room(false); !room.ok()) return done(room);
   is_watched = true;  // before the feed is looked at: what is committed from now on wakes
   auto watch = feed.open(std::move(range), token);
-  if (!watch.ok()) {
-    is_watched = !watchers.empty();
-    return done(watch.status());
-  }
-  if (watchers.empty()) look_later();
+  if (!watch.ok()) return done(watch.status());
   v1::WatchResponse first;
   first.set_token(watch->token_at(watch->next()));
   watchers.emplace(id, Watcher{*std::move(watch), std::move(gone), {}, monotonic_now()});
   done(std::move(first));
 }
 
+void WatchHub::Impl::read_changes(ChangesRequest request, ChangesDone done) {
+  if (is_stopping) return done({});
+  is_watched = true;
+  sources.add(std::move(request), std::move(done));
+  wake();
+}
+
+// From any thread.
+void WatchHub::Impl::wake() {
+  if (is_woken.exchange(true)) return;
+  boost::asio::post(io, [this] {
+    is_woken = false;
+    serve();
+  });
+}
+
+void WatchHub::Impl::wake_soon() {
+  if (std::exchange(wakes_soon, true)) return;
+  soon_timer.expires_after(std::chrono::milliseconds(kBatchMs));
+  soon_timer.async_wait([this](const boost::system::error_code&) {
+    wakes_soon = false;
+    serve();
+  });
+}
+
 void WatchHub::Impl::serve() {
-  if (watchers.empty()) return;
+  if (rests()) return;
   const absl::Status advanced = feed.advance();
   if (!advanced.ok())
     troubles.met("log",
                  absl::StrCat("the log of changes cannot be followed: ", advanced.ToString()));
   else
     troubles.ended("log", "the log of changes can be followed again");
-  tail_bytes = feed.tail_bytes();
-  bool more = false;
-  for (auto& [id, watcher] : watchers) serve(watcher, more);
-  if (more) boost::asio::post(io, [this] { serve(); });
+  if (sources.serve(options.should_wait)) wake();
+  std::size_t held = feed.tail_bytes();
+  for (auto& [id, watcher] : watchers) {
+    auto* const cluster = std::get_if<OfCluster>(&watcher.kind);
+    if (cluster != nullptr) held += cluster->watch->bytes();
+    if (!watcher.waiting) continue;
+    if (*watcher.gone)
+      watcher.answer(absl::CancelledError("the client is gone"));
+    else if (is_stopping)
+      watcher.answer(stopping(cluster != nullptr));
+    else if (cluster != nullptr)
+      serve(id, watcher, *cluster);
+    else
+      serve(watcher, std::get<Watch>(watcher.kind));
+  }
+  bytes = held;
 }
 
-void WatchHub::Impl::serve(Watcher& watcher, bool& more) {
-  if (!watcher.waiting) return;
-  const auto answer = [&](absl::StatusOr<v1::WatchResponse> response) {
-    watcher.told = monotonic_now();
-    std::exchange(watcher.waiting, {})(std::move(response));
-  };
-  if (*watcher.gone) return answer(absl::CancelledError("the client is gone"));
-  if (is_stopping) return answer(stopping());
-  const bool is_due = elapsed_us(watcher.told, monotonic_now()) >= options.heartbeat_ms * 1000;
-  if (!is_due && options.should_wait()) return wait_for_memory();
-  const auto page = feed.read(watcher.watch, now().wall);
-  if (!page.ok()) return answer(page.status());
-  if (!page->events.empty() || is_due) return answer(to_response(watcher.watch, *page));
-  more |= page->more;
+void WatchHub::Impl::serve(Watcher& watcher, Watch& watch) {
+  const bool is_due = watcher.is_due(options.heartbeat_ms);
+  if (!is_due && options.should_wait()) return wake_soon();
+  const auto page = feed.read(watch, now().wall);
+  if (!page.ok()) return watcher.answer(page.status());
+  if (!page->events.empty() || is_due) return watcher.answer(to_response(watch, *page));
+  if (page->more) wake();
 }
 
-void WatchHub::Impl::close(std::uint64_t id) {
-  watchers.erase(id);
-  if (!watchers.empty()) return;
+void WatchHub::Impl::serve(std::uint64_t id, Watcher& watcher, OfCluster& cluster) {
+  ClusterWatch& watch = *cluster.watch;
+  const bool is_due = watcher.is_due(std::min(options.heartbeat_ms, kClusterHeartbeatMs));
+  if (const Instant at = monotonic_now(); !watch.has_states() && at >= cluster.plan_at) {
+    if (!is_due && (at < cluster.pause_until || options.should_wait())) return wake_soon();
+    if (absl::Status asked = ask_sources(id, cluster); !asked.ok()) return watcher.answer(asked);
+  }
+  if (!watch.has_states() && !(is_due && watch.has_begun())) return;
+  const bool is_behind = watch.bytes() >= options.limits.bytes / 2;
+  const auto page = watch.take();
+  if (!page.ok()) return watcher.answer(page.status());
+  if (!is_behind && !page->states.empty() && page->states.size() < options.limits.events)
+    cluster.pause_until = after_ms(monotonic_now(), kBatchMs);
+  watcher.answer(to_response(*page));
+}
+
+absl::Status WatchHub::Impl::ask_sources(std::uint64_t id, OfCluster& cluster) {
+  const Watching& watching = *cluster.watching;
+  const Ring ring(watching.ring);  // one version
+  std::set<NodeIndex> up = watching.peers.up();
+  up.insert(watching.self);
+  auto asks = cluster.watch->plan({ring, watching.self, up, monotonic_now()});
+  if (!asks.ok()) return asks.status();
+  cluster.plan_at = after_ms(monotonic_now(), kHubTickMs);
+  for (ClusterWatch::Ask& ask : *asks) {
+    const auto done = [this, id, ask_id = ask.id](ChangesReply reply) {
+      boost::asio::dispatch(io, [this, id, ask_id, reply = std::move(reply)]() mutable {
+        handle_reply(id, ask_id, std::move(reply));
+      });
+    };
+    if (ask.node == watching.self)
+      read_changes(std::move(ask.request), done);
+    else
+      watching.peers.read_changes(ask.node, ask.request, done);
+  }
+  return absl::OkStatus();
+}
+
+void WatchHub::Impl::handle_reply(std::uint64_t id, std::uint64_t ask, ChangesReply reply) {
+  const auto watcher = watchers.find(id);
+  if (watcher == watchers.end()) return;
+  auto& cluster = std::get<OfCluster>(watcher->second.kind);
+  const std::size_t before = cluster.watch->bytes();
+  cluster.watch->handle_reply(ask, std::move(reply), monotonic_now());
+  bytes += cluster.watch->bytes() - before;
+  cluster.plan_at = {};
+  wake();
+}
+
+// While nobody reads the log, commits wake nobody.
+bool WatchHub::Impl::rests() {
+  if (!watchers.empty() || sources.is_in_use()) return false;
   is_watched = false;
   feed.forget_tail();
-  tail_bytes = 0;
-  timer.cancel();
+  bytes = 0;
+  return true;
 }
 
-void WatchHub::Impl::look_later() {
-  timer.expires_after(std::chrono::milliseconds(
-      std::clamp<std::int64_t>(options.heartbeat_ms, 1, kMaxLookEveryMs)));
-  timer.async_wait([this](const boost::system::error_code& error) {
-    if (error || watchers.empty()) return;
-    serve();
-    look_later();
-  });
-}
-
-void WatchHub::Impl::wait_for_memory() {
-  if (std::exchange(waits_for_memory, true)) return;
-  memory_timer.expires_after(kWaitForMemory);
-  memory_timer.async_wait([this](const boost::system::error_code&) {
-    waits_for_memory = false;
-    serve();
-  });
+void WatchHub::Impl::tick() {
+  if (!is_stopping && monotonic_now() >= checkpoint_at) {
+    checkpoint_at = after_ms(monotonic_now(), kCheckpointEveryMs);
+    sources.take_checkpoint();
+    feed.close_parked();
+  }
+  serve();
+  tick_timer.expires_after(
+      std::chrono::milliseconds(std::clamp<std::int64_t>(options.heartbeat_ms, 1, kHubTickMs)));
+  tick_timer.async_wait([this](const boost::system::error_code&) { tick(); });
 }
 
 WatchHub::WatchHub(const storage::Engine& engine, Partition hidden, const Options& options)
-    : impl_(std::make_unique<Impl>(engine, hidden, options)) {
-  impl_->thread = std::thread([impl = impl_.get()] { impl->io.run(); });
-}
+    : impl_(std::make_unique<Impl>(engine, hidden, options)) {}
 
 WatchHub::~WatchHub() {
   impl_->io.stop();
-  impl_->thread.join();
+  if (impl_->thread.joinable()) impl_->thread.join();
 }
 
-std::size_t WatchHub::bytes() const { return impl_->tail_bytes; }
+void WatchHub::start() {
+  impl_->tick();
+  impl_->thread = std::thread([impl = impl_.get()] { impl->io.run(); });
+}
+
+std::size_t WatchHub::bytes() const { return impl_->bytes; }
 
 void WatchHub::committed() {
-  if (!impl_->is_watched || impl_->is_woken.exchange(true)) return;
-  boost::asio::post(impl_->io, [impl = impl_.get()] {
-    impl->is_woken = false;
-    impl->serve();
-  });
+  if (impl_->is_watched) impl_->wake();
 }
 
 void WatchHub::open(std::uint64_t id, storage::KeyRange range, std::optional<std::string> token,
-                    std::shared_ptr<const std::atomic<bool>> gone, Deliver done) {
+                    std::shared_ptr<const std::atomic<bool>> gone, DeliverWatch done) {
   boost::asio::post(impl_->io,
                     [impl = impl_.get(), id, range = std::move(range), token = std::move(token),
                      gone = std::move(gone), done = std::move(done)]() mutable {
@@ -198,24 +274,44 @@ void WatchHub::open(std::uint64_t id, storage::KeyRange range, std::optional<std
                     });
 }
 
-void WatchHub::next(std::uint64_t id, Deliver done) {
+void WatchHub::open(std::uint64_t id, ClusterWatch watch, const Watching& watching,
+                    std::shared_ptr<const std::atomic<bool>> gone, DeliverWatch done) {
+  const Impl::OfCluster cluster{std::make_shared<ClusterWatch>(std::move(watch)), &watching};
+  boost::asio::post(
+      impl_->io, [impl = impl_.get(), id, cluster, gone = std::move(gone), done = std::move(done)] {
+        if (const absl::Status room = impl->check_room(true); !room.ok()) return done(room);
+        impl->watchers.emplace(id, Impl::Watcher{cluster, gone, done, std::nullopt});
+        impl->wake();
+      });
+}
+
+void WatchHub::next(std::uint64_t id, DeliverWatch done) {
   boost::asio::post(impl_->io, [impl = impl_.get(), id, done = std::move(done)]() mutable {
     impl->watchers.at(id).waiting = std::move(done);
-    impl->serve();
+    impl->wake();
   });
 }
 
-void WatchHub::look_for_gone() {
-  boost::asio::post(impl_->io, [impl = impl_.get()] { impl->serve(); });
+void WatchHub::read_changes(ChangesRequest request, ChangesDone done) {
+  boost::asio::post(impl_->io, [impl = impl_.get(), request = std::move(request),
+                                done = std::move(done)]() mutable {
+    impl->read_changes(std::move(request), std::move(done));
+  });
 }
 
+void WatchHub::look_for_gone() { impl_->wake(); }
+
 void WatchHub::close(std::uint64_t id) {
-  boost::asio::post(impl_->io, [impl = impl_.get(), id] { impl->close(id); });
+  boost::asio::post(impl_->io, [impl = impl_.get(), id] {
+    impl->watchers.erase(id);
+    impl->rests();
+  });
 }
 
 void WatchHub::stop() {
   boost::asio::post(impl_->io, [impl = impl_.get()] {
     impl->is_stopping = true;
+    impl->sources.fail_all();
     impl->serve();
   });
 }

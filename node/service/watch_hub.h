@@ -2,7 +2,8 @@
 //
 // A watcher asks for its next page when its last one has been taken by the transport, and is answered once there is something
 // to tell. Nothing is queued for it meanwhile, so a slow one costs no memory and holds up nobody: it only falls behind in the
-// log. A commit wakes the thread, unless it is awake or nobody watches; then a commit costs one look at a flag.
+// log. A commit wakes the thread, unless it is awake or nobody watches; then a commit costs one look at a flag. A cluster-wide
+// watcher holds at most one page from each source.
 //
 // Thread-safe, but for the destructor. Callbacks come on the hub's thread and must not block.
 #pragma once
@@ -12,15 +13,20 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "kv/v1/kv.pb.h"
 #include "node/base/limits.h"
 #include "node/feed/feed.h"
 #include "node/ring/ring.h"
-#include "node/service/buckets.h"
+#include "node/service/operations.h"
+#include "node/service/watch_messages.h"
+#include "node/service/watch_sources.h"
 
 namespace kv {
+
+struct Watching;
 
 class WatchHub {
  public:
@@ -38,22 +44,27 @@ class WatchHub {
   WatchHub(const WatchHub&) = delete;
   WatchHub& operator=(const WatchHub&) = delete;
 
+  void start();      // once the replicas are recovered, before they commit
   void committed();  // something has been, on any shard
 
-  std::size_t bytes() const;  // of the latest changes, which all watchers share
-
-  using Deliver = std::function<void(absl::StatusOr<v1::WatchResponse>)>;
+  std::size_t bytes() const;  // of the latest changes, and of pages that wait for their watchers
 
   std::uint64_t new_id() { return next_id_.fetch_add(1) + 1; }
 
   // Begins a watch; `done` gets its first message, or as Feed::open() refuses, or RESOURCE_EXHAUSTED: there are too many. Once
   // `gone` is set, whatever the watcher waits for is answered with CANCELLED.
   void open(std::uint64_t id, storage::KeyRange range, std::optional<std::string> token,
-            std::shared_ptr<const std::atomic<bool>> gone, Deliver done);
+            std::shared_ptr<const std::atomic<bool>> gone, DeliverWatch done);
+  // The same for a cluster-wide watch, which may also end as ClusterWatch::plan() says.
+  void open(std::uint64_t id, ClusterWatch watch, const Watching& watching,
+            std::shared_ptr<const std::atomic<bool>> gone, DeliverWatch done);
+
+  // For a cluster-wide watch at another node. Calls back within about a second.
+  void read_changes(ChangesRequest request, ChangesDone done);
 
   // The next message, when there is one. Each is asked for once the last has come. UNAVAILABLE: the node stops; OUT_OF_RANGE:
   // as Feed::read() says.
-  void next(std::uint64_t id, Deliver done);
+  void next(std::uint64_t id, DeliverWatch done);
 
   void look_for_gone();  // a flag has been set
   void close(std::uint64_t id);
@@ -69,10 +80,15 @@ class WatchHub {
 
 // What a call that watches needs. All of it outlives the call.
 struct Watching {
-  const Buckets& buckets;
+  struct Peers {
+    std::function<std::set<NodeIndex>()> up;
+    std::function<void(NodeIndex, const ChangesRequest&, ChangesDone)> read_changes;
+  };
+  const Operations& operations;
   const Ring& ring;
   NodeIndex self;
   WatchHub& hub;
+  Peers peers;
 };
 
 }  // namespace kv

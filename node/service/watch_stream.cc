@@ -10,6 +10,27 @@
 #include "node/coordinator/validate.h"
 
 namespace kv {
+namespace {
+
+// A message cannot be cut, so its user's debt is checked only before its first merge.
+class MessageBill final : public TimeBill {
+ public:
+  explicit MessageBill(Bill bill) : bill_(std::move(bill)) {}
+
+  void charge(std::int64_t cpu_us) override { bill_->charge(cpu_us); }
+  void add_to_page(std::int64_t cpu_us) override { bill_->add_to_page(cpu_us); }
+  void charge_page() override { bill_->charge_page(); }
+  v1::Failure check() override {
+    return is_checked_.exchange(true) ? v1::Failure() : bill_->check();
+  }
+  std::int64_t paid_in_ms() const override { return bill_->paid_in_ms(); }
+
+ private:
+  const Bill bill_;
+  std::atomic<bool> is_checked_ = false;
+};
+
+}  // namespace
 
 WatchStream::WatchStream(const Admission& admission, const Watching& watching,
                          v1::WatchRequest request, Deliver deliver)
@@ -35,32 +56,51 @@ void WatchStream::cancel() {
 }
 
 void WatchStream::find_bucket() {
-  watching_.buckets.find(request_.bucket(), after_ms(monotonic_now(), kDefaultDeadlineMs),
-                         [this](const storage::Bucket& bucket, const v1::Failure& failure) {
-                           failure.code() == 0 ? open(bucket) : deliver(failure);
-                         });
+  watching_.operations.buckets().find(
+      request_.bucket(), after_ms(monotonic_now(), kDefaultDeadlineMs),
+      [this](const storage::Bucket& bucket, const v1::Failure& failure) {
+        bucket_ = bucket;
+        failure.code() == 0 ? open() : deliver(failure);
+      });
 }
 
-void WatchStream::open(const storage::Bucket& bucket) {
-  auto range = range_in(bucket);
+void WatchStream::open() {
+  const bool is_of_key = request_.what_case() != v1::WatchRequest::kPrefix;
+  const auto range = is_of_key ? checked_watch(bucket_, request_.key())
+                               : checked_watch_of_prefix(bucket_, request_.prefix());
   if (!range.ok()) return deliver(not_applied(range.status()));
+  const auto begun = [this](absl::StatusOr<v1::WatchResponse> message) {
+    if (message.ok()) add_partitions(*message);
+    admit(std::move(message));
+  };
+  if (request_.cluster()) {
+    std::vector<Partition> partitions = partitions_of_bucket();
+    if (bucket_.is_single_partition) partitions = {partition_of(storage::keys_of(bucket_, "any"))};
+    if (is_of_key) partitions = {partition_of(*range)};
+    auto watch = ClusterWatch::open(*range, partitions, request_.token());
+    if (!watch.ok()) return begun(watch.status());
+    return watching_.hub.open(id_, *std::move(watch), watching_, gone_, begun);
+  }
+  if (is_of_key)
+    if (absl::Status holds = check_holds(partition_of(*range)); !holds.ok()) return begun(holds);
   std::optional<std::string> token;
   if (!request_.token().empty()) token = request_.token();
-  watching_.hub.open(id_, *std::move(range), std::move(token), gone_,
-                     [this, n = bucket.n](auto message) {
-                       if (message.ok()) add_partitions(n, *message);
-                       admit(std::move(message));
-                     });
+  watching_.hub.open(id_, *range, std::move(token), gone_, begun);
 }
 
-absl::StatusOr<storage::KeyRange> WatchStream::range_in(const storage::Bucket& bucket) const {
-  if (request_.what_case() == v1::WatchRequest::kPrefix)
-    return checked_watch_of_prefix(bucket, request_.prefix());
-  auto range = checked_watch(bucket, request_.key());
-  if (!range.ok()) return range;
-  const Partition partition =
-      watching_.ring.partition_of(storage::placement_of(range->from), bucket.n);
-  if (watching_.ring.is_replica(partition, watching_.self)) return range;
+std::vector<Partition> WatchStream::partitions_of_bucket() const {
+  std::vector<Partition> all(watching_.ring.partitions());
+  std::uint16_t next = watching_.ring.first_partition(bucket_.n).value;
+  for (Partition& partition : all) partition.value = next++;
+  return all;
+}
+
+Partition WatchStream::partition_of(const storage::KeyRange& key) const {
+  return watching_.ring.partition_of(storage::placement_of(key.from), bucket_.n);
+}
+
+absl::Status WatchStream::check_holds(Partition partition) const {
+  if (watching_.ring.is_replica(partition, watching_.self)) return absl::OkStatus();
   std::vector<std::string> holders;
   for (const NodeIndex node : watching_.ring.replicas(partition))
     holders.push_back(watching_.ring.node_id(node));
@@ -70,11 +110,11 @@ absl::StatusOr<storage::KeyRange> WatchStream::range_in(const storage::Bucket& b
                    absl::StrJoin(holders, " or ")));
 }
 
-void WatchStream::add_partitions(std::uint32_t bucket_n, v1::WatchResponse& first) const {
-  const std::uint32_t from = watching_.ring.first_partition(bucket_n).value;
+void WatchStream::add_partitions(v1::WatchResponse& first) const {
   std::uint32_t held = 0;
-  for (std::uint32_t p = from; p < from + watching_.ring.partitions(); ++p)
-    if (watching_.ring.is_replica(Partition{static_cast<std::uint16_t>(p)}, watching_.self)) ++held;
+  for (const Partition partition : partitions_of_bucket())
+    if (request_.cluster() || watching_.ring.is_replica(partition, watching_.self)) ++held;
+  first.set_cluster(request_.cluster());
   first.set_partitions(held);
   first.set_partitions_total(watching_.ring.partitions());
 }
@@ -82,7 +122,34 @@ void WatchStream::add_partitions(std::uint32_t bucket_n, v1::WatchResponse& firs
 void WatchStream::admit(absl::StatusOr<v1::WatchResponse> message) {
   if (!message.ok()) return deliver(not_applied(message.status()));
   message_ = *std::move(message);
-  admission_.resume([this](const v1::Failure& failure) { deliver(failure); });
+  admission_.resume([this](const v1::Failure& failure) {
+    if (failure.code() != 0 || !request_.cluster() || bucket_.policy != PolicyKind::kCustom)
+      return deliver(failure);
+    const Bill bill = admission_.new_bill();
+    merge_from(0, bill == nullptr ? bill : std::make_shared<MessageBill>(bill));
+  });
+}
+
+// Merges the siblings of this event and of all later ones as a get does, and delivers the message.
+void WatchStream::merge_from(int event, const Bill& bill) {
+  while (event < message_.events_size() && message_.events(event).shown_size() < 2) ++event;
+  if (event == message_.events_size()) return deliver({});
+  v1::GetResponse siblings;
+  for (const auto& version : message_.events(event).shown()) {
+    siblings.add_values(version.value());
+    siblings.add_expires_ms(version.expires_ms());
+  }
+  const auto done = [this, event, bill](const v1::GetResponse& merged, const v1::Failure& failure) {
+    if (failure.code() != 0) return deliver(failure);
+    if (merged.values_size() == 1) {
+      auto& shown = *message_.mutable_events(event)->mutable_shown();
+      shown.DeleteSubrange(1, shown.size() - 1);
+      shown[0].set_value(merged.values(0));
+      shown[0].set_expires_ms(merged.expires_ms().empty() ? 0 : merged.expires_ms(0));
+    }
+    merge_from(event + 1, bill);
+  };
+  watching_.operations.merged(bucket_, done, bill)(std::move(siblings), {});
 }
 
 // The transport may destroy the stream before `deliver_` has returned.

@@ -32,9 +32,12 @@ class WatchStream {
 
  private:
   void find_bucket();
-  void open(const storage::Bucket& bucket);
-  absl::StatusOr<storage::KeyRange> range_in(const storage::Bucket& bucket) const;
-  void add_partitions(std::uint32_t bucket_n, v1::WatchResponse& first) const;
+  void open();
+  std::vector<Partition> partitions_of_bucket() const;
+  Partition partition_of(const storage::KeyRange& key) const;
+  absl::Status check_holds(Partition partition) const;
+  void add_partitions(v1::WatchResponse& first) const;
+  void merge_from(int event, const Bill& bill);
   void admit(absl::StatusOr<v1::WatchResponse> message);
   void deliver(const v1::Failure& failure);
 
@@ -44,7 +47,8 @@ class WatchStream {
   StreamAdmission admission_;
   const std::uint64_t id_;
   const std::shared_ptr<std::atomic<bool>> gone_ = std::make_shared<std::atomic<bool>>(false);
-  v1::WatchResponse message_;  // while it is admitted
+  storage::Bucket bucket_;
+  v1::WatchResponse message_;  // while it is admitted and merged
 };
 
 }  // namespace kv

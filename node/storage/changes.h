@@ -38,6 +38,7 @@ struct CommittedChange {
   std::uint64_t at = 0;                // its position
   std::uint64_t next = 0;              // of the commit after it
   std::vector<ChangedObject> objects;  // those that were announced, each once; may be none
+  std::vector<std::string> due;        // erased entries of the expiry index (keys.h: due_key)
 };
 
 // Reads the log from one position on, and goes on as more is committed. One thread at a time.

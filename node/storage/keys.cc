@@ -163,6 +163,10 @@ std::string expiry_key(Partition partition, WallMs at, std::string_view storage_
   return out.append(storage_key);
 }
 
+bool is_due_key(std::string_view meta_key) {
+  return meta_key.starts_with('d') && meta_key.size() > 1 + kPartitionBytes + kNumberBytes;
+}
+
 Due due_of_key(std::string_view due_key) {
   constexpr std::size_t kTimeAt = 1 + kPartitionBytes;
   KV_CHECK(due_key.size() > kTimeAt + kNumberBytes, "made by due_key");

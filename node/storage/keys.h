@@ -40,6 +40,7 @@ struct Bucket {
   std::string merge{};               // of policy custom: the source of its merge function
   std::uint32_t n = 0;               // replicas of each of its keys; 0: as the cluster's
   bool is_single_partition = false;  // of policy redis: all of its keys are in one partition
+  bool rejects_counters = false;     // of policy map with a TTL: they would not expire
   bool operator==(const Bucket&) const = default;
 };
 
@@ -86,6 +87,7 @@ struct Due {
   WallMs at;
   std::string_view storage_key;
 };
+bool is_due_key(std::string_view meta_key);
 Due due_of_key(std::string_view due_key);  // precondition: made by due_key or expiry_key
 
 // Writes with a request id. Those of one name lie beside each other, by dot; there is more than one where a request was made

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/sealed.h"
+#include "node/storage/keys.h"
 
 namespace kv::storage {
 namespace {
@@ -103,10 +104,13 @@ std::shared_ptr<const CommittedChange> change_of(const WriteBatch& batch, std::u
   change->next = position + 1;
   for (const WriteBatch::Range& range : batch.ranges())
     if (range.family == Family::kObjects) change->objects.push_back({"", {}, std::nullopt});
-  for (const auto& [key, made] : batch.changes())
+  for (const auto& [key, made] : batch.changes()) {
+    if (key.first == Family::kMeta && !made.value.has_value() && is_due_key(key.second))
+      change->due.emplace_back(key.second);
     if (made.announced.has_value())
       change->objects.push_back(
           {std::string(key.second), *made.announced, std::optional<std::string>(made.value)});
+  }
   return change;
 }
 

@@ -17,12 +17,11 @@ class WatchPrinter {
   // False when standard output takes no more.
   bool print(const client::WatchUpdate& update) {
     if (!std::exchange(begun_, true) && update.partitions < update.partitions_total)
-      console_.err << "kv: this node holds " << update.partitions << " of "
-                   << update.partitions_total
-                   << " partitions, and tells of changes of their keys only\n";
+      console_.err
+          << "kv: this node holds " << update.partitions << " of " << update.partitions_total
+          << " partitions, and tells of changes of their keys only; --cluster covers all\n";
     if (options_.output == OutputFormat::kJson) {
-      if (update.event.has_value() || update.token != token_)
-        console_.out << to_line(watch_json(update, options_.base64));
+      print_json(update);
     } else if (update.event.has_value()) {
       print_lines(*update.event);
     }
@@ -34,6 +33,13 @@ class WatchPrinter {
   const std::string& token() const { return token_; }
 
  private:
+  // The tokens of a cluster-wide watch are long, and most of its events bring no new one.
+  void print_json(const client::WatchUpdate& update) {
+    Json json = watch_json(update, options_.base64);
+    if (update.token == token_) json.erase("token");
+    if (!json.empty()) console_.out << to_line(json);
+  }
+
   void print_lines(const client::WatchEvent& event) {
     std::string name = shown(event.key, options_.base64);
     if (event.leaf.has_value())
@@ -55,6 +61,7 @@ class Watch : public ClientCommand {
     key_given_ = flags.bytes("KEY", "", key_, "1 byte to 4 KiB");
     prefix_given_ =
         flags.bytes("--prefix", "PREFIX", watch_.prefix, "All keys that begin with this");
+    flags.on("--cluster", watch_.cluster, "Watch the whole cluster, and fail over to other nodes");
     flags.token("--from", watch_.token,
                 "Continue after this token of an earlier watch [from now on]");
     flags.base64("The key or prefix is given, and keys and values printed, as base64");
@@ -113,12 +120,18 @@ survive a loss of power or of the disk. In that case start a new watch, then
 read the current state: in this order you miss nothing. If the node is down for
 more than a minute, the watch ends with exit code 3.
 
+--cluster covers all keys, and goes on at another endpoint if its node fails. It
+prints the latest state of each key that changes or expires, at least once, and
+may skip states in between. Its tokens are valid at every node. With -o json,
+dots[] is empty, and only an object that brings a new token has one.
+
 Examples
   kv watch user:1
+  kv watch --cluster --prefix user:
   kv watch --prefix user: -o json | while read -r line; do ...; done
   kv watch --prefix user: -o json --from "$token"
 )help";
-  return {"watch", "Print changes as they become visible at a node", kHelp, make_command<Watch>};
+  return {"watch", "Print changes at a node, or in the whole cluster", kHelp, make_command<Watch>};
 }
 
 }  // namespace kv::cli

@@ -23,7 +23,7 @@
 //   a node says anything else       returned at once
 //   none can be reached             Failure with `reached` false
 // With regions, those of the client's region come first. While it is elsewhere, it checks their health every 2 s, and returns.
-// A watch is of one node; see watch(). All this is so for create(); a client made by connect() does more by itself: kv/connect.h.
+// For watches see watch(). All this is so for create(); a client made by connect() does more by itself: kv/connect.h.
 //
 // Errors come as Failure (kv/types.h), never as an exception. Functions that you give to the library may throw:
 //   visit                           the visit ends, and your exception reaches you
@@ -160,7 +160,7 @@ class Client {
   // watch goes on at the same node by itself, with nothing missing and nothing twice. Blocks for as long as it lasts; another thread
   // can end it by `options.stop`. Returns how many events were visited. Failures: kOutOfRange, the
   // token is too old, or `visit` was too slow: read the current state, then watch from now on; otherwise the token of the last
-  // update is where to go on.
+  // update is where to go on. With `options.cluster` it covers all keys, and moves to another node when its own fails.
   Result<std::uint64_t> watch(const WatchOptions& options,
                               const std::function<bool(WatchUpdate&&)>& visit);
 

@@ -17,6 +17,7 @@ namespace kv::client {
 inline constexpr std::size_t kMaxKeyBytes = 4096;  // and at least 1
 inline constexpr std::size_t kMaxValueBytes = 4 * 1024 * 1024;
 inline constexpr std::size_t kMaxTokenBytes = 64 * 1024;
+inline constexpr std::size_t kMaxClusterWatchTokenBytes = 1024 * 1024;
 inline constexpr std::size_t kMaxRequestIdBytes = 64;
 inline constexpr std::size_t kMaxBatchOperations = 1000;
 inline constexpr std::size_t kMaxBatchBytes = 4 * 1024 * 1024;  // keys, values and tokens together

@@ -155,6 +155,8 @@ struct Bucket {
   // Of a Redis database, as Client::set_bucket_limit() has set them; create_bucket() ignores both.
   std::uint64_t max_bytes = 0;  // 0: no limit
   std::string eviction{};       // empty: noeviction
+  // Of policy map with a TTL: it takes counter fields, which never expire. Otherwise it rejects them.
+  bool lasting_counters = false;
 
   friend bool operator==(const Bucket&, const Bucket&) = default;
 };
@@ -315,10 +317,13 @@ struct WatchOptions {
   std::string prefix{};              // keys that begin with it; empty: the whole bucket
   std::string token{};               // to go on after what it has seen; empty: from now on
   std::chrono::milliseconds timeout = kDefaultTimeout;  // until it has begun
-  // Once begun: how long its node may be away. A token is of one node, so no other can go on.
+  // Once begun: how long its node may be away; with `cluster`, how long no node may serve it.
   std::chrono::milliseconds patience{60'000};
   // Ends it from another thread, at once, even if its node is silent: std::stop_source::request_stop().
   std::stop_token stop{};
+  // Covers all keys, and resumes at any node: the latest state of each key that changes or expires,
+  // at least once. Otherwise: every change at one node, exactly once. See docs/watches.md.
+  bool cluster = false;
 };
 
 // A key, or a leaf of a set or map, in one commit of the node that is watched.
@@ -326,7 +331,7 @@ struct WatchEvent {
   struct Version {
     std::string value{};
     Dot dot{};
-    // Since 1970-01-01 UTC; 0: never. From then on it is not shown; expiry is no event.
+    // Since 1970-01-01 UTC; 0: never. Expiry is an event only in a cluster-wide watch.
     std::int64_t expires_ms = 0;
   };
   std::string key{};

@@ -47,6 +47,21 @@ bool moved_keys(const History& history, std::int64_t from_us, std::int64_t to_us
       });
 }
 
+// A replica cannot take over a cluster-wide watch from before its start, or if its clock was ahead.
+bool were_all_replicas_out(const History& history, std::int64_t at_us) {
+  constexpr std::int64_t kOldestTokenUs = 20'000'000;
+  std::set<std::string> out;
+  std::set<std::string> clocks_off;
+  for (const history::Condition& condition : history.conditions) {
+    if (condition.at_us > at_us) break;
+    if (condition.at_us < at_us - kOldestTokenUs) out.clear();
+    out.insert(condition.out.begin(), condition.out.end());
+    clocks_off.insert(condition.clocks_off.begin(), condition.clocks_off.end());
+  }
+  out.merge(clocks_off);
+  return out.size() >= history.setup.replicas;
+}
+
 // A node that has lost its disk, or takes over keys, gets the newest states of the others, which do not name what they replaced; nor can
 // it name that to a third that lacks it. So it is until all are equal.
 bool may_come_unnamed(const History& history, const Operation& write) {
@@ -90,7 +105,9 @@ class Bucket {
   std::map<std::string_view, const Operation*> in_the_end(const std::string& node) const {
     std::map<std::string_view, const Operation*> answers;
     for (const Operation* read : last_reads_)
-      if (read->node == node && read->replicas == std::vector{node}) answers[read->key] = read;
+      if (node == history::kClusterWatcher ||
+          (read->node == node && read->replicas == std::vector{node}))
+        answers[read->key] = read;
     return answers;
   }
   bool is_ordered() const { return is_ordered_; }
@@ -164,8 +181,13 @@ class Judge {
       else if (stretch_.begin->knows_state)
         judge_last(state_of(*read), "it was told of no change since it read the state", *read);
     }
+    // A cluster-wide watch names no writes, only their keys.
+    const auto was_told = [&](const Operation& write) {
+      if (!history_.setup.watches_cluster) return dots_.contains(write.dot);
+      return last.contains(write.key) && last.at(write.key)->at_us >= write.start_us;
+    };
     for (const Operation* write : bucket_.writes())
-      if (shown.contains(write->key) && must_have_come(*write) && !dots_.contains(write->dot))
+      if (shown.contains(write->key) && must_have_come(*write) && !was_told(*write))
         verdict_.add(Demand::kWatchComplete,
                      absl::StrCat("the watcher of ", stretch_.begin->bucket, " at ",
                                   stretch_.begin->node, " was not told of this write"),
@@ -280,9 +302,12 @@ void check_watcher(const History& history, const Bucket& bucket, const std::stri
     const Told& begin = *stretch.begin;
     const bool may_have_lost =
         is_doubtful || moved_keys(history, 0, begin.at_us) ||
-        std::any_of(history.disk_losses.begin(), history.disk_losses.end(), [&](const auto& loss) {
-          return loss.node == node && loss.at_us < begin.at_us;
-        });
+        std::any_of(history.disk_losses.begin(), history.disk_losses.end(),
+                    [&](const auto& loss) {
+                      return (loss.node == node || history.setup.watches_cluster) &&
+                             loss.at_us < begin.at_us;
+                    }) ||
+        (history.setup.watches_cluster && were_all_replicas_out(history, begin.at_us));
     if (!begin.why.empty() && !may_have_lost)
       verdict.add(Demand::kWatchHonest,
                   history::describe(begin) + ", although its node has lost nothing");
@@ -298,7 +323,8 @@ void check_watcher(const History& history, const Bucket& bucket, const std::stri
 void check_watch(const History& history, const std::vector<KeyOperations>& keys, Verdict& verdict) {
   for (const std::string& name : history.setup.watched) {
     const Bucket bucket(keys, name);
-    for (const std::string& node : history.setup.nodes)
+    const std::vector<std::string> one{history::kClusterWatcher};
+    for (const std::string& node : history.setup.watches_cluster ? one : history.setup.nodes)
       check_watcher(history, bucket, node, name, verdict);
   }
 }

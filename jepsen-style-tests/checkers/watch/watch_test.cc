@@ -59,6 +59,25 @@ TEST(Watch, EachWriteIsToldOnceWithWhatTheKeyShowsSince) {
   EXPECT_TRUE(is_good(story.judge()));
 }
 
+TEST(Watch, OfTheClusterMaySkipAndRepeatButEndsWithTheLatestState) {
+  Watched story;
+  story.history().setup.watches_cluster = true;
+  story.begin(history::kClusterWatcher, -1);
+  story.put("a", 0, 10);
+  story.put("b", 20, 30);
+  story.put("c", 40, 50);
+  story.end({"c"});
+  EXPECT_TRUE(is_only(story.judge(), Demand::kWatchComplete));
+  story.tell(history::kClusterWatcher, {}, {"c"}, 51);
+  EXPECT_TRUE(is_good(story.judge()));
+  story.tell(history::kClusterWatcher, {}, {"b"}, 52);
+  EXPECT_TRUE(is_only(story.judge(), Demand::kWatchComplete));
+  story.tell(history::kClusterWatcher, {}, {"c"}, 53);
+  EXPECT_TRUE(is_good(story.judge()));
+  story.begin(history::kClusterWatcher, 60, "too old").state["k"] = {"c"};
+  EXPECT_TRUE(is_only(story.judge(), Demand::kWatchHonest));
+}
+
 TEST(Watch, AWriteThatIsNotToldIsMissing) {
   Watched story;
   Operation& a = story.put("a", 0, 10);

@@ -139,7 +139,9 @@ void Clients::collect() {
 namespace {
 
 // Of all nodes those that are followed from here: the first, and each so many after it.
-Endpoints followed(const Endpoints& endpoints, std::size_t first, std::size_t step) {
+Endpoints followed(const workload::Workload& workload, const Endpoints& endpoints,
+                   std::size_t first, std::size_t step) {
+  if (workload.watches_cluster) return first == 0 ? endpoints : Endpoints();
   Endpoints some;
   std::size_t i = 0;
   for (const auto& [node, address] : endpoints)
@@ -177,9 +179,9 @@ int work_as_clients() {
                .folder = folder,
                .is_secure = is_secure},
               orders.at("most_times"), seed, recorder);
-  Followers followers(workload, followed(endpoints, orders.at("first"), orders.at("step")),
-                      is_secure ? worker_of(folder, orders.at("first")) : client::Credentials(),
-                      seed, recorder);
+  Followers followers(
+      workload, followed(workload, endpoints, orders.at("first"), orders.at("step")),
+      is_secure ? worker_of(folder, orders.at("first")) : client::Credentials(), seed, recorder);
   while (std::getline(std::cin, line)) {
     if (line == kResume) crowd.resume();
     if (line.starts_with(kSurge))

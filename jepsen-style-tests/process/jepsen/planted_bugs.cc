@@ -38,6 +38,7 @@ const std::vector<PlantedBug>& planted_bugs() {
       {"WatchRepeats", "watch", {}},
       {"WatchOfAnyFeed", "watch", {"power-loss"}, 20},
       {"WatchNeverResumes", "watch", {"kill"}},
+      {"WatchForgetsExpiry", "cluster-watch", {}},
       {"CausalDeleteStays", "siblings", {"isolate"}, 25},
       {"StrictMajority", "strict", {"swizzle"}, 25},
       {"StrictNewest", "strict-redis", {"flapping"}},

@@ -77,6 +77,7 @@ history::Setup setup_of(const RunOptions& options, const workload::Workload& wor
     setup.policies[workload::bucket_of(mix)] = mix.policy;
     if (mix.watched) setup.watched.push_back(workload::bucket_of(mix));
   }
+  setup.watches_cluster = workload.watches_cluster;
   return setup;
 }
 
@@ -224,11 +225,11 @@ void Run::go() {
       rest();
       done_ms += duration_ms;
     }
+    await_expiry();
     end_watches(clients);
   }
   injector_.on_surge({});
   injector_.set_reformer(nullptr);
-  await_expiry();
   read_all();
   injector_.look_after();
   if (crowd_.is_secure && history().rests.back().converged) security_->expect_closed();
@@ -375,7 +376,7 @@ void Run::rest() {
 void Run::end_watches(Clients& clients) {
   if (history().setup.watched.empty()) return;
   for (const std::string& bucket : history().setup.watched)
-    for (const std::string& key : Followers::mark()) {
+    for (const std::string& key : Followers::mark(workload_.watches_cluster)) {
       const bool is_put = e2e::eventually([&] {
         injector_.look_after();
         return client_->put(key, "", {.bucket = bucket, .level = client::Level::kAll}).ok();

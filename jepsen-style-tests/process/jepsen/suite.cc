@@ -72,6 +72,7 @@ const std::vector<Pair> kCi{
     {"strict-redis", {"bridge", "power-loss"}, 16},
     {"locks", {"isolate", "client-cut"}, 16},
     {"watch", {"halves", "kill"}, 10},
+    {.workload = "cluster-watch", .nemeses = {"halves", "kill"}, .seconds = 14, .nodes = 5},
     {.workload = "local",
      .nemeses = {"region-cut", "kill"},
      .seconds = 16,

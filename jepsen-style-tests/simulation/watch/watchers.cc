@@ -24,7 +24,9 @@ Watchers::Watchers(Violations& violations, Cluster& cluster, std::uint64_t seed,
   limits_.bytes = 1 + rng_.below(10'000);
   limits_.commits = 1 + rng_.below(100);
   limits_.tail_bytes = rng_.below(20'000);
-  if (kept_ > 0) watchers_.resize(cluster_.size());
+  if (kept_ == 0) return;
+  watchers_.resize(cluster_.size());
+  of_cluster_.emplace(cluster_, seed, limits_);
 }
 
 void Watchers::violate(Check check, std::size_t node, const std::string& text) {
@@ -56,11 +58,18 @@ void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
 }
 
 void Watchers::start_anew(std::size_t node) {
-  if (!watchers_.empty()) watchers_[node] = {};
+  if (watchers_.empty()) return;
+  watchers_[node] = {};
+  of_cluster_->begin_anew();
+}
+
+void Watchers::follow_cluster() {
+  if (of_cluster_.has_value()) of_cluster_->wander();
 }
 
 void Watchers::look_now_and_then() {
   if (watchers_.empty()) return;
+  follow_cluster();
   const std::size_t node = rng_.below(watchers_.size());
   const bool leave_midway = rng_.below(4) == 0;
   if (cluster_.is_up(node) && rng_.below(3) == 0) look(node, leave_midway);
@@ -161,6 +170,16 @@ void Watchers::note_too_old(std::size_t node, const std::string& why) {
 }
 
 void Watchers::check_at_end() {
+  if (watchers_.empty()) return;
+  std::size_t member = 0;
+  while (!cluster_.is_member(member)) ++member;
+  of_cluster_->move_to(member, {rng_.below(cluster_.size())});
+  of_cluster_->catch_up();
+  of_cluster_->move_to(member);
+  of_cluster_->catch_up();
+  if (const std::string wrong = of_cluster_->difference(); !wrong.empty())
+    violations_.add(Check::kWatchLatest, cluster_.now().us / 1000,
+                    "the cluster-wide watcher " + wrong);
   for (std::size_t node = 0; node < watchers_.size(); ++node) {
     Watcher& watcher = watchers_[node];
     look(node, false);

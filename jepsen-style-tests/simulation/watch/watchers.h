@@ -3,7 +3,8 @@
 //
 // It reads a page now and then, or many, or leaves in the midst of one; it comes back with a token that it was given, also
 // after its node did. When it is told that the token is too old it does as the advice says: it begins anew, then reads the
-// state. Its model of the node, made of that state and of events, must at the end be what the node holds.
+// state. Its model of the node, made of that state and of events, must at the end be what the node holds. One more watches the whole
+// cluster (cluster_watcher.h).
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "jepsen-style-tests/simulation/violations.h"
+#include "jepsen-style-tests/simulation/watch/cluster_watcher.h"
 #include "node/core/testing/cluster.h"
 #include "node/feed/feed.h"
 
@@ -35,6 +37,7 @@ class Watchers {
   void start_anew(std::size_t node);
   void expires(const std::string& storage_key) { expiring_.insert(storage_key); }
 
+  void follow_cluster();
   void look_now_and_then();  // at a node of its choice
   void check_at_end();       // everything is well and at rest
 
@@ -67,6 +70,7 @@ class Watchers {
   const std::size_t kept_;
   FeedLimits limits_;
   std::vector<Watcher> watchers_;
+  std::optional<ClusterWatcher> of_cluster_;
   std::set<std::string> expiring_;
 };
 

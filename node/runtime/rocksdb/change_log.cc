@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "node/runtime/rocksdb/rocksdb_status.h"
+#include "node/storage/keys.h"
 
 namespace kv::storage {
 namespace {
@@ -67,7 +68,7 @@ absl::StatusOr<Found> open_log(rocksdb::DB& db, std::uint64_t position, const st
 // announcements.
 class Picker final : public rocksdb::WriteBatch::Handler {
  public:
-  Picker(std::uint32_t objects, CommittedChange& out) : objects_(objects), out_(out) {}
+  Picker(FamilyIds families, CommittedChange& out) : families_(families), out_(out) {}
 
   void LogData(const rocksdb::Slice& blob) override {
     auto announced = decode_announced({blob.data(), blob.size()});
@@ -82,24 +83,26 @@ class Picker final : public rocksdb::WriteBatch::Handler {
   }
   rocksdb::Status PutCF(std::uint32_t family, const rocksdb::Slice& key,
                         const rocksdb::Slice& value) override {
-    if (family != objects_ || places_.empty()) return rocksdb::Status::OK();
+    if (family != families_.objects || places_.empty()) return rocksdb::Status::OK();
     const auto place = places_.find(std::string_view(key.data(), key.size()));
     if (place != places_.end()) out_.objects[place->second].record = value.ToString();
     return rocksdb::Status::OK();
   }
-  rocksdb::Status DeleteCF(std::uint32_t, const rocksdb::Slice&) override {
+  rocksdb::Status DeleteCF(std::uint32_t family, const rocksdb::Slice& key) override {
+    if (family == families_.meta && is_due_key({key.data(), key.size()}))
+      out_.due.push_back(key.ToString());
     return rocksdb::Status::OK();
   }
   rocksdb::Status DeleteRangeCF(std::uint32_t family, const rocksdb::Slice&,
                                 const rocksdb::Slice&) override {
-    if (family == objects_) out_.objects.push_back({"", {}, std::nullopt});
+    if (family == families_.objects) out_.objects.push_back({"", {}, std::nullopt});
     return rocksdb::Status::OK();
   }
 
   const absl::Status& damaged() const { return damaged_; }
 
  private:
-  const std::uint32_t objects_;
+  const FamilyIds families_;
   CommittedChange& out_;
   std::map<std::string, std::size_t, std::less<>> places_;  // in its objects
   absl::Status damaged_;
@@ -107,8 +110,8 @@ class Picker final : public rocksdb::WriteBatch::Handler {
 
 class LogReader final : public ChangeReader {
  public:
-  LogReader(rocksdb::DB& db, std::uint32_t objects, std::uint64_t from, std::string data_dir)
-      : db_(db), objects_(objects), next_(from), data_dir_(std::move(data_dir)) {}
+  LogReader(rocksdb::DB& db, FamilyIds families, std::uint64_t from, std::string data_dir)
+      : db_(db), families_(families), next_(from), data_dir_(std::move(data_dir)) {}
 
   absl::StatusOr<bool> next(CommittedChange& out) override {
     if (db_.GetLatestSequenceNumber() + 1 == next_) return false;
@@ -131,7 +134,8 @@ class LogReader final : public ChangeReader {
     out.at = next_;
     out.next = next_ + batch.writeBatchPtr->Count();
     out.objects.clear();
-    Picker picker(objects_, out);
+    out.due.clear();
+    Picker picker(families_, out);
     const rocksdb::Status status = batch.writeBatchPtr->Iterate(&picker);
     if (!status.ok()) return from_rocksdb(status, data_dir_);
     if (!picker.damaged().ok()) return picker.damaged();
@@ -140,7 +144,7 @@ class LogReader final : public ChangeReader {
   }
 
   rocksdb::DB& db_;
-  const std::uint32_t objects_;
+  const FamilyIds families_;
   std::uint64_t next_;
   const std::string data_dir_;
   LogIterator it_;
@@ -148,8 +152,7 @@ class LogReader final : public ChangeReader {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ChangeReader>> read_change_log(rocksdb::DB& db,
-                                                              std::uint32_t objects,
+absl::StatusOr<std::unique_ptr<ChangeReader>> read_change_log(rocksdb::DB& db, FamilyIds families,
                                                               std::uint64_t from,
                                                               const std::string& data_dir) {
   const std::uint64_t end = db.GetLatestSequenceNumber() + 1;
@@ -161,7 +164,7 @@ absl::StatusOr<std::unique_ptr<ChangeReader>> read_change_log(rocksdb::DB& db,
     if (!found.ok()) return found.status();
     if (*found == Found::kNothing) return not_kept(from);
   }
-  return std::make_unique<LogReader>(db, objects, from, data_dir);
+  return std::make_unique<LogReader>(db, families, from, data_dir);
 }
 
 void expect_stale_changes(const std::string& data_dir) {

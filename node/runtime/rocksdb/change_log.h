@@ -18,9 +18,14 @@
 
 namespace kv::storage {
 
-// `objects`: number of the column family that holds them. The database outlives the reader.
-absl::StatusOr<std::unique_ptr<ChangeReader>> read_change_log(rocksdb::DB& db,
-                                                              std::uint32_t objects,
+// Numbers of column families.
+struct FamilyIds {
+  std::uint32_t objects = 0;
+  std::uint32_t meta = 0;
+};
+
+// The database outlives the reader.
+absl::StatusOr<std::unique_ptr<ChangeReader>> read_change_log(rocksdb::DB& db, FamilyIds families,
                                                               std::uint64_t from,
                                                               const std::string& data_dir);
 

@@ -61,7 +61,7 @@ TEST(ChangeLog, WhatIsKeptIsFoundWhileOlderFilesAreRemoved) {
   ASSERT_TRUE(db->Put(rocksdb::WriteOptions(), "e", "v").ok());
 
   files->arm();
-  const auto reader = read_change_log(*db, 0, positions[3], dir.path());
+  const auto reader = read_change_log(*db, {}, positions[3], dir.path());
   ASSERT_TRUE(files->has_trimmed());
   ASSERT_TRUE(reader.ok()) << reader.status();
   CommittedChange change;
@@ -72,7 +72,7 @@ TEST(ChangeLog, WhatIsKeptIsFoundWhileOlderFilesAreRemoved) {
     EXPECT_TRUE(*found);
     EXPECT_EQ(change.at, at);
   }
-  EXPECT_TRUE(absl::IsOutOfRange(read_change_log(*db, 0, positions[0], dir.path()).status()))
+  EXPECT_TRUE(absl::IsOutOfRange(read_change_log(*db, {}, positions[0], dir.path()).status()))
       << "what has been removed is still said to be";
 }
 

@@ -462,8 +462,9 @@ absl::Status RocksdbEngine::sync() {
 std::uint64_t RocksdbEngine::position() const { return impl_->db->GetLatestSequenceNumber() + 1; }
 
 absl::StatusOr<std::unique_ptr<ChangeReader>> RocksdbEngine::changes(std::uint64_t from) const {
-  return read_change_log(*impl_->db, impl_->handle(Family::kObjects)->GetID(), from,
-                         impl_->data_dir);
+  return read_change_log(
+      *impl_->db, {impl_->handle(Family::kObjects)->GetID(), impl_->handle(Family::kMeta)->GetID()},
+      from, impl_->data_dir);
 }
 
 std::uint64_t RocksdbEngine::disk_bytes() const {

@@ -32,10 +32,10 @@ class ShardsInMemory {
         shards_(make_shards(options)),
         operations_(shards_, ring_, [](Buckets::Novelty) { return std::string(); },
                     {.default_level = default_level}) {
-    for (const auto& shard : shards_.all()) {
+    for (const auto& shard : shards_.all())
       KV_CHECK(shard->recover(true).ok(), "a disk without faults");
-      shard->start();
-    }
+    watch_hub_.start();
+    for (const auto& shard : shards_.all()) shard->start();
   }
   ~ShardsInMemory() { stop(); }
   void stop() {
@@ -106,7 +106,8 @@ class ShardsInMemory {
   WatchHub watch_hub_;
   const Shards shards_;
   const Operations operations_;
-  const Watching watching_{operations_.buckets(), ring_, NodeIndex{0}, watch_hub_};
+  const Watching watching_{
+      operations_, ring_, NodeIndex{0}, watch_hub_, {[] { return std::set<NodeIndex>(); }, {}}};
 };
 
 }  // namespace kv

@@ -5,6 +5,8 @@
 // last token. When that is too old it does as the answer says: it watches from now on, then reads the state. It ends by itself
 // when it is told of the mark that is put in the end, for a node tells of its commits in their order. Thread-safe. The destructor
 // ends them, within the few seconds between two signs of life.
+//
+// A cluster-wide follower comes back at another node each time, and waits for all keys of the mark.
 #pragma once
 
 #include <chrono>
@@ -33,12 +35,13 @@ class Followers {
   // Returns when all have been told of the mark, or after this time: what they lack then is for the checker to find.
   void await_mark(std::chrono::milliseconds limit);
 
-  // Keys of the mark: so many that a node without a replica of any is not to be expected.
-  static std::vector<std::string> mark();
+  // Keys of the mark: so many that a node, or for a cluster-wide watch a partition, without any is not to be expected.
+  static std::vector<std::string> mark(bool is_cluster_wide);
 
  private:
   struct Follower;
 
+  void start(Follower follower);
   void follow(Follower& follower);
   bool take(Follower& follower, client::WatchUpdate&& update);
   void begin(Follower& follower);

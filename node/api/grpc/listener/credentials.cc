@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/api/peer/limits.h"
 #include "node/base/check.h"
 #include "node/runtime/tls/origin.h"
 #include "node/runtime/tls/policy.h"
@@ -98,6 +99,15 @@ std::shared_ptr<grpc::ChannelCredentials> credentials_to_call_node(const tls::Fi
   options.set_certificate_verifier(NodeVerifier::Create<NodeVerifier>());
   options.set_check_call_host(false);
   return grpc::experimental::TlsCredentials(options);
+}
+
+std::shared_ptr<grpc::Channel> channel_to_node(const std::string& address,
+                                               const tls::Files* files) {
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  arguments.SetMaxReceiveMessageSize(kMaxFrameBytes);
+  return grpc::CreateCustomChannel(address, credentials_to_call_node(files), arguments);
 }
 
 }  // namespace kv

@@ -1,5 +1,4 @@
 #include "node/api/grpc/peer/overview.h"
-#include "node/api/grpc/listener/credentials.h"
 
 #include <grpcpp/grpcpp.h>
 
@@ -12,7 +11,6 @@ namespace {
 constexpr std::chrono::milliseconds kLimit{1000};
 
 struct Question {
-  std::shared_ptr<grpc::Channel> channel;
   std::unique_ptr<v1::Overview::Stub> stub;
   grpc::ClientContext context;
   v1::LookRequest request;
@@ -34,15 +32,10 @@ grpc::ServerUnaryReactor* OverviewService::Look(grpc::CallbackServerContext* con
   return reactor;
 }
 
-void ask_overview(const std::string& address, const tls::Files* files,
+void ask_overview(const std::shared_ptr<grpc::Channel>& channel,
                   std::function<void(ClusterView::Answer)> done) {
-  grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // it ends with the answer
   const auto question = std::make_shared<Question>();
-  question->channel =
-      grpc::CreateCustomChannel(address, credentials_to_call_node(files), arguments);
-  question->stub = v1::Overview::NewStub(question->channel);
+  question->stub = v1::Overview::NewStub(channel);
   question->context.set_deadline(std::chrono::system_clock::now() + kLimit);
   question->stub->async()->Look(
       &question->context, &question->request, &question->response,

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "kv/v1/overview.grpc.pb.h"
-#include "node/runtime/tls/certificates.h"
 #include "node/service/overview/cluster_view.h"
 
 namespace kv {
@@ -26,8 +25,8 @@ class OverviewService final : public v1::Overview::CallbackService {
   const Collect collect_;
 };
 
-// Asks the node that listens for others at `address`; with TLS, unless `files` is null. Calls back once, on one of gRPC's threads, within a second.
-void ask_overview(const std::string& address, const tls::Files* files,
+// Calls back once, on one of gRPC's threads, within a second.
+void ask_overview(const std::shared_ptr<grpc::Channel>& channel,
                   std::function<void(ClusterView::Answer)> done);
 
 }  // namespace kv

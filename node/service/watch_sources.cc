@@ -1,0 +1,48 @@
+#include "node/service/watch_sources.h"
+
+#include <utility>
+
+#include "node/runtime/shard/clock.h"
+
+namespace kv {
+namespace {
+
+constexpr std::int64_t kHoldReadMs = 700;  // then it is answered with newer cursors alone
+constexpr std::int64_t kInUseAfterReadMs = 5'000;
+
+}  // namespace
+
+void WatchSources::add(ChangesRequest request, ChangesDone done) {
+  if (reads_.size() >= max_reads_) return done({});
+  const Now at = now();
+  in_use_until_ = after_ms(at.mono, kInUseAfterReadMs);
+  reads_.push_back({ChangeRead(feed_, checkpoints_, std::move(request), at.wall), std::move(done),
+                    after_ms(at.mono, kHoldReadMs)});
+}
+
+bool WatchSources::serve(const std::function<bool()>& is_memory_short) {
+  bool more = false;
+  reads_.remove_if([&](Read& one) {
+    const Now at = now();
+    const bool is_overdue = at.mono >= one.until;
+    if (!is_overdue && is_memory_short()) return false;
+    const ChangeRead::Progress progress = one.read.look(at.wall);
+    more |= progress == ChangeRead::Progress::kMore;
+    if (progress != ChangeRead::Progress::kReady && !is_overdue) return false;
+    one.done(one.read.finish(at.wall));
+    return true;
+  });
+  return more;
+}
+
+void WatchSources::take_checkpoint() {
+  checkpoints_.take([] { return now().wall; }, is_in_use());
+}
+
+void WatchSources::fail_all() {
+  for (const Read& one : std::exchange(reads_, {})) one.done({});
+}
+
+bool WatchSources::is_in_use() const { return !reads_.empty() || monotonic_now() < in_use_until_; }
+
+}  // namespace kv
