@@ -308,6 +308,7 @@ const std::map<std::string, std::vector<std::string>>& unmeasured() {
       {"costs what its arguments hold", {"RESTORE", kRestore}},
       {"is DEL, LPUSH, RPUSH or ZADD", {kEvict, kPutBackLeft, kPutBackRight, kPutBackScored}},
       {"reads a bounded number of leaves", {kCountBytes}},
+      {"is a GET of a strict key", {"FENCE"}},
       {"reads only memory", {kShareCursor}},
       {"is about clocks", {kConfirmed, kCountOnDisk, kReadClock}},
       {"is a step of a command that has a case",

@@ -56,6 +56,7 @@ class Draft {
   WallMs expires() const { return expires_; }
   const MajorityTime& now() const { return setting_.now; }
   Hlc fence() const { return lineage_.fence; }  // of a delete, too
+  Hlc next_fence() const { return Hlc{fences_after_.bits + changes_ + 1}; }
   void change(std::optional<std::string> value, WallMs expires);
   std::size_t changes() const { return changes_; }
 

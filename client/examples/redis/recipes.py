@@ -72,6 +72,11 @@ class Lock:
             self._holder = holder
         return self._holder == holder
 
+    def fence(self) -> Optional[int]:
+        """The fencing token, or None if the lock is lost. Needs a strict database."""
+        token = self._holder and self._client.execute_command("FENCE", self._key, self._holder)
+        return int(token) if token else None
+
     def release(self) -> bool:
         """False: it had expired, or belongs to somebody else."""
         holder, self._holder = self._holder, None

@@ -8,6 +8,7 @@ from recipes import Lock
 
 clients = [redis.Redis.from_url(f"redis://{address}/5") for address in sys.argv[1:] * 2]
 ROUNDS = 2
+fences = {}  # by the order of their holders
 
 
 def all_at_once(work):
@@ -56,7 +57,8 @@ def under_lock_of_recipes(client):
     while not lock.acquire():
         pass
     number = read_then_write(client, "recipes")
-    assert lock.release()
+    fences[number] = lock.fence()
+    assert lock.release() and lock.fence() is None
     return number
 
 
@@ -71,6 +73,7 @@ def under_simplest_lock(client):
 
 for way in by_incr, by_script, by_watch, under_lock_of_redis_py, under_lock_of_recipes, under_simplest_lock:
     counts_each_once(way)
+assert all(fences[number] < fences[number + 1] for number in range(1, len(fences))), fences
 assert all_at_once(lambda client: client.set("seat", "mine", nx=True)).count(True) == 1
 
 late, next_holder = clients[0].lock("short", timeout=0.1), clients[1].lock("short", timeout=60)

@@ -17,7 +17,7 @@ using testing::StartsWith;
 
 // Every command about keys. "<" is a key that it reads, ">" one that it may change; the letter is the key's type (kKeysOfEachType).
 constexpr char kAboutKeys[] = R"(
-APPEND >s x; DECR >s; DECRBY >s 1; GET <s; GETDEL >s; GETEX >s EX 9999; GETRANGE <s 0 1; GETSET >s 2; INCR >s; INCRBY >s 1
+APPEND >s x; DECR >s; DECRBY >s 1; FENCE <s 1; GET <s; GETDEL >s; GETEX >s EX 9999; GETRANGE <s 0 1; GETSET >s 2; INCR >s; INCRBY >s 1
 INCRBYFLOAT >s 1; LCS <s <s; MGET <s <s; MSET >s 2 >n 2; MSETNX >n 1 >m 1; PSETEX >s 999999 2; SET >s 2; SETEX >s 9999 2; SETNX >n 1
 SETRANGE >s 0 2; STRLEN <s; SUBSTR <s 0 1; BITCOUNT <s; BITFIELD >s SET u8 0 1; BITFIELD_RO <s GET u8 0; BITOP OR >n <s <s; BITPOS <s 1
 GETBIT <s 0; SETBIT >s 0 1; PFADD >p b; PFCOUNT <p; PFCOUNT <p <p; PFMERGE >n <p <p
@@ -146,7 +146,9 @@ class RedisRights : public RedisServerTest {
     EXPECT_EQ(contents(), before);
     for (const std::string& entry : entries_in(kAboutKeys)) {
       const std::string answer = as_ada(with_keys(entry));
-      EXPECT_TRUE(answer[0] != '-' || answer.starts_with("-ERR DUMP payload")) << entry << answer;
+      EXPECT_TRUE(answer[0] != '-' || answer.starts_with("-ERR DUMP payload") ||
+                  answer.starts_with("-ERR FENCE needs a strict"))
+          << entry << answer;
       if (entry.find('>') != std::string::npos) fill("mine");
     }
   }

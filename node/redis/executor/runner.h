@@ -92,6 +92,7 @@ class CommandRunner {
 
   // What has been written since the last call.
   std::vector<Delta> take_deltas() { return std::exchange(deltas_, {}); }
+  bool has_deltas() const { return !deltas_.empty(); }
   // Likewise what scripts have published, and keyspace events.
   std::vector<Publication> take_published() { return std::exchange(published_, {}); }
 

@@ -22,6 +22,18 @@ redis::Args copy_of(const strict::Draft& draft, const std::string& name) {
           *draft.value()};
 }
 
+std::optional<std::string> string_in(redis::Key& key) {
+  return key.type() == redis::Type::kString ? key.value(redis::string_place()) : std::nullopt;
+}
+
+// FENCE key value. As text, because Lua and JavaScript would round the number. `has_written`: the
+// same script or transaction has, whose writes become the draft's next change.
+RedisReply fence_if_held(redis::Key key, const std::string& value, const strict::Draft& draft,
+                         bool has_written) {
+  if (string_in(key) != value) return {};
+  return RedisReply::of(std::to_string((has_written ? draft.next_fence() : draft.fence()).bits));
+}
+
 }  // namespace
 
 RedisReply one_key_only() {
@@ -92,6 +104,9 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
     CommandRunner::Progress progress;
     return runner.run(step, partition, database, args, progress, true).value_or(one_key_only());
   };
+  const auto key_there = [&] {
+    return redis::Key(replicas.at(partition), step.tx.view, now.wall, database, name, nullptr);
+  };
   if (draft.value().has_value()) run_there(copy_of(draft, name));
   runner.take_deltas();
   runner.take_published();
@@ -102,7 +117,8 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
     uses_others |= redis::is_about_all(args) || args.at(1) != name;
     if (uses_others) return one_key_only();
     if (args.front() == redis::kDigest) return RedisReply::of(std::to_string(draft.fence().bits));
-    return std::nullopt;
+    if (args.front() != "FENCE") return std::nullopt;
+    return fence_if_held(key_there(), args.at(2), draft, runner.has_deltas());
   });
   const Partition of_key = neighbours_.ring.partition_of(operation.write.key);
   runner.set_full(limits_.is_full(database.name, of_key));
@@ -113,13 +129,12 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
     return answered(RedisReply::error(
         "ERR the answer is too large to be sent between nodes; nothing was changed"));
   if (!runner.take_deltas().empty()) {
-    redis::Key key(replicas.at(partition), step.tx.view, now.wall, database, name, nullptr);
+    redis::Key key = key_there();
     if (key.is_other_than(redis::Type::kString))
       return answered(
           RedisReply::error("ERR a strict database holds only strings; keep other types in another "
                             "database. Nothing was changed"));
-    draft.change(key.type() == redis::Type::kNone ? std::nullopt : key.value(redis::string_place()),
-                 WallMs{key.expires_ms()});
+    draft.change(string_in(key), WallMs{key.expires_ms()});
   }
   published = runner.take_published();
   return answered(std::move(reply));

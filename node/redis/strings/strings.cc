@@ -26,6 +26,13 @@ RedisReply get(Call& call) {
   return text_or_null(call.key.value(string_place()));
 }
 
+// A strict database answers in its place (executor/strict_commands.cc).
+RedisReply fence(Call& /*call*/) {
+  return RedisReply::error(
+      "ERR FENCE needs a strict database: in this one a lock can have two holders. Keep the lock "
+      "in a database that the setting strict_databases names");
+}
+
 struct SetOptions {
   bool only_new = false;
   bool only_present = false;
@@ -216,6 +223,7 @@ RedisReply setrange(Call& call) {
 std::vector<Command> string_commands() {
   return {
       {"GET", 2, kRead | kFast, get},
+      {"FENCE", 3, kRead | kFast, fence},
       {"SET", -3, kWrite | kFast | kConditional, set},
       {"SETNX", 3, kReadModifyWrite | kFast, setnx, "set"},
       {"SETEX", 4, kWrite | kFast, setex, "set"},
