@@ -5,7 +5,7 @@ kv_library(kv_client
        src/cache/cache.cc src/cache/change_watch.cc src/cache/write_back.cc
        src/connected/course.cc src/connected/fleet.cc src/connected/health.cc src/connected/hedged_get.cc src/connected/places.cc
        src/connected/router.cc
-       src/lock/lock.cc src/lock/taking.cc
+       src/lock/lock.cc src/lock/lock_value.cc src/lock/observing.cc src/lock/queue.cc src/lock/taking.cc
        src/policies/balancer.cc src/policies/breaker.cc src/policies/lru.cc
        src/secure/credentials.cc src/secure/handshake.cc src/secure/identity.cc src/secure/tls_files.cc src/secure/users.cc
        src/survey/cluster_changes.cc src/survey/conflicts.cc src/survey/inspect.cc src/survey/status.cc

@@ -7,7 +7,7 @@ kv_library(kv_cli_commands
        import/targets.cc import/unfinished.cc incr_command.cc input.cc interrupt.cc keys.cc leaves.cc map_command.cc meant.cc output.cc put_command.cc
        scan_command.cc session_file.cc set_command.cc status_command.cc status_regions.cc terminal.cc top_command.cc ttl_command.cc wait_command.cc watch_command.cc
        backup/backup_command.cc backup/restore_command.cc
-       lock/descendants.cc lock/guard.cc lock/guarded.cc lock/lock_command.cc
+       lock/descendants.cc lock/guard.cc lock/guarded.cc lock/lock_command.cc lock/value_file.cc
        migrate/migrate_command.cc migrate/redis_port.cc migrate/snapshot_import.cc
        users/login_command.cc users/openness.cc users/password.cc users/restore.cc users/rights.cc users/user_command.cc users/whoami_command.cc
   DEPS absl::function_ref absl::status absl::statusor absl::strings CLI11::CLI11 kv_client kv_cli_records kv_cli_text

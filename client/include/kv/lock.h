@@ -28,32 +28,58 @@ namespace kv::client {
 inline constexpr std::chrono::milliseconds kMinLockTtl{1000};
 inline constexpr std::chrono::milliseconds kMaxLockTtl = std::chrono::hours(24);
 inline constexpr std::chrono::milliseconds kWaitForever = std::chrono::milliseconds::max();
+inline constexpr std::size_t kMaxLockValueBytes = 64 << 10;
 
 struct LockOptions {
   std::string bucket = "locks";
-  // For how long, if another has it. Those who wait only read, about three times a second, and get it in no particular order.
+  // For how long, if another has it. Without `fair`, waiters only read, about three times a second, and get it in no particular order.
   std::chrono::milliseconds wait{};
   std::chrono::milliseconds timeout = kDefaultTimeout;  // of each request
   std::string holder{};    // begins the key's value, for people; empty: this machine and process
   std::stop_token stop{};  // ends the wait from another thread
-  // Called once, by take(), when it begins to wait; with the key's value.
+  // Called once, by take(), when it begins to wait; with the holder's name.
   std::function<void(const std::string& holder)> on_wait{};
   // Called once, on the lock's thread: it could not be renewed in time, or somebody has changed the key. Must not release or destroy the
   // lock. A loss that release() is the first to notice is told by its result instead.
   std::function<void(const Failure& why)> on_lost{};
+  // Fair waiters get the lock in the order of their arrival. Others can still overtake them.
+  bool fair = false;
+  std::string value{};  // published from the start, as by Lock::publish()
+  // Nobody gets the lock sooner after it was taken, even if it is released or the program dies. At
+  // most kMaxLockTtl.
+  std::chrono::milliseconds min_hold{};
+};
+
+struct LockHolder {
+  std::string name{};   // LockOptions::holder, and an id that is new each time the lock is taken
+  std::string value{};  // that it has published
+
+  friend bool operator==(const LockHolder&, const LockHolder&) = default;
 };
 
 class Lock {
  public:
-  // kAlreadyExists     another has it, also after `wait`
+  // kAlreadyExists     another has it or is ahead in the queue, also after `wait`
   // kNotFound          there is no such bucket
-  // kInvalidArgument   the bucket is not strict, or `ttl` is out of its limits
+  // kInvalidArgument   the bucket is not strict, or `ttl`, `value` or `min_hold` is out of its limits
   // kCancelled         by `stop`
   // kUnavailable       there is no majority: at once, unless it has begun to wait
-  // After any failure you do not hold it. With Outcome::kUnknown perhaps nobody can, for `ttl`.
+  // After any failure you do not hold it. With Outcome::kUnknown perhaps nobody can, for `ttl` or `min_hold`.
   static Result<std::unique_ptr<Lock>> take(Client& client, const std::string& name,
                                             std::chrono::milliseconds ttl,
                                             const LockOptions& options = {});
+
+  // Who holds it now, as a majority says; none: nobody. This and watch() need only the permission
+  // to read, and of the options use only `bucket`, `timeout` and `stop`.
+  static Result<std::optional<LockHolder>> holder(Client& client, const std::string& name,
+                                                  const LockOptions& options = {});
+  // Calls `visit` with the holder, then whenever it or its value has changed, until `visit` returns
+  // false or `stop` is requested. It looks four times per second, so it can miss short states. Once
+  // begun, it waits silently while there is no majority.
+  using OnHolder = std::function<bool(const std::optional<LockHolder>&)>;
+  static std::optional<Failure> watch(Client& client, const std::string& name,
+                                      const OnHolder& visit, const LockOptions& options = {});
+
   ~Lock();  // releases it
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
@@ -67,8 +93,12 @@ class Lock {
   // Until is_held() is false, if no renewal succeeds any more.
   std::chrono::milliseconds time_left() const;
 
-  // Never takes it from another. None: it was yours until now, and is free. kAborted: it had been lost. Any other: it is free when its
-  // time is over. Later calls return the same.
+  // Replaces the value that holder() shows. kInvalidArgument: it is too large. kAborted: the lock
+  // is lost or released. After any other failure, the next renewal carries the value.
+  std::optional<Failure> publish(const std::string& value);
+
+  // Never takes it from another. None: it was yours until now, and is free once `min_hold` has passed. kAborted: it had been lost.
+  // Any other: it is free when its time is over. Later calls return the same.
   std::optional<Failure> release();
 
  private:

@@ -6,6 +6,7 @@
 #include <future>
 
 #include "client/src/lock/lease.h"
+#include "client/src/lock/lock_value.h"
 #include "client/testing/clients.h"
 
 namespace kv::client {
@@ -181,6 +182,43 @@ TEST_F(Locks, ReleaseLeavesTheLockOfAnother) {
   key_.set("another");
   EXPECT_EQ((*lock)->release().value().code, absl::StatusCode::kAborted);
   EXPECT_EQ(key_.value(), "another");
+}
+
+TEST_F(Locks, OnlyTheHolderPublishesAlsoIfAnAnswerIsLost) {
+  const auto lock = take(kMaxLockTtl, {.value = "first"});
+  ASSERT_TRUE(lock.ok());
+  key_.answer_lost_at = 2;
+  EXPECT_FALSE((*lock)->publish("second").has_value());
+  EXPECT_EQ((*lock)->publish(std::string(kMaxLockValueBytes + 1, 'x')).value().code,
+            absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(holder_in(key_.value()).value().value, "second");
+  EXPECT_EQ((*lock)->fence(), 1U);
+  key_.set("another");
+  EXPECT_EQ((*lock)->publish("third").value().code, absl::StatusCode::kAborted);
+  EXPECT_FALSE((*lock)->is_held());
+  EXPECT_TRUE(is_told_of_loss());
+  EXPECT_EQ(key_.value(), "another");
+}
+
+TEST_F(Locks, EveryWriteCoversTheMinimumHoldTime) {
+  const auto lock = take(std::chrono::minutes(10), {.min_hold = std::chrono::hours(1)});
+  ASSERT_TRUE(lock.ok());
+  EXPECT_EQ(key_.ttl_ms.exchange(0), 3'600'000U);
+  EXPECT_FALSE((*lock)->publish("renewed").has_value());
+  EXPECT_GT(key_.ttl_ms.exchange(0), 3'000'000U);
+  key_.answer_lost_at = 3;
+  EXPECT_FALSE((*lock)->release().has_value());
+  EXPECT_GT(key_.ttl_ms, 3'000'000U);
+  EXPECT_EQ((*lock)->publish("late").value().code, absl::StatusCode::kAborted);
+  EXPECT_FALSE(holder_in(key_.value()).has_value());
+}
+
+TEST(LockValue, NamesAndValuesMayLookLikeAnything) {
+  const std::string claim = "two #1\nlines #" + std::string(kLockIdDigits, 'a') + ".1";
+  for (const std::string& value : {std::string(), std::string("\n"), claim + kReleasedMark})
+    EXPECT_EQ(holder_in(lock_value(claim, value)), (LockHolder{claim, value}));
+  EXPECT_FALSE(has_claim(claim + "0", claim));
+  EXPECT_EQ(holder_in("of Redis\n released"), (LockHolder{"of Redis\n released", ""}));
 }
 
 TEST_F(Locks, WhoWaitsOnlyReadsAndCanBeStopped) {

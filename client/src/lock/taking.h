@@ -6,18 +6,22 @@
 
 #include "client/src/lock/lease.h"
 #include "client/src/lock/lock_key.h"
+#include "client/src/lock/queue.h"
 #include "kv/lock.h"
 
 namespace kv::client {
 
 struct TakenLock {
-  std::string value;  // which no other write puts there, but renewals
+  std::string claim;  // begins the key's value; only this holder's later writes repeat it
   std::string token;
   std::uint64_t fence;
   Lease lease;
 };
 
-// Failures: as of Lock::take().
-Result<TakenLock> take_lock(Client& client, LockKey& key, const LockOptions& options);
+Failure not_strict(const std::string& bucket);
+
+// Failures: as of Lock::take(). The caller leaves the queue.
+Result<TakenLock> take_lock(Client& client, LockKey& key, LockQueue& queue,
+                            const LockOptions& options);
 
 }  // namespace kv::client
