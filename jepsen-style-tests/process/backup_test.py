@@ -18,6 +18,7 @@ import tempfile
 import time
 import unittest
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import grpc
@@ -349,6 +350,17 @@ class ThreeNodes(Case):
             target.kv("login", "required", *root)
             target.kv("restore", self.dir, *root)
             self.assertEqual(contents(target, *root), contents(self.nodes, *root))
+
+
+class TwoRestores(Case):
+    def test_only_one_adds_the_counters(self):
+        self.nodes.kv("bucket", "create", "visits", "--policy", "counter")
+        fill(self.nodes, 100, "visits", lambda: 7)
+        backup = self.backup()
+        with Nodes(1, SMALL) as target, ThreadPoolExecutor(4) as threads:
+            codes = threads.map(lambda _: self.run_kv("restore", backup, nodes=target).returncode, range(4))
+            self.assertEqual(sorted(codes), [0, 8, 8, 8])
+            self.assertEqual(contents(target), contents(self.nodes))
 
 
 if __name__ == "__main__":

@@ -9,6 +9,8 @@
 #include "client/cli/commands/output.h"
 #include "client/cli/commands/scale_bucket.h"
 #include "client/cli/commands/users/restore.h"
+#include "kv/lock.h"
+#include "proto/policies.h"
 
 namespace kv::cli {
 namespace {
@@ -41,6 +43,33 @@ bool is_selectable_database(const std::string& bucket) {
   for (int number = 0; number < kDatabases; ++number)
     if (bucket == absl::StrCat("redis", number)) return true;
   return false;
+}
+
+bool can_be_doubled(const client::Bucket& bucket) {
+  const PolicyEntry policy = policy_named(bucket.policy);
+  return policy.adds || policy.keeps_each || policy.kind == PolicyKind::kMap;
+}
+
+// Null: it cannot be had, which must not prevent a restore. Once the holder has stored a key, losing
+// the lock does no harm: others find that key.
+std::unique_ptr<client::Lock> lock_out_restores(const Options& options, client::Client& client,
+                                                Console& console) {
+  constexpr std::chrono::seconds kTtl{10};
+  const auto say = [&](const std::string& what) {
+    console.err << remark_line(what, options.output);
+  };
+  const auto bucket =
+      client.create_bucket({.name = kScaleBucket, .policy = "strict"}, options.timeout);
+  client::LockOptions wanted{
+      .bucket = kScaleBucket, .wait = client::kWaitForever, .timeout = options.timeout};
+  wanted.on_wait = [&](const std::string& holder) {
+    say("waiting for the restore of " + shown(holder, false));
+  };
+  auto lock = client::Lock::take(client, "kv restore", kTtl, wanted);
+  if (lock.ok()) return std::move(lock).value();
+  say("make sure that no other restore runs, because this one has no lock: " +
+      (bucket.ok() ? lock.failure() : bucket.failure()).message);
+  return nullptr;
 }
 
 class RestoreCommand : public ClientCommand {
@@ -88,14 +117,22 @@ class RestoreCommand : public ClientCommand {
     if (!source.ok())
       return reject({.code = absl::StatusCode::kInvalidArgument,
                      .message = std::string(source.status().message())});
-    if (!resumes())
-      if (const auto failure = check_target(options, client); failure.has_value())
-        return reject(*failure);
+    std::unique_ptr<client::Lock> lock;
+    if (!resumes()) {
+      std::optional<client::Failure> failure = check_target(options, client);
+      // Two that start together both find the target empty.
+      if (!failure.has_value() && std::ranges::any_of(settings_.buckets, can_be_doubled)) {
+        lock = lock_out_restores(options, client, console);
+        failure = check_target(options, client);
+      }
+      if (failure.has_value()) return reject(*failure);
+    }
     console.err << remark_line("restoring " + path_, options.output);
     settings_.reading.format = RecordFormat::kJson;
     settings_.select = [this](JsonLine& line) { return select(line); };
     Importer importer(source->text(), settings_, options, client, console);
     const ExitCode code = importer.run();
+    lock.reset();  // before the users can make a login necessary
     if (!only_.empty() || code == kInterrupted || importer.ended_early_at().has_value())
       return code;
     return worse(code, restore_users(users_, options, client, console));
