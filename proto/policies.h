@@ -38,7 +38,7 @@ struct PolicyEntry {
   // One version stays, the greatest of a total order (node/resolution/policy.h).
   bool is_ordered = false;
   bool first_wins = false;  // a put where there is a value is refused
-  // A put may say when its value expires. Not if writes sum up others: the sum has no one time.
+  // A put may say when its value expires. Not if replicas sum up writes: the sum has no one time.
   bool values_expire = false;
   // Of several values readers are shown one; the next write supersedes the others, which were lost.
   bool shows_one = false;
@@ -115,6 +115,7 @@ inline constexpr auto kPolicies = std::to_array<PolicyEntry>({
     {.kind = PolicyKind::kCustom,
      .name = "custom",
      .help = "merged by a Lua function that you write",
+     .values_expire = true,
      .any_order = true},
     {.kind = PolicyKind::kRedis,
      .name = "redis",

@@ -96,7 +96,10 @@ Bucket to_bucket(const v1::Bucket& message) {
           .n = message.n(),
           .spread = message.spread(),
           .max_bytes = message.max_bytes(),
-          .eviction = message.eviction()};
+          .eviction = message.eviction(),
+          .lasting_counters = message.has_lasting_counters()
+                                  ? message.lasting_counters()
+                                  : message.policy() == "map" && message.ttl_ms() > 0};
 }
 
 v1::Bucket to_message(const Bucket& bucket) {
@@ -107,6 +110,7 @@ v1::Bucket to_message(const Bucket& bucket) {
   message.set_merge(bucket.merge);
   message.set_n(bucket.n);
   message.set_spread(bucket.spread);
+  if (bucket.lasting_counters) message.set_lasting_counters(true);
   return message;
 }
 

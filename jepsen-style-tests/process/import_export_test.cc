@@ -120,7 +120,7 @@ const std::map<PolicyKind, std::vector<std::string>>& fillings() {
       {PolicyKind::kMap,
        {"map put ada city London --in address --ttl 30m", "map put ada logins 7 --type counter",
         "map put ada admin true --type flag", "map put ada tags new --type set"}},
-      {PolicyKind::kCustom, {"put b {\"pears\":1}"}},
+      {PolicyKind::kCustom, {"put b {\"pears\":1}", "put ends {\"figs\":1} --ttl 30m"}},
       {PolicyKind::kStrict, {"incr order 41", "put job me --ttl 30m", "put gone v", "del gone"}},
       {PolicyKind::kRedis,
        {"SET text Ada", "SET ends Bo EX 1800", "INCR count", "SET number 10", "INCRBY number 32",

@@ -416,7 +416,9 @@ Plan make_plan(std::uint64_t seed) {
   plan.chaos_ms = rng.between(2'000, 40'000);
   plan.policies = make_policies(seed);
   Rng ttl = stream(seed, "ttl");
-  if (ttl.below(3) == 0) plan.max_ttl_ms = ttl.between(1, 20'000);
+  plan.custom_expires = seed % 1000 / 20 == 23;  // some, so that all others keep their meaning
+  if (plan.custom_expires) plan.policies.front() = "custom:";
+  if (ttl.below(3) == 0 || plan.custom_expires) plan.max_ttl_ms = ttl.between(1, 20'000);
   plan.sessions = stream(seed, "sessions").below(3) == 0;
   Rng watch = stream(seed, "watch");
   plan.watchers = watch.below(3) == 0;

@@ -103,6 +103,7 @@ struct Plan {
   std::uint32_t clients = 4;
   std::uint32_t keys = 12;
   std::int64_t max_ttl_ms = 0;  // a share of the puts expires within this time; 0: none does
+  bool custom_expires = false;  // also of those to keys of policy custom
   std::vector<std::string> policies{""};  // what the names of keys begin with, in turn; "" is lww
   bool watchers = false;                  // whether somebody watches each node
   bool sessions = false;                  // whether the clients' gets, puts and deletes carry one

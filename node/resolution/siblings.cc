@@ -12,7 +12,7 @@ namespace {
 //
 // Policy custom is the same, in buckets whose nodes merge siblings by a function of the user's (node/service/merge/merging.h):
 // a put there comes with the token of the read that it was merged with, and a reader is shown all of them merged. To replicas,
-// whose join must not depend on a definition that they may not have, they are siblings. No value expires, for it may hold others.
+// whose join must not depend on a definition that they may not have, they are siblings. So each expires at its own time.
 class Siblings final : public Policy {
  public:
   explicit Siblings(PolicyKind kind) : Policy(kind) {}

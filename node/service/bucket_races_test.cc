@@ -220,6 +220,18 @@ TEST_F(BucketRaces, NodesThatKnowNoDatabaseInOnePartitionLeaveItAlone) {
   EXPECT_NE(stored("whole").merge(), "");
 }
 
+TEST_F(BucketRaces, AMapRejectsCountersOnlyIfAllNodesWould) {
+  const Operations beside_older(shards_.shards(), shards_.ring(), [](Buckets::Novelty what) {
+    return std::string(what == Buckets::Novelty::kRejectedCounters ? "n2" : "");
+  });
+  v1::Bucket map = definition("b", "map");
+  map.set_ttl_ms(1000);
+  EXPECT_TRUE(buckets().preview(map)->rejects_counters);
+  EXPECT_EQ(create(beside_older.buckets(), map).code(), kOk);
+  EXPECT_EQ(create(buckets(), map).code(), kOk);
+  EXPECT_TRUE(stored("b").lasting_counters());
+}
+
 TEST_F(BucketRaces, ADroppedBucketIsGoneWhereItWasKnownAndItsNameIsFree) {
   const Operations other(shards_.shards(), shards_.ring());
   ASSERT_EQ(create(buckets(), definition("b", "max")).code(), kOk);

@@ -29,6 +29,10 @@ std::string key_of(std::string_view name) {
   return storage::storage_key({PolicyKind::kSiblings, "catalog"}, name);
 }
 
+bool is_expiring_map(const v1::Bucket& bucket) {
+  return find_policy(bucket.policy()) == PolicyKind::kMap && bucket.ttl_ms() > 0;
+}
+
 struct Definition {
   storage::Bucket bucket;
   bool proposed = false;  // not made yet, if ever
@@ -42,6 +46,7 @@ std::optional<Definition> decode(const Version& version) {
   Definition found{{*policy, bucket.name(), static_cast<std::int64_t>(bucket.ttl_ms()),
                     bucket.merge(), bucket.n(), bucket.whole() != 0},
                    bucket.proposed()};
+  found.bucket.rejects_counters = bucket.has_lasting_counters() && !bucket.lasting_counters();
   const bool is_strict = *policy == PolicyKind::kLww && !bucket.merge().empty();
   if (!found.bucket.is_single_partition && !is_strict) return found;
   if (is_strict) found.bucket.policy = PolicyKind::kStrict;
@@ -101,6 +106,9 @@ std::string in_words(const storage::Bucket& bucket) {
       "a bucket \"", bucket.name, "\" of policy ", std::string(policy(bucket.policy).name()),
       bucket.ttl_ms > 0 ? absl::StrCat(" and a TTL of ", bucket.ttl_ms, " ms") : "",
       bucket.n > 0 ? absl::StrCat(" and ", bucket.n, " replicas") : "",
+      bucket.policy != PolicyKind::kMap || bucket.ttl_ms == 0 ? ""
+      : bucket.rejects_counters                               ? " that rejects counters"
+                                                              : " with lasting counters",
       bucket.policy != PolicyKind::kRedis ? ""
       : bucket.is_single_partition        ? " with all keys in one partition"
                                           : " that is sharded over all partitions",
@@ -125,11 +133,12 @@ absl::Status needs_upgrade(const storage::Bucket& wanted, const std::string& old
                    std::string(policy(wanted.policy).name()), ": upgrade all nodes first"));
 }
 
-// A request for a database need not say of which kind.
+// A request for a database or a map need not say of which kind.
 bool is_wanted(const storage::Bucket& wanted, const v1::Bucket& request,
                const storage::Bucket& found) {
   storage::Bucket either = wanted;
   if (!request.spread()) either.is_single_partition = found.is_single_partition;
+  if (!request.lasting_counters()) either.rejects_counters = found.rejects_counters;
   return found == either;
 }
 
@@ -156,6 +165,8 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
   if (*policy != PolicyKind::kRedis && bucket.spread())
     return absl::InvalidArgumentError(
         "only a bucket of policy redis can be sharded or not; all others are always sharded");
+  if (bucket.lasting_counters() && !is_expiring_map(bucket))
+    return absl::InvalidArgumentError("lasting counters go with policy map and a TTL only");
   if (const absl::Status replicas = check_replicas(ring, bucket.n()); !replicas.ok())
     return absl::InvalidArgumentError(replicas.message());
   return storage::Bucket{*policy,
@@ -163,7 +174,8 @@ absl::StatusOr<storage::Bucket> checked(const Ring& ring, const v1::Bucket& buck
                          static_cast<std::int64_t>(bucket.ttl_ms()),
                          bucket.merge(),
                          bucket.n() == ring.n() ? 0 : bucket.n(),
-                         *policy == PolicyKind::kRedis && !bucket.spread()};
+                         *policy == PolicyKind::kRedis && !bucket.spread(),
+                         is_expiring_map(bucket) && !bucket.lasting_counters()};
 }
 
 bool is_ok(const ClientReadReply& reply) { return reply.code == absl::StatusCode::kOk; }
@@ -217,6 +229,7 @@ v1::Bucket to_proto(const storage::Bucket& bucket) {
   out.set_merge(bucket.merge);
   out.set_n(bucket.n);
   out.set_spread(bucket.policy == PolicyKind::kRedis && !bucket.is_single_partition);
+  if (is_expiring_map(out)) out.set_lasting_counters(!bucket.rejects_counters);
   return out;
 }
 
@@ -339,6 +352,9 @@ absl::StatusOr<storage::Bucket> Buckets::preview(const v1::Bucket& bucket) const
   if (!older.empty()) return needs_upgrade(*wanted, older);
   if (wanted->is_single_partition && !may_be_single_partition())
     wanted->is_single_partition = false;
+  // An older node would store counters all the same, and a backup of them could not be restored.
+  if (wanted->rejects_counters && !older_node_(Novelty::kRejectedCounters).empty())
+    wanted->rejects_counters = false;
   return wanted;
 }
 

@@ -49,7 +49,7 @@ struct ValueOrFailure {
 
 class Buckets {
  public:
-  enum class Novelty { kRedis, kWhole, kStrict, kLimits };
+  enum class Novelty { kRedis, kWhole, kStrict, kLimits, kRejectedCounters };
   // A connected node that runs an older version, which does not know this; empty: there is none.
   using OlderNode = std::function<std::string(Novelty)>;
 

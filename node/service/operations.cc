@@ -203,6 +203,13 @@ absl::StatusOr<KeyWrite> Operations::stored_by(const v1::UpdateRequest& request,
                         .expires_ms = request.expires_ms(),
                         .adds = true};
       if (kind != PolicyKind::kCounter) return refused("a counter can be added to");
+      if (bucket.rejects_counters)
+        return absl::InvalidArgumentError(
+            absl::StrCat("bucket \"", bucket.name,
+                         "\" has a TTL, and a counter field would never expire. Use a bucket "
+                         "without a TTL, or one "
+                         "created with --lasting-counters. Numbers in a strict bucket or a Redis "
+                         "database can expire"));
       return KeyWrite{.value = absl::StrCat(request.add())};
     case v1::UpdateRequest::kPut: {
       if (kind != PolicyKind::kRegister) return refused("a register in a map is put by an update");

@@ -1,7 +1,9 @@
 // Buckets of policy custom: to replicas they are siblings; here, where a request is coordinated, those are merged. A reader is
 // shown all of them merged. A put without a token is merged with what is there, and supersedes that and nothing else, so that
 // siblings become few and nothing is lost that is written at the same time. A put with a token supersedes what its reader has
-// seen, as ever.
+// seen, as ever. Either put gives its own TTL to all that it stores.
+#include <algorithm>
+
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/shard/thread_cpu.h"
 #include "node/service/convert.h"
@@ -11,11 +13,17 @@
 namespace kv {
 namespace {
 
-using Values = google::protobuf::RepeatedPtrField<std::string>;
-
-void merge(const Merging& merging, const storage::Bucket& bucket, Values* values) {
-  auto shown = merging.show(bucket.name, bucket.merge, {values->begin(), values->end()});
-  values->Assign(shown.begin(), shown.end());
+// Of a get or a scan. The merged value lasts as long as any of its parts; 0: for ever.
+template <typename Entry>
+void merge(const Merging& merging, const storage::Bucket& bucket, Entry& entry) {
+  auto shown =
+      merging.show(bucket.name, bucket.merge, {entry.values().begin(), entry.values().end()});
+  entry.mutable_values()->Assign(shown.begin(), shown.end());
+  auto& times = *entry.mutable_expires_ms();
+  if (shown.size() != 1 || times.empty()) return;
+  const auto [first, last] = std::minmax_element(times.begin(), times.end());
+  times[0] = *first == 0 ? 0 : *last;
+  times.Truncate(1);
 }
 
 // A page ends early after so much merging, so that it holds no thread and owes no time for long.
@@ -54,7 +62,7 @@ GetDone Operations::merged(const storage::Bucket& bucket, GetDone done, const Bi
     const auto work = [=, this, response = std::move(response)]() mutable {
       if (const v1::Failure owed = check_time(bill); owed.code() != 0) return done({}, owed);
       const std::int64_t began_us = thread_cpu_us();
-      merge(merging_, bucket, response.mutable_values());
+      merge(merging_, bucket, response);
       charge_since(bill, began_us);
       done(std::move(response), {});
     };
@@ -74,7 +82,7 @@ PageDone Operations::merged(const storage::Bucket& bucket, PageDone done, const 
       auto& entries = *page.mutable_entries();
       int count = 0;
       while (count < entries.size() && (count == 0 || thread_cpu_us() - began_us < kMostUsOfPage))
-        merge(merging_, bucket, entries[count++].mutable_values());
+        merge(merging_, bucket, entries[count++]);
       if (count < entries.size()) {
         next = storage::storage_key(bucket, entries[count].key());
         entries.DeleteSubrange(count, entries.size() - count);

@@ -27,6 +27,8 @@ Json bucket_json(const client::Bucket& bucket) {
   json["ttl_ms"] = bucket.ttl.count();
   if (bucket.n > 0) json["n"] = bucket.n;
   if (bucket.spread) json["spread"] = true;
+  if (bucket.policy == "map" && bucket.ttl.count() > 0)
+    json["lasting_counters"] = bucket.lasting_counters;
   if (bucket.max_bytes > 0) json["max_bytes"] = bucket.max_bytes;
   if (!bucket.eviction.empty()) json["eviction"] = bucket.eviction;
   if (!bucket.merge.empty()) json["merge"] = bucket.merge;
@@ -96,6 +98,8 @@ class BucketCommand : public ClientCommand {
     flags.on(
         "--sharded,--spread", bucket_.spread,
         "For create --policy redis: shard it over all partitions, for data larger than a machine");
+    flags.on("--lasting-counters", bucket_.lasting_counters,
+             "For create --policy map --ttl: accept counters, which never expire");
     flags.parsed(
         "--max-size", "SIZE",
         [this](const std::string& text) {
@@ -138,6 +142,9 @@ class BucketCommand : public ClientCommand {
       return absl::InvalidArgumentError("--n goes with bucket create only");
     if (bucket_.spread && bucket_.policy != "redis")
       return absl::InvalidArgumentError("--sharded goes with bucket create --policy redis only");
+    if (bucket_.lasting_counters && (bucket_.policy != "map" || bucket_.ttl.count() == 0))
+      return absl::InvalidArgumentError(
+          "--lasting-counters goes with bucket create --policy map --ttl only");
     if (action_ == "drop" && bucket_.name == "default")
       return absl::InvalidArgumentError(
           "the bucket default is always there and cannot be dropped. To delete its keys: kv scan "

@@ -115,6 +115,8 @@ register (the latest value), a counter (put adds VALUE to it), a flag (true or
 false) or a set (put adds the element VALUE, rm removes it). --in names the maps
 that hold the field, for maps in maps. Changes of different fields never
 conflict. If one client puts a field while another removes it, the field stays.
+Counters never expire, so a bucket with a TTL rejects them, unless it was
+created with --lasting-counters.
 
 get FIELD prints a register's value, a counter's number or "true" as it is. If
 there is more, or without FIELD, it prints a line for each: the path, then the

@@ -340,13 +340,18 @@ absl::StatusOr<JsonLine> parse_record(const Members& members) {
   return record;
 }
 
+// Where a line does not say, as in the backups of older versions.
+bool has_lasting_counters_by_default(const client::Bucket& bucket) {
+  return bucket.policy == "map" && bucket.ttl.count() > 0;
+}
+
 absl::StatusOr<JsonLine> parse_bucket(const Members& members) {
   client::Bucket bucket;
   std::int64_t ttl_ms = 0;
   constexpr std::uint64_t kLongest = std::uint64_t{1} << 48;
   absl::Status status = first_error(
-      {members.check_names(
-           {"name", "policy", "ttl_ms", "n", "merge", "spread", "max_bytes", "eviction"}),
+      {members.check_names({"name", "policy", "ttl_ms", "n", "merge", "spread", "max_bytes",
+                            "eviction", "lasting_counters"}),
        take_text(members, "name", bucket.name), take_text(members, "policy", bucket.policy),
        take_text(members, "merge", bucket.merge), take_number(members, "ttl_ms", kLongest, ttl_ms),
        take_number(members, "n", 1000, bucket.n), take_flag(members, "spread", bucket.spread),
@@ -354,6 +359,9 @@ absl::StatusOr<JsonLine> parse_bucket(const Members& members) {
        take_text(members, "eviction", bucket.eviction)});
   if (!status.ok()) return status;
   bucket.ttl = std::chrono::milliseconds(ttl_ms);
+  bucket.lasting_counters = has_lasting_counters_by_default(bucket);
+  status = take_flag(members, "lasting_counters", bucket.lasting_counters);
+  if (!status.ok()) return status;
   return bucket;
 }
 
@@ -487,6 +495,9 @@ std::string format_json_line(const client::Bucket& bucket) {
       "{", member("name", bucket.name, false), ",", member("policy", bucket.policy, false),
       ",\"ttl_ms\":", bucket.ttl.count(), bucket.n == 0 ? "" : absl::StrCat(",\"n\":", bucket.n),
       bucket.spread ? ",\"spread\":true" : "",
+      bucket.lasting_counters == has_lasting_counters_by_default(bucket)
+          ? ""
+          : absl::StrCat(",\"lasting_counters\":", bucket.lasting_counters ? "true" : "false"),
       bucket.max_bytes == 0 ? "" : absl::StrCat(",\"max_bytes\":", bucket.max_bytes),
       bucket.eviction.empty() ? "" : "," + member("eviction", bucket.eviction, false),
       bucket.merge.empty() ? "" : "," + member("merge", bucket.merge, false), "}");

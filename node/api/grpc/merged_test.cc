@@ -134,11 +134,21 @@ TEST_F(MergedTest, WhatTheFunctionTakesForNoValueIsRefused) {
   EXPECT_THAT(get().values(), ElementsAre("apples"));
   EXPECT_THAT(put(std::string(300'000, 'x')).first.error_message(),
               HasSubstr("the limit is 262144"));
-  v1::PutRequest expires;
-  expires.set_bucket("words");
-  expires.set_key("k");
-  expires.set_ttl_ms(1000);
-  EXPECT_THAT(service_.put(expires).first.error_message(), HasSubstr("a TTL"));
+}
+
+TEST_F(MergedTest, AMergedValueHasTheLatestExpiry) {
+  constexpr std::int64_t kLatestMs = 4'000'000'000'000;
+  ASSERT_TRUE(make("words", kUnion).ok());
+  v1::PutRequest request;
+  request.set_bucket("words");
+  request.set_key("k");
+  request.set_value("apples");
+  request.set_token(get().token());
+  for (const std::int64_t ms : {kLatestMs - 1, kLatestMs, kLatestMs - 2}) {
+    request.set_expires_ms(ms);
+    EXPECT_TRUE(service_.put(request).first.ok());
+  }
+  EXPECT_THAT(get().expires_ms(), ElementsAre(kLatestMs));
 }
 
 TEST_F(MergedTest, ALawlessFunctionMakesNoBucket) {

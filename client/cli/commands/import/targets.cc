@@ -49,7 +49,8 @@ std::optional<client::Failure> Targets::obstacle(const client::Bucket& wanted) {
   }
   client::Bucket same = there->second;
   same.n = wanted.n;
-  same.spread = wanted.spread;  // a database takes the keys of either kind
+  same.spread = wanted.spread;                      // a database takes the keys of either kind
+  same.lasting_counters = wanted.lasting_counters;  // matters only to the lines of counters
   same.max_bytes = wanted.max_bytes;
   same.eviction = wanted.eviction;
   if (same == wanted) return std::nullopt;
