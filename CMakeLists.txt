@@ -54,6 +54,7 @@ set(KV_FOLDERS
     node/service/overview
     node/api/peer
     node/api/http
+    node/api/http/rest
     node/api/resp
     node/api/grpc
     node
@@ -71,6 +72,7 @@ set(KV_FOLDERS
     jepsen-style-tests/process/bad_disk
     jepsen-style-tests/process/tls
     jepsen-style-tests/process/users
+    jepsen-style-tests/process/http_api
     jepsen-style-tests/process/manuals
     jepsen-style-tests/process/jepsen)
 

@@ -1,5 +1,5 @@
 kv_library(kv_server SRCS bootstrap.cc data_directory.cc options.cc peer_network.cc readiness.cc server.cc spare_memory.cc
-           DEPS kv_config kv_peers PRIVATE_DEPS kv_memory kv_admission kv_grpc kv_metrics kv_reports kv_redis_server kv_merge kv_scripts kv_rocksdb_engine kv_log kv_version)
+           DEPS kv_config kv_peers PRIVATE_DEPS kv_memory kv_admission kv_grpc kv_http_api kv_metrics kv_reports kv_redis_server kv_merge kv_scripts kv_rocksdb_engine kv_log kv_version)
 kv_binary(kvnode SRCS main.cc private_data.cc DEPS kv_server kv_grpc kv_log kv_version kv_asio CLI11::CLI11 absl::synchronization)
 
 # Requests make and drop many small things: this allocator takes half of glibc's time for them. The sanitizers bring one of their own.

@@ -53,6 +53,7 @@ struct Flags {
   std::size_t founders = 0;
   std::string client_address;
   std::string metrics_address;
+  std::string http_address;
   std::string zone;
   std::string region;
   std::vector<std::string> peer_addresses;
@@ -92,6 +93,8 @@ void declare(CLI::App& app, Flags& flags) {
                  "HOST:PORT for clients, of a node that no file names");
   app.add_option("--metrics-address", flags.metrics_address,
                  "HOST:PORT for /metrics, /alive and /ready, instead of that in the file");
+  app.add_option("--http-address", flags.http_address,
+                 "HOST:PORT for the HTTP API, instead of that in the file");
   app.add_option("--peers", flags.peers,
                  "HOST,HOST,... instead of [[node]] sections: each runs a node at the standard "
                  "ports, whose id is the first label of the name. A node without data waits until "
@@ -209,13 +212,16 @@ void complete_peers(const Flags& flags, kv::Config& config) {
   }
 }
 
-bool override_metrics(const Flags& flags, kv::ConfigNode& own) {
-  if (flags.metrics_address.empty()) return true;
-  own.metrics = flags.metrics_address;
-  if (kv::is_address(own.metrics)) return true;
-  std::cerr << "kvnode: " << flags.shown("--metrics-address") << own.metrics
-            << ": expected HOST:PORT\n";
-  return false;
+bool override_listeners(const Flags& flags, kv::ConfigNode& own) {
+  const auto take = [&](const char* flag, const std::string& given, std::string& address) {
+    if (given.empty()) return true;
+    address = given;
+    if (kv::is_address(address)) return true;
+    std::cerr << "kvnode: " << flags.shown(flag) << address << ": expected HOST:PORT\n";
+    return false;
+  };
+  return take("--metrics-address", flags.metrics_address, own.metrics) &&
+         take("--http-address", flags.http_address, own.http);
 }
 
 bool override_addresses(const Flags& flags, kv::Config& config) {
@@ -443,7 +449,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (!names_node(flags, *config)) return kUsage;
-  if (!override_metrics(flags, *find_node(*config, flags.node))) return kUsage;
+  if (!override_listeners(flags, *find_node(*config, flags.node))) return kUsage;
   if (flags.check_health) return check_health(*find_node(*config, flags.node), config->tls);
   if (find_node(*config, flags.node)->peer.empty()) {
     std::cerr << "kvnode: --peer-address " << flags.node

@@ -108,11 +108,11 @@ std::vector<std::string> database_names(const std::set<std::uint32_t>& numbers) 
   return names;
 }
 
-HostNames host_names(const Config& config) {
+HostNames host_names(const Config& config, const std::set<std::string>& further) {
   HostNames names;
-  for (const std::string& name : config.server.status_page_hosts) names.add(name);
+  for (const std::string& name : further) names.add(name);
   for (const ConfigNode& node : config.nodes)
-    for (const std::string& address : {node.client, node.peer, node.metrics, node.redis})
+    for (const std::string& address : {node.client, node.peer, node.metrics, node.redis, node.http})
       if (!address.empty()) names.add(address);
   std::array<char, HOST_NAME_MAX + 1> machine{};
   if (::gethostname(machine.data(), machine.size()) == 0) names.add(machine.data());

@@ -24,7 +24,8 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
 
 std::vector<std::string> database_names(const std::set<std::uint32_t>& numbers);
 
-HostNames host_names(const Config& config);  // for the status page
+// By which HTTP requests may call this node.
+HostNames host_names(const Config& config, const std::set<std::string>& further);
 
 std::uint64_t random_bits();
 

@@ -16,6 +16,7 @@
 #include "node/api/grpc/key_value_service.h"
 #include "node/api/grpc/listener/listener.h"
 #include "node/api/http/monitoring.h"
+#include "node/api/http/rest/data_api.h"
 #include "node/api/resp/password_file.h"
 #include "node/api/resp/server.h"
 #include "node/base/check.h"
@@ -82,6 +83,7 @@ struct Server::Impl {
   void make_status_report();
   absl::Status start_clients();
   absl::Status start_redis();
+  absl::Status start_http();
   void start_overview();
   ClusterView::Sources cluster_sources();
   std::map<std::string, ClusterControl::Formats> formats() const;
@@ -142,6 +144,7 @@ struct Server::Impl {
   std::unique_ptr<LastBackup> last_backup;
   std::unique_ptr<BackupService> backup_service;
   Listener client_listener;
+  std::unique_ptr<HttpServer> http_server;
   bool is_stopped = false;
 };
 
@@ -150,8 +153,8 @@ struct Server::Impl {
 absl::Status Server::Impl::start_monitoring() {
   const std::string& address = own().metrics;
   if (address.empty()) return absl::OkStatus();
-  monitoring.set_entrance(
-      {tls_setup.get(), std::bind_front(&Impl::admit_to_page, this), host_names(options.config)});
+  monitoring.set_entrance({tls_setup.get(), std::bind_front(&Impl::admit_to_page, this),
+                           host_names(options.config, options.config.server.status_page_hosts)});
   monitoring.set_obstacle([this] { return readiness->obstacle(authorizer->refuses_everybody()); });
   monitoring.set_redis(
       [this] { return redis_server == nullptr ? RedisMetrics{} : redis_server->metrics(); });
@@ -202,7 +205,10 @@ absl::Status Server::Impl::open_storage() {
 absl::Status Server::Impl::recover_shards() {
   WatchHub::Options watch;
   watch.max_watchers = options.config.limits.max_watchers;
-  watch.should_wait = [this] { return memory.should_wait(MemoryKind::kGrpcResponses); };
+  watch.should_wait = [this] {
+    return memory.should_wait(MemoryKind::kGrpcResponses) ||
+           memory.should_wait(MemoryKind::kHttpResponses);
+  };
   watch_hub = std::make_unique<WatchHub>(directory.engine(), ring().catalog(), watch);
   std::vector<std::unique_ptr<Shard>> all;
   for (std::uint32_t i = 0; i < shard_count(options.config, ring()); ++i) {
@@ -273,9 +279,11 @@ absl::Status Server::Impl::start_peers() {
             ticker.poke();
             pubsub.tracking().note_link_change();
           },
-      .collect_overview = std::bind_front(&Impl::collect_overview, this)};
+      .collect_overview = std::bind_front(&Impl::collect_overview, this),
+      .read_changes = std::bind_front(&WatchHub::read_changes, watch_hub.get())};
   network = std::make_unique<PeerNetwork>(options, identity, directory.found().told_by, *rings,
                                           *shards, *tls_setup, handlers);
+  watch_hub->start();
   for (const auto& shard : shards->all()) shard->start();
   return network->start();
 }
@@ -300,7 +308,8 @@ void Server::Impl::start_authorizer() {
 void Server::Impl::make_services() {
   const auto older_node = [this](Buckets::Novelty what) {
     if (what == Buckets::Novelty::kStrict) return member_before(kStrictProtocol);
-    if (what == Buckets::Novelty::kLimits) return member_before(kLimitsProtocol);
+    if (what == Buckets::Novelty::kLimits || what == Buckets::Novelty::kRejectedCounters)
+      return member_before(kLimitsProtocol);
     return member_before(what == Buckets::Novelty::kWhole ? kWholeProtocol : kTopologyProtocol);
   };
   operations = std::make_unique<Operations>(*shards, ring(), older_node,
@@ -327,7 +336,7 @@ void Server::Impl::make_services() {
   node.self.set_region(own().region);
   node.buckets = &operations->buckets();
   cluster_control = std::make_unique<ClusterControl>(*shards, ring(), std::move(node));
-  watching.reset(new Watching{operations->buckets(), ring(), self, *watch_hub});
+  watching.reset(new Watching{*operations, ring(), self, *watch_hub, network->for_watches()});
 }
 
 std::map<std::string, ClusterControl::Formats> Server::Impl::formats() const {
@@ -421,6 +430,18 @@ absl::Status Server::Impl::start_redis() {
     redis.password = *std::move(password);
   }
   return redis_server->start(std::move(redis));
+}
+
+absl::Status Server::Impl::start_http() {
+  if (own().http.empty()) return absl::OkStatus();
+  http_server = rest::make_server({*admission, *operations, *watching, memory},
+                                  storage::lowest_client_socket());
+  http_server->set_entrance({.tls = tls_setup.get(),
+                             .names = host_names(options.config, options.config.server.http_hosts),
+                             .requires_login = [this] { return authorizer->is_login_required(); }});
+  absl::Status listening = http_server->start(own().http, options.client_netns);
+  if (listening.ok()) log::info("the HTTP API is at " + own().http);
+  return listening;
 }
 
 void Server::Impl::start_overview() {
@@ -533,7 +554,7 @@ absl::Status Server::open() {
   await_names(options_);
   for (const auto step :
        {&Impl::start_tls, &Impl::start_monitoring, &Impl::start_on_disk, &Impl::start_budget,
-        &Impl::start_peers, &Impl::start_clients, &Impl::start_redis}) {
+        &Impl::start_peers, &Impl::start_clients, &Impl::start_redis, &Impl::start_http}) {
     const absl::Status status = ((*impl_).*step)();
     if (!status.ok()) return status;
   }
@@ -585,6 +606,7 @@ void Server::stop() {
   if (impl.authorizer != nullptr) impl.authorizer->passwords().stop();  // a queue may take a minute
   if (impl.redis_server != nullptr) impl.redis_server->stop();
   // First: requests under way may still need the peers and the disk.
+  if (impl.http_server != nullptr) impl.http_server->stop();
   impl.client_listener.stop(kStopGraceMs);
   if (impl.operations != nullptr) impl.hand_over();
   impl.monitoring.stop();

@@ -161,6 +161,13 @@ absl::StatusOr<Instant> deadline_of(const ClientCall& call) {
   return after_us(monotonic_now(), left_us - std::min(left_us / 10, kMaxMarginUs));
 }
 
+bool was_admitted(const v1::Failure& failure) {
+  using Code = absl::StatusCode;
+  const auto code = static_cast<Code>(failure.code());
+  return code != Code::kUnauthenticated && code != Code::kInvalidArgument &&
+         code != Code::kResourceExhausted && code != Code::kCancelled;
+}
+
 Metered Admission::metered(const AdmissionRule& rule) const {
   if (!rule.metered_as.has_value()) return {.began = monotonic_now()};
   const Level level = to_level(rule.level, rule.is_conditional ? Level::kQuorum : default_level_);

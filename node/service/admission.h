@@ -111,6 +111,9 @@ AdmissionRule rule_for(const v1::WhoAmIRequest& request);
 // When the answer to a call must be on its way, or why its deadline is rejected.
 absl::StatusOr<Instant> deadline_of(const ClientCall& call);
 
+// False: the call may have ended before its login was checked, or because of that.
+bool was_admitted(const v1::Failure& failure);
+
 class Admission {
  public:
   // All outlive it. Without `authorizer` there are no users, and everybody may do everything.

@@ -59,6 +59,13 @@ void ScanStream::find_range() {
         snapshot_ = *std::move(snapshot);
         bucket_ = bucket;
         range_ = range;
+        if (resumed_at_.empty()) return read_page();
+        // The permission covers only the range.
+        if (resumed_at_ < range.from || resumed_at_ > range.end)
+          return finish_page({}, not_applied(absl::InvalidArgumentError(
+                                     "the cursor is not from this scan: keep bucket, prefix, start "
+                                     "and end the same for all pages")));
+        range_.from = resumed_at_;
         read_page();
       });
 }

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "node/service/admission.h"
 #include "node/service/operations.h"
@@ -21,6 +23,10 @@ class ScanStream {
   // `admission` and `operations` outlive it.
   ScanStream(const Admission& admission, const Operations& operations, v1::ScanRequest request,
              Deliver deliver);
+
+  // Before start(): continues an earlier scan of the same range at its cursor().
+  void resume_at(std::string cursor) { resumed_at_ = std::move(cursor); }
+  const std::string& cursor() const { return range_.from; }  // empty: the range has ended
 
   void start(const ClientCall& call);
   bool has_next() const { return !range_.from.empty() && left_ > 0; }
@@ -45,6 +51,7 @@ class ScanStream {
   Instant paid_at_;  // the last page
   storage::Bucket bucket_;
   ScanRange range_;
+  std::string resumed_at_;
   std::shared_ptr<const BucketSnapshot> snapshot_;
 };
 

@@ -93,12 +93,6 @@ void call_after(const grpc::CallbackServerContext& context, std::int64_t ms,
             });
 }
 
-bool was_admitted(const v1::Failure& failure) {
-  const auto code = static_cast<grpc::StatusCode>(failure.code());
-  return code != grpc::UNAUTHENTICATED && code != grpc::INVALID_ARGUMENT &&
-         code != grpc::RESOURCE_EXHAUSTED && code != grpc::CANCELLED;
-}
-
 std::string_view authorization_of(const grpc::CallbackServerContext& context) {
   const auto found = context.client_metadata().find("authorization");
   if (found == context.client_metadata().end()) return {};

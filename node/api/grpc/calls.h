@@ -34,9 +34,6 @@ std::optional<std::int64_t> time_left_us_of(const grpc::CallbackServerContext& c
 void call_after(const grpc::CallbackServerContext& context, std::int64_t ms,
                 std::function<void(bool is_cancelled)> then);
 
-// False: it may have ended before its login was checked, or because of that.
-bool was_admitted(const v1::Failure& failure);
-
 template <typename Call = ClientCall>
 class GrpcCall : public Call {
  public:

@@ -3,9 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 
 #include "node/api/http/testing/http_client.h"
+#include "node/api/http/wire.h"
 
 namespace kv {
 namespace {
@@ -159,6 +161,75 @@ TEST_F(HttpServerTest, StopsWhileConnectionsAreOpen) {
   server_->stop();
   EXPECT_EQ(idle.read_some(1), 0U);
   EXPECT_EQ(unanswered.read_some(1), 0U);
+}
+
+// "/login" admits the client. "/stream" sends a head, and stays.
+HttpServer::Api test_api() {
+  const auto handle = [](std::unique_ptr<HttpExchange> exchange) {
+    const HttpRequest& request = exchange->request();
+    if (request.target == "/login") exchange->note_admitted();
+    if (request.target == "/stream")
+      return exchange->begin_stream(
+          {}, [] {}, [] {});
+    exchange->respond({200, request.body});
+  };
+  return {handle, [](unsigned status, const std::string& why) { return HttpAnswer{status, why}; }};
+}
+
+TEST(HttpApiServer, EndsOnlyConnectionsThatDoNotLogIn) {
+  std::atomic<bool> is_required = false;
+  HttpServer server(
+      test_api(), {.timeout = std::chrono::hours(1), .login_time = std::chrono::milliseconds(20)});
+  server.set_entrance({.requires_login = [&] { return is_required.load(); }});
+  ASSERT_TRUE(server.start("127.0.0.1:0").ok());
+  HttpClient user(server.port());
+  EXPECT_EQ(user.get("/login").status, 200U);
+  is_required = true;
+  EXPECT_EQ(HttpClient(server.port()).read_some(1), 0U);
+  HttpClient talker(server.port());
+  while (talker.get("/").status != 0) continue;
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(user.get("/").status, 200U);
+}
+
+TEST(HttpApiServer, AtTheLimitIdleConnectionsGiveWayAndBusyOnesDoNot) {
+  HttpServer server(test_api(), {.max_connections = 2, .timeout = std::chrono::hours(1)});
+  ASSERT_TRUE(server.start("127.0.0.1:0").ok());
+  const auto begin_stream = [](HttpClient& client) {
+    client.send("GET /stream HTTP/1.1\r\n\r\n");
+    return client.read(true).status;
+  };
+  HttpClient first(server.port());
+  EXPECT_EQ(begin_stream(first), 200U);
+  HttpClient idle(server.port());
+  EXPECT_EQ(idle.get("/").status, 200U);
+  HttpClient second(server.port());
+  EXPECT_EQ(begin_stream(second), 200U);
+  EXPECT_EQ(idle.read_some(1), 0U);
+  EXPECT_EQ(HttpClient(server.port()).read().status, 503U);
+}
+
+TEST(RequestParser, TakesRequestsInPiecesOfAnySize) {
+  const std::string sent =
+      "PUT /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nX: 1\r\nx: 2\r\n\r\n"
+      "2\r\nab\r\n3;n=v\r\ncde\r\n0\r\nX: trailer\r\n\r\n"
+      "PUT /b HTTP/1.1\r\nContent-Length: 2\r\n\r\nfgGET /c HTTP/1.1\r\n\r\n";
+  using Step = RequestParser::Step;
+  for (std::size_t size = 1; size <= sent.size(); ++size) {
+    std::optional<RequestParser> parser(std::in_place, 1000, 5);
+    std::string incoming;
+    std::string found;
+    for (std::size_t at = 0; at < sent.size(); at += size) {
+      incoming += sent.substr(at, size);
+      for (Step step; (step = parser->take(incoming)) != Step::kNeedsMore;) {
+        ASSERT_NE(step, Step::kRejected) << size << parser->why();
+        if (step != Step::kDone) continue;
+        const HttpRequest& request = parser->request();
+        found += request.target + "(" + request.header("x") + ")" + request.body;
+        parser.emplace(1000, 5);
+      }
+    }
+    EXPECT_EQ(found, "/a(1, 2)abcde/b()fg/c()") << size;
+  }
 }
 
 }  // namespace

@@ -79,6 +79,9 @@ void check_listening(ConfigReader& reader, const Section& section, const ConfigN
   } else if (!node.redis.empty() && node.redis == node.metrics) {
     refuse("redis", node.redis, "an address that the node does not use for its metrics");
   }
+  if (is_taken(node.http) ||
+      (!node.http.empty() && (node.http == node.metrics || node.http == node.redis)))
+    refuse("http", node.http, "an address that the node uses for nothing else");
 }
 
 void check_region(ConfigReader& reader, const Section& section, const ConfigNode& node,

@@ -236,6 +236,9 @@ TEST(Config, BadValuesAreRefusedWithTheirLineAndWhatWasExpected) {
            Bad{"metrics = \"h:9\"\nredis = \"h:9\"\n",
                "7: found node.redis = \"h:9\"; expected an address that the node does not use for "
                "its metrics"},
+           Bad{"metrics = \"h:9\"\nhttp = \"h:9\"\n",
+               "7: found node.http = \"h:9\"; expected an address that the node uses for nothing "
+               "else"},
            Bad{"listen_client = \"0.0.0.0:1\"\nmetrics = \"0.0.0.0:1\"\n",
                "7: found node.metrics = \"0.0.0.0:1\"; expected an address that the node does not "
                "use for clients or other nodes"},
@@ -348,7 +351,7 @@ TEST(Config, UnknownKeysAreRefusedWithAdvice) {
                "7: found unknown key log.colour; expected one of format, level"},
            Bad{"adress = \"h:1\"\n",
                "6: found unknown key node.adress; expected one of id, client, peer, zone, region, "
-               "listen_client, listen_peer, metrics, redis"},
+               "listen_client, listen_peer, metrics, redis, http"},
            Bad{"pere = \"h:1\"\n",
                "6: found unknown key node.pere; expected peer, if that is meant"},
            Bad{"[log]\nf = 1\n", "7: found unknown key log.f; expected one of format, level"},

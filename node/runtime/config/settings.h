@@ -62,7 +62,9 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
   X(std::string, metrics, "", rule::address("127.0.0.1:7401"), \
     "Where it shows the cluster to a browser, and its metrics.") \
   X(std::string, redis, "", rule::address("127.0.0.1:6379"), \
-    "Where Redis clients connect to it.")
+    "Where Redis clients connect to it.") \
+  X(std::string, http, "", rule::address("127.0.0.1:7501"), \
+    "Where it serves the HTTP API.")
 
 #define KV_STORAGE_SETTINGS(X) \
   X(std::size_t, block_cache_bytes, 0, rule::bytes(kMiB, kTiB, "what is left of the budget", kGiB), \
@@ -131,7 +133,9 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
   X(std::set<std::uint32_t>, strict_databases, {}, rule::numbers(0, 15), \
     "The Redis databases that are strict.") \
   X(std::set<std::string>, status_page_hosts, {}, rule::hosts(), \
-    "Further host names by which browsers may open the status page.")
+    "Further host names by which browsers may open the status page.") \
+  X(std::set<std::string>, http_hosts, {}, rule::hosts(), \
+    "Further host names by which clients may call the HTTP API.")
 
 #define KV_TLS_SETTINGS(X) \
   X(std::string, certificate, "", rule::file("/etc/dunlin/tls/node.crt"), \

@@ -13,8 +13,8 @@ namespace {
 constexpr std::array<const char*, kMemoryKinds> kKindNames = {
     "requests",        "redis_commands", "redis_replies", "messages",       "transactions",
     "subscriptions",   "client_names",   "scripts",       "lua_states",     "running_scripts",
-    "merge_functions", "key_indexes",    "grpc_requests", "grpc_responses", "watchers",
-    "tracking",        "slow_log",       "without_login"};
+    "merge_functions", "key_indexes",    "grpc_requests", "grpc_responses", "http_requests",
+    "http_responses",  "watchers",       "tracking",      "slow_log",       "without_login"};
 constexpr std::array kKindsOfWork = {MemoryKind::kRunningScripts, MemoryKind::kMergeFunctions,
                                      MemoryKind::kKeyIndexes};
 
@@ -257,7 +257,8 @@ MemoryConsumer MemoryBudget::classify(MemoryAccount& account, Clock::time_point 
       .paced =
           account.charged(MemoryKind::kRedisCommands) + account.charged(MemoryKind::kRedisReplies),
       .unpaced =
-          account.charged(MemoryKind::kGrpcRequests) + account.charged(MemoryKind::kGrpcResponses),
+          account.charged(MemoryKind::kGrpcRequests) + account.charged(MemoryKind::kGrpcResponses) +
+          account.charged(MemoryKind::kHttpRequests) + account.charged(MemoryKind::kHttpResponses),
       .without_login = account.charged(MemoryKind::kWithoutLogin)};
   if (now - account.moved_at_ > options_.patience)
     consumer.idle += std::exchange(consumer.paced, 0) + std::exchange(consumer.unpaced, 0);

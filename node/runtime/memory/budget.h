@@ -44,6 +44,8 @@ enum class MemoryKind : std::uint8_t {
   kKeyIndexes,    // beyond the key cache
   kGrpcRequests,  // that are not whole yet
   kGrpcResponses,
+  kHttpRequests,
+  kHttpResponses,
   kWatchers,
   kTracking,  // what clients have cached
   kSlowLog,

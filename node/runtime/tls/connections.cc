@@ -37,7 +37,8 @@ void cut(int descriptor, std::uint64_t inode) {
 }
 
 const char* name_of(Port port) {
-  return std::array{"client", "peer", "redis", "metrics"}.at(static_cast<std::size_t>(port));
+  return std::array{"client", "peer", "redis", "metrics", "http"}.at(
+      static_cast<std::size_t>(port));
 }
 
 const char* name_of(TlsRequired required) {

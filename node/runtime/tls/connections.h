@@ -14,8 +14,8 @@
 
 namespace kv::tls {
 
-enum class Port : std::uint8_t { kClient, kPeer, kRedis, kMetrics };
-constexpr Port kPorts[] = {Port::kClient, Port::kPeer, Port::kRedis, Port::kMetrics};
+enum class Port : std::uint8_t { kClient, kPeer, kRedis, kMetrics, kHttp };
+constexpr Port kPorts[] = {Port::kClient, Port::kPeer, Port::kRedis, Port::kMetrics, Port::kHttp};
 
 const char* name_of(Port port);
 const char* name_of(TlsRequired required);

@@ -1,0 +1,252 @@
+#include <algorithm>
+#include <set>
+#include "absl/strings/str_cat.h"
+#include "node/api/http/rest/handlers.h"
+#include "node/base/limits.h"
+#include "node/coordinator/validate.h"
+
+namespace kv::rest {
+namespace {
+
+v1::LeavesRequest leaves_request(Call& call) {
+  auto request = call.request_for_key<v1::LeavesRequest>();
+  for (const std::string& field : call.in.key_parts("path")) request.add_path(field);
+  request.set_after(call.in.opaque("cursor", call.in.text("cursor")));
+  request.set_limit(call.in.limit());
+  return request;
+}
+
+void read_leaves(const CallPtr& call, const char* policy_name, v1::LeavesRequest page,
+                 std::function<void(v1::LeavesResponse&)> then) {
+  const auto start = [](const v1::LeavesRequest& request, const auto& admitted) {
+    admitted.operations.leaves(request, admitted.deadline, admitted.done, admitted.bill);
+  };
+  ask<v1::LeavesResponse>(call, std::move(page), in_bucket_of({policy_name}, start),
+                          std::move(then));
+}
+
+void get_page(const CallPtr& call, const char* policy_name, const char* list,
+              Json (*entry_json)(const v1::LeavesResponse::Entry&)) {
+  read_leaves(call, policy_name, leaves_request(*call), [=](const v1::LeavesResponse& page) {
+    Json json = {{list, Json::array()}};
+    for (const auto& entry : page.entries()) json[list].push_back(entry_json(entry));
+    if (!page.next().empty()) json["cursor"] = base64url(page.next());
+    call->respond(json_answer(json));
+  });
+}
+
+// Updates of one set or map; at least one.
+struct LeafUpdates {
+  std::string policy;
+  v1::BatchRequest batch{};
+
+  const v1::UpdateRequest& first() const { return batch.operations(0).update(); }
+};
+
+// For Admission::run().
+AdmissionRule rule_for(const LeafUpdates& updates) {
+  AdmissionRule rule = kv::rule_for(updates.first());
+  rule.metered_as = RequestKind::kBatch;
+  rule.permission.requests = static_cast<std::uint32_t>(updates.batch.operations_size());
+  return rule;
+}
+
+v1::Failure check_bucket(const storage::Bucket& bucket, const LeafUpdates& updates) {
+  for (const auto& operation : updates.batch.operations())
+    if (bucket.rejects_counters && operation.update().has_add())
+      return not_applied(absl::InvalidArgumentError(
+          absl::StrCat("bucket ", shown(bucket.name),
+                       " has a TTL, and a counter field would never expire: use a bucket without a "
+                       "TTL, or with lasting_counters")));
+  return check_policy(bucket, {updates.policy});
+}
+
+void start_updates(LeafUpdates& updates, const Admitted<v1::BatchResponse>& admitted) {
+  admitted.operations.buckets().find(
+      updates.first().bucket(), admitted.deadline,
+      [&updates, admitted](const storage::Bucket& bucket, const v1::Failure& unknown) {
+        const v1::Failure failure = unknown.code() != 0 ? unknown : check_bucket(bucket, updates);
+        if (failure.code() != 0) return admitted.done({}, failure);
+        admitted.operations.batch(updates.batch, admitted.deadline, admitted.done);
+      });
+}
+
+// Calls `then` if all were applied.
+void write_all(const CallPtr& call, LeafUpdates updates,
+               const std::function<void(const v1::WriteResponse&)>& then) {
+  if (!call->is_valid()) return;
+  if (updates.batch.operations().empty()) return then({});
+  const auto conclude = [call, then](const v1::BatchResponse& response) {
+    v1::WriteResponse all;
+    v1::Failure failure;
+    for (const auto& result : response.results()) {
+      call->has_written |=
+          response.results_size() > 1 && result.failure().outcome() != v1::Failure::NOT_APPLIED;
+      if (result.has_failure()) failure = result.failure();
+      if (all.acks() == 0 || result.write().acks() < all.acks()) all = result.write();
+    }
+    // No request takes the token of a leaf.
+    all.clear_token();
+    failure.clear_token();
+    failure.code() == 0 ? then(all) : call->fail(failure);
+  };
+  ask<v1::BatchResponse>(call, std::move(updates), &start_updates, conclude);
+}
+
+// The changes of one POST. They are not atomic, so all are checked before the first is applied.
+class Changes {
+ public:
+  Changes(CallPtr call, PolicyKind kind)
+      : call_(std::move(call)),
+        bucket_{kind, call_->in.bucket()},
+        common_(call_->request_for_key<v1::UpdateRequest>()) {}
+
+  void add(v1::UpdateRequest change) {
+    if (!call_->in.status().ok()) return;
+    change.MergeFrom(common_);
+    bytes_ += change.ByteSizeLong();
+    if (const absl::Status valid = check(change); !valid.ok())
+      return call_->in.reject(
+          absl::StrCat("change ", batch_.operations_size() + 1, ": ", valid.message()));
+    *batch_.add_operations()->mutable_update() = std::move(change);
+  }
+
+  void write() {
+    if (batch_.operations().empty()) call_->in.reject("the body must name at least one change");
+    write_all(call_, {std::string(policy(bucket_.policy).name()), std::move(batch_)},
+              [call = call_](const v1::WriteResponse& written) {
+                call->respond(write_answer(written), written.session());
+              });
+  }
+
+ private:
+  absl::Status check(const v1::UpdateRequest& change) {
+    const auto leaf = to_leaf(change.leaf());
+    const auto key = leaf.ok() ? checked_leaf(bucket_, change.key(), *leaf) : leaf.status();
+    if (!key.ok()) return key.status();
+    if (!leaves_.insert(*key).second)
+      return absl::InvalidArgumentError("a request may change each field or element only once");
+    if (leaves_.size() > 1 && change.has_session())
+      return absl::InvalidArgumentError("with Dunlin-Session, send one change in each request");
+    if (leaves_.size() > 1 && bytes_ > kMaxBatchBytes)
+      return absl::InvalidArgumentError(absl::StrCat("the changes have more than ", kMaxBatchBytes,
+                                                     " bytes together: send fewer"));
+    return check_ttl(change.expires_ms() != 0 ? 1 : change.ttl_ms(), leaf->policy);
+  }
+
+  const CallPtr call_;
+  const storage::Bucket bucket_;
+  const v1::UpdateRequest common_;
+  v1::BatchRequest batch_;
+  std::set<std::string> leaves_;
+  std::size_t bytes_ = 0;
+};
+
+v1::UpdateRequest map_change(Input& in, const Json& json) {
+  v1::UpdateRequest change;
+  if (!in.is_object("a change", json,
+                    {"path", "put", "add", "flag", "add_element", "remove_element", "remove"}))
+    return change;
+  if (json.size() != 2 || !json.contains("path"))
+    in.reject(
+        "a change must have a path, and one of put, add, flag, add_element, remove_element and "
+        "remove");
+  v1::Leaf& leaf = *change.mutable_leaf();
+  for (auto each = json.begin(); each != json.end(); ++each) {
+    const std::string& name = each.key();
+    if (name == "path") {
+      for (const Json& field : in.array(name, *each))
+        leaf.add_path(in.bytes("a field of path", field));
+    } else if (name == "put") {
+      leaf.set_policy("register");
+      change.set_put(in.bytes(name, *each));
+    } else if (name == "add") {
+      leaf.set_policy("counter");
+      change.set_add(in.integer(name, *each));
+    } else if (name == "flag") {
+      leaf.set_policy("flag");
+      change.set_present(in.boolean(name, *each));
+    } else if (name == "remove") {
+      if (!each->is_string() ||
+          !is_among({"register", "counter", "flag"}, each->get<std::string>()))
+        in.reject("remove must be the type of the field: register, counter or flag");
+      leaf.set_policy(in.string(name, *each));
+      change.set_remove(true);
+    } else {
+      leaf.set_policy("set");
+      leaf.set_element(in.bytes(name, *each));
+      change.set_present(name == "add_element");
+    }
+  }
+  return change;
+}
+
+// Page by page, until the end or the deadline.
+void remove_leaves(const CallPtr& call, const char* policy_name, const std::string& after,
+                   std::int64_t removed) {
+  const auto common = call->request_for_key<v1::UpdateRequest>();
+  v1::LeavesRequest request = leaves_request(*call);
+  request.set_after(after);
+  read_leaves(call, policy_name, std::move(request), [=](const v1::LeavesResponse& page) {
+    v1::BatchRequest batch;
+    for (const auto& entry : page.entries()) {
+      v1::UpdateRequest& change = *batch.add_operations()->mutable_update();
+      change = common;
+      *change.mutable_leaf() = entry.leaf();
+      change.set_remove(true);
+    }
+    write_all(call, {policy_name, std::move(batch)},
+              [call, policy_name, next = page.next(),
+               sum = removed + page.entries_size()](const v1::WriteResponse&) {
+                call->has_written = sum > 0;
+                if (next.empty())
+                  return call->respond(json_answer({{"outcome", "applied"}, {"removed", sum}}));
+                if (call->time_left_us() > 0) return remove_leaves(call, policy_name, next, sum);
+                call->fail(not_applied(absl::DeadlineExceededError(
+                    "the time ended before all was removed: send the request again")));
+              });
+  });
+}
+
+}  // namespace
+
+void get_set(const CallPtr& call) {
+  get_page(call, "set", "elements", [](const v1::LeavesResponse::Entry& entry) {
+    return bytes_json(entry.leaf().element());
+  });
+}
+
+void get_map(const CallPtr& call) {
+  get_page(call, "map", "fields", [](const v1::LeavesResponse::Entry& entry) {
+    Json field;
+    add_leaf(entry.leaf(), field);
+    if (entry.leaf().element().empty()) field["value"] = bytes_json(entry.value());
+    return field;
+  });
+}
+
+void post_set(const CallPtr& call) {
+  Changes changes(call, PolicyKind::kSet);
+  Json body = call->in.body({"add", "remove"});
+  for (const std::string list : {"add", "remove"})
+    for (const Json& element : call->in.array(list, body[list])) {
+      v1::UpdateRequest change;
+      change.mutable_leaf()->set_element(call->in.bytes("an element", element));
+      change.set_present(list == "add");
+      changes.add(std::move(change));
+    }
+  changes.write();
+}
+
+void post_map(const CallPtr& call) {
+  Changes changes(call, PolicyKind::kMap);
+  Json body = call->in.body({"changes"});
+  for (const Json& change : call->in.array("changes", body["changes"]))
+    changes.add(map_change(call->in, change));
+  changes.write();
+}
+
+void delete_set(const CallPtr& call) { remove_leaves(call, "set", "", 0); }
+void delete_map(const CallPtr& call) { remove_leaves(call, "map", "", 0); }
+
+}  // namespace kv::rest

@@ -1,0 +1,22 @@
+// The data API over HTTP and JSON. proto/openapi.yaml describes it.
+#pragma once
+
+#include <memory>
+#include "node/api/http/http_server.h"
+#include "node/runtime/memory/budget.h"
+#include "node/service/admission.h"
+#include "node/service/watch_stream.h"
+
+namespace kv::rest {
+
+// All outlive the server.
+struct Services {
+  const Admission& admission;  // with an authorizer
+  const Operations& operations;
+  const Watching& watching;
+  MemoryBudget& memory;
+};
+
+std::unique_ptr<HttpServer> make_server(const Services& services, int lowest_socket);
+
+}  // namespace kv::rest

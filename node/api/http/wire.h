@@ -1,0 +1,51 @@
+// HTTP/1.1 as bytes. Only wire.cc includes Boost.Beast, which is slow to compile. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "node/api/http/exchange.h"
+
+namespace kv {
+
+// Of one request.
+class RequestParser {
+ public:
+  // kBodyFollows comes once, after the headers.
+  enum class Step : std::uint8_t { kNeedsMore, kBodyFollows, kDone, kRejected };
+
+  RequestParser(std::uint32_t max_header_bytes, std::size_t max_body_bytes);
+  ~RequestParser();
+
+  Step take(std::string& incoming);  // removes what it has parsed
+
+  HttpRequest& request();
+  std::size_t bytes() const;  // that the request holds
+  // After the headers.
+  std::size_t content_length() const;  // 0 of a chunked body
+  bool keep_alive() const;
+  // After kRejected.
+  unsigned status() const { return status_; }
+  const std::string& why() const { return why_; }
+
+ private:
+  class Parser;
+
+  Step reject(unsigned status, std::string why);
+  Step end_headers();
+
+  const std::unique_ptr<Parser> parser_;
+  const std::uint32_t max_header_bytes_;
+  const std::size_t max_body_bytes_;
+  unsigned status_ = 0;
+  std::string why_;
+};
+
+enum class Framing : std::uint8_t { kKeepAlive, kLast, kStream };
+
+// All that comes before the body.
+std::string head_of(const HttpAnswer& answer, Framing framing);
+
+}  // namespace kv
