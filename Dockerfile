@@ -12,7 +12,7 @@ COPY --from=build /source/root /
 COPY --from=build --chown=10001:10001 /source/empty /
 USER 10001:10001
 ENV PATH=/bin DUNLIN_CONFIG=/etc/dunlin/dunlin.toml DUNLIN_DATA_DIR=/data
-EXPOSE 6379 7101 7201 7301 7401
+EXPOSE 6379 7101 7201 7301 7401 7501
 VOLUME /data
 WORKDIR /data
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s --retries=3 CMD ["/bin/kvnode", "--check-health"]

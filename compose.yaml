@@ -9,6 +9,7 @@ x-node: &node
 x-cluster: &cluster
   DUNLIN_PEERS: n1,n2,n3
   DUNLIN_FOUNDERS: "3"
+  DUNLIN_HTTP_ADDRESS: 0.0.0.0:7501
   DUNLIN_SERVER_REDIS_PASSWORD_FILE: /run/secrets/redis
   KV_ENDPOINTS: n1:7101,n2:7101,n3:7101
 
@@ -17,17 +18,17 @@ services:
     <<: *node
     environment: { <<: *cluster, DUNLIN_NODE: n1 }
     volumes: ["n1:/data"]
-    ports: ["127.0.0.1:6379:6379", "127.0.0.1:7101:7101", "127.0.0.1:7401:7401"]
+    ports: ["127.0.0.1:6379:6379", "127.0.0.1:7101:7101", "127.0.0.1:7401:7401", "127.0.0.1:7501:7501"]
   n2:
     <<: *node
     environment: { <<: *cluster, DUNLIN_NODE: n2 }
     volumes: ["n2:/data"]
-    ports: ["127.0.0.1:6380:6379", "127.0.0.1:7102:7101", "127.0.0.1:7402:7401"]
+    ports: ["127.0.0.1:6380:6379", "127.0.0.1:7102:7101", "127.0.0.1:7402:7401", "127.0.0.1:7502:7501"]
   n3:
     <<: *node
     environment: { <<: *cluster, DUNLIN_NODE: n3 }
     volumes: ["n3:/data"]
-    ports: ["127.0.0.1:6381:6379", "127.0.0.1:7103:7101", "127.0.0.1:7403:7401"]
+    ports: ["127.0.0.1:6381:6379", "127.0.0.1:7103:7101", "127.0.0.1:7403:7401", "127.0.0.1:7503:7501"]
 
   prometheus:
     image: prom/prometheus:v3.5.0

@@ -56,7 +56,7 @@ class Cluster:
     def __init__(self, directory: Path, port: int) -> None:
         self.directory, self.config, self.port = directory / "cluster", directory / "regions.toml", port
         layout = (SOURCE / "cluster-configs/two-regions.toml").read_text()
-        layout = re.sub(r":7([1-4])0([1-6])", lambda found: f":{port + 10 * int(found[1]) + int(found[2])}", layout)
+        layout = re.sub(r":7([1-5])0([1-6])", lambda found: f":{port + 10 * int(found[1]) + int(found[2])}", layout)
         self.config.write_text(f"{layout}\n[limits]\nmemory_bytes = {MEMORY_BYTES}\n")
 
     def control(self, *arguments: object) -> str:

@@ -27,6 +27,10 @@ redis:
   # A Secret with the key "password". Without it or TLS, the Redis port stays closed.
   passwordSecret: ""
 
+http:
+  # The HTTP API at port 7501. Like gRPC, it is open to all until you require logins.
+  enabled: false
+
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it.
   secret: ""
@@ -46,7 +50,7 @@ jobResources:
   limits: { memory: 1Gi }
 
 service:
-  # Other types also publish gRPC, which the Redis password does not protect. Require logins first.
+  # Other types also publish gRPC and HTTP, which the Redis password does not protect. Require logins first.
   type: ClusterIP
   annotations: {}
 clusterDomain: cluster.local

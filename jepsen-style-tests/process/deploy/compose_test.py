@@ -80,7 +80,8 @@ class Compose(unittest.TestCase):
             writer.check()
         self.assertEqual(output_of(self.running["n3"].execute("kv", "get", "user:1", "--timeout=30s")), "Ada")
         for name in NODES:
-            self.assertEqual([each["target"] for each in self.file["services"][name]["ports"]], [6379, 7101, 7401])
+            self.assertEqual([each["target"] for each in self.file["services"][name]["ports"]], [6379, 7101, 7401, 7501])
+            self.assertEqual(get(self.names[name], 7501, "/v1/buckets/default/keys/user:1?timeout_ms=30000"), "Ada")
             self.assertTrue(get(self.names[name], 7401, "/status.json"))
 
         prometheus = self.create("prometheus", ipv6, {"/bin/prometheus": PROMETHEUS})
@@ -134,6 +135,7 @@ class Compose(unittest.TestCase):
             "kvnode --zone a": "each other's zones",
             "kvnode --join n2:7201": "excludes",
             "kvnode --metrics-address 7401": "HOST:PORT",
+            "kvnode --http-address 7501": "HOST:PORT",
             "kv cluster scale n": "--nodes",
             "kv cluster scale n --nodes 0": "--nodes",
             "kv cluster scale n --nodes 3 --domain a:1": "host name",

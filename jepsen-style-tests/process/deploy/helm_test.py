@@ -24,7 +24,7 @@ HELM3, HELM4 = tool("kubernetes-helm=3.19", "helm"), tool("kubernetes-helm=4.2",
 PROMETHEUS = tool("prometheus=2.34", "prometheus")
 CHART = SOURCE / "packaging/helm"
 CERTIFICATES = SOURCE / "scripts/dunlin-certificates"
-EVERYTHING = "found=true,region=eu,tls.secret=tls,redis.passwordSecret=redis,backup.claim=b,monitoring.enabled=true,monitoring.labels.team=a"
+EVERYTHING = "found=true,region=eu,http.enabled=true,tls.secret=tls,redis.passwordSecret=redis,backup.claim=b,monitoring.enabled=true,monitoring.labels.team=a"
 
 cluster = functools.cache(Kubernetes)
 
@@ -136,6 +136,14 @@ class Chart(unittest.TestCase):
     def test_a_setting_is_removed_by_null(self):
         for value in ("all", "null"):
             self.assertEqual("REDIS_LEVEL" in output_of(self.render(f"settings.server.redis_level={value}")), value == "all")
+
+    def test_the_http_api_answers_to_the_names_of_the_service(self):
+        self.assertNotIn("7501", output_of(self.render("found=true")))
+        rendered = output_of(self.render("http.enabled=true,settings.server.http_hosts={kv.test}"))
+        nodes = next(each for each in yaml.safe_load_all(rendered) if each and each["kind"] == "StatefulSet")
+        values = [yaml.safe_load(each["value"]) for each in nodes["spec"]["template"]["spec"]["containers"][0]["env"] if "HTTP" in each["name"]]
+        self.assertEqual(values, ["0.0.0.0:7501", ["dunlin", "dunlin.default", "dunlin.default.svc", "dunlin.default.svc.cluster.local", "kv.test"]])
+        self.assertIn("port: 7501", rendered)
 
     def test_bad_values_are_rejected(self):
         for values, message in {

@@ -74,12 +74,19 @@ spec:
             - { name: DUNLIN_TLS_KEY, value: /run/secrets/tls/tls.key }
             - { name: DUNLIN_TLS_REQUIRED, value: {{ .Values.tls.required }} }
             {{- end }}
+            {{- if (.Values.http).enabled }}
+            {{- $service := printf "%s.%s" $name .Release.Namespace }}
+            {{- $hosts := list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) }}
+            - { name: DUNLIN_HTTP_ADDRESS, value: "0.0.0.0:7501" }
+            - name: DUNLIN_SERVER_HTTP_HOSTS
+              value: {{ concat $hosts ((.Values.settings.server).http_hosts | default list) | toJson | quote }}
+            {{- end }}
             {{- with .Values.settings.default_level }}
             - { name: DUNLIN_DEFAULT_LEVEL, value: {{ . }} }
             {{- end }}
             {{- range $section, $settings := omit .Values.settings "default_level" }}
             {{- range $key, $value := $settings }}
-            {{- if not (kindIs "invalid" $value) }}
+            {{- if not (or (kindIs "invalid" $value) (eq $key "http_hosts")) }}
             - name: DUNLIN_{{ upper $section }}_{{ upper $key }}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
             {{- end }}
@@ -92,6 +99,9 @@ spec:
             - { name: peer, containerPort: 7201 }
             - { name: redis, containerPort: 6379 }
             - { name: metrics, containerPort: 7401 }
+            {{- if (.Values.http).enabled }}
+            - { name: http, containerPort: 7501 }
+            {{- end }}
           {{- if or .Values.join (gt (int .Values.replicationFactor) 1) }}
           # The headless Service's name goes with the release, which ends the wait.
           lifecycle:

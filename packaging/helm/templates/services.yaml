@@ -22,6 +22,9 @@ spec:
   selector: {{- include "dunlin.nodeLabels" . | nindent 4 }}
   ports:
     - { name: grpc, port: 7101, targetPort: grpc }
+    {{- if (.Values.http).enabled }}
+    - { name: http, port: 7501, targetPort: http }
+    {{- end }}
     {{- if or .Values.redis.passwordSecret .Values.tls.secret }}
     - { name: redis, port: 6379, targetPort: redis }
     {{- end }}
