@@ -235,6 +235,7 @@ class Package(unittest.TestCase):
         with Cluster(1) as other:
             self.program("""
                 here, there = (dunlin.Client(endpoint).bucket() for endpoint in sys.argv[1:])
+                there.put("elsewhere", "v")
                 with raises(dunlin.TokenTooOld, "OUT_OF_RANGE"):
                     here.watch(token=there.watch().token).poll(60)
             """, self.address, other.address("n1"))

@@ -354,6 +354,20 @@ class ClusterWatch(Scenario):
             write("paused")
             self.each(catch_up)
 
+    def test_a_token_of_lost_writes_is_too_old(self):
+        with Cluster(1) as lost:
+            lost.kv("put", "gone", "v")
+            self.each(lambda client: client.connect(endpoints=[lost.address("n1")]))
+            self.each(lambda client: client.watch(id="w", key="gone"))
+            tokens = self.each(lambda client: client.watch_poll(id="w")["token"])
+
+        @self.each
+        def _(client):
+            self.connect(client, "n1")
+            error = client.error_of("watch", id="w", key="gone", token=tokens[client])
+            error = error or eventually(lambda: client.error_of("watch_poll", id="w"), "the watch to end")
+            self.assertEqual(error["code"], "OUT_OF_RANGE")
+
 
 def lock(key, **options):
     return {"id": "l", "bucket": "strict", "key": key, "ttl_ms": 600_000} | options
