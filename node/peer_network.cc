@@ -225,7 +225,8 @@ Watching::Peers PeerNetwork::for_watches() {
     std::set<NodeIndex> nodes;
     const std::vector<LinkStatus> all = links_.status();
     for (std::size_t i = 0; i < all.size(); ++i)
-      if (all[i].alive) nodes.insert(NodeIndex{static_cast<std::uint16_t>(i)});
+      if (i == self_.value ? !is_any_hung(shards_) : all[i].alive)
+        nodes.insert(NodeIndex{static_cast<std::uint16_t>(i)});
     return nodes;
   };
   return {up, [this](NodeIndex node, const ChangesRequest& request, ChangesDone done) {

@@ -79,13 +79,14 @@ class Watching {
   // Goes round the nodes. A new watch fails if none of them takes it within its timeout.
   Result<std::uint64_t> run_anywhere() {
     std::optional<Failure> refusal;  // says more than that some node is down
+    std::size_t older_in_a_row = 0;
     std::size_t at = cluster_.preferred();
     for (std::size_t failures = 0; !is_over();) {
       const std::vector<std::shared_ptr<Node>> nodes = cluster_.nodes();
       const Clock::time_point heard_before = heard_;
       const End end = follow(nodes[at % nodes.size()], Clock::now() + options_.timeout);
       if (heard_ != heard_before) {
-        failures = 0;
+        failures = older_in_a_row = 0;
         refusal.reset();
       }
       if (is_over() || end == End::kTimeOver) continue;
@@ -95,6 +96,8 @@ class Watching {
           (failure_.code == absl::StatusCode::kInvalidArgument && !request_.token().empty());
       if (!may_pass(end) && !may_be_older) return failure_;
       if (end == End::kRefused) refusal = failure_;
+      older_in_a_row = may_be_older ? older_in_a_row + 1 : 0;
+      if (older_in_a_row >= nodes.size()) return failure_;
       const bool is_unproven = node_ == nullptr && (request_.token().empty() || may_be_older);
       const auto limit = is_unproven ? options_.timeout : options_.patience;
       const bool has_tried_all = ++failures >= nodes.size();

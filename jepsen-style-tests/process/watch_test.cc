@@ -272,6 +272,15 @@ TEST(ClusterWatch, MergesSiblingsAndRejectsForeignTokens) {
               HasSubstr("something else"));
 }
 
+TEST(ClusterWatch, EndsWithItsBucket) {
+  DirectCluster cluster({.nodes = 1});
+  ASSERT_EQ(cluster.kv()({"bucket", "create", "b", "--policy", "lww"}).code, 0);
+  Watcher watcher(cluster.kv(), {"--cluster", "--bucket", "b", "k"});
+  watcher.token();
+  ASSERT_EQ(cluster.kv()({"bucket", "drop", "b", "--yes"}).code, 0);
+  EXPECT_THAT(watcher.end().err, HasSubstr("bucket"));
+}
+
 TEST(ClusterWatch, ATokenIsTooOldOnceItsOnlyReplicaIsLost) {
   DirectCluster cluster({.nodes = 1});
   put(cluster.kv(), "k", "v");

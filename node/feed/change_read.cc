@@ -32,6 +32,7 @@ ChangeRead::ChangeRead(Feed& feed, const Checkpoints& checkpoints, ChangesReques
   for (ChangesRequest::Part& asked : request.parts) {
     Part& part = parts_[storage::partition_prefix(asked.cursor.partition)];
     part.cursor = std::move(asked.cursor);
+    cursor_bytes_ += part.cursor.bytes();
     const Actor source = part.cursor.actor;
     part.refusal = attach(part.cursor, asked.is_last_resort, wall);
     part.cursor.expired = std::min(part.cursor.expired, wall);
@@ -105,6 +106,7 @@ ChangeRead::Part* ChangeRead::reader_of(std::string_view partition_prefix) {
 
 ChangeRead::Progress ChangeRead::look(WallMs wall) {
   if (is_ready_) return Progress::kReady;
+  if (place_.own == nullptr) feed_.reach_back(place_.next.commit);
   // Each key is read once, so no commit may be passed that is later than that read.
   const std::uint64_t end = feed_.engine().position();
   std::size_t left = feed_.limits().commits;

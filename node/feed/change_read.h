@@ -30,6 +30,8 @@ class ChangeRead {
   // Once, at any time.
   ChangesReply finish(WallMs wall);
 
+  std::size_t bytes() const { return cursor_bytes_ + bytes_; }
+
  private:
   struct Part {
     Cursor cursor;
@@ -55,7 +57,8 @@ class ChangeRead {
   std::map<std::string, Part, std::less<>> parts_;  // by partition prefix
   LogPlace place_;
   std::size_t states_ = 0;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // of the states
+  std::size_t cursor_bytes_ = 0;
   bool is_ready_;
 };
 

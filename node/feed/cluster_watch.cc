@@ -18,7 +18,6 @@ namespace {
 constexpr std::int64_t kSearchAgainMs = 2'000;
 constexpr std::int64_t kSearchAgainIfStuckMs = 250;
 constexpr std::int64_t kMaxStuckMs = 5'000;  // clients leave a node after 10 s of silence
-constexpr std::int64_t kMaxLostMs = 10'000;
 
 // Both are of one source, since a reply that changes the source has no states.
 Cursor between(Cursor before, const Cursor& after) {
@@ -49,6 +48,8 @@ absl::StatusOr<ClusterWatch> ClusterWatch::open(storage::KeyRange range,
 }
 
 std::optional<ClusterWatch::Choice> ClusterWatch::choose(const Part& part, const View& view) {
+  // Otherwise a client whose streams are all short would never be told.
+  if (!part.has_begun && is_lost(part, view)) return std::nullopt;
   std::optional<Choice> best;
   std::tuple<CursorRefusal, bool, bool, bool> best_rank;
   for (const NodeIndex node : view.ring.replicas(part.cursor.partition)) {
@@ -68,24 +69,29 @@ std::optional<ClusterWatch::Choice> ClusterWatch::choose(const Part& part, const
   return best;
 }
 
+std::size_t ClusterWatch::refused_as(CursorRefusal refusal, const Part& part, const View& view) {
+  return static_cast<std::size_t>(std::ranges::count_if(part.refusals, [&](const auto& said) {
+    return said.second == refusal && view.ring.is_replica(part.cursor.partition, said.first);
+  }));
+}
+
+bool ClusterWatch::is_lost(const Part& part, const View& view) {
+  if (KV_PLANTED(kWatchKeepsLostWrite)) return false;
+  return refused_as(CursorRefusal::kBehind, part, view) ==
+         view.ring.replicas(part.cursor.partition).size();
+}
+
 absl::Status ClusterWatch::judge(Part& part, bool has_source, const View& view) {
   const std::vector<NodeIndex>& replicas = view.ring.replicas(part.cursor.partition);
-  const auto refused_as = [&](CursorRefusal refusal) {
-    return static_cast<std::size_t>(std::ranges::count_if(replicas, [&](NodeIndex node) {
-      return part.refusals.contains(node) && part.refusals.at(node) == refusal;
-    }));
-  };
-  bool is_lost = refused_as(CursorRefusal::kBehind) == replicas.size();
-  if (KV_PLANTED(kWatchKeepsLostWrite)) is_lost = false;
-  if (is_lost) {
+  if (is_lost(part, view)) {
     part.lost_since = std::min(part.lost_since, view.now);
-    if (view.now >= after_ms(part.lost_since, kMaxLostMs))
+    if (view.now >= after_ms(part.lost_since, kMaxStuckMs))
       return watch_too_old("it has seen writes that were lost before they were replicated");
   }
   if (has_source) return absl::OkStatus();
   part.stuck_since = std::min(part.stuck_since, view.now);
   part.search_again = std::min(part.search_again, after_ms(view.now, kSearchAgainIfStuckMs));
-  const std::size_t too_old = refused_as(CursorRefusal::kTooOld);
+  const std::size_t too_old = refused_as(CursorRefusal::kTooOld, part, view);
   if (too_old < replicas.size() && view.now < after_ms(part.stuck_since, kMaxStuckMs))
     return absl::OkStatus();
   if (2 * too_old > replicas.size())
@@ -100,7 +106,9 @@ absl::Status ClusterWatch::judge(Part& part, bool has_source, const View& view) 
 absl::StatusOr<std::vector<ClusterWatch::Ask>> ClusterWatch::plan(const View& view) {
   const bool only_attach = !has_begun();
   std::map<NodeIndex, Ask> asks;
+  own_bytes_ = sizeof(*this);
   for (auto& [partition, part] : parts_) {
+    own_bytes_ += sizeof(Part) - sizeof(Cursor) + part.cursor.bytes();
     if (part.ask != 0 && !view.up.contains(part.asked.node)) part.ask = 0;
     if (part.ask != 0 || (only_attach && part.has_begun)) continue;
     if (view.now >= part.search_again) {
@@ -128,36 +136,45 @@ absl::StatusOr<std::vector<ClusterWatch::Ask>> ClusterWatch::plan(const View& vi
   return all;
 }
 
+void ClusterWatch::note_refusal(Part& part, CursorRefusal refusal) {
+  part.ask = 0;
+  part.refusals[part.asked.node] = refusal;
+  part.search_again = kNever;
+  part.within.reset();
+  if (refusal == CursorRefusal::kTooOld && part.former.has_value())
+    part.cursor = *std::exchange(part.former, std::nullopt);
+}
+
+void ClusterWatch::move_on(Part& part, Cursor next, bool has_states, Instant now) {
+  const bool is_same_source = next.actor == part.cursor.actor;
+  if (!is_same_source && part.cursor.actor != Actor{} && !part.former.has_value())
+    part.former = part.cursor;
+  const bool is_proven = is_same_source && next.expired > part.cursor.expired;
+  if (is_proven) part.stuck_since = kNever;
+  if (is_proven || has_states) part.former.reset();
+  part.within.reset();
+  if (has_states) part.within = between(std::move(part.cursor), next);
+  part.cursor = std::move(next);
+  part.cursor.node = part.asked.hash;
+  part.ask = 0;
+  part.has_begun = true;
+  part.search_again = std::min(part.search_again, after_ms(now, kSearchAgainMs));
+  if (!part.asked.is_last_resort) part.lost_since = kNever;
+}
+
 void ClusterWatch::handle_reply(std::uint64_t id, ChangesReply reply, Instant now) {
   if (std::ranges::none_of(parts_, [id](const auto& part) { return part.second.ask == id; }))
     return;
   for (ChangesReply::Part& answer : reply.parts) {
     const auto found = parts_.find(answer.cursor.partition);
     if (found == parts_.end() || found->second.ask != id) continue;
-    Part& part = found->second;
-    part.ask = 0;
-    if (answer.refusal != CursorRefusal::kNone) {
-      part.refusals[part.asked.node] = answer.refusal;
-      part.search_again = kNever;
-      continue;
-    }
-    // A replica may accept a cursor, and only then find a gap in its log.
-    if (answer.cursor.actor == part.cursor.actor && answer.cursor.expired > part.cursor.expired)
-      part.stuck_since = kNever;
-    part.within.reset();
-    if (!reply.states.empty()) part.within = between(std::move(part.cursor), answer.cursor);
-    part.cursor = std::move(answer.cursor);
-    part.cursor.node = part.asked.hash;
-    part.has_begun = true;
-    part.search_again = std::min(part.search_again, after_ms(now, kSearchAgainMs));
-    if (!part.asked.is_last_resort) part.lost_since = kNever;
+    if (answer.refusal == CursorRefusal::kNone)
+      move_on(found->second, std::move(answer.cursor), !reply.states.empty(), now);
+    else
+      note_refusal(found->second, answer.refusal);
   }
-  for (auto& [partition, part] : parts_) {
-    if (part.ask != id) continue;
-    part.ask = 0;
-    part.refusals[part.asked.node] = CursorRefusal::kUnavailable;
-    part.search_again = kNever;
-  }
+  for (auto& [partition, part] : parts_)
+    if (part.ask == id) note_refusal(part, CursorRefusal::kUnavailable);
   for (KeyState& state : reply.states) add_state(std::move(state));
 }
 

@@ -23,7 +23,7 @@ class ClusterWatch {
   struct View {
     const Ring& ring;
     NodeIndex self;
-    const std::set<NodeIndex>& up;  // `self` too
+    const std::set<NodeIndex>& up;
     Instant now;
   };
   struct Ask {
@@ -46,7 +46,8 @@ class ClusterWatch {
 
   bool has_begun() const;  // every partition has had a source
   bool has_states() const { return !states_.empty(); }
-  std::size_t bytes() const { return bytes_; }  // of those states
+  std::size_t bytes() const { return bytes_; }          // of those states
+  std::size_t own_bytes() const { return own_bytes_; }  // without them, as of the last plan
 
   struct Page {
     std::vector<KeyState> states;
@@ -66,6 +67,8 @@ class ClusterWatch {
   };
   struct Part {
     Cursor cursor{};
+    // At the source before this one. A replica may take over, and only then find a gap in its log.
+    std::optional<Cursor> former{};
     std::optional<Cursor> within{};  // before the states that have not been taken
     bool has_begun = false;
     std::uint64_t ask = 0;  // that is under way; 0: none
@@ -78,6 +81,10 @@ class ClusterWatch {
   };
 
   static std::optional<Choice> choose(const Part& part, const View& view);
+  static std::size_t refused_as(CursorRefusal refusal, const Part& part, const View& view);
+  static bool is_lost(const Part& part, const View& view);
+  static void note_refusal(Part& part, CursorRefusal refusal);
+  static void move_on(Part& part, Cursor next, bool has_states, Instant now);
   static absl::Status judge(Part& part, bool has_source, const View& view);
   std::string token(bool is_within) const;
   void add_state(KeyState state);
@@ -87,6 +94,7 @@ class ClusterWatch {
   std::uint64_t asks_ = 0;
   std::vector<KeyState> states_;
   std::size_t bytes_ = 0;
+  std::size_t own_bytes_ = 0;
   std::array<std::uint64_t, 1024> recent_{};  // digests of the latest states, by hash of the key
 };
 

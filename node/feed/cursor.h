@@ -29,7 +29,10 @@ struct Cursor {
   Clock ahead{};      // and may have those of these
   WallMs expired{};   // it knows of every expiry up to this time
 
-  bool operator==(const Cursor&) const = default;
+  std::size_t bytes() const {
+    return sizeof(Cursor) + sizeof(Clock::Run) * (unverified.runs().size() +
+                                                  delivered.runs().size() + ahead.runs().size());
+  }
 };
 
 // The numbers travel between nodes.

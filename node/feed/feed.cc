@@ -1,6 +1,7 @@
 #include "node/feed/feed.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -117,6 +118,24 @@ void Feed::forget_tail() {
   tail_bytes_ = 0;
   tail_end_ = 0;
   reader_.reset();
+}
+
+void Feed::reach_back(std::uint64_t position) {
+  const std::uint64_t start = tail_.empty() ? tail_end_ : tail_.front().at;
+  if (position >= start || position <= out_of_reach_ || 2 * tail_bytes_ > limits_.tail_bytes)
+    return;
+  const auto reader = engine_.changes(position);
+  std::vector<storage::CommittedChange> earlier;
+  std::size_t bytes = tail_bytes_;
+  for (std::uint64_t at = position; at < start; at = earlier.back().next) {
+    const bool is_read = reader.ok() && (*reader)->next(earlier.emplace_back()).value_or(false);
+    if (is_read) bytes += size_of(earlier.back());
+    if (is_read && bytes <= limits_.tail_bytes) continue;
+    out_of_reach_ = position;
+    return;
+  }
+  std::move(earlier.rbegin(), earlier.rend(), std::front_inserter(tail_));
+  tail_bytes_ = bytes;
 }
 
 absl::Status Feed::advance() {

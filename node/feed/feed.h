@@ -102,6 +102,8 @@ class Feed {
   // Takes what has been committed since the last call into the tail. Without watchers, better forget_tail().
   absl::Status advance();
   void forget_tail();
+  // Extends the tail back to a position, if there is room. After a failover many readers start there.
+  void reach_back(std::uint64_t position);
 
   // What comes next for the watcher, up to the limits, of what advance() has taken. `wall`: what has expired by then is not shown. OUT_OF_RANGE:
   // the log does not reach back to it any more, with advice; it is over then.
@@ -142,6 +144,7 @@ class Feed {
   std::size_t tail_bytes_ = 0;
   std::uint64_t tail_end_ = 0;                     // position after it; 0: there is none
   std::unique_ptr<storage::ChangeReader> reader_;  // of the tail
+  std::uint64_t out_of_reach_ = 0;                 // reach_back() has failed for it
   std::deque<Parked> parked_;
 };
 

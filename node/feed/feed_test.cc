@@ -83,6 +83,20 @@ TEST_F(FeedTest, CheckpointsAreBoundedAndReachFarBack) {
     ASSERT_LT(at - checkpoints.passed_at(at)->after, (end - at) / 2) << at;
 }
 
+TEST_F(FeedTest, TheTailReachesBackOnlyWithinItsLimit) {
+  const std::uint64_t far = disk_.engine().position();
+  disk_.put("large", std::string(2000, 'x'));
+  LogPlace near{.next = {disk_.engine().position(), 0}};
+  disk_.put("small", "v");
+  Feed feed = this->feed({.tail_bytes = 1000});
+  ASSERT_TRUE(feed.advance().ok());
+  feed.reach_back(far);
+  EXPECT_EQ(feed.tail_bytes(), 0);
+  feed.reach_back(near.next.commit);
+  EXPECT_EQ(feed.commit_at(near).value()->at, near.next.commit);
+  EXPECT_EQ(near.own, nullptr) << "it has opened the log";
+}
+
 TEST_F(FeedTest, TellsWhatIsWrittenFromNowOn) {
   disk_.put("before", "1");
   Feed feed = this->feed();

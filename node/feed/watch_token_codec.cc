@@ -29,7 +29,8 @@ absl::StatusOr<std::string_view> unseal_watch_token(std::string_view bytes, std:
 
 absl::Status token_of_another_watch() {
   return absl::InvalidArgumentError(
-      "token: of a watch of something else; watch the same bucket and key, or prefix");
+      "token: of a watch of something else; watch the same bucket and key, or prefix. If the "
+      "bucket was created again, start a new watch");
 }
 
 absl::StatusOr<WatchToken> decode_watch_token(std::string_view bytes, std::uint64_t binding) {

@@ -150,10 +150,10 @@ void WatchHub::Impl::serve() {
   else
     troubles.ended("log", "the log of changes can be followed again");
   if (sources.serve(options.should_wait)) wake();
-  std::size_t held = feed.tail_bytes();
+  std::size_t held = feed.tail_bytes() + sources.bytes();
   for (auto& [id, watcher] : watchers) {
     auto* const cluster = std::get_if<OfCluster>(&watcher.kind);
-    if (cluster != nullptr) held += cluster->watch->bytes();
+    if (cluster != nullptr) held += cluster->watch->bytes() + cluster->watch->own_bytes();
     if (!watcher.waiting) continue;
     if (*watcher.gone)
       watcher.answer(absl::CancelledError("the client is gone"));
@@ -195,8 +195,7 @@ void WatchHub::Impl::serve(std::uint64_t id, Watcher& watcher, OfCluster& cluste
 absl::Status WatchHub::Impl::ask_sources(std::uint64_t id, OfCluster& cluster) {
   const Watching& watching = *cluster.watching;
   const Ring ring(watching.ring);  // one version
-  std::set<NodeIndex> up = watching.peers.up();
-  up.insert(watching.self);
+  const std::set<NodeIndex> up = watching.peers.up();
   auto asks = cluster.watch->plan({ring, watching.self, up, monotonic_now()});
   if (!asks.ok()) return asks.status();
   cluster.plan_at = after_ms(monotonic_now(), kHubTickMs);

@@ -81,7 +81,7 @@ class WatchHub {
 // What a call that watches needs. All of it outlives the call.
 struct Watching {
   struct Peers {
-    std::function<std::set<NodeIndex>()> up;
+    std::function<std::set<NodeIndex>()> up;  // this node too, unless it hangs
     std::function<void(NodeIndex, const ChangesRequest&, ChangesDone)> read_changes;
   };
   const Operations& operations;

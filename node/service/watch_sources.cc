@@ -8,6 +8,7 @@ namespace kv {
 namespace {
 
 constexpr std::int64_t kHoldReadMs = 700;  // then it is answered with newer cursors alone
+constexpr std::int64_t kPassMs = 20;       // the watchers of this node wait meanwhile
 constexpr std::int64_t kInUseAfterReadMs = 5'000;
 
 }  // namespace
@@ -21,18 +22,28 @@ void WatchSources::add(ChangesRequest request, ChangesDone done) {
 }
 
 bool WatchSources::serve(const std::function<bool()>& is_memory_short) {
+  const Instant pass_end = after_ms(monotonic_now(), kPassMs);
   bool more = false;
-  reads_.remove_if([&](Read& one) {
+  for (std::size_t left = reads_.size(); left > 0; --left) {
     const Now at = now();
+    if (at.mono >= pass_end) return true;
+    reads_.splice(reads_.end(), reads_, reads_.begin());  // the next pass begins with the others
+    Read& one = reads_.back();
     const bool is_overdue = at.mono >= one.until;
-    if (!is_overdue && is_memory_short()) return false;
+    if (!is_overdue && is_memory_short()) continue;
     const ChangeRead::Progress progress = one.read.look(at.wall);
     more |= progress == ChangeRead::Progress::kMore;
-    if (progress != ChangeRead::Progress::kReady && !is_overdue) return false;
+    if (progress != ChangeRead::Progress::kReady && !is_overdue) continue;
     one.done(one.read.finish(at.wall));
-    return true;
-  });
+    reads_.pop_back();
+  }
   return more;
+}
+
+std::size_t WatchSources::bytes() const {
+  std::size_t sum = 0;
+  for (const Read& one : reads_) sum += one.read.bytes();
+  return sum;
 }
 
 void WatchSources::take_checkpoint() {

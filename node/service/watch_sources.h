@@ -24,6 +24,7 @@ class WatchSources {
   bool serve(const std::function<bool()>& is_memory_short);
   void take_checkpoint();
   void fail_all();
+  std::size_t bytes() const;
 
   // Also between the requests of a watch.
   bool is_in_use() const;

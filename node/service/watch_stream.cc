@@ -12,7 +12,9 @@
 namespace kv {
 namespace {
 
-// A message cannot be cut, so its user's debt is checked only before its first merge.
+constexpr std::int64_t kMergeForMs = 1000;  // then the client needs a sign of life
+
+// A message that fails is merged again, so its user's debt is checked only before its first merge.
 class MessageBill final : public TimeBill {
  public:
   explicit MessageBill(Bill bill) : bill_(std::move(bill)) {}
@@ -47,6 +49,7 @@ void WatchStream::start(const ClientCall& call) {
 }
 
 void WatchStream::next() {
+  if (!rest_.events().empty()) return admit(std::exchange(rest_, {}));
   watching_.hub.next(id_, [this](auto message) { admit(std::move(message)); });
 }
 
@@ -123,23 +126,48 @@ void WatchStream::admit(absl::StatusOr<v1::WatchResponse> message) {
   if (!message.ok()) return deliver(not_applied(message.status()));
   message_ = *std::move(message);
   admission_.resume([this](const v1::Failure& failure) {
-    if (failure.code() != 0 || !request_.cluster() || bucket_.policy != PolicyKind::kCustom)
-      return deliver(failure);
+    if (failure.code() != 0 || !request_.cluster()) return deliver(failure);
+    if (message_.events().empty()) return check_bucket();
+    if (bucket_.policy != PolicyKind::kCustom) return deliver({});
     const Bill bill = admission_.new_bill();
-    merge_from(0, bill == nullptr ? bill : std::make_shared<MessageBill>(bill));
+    merge_from(0, bill == nullptr ? bill : std::make_shared<MessageBill>(bill),
+               after_ms(monotonic_now(), kMergeForMs));
   });
 }
 
+// Another bucket of the same name keeps its keys elsewhere, so the watch would see nothing.
+void WatchStream::check_bucket() {
+  const auto compare = [this](const storage::Bucket& bucket, const v1::Failure& failure) {
+    if (failure.code() == static_cast<int>(absl::StatusCode::kNotFound)) return deliver(failure);
+    if (failure.code() != 0 || bucket == bucket_) return deliver({});
+    deliver(not_applied(watch_too_old("its bucket was dropped and created again")));
+  };
+  watching_.operations.buckets().find(request_.bucket(),
+                                      after_ms(monotonic_now(), kDefaultDeadlineMs), compare);
+}
+
+// The token of the first event holds until the last one.
+void WatchStream::hold_back_from(int event) {
+  rest_ = message_;
+  rest_.mutable_events()->DeleteSubrange(0, event);
+  message_.mutable_events()->DeleteSubrange(event, message_.events_size() - event);
+  message_.set_token(message_.events(0).token());
+  if (rest_.events_size() > 1) rest_.mutable_events(0)->set_token(message_.token());
+}
+
 // Merges the siblings of this event and of all later ones as a get does, and delivers the message.
-void WatchStream::merge_from(int event, const Bill& bill) {
+void WatchStream::merge_from(int event, const Bill& bill, Instant until) {
   while (event < message_.events_size() && message_.events(event).shown_size() < 2) ++event;
+  if (event > 0 && event < message_.events_size() && monotonic_now() >= until)
+    hold_back_from(event);
   if (event == message_.events_size()) return deliver({});
   v1::GetResponse siblings;
   for (const auto& version : message_.events(event).shown()) {
     siblings.add_values(version.value());
     siblings.add_expires_ms(version.expires_ms());
   }
-  const auto done = [this, event, bill](const v1::GetResponse& merged, const v1::Failure& failure) {
+  const auto done = [this, event, bill, until](const v1::GetResponse& merged,
+                                               const v1::Failure& failure) {
     if (failure.code() != 0) return deliver(failure);
     if (merged.values_size() == 1) {
       auto& shown = *message_.mutable_events(event)->mutable_shown();
@@ -147,7 +175,7 @@ void WatchStream::merge_from(int event, const Bill& bill) {
       shown[0].set_value(merged.values(0));
       shown[0].set_expires_ms(merged.expires_ms().empty() ? 0 : merged.expires_ms(0));
     }
-    merge_from(event + 1, bill);
+    merge_from(event + 1, bill, until);
   };
   watching_.operations.merged(bucket_, done, bill)(std::move(siblings), {});
 }

@@ -37,7 +37,9 @@ class WatchStream {
   Partition partition_of(const storage::KeyRange& key) const;
   absl::Status check_holds(Partition partition) const;
   void add_partitions(v1::WatchResponse& first) const;
-  void merge_from(int event, const Bill& bill);
+  void check_bucket();
+  void merge_from(int event, const Bill& bill, Instant until);
+  void hold_back_from(int event);
   void admit(absl::StatusOr<v1::WatchResponse> message);
   void deliver(const v1::Failure& failure);
 
@@ -49,6 +51,7 @@ class WatchStream {
   const std::shared_ptr<std::atomic<bool>> gone_ = std::make_shared<std::atomic<bool>>(false);
   storage::Bucket bucket_;
   v1::WatchResponse message_;  // while it is admitted and merged
+  v1::WatchResponse rest_;     // of a message that took long to merge
 };
 
 }  // namespace kv

@@ -159,7 +159,7 @@ class Client {
   // the endpoints that takes the watch, or the one that the token is of. When the connection breaks or the node restarts, the
   // watch goes on at the same node by itself, with nothing missing and nothing twice. Blocks for as long as it lasts; another thread
   // can end it by `options.stop`. Returns how many events were visited. Failures: kOutOfRange, the
-  // token is too old, or `visit` was too slow: read the current state, then watch from now on; otherwise the token of the last
+  // token is too old, or `visit` was too slow: start a new watch, then read the current state; otherwise the token of the last
   // update is where to go on. With `options.cluster` it covers all keys, and moves to another node when its own fails.
   Result<std::uint64_t> watch(const WatchOptions& options,
                               const std::function<bool(WatchUpdate&&)>& visit);

@@ -113,7 +113,15 @@ class LogReader final : public ChangeReader {
   LogReader(rocksdb::DB& db, FamilyIds families, std::uint64_t from, std::string data_dir)
       : db_(db), families_(families), next_(from), data_dir_(std::move(data_dir)) {}
 
+  // Finds out now whether the first commit is kept. That reads its file up to there.
+  absl::Status open() {
+    const auto found = open_log(db_, next_, data_dir_, it_, first_);
+    if (!found.ok()) return found.status();
+    return *found == Found::kNothing ? not_kept(next_) : absl::OkStatus();
+  }
+
   absl::StatusOr<bool> next(CommittedChange& out) override {
+    if (first_.writeBatchPtr != nullptr) return handle_batch(std::exchange(first_, {}), out);
     if (db_.GetLatestSequenceNumber() + 1 == next_) return false;
     if (it_ != nullptr) it_->Next();
     if (it_ != nullptr && it_->Valid()) {
@@ -148,6 +156,7 @@ class LogReader final : public ChangeReader {
   std::uint64_t next_;
   const std::string data_dir_;
   LogIterator it_;
+  rocksdb::BatchResult first_;  // that open() has read
 };
 
 }  // namespace
@@ -157,14 +166,10 @@ absl::StatusOr<std::unique_ptr<ChangeReader>> read_change_log(rocksdb::DB& db, F
                                                               const std::string& data_dir) {
   const std::uint64_t end = db.GetLatestSequenceNumber() + 1;
   if (from == 0 || from > end) return not_kept(from);
-  if (from < end) {  // whether it is there is told now, not at the first change
-    LogIterator it;
-    rocksdb::BatchResult batch;
-    const auto found = open_log(db, from, data_dir, it, batch);
-    if (!found.ok()) return found.status();
-    if (*found == Found::kNothing) return not_kept(from);
-  }
-  return std::make_unique<LogReader>(db, families, from, data_dir);
+  auto reader = std::make_unique<LogReader>(db, families, from, data_dir);
+  if (from < end)
+    if (absl::Status opened = reader->open(); !opened.ok()) return opened;
+  return reader;
 }
 
 void expect_stale_changes(const std::string& data_dir) {

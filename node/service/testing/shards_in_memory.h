@@ -107,7 +107,7 @@ class ShardsInMemory {
   const Shards shards_;
   const Operations operations_;
   const Watching watching_{
-      operations_, ring_, NodeIndex{0}, watch_hub_, {[] { return std::set<NodeIndex>(); }, {}}};
+      operations_, ring_, NodeIndex{0}, watch_hub_, {[] { return std::set{NodeIndex{0}}; }, {}}};
 };
 
 }  // namespace kv

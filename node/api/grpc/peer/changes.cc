@@ -45,30 +45,33 @@ void ChangesClient::ask(const std::string& node, const ChangesRequest& request,
   encode_changes(request, &call->request);
   call->context.set_deadline(std::chrono::system_clock::now() + kReadChangesWithin);
   if (!begin(call)) return done({});
-  call->stub->async()->Read(&call->context, &call->request, &call->response,
-                            [this, call, done = std::move(done)](const grpc::Status& status) {
-                              auto reply = decode_changes(call->response);
-                              done(status.ok() && reply.ok() ? *std::move(reply) : ChangesReply{});
-                              end(call, !status.ok());
-                            });
+  call->stub->async()->Read(
+      &call->context, &call->request, &call->response,
+      [this, call = call.get(), done = std::move(done)](const grpc::Status& status) {
+        auto reply = decode_changes(std::exchange(call->response, {}));
+        done(status.ok() && reply.ok() ? *std::move(reply) : ChangesReply{});
+        end(call, !status.ok());
+      });
 }
 
 bool ChangesClient::begin(const std::shared_ptr<Call>& call) {
+  std::vector<std::shared_ptr<Call>> finished;  // freed without the lock
   const std::lock_guard lock(mutex_);
+  finished.swap(finished_);
   if (is_stopped_) return false;
   auto& stub = stubs_[call->request.node()];
   if (stub == nullptr) stub = v1::Changes::NewStub(connect_(call->request.node()));
   call->stub = stub;
-  calls_.insert(call);
+  calls_.emplace(call.get(), call);
   return true;
 }
 
 // A new channel takes the node's present address and certificates, and has no backoff.
-void ChangesClient::end(const std::shared_ptr<Call>& call, bool has_failed) {
+void ChangesClient::end(Call* call, bool has_failed) {
   const std::lock_guard lock(mutex_);
   const auto stub = stubs_.find(call->request.node());
   if (has_failed && stub != stubs_.end() && stub->second == call->stub) stubs_.erase(stub);
-  calls_.erase(call);
+  finished_.push_back(std::move(calls_.extract(call).mapped()));
   ended_.notify_all();
 }
 
@@ -83,7 +86,7 @@ void ChangesClient::stop() {
   is_stopped_ = true;
   const auto calls = calls_;
   lock.unlock();
-  for (const auto& call : calls) call->context.TryCancel();
+  for (const auto& [call, owner] : calls) call->context.TryCancel();
   lock.lock();
   ended_.wait(lock, [this] { return calls_.empty(); });
 }

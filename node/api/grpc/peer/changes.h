@@ -7,9 +7,9 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "kv/v1/feed.grpc.pb.h"
 #include "node/feed/cursor.h"
@@ -50,14 +50,16 @@ class ChangesClient {
  private:
   struct Call;
   bool begin(const std::shared_ptr<Call>& call);
-  void end(const std::shared_ptr<Call>& call, bool has_failed);
+  void end(Call* call, bool has_failed);
 
   const std::string cluster_;
   const Connect connect_;
   std::mutex mutex_;
   std::condition_variable ended_;
   std::map<std::string, std::shared_ptr<v1::Changes::Stub>> stubs_;  // by node
-  std::set<std::shared_ptr<Call>> calls_;
+  std::map<Call*, std::shared_ptr<Call>> calls_;
+  // Freed later: the last channel must not end on a thread of gRPC's, which would join itself.
+  std::vector<std::shared_ptr<Call>> finished_;
   bool is_stopped_ = false;
 };
 
