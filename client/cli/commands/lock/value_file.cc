@@ -31,13 +31,13 @@ absl::StatusOr<std::string> read_value_file(const std::string& path) {
 std::jthread follow_value_file(const std::string& path, const std::string& published,
                                client::Lock& lock, OutputFormat output, Console& console) {
   return std::jthread([=, &lock, &console](const std::stop_token& stop) {
-    constexpr std::chrono::milliseconds kInterval{100};
+    constexpr std::chrono::milliseconds kReadEvery{100};
     std::mutex mutex;
     std::unique_lock held(mutex);
     std::condition_variable_any timer;
     absl::StatusOr<std::string> handled = published;
     absl::StatusOr<std::string> before = published;
-    while (!timer.wait_for(held, stop, kInterval, [&] { return stop.stop_requested(); })) {
+    while (!timer.wait_for(held, stop, kReadEvery, [&] { return stop.stop_requested(); })) {
       const absl::StatusOr<std::string> value = read_value_file(path);
       // Only what two reads agree on: the shell's > empties the file before it writes.
       if (std::exchange(before, value) != value || value == handled) continue;
