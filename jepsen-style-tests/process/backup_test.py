@@ -362,6 +362,13 @@ class TwoRestores(Case):
             self.assertEqual(sorted(codes), [0, 8, 8, 8])
             self.assertEqual(contents(target), contents(self.nodes))
 
+    def test_the_lock_does_not_take_the_name_of_a_saved_bucket(self):
+        self.nodes.kv("bucket", "create", "cluster-scale", "--policy", "counter")
+        fill(self.nodes, 1, "cluster-scale", lambda: 7)
+        with Nodes(1, SMALL) as target:
+            target.kv("restore", self.backup())
+            self.assertEqual(contents(target), contents(self.nodes))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -50,6 +50,12 @@ bool can_be_doubled(const client::Bucket& bucket) {
   return policy.adds || policy.keeps_each || policy.kind == PolicyKind::kMap;
 }
 
+// A user's own bucket of that name could not be created after the lock's.
+bool needs_lock(const std::vector<client::Bucket>& buckets) {
+  return std::ranges::any_of(buckets, can_be_doubled) &&
+         std::ranges::none_of(buckets, [](const auto& each) { return each.name == kScaleBucket; });
+}
+
 // Null: it cannot be had, which must not prevent a restore. Once the holder has stored a key, losing
 // the lock does no harm: others find that key.
 std::unique_ptr<client::Lock> lock_out_restores(const Options& options, client::Client& client,
@@ -121,7 +127,7 @@ class RestoreCommand : public ClientCommand {
     if (!resumes()) {
       std::optional<client::Failure> failure = check_target(options, client);
       // Two that start together both find the target empty.
-      if (!failure.has_value() && std::ranges::any_of(settings_.buckets, can_be_doubled)) {
+      if (!failure.has_value() && needs_lock(settings_.buckets)) {
         lock = lock_out_restores(options, client, console);
         failure = check_target(options, client);
       }
