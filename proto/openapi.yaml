@@ -526,7 +526,7 @@ components:
     If-Match:
       name: If-Match
       in: header
-      description: One ETag or token, or `*` for the current one. The write fails if the key has no value, or a version that this has not seen.
+      description: One ETag or token, or `*` for any value. The write fails if the key has no value, or a version that this has not seen.
       schema: { type: string }
     If-None-Match:
       name: If-None-Match

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 from urllib.parse import quote
 
@@ -126,6 +127,19 @@ class Data(unittest.TestCase):
             self.ask("GET", key, headers={"If-None-Match": latest}, status=404)
         for status in (200, 409):
             self.ask("PUT", "fww/keys/seat", str(status), status=status)
+
+    def test_if_match_star_holds_while_others_write(self):
+        def put(key, number):
+            return self.ask("PUT", key, "new", {"If-Match": "*"}, at=self.nodes.ids[number % 3], status=None).status
+
+        for key in ("default/keys/busy?durability=disk", "strict/keys/busy"):
+            self.ask("PUT", key, "old")
+            with ThreadPoolExecutor(8) as threads:
+                self.assertEqual(set(threads.map(put, [key] * 24, range(24))) - {503}, {200})
+            self.assertEqual(self.ask("GET", key.partition("?")[0]).body, b"new")
+
+    def test_answers_have_a_date(self):
+        self.assertRegex(self.ask("GET", "/v1").headers["Date"], r"^\w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT$")
 
     def test_siblings(self):
         key = "siblings/keys/cart"

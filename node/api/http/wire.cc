@@ -8,6 +8,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
 
 namespace kv {
 
@@ -127,6 +129,7 @@ std::string head_of(const HttpAnswer& answer, Framing framing) {
   }
   for (const auto& [name, value] : answer.headers) add(name, value);
   if (answer.status == 401) add("WWW-Authenticate", R"(Basic realm="Dunlin", charset="UTF-8")");
+  add("Date", absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::Now(), absl::UTCTimeZone()));
   add("Cache-Control", "no-store");
   add("Content-Security-Policy", answer.policy);
   add("Cross-Origin-Resource-Policy", "same-origin");

@@ -63,22 +63,44 @@ bool needs_read(const Request& request, const storage::Bucket& bucket) {
   return bucket.policy != PolicyKind::kStrict && !may_have_deleted;
 }
 
+// "*" holds for any value, so a write between the read and this one is no failed condition.
 template <typename Request>
-void execute_if_present(Request& request, const Admitted<v1::WriteResponse>& admitted) {
+void execute_over(const std::string& token, const Request& request,
+                  Admitted<v1::WriteResponse> admitted, const std::function<void()>& on_race) {
+  const auto attempt = std::make_shared<Request>(request);
+  attempt->set_token(token);
+  admitted.done = [attempt, on_race, done = admitted.done](v1::WriteResponse written,
+                                                           const v1::Failure& failure) {
+    const bool is_race = failure.code() == static_cast<int>(absl::StatusCode::kAborted) &&
+                         failure.outcome() == v1::Failure::NOT_APPLIED;
+    is_race ? on_race() : done(std::move(written), failure);
+  };
+  execute(*attempt, admitted);
+}
+
+template <typename Request>
+void execute_if_present(Request& request, const Admitted<v1::WriteResponse>& admitted,
+                        int races = 0) {
+  constexpr int kMaxRaces = 16;
+  if (races == kMaxRaces)
+    return admitted.done(
+        {}, not_applied(absl::UnavailableError("other writes keep changing the key: try again")));
   const auto get = std::make_shared<v1::GetRequest>();
   get->set_bucket(request.bucket());
   get->set_key(request.key());
   get->set_level(request.level() == v1::LEVEL_UNSPECIFIED ? v1::LEVEL_QUORUM : request.level());
   if (request.has_session()) get->set_session(request.session());
-  const auto then = [get, &request, admitted](const v1::GetResponse& read, v1::Failure failure) {
+  const auto then = [get, &request, admitted, races](const v1::GetResponse& read,
+                                                     v1::Failure failure) {
     failure.set_outcome(v1::Failure::NOT_APPLIED);
     if (failure.code() != 0) return admitted.done({}, failure);
     if (read.values().empty())
       return admitted.done(
           {},
           not_applied(absl::AbortedError("the key has no value: create it with If-None-Match: *")));
-    if (request.token().empty()) request.set_token(read.token());
-    execute(request, admitted);
+    if (!request.token().empty()) return execute(request, admitted);
+    execute_over(read.token(), request, admitted,
+                 [&request, admitted, races] { execute_if_present(request, admitted, races + 1); });
   };
   admitted.operations.get(*get, admitted.deadline, then, admitted.bill);
 }

@@ -51,6 +51,8 @@ class WatchCall : public std::enable_shared_from_this<WatchCall> {
   }
 
   void send(const v1::WatchResponse& message) {
+    // Others would wait while large values are encoded for clients that were cut off.
+    if (has_begun_ && call_->exchange->is_client_gone()) return;
     const auto then = [me = shared_from_this()] { me->next(); };
     if (std::exchange(has_begun_, true)) return call_->exchange->stream(text_of(message), then);
     const auto on_close = [weak = weak_from_this()] {
