@@ -32,7 +32,7 @@ class Cluster {
   #identity;
   #timeoutMs;
 
-  /** @param {{address: string, host: string}[]} endpoints @param {Identity} identity @param {number} timeoutMs */
+  /** @param {import("./connection").Endpoint[]} endpoints @param {Identity} identity @param {number} timeoutMs */
   constructor(endpoints, identity, timeoutMs = 10_000) {
     this.#endpoints = endpoints;
     this.#identity = identity;
@@ -93,6 +93,7 @@ class Cluster {
    * @returns {Promise<T>}
    */
   async run(plan, attempt) {
+    if (this.#endpoints.length === 0) throw new NotApplied("UNAVAILABLE", "no endpoint was given");
     const retries = new Retries(plan, this.#endpoints.length);
     do {
       for (const index of this.#order(plan)) {

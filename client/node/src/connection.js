@@ -19,6 +19,8 @@ const CHANNEL_OPTIONS = {
   "grpc.use_local_subchannel_pool": 1,
 };
 
+/** @typedef {{address: string, host?: string}} Endpoint Without `host`, gRPC interprets `address`. */
+
 /** A channel to one node. After a failure it takes no new calls, and closes when its last call ends. */
 class Connection {
   isRetired = false;
@@ -26,12 +28,14 @@ class Connection {
   #client;
   #identity;
 
-  /** @param {{address: string, host: string}} endpoint @param {Identity} identity */
+  /** @param {Endpoint} endpoint @param {Identity} identity */
   constructor({ address, host }, identity) {
     const [credentials, options] = identity.forChannel(host);
     this.address = address;
     this.#identity = identity;
-    this.#client = new grpc.Client(`dns:${address}`, credentials, { ...CHANNEL_OPTIONS, ...options });
+    this.#client = host
+      ? new grpc.Client(`dns:${address}`, credentials, { ...CHANNEL_OPTIONS, ...options })
+      : new grpc.Client(address, credentials, { ...CHANNEL_OPTIONS, "grpc.enable_http_proxy": 1 });
   }
 
   acquire() {

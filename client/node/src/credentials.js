@@ -86,7 +86,7 @@ class Identity {
     return metadata;
   }
 
-  /** @param {string} host @returns {[grpc.ChannelCredentials, grpc.ChannelOptions]} */
+  /** @param {string | undefined} host @returns {[grpc.ChannelCredentials, grpc.ChannelOptions]} */
   forChannel(host) {
     try {
       this.#context = this.#load();
@@ -94,6 +94,7 @@ class Identity {
       // The files are being rotated: keep the last that worked.
     }
     if (!this.#context) return [grpc.credentials.createInsecure(), {}];
+    if (!host) return [grpc.credentials.createFromSecureContext(this.#context), {}];
     const credentials = grpc.credentials.createFromSecureContext(this.#context, {
       checkServerIdentity: (_, certificate) => tls.checkServerIdentity(host, certificate),
     });

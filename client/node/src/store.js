@@ -3,7 +3,6 @@ const { status: Code } = require("@grpc/grpc-js");
 const { Cluster } = require("./cluster");
 const { Identity } = require("./credentials");
 const errors = require("./errors");
-const input = require("./input");
 const { updates } = require("./watch");
 const { Admin, KeyValue } = require("./wire");
 /** @import * as api from "./store-api" */
@@ -40,7 +39,9 @@ class Store {
   constructor(endpoints, { authority, certificate, key, user, password } = {}) {
     if ((user || certificate) && !authority) throw new Error("a login needs TLS: give the cluster's authority");
     const context = authority && createSecureContext({ ca: authority, cert: certificate, key });
-    this.#cluster = new Cluster(input.endpoints(endpoints), new Identity(() => context, { user, password }));
+    // Any target of gRPC will do, such as dns:///host:port or unix:path.
+    const targets = endpoints.map((address) => ({ address }));
+    this.#cluster = new Cluster(targets, new Identity(() => context, { user, password }));
   }
 
   /** @type {api.Store["call"]} */

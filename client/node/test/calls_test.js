@@ -125,6 +125,16 @@ test("a certificate must name the IP address", async (t) => {
   await assert.rejects(ask("DNS:dunlin", 10_000), /cannot connect.*does not match certificate/);
 });
 
+test("Store takes any target of gRPC", async (t) => {
+  const address = await startNode(t, { Get: () => ({ values: [Buffer.from("v")] }) });
+  for (const target of [`dns:///${address}`, `dns:${address}`, `ipv4:${address},${address}`]) {
+    const raw = new store.Store([`unix:${__dirname}/missing`, target]);
+    t.after(() => raw.close());
+    assert.equal(`${(await raw.call("Get", {}, { patience: 60_000 })).values}`, "v");
+  }
+  await assert.rejects(new store.Store([]).call("Get", {}), /no endpoint/);
+});
+
 test("Store leaves the id in the request, and sends a batch without ids once", async (t) => {
   const { endpoints } = await start(
     t,
