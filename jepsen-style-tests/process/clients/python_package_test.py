@@ -40,6 +40,7 @@ class Package(unittest.TestCase):
         cls.python = pip_install(*cls.folder.glob("dist/*.whl"), cls.folder / "wheel")
         plugin = f"--plugin=protoc-gen-grpc={shutil.which('grpc_python_plugin')}"
         protos = [f"kv/v1/{name}.proto" for name in ("kv", "admin", "status")]
+        cls.examples = shutil.copytree(EXAMPLES, cls.folder / "examples", ignore=shutil.ignore_patterns("dunlin.py", "kv"))
         cls.old = shutil.copytree(HERE / "store_programs", cls.folder / "old")
         run("protoc", f"--python_out={cls.old}", f"--grpc_out={cls.old}", plugin, *protos, cwd=SOURCE / "proto")
         cls.cluster = cls.enterClassContext(secure_cluster(cls.folder))
@@ -68,7 +69,7 @@ class Package(unittest.TestCase):
         (self.folder / "readme.py").write_text(re.sub(r"127\.0\.0\.1:710.", self.address, code))
         # mypy rejects an "ignore" that is not needed.
         (self.folder / "wrong.py").write_text("import dunlin\ndunlin.Client('').bucket(level='two')  # type: ignore[arg-type]\n")
-        self.mypy("--python-executable", self.python, "readme.py", "wrong.py", EXAMPLES, cwd=self.folder)
+        self.mypy("--python-executable", self.python, "readme.py", "wrong.py", self.examples, cwd=self.folder)
         self.assertRegex(run(self.python, self.folder / "readme.py"), r"b'order:1' b'paid'\n\d+ True .*b'worker-1'")
 
     def run_examples(self, folder):
@@ -86,10 +87,32 @@ class Package(unittest.TestCase):
         self.assertEqual(output, f"{folder.name} has put pears; hello: PERMISSION_DENIED\n")
 
     def test_the_examples(self):
-        self.run_examples(EXAMPLES)
+        self.run_examples(self.examples)
 
     def test_programs_for_the_copied_file(self):
         self.run_examples(self.old)
+
+    def test_a_program_imports_it_from_the_examples_without_installing(self):
+        program = """
+            import sys
+            from dunlin import Code, OPTIONS, OutcomeUnknown, Refused, Store
+            from kv.v1.kv_pb2 import PutRequest
+            for scheme in ("", "dns:///", "ipv4:"):
+                Store([scheme + sys.argv[1]]).call("Put", PutRequest(key=b"in place"), patience=60)
+        """
+        run(base_python(), "-Bc", textwrap.dedent(program), self.address, cwd=self.old, env=os.environ | {"PYTHONPATH": str(EXAMPLES)})
+
+    def test_a_forked_process_inherits_no_connection(self):
+        self.program("""
+            import signal
+            keys.put("forked", "parent")
+            if not (child := os.fork()):
+                signal.alarm(60)
+                assert not client._nodes._open  # sharing one fails only with some versions of gRPC
+                keys.put("forked", "child")
+                os._exit(0)
+            assert os.waitpid(child, 0)[1] == 0 and keys.get("forked").value == b"child"
+        """)
 
     def relay(self):
         relay = Relay(self.cluster.ports["n1"]["client"])

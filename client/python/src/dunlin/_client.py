@@ -14,7 +14,7 @@ from ._types import BucketInfo, Data, Durability, Level, Session, to_bytes, to_e
 
 
 class Client:
-    """Sends each request to the endpoint that answered last, and fails over in the given order. Thread-safe; create it after a fork.
+    """Sends each request to the endpoint that answered last, and fails over in the given order. Thread-safe.
 
     `endpoints` are "host:port", as a list or separated by commas. `timeout` is in seconds, and includes a request's retries.
     With `authority_file` all connections use TLS. Without TLS a password stays on this machine, unless `plain_password` is set.

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 
 import grpc
 
+from . import _fork
 from ._credentials import Metadata
 from ._errors import Code, NotApplied
 
@@ -67,9 +68,14 @@ class Nodes:
         """Later calls start at the next node, and get a new connection to this one."""
         with self._mutex:
             if self._current.get(endpoint) is connection:
-                del self._current[endpoint]
+                self._current.pop(endpoint, None)  # disconnect() takes no mutex
             if self.preferred == endpoint:
                 self.preferred = self.after(endpoint)
+
+    def disconnect(self) -> bool:
+        """Returns whether no connection is left. Running calls keep theirs."""
+        self._current.clear()
+        return not self._open
 
     def close(self) -> None:
         with self._mutex:
@@ -87,4 +93,5 @@ class Nodes:
         channel = grpc.secure_channel(endpoint, self._tls(), OPTIONS) if self._tls else grpc.insecure_channel(endpoint, OPTIONS)
         connection = self._current[endpoint] = Connection(channel)
         self._open.add(connection)
+        _fork.note_connection(self)
         return connection
