@@ -26,6 +26,7 @@ ChangeRead::ChangeRead(Feed& feed, const Checkpoints& checkpoints, ChangesReques
     : feed_(feed),
       checkpoints_(checkpoints),
       range_(std::move(request.range)),
+      max_bytes_(request.max_bytes),
       has_room_(feed.engine().room().ok()),
       is_ready_(request.only_attach) {
   FeedPosition first{feed.engine().position(), 0};
@@ -104,8 +105,10 @@ ChangeRead::Part* ChangeRead::reader_of(std::string_view partition_prefix) {
   return it->second.cursor.next <= place_.next ? &it->second : nullptr;
 }
 
-ChangeRead::Progress ChangeRead::look(WallMs wall) {
+ChangeRead::Progress ChangeRead::look(WallMs wall, std::size_t max_bytes) {
   if (is_ready_) return Progress::kReady;
+  allowed_ = std::min(max_bytes, max_bytes_);
+  if (wanted_ > allowed_) return Progress::kHeld;
   if (place_.own == nullptr) feed_.reach_back(place_.next.commit);
   // Each key is read once, so no commit may be passed that is later than that read.
   const std::uint64_t end = feed_.engine().position();
@@ -122,6 +125,7 @@ ChangeRead::Progress ChangeRead::look(WallMs wall) {
     if (*commit == nullptr || !take(**commit, wall)) break;
   }
   if (is_ready_) return Progress::kReady;
+  if (wanted_ > allowed_) return Progress::kHeld;
   return left == 0 ? Progress::kMore : Progress::kAtEnd;
 }
 
@@ -134,6 +138,7 @@ bool ChangeRead::take(const storage::CommittedChange& commit, WallMs wall) {
       take_write(commit.objects[at], wall);
     else
       take_expiry(commit.due[at - writes], wall);
+    if (wanted_ > allowed_) return false;
   }
   place_.next = {commit.next, 0};
   return true;
@@ -171,11 +176,13 @@ void ChangeRead::add_state(Part& part, std::string_view key, bool is_written, Wa
   const auto record = feed_.engine().get(storage::Family::kObjects,
                                          storage::object_key(part.cursor.partition, key));
   if (!record.ok()) return refuse(part, CursorRefusal::kUnavailable);
+  wanted_ = bytes_ + key.size() + (record->has_value() ? (*record)->size() : 0);
+  if (wanted_ > allowed_) return;
   auto shown = shown_by(key, *record, wall);
   if (!shown.ok()) return refuse(part, CursorRefusal::kUnavailable);
   part.states.emplace(key, KeyState{std::string(key), *std::move(shown), is_written});
   ++states_;
-  bytes_ += key.size() + (record->has_value() ? (*record)->size() : 0);
+  bytes_ = wanted_;
   is_ready_ = true;
 }
 

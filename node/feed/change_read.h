@@ -20,13 +20,14 @@ class ChangeRead {
   enum class Progress : std::uint8_t {
     kReady,  // there is something to answer
     kMore,   // nothing yet, but the log goes on
+    kHeld,   // the next state has no room
     kAtEnd,
   };
 
   ChangeRead(Feed& feed, const Checkpoints& checkpoints, ChangesRequest request, WallMs wall);
 
   // Reads on, up to the feed's limits, in what Feed::advance() has taken.
-  Progress look(WallMs wall);
+  Progress look(WallMs wall, std::size_t max_bytes = SIZE_MAX);
   // Once, at any time.
   ChangesReply finish(WallMs wall);
 
@@ -53,12 +54,15 @@ class ChangeRead {
   Feed& feed_;
   const Checkpoints& checkpoints_;
   const storage::KeyRange range_;
-  const bool has_room_;
+  const std::size_t max_bytes_;
+  const bool has_room_;                             // on the disk
   std::map<std::string, Part, std::less<>> parts_;  // by partition prefix
   LogPlace place_;
   std::size_t states_ = 0;
   std::size_t bytes_ = 0;  // of the states
   std::size_t cursor_bytes_ = 0;
+  std::size_t allowed_ = 0;  // bytes, in this look
+  std::size_t wanted_ = 0;   // with the last state that was read
   bool is_ready_;
 };
 

@@ -178,18 +178,20 @@ void ClusterWatch::handle_reply(std::uint64_t id, ChangesReply reply, Instant no
   for (KeyState& state : reply.states) add_state(std::move(state));
 }
 
+void ClusterWatch::forget(std::uint64_t id) {
+  for (auto& [partition, part] : parts_)
+    if (part.ask == id) part.ask = 0;
+}
+
 // The expiry index also names keys for garbage collection, which changes nothing for the watcher.
 void ClusterWatch::add_state(KeyState state) {
   std::string summary = state.key;
-  std::size_t bytes = state.key.size();
-  for (const Version& version : state.shown) {
+  for (const Version& version : state.shown)
     absl::StrAppend(&summary, " ", version.dot.actor.id, ":", version.dot.counter);
-    bytes += version.value->size();
-  }
   const std::uint64_t digest = stable_hash(summary);
   std::uint64_t& recent = recent_.at(stable_hash(state.key) % recent_.size());
   if (std::exchange(recent, digest) == digest && !state.is_written) return;
-  bytes_ += bytes;
+  bytes_ += state.bytes();
   states_.push_back(std::move(state));
 }
 

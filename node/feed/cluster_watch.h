@@ -43,6 +43,7 @@ class ClusterWatch {
   absl::StatusOr<std::vector<Ask>> plan(const View& view);
   // An empty reply stands for a request that has failed.
   void handle_reply(std::uint64_t id, ChangesReply reply, Instant now);
+  void forget(std::uint64_t id);  // its reply is dropped, and it is planned again
 
   bool has_begun() const;  // every partition has had a source
   bool has_states() const { return !states_.empty(); }

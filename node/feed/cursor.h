@@ -51,13 +51,20 @@ struct ChangesRequest {
   };
   storage::KeyRange range{};
   std::vector<Part> parts{};
-  bool only_attach = false;  // answer at once, without states
+  bool only_attach = false;          // answer at once, without states
+  std::size_t max_bytes = SIZE_MAX;  // of the states; one that has no room waits
 };
 
 struct KeyState {
   std::string key;               // storage key
   std::vector<Version> shown{};  // with values
   bool is_written = false;       // else only a time has passed, perhaps without effect
+
+  std::size_t bytes() const {
+    std::size_t sum = key.size();
+    for (const Version& version : shown) sum += version.value->size();
+    return sum;
+  }
 };
 
 struct ChangesReply {

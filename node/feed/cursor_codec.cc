@@ -68,6 +68,7 @@ absl::StatusOr<std::vector<Cursor>> decode_cluster_token(std::string_view bytes,
 void encode_changes(const ChangesRequest& request, v1::ChangesRequest* out) {
   out->set_start(request.range.from);
   out->set_end(request.range.end);
+  out->set_max_bytes(request.max_bytes);
   out->set_only_attach(request.only_attach);
   for (const ChangesRequest::Part& part : request.parts) {
     auto* const added = out->add_parts();
@@ -78,7 +79,8 @@ void encode_changes(const ChangesRequest& request, v1::ChangesRequest* out) {
 
 absl::StatusOr<ChangesRequest> decode_changes(const v1::ChangesRequest& request) {
   ChangesRequest out{.range = {request.start(), request.end()},
-                     .only_attach = request.only_attach()};
+                     .only_attach = request.only_attach(),
+                     .max_bytes = request.max_bytes()};
   for (const auto& part : request.parts()) {
     auto cursor = decode_cursor(part.cursor());
     if (!cursor.ok()) return cursor.status();

@@ -17,6 +17,7 @@ constexpr char kAdvice[] =
     "; what changed since cannot be told: start a new watch, then read the current state";
 
 constexpr std::size_t kMaxParked = 32;
+constexpr std::size_t kLargeCommitBytes = 1 << 20;
 
 std::size_t size_of(const storage::CommittedChange& change) {
   std::size_t bytes = sizeof(change);
@@ -179,8 +180,13 @@ absl::StatusOr<const storage::CommittedChange*> Feed::commit_at(LogPlace& place)
 }
 
 absl::StatusOr<const storage::CommittedChange*> Feed::commit_in_log(LogPlace& place) {
-  if (place.read.has_value() && place.read->at == place.next.commit) return &*place.read;
+  if (place.read != nullptr && place.read->at == place.next.commit) return &*place.read;
   KV_MARK(kWatchFromLog);
+  if (const auto it = large_.find(place.next.commit); it != large_.end() && !it->second.expired()) {
+    place.own.reset();
+    place.read = it->second.lock();
+    return place.read.get();
+  }
   const auto fell_out = [](const absl::Status& status) {
     if (!absl::IsOutOfRange(status)) return status;
     KV_MARK(kWatchFellOut);
@@ -192,16 +198,22 @@ absl::StatusOr<const storage::CommittedChange*> Feed::commit_in_log(LogPlace& pl
     if (!reader.ok()) return fell_out(reader.status());
     place.own = *std::move(reader);
   }
-  storage::CommittedChange& change = place.read.emplace();
-  const auto found = place.own->next(change);
-  if (found.ok() && *found) return &change;
   place.read.reset();
+  const auto change = std::make_shared<storage::CommittedChange>();
+  const auto found = place.own->next(*change);
   if (!found.ok()) return fell_out(found.status());
-  return nullptr;
+  if (!*found) return nullptr;
+  place.read = change;
+  if (size_of(*change) > kLargeCommitBytes) {
+    place.own.reset();  // its buffers are as large
+    std::erase_if(large_, [](const auto& commit) { return commit.second.expired(); });
+    large_[change->at] = change;
+  }
+  return change.get();
 }
 
 void Feed::park(LogPlace place) {
-  if (place.own == nullptr || !place.read.has_value() || parked_.size() >= kMaxParked) return;
+  if (place.own == nullptr || place.read == nullptr || parked_.size() >= kMaxParked) return;
   if (place.read->at != place.next.commit) place.read.reset();
   parked_.push_back({std::move(place)});
 }
@@ -220,9 +232,8 @@ void Feed::close_parked() {
   for (Parked& one : parked_) one.is_old = true;
 }
 
-absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall) {
+absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall, std::size_t max_bytes) {
   FeedPage page;
-  std::size_t bytes = 0;
   for (std::size_t looked_at = 0; !page.more; ++looked_at) {
     const auto commit = commit_at(watch.place_);
     if (!commit.ok()) return commit.status();
@@ -235,7 +246,7 @@ absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall) {
                        kAdvice));
     page.more = ends || looked_at >= limits_.commits;
     if (page.more) break;
-    const absl::Status taken = take(watch, **commit, wall, page, bytes);
+    const absl::Status taken = take(watch, **commit, wall, page, max_bytes);
     if (!taken.ok()) return taken;
   }
   page.next = watch.place_.next;
@@ -244,7 +255,7 @@ absl::StatusOr<FeedPage> Feed::read(Watch& watch, WallMs wall) {
 
 // The events of one commit, as far as the page has room; the watcher moves on.
 absl::Status Feed::take(Watch& watch, const storage::CommittedChange& commit, WallMs wall,
-                        FeedPage& page, std::size_t& bytes) const {
+                        FeedPage& page, std::size_t max_bytes) const {
   const std::string hidden = storage::partition_prefix(hidden_);
   while (watch.place_.next.event < commit.objects.size()) {
     const storage::ChangedObject& object = commit.objects[watch.place_.next.event];
@@ -253,7 +264,9 @@ absl::Status Feed::take(Watch& watch, const storage::CommittedChange& commit, Wa
       ++watch.place_.next.event;
       continue;
     }
-    page.more = page.events.size() >= limits_.events || bytes >= limits_.bytes;
+    const std::size_t bytes = key.size() + (object.record ? object.record->size() : 0);
+    page.is_held = page.bytes + bytes > max_bytes;
+    page.more = page.is_held || page.events.size() >= limits_.events || page.bytes >= limits_.bytes;
     if (page.more) return absl::OkStatus();
     auto shown = shown_by(key, object.record, wall);
     if (!shown.ok()) return shown.status();
@@ -263,7 +276,7 @@ absl::Status Feed::take(Watch& watch, const storage::CommittedChange& commit, Wa
     event.shown = *std::move(shown);
     if (KV_PLANTED(kWatchShowsFirst) && event.shown.size() > 1)
       event.shown.erase(event.shown.begin() + 1, event.shown.end());
-    bytes += event.key.size() + (object.record ? object.record->size() : 0);
+    page.bytes += bytes;
     ++watch.place_.next.event;
     event.next = watch.place_.next;
     page.events.push_back(std::move(event));

@@ -21,6 +21,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,8 +46,10 @@ struct FeedEvent {
 
 struct FeedPage {
   std::vector<FeedEvent> events;
-  FeedPosition next;  // where the page after this one begins
-  bool more = false;  // a limit ended it; otherwise nothing more has been committed
+  FeedPosition next;     // where the page after this one begins
+  bool more = false;     // a limit ended it; otherwise nothing more has been committed
+  bool is_held = false;  // that limit was `max_bytes`
+  std::size_t bytes = 0;
 };
 
 struct FeedLimits {
@@ -68,8 +71,8 @@ absl::StatusOr<std::vector<Version>> shown_by(std::string_view key,
 // Where a reader is in the log.
 struct LogPlace {
   FeedPosition next{};
-  std::unique_ptr<storage::ChangeReader> own{};    // while it is behind the tail
-  std::optional<storage::CommittedChange> read{};  // by that, and not yet passed
+  std::unique_ptr<storage::ChangeReader> own{};            // while it is behind the tail
+  std::shared_ptr<const storage::CommittedChange> read{};  // by that, and not yet passed
 };
 
 // One watcher: what it watches and where it is.
@@ -106,8 +109,8 @@ class Feed {
   void reach_back(std::uint64_t position);
 
   // What comes next for the watcher, up to the limits, of what advance() has taken. `wall`: what has expired by then is not shown. OUT_OF_RANGE:
-  // the log does not reach back to it any more, with advice; it is over then.
-  absl::StatusOr<FeedPage> read(Watch& watch, WallMs wall);
+  // the log does not reach back to it any more, with advice; it is over then. No event takes the page beyond `max_bytes`.
+  absl::StatusOr<FeedPage> read(Watch& watch, WallMs wall, std::size_t max_bytes = SIZE_MAX);
 
   // Equal as long as tokens mean something.
   absl::StatusOr<std::uint64_t> identity() const;
@@ -134,7 +137,7 @@ class Feed {
 
   absl::StatusOr<const storage::CommittedChange*> commit_in_log(LogPlace& place);
   absl::Status take(Watch& watch, const storage::CommittedChange& commit, WallMs wall,
-                    FeedPage& page, std::size_t& bytes) const;
+                    FeedPage& page, std::size_t max_bytes) const;
 
   const storage::Engine& engine_;
   const Partition hidden_;
@@ -146,6 +149,8 @@ class Feed {
   std::unique_ptr<storage::ChangeReader> reader_;  // of the tail
   std::uint64_t out_of_reach_ = 0;                 // reach_back() has failed for it
   std::deque<Parked> parked_;
+  // By position: large commits that readers behind the tail hold, and share.
+  std::map<std::uint64_t, std::weak_ptr<const storage::CommittedChange>> large_;
 };
 
 }  // namespace kv

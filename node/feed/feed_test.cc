@@ -97,6 +97,24 @@ TEST_F(FeedTest, TheTailReachesBackOnlyWithinItsLimit) {
   EXPECT_EQ(near.own, nullptr) << "it has opened the log";
 }
 
+TEST_F(FeedTest, AnEventWithoutRoomWaits) {
+  Feed feed = this->feed();
+  Watch watch = opened(feed, all_keys());
+  disk_.put("small", "v");
+  disk_.put("large", std::string(2000, 'x'));
+  EXPECT_EQ(feed.read(watch, WallMs{1000}, 1000).value().events.size(), 1);
+  EXPECT_TRUE(feed.read(watch, WallMs{1000}, 1000).value().is_held);
+  EXPECT_EQ(events_of(feed, watch).size(), 1);
+}
+
+TEST_F(FeedTest, ReadersBehindTheTailShareALargeCommit) {
+  LogPlace one{.next = {disk_.engine().position(), 0}};
+  LogPlace other{.next = one.next};
+  disk_.put("large", std::string(2 << 20, 'x'));
+  Feed feed = this->feed();
+  EXPECT_EQ(feed.commit_at(one).value(), feed.commit_at(other).value());
+}
+
 TEST_F(FeedTest, TellsWhatIsWrittenFromNowOn) {
   disk_.put("before", "1");
   Feed feed = this->feed();

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/shard/clock.h"
+#include "node/service/watch_window.h"
 
 namespace kv {
 namespace {
@@ -24,6 +25,16 @@ constexpr std::int64_t kClusterHeartbeatMs = 1000;
 // A message of a cluster-wide watch has a large token, so frequent changes share one.
 constexpr std::int64_t kBatchMs = 10;
 constexpr std::size_t kReadsPerWatcher = 4;  // other nodes' watchers read here, too
+constexpr std::size_t kManyReaders = 16;     // with more, commits share a pass over them
+// How long a page counts in the window: until the budget has seen it, or a peer has taken it.
+constexpr std::int64_t kUntilChargedMs = 500;
+constexpr std::int64_t kUntilPeerTookMs = 50;
+
+std::size_t bytes_of_states(const ChangesReply& reply) {
+  std::size_t sum = 0;
+  for (const KeyState& state : reply.states) sum += state.bytes();
+  return sum;
+}
 
 absl::Status stopping(bool is_cluster_wide) {
   return absl::UnavailableError(
@@ -67,16 +78,21 @@ struct WatchHub::Impl {
   void wake();
   void wake_soon();
   void serve();
-  void serve(Watcher& watcher, Watch& watch);
+  void serve(std::uint64_t id, Watcher& watcher);
+  void serve(std::uint64_t id, Watcher& watcher, Watch& watch);
   void serve(std::uint64_t id, Watcher& watcher, OfCluster& cluster);
   absl::Status ask_sources(std::uint64_t id, OfCluster& cluster);
   void handle_reply(std::uint64_t id, std::uint64_t ask, ChangesReply reply);
   bool rests();
   void tick();
+  std::size_t max_page_bytes() const {
+    return window.is_open(is_memory_short) ? SIZE_MAX : WatchWindow::kSmallBytes;
+  }
 
   const Options options;
   std::atomic<bool> is_watched{false};
   std::atomic<bool> is_woken{false};
+  std::atomic<bool> has_commits{false};  // since the last pass
   std::atomic<std::size_t> bytes{0};
 
   // On the hub's thread only.
@@ -84,6 +100,9 @@ struct WatchHub::Impl {
   WatchSources sources;
   log::Lasting troubles;
   std::map<std::uint64_t, Watcher> watchers;
+  WatchWindow window;
+  std::uint64_t last_large = 0;  // the watcher that got such a page; a pass begins after it
+  bool is_memory_short = false;
   Instant checkpoint_at{};
   bool is_stopping = false;
   bool wakes_soon = false;
@@ -142,37 +161,47 @@ void WatchHub::Impl::wake_soon() {
 }
 
 void WatchHub::Impl::serve() {
+  has_commits = false;
   if (rests()) return;
+  is_memory_short = options.should_wait();
+  window.expire(monotonic_now());
   const absl::Status advanced = feed.advance();
   if (!advanced.ok())
     troubles.met("log",
                  absl::StrCat("the log of changes cannot be followed: ", advanced.ToString()));
   else
     troubles.ended("log", "the log of changes can be followed again");
-  if (sources.serve(options.should_wait)) wake();
+  const auto pass = sources.serve(is_memory_short, [this] { return max_page_bytes(); });
+  if (pass.has_more) wake();
+  if (pass.is_held) wake_soon();
   std::size_t held = feed.tail_bytes() + sources.bytes();
-  for (auto& [id, watcher] : watchers) {
-    auto* const cluster = std::get_if<OfCluster>(&watcher.kind);
-    if (cluster != nullptr) held += cluster->watch->bytes() + cluster->watch->own_bytes();
-    if (!watcher.waiting) continue;
-    if (*watcher.gone)
-      watcher.answer(absl::CancelledError("the client is gone"));
-    else if (is_stopping)
-      watcher.answer(stopping(cluster != nullptr));
-    else if (cluster != nullptr)
-      serve(id, watcher, *cluster);
-    else
-      serve(watcher, std::get<Watch>(watcher.kind));
+  auto it = watchers.upper_bound(last_large);
+  for (std::size_t left = watchers.size(); left > 0; --left, ++it) {
+    if (it == watchers.end()) it = watchers.begin();
+    if (it->second.waiting) serve(it->first, it->second);
+    if (const auto* cluster = std::get_if<OfCluster>(&it->second.kind))
+      held += cluster->watch->bytes() + cluster->watch->own_bytes();
   }
   bytes = held;
 }
 
-void WatchHub::Impl::serve(Watcher& watcher, Watch& watch) {
+void WatchHub::Impl::serve(std::uint64_t id, Watcher& watcher) {
+  auto* const cluster = std::get_if<OfCluster>(&watcher.kind);
+  if (*watcher.gone) return watcher.answer(absl::CancelledError("the client is gone"));
+  if (is_stopping) return watcher.answer(stopping(cluster != nullptr));
+  if (cluster != nullptr) return serve(id, watcher, *cluster);
+  serve(id, watcher, std::get<Watch>(watcher.kind));
+}
+
+void WatchHub::Impl::serve(std::uint64_t id, Watcher& watcher, Watch& watch) {
   const bool is_due = watcher.is_due(options.heartbeat_ms);
-  if (!is_due && options.should_wait()) return wake_soon();
-  const auto page = feed.read(watch, now().wall);
+  if (!is_due && is_memory_short) return wake_soon();
+  const auto page = feed.read(watch, now().wall, max_page_bytes());
   if (!page.ok()) return watcher.answer(page.status());
+  window.add(id, page->bytes, after_ms(monotonic_now(), kUntilChargedMs));
+  if (page->bytes > WatchWindow::kSmallBytes) last_large = id;
   if (!page->events.empty() || is_due) return watcher.answer(to_response(watch, *page));
+  if (page->is_held) return wake_soon();
   if (page->more) wake();
 }
 
@@ -180,7 +209,7 @@ void WatchHub::Impl::serve(std::uint64_t id, Watcher& watcher, OfCluster& cluste
   ClusterWatch& watch = *cluster.watch;
   const bool is_due = watcher.is_due(std::min(options.heartbeat_ms, kClusterHeartbeatMs));
   if (const Instant at = monotonic_now(); !watch.has_states() && at >= cluster.plan_at) {
-    if (!is_due && (at < cluster.pause_until || options.should_wait())) return wake_soon();
+    if (!is_due && (at < cluster.pause_until || is_memory_short)) return wake_soon();
     if (absl::Status asked = ask_sources(id, cluster); !asked.ok()) return watcher.answer(asked);
   }
   if (!watch.has_states() && !(is_due && watch.has_begun())) return;
@@ -205,10 +234,12 @@ absl::Status WatchHub::Impl::ask_sources(std::uint64_t id, OfCluster& cluster) {
         handle_reply(id, ask_id, std::move(reply));
       });
     };
-    if (ask.node == watching.self)
+    if (ask.node == watching.self) {
       read_changes(std::move(ask.request), done);
-    else
-      watching.peers.read_changes(ask.node, ask.request, done);
+      continue;
+    }
+    ask.request.max_bytes = max_page_bytes();
+    watching.peers.read_changes(ask.node, ask.request, done);
   }
   return absl::OkStatus();
 }
@@ -217,9 +248,12 @@ void WatchHub::Impl::handle_reply(std::uint64_t id, std::uint64_t ask, ChangesRe
   const auto watcher = watchers.find(id);
   if (watcher == watchers.end()) return;
   auto& cluster = std::get<OfCluster>(watcher->second.kind);
-  const std::size_t before = cluster.watch->bytes();
-  cluster.watch->handle_reply(ask, std::move(reply), monotonic_now());
-  bytes += cluster.watch->bytes() - before;
+  if (const std::size_t size = bytes_of_states(reply); size <= max_page_bytes()) {
+    window.add(id, size, after_ms(monotonic_now(), kUntilChargedMs));
+    cluster.watch->handle_reply(ask, std::move(reply), monotonic_now());
+  } else {
+    cluster.watch->forget(ask);
+  }
   cluster.plan_at = {};
   wake();
 }
@@ -261,7 +295,10 @@ void WatchHub::start() {
 std::size_t WatchHub::bytes() const { return impl_->bytes; }
 
 void WatchHub::committed() {
-  if (impl_->is_watched) impl_->wake();
+  if (!impl_->is_watched || impl_->has_commits.exchange(true)) return;
+  boost::asio::post(impl_->io, [impl = impl_.get()] {
+    impl->watchers.size() + impl->sources.size() > kManyReaders ? impl->wake_soon() : impl->serve();
+  });
 }
 
 void WatchHub::open(std::uint64_t id, storage::KeyRange range, std::optional<std::string> token,
@@ -287,15 +324,21 @@ void WatchHub::open(std::uint64_t id, ClusterWatch watch, const Watching& watchi
 void WatchHub::next(std::uint64_t id, DeliverWatch done) {
   boost::asio::post(impl_->io, [impl = impl_.get(), id, done = std::move(done)]() mutable {
     impl->watchers.at(id).waiting = std::move(done);
+    impl->window.release(id);
     impl->wake();
   });
 }
 
 void WatchHub::read_changes(ChangesRequest request, ChangesDone done) {
-  boost::asio::post(impl_->io, [impl = impl_.get(), request = std::move(request),
-                                done = std::move(done)]() mutable {
-    impl->read_changes(std::move(request), std::move(done));
-  });
+  const auto answer = [impl = impl_.get(), id = new_id(),
+                       done = std::move(done)](ChangesReply reply) {
+    impl->window.add(id, bytes_of_states(reply), after_ms(monotonic_now(), kUntilPeerTookMs));
+    done(std::move(reply));
+  };
+  boost::asio::post(impl_->io,
+                    [impl = impl_.get(), request = std::move(request), answer]() mutable {
+                      impl->read_changes(std::move(request), answer);
+                    });
 }
 
 void WatchHub::look_for_gone() { impl_->wake(); }

@@ -21,23 +21,25 @@ void WatchSources::add(ChangesRequest request, ChangesDone done) {
                     after_ms(at.mono, kHoldReadMs)});
 }
 
-bool WatchSources::serve(const std::function<bool()>& is_memory_short) {
+WatchSources::Pass WatchSources::serve(bool is_memory_short,
+                                       absl::FunctionRef<std::size_t()> max_bytes) {
   const Instant pass_end = after_ms(monotonic_now(), kPassMs);
-  bool more = false;
+  Pass pass;
   for (std::size_t left = reads_.size(); left > 0; --left) {
     const Now at = now();
-    if (at.mono >= pass_end) return true;
+    if (at.mono >= pass_end) return {.has_more = true};
     reads_.splice(reads_.end(), reads_, reads_.begin());  // the next pass begins with the others
     Read& one = reads_.back();
     const bool is_overdue = at.mono >= one.until;
-    if (!is_overdue && is_memory_short()) continue;
-    const ChangeRead::Progress progress = one.read.look(at.wall);
-    more |= progress == ChangeRead::Progress::kMore;
+    if (!is_overdue && is_memory_short) continue;
+    const ChangeRead::Progress progress = one.read.look(at.wall, max_bytes());
+    pass.is_held |= progress == ChangeRead::Progress::kHeld;
+    pass.has_more |= progress == ChangeRead::Progress::kMore;
     if (progress != ChangeRead::Progress::kReady && !is_overdue) continue;
     one.done(one.read.finish(at.wall));
     reads_.pop_back();
   }
-  return more;
+  return pass;
 }
 
 std::size_t WatchSources::bytes() const {

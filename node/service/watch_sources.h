@@ -20,11 +20,16 @@ class WatchSources {
       : feed_(feed), max_reads_(max_reads), checkpoints_(feed.engine()) {}
 
   void add(ChangesRequest request, ChangesDone done);
-  // True: some request has more of the log to read. While memory is short, only overdue ones read.
-  bool serve(const std::function<bool()>& is_memory_short);
+  struct Pass {
+    bool has_more = false;  // of the log to read
+    bool is_held = false;   // some request waits for memory
+  };
+  // `max_bytes`: of the next reply. While memory is short, only overdue requests read.
+  Pass serve(bool is_memory_short, absl::FunctionRef<std::size_t()> max_bytes);
   void take_checkpoint();
   void fail_all();
   std::size_t bytes() const;
+  std::size_t size() const { return reads_.size(); }
 
   // Also between the requests of a watch.
   bool is_in_use() const;

@@ -147,7 +147,8 @@ bool ClusterWatcher::answer(bool with_faults) {
     ChangesReply reply;
     if (one.source == source_at(one.node) && !(with_faults && rng_.below(30) == 0)) {
       one.source->feed.advance().IgnoreError();
-      goes_on |= one.read.look(cluster_.wall(one.node)) != ChangeRead::Progress::kAtEnd;
+      const std::size_t max_bytes = with_faults && rng_.below(8) == 0 ? rng_.below(200) : SIZE_MAX;
+      goes_on |= one.read.look(cluster_.wall(one.node), max_bytes) != ChangeRead::Progress::kAtEnd;
       if (with_faults && rng_.below(4) == 0) return false;
       reply = one.read.finish(cluster_.wall(one.node));
     }
