@@ -234,6 +234,18 @@ TEST_P(Versions, AClusterIsUpgradedNodeByNodeAndServesMeanwhile) {
   }
 }
 
+TEST_P(Versions, AClusterWideWatchFindsTheNewerNode) {
+  DirectCluster cluster({.settings = kPatient, .program = released_});
+  const Arguments watch{"watch", "--cluster", "--prefix", "k", "-o", "json"};
+  const Result rejected = cluster.kv()(watch);
+  EXPECT_NE(rejected.err.find("without cluster-wide watches"), std::string::npos) << rejected;
+  restart_as(cluster, "n3", kvnode_binary());
+  const Process watcher(cluster.kv().command(watch));
+  ASSERT_TRUE(eventually([&] { return !watcher.out().empty(); })) << watcher.err();
+  ASSERT_EQ(cluster.at("n1")({"put", "k", "by an older node"}).code, 0);
+  EXPECT_TRUE(eventually([&] { return watcher.out().find("by an older") != std::string::npos; }));
+}
+
 // What a node lacks altogether comes to it as pages, in both directions.
 TEST_P(Versions, AWipedNodeIsRefilledByNodesOfTheOtherVersion) {
   DirectCluster cluster({.settings = kPatient, .program = released_});
