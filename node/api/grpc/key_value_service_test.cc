@@ -175,10 +175,13 @@ TEST(KeyValueService, EveryLimitIsNamedAndWhatExceedsItChangesNothing) {
 
 // ---- Deadlines --------------------------------------------------------------------------------------------------------
 
-TEST(KeyValueService, AWriteThatIsNotConfirmedIsAnsweredBeforeTheClientGivesUp) {
+// A client's own deadline would race with the node's answer. admission_test.cc checks their distance.
+constexpr std::int64_t kNoDeadline = -1;
+
+TEST(KeyValueService, AWriteThatIsNotConfirmedInTimeHasAnUnknownOutcome) {
   ServiceInProcess service(3);
   service.set_all_peers_up();
-  const auto [status, response] = service.put(put_of("k", "v"), 1000);
+  const auto [status, response] = service.put(put_of("k", "v"), kNoDeadline);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::DEADLINE_EXCEEDED);
   EXPECT_THAT(status.error_message(),
               AllOf(HasSubstr("only 1 of the 2 replicas"), HasSubstr("it may still take effect")));
@@ -190,7 +193,7 @@ TEST(KeyValueService, AWriteThatIsNotConfirmedIsAnsweredBeforeTheClientGivesUp) 
   again.set_level(v1::LEVEL_ONE);
   EXPECT_TRUE(service.put(again).first.ok());
 
-  const grpc::Status read = service.get(get_of("k"), 1000).first;
+  const grpc::Status read = service.get(get_of("k"), kNoDeadline).first;
   expect_refused(read, grpc::StatusCode::DEADLINE_EXCEEDED,
                  "only 1 of the 2 replicas that QUORUM needs answered in time");
 }
@@ -209,7 +212,6 @@ TEST(KeyValueService, AnUnknownOutcomeNamesItsDotHoweverLongItsTokenIs) {
       grpc::CreateCustomChannel(service.address(), grpc::InsecureChannelCredentials(), arguments));
   const auto failure = [&](v1::KeyValue::Stub& stub, bool says_so) {
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(2));
     if (says_so) context.AddMetadata("kv-max-metadata-bytes", "262144");
     v1::WriteResponse response;
     const grpc::Status status = stub.Put(&context, put_of("k", "v", token), &response);
@@ -229,7 +231,7 @@ TEST(KeyValueService, WithoutADeadlineTwoSecondsAreMeant) {
   ServiceInProcess service(3);
   service.set_all_peers_up();
   const auto started = std::chrono::steady_clock::now();
-  const grpc::Status status = service.put(put_of("k", "v"), -1).first;
+  const grpc::Status status = service.put(put_of("k", "v"), kNoDeadline).first;
   const auto taken = std::chrono::steady_clock::now() - started;
   EXPECT_EQ(status.error_code(), grpc::StatusCode::DEADLINE_EXCEEDED);
   EXPECT_GT(taken, std::chrono::milliseconds(1500));
