@@ -14,10 +14,8 @@ absl::Status probe_health(const std::string& address, const std::string& authori
   const auto trusted = authority.empty() ? tls::File() : tls::File::read(authority);
   if (!trusted.ok()) return trusted.status();
   const tls::Files files{.authority = *trusted};
-  grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  const auto stub = grpc::health::v1::Health::NewStub(grpc::CreateCustomChannel(
-      address, credentials_to_call_node(authority.empty() ? nullptr : &files), arguments));
+  const auto stub = grpc::health::v1::Health::NewStub(
+      channel_to_node(address, authority.empty() ? nullptr : &files));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(2));
   grpc::health::v1::HealthCheckResponse response;

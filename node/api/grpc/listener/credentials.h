@@ -16,7 +16,7 @@ std::shared_ptr<grpc::ServerCredentials> credentials_of_server(const tls::Setup&
 // To call a node, which is known by its common name, at whatever address. Without a certificate in `files` none is shown; null: plain.
 std::shared_ptr<grpc::ChannelCredentials> credentials_to_call_node(const tls::Files* files);
 
-// To the peer port at `address`, with those credentials. Its connection ends with it.
+// To the node at `address`, with those credentials. Its connection ends with it.
 std::shared_ptr<grpc::Channel> channel_to_node(const std::string& address, const tls::Files* files);
 
 }  // namespace kv

@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "node/api/grpc/peer/callback_threads.h"
 #include "node/feed/cursor_codec.h"
 
 namespace kv {
@@ -39,6 +40,7 @@ struct ChangesClient::Call {
 
 void ChangesClient::ask(const std::string& node, const ChangesRequest& request,
                         std::function<void(ChangesReply)> done) {
+  keep_callback_threads();
   const auto call = std::make_shared<Call>();
   call->request.set_cluster(cluster_);
   call->request.set_node(node);

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <memory>
 
+#include "node/api/grpc/peer/callback_threads.h"
+
 namespace kv {
 namespace {
 
@@ -34,6 +36,7 @@ grpc::ServerUnaryReactor* OverviewService::Look(grpc::CallbackServerContext* con
 
 void ask_overview(const std::shared_ptr<grpc::Channel>& channel,
                   std::function<void(ClusterView::Answer)> done) {
+  keep_callback_threads();
   const auto question = std::make_shared<Question>();
   question->stub = v1::Overview::NewStub(channel);
   question->context.set_deadline(std::chrono::system_clock::now() + kLimit);

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kv/v1/peer.grpc.pb.h"
+#include "node/api/grpc/peer/callback_threads.h"
 #include "node/api/peer/limits.h"
 #include "node/base/mutex.h"
 #include "node/messages/frames.h"
@@ -172,6 +173,7 @@ class OpenSession final : public PeerLink,
 std::shared_ptr<PeerLink> open_over_grpc(const std::string& address, const std::string& peer_id,
                                          const PeerIdentity& self, std::int64_t silence_ms,
                                          PeerLink::Handlers handlers) {
+  keep_callback_threads();
   auto session = std::make_shared<OpenSession>(address, peer_id, silence_ms, std::move(handlers));
   session->start(self, session);
   return session;
