@@ -260,6 +260,24 @@ TEST(Membership, ANewClusterVotesOnItsFormatOnceNoVoterRecovers) {
   }
 }
 
+TEST(Membership, AFieldTtlWaitsForTheVoteOfANewClusterButNotForEver) {
+  for (const bool is_voted : {true, false}) {
+    Cluster cluster(with_new_directories());
+    cluster.hold(1, 0, [](const Message& m) { return std::holds_alternative<MoveReport>(m.body); });
+    cluster.run_for(3000);
+    const std::uint64_t id =
+        cluster.command(2, {"HSETEX", "h", "EX", "99", "FIELDS", "1", "f", "v"}, 10'000);
+    cluster.run_for(200);
+    ASSERT_EQ(cluster.command_reply(id), nullptr);
+    if (is_voted) cluster.unclog(1, 0);
+    cluster.run_for(3500);
+    ASSERT_NE(cluster.command_reply(id), nullptr);
+    const RedisReply& reply = cluster.command_reply(id)->reply;
+    EXPECT_EQ(reply.is_error(), !is_voted) << reply.text;
+    EXPECT_EQ(reply.text.find("start them all") == std::string::npos, is_voted) << reply.text;
+  }
+}
+
 TEST(Membership, OneOlderDirectoryLeavesTheFormatToTheOperator) {
   for (const std::size_t older : {0U, 2U}) {
     Cluster cluster(with_new_directories());

@@ -36,7 +36,8 @@ constexpr Flags kFast = 1U << 6;         // its key is a string, so it gets no e
 constexpr Flags kNoEvent = 1U << 7;      // writes without a keyspace event
 // A write that is accepted while its database is over its size limit, like those of kFreesSpace.
 constexpr Flags kAddsNoData = 1U << 28;
-constexpr Flags kNoTouch = 1U << 29;  // a read that does not count as a use for eviction
+constexpr Flags kNoTouch = 1U << 29;        // a read that does not count as a use for eviction
+constexpr Flags kSetsFieldTtls = 1U << 30;  // waits for a new cluster's vote on the disk format
 
 // Which keys it uses, and how.
 constexpr Flags kWritesFirstKey = 1U << 8;   // and only reads the others

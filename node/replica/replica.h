@@ -431,9 +431,12 @@ class Replica {
   void use_format(std::uint32_t of_directory, std::uint32_t voted) {
     if (of_directory >= 2) log_.allow_groups();
     voted_format_ = voted;
+    expects_format_vote_ = voted < of_directory;
   }
   // Every member reads the forms of this format.
   std::uint32_t voted_format() const { return voted_format_; }
+  // As in a new cluster, whose members vote once all have met.
+  bool expects_format_vote() const { return expects_format_vote_; }
 
   // Takes a new actor, the first or another: nothing that an old one may have issued can be issued again.
   void renew_actor(Rng& rng);
@@ -638,6 +641,7 @@ class Replica {
   bool corrected_ = false;
   std::int64_t doubt_ms_ = 0;
   std::uint32_t voted_format_ = 1;
+  bool expects_format_vote_ = false;
   std::optional<Ack::Lost> lost_;
   mutable std::string damage_;  // found by reads, which change nothing else
 

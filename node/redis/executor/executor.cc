@@ -200,6 +200,15 @@ void CommandExecutor::reject_deferred(Step& step, std::optional<NodeIndex> sende
   note_all_deferred();
 }
 
+// The vote follows a new cluster's first commands within moments, unless a member is missing. Then
+// the command is executed in time: it may set no TTL, or else its error says what to do.
+bool CommandExecutor::awaits_format(const ClientCommand& command, Instant now) {
+  constexpr std::int64_t kVoteTakesMs = 3000;
+  if (!redis::has_flag(command.args, redis::kSetsFieldTtls)) return false;
+  format_awaited_until_ = std::min(format_awaited_until_, after_ms(now, kVoteTakesMs));
+  return now < format_awaited_until_ && after_us(now, 3 * kAskAgainUs) < command.deadline;
+}
+
 CommandExecutor::Wait CommandExecutor::why_wait(Step& step, const Deferred& deferred) {
   const ClientCommand& command = deferred.task;
   const Replica& here = replicas_.at(command.partition);
@@ -210,6 +219,7 @@ CommandExecutor::Wait CommandExecutor::why_wait(Step& step, const Deferred& defe
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
   if (lacks) return Wait::kForWrites;
   if (is_held_up(deferred)) return Wait::kForKey;
+  if (here.expects_format_vote() && awaits_format(command, step.now.mono)) return Wait::kForFormat;
   if (pacing_.must_wait(step, deferred.task)) return Wait::kForMemory;
   return !sizes_.empty() && waits_for_room(step, deferred) ? Wait::kForRoom : Wait::kNo;
 }

@@ -154,7 +154,8 @@ class CommandExecutor {
     kForWrites,
     kForCopy,
     kForRoom,
-    kForMemory
+    kForMemory,
+    kForFormat
   };
 
   struct Unconfirmed {
@@ -223,6 +224,7 @@ class CommandExecutor {
   bool stays(Step& step, Task& task, bool is_new);
   void reject(Step& step, Task& task, const std::string& why);
   void reject_deferred(Step& step, std::optional<NodeIndex> sender, const std::string& why);
+  bool awaits_format(const ClientCommand& command, Instant now);
   Wait why_wait(Step& step, const Deferred& deferred);
   bool is_held_up(const Deferred& deferred) const;
   bool ends_waiting(Step& step, Deferred& deferred, Wait wait);
@@ -276,6 +278,7 @@ class CommandExecutor {
   Election election_;
   CommandRunner runner_;
   ReplyPacing pacing_;
+  Instant format_awaited_until_ = kNever;  // set by the first command that waits
 
   std::uint64_t last_number_ = 0;
   CommandLanes lanes_;

@@ -178,18 +178,18 @@ RedisReply hsetex(Call& call) {
 
 std::vector<Command> field_ttl_commands() {
   return {
-      {"HEXPIRE", -6, kWrite | kAddsNoData, hexpire<1000, false>},
-      {"HPEXPIRE", -6, kWrite | kAddsNoData, hexpire<1, false>, "hexpire"},
-      {"HEXPIREAT", -6, kWrite | kAddsNoData, hexpire<1000, true>, "hexpire"},
-      {"HPEXPIREAT", -6, kWrite | kAddsNoData, hexpire<1, true>, "hexpire"},
+      {"HEXPIRE", -6, kWrite | kAddsNoData | kSetsFieldTtls, hexpire<1000, false>},
+      {"HPEXPIRE", -6, kWrite | kAddsNoData | kSetsFieldTtls, hexpire<1, false>, "hexpire"},
+      {"HEXPIREAT", -6, kWrite | kAddsNoData | kSetsFieldTtls, hexpire<1000, true>, "hexpire"},
+      {"HPEXPIREAT", -6, kWrite | kAddsNoData | kSetsFieldTtls, hexpire<1, true>, "hexpire"},
       {"HTTL", -5, kRead, httl<1000, false>},
       {"HPTTL", -5, kRead, httl<1, false>},
       {"HEXPIRETIME", -5, kRead, httl<1000, true>},
       {"HPEXPIRETIME", -5, kRead, httl<1, true>},
       {"HPERSIST", -5, kWrite | kAddsNoData, hpersist},
       {"HGETDEL", -5, kReadModifyWrite | kAddsNoData, hgetdel, "hdel"},
-      {"HGETEX", -5, kReadModifyWrite | kAddsNoData, hgetex, "hexpire"},
-      {"HSETEX", -6, kReadModifyWrite, hsetex, "hexpire"},
+      {"HGETEX", -5, kReadModifyWrite | kAddsNoData | kSetsFieldTtls, hgetex, "hexpire"},
+      {"HSETEX", -6, kReadModifyWrite | kSetsFieldTtls, hsetex, "hexpire"},
   };
 }
 

@@ -73,8 +73,13 @@ std::int64_t Key::may_end_ms() {
 void Key::set_field_expiry(const Place& place, std::int64_t ms) {
   if (ms != 0 && replica_.voted_format() < 2 && status_.ok())
     status_ = absl::InvalidArgumentError(
-        "field TTLs need disk format 2, because a node of an earlier release would ignore them: "
-        "upgrade all nodes, and run `kv cluster upgrade`. Nothing was changed");
+        replica_.expects_format_vote()
+            ? "field TTLs need disk format 2, which a new cluster adopts once all its nodes have "
+              "met: start them all, and try again. If some ran an earlier release, run `kv cluster "
+              "upgrade`. Nothing was changed"
+            : "field TTLs need disk format 2, because a node of an earlier release would ignore "
+              "them: "
+              "upgrade all nodes, and run `kv cluster upgrade`. Nothing was changed");
   const LeafName time = field_time_leaf(place);
   if (ms != 0)
     change(time, std::to_string(std::min(ms, kMaxExpiresMs)));
