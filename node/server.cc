@@ -217,8 +217,11 @@ absl::Status Server::Impl::recover_shards() {
     shard.core.run_script = scripts::charged_to(memory, script_bytes);
     shard.core.wants_key_events = [this] { return pubsub.wants_key_events(); };
     shard.core.are_replies_full = [this](bool is_for_peer, std::size_t unsent) {
-      return is_for_peer ? network->is_congested(unsent)
-                         : memory.used(MemoryKind::kRedisReplies) + unsent > memory.limit() / 4;
+      if (is_for_peer) return network->is_congested(unsent);
+      const std::size_t unread = memory.used(MemoryKind::kRedisReplies) +
+                                 memory.used(MemoryKind::kGrpcResponses) +
+                                 memory.used(MemoryKind::kHttpResponses);
+      return unread + unsent > memory.limit() / 4;
     };
     shard.on_published = [this](const std::string& channel, const std::string& payload) {
       pubsub.deliver(channel, payload);

@@ -7,6 +7,7 @@ import socket
 import unittest
 from pathlib import Path
 
+import grpc
 from harness.nodes import PATIENCE, Nodes
 
 MEGABYTE = "x" * 1_000_000
@@ -38,6 +39,21 @@ class LargeReplies(unittest.TestCase):
         for node in nodes.ids:  # one is the primary
             for command in b"LRANGE list 0 -1", b"EVAL \"return redis.call('LRANGE', KEYS[1], 0, -1)\" 1 list":
                 self.read_at_once(nodes.ports[node]["redis"], 80, command, size)
+        self.check_peaks(nodes)
+
+    def test_gets_of_a_large_value_take_turns(self):
+        nodes = self.enterContext(Nodes(4, f'partitions = 4\n[limits]\nmemory_bytes = "{BUDGET_MIB}MiB"'))
+        value = 3 * MEGABYTE
+        nodes.kv("put", "k", "-", "--level", "all", text=value)
+        request = b"\x12\x01k"  # a GetRequest for that key
+        for node in nodes.ids:  # one has no replica
+            with grpc.insecure_channel(f"127.0.0.1:{nodes.ports[node]['client']}", [("grpc.enable_http_proxy", 0)]) as channel:
+                get = channel.unary_unary("/kv.v1.KeyValue/Get", response_deserializer=len)
+                for call in [get.future(request, timeout=PATIENCE - 5) for _ in range(100)]:
+                    self.assertGreater(call.result(), len(value))
+        self.check_peaks(nodes)
+
+    def check_peaks(self, nodes):
         for process in nodes.processes.values():
             peak_kib = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text())[1]
             self.assertLess(int(peak_kib) >> 10, BUDGET_MIB)

@@ -23,12 +23,20 @@ bool serves(const Replica& replica) {
   return replica.is_fit();
 }
 
+std::size_t bytes_of_values(const std::vector<Item>& items) {
+  std::size_t bytes = 0;
+  for (const Item& item : items)
+    for (const Version& version : item.object.versions)
+      bytes += version.value.has_value() ? version.value->size() : 0;
+  return bytes;
+}
+
 }  // namespace
 
 Reads::Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
              std::int64_t spare_after_ms, std::uint64_t first_request,
              std::int64_t repair_bytes_per_s, Snapshots::Source snapshots,
-             MergeStrings merge_strings)
+             MergeStrings merge_strings, ReadWindow window)
     : neighbours_(neighbours),
       replicas_(replicas),
       max_pending_(max_pending),
@@ -38,7 +46,8 @@ Reads::Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t
       // Its requests are of the same kind, so their numbers stay far from these.
       snapshots_(neighbours, replicas, std::move(snapshots), max_pending,
                  first_request ^ (1ULL << 63), merge_strings),
-      merge_strings_(merge_strings) {}
+      merge_strings_(merge_strings),
+      window_(std::move(window)) {}
 
 ReadCounters Reads::counters() const {
   ReadCounters counters = counters_;
@@ -127,27 +136,79 @@ void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
     if (changed.contains(pending.partition)) requests.push_back(request);
   for (const std::uint64_t request : requests) {
     KV_MARK(kReadBeganAnew);
-    Pending old = std::move(pending_.extract(request).mapped());
-    wakes_.erase({old.wake_at, request});
-    Pending anew{old.client,
-                 old.partition,
-                 old.is_scan,
-                 std::move(old.key),
-                 std::move(old.end),
-                 old.max_items,
-                 old.max_bytes,
-                 old.level,
-                 old.deadline,
-                 old.deadline,
-                 spare_after_ms_,
-                 Quorum::for_read(neighbours_.ring, old.partition, old.level, neighbours_.self),
-                 {},
-                 {},
-                 {},
-                 std::move(old.session)};
-    anew.to_take = std::move(old.to_take);
-    begin(step, std::move(anew));
+    begin_anew(step, pending_.find(request));
   }
+}
+
+// With another number, so that no earlier answer counts.
+void Reads::begin_anew(Step& step, Iterator it, std::size_t turn_bytes) {
+  Pending& old = it->second;
+  Pending anew{old.client,
+               old.partition,
+               old.is_scan,
+               std::move(old.key),
+               std::move(old.end),
+               old.max_items,
+               old.max_bytes,
+               old.level,
+               old.deadline,
+               old.deadline,
+               spare_after_ms_,
+               Quorum::for_read(neighbours_.ring, old.partition, old.level, neighbours_.self),
+               {},
+               {},
+               {},
+               std::move(old.session)};
+  anew.to_take = std::move(old.to_take);
+  forget(it);
+  begin(step, std::move(anew), turn_bytes);
+}
+
+// Logins and all other requests wait for the catalog.
+bool Reads::takes_turns(const Pending& pending) const {
+  return pending.partition != neighbours_.ring.catalog() && !pending.to_take.has_value();
+}
+
+// The replica here, which shows the size before any other sends a value. False: the read waits.
+bool Reads::ask_first(Step& step, Iterator it, std::size_t turn_bytes) {
+  Pending& pending = it->second;
+  if (!pending.candidates.empty() && pending.candidates.front() == neighbours_.self)
+    ask_next(step, it->first, pending);
+  const std::size_t here = pending.answers.empty() ? 0 : bytes_of_values(pending.answers[0].items);
+  const ReadWindow::Read read{it->first, pending.level, std::max(here, turn_bytes)};
+  if (turn_bytes > 0) {
+    window_.enter(read, step.now.mono);
+  } else if (here <= window_.small_bytes() || !takes_turns(pending)) {
+    return true;
+  } else if (!window_.try_enter(read, step.now.mono)) {
+    await_turn(step, it, here);
+    return false;
+  }
+  pending.turn = Turn::kTaken;
+  pending.patience_ms += slow_transfer_us(read.bytes) / 1000;  // each spare would send it again
+  return true;
+}
+
+// Not until its deadline: under overload every read would begin too late to end in time.
+void Reads::await_turn(Step& step, Iterator it, std::size_t bytes) {
+  Pending& pending = it->second;
+  pending.turn = Turn::kAwaited;
+  pending.waiting.clear();
+  pending.answers.clear();
+  window_.enqueue({it->first, pending.level, bytes});
+  const Instant now = step.now.mono;
+  set_wake(it->first, pending, after_us(now, elapsed_us(now, pending.deadline) / 4 * 3));
+}
+
+// It tries again if that can end in time. Who has answered is kept for the error.
+void Reads::give_up_turn(Step& step, Iterator it) {
+  Pending& pending = it->second;
+  pending.turn = Turn::kGivenUp;
+  for (Answer& answer : pending.answers) answer.items.clear();
+  window_.leave(it->first, pending.level);
+  const Instant again = after_ms(step.now.mono, pending.patience_ms);
+  set_wake(it->first, pending,
+           after_ms(again, spare_after_ms_) < pending.deadline ? again : kNever);
 }
 
 bool Reads::lacks_replicas(const Pending& pending) const {
@@ -156,7 +217,7 @@ bool Reads::lacks_replicas(const Pending& pending) const {
   return pending.answers.size() + pending.waiting.size() + later < pending.quorum.needed();
 }
 
-void Reads::begin(Step& step, Pending pending) {
+void Reads::begin(Step& step, Pending pending, std::size_t turn_bytes) {
   pending.candidates = askable(pending.partition, pending.level, step.now.mono);
   const std::size_t wanted = pending.quorum.needed();
   const std::uint64_t request = next_request_++;
@@ -182,6 +243,7 @@ void Reads::begin(Step& step, Pending pending) {
   if (KV_PLANTED(kSessionAtReplicasOnly) && it->second.session.has_value() &&
       !replicas_.contains(it->second.partition))
     return fail(step, it, absl::StatusCode::kUnavailable, "stale: no replica is here");
+  if (!ask_first(step, it, turn_bytes)) return;
   while (it->second.answers.size() + it->second.waiting.size() < wanted &&
          !it->second.candidates.empty())
     ask_next(step, request, it->second);
@@ -223,8 +285,10 @@ void Reads::go_on(Step& step, Iterator it) {
   if (!pending.waiting.empty()) return;
   const std::size_t replicas = neighbours_.ring.replicas(pending.partition).size();
   if (pending.answers.size() < replicas ||
-      neighbours_.count_reachable(pending.partition) < replicas)
+      neighbours_.count_reachable(pending.partition) < replicas) {
+    if (pending.turn == Turn::kTaken) give_up_turn(step, it);
     return;  // who has not answered now may have it
+  }
   KV_MARK(kSessionLost);
   fail(step, it, absl::StatusCode::kFailedPrecondition,
        absl::StrCat("stale: the session has seen writes that none of the key's ", replicas,
@@ -307,14 +371,17 @@ void Reads::ask_next(Step& step, std::uint64_t request, Pending& pending) {
   ask(step, request, pending, node);
 }
 
-void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeIndex node) {
+void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeIndex node) const {
+  const bool is_limited = pending.turn == Turn::kNeedsNone && takes_turns(pending);
   if (pending.is_scan)
     step.effects.send(
         node, pending.partition,
         ScanChunkRequest{request, pending.key, pending.end, pending.max_items, pending.max_bytes,
                          pending.to_take.has_value() ? SnapshotUse::kPrepare : SnapshotUse::kNone});
   else
-    step.effects.send(node, pending.partition, ReadRequest{request, pending.key});
+    step.effects.send(
+        node, pending.partition,
+        ReadRequest{request, pending.key, is_limited ? window_.unasked_bytes(pending_.size()) : 0});
 }
 
 void Reads::ask_here(Step& step, Pending& pending) {
@@ -369,7 +436,10 @@ void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
   std::vector<Item> items;
   if (status.ok()) items.push_back({request.key, *std::move(object), {}});
   if (status.ok()) status = it->second.hide_ended(step.tx.view, items);
-  if (status.ok())
+  const std::size_t bytes = bytes_of_values(items);
+  if (status.ok() && request.max_bytes != 0 && bytes > request.max_bytes)
+    step.effects.send(from, partition, ReadReply{request.request, {}, {}, {}, bytes});
+  else if (status.ok())
     step.effects.send(from, partition,
                       ReadReply{request.request, std::move(items.front().object),
                                 it->second.clock(), it->second.floor()});
@@ -402,6 +472,7 @@ void Reads::on_read_reply(Step& step, NodeIndex from, Partition partition, ReadR
                           std::uint64_t version) {
   Answer answer{from, {}, false, std::move(reply.clock), reply.floor};
   answer.version = version;
+  answer.withheld_bytes = reply.withheld_bytes;
   answer.items.push_back({"", std::move(reply.object), {}});
   take_answer(step, reply.request, partition, false, std::move(answer));
 }
@@ -423,6 +494,7 @@ void Reads::take_answer(Step& step, std::uint64_t request, Partition partition, 
                                   [&](const Asked& one) { return one.node == answer.node; });
   if (asked == pending.waiting.end()) return;  // not asked, or has answered
   if (!is_scan) latencies_.note(answer.node, elapsed_us(asked->at, step.now.mono), step.now.mono);
+  if (answer.withheld_bytes > 0) return await_turn(step, it, answer.withheld_bytes);
   pending.waiting.erase(asked);
   pending.quorum.acknowledge(answer.node);
   std::erase_if(pending.answers, [&](const Answer& old) { return old.node == answer.node; });
@@ -461,8 +533,12 @@ void Reads::expire(Step& step) {
     const auto it = pending_.find(wakes_.begin()->second);
     KV_CHECK(it != pending_.end(), "every wake-up has its read");
     Pending& pending = it->second;
-    if (pending.deadline <= step.now.mono) {
+    if (pending.deadline <= step.now.mono || pending.turn == Turn::kAwaited) {
       give_up(step, it);
+      continue;
+    }
+    if (pending.turn == Turn::kGivenUp) {
+      begin_anew(step, it);
       continue;
     }
     if (KV_PLANTED(kReadsNotSpared)) {
@@ -483,12 +559,21 @@ void Reads::expire(Step& step) {
     wait_on(step, it->first, pending);
     go_on(step, it);
   }
+  while (const auto read = window_.next(step.now.mono))
+    begin_anew(step, pending_.find(read->request), read->bytes);
+  window_.end_group(step.now.mono);
   snapshots_.expire(step);
 }
 
-// At the deadline.
+// Its time is over.
 void Reads::give_up(Step& step, Iterator it) {
   const Pending& pending = it->second;
+  if (pending.turn == Turn::kAwaited)
+    return fail(
+        step, it, absl::StatusCode::kResourceExhausted,
+        absl::StrCat(
+            "reads of large values take turns at ", neighbours_.ring.node_id(neighbours_.self),
+            ", and earlier ones took too long; try again, with fewer at once or a longer timeout"));
   if (!pending.quorum.suffices())
     return fail(step, it, absl::StatusCode::kDeadlineExceeded,
                 absl::StrCat("only ", pending.answers.size(), " of the ", pending.quorum.needed(),
@@ -510,7 +595,8 @@ void Reads::give_up(Step& step, Iterator it) {
 }
 
 Instant Reads::next_deadline() const {
-  return std::min(wakes_.empty() ? kNever : wakes_.begin()->first, snapshots_.next_deadline());
+  return std::min({wakes_.empty() ? kNever : wakes_.begin()->first, snapshots_.next_deadline(),
+                   window_.next_wake()});
 }
 
 std::vector<NodeIndex> Reads::nodes_of(const Pending& pending) {
@@ -527,8 +613,7 @@ void Reads::take_snapshot(Step& step, Iterator it) {
   for (Answer& answer : pending.answers)
     replicas.push_back({answer.node, std::move(answer.clock), answer.reserved});
   snapshots_.take(step, *std::move(pending.to_take), replicas);
-  wakes_.erase({pending.wake_at, it->first});
-  pending_.erase(it);
+  forget(it);
 }
 
 void Reads::finish(Step& step, Iterator it) {
@@ -564,8 +649,7 @@ void Reads::finish(Step& step, Iterator it) {
     reply.items.push_back(to_read_item(pending.key, std::move(joined), policy, step.now.wall));
   }
   step.effects.replies.push_back(std::move(reply));
-  wakes_.erase({pending.wake_at, it->first});
-  pending_.erase(it);
+  forget(it);
 }
 
 void Reads::fail(Step& step, Iterator it, absl::StatusCode code, std::string why) {
@@ -574,6 +658,11 @@ void Reads::fail(Step& step, Iterator it, absl::StatusCode code, std::string why
   reply.code = code;
   reply.message = std::move(why);
   step.effects.replies.push_back(std::move(reply));
+  forget(it);
+}
+
+void Reads::forget(Iterator it) {
+  if (it->second.turn != Turn::kNeedsNone) window_.leave(it->first, it->second.level);
   wakes_.erase({it->second.wake_at, it->first});
   pending_.erase(it);
 }

@@ -16,6 +16,9 @@
 // again, until the deadline; the answer is then "stale" (UNAVAILABLE). When all replicas have
 // answered and none can ever, that is told at once (FAILED_PRECONDITION).
 //
+// A read that meets a large value drops what it has, waits for its turn (read_window.h), and begins
+// anew.
+//
 // A scan that takes a snapshot asks in the same way, for no keys, and goes on in snapshot_reads.h.
 // Every request gets exactly one reply. Not thread-safe: one shard owns it.
 #pragma once
@@ -31,6 +34,7 @@
 #include "node/coordinator/join_answers.h"
 #include "node/coordinator/latency.h"
 #include "node/coordinator/read_repair.h"
+#include "node/coordinator/read_window.h"
 #include "node/coordinator/snapshot_reads.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
@@ -50,7 +54,7 @@ class Reads {
   Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
         std::int64_t spare_after_ms, std::uint64_t first_request,
         std::int64_t repair_bytes_per_s = kRepairBytesPerS, Snapshots::Source snapshots = {},
-        MergeStrings merge_strings = nullptr);
+        MergeStrings merge_strings = nullptr, ReadWindow window = ReadWindow());
 
   void start(Step& step, ClientGet get);
   void start(Step& step, ClientScan scan);
@@ -72,6 +76,7 @@ class Reads {
   void expire(Step& step);  // asks spares, answers what is past its deadline
   Instant next_deadline() const;
   std::size_t pending() const { return pending_.size() + snapshots_.pending(); }
+  std::size_t held_bytes() const { return window_.held_bytes(); }
 
   ReadRepair& repairs() { return repairs_; }
   ReadCounters counters() const;
@@ -85,10 +90,17 @@ class Reads {
     Hlc floor{};
     std::optional<Hlc> reserved{};  // in preparation of a snapshot
     std::uint64_t version = 1;
+    std::size_t withheld_bytes = 0;
   };
   struct Asked {
     NodeIndex node;
     Instant at;
+  };
+  enum class Turn : std::uint8_t {
+    kNeedsNone,  // as far as is known
+    kAwaited,
+    kTaken,
+    kGivenUp  // while no replica has what its session needs
   };
   struct Pending {
     std::uint64_t client = 0;
@@ -111,6 +123,7 @@ class Reads {
     Instant spare_at = kNever;  // set while a hedge is planned: when to ask one more without it
     std::optional<ClientScan> to_take{};  // the snapshot that it prepares
     bool has_left_region = false;         // at LOCAL, for its session
+    Turn turn = Turn::kNeedsNone;
   };
   using Iterator = std::map<std::uint64_t, Pending>::iterator;
 
@@ -123,9 +136,15 @@ class Reads {
   bool may_serve_later(Partition partition) const;
   // Whether too few replicas have answered, will, or may.
   bool lacks_replicas(const Pending& pending) const;
-  void begin(Step& step, Pending pending);
+  // `turn_bytes`: the size of its values if the window has room for them, or 0.
+  void begin(Step& step, Pending pending, std::size_t turn_bytes = 0);
+  void begin_anew(Step& step, Iterator it, std::size_t turn_bytes = 0);
+  bool takes_turns(const Pending& pending) const;
+  bool ask_first(Step& step, Iterator it, std::size_t turn_bytes);
+  void await_turn(Step& step, Iterator it, std::size_t bytes);
+  void give_up_turn(Step& step, Iterator it);
   void ask_next(Step& step, std::uint64_t request, Pending& pending);
-  static void ask(Step& step, std::uint64_t request, const Pending& pending, NodeIndex node);
+  void ask(Step& step, std::uint64_t request, const Pending& pending, NodeIndex node) const;
   void ask_here(Step& step, Pending& pending);
   void ask_again(Step& step, std::uint64_t request, Pending& pending);
   void take_answer(Step& step, std::uint64_t request, Partition partition, bool is_scan,
@@ -144,6 +163,7 @@ class Reads {
   void take_snapshot(Step& step, Iterator it);
   void finish(Step& step, Iterator it);
   void fail(Step& step, Iterator it, absl::StatusCode code, std::string why);
+  void forget(Iterator it);
 
   const Neighbours& neighbours_;
   const Replicas& replicas_;
@@ -155,6 +175,7 @@ class Reads {
   ReadRepair repairs_;
   SnapshotReads snapshots_;
   const MergeStrings merge_strings_;
+  ReadWindow window_;
   ReadCounters counters_;
   std::map<std::uint64_t, Pending> pending_;
   std::set<std::pair<Instant, std::uint64_t>> wakes_;

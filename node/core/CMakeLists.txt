@@ -1,6 +1,6 @@
 kv_library(kv_core SRCS core.cc core_ring.cc held_writes.cc identity.cc membership.cc membership_recovery.cc status.cc voting.cc DEPS kv_redis_executor kv_replication)
 kv_library(kv_core_testing SRCS testing/cluster.cc testing/cluster_heartbeats.cc testing/cluster_inspect.cc testing/cluster_links.cc testing/cluster_regions.cc DEPS kv_core)
-kv_test(core_test SRCS backups_test.cc commands_test.cc convergence_test.cc core_test.cc events_test.cc eviction_test.cc identity_test.cc local_level_test.cc membership_test.cc election_test.cc one_order_test.cc
+kv_test(core_test SRCS backups_test.cc commands_test.cc convergence_test.cc core_test.cc events_test.cc eviction_test.cc identity_test.cc large_reads_test.cc local_level_test.cc membership_test.cc election_test.cc one_order_test.cc
              scrub_test.cc slow_primary_test.cc strict_test.cc voting_test.cc
         TIMEOUT 180 DEPS kv_core_testing)
 kv_test(primaries_test SRCS primaries_test.cc DEPS kv_core_testing)

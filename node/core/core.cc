@@ -84,7 +84,7 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
            [this](Step& step, Partition partition, NodeIndex asker) {
              return commands_.is_settled_primary(step, partition, asker);
            }},
-          redis::merged_string),
+          redis::merged_string, ReadWindow(options.read_window_bytes, options.are_replies_full)),
       time_debts_(options.cpu_clock),
       commands_(neighbours_, replicas_, hlc_, news_.leaves, router_, time_debts_,
                 options.max_pending, Rng(Rng(rng_).next()), options.run_script, options.orders,

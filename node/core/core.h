@@ -61,6 +61,7 @@ struct CoreOptions {
   redis::WantsKeyEvents wants_key_events;  // none: nobody listens
   TimeDebts::CpuClock cpu_clock{};         // none: no time is charged
   ReplyPacing::IsFull are_replies_full{};
+  std::size_t read_window_bytes = kReadWindowBytes;
   bool votes = false;  // about the topology, if it is the first shard; else that never changes
   // Replicas that begin empty ask the others before they vote about strict keys
   // (node/strict/acceptor_recovery.h); else there must be none.
@@ -202,6 +203,7 @@ class Core {
   bool is_changing_ring() const { return membership_.has_value() && membership_->is_changing(); }
   Held held() const;
   Residents& residents() { return residents_; }  // for the node's memory budget
+  std::size_t large_read_bytes() const { return reads_.held_bytes(); }
   ReadCounters reads() const { return reads_.counters(); }
   bool is_skewed(Now now) const { return neighbours_.clocks.is_off(now); }
   // A core that replaces this one in a running node takes it over, before it hears of its peers.

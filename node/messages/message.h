@@ -94,14 +94,16 @@ struct Item {
 struct ReadRequest {
   std::uint64_t request = 0;
   std::string key;
+  std::uint64_t max_bytes = 0;  // larger values are withheld; 0: no limit
   bool operator==(const ReadRequest&) const = default;
 };
 
 struct ReadReply {
   std::uint64_t request = 0;
   Object object;
-  Clock clock;  // the replica clock, read at the same moment
-  Hlc floor{};  // the replica's floor (ReplicaState), read at the same moment
+  Clock clock;                       // the replica clock, read at the same moment
+  Hlc floor{};                       // the replica's floor (ReplicaState), read at the same moment
+  std::uint64_t withheld_bytes = 0;  // if not 0, it says nothing but the size of the values
   bool operator==(const ReadReply&) const = default;
 };
 

@@ -75,6 +75,7 @@ void encode(const Ack& ack, Record& out) {
 void encode(const ReadRequest& request, Record& out) {
   out.mutable_read_request()->set_request(request.request);
   out.mutable_read_request()->set_key(request.key);
+  out.mutable_read_request()->set_max_bytes(request.max_bytes);
 }
 
 void encode(const ReadReply& reply, Record& out) {
@@ -83,6 +84,7 @@ void encode(const ReadReply& reply, Record& out) {
   storage::object_to_record(reply.object, record->mutable_object());
   encode_clock(reply.clock, record->mutable_clock());
   record->set_floor(reply.floor.bits);
+  record->set_withheld_bytes(reply.withheld_bytes);
 }
 
 void encode_write(const KeyWrite& write, Record::ForwardRequest* record) {
@@ -493,12 +495,12 @@ Ack decode(Reader& in, const Record::Ack& record) {
 }
 
 ReadRequest decode(Reader& in, const Record::ReadRequest& record) {
-  return {record.request(), in.key(record.key())};
+  return {record.request(), in.key(record.key()), record.max_bytes()};
 }
 
 ReadReply decode(Reader& in, const Record::ReadReply& record) {
   return {record.request(), in.object(record.object()), in.clock(record.clock()),
-          in.hlc(record.floor())};
+          in.hlc(record.floor()), record.withheld_bytes()};
 }
 
 ForwardRequest decode(Reader& in, const Record::ForwardRequest& record) {

@@ -190,9 +190,9 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 1:
       return any_ack();
     case 2:
-      return ReadRequest{*rc::gen::arbitrary<std::uint64_t>(), any_key()};
+      return ReadRequest{*rc::gen::arbitrary<std::uint64_t>(), any_key(), up_to(9)};
     case 3:
-      return ReadReply{up_to(9), any_object(), any_clock(), any_hlc()};
+      return ReadReply{up_to(9), any_object(), any_clock(), any_hlc(), up_to(9)};
     case 4:
       return any_forward_request();
     case 5:

@@ -8,12 +8,11 @@ namespace kv {
 
 void ReplyPacing::note(const CommandTask& task, const RedisReply& reply, Instant now) {
   constexpr std::size_t kLargeReplyBytes = 16 * 1024;
-  constexpr std::size_t kLeastBytesPerUs = 16;
   const std::size_t bytes = bytes_of(reply);
   if (bytes < kLargeReplyBytes || is_full_ == nullptr) return;
   unsent_ += bytes;
   Instant& until = until_[{task.database, task.args.front()}];
-  until = std::max(until, after_us(now, static_cast<std::int64_t>(bytes / kLeastBytesPerUs)));
+  until = std::max(until, after_us(now, slow_transfer_us(bytes)));
 }
 
 bool ReplyPacing::is_delayed(Step& step, const CommandTask& task) {

@@ -7,19 +7,18 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <map>
 #include <string>
 #include <utility>
 
+#include "node/coordinator/read_window.h"
 #include "node/redis/executor/task.h"
 
 namespace kv {
 
 class ReplyPacing {
  public:
-  // Whether the buffers for clients, or for peers, are full once they get `unsent` more bytes.
-  using IsFull = std::function<bool(bool is_for_peer, std::size_t unsent)>;
+  using IsFull = ReadWindow::IsFull;
 
   explicit ReplyPacing(IsFull is_full) : is_full_(std::move(is_full)) {}  // none: never
 

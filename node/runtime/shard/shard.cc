@@ -240,6 +240,7 @@ struct Shard::Impl {
   std::atomic<std::uint64_t> expired_keys{0};
   std::atomic<Instant> busy_since{kNever};  // with this group or script
   std::atomic<std::size_t> index_bytes{0};
+  std::atomic<std::size_t> large_read_bytes{0};
   std::atomic<Instant> shrink_from{Instant{}};
 
   // Of the thread that executes the queue.
@@ -401,6 +402,7 @@ void Shard::Impl::execute_groups() {
     handle_backlog(at);
     note_indexes(at.mono);  // before the answers
     execute(core->flush(now()));
+    large_read_bytes.store(core->large_read_bytes(), std::memory_order_relaxed);
   } while (last < taken.size());
   taken.clear();
 }
@@ -773,7 +775,7 @@ bool Shard::is_hung(Instant now) const {
   return impl_->busy_since.load(std::memory_order_relaxed) <= after_ms(now, -kHungMs);
 }
 
-std::size_t Shard::held_bytes() const { return impl_->held_bytes; }
+std::size_t Shard::held_bytes() const { return impl_->held_bytes + impl_->large_read_bytes; }
 
 std::size_t Shard::index_bytes() const { return impl_->index_bytes; }
 

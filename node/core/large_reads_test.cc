@@ -1,0 +1,113 @@
+// Reads of large values take turns.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "node/core/testing/cluster.h"
+
+namespace kv::sim {
+namespace {
+
+class LargeReads : public ::testing::Test {
+ protected:
+  static constexpr std::size_t kValueBytes = 100'000;
+  using Ids = std::vector<std::uint64_t>;
+
+  void begin(std::size_t nodes) {
+    ClusterOptions options;
+    options.shards.assign(nodes, 1);
+    options.partitions = 1;
+    options.core.read_window_bytes = 2 * kValueBytes;
+    options.core.are_replies_full = [this](bool, std::size_t) { return are_buffers_full_; };
+    cluster_.emplace(options);
+    cluster_->run_for(5000);
+    ASSERT_EQ(cluster_->write_now(0, "large", value_).outcome, Outcome::kApplied);
+    cluster_->run_for(1000);
+  }
+  Ids read_many(std::size_t node, Level level, const std::optional<Clock>& session = {}) {
+    Ids ids(20);
+    for (std::uint64_t& id : ids) id = cluster_->read(node, "large", level, 1000, session);
+    return ids;
+  }
+  std::ptrdiff_t ended(const Ids& ids, absl::StatusCode code = absl::StatusCode::kOk) {
+    return std::ranges::count_if(ids, [&](std::uint64_t id) {
+      const ClientReadReply* const reply = cluster_->read_reply(id);
+      return reply != nullptr && reply->code == code &&
+             (code != absl::StatusCode::kOk || reply->items.at(0).versions.at(0).value == value_);
+    });
+  }
+
+  const std::string value_ = std::string(kValueBytes, 'v');
+  bool are_buffers_full_ = false;
+  std::optional<Cluster> cluster_;
+};
+
+TEST_F(LargeReads, OnlyAWindowOfValuesIsOnItsWayAlsoToANodeWithoutAReplica) {
+  for (std::size_t node = 0; node < 4; ++node) {
+    begin(4);
+    std::vector<int> values(4);
+    for (std::size_t from = 0; from < 4; ++from)
+      cluster_->hold(from, node, [&values, from](const Message& message) {
+        const auto* const reply = std::get_if<ReadReply>(&message.body);
+        const bool has_value = reply != nullptr && !reply->object.versions.empty();
+        values[from] += has_value ? 1 : 0;
+        return has_value;
+      });
+    const Ids ids = read_many(node, Level::kQuorum);
+    cluster_->run_for(30);
+    EXPECT_EQ(std::ranges::max(values), 2) << node;
+    EXPECT_EQ(cluster_->held(node).reads, 20U);
+    for (std::size_t from = 0; from < 4; ++from) cluster_->unclog(from, node);
+    cluster_->run_for(100);
+    EXPECT_EQ(ended(ids), 20) << node;
+  }
+}
+
+TEST_F(LargeReads, ASilentReplicaHoldsUpOnlyTheLevelThatNeedsIt) {
+  begin(3);
+  cluster_->block(2, 0, true);
+  const Ids all = read_many(0, Level::kAll);
+  const Ids quorum = read_many(0, Level::kQuorum);
+  const Ids one = read_many(0, Level::kOne);
+  cluster_->run_for(700);
+  EXPECT_EQ(ended(quorum), 20);
+  EXPECT_EQ(ended(one), 20);
+  cluster_->run_for(400);
+  EXPECT_EQ(ended(all, absl::StatusCode::kDeadlineExceeded), 2);
+  EXPECT_EQ(ended(all, absl::StatusCode::kResourceExhausted), 18);
+}
+
+TEST_F(LargeReads, AStaleSessionGivesUpItsTurn) {
+  begin(3);
+  cluster_->isolate(0);
+  const Clock session{cluster_->write_now(1, "large", value_).dot};
+  cluster_->run_for(100);
+  const Ids stale = read_many(0, Level::kOne, session);
+  const Ids plain = read_many(0, Level::kOne);
+  cluster_->run_for(30);
+  EXPECT_EQ(ended(plain), 20);
+  cluster_->run_for(1000);
+  EXPECT_EQ(ended(stale, absl::StatusCode::kUnavailable), 20);
+
+  const Ids healed = read_many(0, Level::kOne, session);
+  cluster_->run_for(30);
+  cluster_->heal_all();
+  cluster_->run_for(1000);
+  EXPECT_EQ(ended(healed), 20);
+}
+
+TEST_F(LargeReads, FullBuffersSlowThemAndNoSmallRead) {
+  begin(3);
+  are_buffers_full_ = true;
+  const Ids ids = read_many(0, Level::kOne);
+  EXPECT_EQ(cluster_->read_now(0, "small", Level::kOne).code, absl::StatusCode::kOk);
+  cluster_->run_for(30);
+  EXPECT_THAT(ended(ids), ::testing::AnyOf(4, 5)) << "16 MB a second";
+  are_buffers_full_ = false;
+  cluster_->run_for(10);
+  EXPECT_EQ(ended(ids), 20);
+}
+
+}  // namespace
+}  // namespace kv::sim
