@@ -385,21 +385,28 @@ void expect_no_bench_records(DirectCluster& cluster) {
     EXPECT_EQ(cluster.at(id)({"--bucket", "kv_bench", "--level", "one", "scan"}).out, "") << id;
 }
 
-TEST_F(Commands, BenchMeasuresEveryWorkloadAndLeavesNothing) {
-  for (const std::string workload : {"put", "get", "mixed", "a", "b", "c", "d", "e", "f"}) {
-    const Json bench =
-        kv().json({"bench", workload, "--records", "300", "--seconds", "0.3", "--warmup", "0.1"});
-    EXPECT_GT(bench.at("operations"), 0) << workload;
-    EXPECT_EQ(bench.at("errors"), 0) << workload;
+// The count at a JSON pointer. On a busy machine a run may end before its first answer; then a longer one follows.
+int count_of_bench(const Kv& kv, const Arguments& workload, const std::string& pointer) {
+  for (const char* seconds : {"0.3", "2", "10"}) {
+    Arguments arguments = {"bench", "--records", "300", "--seconds", seconds, "--warmup", "0.1"};
+    arguments.insert(arguments.end(), workload.begin(), workload.end());
+    const Json bench = kv.json(arguments);
+    EXPECT_EQ(bench.at("errors"), 0) << bench;
     // Of d the newest records are read, which may still be on their way.
-    if (workload != "d") {
-      EXPECT_EQ(bench.at("absent"), 0) << workload;
+    if (workload.front() != "d") {
+      EXPECT_EQ(bench.at("absent"), 0) << bench;
     }
+    if (const int count = bench.value(Json::json_pointer(pointer), 0); count > 0) return count;
   }
-  const Json pipelined =
-      kv().json({"bench", "f", "--records", "300", "--seconds", "0.3", "--pipeline", "16"});
-  EXPECT_GT(pipelined.at("by_operation").at("read_modify_write").at("operations"), 0);
-  EXPECT_EQ(pipelined.at("errors"), 0);
+  return 0;
+}
+
+TEST_F(Commands, BenchMeasuresEveryWorkloadAndLeavesNothing) {
+  for (const std::string workload : {"put", "get", "mixed", "a", "b", "c", "d", "e", "f"})
+    EXPECT_GT(count_of_bench(kv(), {workload}, "/operations"), 0) << workload;
+  EXPECT_GT(
+      count_of_bench(kv(), {"f", "--pipeline", "16"}, "/by_operation/read_modify_write/operations"),
+      0);
   expect_no_bench_records(cluster());
 }
 

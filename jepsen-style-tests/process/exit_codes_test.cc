@@ -42,20 +42,21 @@ TEST(ExitCodes, OutcomeUnknownNamesTheDotAndTheWriteMaySpread) {
   DirectCluster cluster({.settings = kPatient});
   cluster.pause("n2");
   cluster.pause("n3");
-  const Result put = cluster.at("n1")({"put", "text", "v1", "--timeout", "1s"});
+  const Result put = cluster.at("n1").answer_to({"put", "text", "v1", "--timeout", "1s"});
   EXPECT_EQ(put.code, 6) << put;
   EXPECT_THAT(put.err,
               MatchesRegex("kv: outcome unknown: written, but only 1 of the 2 replicas that QUORUM "
                            "needs confirmed it in time; it may still take effect\n"
                            "dot [0-9a-f]{16}:[0-9]+\n"));
-  const Result json = cluster.at("n1")({"put", "json", "v2", "--timeout", "1s", "-o", "json"});
+  const Result json =
+      cluster.at("n1").answer_to({"put", "json", "v2", "--timeout", "1s", "-o", "json"});
   EXPECT_EQ(json.code, 6) << json;
   const Json failure = Json::parse(json.err);
   EXPECT_EQ(failure.at("outcome"), "unknown");
   EXPECT_THAT(failure.at("dot").get<std::string>(), MatchesRegex("[0-9a-f]+:[0-9]+"));
-  EXPECT_EQ(cluster.at("n1")({"del", "deleted", "--timeout", "1s"}).code, 6);
+  EXPECT_EQ(cluster.at("n1").answer_to({"del", "deleted", "--timeout", "1s"}).code, 6);
   // A read changes nothing, so its outcome is never unknown.
-  EXPECT_EQ(cluster.at("n1")({"get", "text", "--timeout", "1s"}).code, 5);
+  EXPECT_EQ(cluster.at("n1").answer_to({"get", "text", "--timeout", "1s"}).code, 5);
   cluster.resume("n2");
   cluster.resume("n3");
   for (const std::string id : {"n2", "n3"}) {
@@ -113,7 +114,7 @@ TEST(ExitCodes, AnOverloadedNodeRefusesAndSaysTheLimit) {
     // Written at n1, where it now waits for one of the others.
     ASSERT_TRUE(eventually([&] { return cluster.at("n1").get(key, "one") == "v"; })) << key;
   }
-  const Result refused = cluster.at("n1")({"put", "refused", "v", "--timeout", "1s"});
+  const Result refused = cluster.at("n1").answer_to({"put", "refused", "v", "--timeout", "1s"});
   EXPECT_EQ(refused.code, 5) << refused;
   EXPECT_THAT(refused.err, AllOf(HasSubstr("5 writes are in progress at n1, the limit"),
                                  HasSubstr("not applied")));

@@ -333,7 +333,7 @@ TEST(Faults, AClusterWhoseNodesAreAllDamagedIsNotTakenForAnEmptyOne) {
   for (const Node& node : cluster.nodes()) cluster.start(node.id);
   cluster.await_connected();
   for (const Node& node : cluster.nodes()) {
-    const Result get = cluster.at(node.id)({"get", "key-00007", "--timeout", "2s"});
+    const Result get = cluster.at(node.id).answer_to({"get", "key-00007", "--timeout", "2s"});
     EXPECT_EQ(get.code, 5) << get;
     EXPECT_THAT(get.err, HasSubstr(cluster.folder(node.id) + "/data.damaged"));
   }

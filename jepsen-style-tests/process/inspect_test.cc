@@ -54,7 +54,7 @@ TEST_F(Inspect, AReceiptSaysWhenEveryReplicaHasTheWriteAndWhenItsDiskHas) {
   EXPECT_EQ(json.at("satisfied"), true);
   ASSERT_THAT(json.at("replicas"), SizeIs(3));
   for (const Json& replica : json.at("replicas")) EXPECT_EQ(replica.at("durable"), true);
-  const Result unknown = at("n1")({"wait", "00000000000000aa:1", "--timeout", "200ms"});
+  const Result unknown = at("n1")({"wait", "00000000000000aa:1", "--timeout", "3s"});
   EXPECT_EQ(unknown.code, 9) << unknown;
   EXPECT_THAT(unknown.err, HasSubstr("no node that answers has it"));
   EXPECT_EQ(at("n1")({"wait", "no dot"}).code, 2);
@@ -71,7 +71,7 @@ TEST_F(Inspect, WhileOneIsCutOffItIsNamedAndAfterwardsAllAreEqual) {
         const Result behind = at("n3")({"converged", "-o", "json"});
         EXPECT_EQ(behind.code, 9) << behind;
         EXPECT_EQ(Json::parse(behind.out).at("converged"), false);
-        EXPECT_EQ(at("n3")({"wait", dot_of_n3, "--timeout", "300ms"}).code, 9);
+        EXPECT_EQ(at("n3")({"wait", dot_of_n3, "--timeout", "3s"}).code, 9);
         EXPECT_EQ(at("n3")({"wait", dot_of_n3, "--level", "one"}).code, 0);
         const Json explanation = explained("n3", "cut");
         for (const Json& replica : explanation.at("replicas")) {

@@ -21,7 +21,7 @@ class SessionKv {
 
   Result at(const std::string& node, Arguments arguments) const {
     arguments.insert(arguments.end(), {"--level", "one", "--session", file_});
-    return cluster_.at(node)(arguments);
+    return cluster_.at(node).answer_to(arguments);
   }
   void begin_anew() const { std::filesystem::remove(file_); }
 

@@ -37,6 +37,18 @@ Result Kv::operator()(const Arguments& arguments, const std::string& input,
   return run(command);
 }
 
+Result Kv::answer_to(const Arguments& arguments) const {
+  Result result;
+  const auto says = [&](const char* text) {
+    return result.err.find(endpoints_ + text) != std::string::npos;
+  };
+  EXPECT_TRUE(eventually([&] {
+    result = (*this)(arguments);
+    return !says(" did not answer in time") && !says(": no connection in time");
+  })) << result;
+  return result;
+}
+
 Json Kv::json(const Arguments& arguments) const {
   Arguments all = {"-o", "json"};
   all.insert(all.end(), arguments.begin(), arguments.end());

@@ -29,6 +29,10 @@ class Kv {
   // The same, to be started and watched.
   Command command(const Arguments& arguments) const;
 
+  // Repeats a request with a short timeout until the result is an answer of the one endpoint.
+  // A node gives up only 100 ms before its client, so on a busy machine its answer may come too late.
+  Result answer_to(const Arguments& arguments) const;
+
   // With -o json. What is printed, parsed; null, and a failed test, when it is not one JSON object.
   Json json(const Arguments& arguments) const;
 
