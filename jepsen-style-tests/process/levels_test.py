@@ -259,6 +259,12 @@ async def start_cluster(nodes, config, redis_durability):
     for role, node in roles.items():
         node.start(config, redis_durability[role])
     await await_peers(nodes, 3)
+
+    async def have_voted():
+        return all([(await node.status()).cluster_version > 1 for node in nodes])
+
+    # A node whose syncs are held could not store the new topology.
+    await eventually("the nodes have voted on the disk format", have_voted)
     placed = await nodes[0].call("Admin/Explain", admin.ExplainRequest(key=b"any"), admin.ExplainResponse)
     assert placed.replicas == [roles[role].name for role in REPLICAS], f"the ring has changed: reorder NAMES to {placed.replicas}"
     for bucket in BUCKETS.values():

@@ -46,6 +46,7 @@ class Nodes:
         try:
             self.start(*self.ids)
             eventually(lambda: all(map(self.has_voted, self.ids)), "the vote on the disk format")
+            eventually(self.are_bootstrapped, "the nodes to bootstrap")  # with regions there is no vote that waits for it
         except BaseException:
             self.__exit__()
             raise
@@ -75,6 +76,10 @@ class Nodes:
 
     def has_voted(self, node):
         return json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] > 1
+
+    def are_bootstrapped(self):
+        nodes = json.loads(self.kv("status", "-o", "json").stdout)["nodes"]
+        return all(node.get(count) == 0 for node in nodes for count in ("replicas_filling", "strict_waiting", "membership_waiting"))
 
     def views(self):
         """How many peers each node that answers takes for alive."""

@@ -159,6 +159,7 @@ class Go(unittest.TestCase):
 
     def freeze(self, number):
         self.nodes[number].send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.nodes[number].pid, os.WSTOPPED)  # until then, other threads still answer
         self.addCleanup(self.thaw, number)
 
     def thaw(self, number):

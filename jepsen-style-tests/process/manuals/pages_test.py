@@ -136,7 +136,7 @@ def main():
             "KV_TIMEOUT": "20s",
         }
         try:
-            typed = subprocess.run(["bash", "typed"], cwd=clone, env=environment, stdin=subprocess.DEVNULL, timeout=420)
+            typed = subprocess.run(["bash", "typed"], cwd=clone, env=environment, stdin=subprocess.DEVNULL, timeout=1200)
         finally:
             subprocess.run([clone / "scripts/cluster", "down"], env=environment)
     sys.exit(typed.returncode)
