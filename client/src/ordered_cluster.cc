@@ -116,6 +116,7 @@ class OrderedCluster::Request {
     const Backoff::Milliseconds wait = backoff_.next();
     if (Clock::now() + 2 * wait + time_to_obey(asked_for) >= deadline_) return false;
     std::this_thread::sleep_for(asked_for + wait);
+    if (Clock::now() + wait / 2 >= deadline_) return false;  // this thread was held up
     refusal_.reset();
     reasons_.clear();  // what could not be reached before the pause may be back
     turns_.assign(turns_.size(), kTurns);

@@ -23,6 +23,16 @@ std::vector<MemberAnswer<v1::HoldsResponse>> ask_holds(Survey& survey, const v1:
       });
 }
 
+// The last look may have had no time left. If it reached nobody, the one before it counts.
+template <typename Response, typename Found>
+Result<Found> after_last_look(const std::vector<MemberAnswer<Response>>& answers, Found found,
+                              const std::optional<Found>& before) {
+  std::optional<Failure> failure = check_reached(answers);
+  if (!failure.has_value()) return found;
+  if (!failure->reached && before.has_value()) return *before;
+  return *std::move(failure);
+}
+
 // The time for one of several looks. The others get theirs also when a node hangs; the last takes what is left.
 std::chrono::milliseconds look_time(Clock::time_point deadline) {
   return share_of(deadline, share_of(deadline, 1) > 4 * kLeastLook ? 2 : 1);
@@ -185,15 +195,15 @@ Result<Receipt> Client::wait(const Dot& dot, Level level, Durability durability,
   const std::string region = level == Level::kLocal ? local_region(*cluster_, survey) : "";
   v1::HoldsRequest request;
   *request.add_dots() = to_message(dot);
+  std::optional<Receipt> before;
   while (true) {
     const auto answers = ask_holds(survey, request, look_time(deadline));
     Receipt receipt = receipt_of(answers);
     receipt.satisfied = satisfied(receipt, level, durability, survey, region);
     if (receipt.satisfied) return receipt;
-    if (!has_time_for_another(deadline) || is_denied(answers)) {
-      if (auto failure = check_reached(answers); failure.has_value()) return *std::move(failure);
-      return receipt;
-    }
+    if (!has_time_for_another(deadline) || is_denied(answers))
+      return after_last_look(answers, std::move(receipt), before);
+    before = count_answered(answers) > 0 ? std::optional(std::move(receipt)) : std::nullopt;
     std::this_thread::sleep_for(kLookEvery);
   }
 }
@@ -202,6 +212,7 @@ Result<Convergence> Client::converged(std::chrono::milliseconds timeout, bool wa
   if (absl::Status status = check_timeout(timeout); !status.ok()) return to_failure(status);
   const Clock::time_point deadline = Clock::now() + timeout;
   Survey survey(cluster_->nodes(), share_of(deadline, 2));
+  std::optional<Convergence> before;
   while (true) {
     const auto answers = survey.ask<v1::ClocksResponse>(
         wait ? look_time(deadline) : share_of(deadline, 1),
@@ -210,10 +221,9 @@ Result<Convergence> Client::converged(std::chrono::milliseconds timeout, bool wa
         });
     Convergence result = convergence_of(answers);
     if (result.converged) return result;
-    if (!wait || !has_time_for_another(deadline) || is_denied(answers)) {
-      if (auto failure = check_reached(answers); failure.has_value()) return *std::move(failure);
-      return result;
-    }
+    if (!wait || !has_time_for_another(deadline) || is_denied(answers))
+      return after_last_look(answers, std::move(result), before);
+    before = count_answered(answers) > 0 ? std::optional(std::move(result)) : std::nullopt;
     std::this_thread::sleep_for(kLookEvery);
   }
 }
