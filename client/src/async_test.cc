@@ -87,16 +87,29 @@ TEST(Async, ABadCallSpoilsNoOther) {
   EXPECT_TRUE(first.get().ok());
 }
 
-TEST(Async, WhatWaitsTooLongIsAnsweredInTime) {
+TEST(Async, OneCallTooManyIsRejected) {
   FakeNode node;
   Gate gate(node);
   const auto client = client_of({node.address()});
   Async async(*client, {.requests = 1, .max_calls = 2});
   auto first = async.get("first", {.timeout = kPatience});
   gate.wait_for_first();
-  auto late = async.put("late", "v", {.timeout = milliseconds(20)});
+  auto second = async.put("second", "v", {.timeout = kPatience});
   auto too_many = async.put("more", "v", {.timeout = kPatience});
   EXPECT_EQ(too_many.get().failure().code, absl::StatusCode::kResourceExhausted);
+  gate.open();
+  EXPECT_TRUE(first.get().ok());
+  EXPECT_TRUE(second.get().ok());
+}
+
+TEST(Async, WhatWaitsTooLongIsAnsweredInTime) {
+  FakeNode node;
+  Gate gate(node);
+  const auto client = client_of({node.address()});
+  Async async(*client, {.requests = 1});
+  auto first = async.get("first", {.timeout = kPatience});
+  gate.wait_for_first();
+  auto late = async.put("late", "v", {.timeout = milliseconds(20)});
   const Result<WriteResult> answer = late.get();  // while the only request is still under way
   EXPECT_EQ(answer.failure().code, absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(answer.failure().outcome, Outcome::kNotApplied);

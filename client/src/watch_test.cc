@@ -143,9 +143,7 @@ TEST(Watch, ANodeThatStaysAwayEndsItWhenPatienceDoes) {
     return grpc::Status(grpc::UNAVAILABLE, "as if the connection broke");
   });
   const auto client = client_to({node.get()});
-  const auto result = client->watch({.key = "k",
-                                     .timeout = std::chrono::milliseconds(200),
-                                     .patience = std::chrono::milliseconds(0)},
+  const auto result = client->watch({.key = "k", .patience = std::chrono::milliseconds(0)},
                                     [&](const WatchUpdate&) { return true; });
   ASSERT_FALSE(result.ok());
   EXPECT_FALSE(result.failure().reached);

@@ -465,7 +465,7 @@ TEST_F(KeyCommands, RefusalsHaveTheirOwnExitCode) {
   answer(packed(failure(grpc::StatusCode::DEADLINE_EXCEEDED, "1 of 2 answered")));
   EXPECT_EQ(run({"get", "k"}).code, 5);
   answer(packed(failure(grpc::StatusCode::RESOURCE_EXHAUSTED, "queue full")));
-  EXPECT_EQ(run({"put", "k", "v", "--timeout", "500ms"}).code, 5);
+  EXPECT_EQ(run({"put", "k", "v"}).code, 5);
   answer(packed(failure(grpc::StatusCode::INVALID_ARGUMENT, "token is damaged")));
   EXPECT_EQ(run({"put", "k", "v"}).code, 2);
   answer(packed(failure(grpc::StatusCode::NOT_FOUND, "no bucket \"b\"")));

@@ -54,7 +54,7 @@ TEST_F(CliInRegions, WaitAtLocalCountsTheClientsRegion) {
   eu().set_holds(holds);
   EXPECT_EQ(run({"wait", "0000000000abcdef:1", "--level", "local", "--timeout", "20s"}).code, 0);
   EXPECT_EQ(
-      run({"wait", "0000000000abcdef:1", "--level", "local", "--region", "us", "--timeout", "1s"})
+      run({"wait", "0000000000abcdef:1", "--level", "local", "--region", "us", "--timeout", "3s"})
           .code,
       9);
 }

@@ -303,7 +303,8 @@ TEST_F(CacheTest, WritesBackTheLastValueOfEachKey) {
 }
 
 TEST_F(CacheTest, ManyLargeValuesAreWrittenBack) {
-  const auto cache = make({.watch = false,
+  const auto cache = make({.timeout = kPatience,
+                           .watch = false,
                            .writing = Writing::kBack,
                            .write_every = kPatience,
                            .on_lost = [](const auto& key, const auto&, const Failure& why) {
@@ -364,7 +365,9 @@ TEST_F(CacheTest, WhatIsStillToBeWrittenIsWrittenAtTheEndOrTold) {
         const std::lock_guard lock(mutex);
         lost[key] = value.value_or("deleted");
       }};
-  ASSERT_TRUE(make(options)->put("a", "1").ok());
+  CacheOptions patient = options;
+  patient.timeout = kPatience;
+  ASSERT_TRUE(make(patient)->put("a", "1").ok());
   EXPECT_EQ(node_.store().value("a"), "1");
   {
     const auto cache = make(options);

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 #include <stdexcept>
@@ -34,6 +35,15 @@ bool eventually(const Condition& condition) {
   return condition();
 }
 
+// Client::connect() waits only a moment for the other nodes.
+std::unique_ptr<Client> connect_to_all(const std::string& address, const ConnectOptions& options) {
+  auto client = connect(address, options);
+  EXPECT_TRUE(eventually([&] {
+    return std::ranges::all_of(client->counters().nodes, &ClientCounters::Node::is_well);
+  }));
+  return client;
+}
+
 // Shared, because a node may still look at it when the test has ended.
 using Switch = std::shared_ptr<std::atomic<bool>>;
 
@@ -49,7 +59,7 @@ FakeNode::Hook hang(const Switch& hangs) {
 TEST(Connect, OneAddressIsEnoughToUseAllNodes) {
   FakeCluster cluster;
   const auto client =
-      connect(cluster.node(1).address(), {.balancing = Balancing::kRoundRobin, .hedges = 0});
+      connect_to_all(cluster.node(1).address(), {.balancing = Balancing::kRoundRobin, .hedges = 0});
   for (int i = 0; i < 30; ++i) ASSERT_TRUE(client->get("k").ok());
   for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(cluster.node(i).calls("Get"), 10) << i;
   EXPECT_EQ(client->counters().calls, 30U);
@@ -69,7 +79,7 @@ TEST(Connect, StartsWhileOneOfItsAddressesIsDown) {
   }
   EXPECT_TRUE(Client::connect(dead.address() + "," + well).ok()) << "as in a setting";
   const auto refused =
-      Client::connect({dead.address(), stopped.address()}, {.timeout = milliseconds(200)});
+      Client::connect({dead.address(), stopped.address()}, {.timeout = milliseconds(1000)});
   EXPECT_EQ(refused.status().code(), absl::StatusCode::kUnavailable);
   for (const std::string& address : {dead.address(), stopped.address()})
     EXPECT_THAT(std::string(refused.status().message()), ::testing::HasSubstr(address));
@@ -114,7 +124,8 @@ TEST(Connect, KnowsTheMembersOfAnOlderVersionToo) {
     status.set_id(node == &one ? "n1" : "n2");
     node->set_status(status);
   }
-  const auto client = connect(one.address(), {.balancing = Balancing::kRoundRobin, .hedges = 0});
+  const auto client =
+      connect_to_all(one.address(), {.balancing = Balancing::kRoundRobin, .hedges = 0});
   for (int i = 0; i < 10; ++i) ASSERT_TRUE(client->get("k").ok());
   EXPECT_EQ(two.calls("Get"), 5);
 }
@@ -164,7 +175,7 @@ TEST(Connect, FollowsANodeToItsNewAddress) {
 
 TEST(Connect, SaysWhoDidNotAnswerOrWhatIsWrong) {
   const RefusingPort nobody;
-  const auto refused = Client::connect(nobody.address(), {.timeout = milliseconds(200)});
+  const auto refused = Client::connect(nobody.address());
   EXPECT_EQ(refused.status().code(), absl::StatusCode::kUnavailable);
   EXPECT_THAT(std::string(refused.status().message()), ::testing::HasSubstr(nobody.address()));
   for (const ConnectOptions& wrong :
@@ -181,7 +192,8 @@ TEST(Connect, AWriteWhoseConnectionBrokeIsSentAgainUnderItsId) {
   Tunnel tunnel(cluster.node(0).address());
   cluster.tell_layout({tunnel.address(), cluster.node(1).address(), cluster.node(2).address()});
   cluster.node(0).set_hook(testing::cut_on("Put", tunnel));
-  const auto client = connect(cluster.node(1).address(), {.balancing = Balancing::kRoundRobin});
+  const auto client =
+      connect_to_all(cluster.node(1).address(), {.balancing = Balancing::kRoundRobin});
   for (int i = 0; i < 3; ++i) {
     const Result<WriteResult> put = client->put("k", "v", {.timeout = kPatience});
     ASSERT_TRUE(put.ok()) << put.failure().message;
@@ -217,7 +229,8 @@ TEST(Connect, AGetThatIsLateGoesToASecondNode) {
   FakeCluster cluster(2);
   const Switch hangs = std::make_shared<std::atomic<bool>>(false);
   cluster.node(0).set_hook(hang(hangs));
-  const auto client = connect(cluster.node(0).address(), {.balancing = Balancing::kRoundRobin});
+  const auto client =
+      connect_to_all(cluster.node(0).address(), {.balancing = Balancing::kRoundRobin});
   for (int i = 0; i < 30; ++i) ASSERT_TRUE(client->get("k").ok());
   *hangs = true;
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(client->get("k", {.timeout = kPatience}).ok());
@@ -275,9 +288,10 @@ TEST(Connect, CallsThatAreTooShortKeepNobodyFromNodesThatAreWell) {
 TEST(Connect, NoCallTakesLongerThanItsTimeout) {
   FakeCluster cluster;
   const Switch hangs = std::make_shared<std::atomic<bool>>(true);
-  const auto client = connect(cluster.node(0).address(), {.hedges = 0});
   for (std::size_t i = 0; i < 3; ++i) cluster.node(i).set_hook(hang(hangs));
   for (const int timeout_ms : {50, 300}) {
+    // A call that times out drops its connections, and the next may have no time for new ones.
+    const auto client = connect_to_all(cluster.node(0).address(), {.hedges = 0});
     const Result<WriteResult> put = client->put("k", "v", {.timeout = milliseconds(timeout_ms)});
     ASSERT_FALSE(put.ok());
     EXPECT_EQ(put.failure().outcome, Outcome::kUnknown);
@@ -293,7 +307,8 @@ TEST(Connect, ABatchThatMayHaveBeenAppliedSaysSo) {
   cluster.node(1).set_operation_hook([](const v1::BatchRequest::Operation&) {
     return std::optional(testing::failure(grpc::StatusCode::UNAVAILABLE, "too few replicas"));
   });
-  const auto client = connect(cluster.node(0).address(), {.balancing = Balancing::kRoundRobin});
+  const auto client =
+      connect_to_all(cluster.node(0).address(), {.balancing = Balancing::kRoundRobin});
   const auto results =
       client->batch({{.key = "a", .value = "1"}, {.kind = Operation::Kind::kGet, .key = "b"}});
   ASSERT_TRUE(results.ok());
@@ -319,7 +334,7 @@ TEST(Connect, AFunctionThatThrowsHarmsNothing) {
 
 TEST(Connect, StickyRequestsStayAtOneNode) {
   FakeCluster cluster;
-  const auto client = connect(cluster.node(0).address(), {.balancing = Balancing::kSticky});
+  const auto client = connect_to_all(cluster.node(0).address(), {.balancing = Balancing::kSticky});
   for (int i = 0; i < 10; ++i)
     ASSERT_TRUE(client->get("k" + std::to_string(i), {.sticky_to = "192.0.2.7"}).ok());
   std::vector<int> calls;

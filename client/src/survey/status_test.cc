@@ -94,7 +94,7 @@ TEST(SafeToStop, WhatWasAnsweredCountsWhenTheTimeIsOver) {
       [](grpc::ServerContext& context) {
         while (!context.IsCancelled()) testing::pause_before_next_look();
       },
-      milliseconds(500));
+      kDefaultTimeout);
   ASSERT_TRUE(advice.ok()) << advice.failure().message;
   EXPECT_FALSE(advice->is_safe);
   EXPECT_EQ(advice->partitions, 1U);

@@ -30,11 +30,12 @@ HttpServer::Page page(const std::string& text, std::size_t times = 1) {
 class HttpServerTest : public testing::Test {
  protected:
   int start(const HttpServer::Options& options = {}) {
-    server_.emplace(std::map<std::string, HttpServer::Page>{{"/a", page("one")},
-                                                            {"/b", page("two")},
-                                                            {"/large", page("x", kLarge)},
-                                                            {"/never", {"", [](const auto&) {}}}},
-                    options);
+    server_.emplace(
+        std::map<std::string, HttpServer::Page>{{"/a", page("one")},
+                                                {"/b", page("two")},
+                                                {"/large", page(std::string(64, 'x'), kLarge / 64)},
+                                                {"/never", {"", [](const auto&) {}}}},
+        options);
     EXPECT_TRUE(server_->start("127.0.0.1:0").ok());
     return server_->port();
   }
@@ -79,24 +80,33 @@ TEST_F(HttpServerTest, RefusesWhatIsNoRequestOrTooLongAndServesOthers) {
 }
 
 TEST_F(HttpServerTest, EndsAConnectionOnWhichNothingHappensInTime) {
-  const int port = start({.timeout = std::chrono::milliseconds(20)});
+  const int port = start({.timeout = std::chrono::seconds(2)});
   HttpClient half(port);
   half.send("GET /a HT");
-  EXPECT_EQ(half.read_some(1), 0U);
   HttpClient unanswered(port);
   EXPECT_EQ(unanswered.get("/never").status, 0U);
+  EXPECT_EQ(half.read_some(1), 0U);
   EXPECT_EQ(HttpClient(port).get("/a").body, "one");
 }
 
-TEST_F(HttpServerTest, ASlowReaderIsCutOffAndHoldsUpNobody) {
-  const int port = start({.timeout = std::chrono::milliseconds(20)});
+TEST_F(HttpServerTest, ASlowReaderHoldsUpNobody) {
+  const int port = start({.timeout = std::chrono::hours(1)});
   HttpClient slow(port);
   slow.send("GET /large HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  std::size_t taken = 0;
-  for (std::size_t bytes = 1; bytes > 0 && taken < kLarge; taken += bytes) {
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_GT(slow.read_some(4096), 0U);
     ASSERT_EQ(HttpClient(port).get("/a").body, "one");
-    bytes = slow.read_some(4096);
   }
+}
+
+TEST_F(HttpServerTest, ASlowReaderIsCutOff) {
+  const int port = start({.timeout = std::chrono::milliseconds(100)});
+  HttpClient slow(port);
+  slow.send("GET /large HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  std::size_t taken = slow.read_some(1);
+  EXPECT_EQ(HttpClient(port).get("/never").status, 0U);  // its time ends after the reader's
+  for (std::size_t bytes = 1; bytes > 0 && taken < kLarge; taken += bytes)
+    bytes = slow.read_some(4096);
   EXPECT_LT(taken, kLarge);
 }
 

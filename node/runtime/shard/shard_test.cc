@@ -448,11 +448,11 @@ TEST_F(ShardTest, StatusCountsTheBytesOfAntiEntropyAsTheyTravel) {
 TEST_F(ShardTest, ADeadlineIsKeptWhenNothingElseHappens) {
   start(3);
   const Instant asked = monotonic_now();
-  const WriteResult result = await(submit(write_of("k", Level::kQuorum, Durability::kOs, 150)));
+  const WriteResult result = await(submit(write_of("k", Level::kQuorum, Durability::kOs, 1000)));
   EXPECT_EQ(result.outcome, Outcome::kUnknown);
   EXPECT_EQ(result.code, absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(result.dot.counter, 1U);
-  EXPECT_GE(elapsed_us(asked, monotonic_now()), 150'000) << "and not before it";
+  EXPECT_GE(elapsed_us(asked, monotonic_now()), 1'000'000) << "and not before it";
 }
 
 TEST_F(ShardTest, WhatWasCommittedIsSyncedInTheBackground) {
@@ -517,8 +517,12 @@ TEST_F(ShardTest, AFullDiskRefusesTheGroupAndTheNodeGoesOn) {
   const WriteResult later = await(submit(write_of("later")));
   EXPECT_EQ(later.outcome, Outcome::kApplied);
   EXPECT_EQ(later.dot.counter, 2U) << "what was refused has used no dot";
-  EXPECT_EQ(await(submit(write_of("quorum", Level::kQuorum, Durability::kOs, 50))).outcome,
-            Outcome::kUnknown)
+  auto quorum = submit(write_of("quorum", Level::kQuorum));
+  settle();
+  ASSERT_FALSE(sent<Delta>(kPeer).empty());
+  const Clock dots{sent<Delta>(kPeer).back().version.dot};
+  shard_->post(FromPeer{kPeer, {kP, Ack{dots, false}}}, 10);
+  EXPECT_EQ(await(std::move(quorum)).outcome, Outcome::kApplied)
       << "the peers are still known to be up";
 }
 

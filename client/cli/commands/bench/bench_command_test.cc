@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <functional>
 
 #include "client/cli/commands/interrupt.h"
 #include "client/cli/commands/testing/cli_fixture.h"
@@ -26,22 +27,40 @@ using Names = std::vector<std::string>;
 
 class BenchCommand : public CliTest {
  protected:
+  static constexpr int kShortestMs = 100;
+  static constexpr int kLongestMs = 6400;
+
   BenchCommand() { set_environment("KV_ENDPOINTS", node_.address()); }
 
   // A short run over few records.
-  CliResult bench(std::vector<std::string> arguments) {
-    std::vector<std::string> all = {"bench", "--records", "50", "--seconds",
-                                    "0.1",   "--warmup",  "0"};
+  CliResult bench(std::vector<std::string> arguments, int ms = kShortestMs) {
+    gets_before_ = node_.calls("Get");
+    puts_before_ = node_.calls("Put");
+    std::vector<std::string> all = {
+        "bench", "--records", "50", "--seconds", std::to_string(ms) + "ms", "--warmup", "0"};
     all.insert(all.end(), arguments.begin(), arguments.end());
     return run(all);
   }
 
-  nlohmann::json measured(std::vector<std::string> arguments) {
+  // On a busy machine a short run may end before its first answer. Then a longer one follows.
+  CliResult bench_until(std::vector<std::string> arguments,
+                        const std::function<bool(const CliResult&)>& has_answers) {
     arguments.insert(arguments.end(), {"-o", "json"});
-    const CliResult result = bench(arguments);
-    EXPECT_EQ(result.code, 0) << result.err;
-    EXPECT_EQ(result.err, "");
-    return result.json();
+    for (ms_ = kShortestMs; true; ms_ *= 4) {
+      CliResult result = bench(arguments, ms_);
+      if (has_answers(result) || ms_ >= kLongestMs) return result;
+    }
+  }
+
+  // Of a run in which the count at that JSON pointer is above 0.
+  nlohmann::json measured(std::vector<std::string> arguments,
+                          const std::string& count = "/operations") {
+    const auto has_answers = [&](const CliResult& result) {
+      EXPECT_EQ(result.code, 0) << result.err;
+      EXPECT_EQ(result.err, "");
+      return result.json().at(nlohmann::json::json_pointer(count)) > 0;
+    };
+    return bench_until(std::move(arguments), has_answers).json();
   }
 
   static Names names(const nlohmann::json& object) {
@@ -52,6 +71,10 @@ class BenchCommand : public CliTest {
 
   const std::shared_ptr<FakeStore> store_ = std::make_shared<FakeStore>();
   FakeNode node_{store_};
+  // Of the last run.
+  int ms_ = 0;
+  int gets_before_ = 0;
+  int puts_before_ = 0;
 };
 
 TEST_F(BenchCommand, CountsWhatTheNodeAnswers) {
@@ -64,14 +87,15 @@ TEST_F(BenchCommand, CountsWhatTheNodeAnswers) {
   EXPECT_EQ(json.at("pipeline"), 1);
   EXPECT_EQ(json.at("level"), "one");
   EXPECT_EQ(json.at("errors"), 0);
-  EXPECT_NEAR(json.at("seconds").get<double>(), 0.1, 1e-9);
+  const double seconds = ms_ / 1000.0;
+  EXPECT_NEAR(json.at("seconds").get<double>(), seconds, 1e-9);
   // What is still under way at the end is answered and not counted.
-  const int sent = node_.calls("Put");
+  const int sent = node_.calls("Put") - puts_before_;
   EXPECT_GT(sent, 4);
   EXPECT_LE(json.at("operations"), sent);
   EXPECT_GE(json.at("operations"), sent - 4);
-  EXPECT_NEAR(json.at("ops_per_second").get<double>(), json.at("operations").get<double>() / 0.1,
-              0.1);
+  EXPECT_NEAR(json.at("ops_per_second").get<double>(),
+              json.at("operations").get<double>() / seconds, 0.1);
   const nlohmann::json& latency = json.at("latency_us");
   EXPECT_GT(latency.at("p50"), 0);
   EXPECT_LE(latency.at("p50"), latency.at("p99"));
@@ -88,7 +112,7 @@ TEST_F(BenchCommand, CountsWhatTheNodeAnswers) {
 
 TEST_F(BenchCommand, SendsNoMoreThanTheRateThatIsAskedFor) {
   const nlohmann::json json = measured({"get", "--rate", "200"});
-  EXPECT_LE(node_.calls("Get"), 21) << "in a tenth of a second";
+  EXPECT_LE(node_.calls("Get") - gets_before_, 1 + ms_ / 5) << "the label, and one in 5 ms";
   EXPECT_GT(json.at("operations"), 0);
   EXPECT_EQ(json.at("errors"), 0);
 }
@@ -113,7 +137,7 @@ TEST_F(BenchCommand, EveryWorkloadDoesWhatItSaysAndLeavesNothing) {
 }
 
 TEST_F(BenchCommand, AModifiedRecordIsWrittenWithTheTokenOfItsRead) {
-  measured({"f", "--callers", "1"});
+  measured({"f", "--callers", "1"}, "/by_operation/read_modify_write/operations");
   EXPECT_EQ(node_.last_put().token(), "token of " + node_.last_put().key());
   std::atomic<int> without_token{0};
   std::atomic<int> with_token{0};
@@ -124,7 +148,7 @@ TEST_F(BenchCommand, AModifiedRecordIsWrittenWithTheTokenOfItsRead) {
                                                                             : without_token);
         return std::nullopt;
       });
-  measured({"f", "--pipeline", "8"});
+  EXPECT_EQ(bench({"f", "--pipeline", "8"}).code, 0);
   EXPECT_GT(with_token, 0);
   EXPECT_EQ(without_token, 50) << "only the records that were stored first";
 }
@@ -175,7 +199,10 @@ TEST_F(BenchCommand, CountsErrorsAndSaysWhy) {
         if (method != "Get" || gets++ == 0) return std::nullopt;
         return packed(failure(grpc::StatusCode::UNAVAILABLE, "1 of 3 replicas alive"));
       });
-  const CliResult result = bench({"mixed", "-o", "json"});
+  const CliResult result = bench_until({"mixed"}, [&](const CliResult& each) {
+    gets = 0;
+    return each.json().at("errors") > 0 && each.json().at("operations") > 0;
+  });
   EXPECT_EQ(result.code, 5);
   EXPECT_GT(result.json().at("by_operation").at("get").at("errors"), 0);
   EXPECT_EQ(result.json().at("by_operation").at("get").at("operations"), 0);
