@@ -16,6 +16,8 @@ namespace {
 constexpr std::int64_t kPatienceGrows = 4;
 // For a replica of another region, until its round trip is known.
 constexpr std::int64_t kFarPatienceUs = 350'000;
+// So often a large read that waits for its session's writes looks whether others need its turn.
+constexpr std::int64_t kSessionKeepsTurnMs = 1000;
 
 // One that is damaged, or began empty and has yet to catch up, leaves the answer to others.
 bool serves(const Replica& replica) {
@@ -204,9 +206,11 @@ void Reads::await_turn(Step& step, Iterator it, std::size_t bytes) {
 void Reads::give_up_turn(Step& step, Iterator it) {
   Pending& pending = it->second;
   pending.turn = Turn::kGivenUp;
+  pending.waiting.clear();
   for (Answer& answer : pending.answers) answer.items.clear();
   window_.leave(it->first, pending.level);
-  const Instant again = after_ms(step.now.mono, pending.patience_ms);
+  const Instant again =
+      after_ms(step.now.mono, std::min(pending.patience_ms, spare_after_ms_ * kPatienceGrows));
   set_wake(it->first, pending,
            after_ms(again, spare_after_ms_) < pending.deadline ? again : kNever);
 }
@@ -321,6 +325,8 @@ Instant Reads::far_answers_due(const Pending& pending, Instant now) const {
 // For a spare one as long as there is one; then ever longer.
 void Reads::wait_on(Step& step, std::uint64_t request, Pending& pending) {
   if (pending.candidates.empty()) pending.patience_ms *= kPatienceGrows;
+  if (pending.turn == Turn::kTaken && pending.quorum.suffices())
+    pending.patience_ms = std::min(pending.patience_ms, kSessionKeepsTurnMs);
   const Instant spare_at = after_ms(step.now.mono, pending.patience_ms);
   const std::int64_t hedge_us = hedge_after_us(pending, step.now.mono);
   const bool hedges = hedge_us > 0 && hedge_us < pending.patience_ms * 1000;
@@ -539,6 +545,16 @@ void Reads::expire(Step& step) {
     }
     if (pending.turn == Turn::kGivenUp) {
       begin_anew(step, it);
+      continue;
+    }
+    // Only its session waits, for a replica that may never answer.
+    const auto is_behind_it = [&](const auto& other) {
+      return other.second.turn == Turn::kAwaited && other.second.level == pending.level;
+    };
+    if (pending.turn == Turn::kTaken && pending.quorum.suffices() &&
+        pending.patience_ms * 1000 > kFarPatienceUs &&
+        std::ranges::any_of(pending_, is_behind_it)) {
+      give_up_turn(step, it);
       continue;
     }
     if (KV_PLANTED(kReadsNotSpared)) {

@@ -97,6 +97,17 @@ TEST_F(LargeReads, AStaleSessionGivesUpItsTurn) {
   EXPECT_EQ(ended(healed), 20);
 }
 
+TEST_F(LargeReads, ASessionThatWaitsForSilentReplicasLetsOthersPass) {
+  begin(3);
+  for (const std::size_t other : {1U, 2U}) cluster_->block(other, 0, true);
+  const Clock session{cluster_->write_now(1, "large", value_).dot};
+  for (int i = 0; i < 2; ++i) cluster_->read(0, "large", Level::kOne, 30'000, session);
+  cluster_->run_for(700);
+  const Ids plain = read_many(0, Level::kOne);
+  cluster_->run_for(1000);
+  EXPECT_EQ(ended(plain), 20);
+}
+
 TEST_F(LargeReads, FullBuffersSlowThemAndNoSmallRead) {
   begin(3);
   are_buffers_full_ = true;
