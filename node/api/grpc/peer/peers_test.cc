@@ -329,17 +329,17 @@ TEST(PeerLinkOverGrpc, TheLastLinkMayEndInsideItsCallback) {
   for (int i = 0; i < 20; ++i) {
     const auto dropped = std::make_shared<Notes<bool>>();
     const auto closed = std::make_shared<Notes<bool>>();
-    open_over_grpc("unix:" + testing::TempDir() + "kv_no_such_socket", "n1", {"c", "n2", 1, 1},
-                   30'000,
-                   {[] {}, [](std::uint64_t, WallMs) {},
-                    [=](const std::string&) {
-                      dropped->await(1);
-                      closed->add(true);
-                    },
-                    [] {}});
+    const std::weak_ptr<PeerLink> link = open_over_grpc(
+        "unix:" + testing::TempDir() + "kv_no_such_socket", "n1", {"c", "n2", 1, 1}, 30'000,
+        {[] {}, [](std::uint64_t, WallMs) {},
+         [=](const std::string&) {
+           dropped->await(1);
+           closed->add(true);
+         },
+         [] {}});
     dropped->add(true);
     ASSERT_THAT(closed->await(1), ElementsAre(true));
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));  // or the next link holds them
+    while (!link.expired()) std::this_thread::yield();  // or the next link holds them
   }
 }
 
