@@ -165,6 +165,8 @@ TEST_F(RedisServerTest, WhatHasManyPartsDoesNotKeepTheServerFromStopping) {
 }
 
 TEST_F(RedisServerTest, StopsWhileClientsConnect) {
+  // Or a server asks the shards at its start, and may be gone when they answer.
+  pubsub_.note_nobody_listened();
   for (int i = 0; i < 200; ++i) {
     RedisServer server(node_.shards(), node_.ring(), node_.operations().buckets(), pubsub_);
     ASSERT_TRUE(server.start({.address = "127.0.0.1:0", .threads = 2}).ok());

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "node/api/resp/testing/redis_clients.h"
 
@@ -247,7 +248,9 @@ TEST_F(RedisServerTest, NoMessageOvertakesTheConfirmationOfItsSubscription) {
   start();
   SocketClient client = connect();
   client.ask("HELLO 3");
-  const std::string heard = client.ask("ECHO first|SUBSCRIBE a|PUBLISH a m|SUBSCRIBE b");
+  // The message may follow the last answer, and ask() would then wait for ever.
+  client.send("ECHO first\r\nSUBSCRIBE a\r\nPUBLISH a m\r\nSUBSCRIBE b\r\nQUIT\r\n");
+  const std::string heard = absl::StrReplaceAll(client.read_to_end(), {{"\r\n", "|"}});
   EXPECT_THAT(heard, testing::StartsWith("$5|first|>3|$9|subscribe|$1|a|:1|"));
 }
 
@@ -416,8 +419,9 @@ TEST_F(RedisServerTest, ErrorsAreCounted) {
 TEST_F(RedisServerTest, ADatabaseGivesAKeyToAnother) {
   start();
   SocketClient client = connect();
-  EXPECT_EQ(client.ask("SET k 1 EX 100|MOVE k 1|EXISTS k|MOVE k 1|MOVE k 0|SELECT 1|TTL k|GET k"),
-            "+OK|:1|:0|:0|-ERR source and destination objects are the same|+OK|:100|$1|1|");
+  EXPECT_EQ(client.ask("SET k 1 EXAT 4000000000|MOVE k 1|EXISTS k|MOVE k 1|MOVE k 0|SELECT 1|"
+                       "EXPIRETIME k|GET k"),
+            "+OK|:1|:0|:0|-ERR source and destination objects are the same|+OK|:4000000000|$1|1|");
   EXPECT_EQ(client.ask("WAIT 0 0|WAIT 1 20"), ":0|:0|");
 }
 
