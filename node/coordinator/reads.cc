@@ -379,15 +379,22 @@ void Reads::ask_next(Step& step, std::uint64_t request, Pending& pending) {
 
 void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeIndex node) const {
   const bool is_limited = pending.turn == Turn::kNeedsNone && takes_turns(pending);
+  const std::size_t limit =
+      is_limited ? pending.max_bytes + window_.unasked_bytes(pending_.size()) : 0;
   if (pending.is_scan)
     step.effects.send(
         node, pending.partition,
-        ScanChunkRequest{request, pending.key, pending.end, pending.max_items, pending.max_bytes,
-                         pending.to_take.has_value() ? SnapshotUse::kPrepare : SnapshotUse::kNone});
+        ScanChunkRequest{request,
+                         pending.key,
+                         pending.end,
+                         pending.max_items,
+                         pending.max_bytes,
+                         pending.to_take.has_value() ? SnapshotUse::kPrepare : SnapshotUse::kNone,
+                         0,
+                         {},
+                         limit});
   else
-    step.effects.send(
-        node, pending.partition,
-        ReadRequest{request, pending.key, is_limited ? window_.unasked_bytes(pending_.size()) : 0});
+    step.effects.send(node, pending.partition, ReadRequest{request, pending.key, limit});
 }
 
 void Reads::ask_here(Step& step, Pending& pending) {
@@ -443,7 +450,7 @@ void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
   if (status.ok()) items.push_back({request.key, *std::move(object), {}});
   if (status.ok()) status = it->second.hide_ended(step.tx.view, items);
   const std::size_t bytes = bytes_of_values(items);
-  if (status.ok() && request.max_bytes != 0 && bytes > request.max_bytes)
+  if (status.ok() && request.withhold_above != 0 && bytes > request.withhold_above)
     step.effects.send(from, partition, ReadReply{request.request, {}, {}, {}, bytes});
   else if (status.ok())
     step.effects.send(from, partition,
@@ -468,6 +475,9 @@ void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
   const absl::Status status =
       it->second.read_shown_range(step.tx.view, request.from, request.end, request.max_items,
                                   request.max_bytes, reply.items, reply.more);
+  const std::size_t bytes = bytes_of_values(reply.items);
+  if (request.withhold_above != 0 && bytes > request.withhold_above)
+    reply = {.request = request.request, .items = {}, .clock = {}, .withheld_bytes = bytes};
   if (status.ok())
     step.effects.send(from, partition, std::move(reply));
   else
@@ -487,6 +497,7 @@ void Reads::on_scan_reply(Step& step, NodeIndex from, Partition partition, ScanC
   if (snapshots_.awaits(reply.request)) return snapshots_.on_reply(step, from, reply);
   Answer answer{from, std::move(reply.items), reply.more, std::move(reply.clock), reply.floor};
   if (reply.state == SnapshotState::kReady) answer.reserved = reply.reserved;
+  answer.withheld_bytes = reply.withheld_bytes;
   take_answer(step, reply.request, partition, true, std::move(answer));
 }
 

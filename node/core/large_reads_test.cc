@@ -64,6 +64,27 @@ TEST_F(LargeReads, OnlyAWindowOfValuesIsOnItsWayAlsoToANodeWithoutAReplica) {
   }
 }
 
+TEST_F(LargeReads, ScansTakeTurnsToo) {
+  for (std::size_t node = 0; node < 4; ++node) {
+    begin(4);
+    int values = 0;
+    for (std::size_t from = 0; from < 4; ++from)
+      cluster_->hold(from, node, [&values](const Message& message) {
+        const auto* const reply = std::get_if<ScanChunkReply>(&message.body);
+        return reply != nullptr && !reply->items.empty() && ++values > 0;
+      });
+    const ClientScan scan{
+        0, Partition{0}, "", "", 10, 1000, Level::kQuorum, after_ms(cluster_->now(), 1000)};
+    Ids ids(20);
+    for (std::uint64_t& id : ids) id = cluster_->scan(node, scan);
+    cluster_->run_for(30);
+    EXPECT_THAT(values, ::testing::AnyOf(2, 4)) << "two from each replica that is asked";
+    for (std::size_t from = 0; from < 4; ++from) cluster_->unclog(from, node);
+    cluster_->run_for(100);
+    EXPECT_EQ(ended(ids), 20) << node;
+  }
+}
+
 TEST_F(LargeReads, ASilentReplicaHoldsUpOnlyTheLevelThatNeedsIt) {
   begin(3);
   cluster_->block(2, 0, true);

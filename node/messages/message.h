@@ -94,7 +94,7 @@ struct Item {
 struct ReadRequest {
   std::uint64_t request = 0;
   std::string key;
-  std::uint64_t max_bytes = 0;  // larger values are withheld; 0: no limit
+  std::uint64_t withhold_above = 0;  // bytes of values; 0: no limit
   bool operator==(const ReadRequest&) const = default;
 };
 
@@ -220,8 +220,9 @@ struct ScanChunkRequest {
   std::uint32_t max_items = 0;
   std::uint32_t max_bytes = 0;
   SnapshotUse use = SnapshotUse::kNone;
-  std::uint64_t snapshot = 0;  // to read or release
-  Clock needs{};               // what the one to take must have
+  std::uint64_t snapshot = 0;        // to read or release
+  Clock needs{};                     // what the one to take must have
+  std::uint64_t withhold_above = 0;  // as in ReadRequest; the last item may exceed max_bytes
   bool operator==(const ScanChunkRequest&) const = default;
 };
 
@@ -232,8 +233,9 @@ struct ScanChunkReply {
   bool more = false;  // cut by a limit: keys after the last item were not looked at
   Hlc floor{};        // as in ReadReply
   SnapshotState state = SnapshotState::kNone;
-  std::uint64_t snapshot = 0;  // that was taken
-  Hlc reserved{};              // of the replica (ReplicaState); to kPrepare and kTake
+  std::uint64_t snapshot = 0;        // that was taken
+  Hlc reserved{};                    // of the replica (ReplicaState); to kPrepare and kTake
+  std::uint64_t withheld_bytes = 0;  // as in ReadReply
   bool operator==(const ScanChunkReply&) const = default;
 };
 

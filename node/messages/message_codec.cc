@@ -75,7 +75,7 @@ void encode(const Ack& ack, Record& out) {
 void encode(const ReadRequest& request, Record& out) {
   out.mutable_read_request()->set_request(request.request);
   out.mutable_read_request()->set_key(request.key);
-  out.mutable_read_request()->set_max_bytes(request.max_bytes);
+  out.mutable_read_request()->set_withhold_above(request.withhold_above);
 }
 
 void encode(const ReadReply& reply, Record& out) {
@@ -140,6 +140,7 @@ void encode(const ScanChunkRequest& request, Record& out) {
   record->set_max_bytes(request.max_bytes);
   record->set_use(static_cast<std::uint32_t>(request.use));
   record->set_snapshot(request.snapshot);
+  record->set_withhold_above(request.withhold_above);
   if (!request.needs.empty()) encode_clock(request.needs, record->mutable_needs());
 }
 
@@ -152,6 +153,7 @@ void encode(const ScanChunkReply& reply, Record& out) {
   record->set_floor(reply.floor.bits);
   record->set_state(static_cast<std::uint32_t>(reply.state));
   record->set_snapshot(reply.snapshot);
+  record->set_withheld_bytes(reply.withheld_bytes);
   record->set_reserved(reply.reserved.bits);
 }
 
@@ -495,7 +497,7 @@ Ack decode(Reader& in, const Record::Ack& record) {
 }
 
 ReadRequest decode(Reader& in, const Record::ReadRequest& record) {
-  return {record.request(), in.key(record.key()), record.max_bytes()};
+  return {record.request(), in.key(record.key()), record.withhold_above()};
 }
 
 ReadReply decode(Reader& in, const Record::ReadReply& record) {
@@ -553,6 +555,7 @@ ScanChunkRequest decode(Reader& in, const Record::ScanChunkRequest& record) {
                            record.max_bytes()};
   if (record.use() != 0) request.use = in.choice(record.use(), SnapshotUse::kTakeAtPrimary);
   request.snapshot = record.snapshot();
+  request.withhold_above = record.withhold_above();
   if (record.has_needs()) request.needs = in.clock(record.needs());
   return request;
 }
@@ -563,6 +566,7 @@ ScanChunkReply decode(Reader& in, const Record::ScanChunkReply& record) {
   for (const auto& item : record.items()) reply.items.push_back(decode(in, item));
   if (record.state() != 0) reply.state = in.choice(record.state(), SnapshotState::kLost);
   reply.snapshot = record.snapshot();
+  reply.withheld_bytes = record.withheld_bytes();
   reply.reserved = in.hlc(record.reserved());
   in.require(!reply.more || !reply.items.empty(), "scan: cut short without an item");
   return reply;

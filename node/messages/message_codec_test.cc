@@ -113,6 +113,7 @@ ScanChunkReply any_scan_reply() {
   reply.more = !reply.items.empty() && coin();
   reply.state = static_cast<SnapshotState>(up_to(4));
   reply.snapshot = up_to(9);
+  reply.withheld_bytes = up_to(9);
   reply.reserved = any_hlc();
   return reply;
 }
@@ -200,7 +201,7 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 6:
       return ScanChunkRequest{up_to(9), any_bytes(), any_bytes(),
                               number(), number(),    static_cast<SnapshotUse>(up_to(5)),
-                              up_to(9), any_clock()};
+                              up_to(9), any_clock(), up_to(9)};
     case 7:
       return any_scan_reply();
     case 8:
