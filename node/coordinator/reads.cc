@@ -595,9 +595,12 @@ void Reads::expire(Step& step) {
 // Its time is over.
 void Reads::give_up(Step& step, Iterator it) {
   const Pending& pending = it->second;
+  // A long scan outlasts its deadline as a rule, and only that code makes its client continue.
   if (pending.turn == Turn::kAwaited)
     return fail(
-        step, it, absl::StatusCode::kResourceExhausted,
+        step, it,
+        pending.is_scan ? absl::StatusCode::kDeadlineExceeded
+                        : absl::StatusCode::kResourceExhausted,
         absl::StrCat(
             "reads of large values take turns at ", neighbours_.ring.node_id(neighbours_.self),
             ", and earlier ones took too long; try again, with fewer at once or a longer timeout"));

@@ -89,6 +89,7 @@ TEST_F(LargeReads, ASilentReplicaHoldsUpOnlyTheLevelThatNeedsIt) {
   begin(3);
   cluster_->block(2, 0, true);
   const Ids all = read_many(0, Level::kAll);
+  const Ids scan{cluster_->scan(0, Partition{0}, Level::kAll, 10, 1000)};
   const Ids quorum = read_many(0, Level::kQuorum);
   const Ids one = read_many(0, Level::kOne);
   cluster_->run_for(700);
@@ -97,6 +98,7 @@ TEST_F(LargeReads, ASilentReplicaHoldsUpOnlyTheLevelThatNeedsIt) {
   cluster_->run_for(400);
   EXPECT_EQ(ended(all, absl::StatusCode::kDeadlineExceeded), 2);
   EXPECT_EQ(ended(all, absl::StatusCode::kResourceExhausted), 18);
+  EXPECT_EQ(ended(scan, absl::StatusCode::kDeadlineExceeded), 1) << "so its client continues";
 }
 
 TEST_F(LargeReads, AStaleSessionGivesUpItsTurn) {
