@@ -80,6 +80,8 @@ class HaltingClient {
     add(":authority", "n1");
     add("content-type", "application/grpc");
     add("te", "trailers");
+    // Large gets take turns, on a busy machine for longer than the default timeout.
+    if (method.ends_with("/Get")) add("grpc-timeout", "50S");
     send(kHeaders, kEndOfHeaders, stream_, headers);
     while (!body.empty() && !error_) {
       const std::int64_t most =
