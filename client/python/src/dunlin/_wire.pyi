@@ -19,6 +19,38 @@ LEVEL_ONE: Level
 LEVEL_QUORUM: Level
 LEVEL_UNSPECIFIED: Level
 
+class BatchRequest(_message.Message):
+    __slots__ = ["operations"]
+    class Operation(_message.Message):
+        __slots__ = ["delete", "get", "put", "update"]
+        DELETE_FIELD_NUMBER: _ClassVar[int]
+        GET_FIELD_NUMBER: _ClassVar[int]
+        PUT_FIELD_NUMBER: _ClassVar[int]
+        UPDATE_FIELD_NUMBER: _ClassVar[int]
+        delete: DeleteRequest
+        get: GetRequest
+        put: PutRequest
+        update: UpdateRequest
+        def __init__(self, get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[PutRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ...) -> None: ...
+    OPERATIONS_FIELD_NUMBER: _ClassVar[int]
+    operations: _containers.RepeatedCompositeFieldContainer[BatchRequest.Operation]
+    def __init__(self, operations: _Optional[_Iterable[_Union[BatchRequest.Operation, _Mapping]]] = ...) -> None: ...
+
+class BatchResponse(_message.Message):
+    __slots__ = ["results"]
+    class Result(_message.Message):
+        __slots__ = ["failure", "get", "write"]
+        FAILURE_FIELD_NUMBER: _ClassVar[int]
+        GET_FIELD_NUMBER: _ClassVar[int]
+        WRITE_FIELD_NUMBER: _ClassVar[int]
+        failure: Failure
+        get: GetResponse
+        write: WriteResponse
+        def __init__(self, get: _Optional[_Union[GetResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ...) -> None: ...
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[BatchResponse.Result]
+    def __init__(self, results: _Optional[_Iterable[_Union[BatchResponse.Result, _Mapping]]] = ...) -> None: ...
+
 class Bucket(_message.Message):
     __slots__ = ["dropped", "dry_run", "eviction", "lasting_counters", "max_bytes", "merge", "n", "name", "pinned_to", "policy", "proposed", "samples", "spread", "ttl_ms", "whole"]
     DROPPED_FIELD_NUMBER: _ClassVar[int]
@@ -171,23 +203,25 @@ class Leaf(_message.Message):
     def __init__(self, path: _Optional[_Iterable[bytes]] = ..., policy: _Optional[str] = ..., element: _Optional[bytes] = ...) -> None: ...
 
 class LeavesRequest(_message.Message):
-    __slots__ = ["after", "bucket", "key", "level", "limit", "path"]
+    __slots__ = ["after", "bucket", "key", "level", "limit", "path", "session"]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PATH_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
     after: bytes
     bucket: str
     key: bytes
     level: Level
     limit: int
     path: _containers.RepeatedScalarFieldContainer[bytes]
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., path: _Optional[_Iterable[bytes]] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ...) -> None: ...
+    session: bytes
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., path: _Optional[_Iterable[bytes]] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class LeavesResponse(_message.Message):
-    __slots__ = ["entries", "next"]
+    __slots__ = ["entries", "next", "session"]
     class Entry(_message.Message):
         __slots__ = ["leaf", "value"]
         LEAF_FIELD_NUMBER: _ClassVar[int]
@@ -197,9 +231,11 @@ class LeavesResponse(_message.Message):
         def __init__(self, leaf: _Optional[_Union[Leaf, _Mapping]] = ..., value: _Optional[bytes] = ...) -> None: ...
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     NEXT_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
     entries: _containers.RepeatedCompositeFieldContainer[LeavesResponse.Entry]
     next: bytes
-    def __init__(self, entries: _Optional[_Iterable[_Union[LeavesResponse.Entry, _Mapping]]] = ..., next: _Optional[bytes] = ...) -> None: ...
+    session: bytes
+    def __init__(self, entries: _Optional[_Iterable[_Union[LeavesResponse.Entry, _Mapping]]] = ..., next: _Optional[bytes] = ..., session: _Optional[bytes] = ...) -> None: ...
 
 class ListBucketsRequest(_message.Message):
     __slots__ = ["level"]
