@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 
 namespace kv {
@@ -38,29 +37,53 @@ std::optional<std::int64_t> to_length(std::string_view digits) {
   return is_number ? std::optional(length) : std::nullopt;
 }
 
-// A command as people type it: words, of which some are quoted. None: a quote is not closed.
+char pop_byte(std::string_view& text) {
+  const char byte = text.front();
+  text.remove_prefix(1);
+  return byte;
+}
+
+// The byte that an escape in double quotes stands for. `text` follows the backslash, and is not empty.
+// Unlike in C, \x takes exactly two digits, and an unknown escape stands for its own character.
+char pop_escape(std::string_view& text) {
+  const char letter = pop_byte(text);
+  if (letter == 'x' && text.size() >= 2) {
+    std::uint8_t byte = 0;
+    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr == text.data() + 2) {
+      text.remove_prefix(2);
+      return static_cast<char>(byte);
+    }
+  }
+  constexpr std::string_view kLetters = "abnrt";
+  constexpr std::string_view kMeanings = "\a\b\n\r\t";
+  const std::size_t known = kLetters.find(letter);
+  return known == std::string_view::npos ? letter : kMeanings[known];
+}
+
+// Appends the text up to the closing quote to `word`. False: no quote ends the word.
+bool pop_quoted(std::string_view& text, char quote, std::string& word) {
+  while (!text.empty()) {
+    const char byte = pop_byte(text);
+    if (byte == quote) return text.empty() || absl::ascii_isspace(text.front());
+    // In single quotes, only the quote itself can be escaped.
+    const bool escapes = byte == '\\' && !text.empty() && (quote == '"' || text.front() == quote);
+    word += escapes ? pop_escape(text) : byte;
+  }
+  return false;
+}
+
+// Splits an inline command by the rules of Redis: a quote may open in the middle of a word, and a
+// form feed or vertical tab is white space only between words. None: the quotes are unbalanced.
 std::optional<std::vector<std::string>> split_words(std::string_view line) {
   std::vector<std::string> words;
-  for (std::size_t at = 0;;) {
-    while (at < line.size() && absl::ascii_isspace(line[at])) ++at;
-    if (at == line.size()) return words;
-    std::string& word = words.emplace_back();
-    const char quote = line[at] == '"' || line[at] == '\'' ? line[at] : '\0';
-    if (quote == '\0') {
-      while (at < line.size() && !absl::ascii_isspace(line[at])) word += line[at++];
-      continue;
-    }
-    const std::size_t start = ++at;
-    while (at < line.size() && line[at] != quote) at += line[at] == '\\' ? 2 : 1;
-    if (at >= line.size()) return std::nullopt;
-    const std::string_view quoted = line.substr(start, at - start);
-    ++at;
-    if (at < line.size() && !absl::ascii_isspace(line[at])) return std::nullopt;
-    if (quote == '\'') {
-      word = quoted;
-    } else if (!absl::CUnescape({quoted.data(), quoted.size()}, &word)) {
-      return std::nullopt;
-    }
+  while (true) {
+    while (!line.empty() && absl::ascii_isspace(line.front())) line.remove_prefix(1);
+    if (line.empty()) return words;
+    std::string& word = words.emplace_back(line.substr(0, line.find_first_of(" \t\r\"'")));
+    line.remove_prefix(word.size());
+    if (line.empty()) return words;
+    const char next = pop_byte(line);
+    if ((next == '"' || next == '\'') && !pop_quoted(line, next, word)) return std::nullopt;
   }
 }
 
