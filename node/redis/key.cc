@@ -315,6 +315,7 @@ void Key::change(const LeafName& leaf, std::optional<std::string> value) {
 void Key::clear() {
   is_cleared_ = true;
   changes_.clear();
+  new_segments_.clear();
   new_expiry_.reset();
 }
 
@@ -508,6 +509,9 @@ absl::Status Key::delete_ended(Replica& replica, Transaction& tx, HlcClock& hlc,
 absl::Status Key::apply(Replica& replica, Transaction& tx, HlcClock& hlc,
                         std::vector<Delta>& deltas, bool parts) {
   if (!status_.ok()) return status_;
+  // A time in the past deletes the key. Storing that time would only hide the key for a while,
+  // because garbage collection spares whatever was written after a key's time.
+  if (is_over(new_expiry_.value_or(0))) clear();
   change_expiry();
   if (!is_cleared_ && changes_.empty()) return status_;
   // What has expired is not to come back with what is written now; nor is a time whose key was deleted while it was set elsewhere.
