@@ -10,6 +10,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/publish.h"
 #include "node/redis/leaves.h"
+#include "node/redis/streams/stream.h"
 #include "node/storage/database.h"
 #include "node/storage/keys.h"
 #include "node/strict/majority_time.h"
@@ -263,7 +264,7 @@ void Core::handle_held(Step& step, NodeIndex from, std::optional<Partition> part
 }
 
 // What is left out comes again by anti-entropy, or with the next round of votes.
-bool Core::has_space_for(const Message& message, Instant now) const {
+bool Core::has_space_for(const Message& message, Instant now) {
   if (!is_low_on_disk_) return true;
   const auto* delta = std::get_if<Delta>(&message.body);
   const bool is_repair = std::holds_alternative<SyncPage>(message.body) ||
@@ -275,8 +276,19 @@ bool Core::has_space_for(const Message& message, Instant now) const {
   }
   // The catalog is small, and a right that was taken away has to count here too.
   if (message.partition == ring_.catalog()) return true;
-  if (delta == nullptr) return !is_repair;
-  return !is_value(delta->version) || storage::is_end(delta->key);  // that deletes, too
+  return delta == nullptr ? !is_repair : is_part_of_removal(*delta);
+}
+
+// Two kinds of removal write a small value: the delete of a large key writes its end, and XTRIM and
+// XDEL rewrite the stream's summary. The summary that XADD writes directly follows the new entry.
+bool Core::is_part_of_removal(const Delta& delta) {
+  if (!is_value(delta.version) || storage::is_end(delta.key)) return true;
+  if (delta.key.front() != static_cast<char>(PolicyKind::kRedis)) return false;
+  const std::string_view key = storage::collection_prefix(delta.key);
+  const Dot dot = delta.version.dot;
+  if (delta.key.starts_with(storage::ordered_prefix(key, storage::kStreamEntries)))
+    after_skipped_entry_ = {dot.actor, dot.counter + 1};
+  return delta.key.starts_with(redis::summary_prefix(key)) && dot != after_skipped_entry_;
 }
 
 void Core::take(Step& step, NodeIndex from, Message& message) {

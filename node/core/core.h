@@ -219,14 +219,15 @@ class Core {
   void handle(Step& step, FromPeer& event);
   void take(Step& step, NodeIndex from, Message& message);
   void handle_held(Step& step, NodeIndex from, std::optional<Partition> partition = {});
-  bool has_space_for(const Message& message, Instant now) const;
+  bool has_space_for(const Message& message, Instant now);
+  bool is_part_of_removal(const Delta& delta);
   void handle(Step& step, PeerUp& event);
   void handle(Step& step, PeerDown& event);
   void handle(Step& step, WallHeard& event);
   void handle(Step&, DiskSpaceChanged& event) {
     is_low_on_disk_ = !event.low_disk.empty();
     full_until_ = event.full_until;
-    commands_.set_low_disk(event.low_disk);
+    commands_.set_low_disk(event.low_disk, event.full_until);
     strict_.set_low_disk(event.low_disk, event.full_until);
     writes_.set_low_disk(std::move(event.low_disk));
   }
@@ -315,8 +316,9 @@ class Core {
   std::uint64_t served_ = 0;      // requests of clients, or for them, since the last upkeep
   bool is_low_on_disk_ = false;   // on the disk
   Instant full_until_{};
-  bool is_flushed_ = true;             // what is in effects_ has been executed
-  std::set<Partition> unsynced_;       // changed since the last sync began
+  Dot after_skipped_entry_{};     // follows the last stream entry that there was no disk space for
+  bool is_flushed_ = true;        // what is in effects_ has been executed
+  std::set<Partition> unsynced_;  // changed since the last sync began
   FlatMap<Partition, Clock> syncing_;  // what the sync under way makes durable
   bool sync_under_way_ = false;
   bool sync_wanted_ = false;    // somebody waits for the disk

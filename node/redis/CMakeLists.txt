@@ -1,4 +1,4 @@
-kv_library(kv_redis SRCS all_keys.cc arguments.cc strings/bitmaps.cc command_table.cc dump.cc elements.cc
+kv_library(kv_redis SRCS all_keys.cc arguments.cc strings/bitmaps.cc command_table.cc disk_space.cc dump.cc elements.cc
                 eviction/database_sizes.cc eviction/size_count.cc eviction/size_limit.cc eviction/size_ranges.cc eviction/use_times.cc
                 exec.cc sorted_sets/geo.cc sorted_sets/geo_commands.cc glob.cc grant.cc hashes/hashes.cc strings/hyperloglog.cc strings/hyperloglogs.cc key.cc key_counts.cc key_events.cc key_ranges.cc keys.cc keyspace.cc
                 strings/lcs.cc leaves.cc lists/lists.cc names.cc order.cc parts.cc pick.cc position.cc
@@ -9,7 +9,7 @@ kv_library(kv_redis SRCS all_keys.cc arguments.cc strings/bitmaps.cc command_tab
                 hashes/field_ttls.cc hashes/field_words.cc hashes/key_fields.cc hashes/whole_hash.cc
            DEPS kv_replica PRIVATE_DEPS absl::str_format absl::strings kv_rdb)
 kv_library(kv_redis_executor SRCS executor/acknowledgements.cc executor/control.cc executor/dispatch.cc executor/eviction.cc executor/executor.cc executor/lanes.cc executor/may_call.cc
-                executor/peer_commands.cc executor/regions.cc executor/replica_reads.cc executor/reply_pacing.cc executor/runner.cc executor/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
+                executor/peer_commands.cc executor/regions.cc executor/rehearsal.cc executor/replica_reads.cc executor/reply_pacing.cc executor/runner.cc executor/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
            DEPS kv_coordinator kv_redis kv_strict)
 kv_test(executor_test SRCS executor/executor_test.cc DEPS kv_redis_executor)
 kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc command_table_test.cc commands_test.cc costs_test.cc eviction/size_ranges_test.cc flush_test.cc sorted_sets/geo_test.cc glob_test.cc strings/hyperloglogs_test.cc interleavings_test.cc key_counts_test.cc key_events_test.cc keyspace_test.cc large_keys_test.cc lists/lists_test.cc names_test.cc sort_test.cc times_test.cc sorted_sets/sorted_sets_test.cc

@@ -25,7 +25,7 @@ std::vector<Command> coordinator_commands() {
   return {
       {kExec, -3, kReadModifyWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
       {kEval, -4, kReadModifyWrite | kCompound | kUndeclaredKeys, {Permission::kKeys}},
-      {kFlush, 2, kWrite | kAddsNoData | kCompound | kUndeclaredKeys, {Permission::kKeys}},
+      {kFlush, 2, kWrite | kFreesSpace | kCompound | kUndeclaredKeys, {Permission::kKeys}},
       {kListKeys, -3, kRead | kUndeclaredKeys, {Permission::kDatabase}},
       {kCountKeys, 3, kRead | kUndeclaredKeys, {Permission::kDatabase}},
       {kCountBytes, 2, kPrimaryRead | kPreauthorized, {Permission::kAnyUser}},

@@ -30,7 +30,9 @@ constexpr Flags kReadModifyWrite = kWrite | kOnPrimary;
 // The client continues after the last item shown, and would never see one that a replica lacked.
 constexpr Flags kPrimaryRead = kRead | kOnPrimary;
 constexpr Flags kConditional = 1U << 3;  // read-modify-write if it has NX, XX or GET
-constexpr Flags kFreesSpace = 1U << 4;   // accepted while the disk is full
+// It only removes data, or undoes a pop whose client has gone. A nearly full disk accepts it.
+constexpr Flags kFreesSpace = 1U << 4;
+constexpr Flags kDeletesKey = 1U << 23;  // DEL and its synonyms
 constexpr Flags kBlocking = 1U << 5;     // may wait for as long as its client says
 constexpr Flags kFast = 1U << 6;         // its key is a string, so it gets no extra time
 constexpr Flags kNoEvent = 1U << 7;      // writes without a keyspace event

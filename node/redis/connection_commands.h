@@ -22,8 +22,8 @@
   X(exec, "EXEC", 1, kWrite | kNotQueued, {Permission::kAnyUser}) \
   X(fcall, "FCALL", -3, kWrite | kUsesDatabase, {Permission::kKeys}, kWordAndCountedKeys) \
   X(fcall, "FCALL_RO", -3, kUsesDatabase, {Permission::kKeys}, kWordAndCountedKeys) \
-  X(flushall, "FLUSHALL", -1, kWrite | kUsesDatabase, {Permission::kAllDatabases}) \
-  X(flushdb, "FLUSHDB", -1, kWrite | kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kDatabase}) \
+  X(flushall, "FLUSHALL", -1, kWrite | kFreesSpace | kUsesDatabase, {Permission::kAllDatabases}) \
+  X(flushdb, "FLUSHDB", -1, kWrite | kFreesSpace | kUsesDatabase | kAllKeys | kAllowedInScripts, {Permission::kDatabase}) \
   X(function, "FUNCTION", -2, 0, {Permission::kAdmin, "LIST DUMP STATS HELP"}) \
   X(hello, "HELLO", -1, kNoAuth | kUnmetered, {Permission::kAnyUser}) \
   X(info, "INFO", -1, 0, {Permission::kAnyUser}) \

@@ -13,6 +13,9 @@ namespace kv::redis {
 
 constexpr char kExec[] = "exec";  // only nodes send it
 
+// Precedes the error for which a whole transaction is rejected.
+constexpr char kDiscardedBecause[] = "EXECABORT Transaction discarded because of: ";
+
 struct Exec {
   std::vector<std::pair<std::string, std::string>> watched;  // keys, and what kDigest said of them
   std::vector<Args> commands;

@@ -247,12 +247,13 @@ RedisReply pexpiretime(Call& call) { return time_left(call, 1, true); }
 
 std::vector<Command> key_commands() {
   return {
-      {"DEL", -2, kWrite | kFreesSpace | kPerKey, count_each, kOnlyKeys, {}, del},
-      {"UNLINK", -2, kWrite | kFreesSpace | kPerKey, count_each, kOnlyKeys, "del", del},
+      {"DEL", -2, kWrite | kFreesSpace | kDeletesKey | kPerKey, count_each, kOnlyKeys, {}, del},
+      {"UNLINK", -2, kWrite | kFreesSpace | kDeletesKey | kPerKey, count_each, kOnlyKeys, "del",
+       del},
       {"EXISTS", -2, kRead | kPerKey | kNoTouch, count_each, kOnlyKeys, {}, exists},
       {"TOUCH", -2, kRead | kPerKey, count_each, kOnlyKeys, {}, exists},
       {"TYPE", 2, kRead | kNoTouch, type},
-      {kEvict, 2, kWrite | kFreesSpace, del, "evicted"},
+      {kEvict, 2, kWrite | kFreesSpace | kDeletesKey, del, "evicted"},
       {kDump, 2, kRead | kReadsWholeKey, dump},
       {kShareCursor, -3, kPrimaryRead | kFast | kNoTouch, share_cursor},
       {kDigest, 2, kPrimaryRead, digest},

@@ -602,6 +602,8 @@ Task<RedisReply> RedisClient::run_transaction(std::vector<Args> queued,
       }
     if (!is_too_large(all)) co_return all;
   }
+  const RedisReply no_space = co_await check_space(queued);
+  if (no_space.is_error()) co_return no_space;
   for (const Watched& each : watched) {
     const RedisReply digest = co_await current_digest(each);
     if (digest.is_error()) co_return digest;

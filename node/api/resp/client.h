@@ -204,6 +204,8 @@ class RedisClient {
                                     const FunctionStore::Snapshot* functions) const;
   std::optional<Args> as_part(const Args& queued, const FunctionStore::Snapshot* functions) const;
   Task<RedisReply> run_transaction(std::vector<Args> queued, std::vector<Watched> watched);
+  // The error that rejects the whole transaction, or null (space_check.cc). `queued` outlives the task.
+  Task<RedisReply> check_space(const std::vector<Args>& queued) const;
   Task<RedisReply> run_queued(Args args);
   bool is_about_strict(const std::vector<Args>& queued, const std::vector<Watched>& watched) const;
   static bool needs_multi_key_atomicity(const redis::Command& command);
@@ -279,7 +281,8 @@ class RedisClient {
 
   // Messages (pubsub_commands.cc).
   void subscribe(const Args& args, const Done& done);
-  void subscribe_here(const Args& args, const Done& done);
+  RedisReply add_subscriptions(const Args& args);
+  RedisReply remove_subscriptions(const Args& args);
   void unsubscribe(const Args& args, const Done& done);
   void publish(const Args& args, const Done& done);
   void publish_on(const std::string& channel, const std::string& payload, const Done& done);

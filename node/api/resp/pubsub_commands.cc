@@ -45,16 +45,22 @@ void RedisClient::subscribe(const Args& args, const Done& done) {
   auto wanted = redis::key_events::Wanted::kNothing;
   for (std::size_t i = 1; i < args.size(); ++i)
     wanted = std::max(wanted, redis::key_events::wanted_by(args[i]));
-  access_.subscribers.expect_listener(wanted, [this, args, done] { subscribe_here(args, done); });
+  access_.subscribers.expect_listener(wanted,
+                                      [this, args, done] { done(add_subscriptions(args)); });
 }
 
-// Each name has an answer of its own.
-void RedisClient::subscribe_here(const Args& args, const Done& done) {
+void RedisClient::unsubscribe(const Args& args, const Done& done) {
+  done(remove_subscriptions(args));
+}
+
+// Each name has an answer of its own. The caller replies after the lock is released, because in a
+// transaction a reply starts the next command, which may need the lock too.
+RedisReply RedisClient::add_subscriptions(const Args& args) {
   const PubSub::Space space = space_of(args[0]);
   std::vector<RedisReply> replies;
   const MutexLock lock(subscribing_);
   auto& names = subscriptions_.at(space);
-  if (is_ended_) return done({});
+  if (is_ended_) return {};
   for (std::size_t i = 1; i < args.size(); ++i) {
     if (!names.contains(args[i])) subscribed_bytes_ += bytes_of_subscription(args[i]);
     if (names.insert(args[i]).second) subscribe_while_permitted(space, {args[0], args[i]});
@@ -62,10 +68,10 @@ void RedisClient::subscribe_here(const Args& args, const Done& done) {
   }
   note_subscriptions();
   access_.subscribers.note_listeners();
-  done(RedisReply::list(Kind::kSequence, std::move(replies)));
+  return RedisReply::list(Kind::kSequence, std::move(replies));
 }
 
-void RedisClient::unsubscribe(const Args& args, const Done& done) {
+RedisReply RedisClient::remove_subscriptions(const Args& args) {
   const PubSub::Space space = space_of(args[0]);
   const MutexLock lock(subscribing_);
   auto& names = subscriptions_.at(space);
@@ -79,7 +85,7 @@ void RedisClient::unsubscribe(const Args& args, const Done& done) {
   }
   if (replies.empty()) replies.push_back(subscription(args[0], {}));
   note_subscriptions();
-  done(RedisReply::list(Kind::kSequence, std::move(replies)));
+  return RedisReply::list(Kind::kSequence, std::move(replies));
 }
 
 RedisReply RedisClient::subscription(const std::string& command, RedisReply name) const {

@@ -55,7 +55,7 @@ bool has_argument_above(const Args& args, std::uint64_t bytes) {
 }
 
 RedisReply out_of_memory(const Args& args) {
-  const char* before = args.front() == kExec ? "EXECABORT Transaction discarded because of: " : "";
+  const char* before = args.front() == kExec ? kDiscardedBecause : "";
   return failed(RedisFailure::kNoSpace, absl::StrCat(before, kOutOfMemory));
 }
 

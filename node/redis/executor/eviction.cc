@@ -135,7 +135,7 @@ bool CommandExecutor::may_evict_here(const Step& step, Partition partition,
                                      const std::string& database) {
   return election_.is_here(partition) && !is_pinned_elsewhere(database) &&
          may_write_here(step, partition) && !election_.must_wait(partition) &&
-         !runner_.is_low_on_disk() &&
+         (!runner_.is_low_on_disk() || full_until_ <= step.now.mono) &&
          !lacks_earlier_decisions(step, replicas_.at(partition), database);
 }
 

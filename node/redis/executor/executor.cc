@@ -478,7 +478,7 @@ void CommandExecutor::finish(Step& step, Task& task, RedisReply reply, bool is_e
   const bool is_no_op = task.writes && task.dots.empty() && !reply.is_error();
   const bool removes_nothing = is_no_op && command.level != Level::kOne &&
                                reply.kind == RedisReply::Kind::kNumber &&
-                               frees_disk_space(command.args.front());
+                               redis::has_flag(command.args, redis::kDeletesKey);
   const bool relies = removes_nothing || (is_no_op && command.durability == Durability::kDisk);
   if (removes_nothing)
     task.dots = replica.clock();

@@ -102,7 +102,10 @@ class CommandExecutor {
   WallMs oldest_time(Partition partition, WallMs now) const;
 
   std::size_t primaries() const { return election_.count_here(); }
-  void set_low_disk(std::string why) { runner_.set_low_disk(std::move(why)); }
+  void set_low_disk(std::string why, Instant full_until = {}) {  // as in DiskSpaceChanged
+    runner_.set_low_disk(std::move(why));
+    full_until_ = full_until;
+  }
 
   // Size limits (eviction.cc).
   void set_size_limits(const redis::SizeLimits& limits);
@@ -319,6 +322,7 @@ class CommandExecutor {
   redis::DatabaseSizes sizes_{leaves_, neighbours_.ring};
   Instant next_sizes_ = kNever;  // the next turn of counting and evicting
   Instant next_look_at_sizes_ = kNever;
+  Instant full_until_{};  // eviction pauses until then, because even deletes cannot be stored
   Instant next_report_ = kNever;  // of the keys that were used here
   std::size_t first_size_ = 0;    // among the counts: where the next turn begins
 };

@@ -10,6 +10,7 @@
 #include "node/redis/all_keys.h"
 #include "node/redis/channels.h"
 #include "node/redis/commands.h"
+#include "node/redis/disk_space.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/may_call.h"
 #include "node/redis/executor/traits.h"
@@ -28,6 +29,11 @@ namespace {
 using KeyEvents = redis::key_events::Wanted;
 
 constexpr char kUnknownInScript[] = "ERR Unknown Redis command called from script";
+
+// Scripts and transactions are always executed in one step.
+bool can_take_steps(const redis::Args& args) {
+  return args.front() != redis::kExec && args.front() != redis::kEval;
+}
 
 }  // namespace
 
@@ -96,6 +102,9 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
     has_rejected_ = true;
     return redis::out_of_memory(args);
   }
+  // A command that has begun is completed from the disk's reserve, so that it is not left half done.
+  if (is_low_on_disk() && !progress.has_begun() && redis::needs_disk_space(args))
+    return redis::out_of_disk_space(args, low_disk_);
   if (progress.steps != nullptr) return take_steps(step, partition, database, progress);
   if (progress.has_begun()) return resume(step, partition, database, args, progress);
   if (args.front() == kListKeys) return redis::list_keys(args, keyspace(step, partition, database));
@@ -107,14 +116,12 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
   }
   if (args.front() == redis::kFlush)
     if (auto reply = flush_at_once(step, partition, database); reply.has_value()) return reply;
-  const bool may_take_steps = args.front() != redis::kExec && args.front() != redis::kEval;
+  const bool may_take_steps = can_take_steps(args);
   if (!may_take_steps ||
       (args.front() != redis::kFlush && args.size() <= orders_.leaves_at_once())) {
-    Together together(*this, {step, partition, database}, at_once, may_take_steps);
-    RedisReply reply =
-        args.front() == redis::kExec ? execute(together, args) : call(together, args);
-    if (!together.is_put_off()) return reply;
-    published_.clear();
+    auto reply = is_low_on_disk() ? run_on_low_disk(step, partition, database, args, at_once)
+                                  : run_together(step, partition, database, args, at_once);
+    if (reply.has_value()) return reply;
   }
   if (!may_take_steps || at_once) return std::nullopt;
   if (!grant_.empty() && args.front() != redis::kFlush)
@@ -122,6 +129,16 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
       return error;
   begin_steps(args, progress);
   return take_steps(step, partition, database, progress);
+}
+
+std::optional<RedisReply> CommandRunner::run_together(Step& step, Partition partition,
+                                                      const storage::Bucket& database,
+                                                      const Args& args, bool at_once) {
+  Together together(*this, {step, partition, database}, at_once, can_take_steps(args));
+  RedisReply reply = args.front() == redis::kExec ? execute(together, args) : call(together, args);
+  if (!together.is_put_off()) return reply;
+  published_.clear();
+  return std::nullopt;
 }
 
 std::optional<RedisReply> CommandRunner::flush_at_once(Step& step, Partition partition,
@@ -179,9 +196,6 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
   // Or it would be stored as a key of a single-partition database is, and found as another one.
   if (!database.is_single_partition && args.at(1).starts_with(storage::kWhole))
     return RedisReply::error("ERR a key of a sharded database cannot begin with {\\x01}");
-  if (!low_disk_.empty() && command->has(redis::kWrite) && !command->has(redis::kFreesSpace))
-    return failed(RedisFailure::kNoSpace,
-                  absl::StrCat("MISCONF the node could not write: ", low_disk_));
 
   const std::size_t written = deltas_.size();
   Replica& replica = replicas_.at(partition);
@@ -200,7 +214,7 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
   if (key.is_being_read()) return std::nullopt;
   if (!applied.ok()) return not_applied(step, applied);
   // A string that was set has the time of its use in its version.
-  if (sizes_ != nullptr && !command->has(redis::kNoTouch | redis::kFreesSpace) &&
+  if (sizes_ != nullptr && !command->has(redis::kNoTouch | redis::kDeletesKey) &&
       (deltas_.size() == written || !storage::is_string(deltas_.back().key)) &&
       key.type() != redis::Type::kNone)
     sizes_->note_use(partition, database.name, args.at(1), step.now.wall);
@@ -361,8 +375,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
     return RedisReply::of(0);  // it is sent once the script's writes are stored
   }
   // As in Redis, a script that has written goes on: it would be left half done.
-  if (is_full_ && !together.has_written() && redis::adds_data(command) &&
-      !known->has(redis::kAllKeys)) {
+  if (is_full_ && !together.has_written() && redis::adds_data(command)) {
     has_rejected_ = true;
     return RedisReply::error(redis::kOutOfMemory);
   }

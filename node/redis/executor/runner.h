@@ -113,6 +113,16 @@ class CommandRunner {
   std::optional<RedisReply> run_one(Step& step, Partition partition,
                                     const storage::Bucket& database, const Args& args, bool at_once,
                                     Progress* progress = nullptr);
+  // A multi-key command, script or transaction in one step. None: it is put off.
+  std::optional<RedisReply> run_together(Step& step, Partition partition,
+                                         const storage::Bucket& database, const Args& args,
+                                         bool at_once);
+  // The same, but it is rejected as a whole if a script in it needs disk space (rehearsal.cc).
+  std::optional<RedisReply> run_on_low_disk(Step& step, Partition partition,
+                                            const storage::Bucket& database, const Args& args,
+                                            bool at_once);
+  bool needs_space_in_rehearsal(const Step& step, Partition partition,
+                                const storage::Bucket& database, const Args& args);
   std::optional<RedisReply> resume(Step& step, Partition partition, const storage::Bucket& database,
                                    const Args& args, Progress& progress);
   // Those who listen, of a command that has changed a key.

@@ -45,7 +45,7 @@ class StrictCommands final : public strict::Commands {
     return redis::is_multi_key(args, false);
   }
   bool frees_space(const redis::Args& args) const override {
-    return frees_disk_space(args.front());
+    return redis::has_flag(args, redis::kFreesSpace);
   }
   StrictResult run(Instant mono, const StrictOperation& operation, strict::Draft& draft,
                    strict::Publications& published) override;

@@ -22,11 +22,6 @@ storage::Bucket database_of(const ClientCommand& command) {
 
 bool is_write(const std::vector<std::string>& args) { return redis::has_flag(args, redis::kWrite); }
 
-bool frees_disk_space(const std::string& command) {
-  const redis::Command* row = redis::find_command(command);
-  return row != nullptr && row->has(redis::kFreesSpace);
-}
-
 bool goes_to_primary(const ClientCommand& command) {
   if (!command.is_single_partition) return redis::has_flag(command.args, redis::kOnPrimary);
   return !command.may_be_stale || redis::has_flag(command.args, redis::kOnPrimary | redis::kWrite);

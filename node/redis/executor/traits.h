@@ -30,7 +30,6 @@ std::size_t bytes_of(const std::vector<std::string>& args);
 storage::Bucket database_of(const ClientCommand& command);
 
 bool is_write(const std::vector<std::string>& args);
-bool frees_disk_space(const std::string& command);
 
 // Whether the primary executes it for all, as long as that can be reached.
 bool goes_to_primary(const ClientCommand& command);

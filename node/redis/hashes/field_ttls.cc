@@ -187,7 +187,7 @@ std::vector<Command> field_ttl_commands() {
       {"HEXPIRETIME", -5, kRead, httl<1000, true>},
       {"HPEXPIRETIME", -5, kRead, httl<1, true>},
       {"HPERSIST", -5, kWrite | kAddsNoData, hpersist},
-      {"HGETDEL", -5, kReadModifyWrite | kAddsNoData, hgetdel, "hdel"},
+      {"HGETDEL", -5, kReadModifyWrite | kFreesSpace, hgetdel, "hdel"},
       {"HGETEX", -5, kReadModifyWrite | kAddsNoData | kSetsFieldTtls, hgetex, "hexpire"},
       {"HSETEX", -6, kReadModifyWrite | kSetsFieldTtls, hsetex, "hexpire"},
   };

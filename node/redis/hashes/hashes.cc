@@ -168,7 +168,7 @@ std::vector<Command> hash_commands() {
       {"HSETNX", 4, kReadModifyWrite, hsetnx, "hset"},
       {"HEXISTS", 3, kRead, hexists},
       {"HSTRLEN", 3, kRead, hstrlen},
-      {"HDEL", -3, kWrite | kAddsNoData, hdel},
+      {"HDEL", -3, kWrite | kFreesSpace, hdel},
       {"HGETALL", 2, kRead, hgetall},
       {"HKEYS", 2, kRead, hkeys},
       {"HVALS", 2, kRead, hvals},

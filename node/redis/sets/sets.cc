@@ -91,13 +91,13 @@ RedisReply srandmember(Call& call) { return picked(call, false); }
 std::vector<Command> set_commands() {
   return {
       {"SADD", -3, kWrite, sadd},
-      {"SREM", -3, kWrite | kAddsNoData, srem},
+      {"SREM", -3, kWrite | kFreesSpace, srem},
       {"SISMEMBER", 3, kRead, sismember},
       {"SMISMEMBER", -3, kRead, smismember},
       {"SMEMBERS", 2, kRead | kReadsWholeKey, smembers},
       {"SCARD", 2, kRead, scard},
       {"SSCAN", -3, kRead, sscan},
-      {"SPOP", -2, kReadModifyWrite | kAddsNoData, spop},
+      {"SPOP", -2, kReadModifyWrite | kFreesSpace, spop},
       {"SRANDMEMBER", -2, kRead, srandmember},
   };
 }

@@ -386,9 +386,9 @@ RedisReply zscan(Call& call) {
 std::vector<Command> sorted_set_commands() {
   return {
       {"ZADD", -4, kWrite, zadd},
-      {kPutBackScored, -4, kWrite | kAddsNoData, zadd},
+      {kPutBackScored, -4, kWrite | kFreesSpace, zadd},
       {"ZINCRBY", 4, kReadModifyWrite, zincrby, "zincr"},
-      {"ZREM", -3, kWrite | kAddsNoData, zrem},
+      {"ZREM", -3, kWrite | kFreesSpace, zrem},
       {"ZCARD", 2, kRead, zcard},
       {"ZSCORE", 3, kRead, zscore},
       {"ZMSCORE", -3, kRead, zmscore},
@@ -402,11 +402,11 @@ std::vector<Command> sorted_set_commands() {
       {"ZREVRANGEBYSCORE", -4, kRead, zrevrangebyscore},
       {"ZRANGEBYLEX", -4, kRead, zrangebylex},
       {"ZREVRANGEBYLEX", -4, kRead, zrevrangebylex},
-      {"ZREMRANGEBYRANK", 4, kWrite | kAddsNoData, zremrangebyrank},
-      {"ZREMRANGEBYSCORE", 4, kWrite | kAddsNoData, zremrangebyscore},
-      {"ZREMRANGEBYLEX", 4, kWrite | kAddsNoData, zremrangebylex},
-      {"ZPOPMIN", -2, kReadModifyWrite | kAddsNoData, zpopmin},
-      {"ZPOPMAX", -2, kReadModifyWrite | kAddsNoData, zpopmax},
+      {"ZREMRANGEBYRANK", 4, kWrite | kFreesSpace, zremrangebyrank},
+      {"ZREMRANGEBYSCORE", 4, kWrite | kFreesSpace, zremrangebyscore},
+      {"ZREMRANGEBYLEX", 4, kWrite | kFreesSpace, zremrangebylex},
+      {"ZPOPMIN", -2, kReadModifyWrite | kFreesSpace, zpopmin},
+      {"ZPOPMAX", -2, kReadModifyWrite | kFreesSpace, zpopmax},
       {"ZRANDMEMBER", -2, kRead, zrandmember},
       {"ZSCAN", -3, kRead, zscan},
   };

@@ -204,7 +204,7 @@ bool may_take_many(Key& key, const Args& args, std::size_t most) {
 
 std::vector<Command> stream_group_commands() {
   return {
-      {"XACK", -4, kReadModifyWrite | kNoEvent | kAddsNoData, xack},
+      {"XACK", -4, kReadModifyWrite | kNoEvent | kFreesSpace, xack},
       {"XPENDING", -3, kRead, xpending},
       {"XCLAIM", -6, kReadModifyWrite | kNoEvent | kAddsNoData, xclaim},
       {"XAUTOCLAIM", -6, kReadModifyWrite | kNoEvent | kAddsNoData, xautoclaim},

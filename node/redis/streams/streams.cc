@@ -319,8 +319,8 @@ RedisReply last_id(Call& call) {
 std::vector<Command> stream_commands() {
   return {
       {"XADD", -5, kReadModifyWrite, xadd},
-      {"XTRIM", -4, kReadModifyWrite | kAddsNoData, xtrim},
-      {"XDEL", -3, kReadModifyWrite | kAddsNoData, xdel},
+      {"XTRIM", -4, kReadModifyWrite | kFreesSpace, xtrim},
+      {"XDEL", -3, kReadModifyWrite | kFreesSpace, xdel},
       {"XSETID", -3, kReadModifyWrite, xsetid},
       {"XLEN", 2, kRead, xlen},
       {"XRANGE", -4, kRead, xrange},

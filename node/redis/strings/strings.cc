@@ -229,7 +229,7 @@ std::vector<Command> string_commands() {
       {"SETEX", 4, kWrite | kFast, setex, "set"},
       {"PSETEX", 4, kWrite | kFast, psetex, "set"},
       {"GETSET", 3, kReadModifyWrite | kFast, getset, "set"},
-      {"GETDEL", 2, kReadModifyWrite | kFast | kAddsNoData, getdel, "del"},
+      {"GETDEL", 2, kReadModifyWrite | kFast | kFreesSpace, getdel, "del"},
       {"GETEX", -2, kWrite | kFast | kAddsNoData, getex},
       {"STRLEN", 2, kRead | kFast, strlen},
       {"INCR", 2, kReadModifyWrite | kFast, incr, "incrby"},
