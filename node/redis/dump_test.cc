@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "node/base/hex.h"
 #include "node/redis/testing/database.h"
 #include "proto/rdb/packed.h"
 #include "proto/rdb/payload.h"
@@ -64,8 +65,7 @@ TEST(Dump, WhatRedisHasDumpedIsRead) {
       {"a sorted set",
        "05020161000000000000f83fc3094046016262e0390001626200000000000008c00a0087abeb8e0d6af59f",
        "ZSCORE k a", "\"1.5\""}};
-  for (const Sample& sample : samples)
-    expect_restored(sample, absl::HexStringToBytes(sample.payload));
+  for (const Sample& sample : samples) expect_restored(sample, bytes_from_hex(sample.payload));
 }
 
 // As they are in files of Redis 4 and 6, and of 7.2.
@@ -80,12 +80,11 @@ TEST(Dump, WhatOtherVersionsWriteIsRead) {
        "[\"a\" \"1.5\" \"b\" \"inf\"]"},
       {"a set of Redis 7.2", "140c0c00000002008161020701ff", "SMEMBERS k", "[\"7\" \"a\"]"}};
   for (const Sample& sample : samples)
-    expect_restored(sample, rdb::sealed(absl::HexStringToBytes(sample.payload)));
+    expect_restored(sample, rdb::sealed(bytes_from_hex(sample.payload)));
 }
 
 std::string restore_hex(Database& db, const std::string& hex, std::uint64_t version = 14) {
-  return say(
-      db.run({"RESTORE", "k", "0", rdb::sealed(absl::HexStringToBytes(hex), version), "REPLACE"}));
+  return say(db.run({"RESTORE", "k", "0", rdb::sealed(bytes_from_hex(hex), version), "REPLACE"}));
 }
 
 TEST(Dump, FieldsKeepTheirTtls) {
@@ -145,7 +144,7 @@ TEST(Dump, StreamsComeWithTheirGroups) {
   for (const std::string& payload : {"13" + kStreamBegin + kStreamRest + "00",
                                      "15" + kStreamBegin + active + kStreamRest + active + "00"}) {
     Database db;
-    const std::string bytes = absl::HexStringToBytes(payload);
+    const std::string bytes = bytes_from_hex(payload);
     ASSERT_EQ(say(db.run({"RESTORE", "k", "0", rdb::sealed(bytes)})), "OK");
     EXPECT_EQ(db.run("XRANGE k - +"),
               "[[\"1000-0\" [\"f\" \"0\" \"g\" \"x\"]] [\"1002-2\" [\"f\" \"2\" \"g\" \"x\"]] "
@@ -218,7 +217,7 @@ TEST(Dump, BadInputChangesNothing) {
         std::string("10121200000004008166028176028167020701ff"),
         std::string("0d1b1b00000016000000040000026631040276310402663204027632ff"),
         std::string("05020161000000000000f83fc3094046016262e0390001626200000000000008c0")}) {
-    const std::string whole = absl::HexStringToBytes(hex);
+    const std::string whole = bytes_from_hex(hex);
     ASSERT_EQ(say(db.run({"RESTORE", "other", "0", rdb::sealed(whole), "REPLACE"})), "OK");
     for (std::size_t size = 0; size < whole.size(); ++size)
       EXPECT_EQ(say(db.run({"RESTORE", "k", "0", rdb::sealed(whole.substr(0, size)), "REPLACE"})),
@@ -228,9 +227,8 @@ TEST(Dump, BadInputChangesNothing) {
   for (const char* bad : {"020201610161", "0200", "05010161000000000000f87f",
                           "030101"
                           "61fd"})
-    EXPECT_EQ(
-        say(db.run({"RESTORE", "k", "0", rdb::sealed(absl::HexStringToBytes(bad)), "REPLACE"})),
-        "ERR Bad data format");
+    EXPECT_EQ(say(db.run({"RESTORE", "k", "0", rdb::sealed(bytes_from_hex(bad)), "REPLACE"})),
+              "ERR Bad data format");
   EXPECT_EQ(db.run("GET k"), "\"old\"");
 }
 

@@ -3,6 +3,7 @@
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/status.hpp>
+#include <boost/version.hpp>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -43,6 +44,11 @@ class RequestParser::Parser final : public http::basic_parser<true> {
         request.headers.try_emplace(absl::AsciiStrToLower(std::string(name)));
     header->second.append(is_new ? "" : ", ").append(value.data(), value.size());
   }
+
+#if BOOST_VERSION >= 109000
+  // Older versions of Beast pass trailers to on_field_impl. They are ignored in both cases.
+  void on_trailer_field_impl(http::field, Text, Text, Error&) override {}
+#endif
 
   std::size_t on_body_impl(Text piece, Error&) override {
     request.body.append(piece.data(), piece.size());

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
+#include "node/base/hex.h"
 
 namespace kv::auth {
 namespace {
@@ -48,10 +49,9 @@ bool is_password_hash(std::string_view text) {
 std::string hash_password(std::string_view password) { return hash_with(random_salt(), password); }
 
 std::optional<bool> is_password_of(std::string_view hash, std::string_view password) {
-  const std::string salt =
-      is_password_hash(hash)
-          ? absl::HexStringToBytes(std::string(hash.substr(kScheme.size(), 2 * kSaltBytes)))
-          : random_salt();
+  const std::string salt = is_password_hash(hash)
+                               ? bytes_from_hex(hash.substr(kScheme.size(), 2 * kSaltBytes))
+                               : random_salt();
   const std::string made = hash_with(salt, password);
   if (made.empty()) return std::nullopt;
   return made.size() == hash.size() && CRYPTO_memcmp(made.data(), hash.data(), made.size()) == 0;

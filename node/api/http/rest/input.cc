@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "node/base/hex.h"
 #include "node/base/limits.h"
 #include "node/coordinator/validate.h"
 
@@ -83,7 +84,7 @@ std::string Input::unescape(absl::string_view text, char plus) {
       out += text[i] == '+' ? plus : text[i];
     } else if (i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
                absl::ascii_isxdigit(text[i + 2])) {
-      out += absl::HexStringToBytes(text.substr(i + 1, 2));
+      out += bytes_from_hex({text.data() + i + 1, 2});
       i += 2;
     } else {
       reject("the URL has a % without two hexadecimal digits: write the sign itself as %25");
