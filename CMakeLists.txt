@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(dunlin VERSION 0.3.0 LANGUAGES CXX)
+project(dunlin VERSION 0.4.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -16,6 +16,10 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   add_subdirectory(proto)
   add_subdirectory(client)
   return()
+endif()
+
+if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+  set(CMAKE_BUILD_TYPE Release CACHE STRING "Release (the default) or Debug" FORCE)
 endif()
 
 include(CTest)
@@ -75,6 +79,10 @@ set(KV_FOLDERS
     jepsen-style-tests/process/http_api
     jepsen-style-tests/process/manuals
     jepsen-style-tests/process/jepsen)
+
+if(NOT BUILD_TESTING)
+  list(FILTER KV_FOLDERS EXCLUDE REGEX "^(bench|client/examples|jepsen-style-tests)")
+endif()
 
 # For work on one part while another does not compile: -DKV_ONLY="proto;node/base;node/ring"
 set(KV_ONLY "" CACHE STRING "Build only these folders; empty for all")

@@ -2,6 +2,10 @@
 
 set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG -w")
+# Several of its files use uint64_t without <cstdint>, which the standard library of GCC 15 no longer includes for them.
+if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+  string(APPEND CMAKE_CXX_FLAGS_RELEASE " -include cstdint")
+endif()
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(PORTABLE 1 CACHE STRING "") # runs on any CPU of this architecture
 set(USE_RTTI ON CACHE STRING "") # node/runtime/rocksdb derives from its classes

@@ -5,8 +5,9 @@ set(KV_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 option(KV_FUZZ "Build fuzz targets with libFuzzer (clang)" OFF)
 set(KV_FUZZ_RUNS 20000 CACHE STRING "Inputs that ctest gives to each fuzz target under KV_FUZZ")
 option(KV_OPTIMISE_CORE "Compile the core with -O1 in a debug build: its tests play long histories" OFF)
-option(KV_UNITE "Compile each library and each test as one file: headers are most of what is compiled" OFF)
-option(KV_PCH "Precompile the headers of gRPC and GoogleTest" ON)
+option(KV_UNITE "Compile each library and each test as one file: headers are most of what is compiled" ON)
+option(KV_PCH "Precompile the headers of the standard library, Abseil, Protobuf, gRPC and GoogleTest" ON)
+option(KV_WERROR "Treat warnings as errors. Off by default, because each new compiler has new warnings" OFF)
 
 # --- Tools: each is used where it is installed --------------------------------------------------------------------
 
@@ -26,13 +27,16 @@ endif()
 
 # --- Flags --------------------------------------------------------------------------------------------------------
 
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # As g++ does: who frees says how much, and the allocator need not look it up.
   add_compile_options(-fsized-deallocation)
   # Under sanitizers most of the time is spent compiling: -O0 halves that.
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # g++ starts to collect its garbage at 128 MiB, which the headers alone exceed. This saves the first collections of each file.
+  add_compile_options(--param=ggc-min-heapsize=786432)
 endif()
 
 # Bounds of vectors, strings and optionals are checked in every build: the price is small, the alternative is not.
@@ -49,8 +53,11 @@ if(KV_SANITIZE)
 endif()
 
 set(KV_WARNINGS
-    -Werror -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wold-style-cast -Wcast-qual
+    -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wold-style-cast -Wcast-qual
     -Wextra-semi -Wformat=2 -Wimplicit-fallthrough -Wunused)
+if(KV_WERROR)
+  list(APPEND KV_WARNINGS -Werror)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   list(APPEND KV_WARNINGS -Wsuggest-override -Wduplicated-cond -Wlogical-op -Wredundant-move
        # g++ 12 reports both in correct uses of std::string and std::optional (GCC bugs 105329, 80635). Clang's own

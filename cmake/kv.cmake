@@ -11,6 +11,7 @@
 function(kv_target_defaults name)
   target_compile_options(${name} PRIVATE ${KV_WARNINGS})
   target_include_directories(${name} PRIVATE "${PROJECT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/client/include")
+  kv_optimise_less_if_cold(${name})
 endfunction()
 
 # Optimising test code takes far longer than running it. The libraries that it tests keep the flags of the build.
@@ -25,6 +26,16 @@ endfunction()
 set(KV_UNOPTIMISED "kv_e2e_.*|kv_client_testing|example_.*|jepsen")
 # The exception: tests whose own code runs millions of times.
 set(KV_OPTIMISED_TESTS "laws_test")
+
+# Code that no read or write of a node passes through: command lines, configuration and reports. A release build compiles it with
+# -O1. Less would slow down the rest, too: of a template that several libraries instantiate, the linker keeps any one copy.
+set(KV_COLD "kvnode|kv_(cli|cli_backup|cli_commands|cluster_health|config|log|overview|proto_overview|reports|server)")
+set(KV_COLD_OPTIONS $<$<CONFIG:Release>:-O1>)
+function(kv_optimise_less_if_cold name)
+  if(name MATCHES "^(${KV_COLD})$")
+    target_compile_options(${name} PRIVATE ${KV_COLD_OPTIONS})
+  endif()
+endfunction()
 
 # --- Precompiled headers ------------------------------------------------------------------------------------------
 
@@ -42,7 +53,7 @@ function(kv_precompiled name deps)
   # ccache to look at instead (scripts/build).
   foreach(made gch pch)
     file(WRITE "${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.${made}.sum"
-         "${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_BUILD_TYPE} ${KV_SANITIZE} ${gRPC_VERSION} ${GTest_VERSION} ${ARGN}")
+         "${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_BUILD_TYPE} ${KV_SANITIZE} ${absl_VERSION} ${Protobuf_VERSION} ${gRPC_VERSION} ${GTest_VERSION} ${ARGN}")
   endforeach()
 endfunction()
 
@@ -51,14 +62,27 @@ if(KV_PCH)
     # CMake would also name the header, by a path that ccache does not make relative. Clang finds it in the precompiled one.
     set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
   endif()
-  set(of_tests <gmock/gmock.h> <gtest/gtest.h> <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream>
-               <functional> <future> <map> <mutex> <optional> <random> <set> <span> <thread> <unordered_map> <variant>
-               <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_split.h>)
-  kv_precompiled(kv_precompiled_gtest "GTest::gmock" ${of_tests})
-  kv_precompiled(kv_precompiled_e2e "GTest::gmock" ${of_tests} <nlohmann/json.hpp>)
-  kv_unoptimised(kv_precompiled_gtest)
-  kv_unoptimised(kv_precompiled_e2e)
-  kv_precompiled(kv_precompiled_grpc "gRPC::grpc++" <grpcpp/grpcpp.h>)
+  if(BUILD_TESTING)
+    set(of_tests <gmock/gmock.h> <gtest/gtest.h> <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream>
+                 <functional> <future> <map> <mutex> <optional> <random> <set> <span> <thread> <unordered_map> <variant>
+                 <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_split.h>)
+    kv_precompiled(kv_precompiled_gtest "GTest::gmock" ${of_tests})
+    kv_precompiled(kv_precompiled_e2e "GTest::gmock" ${of_tests} <nlohmann/json.hpp>)
+    kv_unoptimised(kv_precompiled_gtest)
+    kv_unoptimised(kv_precompiled_e2e)
+  endif()
+  # Parsing these takes about half of the time of a small library. The project's own headers are not among them, because a change
+  # to one would then rebuild everything. The other builds vary their flags from one library to the next, so they cannot share them.
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    set(of_libraries <algorithm> <array> <atomic> <charconv> <chrono> <cmath> <condition_variable> <deque> <functional> <list> <map>
+                     <memory> <mutex> <numeric> <optional> <ranges> <set> <span> <sstream> <string> <thread> <unordered_map>
+                     <unordered_set> <variant> <vector> <absl/container/inlined_vector.h> <absl/status/statusor.h>
+                     <absl/strings/str_cat.h> <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_split.h>)
+    kv_precompiled(kv_precompiled_standard "absl::statusor" ${of_libraries})
+    kv_precompiled(kv_precompiled_protobuf "protobuf::libprotobuf" ${of_libraries} <google/protobuf/message.h>
+                   <google/protobuf/extension_set.h> <google/protobuf/wire_format.h>)
+  endif()
+  kv_precompiled(kv_precompiled_grpc "gRPC::grpc++" <grpcpp/grpcpp.h> ${of_libraries})
 endif()
 
 function(kv_use_precompiled name precompiled)
@@ -67,6 +91,17 @@ function(kv_use_precompiled name precompiled)
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND KV_CCACHE)
       target_compile_options(${name} PRIVATE -fpch-preprocess)
     endif()
+  endif()
+endfunction()
+
+# Gives a library the largest precompiled header that its dependencies allow.
+function(kv_use_precompiled_of_dependencies name)
+  if("kv_proto_services" IN_LIST ARGN)
+    kv_use_precompiled(${name} kv_precompiled_grpc)
+  elseif("${ARGN}" MATCHES "kv_proto_|kv_service|kv_admission")
+    kv_use_precompiled(${name} kv_precompiled_protobuf)
+  else()
+    kv_use_precompiled(${name} kv_precompiled_standard)
   endif()
 endfunction()
 
@@ -89,6 +124,7 @@ function(kv_simulated_twin name)
   add_library(${name}_sim STATIC EXCLUDE_FROM_ALL ${arg_SRCS})
   kv_target_defaults(${name}_sim)
   target_compile_definitions(${name}_sim PUBLIC KV_SIMULATION)
+  kv_use_precompiled_of_dependencies(${name}_sim ${arg_DEPS} ${arg_PRIVATE_DEPS})
   foreach(scope DEPS PRIVATE_DEPS)
     foreach(dep IN LISTS arg_${scope})
       string(REPLACE "PRIVATE_DEPS" "PRIVATE" visibility ${scope})
@@ -107,6 +143,9 @@ macro(kv_unite)
 endmacro()
 
 function(kv_library name)
+  if(NOT BUILD_TESTING AND name MATCHES "_testing$")
+    return()
+  endif()
   kv_parse_arguments(${ARGV})
   kv_unite()
   if(NOT arg_SRCS)
@@ -125,8 +164,8 @@ function(kv_library name)
   endif()
   if(name MATCHES "^(${KV_UNOPTIMISED})$")
     kv_unoptimised(${name})
-  elseif("kv_proto_services" IN_LIST arg_DEPS OR "kv_proto_services" IN_LIST arg_PRIVATE_DEPS)
-    kv_use_precompiled(${name} kv_precompiled_grpc)
+  else()
+    kv_use_precompiled_of_dependencies(${name} ${arg_DEPS} ${arg_PRIVATE_DEPS})
   endif()
 endfunction()
 
@@ -190,6 +229,9 @@ endfunction()
 # in whose headers it then finds races. EXTENDED: an end-to-end test without the label e2e, which has its own stage in
 # `scripts/test --all`.
 function(kv_test name)
+  if(NOT BUILD_TESTING)
+    return()
+  endif()
   kv_parse_arguments(${ARGV})
   kv_unite()
   add_executable(${name} ${arg_SRCS})
@@ -258,6 +300,9 @@ endfunction()
 # Under KV_FUZZ a libFuzzer binary that ctest runs for KV_FUZZ_RUNS inputs from a fixed seed. Otherwise the same target
 # is run once over its corpus, so that every input that once broke a parser is a unit test in every build.
 function(kv_fuzz name)
+  if(NOT BUILD_TESTING)
+    return()
+  endif()
   kv_parse_arguments(${ARGV})
   set(corpus "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}")
   if(KV_FUZZ)

@@ -1,10 +1,15 @@
-# Every outside library, found once. All come from Debian 12 (scripts/setup installs them), except the storage engine
+# Every outside library, found once. All come from the system (scripts/setup installs them), except perhaps the storage engine
 # (engine.cmake); nothing is vendored.
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED CONFIG)
-find_package(Protobuf REQUIRED)
+# gRPC comes first, because it finds Protobuf in the way that it needs. A newer Protobuf has a configuration file, which fails when
+# CMake's own module has already defined some of its targets.
 find_package(gRPC REQUIRED CONFIG)
+if(NOT TARGET protobuf::libprotobuf)
+  find_package(Protobuf REQUIRED)
+endif()
+find_package(OpenSSL REQUIRED)
 find_program(KV_GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 # The client library needs no more.
 if(NOT PROJECT_IS_TOP_LEVEL)
@@ -17,9 +22,11 @@ find_package(tomlplusplus REQUIRED CONFIG)
 find_package(CLI11 REQUIRED CONFIG)
 find_package(nlohmann_json REQUIRED CONFIG)
 find_package(Boost 1.81 REQUIRED CONFIG COMPONENTS headers)
-find_package(GTest REQUIRED CONFIG)
-find_package(rapidcheck REQUIRED CONFIG)
-find_package(benchmark REQUIRED CONFIG)
+if(BUILD_TESTING)
+  find_package(GTest REQUIRED CONFIG)
+  find_package(rapidcheck REQUIRED CONFIG)
+  find_package(benchmark REQUIRED CONFIG)
+endif()
 
 # gRPC and what it needs become part of the programs. Loading them as some fifty shared libraries takes longer than all that a
 # short command does, and calls between shared libraries cost more. Nothing else here brings a copy of them into a process.
@@ -38,8 +45,26 @@ if(KV_LINK_GRPC_STATICALLY AND NOT KV_SANITIZE)
     endforeach()
   endforeach()
   # Found by way of pkg-config, which names no file.
-  find_library(KV_RE2_ARCHIVE libre2.a REQUIRED)
-  set_target_properties(re2::re2 PROPERTIES INTERFACE_LINK_LIBRARIES "${KV_RE2_ARCHIVE}")
+  find_library(KV_RE2_ARCHIVE libre2.a)
+  if(KV_RE2_ARCHIVE AND TARGET re2::re2)
+    get_target_property(libraries re2::re2 INTERFACE_LINK_LIBRARIES)
+    if(libraries)
+      list(TRANSFORM libraries REPLACE "^(-l)?re2$|.*/libre2\\.so$" "${KV_RE2_ARCHIVE}")
+      # A newer RE2 uses Abseil, of which a program must have only one copy.
+      list(TRANSFORM libraries REPLACE "^(-l|.*/lib)?absl_([a-z0-9_]+)(\\.so)?$" "absl::\\2")
+      set_target_properties(re2::re2 PROPERTIES INTERFACE_LINK_LIBRARIES "${libraries}")
+    endif()
+  endif()
+endif()
+
+# spdlog and fmt, compiled into their user. Debian has them only as shared libraries, which a static program cannot link.
+find_package(spdlog REQUIRED CONFIG)
+get_target_property(spdlog_definitions spdlog::spdlog_header_only INTERFACE_COMPILE_DEFINITIONS)
+get_target_property(spdlog_headers spdlog::spdlog_header_only INTERFACE_INCLUDE_DIRECTORIES)
+add_library(kv_spdlog INTERFACE)
+target_include_directories(kv_spdlog SYSTEM INTERFACE ${spdlog_headers})
+if("SPDLOG_FMT_EXTERNAL" IN_LIST spdlog_definitions)
+  target_compile_definitions(kv_spdlog INTERFACE SPDLOG_FMT_EXTERNAL FMT_HEADER_ONLY)
 endif()
 
 # xxHash, compiled into its users.

@@ -3,6 +3,10 @@
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 find_dependency(absl CONFIG)
-find_dependency(Protobuf)
+# gRPC comes first, because it finds Protobuf in the way that it needs.
 find_dependency(gRPC CONFIG)
+if(NOT TARGET protobuf::libprotobuf)
+  find_dependency(Protobuf)
+endif()
+find_dependency(OpenSSL)
 include("${CMAKE_CURRENT_LIST_DIR}/DunlinTargets.cmake")

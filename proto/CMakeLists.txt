@@ -42,6 +42,13 @@ function(kv_proto_library name)
     target_compile_options(${name} PRIVATE -fno-sanitize=undefined)
   endif()
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf)
+  kv_optimise_less_if_cold(${name})
+  # Only a release build: with sanitizers, the flags above differ from those of the precompiled headers.
+  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND name MATCHES "_services$")
+    kv_use_precompiled(${name} kv_precompiled_grpc)
+  else()
+    kv_use_precompiled(${name} kv_precompiled_protobuf)
+  endif()
 endfunction()
 
 kv_generate(kv/v1/kv kv_messages kv_service)
@@ -56,6 +63,8 @@ target_link_libraries(kv_proto_services PUBLIC kv_proto_api gRPC::grpc++)
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
+
+set_source_files_properties(${admin_messages} ${backup_messages} PROPERTIES COMPILE_OPTIONS "${KV_COLD_OPTIONS}")
 
 kv_library(kv_cluster_health SRCS cluster_health.cc)
 kv_test(cluster_health_test SRCS cluster_health_test.cc DEPS kv_cluster_health)

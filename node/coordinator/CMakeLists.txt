@@ -3,6 +3,10 @@ kv_library(kv_coordinator SRCS election.cc join_answers.cc latency.cc pre_write_
 kv_test(coordinator_test SRCS join_answers_test.cc latency_test.cc read_repair_test.cc session_reads_test.cc session_test.cc reads_test.cc request_id_test.cc requests_test.cc router_test.cc scan_test.cc validate_test.cc writes_test.cc
         DEPS kv_coordinator rapidcheck rapidcheck_gtest)
 
+if(NOT BUILD_TESTING)
+  return()
+endif()
+
 kv_test(publish_test SRCS publish_test.cc DEPS kv_coordinator)
 
 # Cases of each law and policy, and operations of the histories of which every one is tried: where nothing is optimised they would

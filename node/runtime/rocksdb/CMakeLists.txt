@@ -6,5 +6,7 @@ kv_test(rocksdb_engine_test SRCS boot_file_test.cc change_log_test.cc damaged_di
 # descriptor for that.
 if(KV_SANITIZE MATCHES "undefined")
   target_compile_options(kv_rocksdb_engine PRIVATE -fno-sanitize=vptr)
-  target_compile_options(rocksdb_engine_test PRIVATE -fno-sanitize=vptr)
+  if(BUILD_TESTING)
+    target_compile_options(rocksdb_engine_test PRIVATE -fno-sanitize=vptr)
+  endif()
 endif()
