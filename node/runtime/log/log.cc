@@ -1,6 +1,8 @@
 #include "node/runtime/log/log.h"
 
 #include <fcntl.h>
+#include <spdlog/logger.h>
+#include <spdlog/sinks/base_sink.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -9,6 +11,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <mutex>
 #include <nlohmann/json.hpp>
 #include <system_error>
 #include <utility>
@@ -18,24 +21,29 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "node/base/mutex.h"
 #include "node/runtime/log/crashes.h"
 
 namespace kv::log {
 namespace {
 
-std::string_view level_name(Level level) {
+spdlog::level::level_enum spdlog_level(Level level) {
   switch (level) {
     case Level::kDebug:
-      return "debug";
+      return spdlog::level::debug;
     case Level::kInfo:
-      return "info";
+      return spdlog::level::info;
     case Level::kWarn:
-      return "warn";
+      return spdlog::level::warn;
     case Level::kError:
-      return "error";
+      return spdlog::level::err;
   }
-  return "info";
+  return spdlog::level::info;
+}
+
+std::string_view level_name(spdlog::level::level_enum level) {
+  if (level == spdlog::level::warn) return "warn";  // spdlog calls it "warning"
+  const spdlog::string_view_t name = spdlog::level::to_string_view(level);
+  return {name.data(), name.size()};
 }
 
 // Tabs stay, and so do bytes from 0x80: they are UTF-8, or a terminal shows that they are not. But
@@ -77,6 +85,29 @@ std::string json_line(std::string_view time, std::string_view level, std::string
   record["message"] = message;
   return record.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
+
+// Writes the two formats of log.h. The name of spdlog's logger is the name of the node.
+class LineFormatter final : public spdlog::formatter {
+ public:
+  explicit LineFormatter(Format chosen) : format_(chosen) {}
+
+  void format(const spdlog::details::log_msg& record, spdlog::memory_buf_t& out) override {
+    const std::string time = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromChrono(record.time),
+                                              absl::UTCTimeZone());
+    const auto make_line = format_ == Format::kJson ? json_line : human_line;
+    const std::string line = make_line(time, level_name(record.level),
+                                       {record.logger_name.data(), record.logger_name.size()},
+                                       {record.payload.data(), record.payload.size()});
+    out.append(line.data(), line.data() + line.size());
+  }
+
+  std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<LineFormatter>(format_);
+  }
+
+ private:
+  const Format format_;
+};
 
 absl::Status cannot_write(const std::string& file, int error) {
   return absl::ErrnoToStatus(error, absl::StrCat("cannot write the log to ", file));
@@ -133,49 +164,70 @@ absl::StatusOr<File> open_log(const std::string& path) {
   return File(file);
 }
 
-class Logger {
+// The sink for a file or stderr. spdlog's own file sinks close the old file before they open the new one, so a failed rotation
+// would end the log. Their buffer may also write half a line.
+class ReopenableSink final : public spdlog::sinks::base_sink<std::mutex> {
  public:
-  Logger(Options options, File file) : options_(std::move(options)), file_(std::move(file)) {}
-  ~Logger() { write_held(); }
-
-  const Options& options() const { return options_; }
-
-  void write(Level level, std::string_view message) {
-    if (level < options_.level) return;
-    const std::string time =
-        absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
-    const std::string line = options_.format == Format::kJson
-                                 ? json_line(time, level_name(level), options_.node, message)
-                                 : human_line(time, level_name(level), options_.node, message);
-    const MutexLock lock(mutex_);
-    held_ += line;
-    if (level > Level::kDebug || held_.size() > kMostHeld) write_held();
-  }
+  ReopenableSink(const Options& options, File file)
+      : base_sink(std::make_unique<LineFormatter>(options.format)),
+        path_(options.file),
+        file_(std::move(file)) {}
 
   void replace(File file) {
-    const MutexLock lock(mutex_);
-    write_held();
+    const std::lock_guard<std::mutex> lock(mutex_);
+    flush_();
     file_ = std::move(file);
   }
 
  private:
   static constexpr std::size_t kMostHeld = 4096;
 
-  void write_held() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    const int error = file_.write(held_);
+  // spdlog calls both of these with mutex_ locked.
+  void sink_it_(const spdlog::details::log_msg& record) override {
+    formatter_->format(record, held_);
+    if (held_.size() > kMostHeld) flush_();
+  }
+
+  void flush_() override {
+    const int error = file_.write({held_.data(), held_.size()});
     held_.clear();
     const absl::Time now = absl::Now();
-    if (error == 0 || options_.file.empty() || now < quiet_until_) return;
+    if (error == 0 || path_.empty() || now < quiet_until_) return;
     quiet_until_ = now + absl::Seconds(1);
-    const std::string complaint(cannot_write(options_.file, error).message());
+    const std::string complaint(cannot_write(path_, error).message());
     std::fprintf(stderr, "%s\n", complaint.c_str());
   }
 
+  const std::string path_;
+  File file_;
+  spdlog::memory_buf_t held_;
+  absl::Time quiet_until_;
+};
+
+class Logger {
+ public:
+  Logger(Options options, File file)
+      : options_(std::move(options)),
+        sink_(std::make_shared<ReopenableSink>(options_, std::move(file))),
+        logger_(options_.node, sink_) {
+    logger_.set_level(spdlog_level(options_.level));
+    logger_.flush_on(spdlog::level::info);
+  }
+  ~Logger() { logger_.flush(); }
+
+  const Options& options() const { return options_; }
+  bool enabled(Level level) const { return logger_.should_log(spdlog_level(level)); }
+  void replace(File file) { sink_->replace(std::move(file)); }
+
+  // This overload of log() does not read the message as a format string.
+  void write(Level level, std::string_view message) {
+    logger_.log(spdlog_level(level), spdlog::string_view_t(message.data(), message.size()));
+  }
+
+ private:
   const Options options_;
-  Mutex mutex_;
-  File file_ ABSL_GUARDED_BY(mutex_);
-  std::string held_ ABSL_GUARDED_BY(mutex_);
-  absl::Time quiet_until_ ABSL_GUARDED_BY(mutex_);
+  const std::shared_ptr<ReopenableSink> sink_;
+  spdlog::logger logger_;
 };
 
 // Never destroyed: what other static objects log while the process ends still arrives.
@@ -210,6 +262,6 @@ void info(std::string_view message) { logger()->write(Level::kInfo, message); }
 void warn(std::string_view message) { logger()->write(Level::kWarn, message); }
 void error(std::string_view message) { logger()->write(Level::kError, message); }
 
-bool enabled(Level level) { return level >= logger()->options().level; }
+bool enabled(Level level) { return logger()->enabled(level); }
 
 }  // namespace kv::log
