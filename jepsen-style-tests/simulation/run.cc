@@ -448,14 +448,16 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
   }
   if (action.kind == Kind::kPut && !storage::policy_of(place.key).takes_numbers())
     truth_.has_until(operation.value, after_ms(cluster_.now(), action.amount));
-  const Hlc after = plan_.sessions && request == nullptr ? sessions_[action.client].hlc() : Hlc{};
+  const bool has_session = plan_.sessions && request == nullptr;
+  const Hlc after = has_session ? sessions_[action.client].hlc() : Hlc{};
   truth_.carried(after);
   std::optional<std::string> value;
   if (action.kind == Kind::kPut) value = operation.value;
   return cluster_.write(action.node, place, std::move(value),
                         {action.level, action.durability, action.amount, operation.token, condition,
                          ttl_ms, after, request != nullptr ? absl::StrCat(action.request) : "",
-                         request != nullptr && !again && action.request % 2 == 0});
+                         request != nullptr && !again && action.request % 2 == 0, false,
+                         has_session ? sessions_[action.client].needs(place.partition) : Clock{}});
 }
 
 void Run::note_sent(std::uint64_t id, const std::string& name, const Operation& operation) {

@@ -240,7 +240,10 @@ std::string Scene::write(const Words& words) {
     if (word.starts_with("id=")) options.request_id = word.substr(3);
   const std::size_t node = node_of(words.at(1));
   if (!cluster_->is_up(node)) return absl::StrCat(words[1], " is down\n");
-  if (has(rest, "session")) options.after = session_.hlc;
+  if (has(rest, "session")) {
+    options.after = session_.hlc;
+    options.session = needs_of(session_, cluster_->partition_of(words.at(2)));
+  }
   if (words.back() == "&") {
     begun_.emplace_back(absl::StrCat(words[0], " ", words[1], " ", words[2], " ", words[3]),
                         cluster_->write(node, words.at(2), words.at(3), options));

@@ -60,7 +60,7 @@
   X(kSiblingsJoined, "a join left more than one version")                                        \
   X(kSiblingsRefused, "a put was refused, for the key had too many siblings")                    \
   X(kTransferRaced, "a version arrived that a full transfer had shown to be gone")               \
-  X(kConditionBehind, "a replica had to catch up before it could decide a condition")            \
+  X(kCoordinatorBehind, "a pre-write query found a version that the coordinator lacked")         \
   X(kConditionNotMet, "a put was refused, for it was to be the first and the key had a value")   \
   X(kExistsAlready, "a put was refused, for the first write had won")                            \
   X(kExpiredEmptied, "an expired version that a replica lacked lost its bytes")                  \
@@ -110,6 +110,7 @@
   X(kWatchFellOut, "a watcher was so far behind that the log did not reach back to it")          \
   X(kConflictNoted, "a version that lost unseen was noted")                                      \
   X(kConflictTakenBack, "a note was taken back, for an earlier write had seen the loser")        \
+  X(kConflictRetracted, "a journal entry was retracted as an ordinary overwrite")                \
   X(kConflictTrimmed, "a note was dropped, for its age or because there were too many")          \
   X(kCommandForwarded, "a command was sent on to another replica")                               \
   X(kCommandTakenOn, "a command that one replica refused was taken to the next")                 \
@@ -263,6 +264,11 @@
   X(kCaughtUpWithAnyone, "a replica counts as caught up with one that is itself being rebuilt") \
   X(kConditionAnywhere, "each node decides the conditions of its own clients' writes")          \
   X(kConditionUnasked, "a condition is decided by what one replica happens to hold")            \
+  X(kDeleteUnasked, "a delete removes only what its coordinator holds")                         \
+  X(kPutUnasked, "a put replaces only what its coordinator holds")                              \
+  X(kWriteIgnoresSession, "a write does not cover what its session has seen")                   \
+  X(kQueryHidesDeletes, "the answer to a pre-write query does not show deletes")                \
+  X(kTokenForgetsValues, "--if-current succeeds on a key that was deleted or has expired")      \
   X(kFirstAnywhere, "where the first write wins, each node admits its own clients' writes")     \
   X(kHedgesUnbounded, "the budget of hedges is not looked at")                                  \
   X(kRequestUnrecorded, "the replica that makes a write keeps no record of its request")        \

@@ -15,6 +15,7 @@ std::string encode_token(const Token& token, std::uint64_t binding) {
   encode_clock(token.context, record->mutable_context());
   record->set_hlc(token.hlc.bits);
   record->set_binding(binding);
+  if (token.values.has_value()) record->set_values(*token.values);
   return record.sealed();
 }
 
@@ -36,7 +37,9 @@ absl::StatusOr<Token> decode_token(std::string_view bytes, std::uint64_t binding
     return absl::InvalidArgumentError(absl::StrCat("token: ", context.status().message()));
   const Hlc hlc{record->hlc()};
   if (hlc >= kMaxHlc) return absl::InvalidArgumentError("token: time out of range");
-  return Token{std::move(*context), hlc};
+  Token token{std::move(*context), hlc};
+  if (record->has_values()) token.values = record->values();
+  return token;
 }
 
 }  // namespace kv

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,9 @@ namespace kv {
 struct Token {
   Clock context;  // dots that the client's next write supersedes, if they name writes to this key
   Hlc hlc;        // the greatest time among the versions seen: the next write is ordered after it
+  // How many values the client has seen. A delete or an expiry may leave no version behind, so
+  // --if-current notices them by this number. None in tokens from before 0.4.0.
+  std::optional<std::uint32_t> values{};
   bool operator==(const Token&) const = default;
 };
 

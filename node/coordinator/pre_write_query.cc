@@ -1,220 +1,211 @@
-// What a coordinator asks the other replicas before it makes a write, for a part of the time left:
-//
-// - Whether they know its request id, unless the client says that this is the first attempt. One
-//   that does gets the write. So a retry finds its first attempt through any node that reaches it.
-// - Whether they have a later version, which a condition may be about.
-// - What the write must be ordered after, while the replica here is catching up.
-//
-// At LOCAL only the replicas of this region are asked.
+#include "node/coordinator/pre_write_query.h"
+
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
-#include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/writes.h"
+#include "node/coordinator/join_answers.h"
 #include "node/storage/keys.h"
 
 namespace kv {
 namespace {
 
-// Of the time that is left: most of it must remain for the write itself. A replica that takes
-// longer is as good as cut off, and then what it may know is found out later.
+// Answers that the write can do without are awaited for this share of the time that is left.
 constexpr std::int64_t kQueryShare = 4;
+constexpr std::int64_t kMinQueryUs = 1'000;
 constexpr std::int64_t kMaxQueryUs = 250'000;
 // With another region, the query, the write and a forwarded answer each take a long round trip.
 constexpr std::int64_t kFarQueryShare = 3;
 constexpr std::int64_t kMaxFarQueryUs = 1'000'000;
 
 std::int64_t query_time_us(std::int64_t left_us, bool is_far) {
-  return is_far ? std::clamp<std::int64_t>(left_us / kFarQueryShare, 0, kMaxFarQueryUs)
-                : std::clamp<std::int64_t>(left_us / kQueryShare, 0, kMaxQueryUs);
+  return is_far ? std::clamp(left_us / kFarQueryShare, kMinQueryUs, kMaxFarQueryUs)
+                : std::clamp(left_us / kQueryShare, kMinQueryUs, kMaxQueryUs);
 }
 
-// For an exchange with another replica: a round trip or two.
-constexpr std::int64_t kCatchUpUs = 5'000;
+// Whether the write supersedes all that the key holds, rather than what a token names.
+bool replaces_all(const KeyWrite& write, const Policy& policy) {
+  if (!write.value.has_value()) return !write.token.has_value();
+  if (policy.takes_numbers()) return !policy.adds();
+  return policy.first_wins() || (!write.token.has_value() && !policy.any_order());
+}
+
+// Whether the write stores something that is computed from the current values: the reset of a
+// counter, or the best number of a max or min.
+bool needs_values(const KeyWrite& write, const Policy& policy) {
+  return policy.takes_numbers() && policy.adds() != write.value.has_value();
+}
+
+// Whether a lagging replica would give the write another effect, conditions aside. Under an ordered
+// policy the timestamp alone decides. Puts of a Redis key's leaves come from imports, and merge.
+bool depends_on_state(const KeyWrite& write, const Policy& policy) {
+  if (policy.is_ordered()) return false;
+  if (write.value.has_value() &&
+      (policy.first_wins() || PolicyKind{write.key.front()} == PolicyKind::kRedis))
+    return false;
+  return replaces_all(write, policy) || needs_values(write, policy);
+}
+
+bool follows_session(const KeyWrite& write, const Policy& policy) {
+  if (KV_PLANTED(kWriteIgnoresSession)) return false;
+  return !write.session.empty() && depends_on_state(write, policy);
+}
+
+// The replicas that must describe the key before the write is made; 0 if none must.
+std::size_t required_states(const Neighbours& neighbours, const ClientWrite& write,
+                            const Policy& policy) {
+  if (write.level == Level::kOne) return 0;
+  bool is_required = depends_on_state(write, policy);
+  if (KV_PLANTED(kDeleteUnasked) && !write.value.has_value()) is_required = false;
+  if (KV_PLANTED(kPutUnasked) && write.value.has_value()) is_required = false;
+  if (!is_required && write.condition == Condition::kAlways) return 0;
+  return neighbours.quorum(write.partition, write.level).needed();
+}
+
+KeyState describe_key(const Replica& replica, Object object, const Policy& policy) {
+  if (!policy.takes_numbers())
+    for (Version& version : object.versions)
+      if (version.value.has_value()) version.value.emplace();
+  // The clock of a replica that is being rebuilt can have thousands of gaps.
+  if (!replica.is_fit()) return {{std::move(object.versions), {}}, {}, false};
+  if (KV_PLANTED(kQueryHidesDeletes)) return {{std::move(object.versions), {}}, {}, true};
+  return {std::move(object), replica.clock(), true};
+}
 
 }  // namespace
 
-// Answers the write if it has been made, as far as the replica here knows; or says why it cannot be
-// known.
-bool Writes::answer_known(Step& step, const Task& write) {
-  if (KV_PLANTED(kRequestIgnored)) return false;
-  if (!write.request.has_value()) return false;
-  const auto here = replicas_.find(write.partition);
-  if (here == replicas_.end() || here->second.is_damaged()) return false;
-  const auto made = here->second.find_request(step.tx.view, *write.request);
-  if (!made.ok()) {
-    step.effects.warnings.push_back(absl::StrCat("request: ", made.status().ToString()));
-    reject(step, write,
-           absl::IsDataLoss(made.status()) ? absl::StatusCode::kUnavailable
-                                           : absl::StatusCode::kInternal,
-           absl::StrCat("the replica could not read what it knows of the request id: ",
-                        made.status().message()));
-    return true;
-  }
-  if (!made->has_value()) return false;
-  if ((*made)->id == *write.request) {
-    KV_MARK(kRequestKnown);
-    resume(step, write, **made);
-    return true;
-  }
-  reject(step, write, absl::StatusCode::kInvalidArgument,
-         absl::StrCat("this request id has made another write of this key (",
-                      to_string((*made)->dot), ") within the last ",
-                      request_limits_.window_ms / 60'000, " minutes; a new write needs a new id"));
-  return true;
-}
-
-// As if the first attempt had come now: whoever is known to have its dot counts.
-void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
-  const Replica& here = replicas_.at(write.partition);
-  const bool disk = write.durability == Durability::kDisk;
-  Quorum quorum = neighbours_.quorum(write.partition, write.level, write.durability);
-  // The request may have come before what it has written.
-  if ((disk ? here.durable() : here.clock()).contains(made.dot))
-    quorum.acknowledge(neighbours_.self, write.durability);
-  for (const auto& [peer, clock] : here.peers())
-    if ((disk ? clock.durable : clock.applied).contains(made.dot))
-      quorum.acknowledge(peer, write.durability);
-  if (!quorum.suffices()) {
-    step.outbox.wants_sync |= !quorum.has(neighbours_.self);
-    const bool lacks_it = !here.clock().contains(made.dot);
-    for (const auto& [peer, clock] : here.peers())
-      if (!quorum.has(peer) && (lacks_it || quorum.is_counted(peer)))
-        step.outbox.exchanges.emplace_back(write.partition, peer);
-  }
-  wait_for(step, {Asker(write), made.hlc, std::move(quorum), write.deadline}, made.dot);
-}
-
-// Precondition: this node holds a replica, and may write.
-void Writes::execute(Step& step, Task write) {
-  if (write.condition != Condition::kAlways) {
-    const auto deciding = neighbours_.still_deciding(replicas_.at(write.partition));
-    if (deciding.has_value()) {
-      KV_MARK(kDecisionHandedOver);
-      PreWriteQuery pre_write{std::move(write), {}, {}};
-      pre_write.ahead = deciding;
-      waits_for_later(step, pre_write);
-      return;
-    }
-  }
-  WriteQuery query;
-  if (!write.is_first_attempt) query.id = write.request;
-  if (KV_PLANTED(kRequestIgnored)) query.id.reset();
-  bool needs_floor =
-      storage::policy_of(write.key).is_ordered() && replicas_.at(write.partition).is_catching_up();
-  if (KV_PLANTED(kFloorNotAsked)) needs_floor = false;
-  if (needs_floor || write.condition != Condition::kAlways) query.key = write.key;
-  if (KV_PLANTED(kConditionUnasked) && !needs_floor) query.key.clear();
-  std::vector<NodeIndex> others;
-  if (query.id.has_value() || !query.key.empty()) others = neighbours_.reachable(write.partition);
-  std::erase(others, neighbours_.self);
-  Level reach = write.level;
-  if (KV_PLANTED(kLocalQueriesFar)) reach = Level::kAll;
-  neighbours_.prefer_near(others, reach);
-  if (others.empty()) return write_here(step, std::move(write));
-  if (query.id.has_value()) KV_MARK(kRequestAsked);
-  if (needs_floor) KV_MARK(kFloorAsked);
-  const std::uint64_t number = query.request = router_.next_number();
-  const std::int64_t left_us = elapsed_us(step.now.mono, write.deadline);
-  const bool is_far = !neighbours_.is_near(others.back());
-  const Instant until = after_us(step.now.mono, query_time_us(left_us, is_far));
-  for (const NodeIndex node : others) step.effects.send(node, write.partition, query);
-  // A majority has seen what a majority has acknowledged. That is all that a condition needs.
-  const Level asked = write.level == Level::kLocal ? Level::kLocal : Level::kQuorum;
-  const std::size_t majority = neighbours_.quorum(write.partition, asked).needed();
-  const bool needs_all = query.id.has_value() || needs_floor || others.size() + 1 < majority;
-  const std::size_t spared = needs_all ? 0 : others.size() + 1 - majority;
-  // A region's own writes are in no other region yet, so its silence must not count as absence.
-  const bool needs_majority = is_far && write.condition != Condition::kAlways &&
-                              write.level != Level::kOne && others.size() + 1 >= majority;
-  PreWriteQuery pre_write{std::move(write), std::move(others), until, spared, needs_floor};
-  if (needs_majority) pre_write.most_silent = pre_write.silent.size() + 1 - majority;
-  pre_writes_.add(number, std::move(pre_write));
-}
-
-void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
-                            const WriteQuery& query) {
-  const auto here = replicas_.find(partition);
-  if (here == replicas_.end() || here->second.is_damaged()) return;
-  // Silence where it cannot be read: whoever asks must not take damage for absence.
-  const auto unread = [&](const absl::Status& status) {
-    step.effects.warnings.push_back(absl::StrCat("request: ", status.ToString()));
-  };
+absl::StatusOr<WriteAnswer> answer_query(const Replica& replica, const storage::View& view,
+                                         const WriteQuery& query) {
   WriteAnswer answer{query.request};
   if (query.id.has_value()) {
-    const auto made = here->second.find_request(step.tx.view, *query.id);
-    if (!made.ok()) return unread(made.status());
+    const auto made = replica.find_request(view, *query.id);
+    if (!made.ok()) return made.status();
     answer.known = made->has_value();
   }
-  if (!query.key.empty()) {
-    const auto object = here->second.read(step.tx.view, query.key);
-    if (!object.ok()) return unread(object.status());
-    answer.after = std::max(here->second.floor(), greatest_hlc(*object));
-    answer.versions = dots_of(*object);
+  if (query.key.empty()) return answer;
+  auto object = replica.read(view, query.key);
+  if (!object.ok()) return object.status();
+  answer.after = std::max(replica.floor(), greatest_hlc(*object));
+  answer.versions = dots_of(*object);
+  if (query.wants_state)
+    answer.state = describe_key(replica, *std::move(object), storage::policy_of(query.key));
+  return answer;
+}
+
+PreWriteQuery::PreWriteQuery(const Neighbours& neighbours, const Replica& here,
+                             const ClientWrite& write, Instant now)
+    : neighbours_(&neighbours), partition_(write.partition), level_(write.level) {
+  const Policy& policy = storage::policy_of(write.key);
+  required_ = required_states(neighbours, write, policy);
+  if (follows_session(write, policy) && needs_values(write, policy))
+    required_dots_ = write.session.minus(here.clock());
+  if (write.condition != Condition::kAlways) {
+    if (level_ == Level::kOne) wanted_ = neighbours.quorum(partition_, Level::kQuorum).needed();
+    wanted_dots_ = write.session;
+    if (write.token.has_value()) wanted_dots_.join(write.token->context);
+    if (KV_PLANTED(kConditionUnasked)) required_ = wanted_ = 0;
   }
-  step.effects.send(from, partition, answer);
+  message_.wants_state = required_ > 0 || wanted_ > 0 || !required_dots_.empty();
+
+  if (!write.is_first_attempt) message_.id = write.request;
+  if (KV_PLANTED(kRequestIgnored)) message_.id.reset();
+  bool needs_floor = policy.is_ordered() && here.is_catching_up();
+  if (KV_PLANTED(kFloorNotAsked)) needs_floor = false;
+  wants_all_ = message_.id.has_value() || needs_floor;
+  if (!wants_all_ && !message_.wants_state) return;
+
+  if (needs_floor || message_.wants_state) message_.key = write.key;
+  silent_ = peers_to_ask();
+  if (!silent_.empty() && message_.id.has_value()) KV_MARK(kRequestAsked);
+  if (!silent_.empty() && needs_floor) KV_MARK(kFloorAsked);
+  const std::int64_t left_us = elapsed_us(now, write.deadline);
+  interval_us_ = query_time_us(left_us, !silent_.empty() && !neighbours.is_near(silent_.back()));
+  proceed_at_ = after_us(now, std::min(interval_us_, left_us / kFarQueryShare));
+  // Before the deadline, so that the client learns that nothing was written.
+  reject_at_ = after_us(now, left_us - left_us / kQueryShare);
 }
 
-void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
-  const auto it = pre_writes_.find(answer.request);
-  if (it == pre_writes_.end()) return;
-  const ClientWrite& asked = it->second.write;
-  if (asked.condition != Condition::kAlways &&
-      !replicas_.at(asked.partition).clock().covers(answer.versions))
-    it->second.ahead = from;
-  if (it->second.needs_floor) it->second.write.after = std::max(asked.after, answer.after);
-  if (!answer.known) return note_unknown(step, it, from);
-  Task write = pre_writes_.pop(it).write;
-  if (answer_known(step, write)) return;  // it has come here meanwhile
-  KV_MARK(kRequestElsewhere);
-  write.known_at = from;
-  router_.send(step, *this, std::move(write), from);
+// LOCAL asks only this region, unless the session's writes have to be found elsewhere.
+std::vector<NodeIndex> PreWriteQuery::peers_to_ask() const {
+  std::vector<NodeIndex> peers = neighbours_->reachable(partition_);
+  std::erase(peers, neighbours_->self);
+  Level reach = required_dots_.empty() ? level_ : Level::kAll;
+  if (KV_PLANTED(kLocalQueriesFar)) reach = Level::kAll;
+  neighbours_->prefer_near(peers, reach);
+  return peers;
 }
 
-// `at` does not know the request, or cannot be asked any more.
-void Writes::note_unknown(Step& step, PreWriteAt it, NodeIndex at) {
-  std::erase(it->second.silent, at);
-  if (it->second.silent.size() <= it->second.spared) write_unknown(step, pre_writes_.pop(it));
-}
-
-// Another replica has a write of the key that is not here, and that the condition may be about: it
-// is fetched, and all are asked again.
-bool Writes::waits_for_later(Step& step, PreWriteQuery& pre_write) {
-  if (!pre_write.ahead.has_value()) return false;
-  const Instant again = after_us(step.now.mono, kCatchUpUs);
-  if (pre_write.write.deadline <= again) {
-    reject(
-        step, pre_write.write, absl::StatusCode::kUnavailable,
-        absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
-                     " lacks a write of the key that ", neighbours_.ring.node_id(*pre_write.ahead),
-                     " has, and did not get it in time to decide the condition"));
-    return true;
+Instant PreWriteQuery::send(Step& step, std::uint64_t number) {
+  message_.request = number;
+  for (const NodeIndex peer : peers_to_ask()) {
+    const auto state = states_.find(peer);
+    if (state == states_.end() || !state->second.is_in_sync)
+      step.effects.send(peer, partition_, message_);
   }
-  KV_MARK(kConditionBehind);
-  step.outbox.exchanges.emplace_back(pre_write.write.partition,
-                                     *std::exchange(pre_write.ahead, std::nullopt));
-  const std::uint64_t number = router_.next_number();
-  pre_write.silent = {neighbours_.self};  // nobody else ends this
-  pre_write.spared = 0;
-  pre_write.deadline = again;
-  pre_write.is_waiting = true;
-  pre_writes_.add(number, std::move(pre_write));
-  return true;
+  const Instant now = step.now.mono;
+  return now < proceed_at_ ? proceed_at_ : std::min(after_us(now, interval_us_), reject_at_);
 }
 
-// Nobody knows the request. What held when the inquiry began may have changed.
-void Writes::write_unknown(Step& step, PreWriteQuery pre_write) {
-  if (pre_write.is_waiting) return execute(step, std::move(pre_write.write));
-  if (waits_for_later(step, pre_write)) return;
-  Task& write = pre_write.write;
-  if (answer_known(step, write) || !reaches_enough(step, write)) return;
-  if (pre_write.silent.size() > pre_write.most_silent.value_or(pre_write.silent.size()))
-    return reject(step, write, absl::StatusCode::kUnavailable,
-                  "too few replicas answered in time to decide the condition; try again, with a "
-                  "longer timeout");
-  if (is_skewed_for(step.now, write.key)) return reject_skewed(step, write);
-  write_here(step, std::move(write));
+void PreWriteQuery::on_answer(const Replica& here, NodeIndex from, const WriteAnswer& answer) {
+  std::erase(silent_, from);
+  latest_ = std::max(latest_, answer.after);
+  if (!message_.wants_state) return;
+  const bool is_ahead = !here.clock().covers(answer.versions);
+  if (is_ahead) KV_MARK(kCoordinatorBehind);
+  if (answer.state.has_value())
+    states_[from] = *answer.state;
+  else if (is_ahead)
+    peer_ahead_ = from;
+  else  // an older node, which holds nothing that is new here
+    states_[from] = KeyState{};
+}
+
+bool PreWriteQuery::has_states(const Replica& here, std::size_t count) const {
+  std::size_t in_sync = here.is_fit() ? 1 : 0;
+  for (const auto& [peer, state] : states_)
+    if (state.is_in_sync && (level_ != Level::kLocal || neighbours_->is_near(peer))) ++in_sync;
+  // A replica that is being rebuilt may lack what it once acknowledged, so it does not count. But
+  // once all replicas have answered, nothing else exists.
+  return in_sync >= count || states_.size() + 1 == neighbours_->ring.replicas(partition_).size();
+}
+
+bool PreWriteQuery::have_processed(const Replica& here, const Clock& dots) const {
+  if (dots.empty()) return true;
+  Clock missing = dots.minus(here.clock());
+  for (const auto& [peer, state] : states_) missing = missing.minus(state.clock);
+  return missing.empty();
+}
+
+PreWriteQuery::Verdict PreWriteQuery::verdict(const Replica& here, Instant now) const {
+  if (peer_ahead_.has_value()) return Verdict::kCatchUp;
+  const bool has_time = now < reject_at_;
+  if (!has_states(here, required_)) return has_time ? Verdict::kWait : Verdict::kTooFew;
+  if (!have_processed(here, required_dots_))
+    return has_time && !silent_.empty() ? Verdict::kWait : Verdict::kStale;
+  if (silent_.empty() || now >= proceed_at_) return Verdict::kWrite;
+  const bool has_wanted =
+      !wants_all_ && has_states(here, wanted_) && have_processed(here, wanted_dots_);
+  return has_wanted ? Verdict::kWrite : Verdict::kWait;
+}
+
+absl::StatusOr<std::optional<ObservedKey>> PreWriteQuery::observe(const Replica& here,
+                                                                  const Transaction& tx,
+                                                                  const KeyWrite& write) const {
+  const Policy& policy = storage::policy_of(write.key);
+  const bool has_session = follows_session(write, policy);
+  if (!message_.wants_state && !has_session) return std::nullopt;
+  const auto stored = here.read(tx.view, write.key);
+  if (!stored.ok()) return stored.status();
+  std::vector<ReplicaObject> answers{{&*stored, &here.clock()}};
+  for (const auto& [peer, state] : states_) answers.push_back({&state.object, &state.clock});
+  Joined joined = join_answers(answers, policy, tx.wall);
+  ObservedKey observed{std::move(joined.object), {}};
+  // As with the token of a read, the clocks are included. They name the versions that the current
+  // ones have replaced, which a third replica may still hold.
+  if (replaces_all(write, policy)) {
+    observed.superseded = std::move(joined.context);
+    if (has_session) observed.superseded.join(write.session);
+  }
+  return observed;
 }
 
 }  // namespace kv

@@ -42,6 +42,13 @@ void Writes::on_confirmed(Step& step, NodeIndex node, Partition partition, const
 }
 
 void Writes::on_acknowledged(Step& step, NodeIndex node, Partition partition, const Ack& ack) {
+  for (const Ack::Overwrite& overwrite : ack.overwrites) {
+    const auto it = pending_.lower_bound({overwrite.dot, 0});
+    if (it == pending_.end() || it->first.first != overwrite.dot) continue;
+    // A write with a token says itself what it has seen. Whatever else it replaces is lost.
+    if (it->second.again.has_value() && !it->second.again->token.has_value())
+      it->second.overwritten.emplace_back(node, overwrite.replaced);
+  }
   Clock superseded;
   const std::size_t reorders = reorders_.size();
   // The latest first: once that has been ordered again, those that it replaced need not be.
@@ -131,6 +138,8 @@ bool Writes::is_in_order(Step& step, PendingReorder reorder) {
   if (!made.ok()) return false;
   KV_MARK(kOrderedAgain);
   Pending pending = pending_.pop(it);
+  // The first attempt is no lost write, whichever version it has lost to.
+  retract(step, reorder.partition, {pending.again->key, lost.dot, pending.hlc, Clock{lost.dot}});
   pending.hlc = made->hlc;
   pending.quorum = own_quorum(*pending.again);
   pending.superseded_at.push_back(reorder.node);

@@ -29,6 +29,11 @@ Clock below(const Clock& clock, const Clock& top) {
 
 }  // namespace
 
+Clock needs_of(const Session& session, Partition partition) {
+  const auto needs = session.needs.find(partition);
+  return needs == session.needs.end() ? Clock{} : needs->second;
+}
+
 bool covers(const std::vector<ReplicaObject>& answers, const Clock& needs) {
   if (KV_PLANTED(kSessionIgnored)) return true;
   Clock lacking = needs;

@@ -23,6 +23,9 @@
 
 namespace kv {
 
+// The dots of `partition` that the session has written or read.
+Clock needs_of(const Session& session, Partition partition);
+
 // Whether replicas with these clocks, asked together, have processed all of it.
 bool covers(const std::vector<ReplicaObject>& answers, const Clock& needs);
 

@@ -148,11 +148,12 @@ std::string make_token(const Token& token, std::string_view storage_key) {
   return encode_token(token, stable_hash(storage_key));
 }
 
-std::string token_after_write(std::optional<Token> sent, Dot dot, Hlc hlc,
+std::string token_after_write(std::optional<Token> sent, Dot dot, Hlc hlc, bool is_delete,
                               std::string_view storage_key) {
   Token token = std::move(sent).value_or(Token{});
   token.context.add(dot);
   token.hlc = std::max(token.hlc, hlc);
+  token.values = is_delete ? 0 : 1;
   return make_token(token, storage_key);
 }
 

@@ -47,7 +47,7 @@ std::string make_token(const Token& token, std::string_view storage_key);
 
 // What a write hands back: the token it was sent plus its own dot, and nothing else. More would let
 // the client overwrite values that it has never read.
-std::string token_after_write(std::optional<Token> sent, Dot dot, Hlc hlc,
+std::string token_after_write(std::optional<Token> sent, Dot dot, Hlc hlc, bool is_delete,
                               std::string_view storage_key);
 
 // `left_ms`: until the client's deadline, or a negative number if it set none.

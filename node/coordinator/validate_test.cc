@@ -78,11 +78,11 @@ TEST(Validate, TokensLeaveRoomForTheWritesAfterThem) {
 TEST(Validate, AWriteHandsBackTheTokenItWasSentAndItsOwnDot) {
   const std::string key = *checked_key(kBucket, "k");
   const Dot dot{Actor{0xb}, 2};
-  EXPECT_EQ(checked_token(token_after_write({}, dot, Hlc{5}, key), key).value(),
-            (Token{Clock{dot}, Hlc{5}}));
+  EXPECT_EQ(checked_token(token_after_write({}, dot, Hlc{5}, false, key), key).value(),
+            (Token{Clock{dot}, Hlc{5}, 1}));
   const Token sent{Clock{{Actor{0xa}, 3}}, Hlc{9}};
-  EXPECT_EQ(checked_token(token_after_write(sent, dot, Hlc{5}, key), key).value(),
-            (Token{Clock{{Actor{0xa}, 3}, dot}, Hlc{9}}));
+  EXPECT_EQ(checked_token(token_after_write(sent, dot, Hlc{5}, true, key), key).value(),
+            (Token{Clock{{Actor{0xa}, 3}, dot}, Hlc{9}, 0}));
 }
 
 TEST(Validate, TimesToLiveAreBoundedAndForThePoliciesThatTakeThem) {

@@ -12,13 +12,16 @@
 namespace kv {
 namespace {
 
+// The time for an exchange with another replica: a round trip or two.
+constexpr std::int64_t kCatchUpUs = 5'000;
+
 // A client's delete of a counter is to remove what its token has seen, and nothing else. A sum can
 // only be removed as a whole.
 absl::Status check_counter_delete(const Replica& replica, const storage::View& view,
-                                  const KeyWrite& write) {
+                                  const KeyWrite& write, const ObservedKey* observed) {
   if (write.value.has_value() || !write.token.has_value() || !storage::policy_of(write.key).adds())
     return absl::OkStatus();
-  const auto object = replica.read(view, write.key);
+  const auto object = observed != nullptr ? observed->object : replica.read(view, write.key);
   if (!object.ok()) return object.status();
   if (!is_seen_in_part(object->versions, write.token->context)) return absl::OkStatus();
   return absl::AbortedError(
@@ -45,7 +48,7 @@ void Writes::start(Step& step, ClientWrite asked) {
   bool must_be_first = write.value.has_value() && write.level != Level::kOne &&
                        storage::policy_of(write.key).first_wins();
   if (KV_PLANTED(kFirstAnywhere)) must_be_first = false;
-  if (must_be_first) write.condition = Condition::kAbsent;
+  if (must_be_first && write.condition == Condition::kAlways) write.condition = Condition::kAbsent;
   if (is_over(step, write) || !has_capacity(step, write) || answer_known(step, write)) return;
   if (reaches_enough(step, write)) router_.route(step, *this, std::move(write));
 }
@@ -171,7 +174,154 @@ bool Writes::is_over(Step& step, const Task& write) {
   return true;
 }
 
-void Writes::write_here(Step& step, Task write) {
+// Answers the write if it has been made, as far as the replica here knows; or says why it cannot be
+// known.
+bool Writes::answer_known(Step& step, const Task& write) {
+  if (KV_PLANTED(kRequestIgnored)) return false;
+  if (!write.request.has_value()) return false;
+  const auto here = replicas_.find(write.partition);
+  if (here == replicas_.end() || here->second.is_damaged()) return false;
+  const auto made = here->second.find_request(step.tx.view, *write.request);
+  if (!made.ok()) {
+    step.effects.warnings.push_back(absl::StrCat("request: ", made.status().ToString()));
+    reject(step, write,
+           absl::IsDataLoss(made.status()) ? absl::StatusCode::kUnavailable
+                                           : absl::StatusCode::kInternal,
+           absl::StrCat("the replica could not read what it knows of the request id: ",
+                        made.status().message()));
+    return true;
+  }
+  if (!made->has_value()) return false;
+  if ((*made)->id == *write.request) {
+    KV_MARK(kRequestKnown);
+    resume(step, write, **made);
+    return true;
+  }
+  reject(step, write, absl::StatusCode::kInvalidArgument,
+         absl::StrCat("this request id has made another write of this key (",
+                      to_string((*made)->dot), ") within the last ",
+                      request_limits_.window_ms / 60'000, " minutes; a new write needs a new id"));
+  return true;
+}
+
+// As if the first attempt had come now: whoever is known to have its dot counts.
+void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
+  const Replica& here = replicas_.at(write.partition);
+  const bool disk = write.durability == Durability::kDisk;
+  Quorum quorum = neighbours_.quorum(write.partition, write.level, write.durability);
+  // The request may have come before what it has written.
+  if ((disk ? here.durable() : here.clock()).contains(made.dot))
+    quorum.acknowledge(neighbours_.self, write.durability);
+  for (const auto& [peer, clock] : here.peers())
+    if ((disk ? clock.durable : clock.applied).contains(made.dot))
+      quorum.acknowledge(peer, write.durability);
+  if (!quorum.suffices()) {
+    step.outbox.wants_sync |= !quorum.has(neighbours_.self);
+    const bool lacks_it = !here.clock().contains(made.dot);
+    for (const auto& [peer, clock] : here.peers())
+      if (!quorum.has(peer) && (lacks_it || quorum.is_counted(peer)))
+        step.outbox.exchanges.emplace_back(write.partition, peer);
+  }
+  wait_for(step, {Asker(write), made.hlc, std::move(quorum), write.deadline}, made.dot);
+}
+
+// Precondition: this node holds a replica, and may write.
+void Writes::execute(Step& step, Task write) {
+  const Replica& here = replicas_.at(write.partition);
+  if (write.condition != Condition::kAlways) {
+    if (const auto deciding = neighbours_.still_deciding(here); deciding.has_value()) {
+      KV_MARK(kDecisionHandedOver);
+      return catch_up(step, std::move(write), *deciding);
+    }
+  }
+  PreWriteQuery query(neighbours_, here, write, step.now.mono);
+  if (query.verdict(here, step.now.mono) != PreWriteQuery::Verdict::kWait)
+    return act_on_verdict(step, std::move(write), query);
+  const std::uint64_t number = router_.next_number();
+  const Instant next_look = query.send(step, number);
+  pre_writes_.add(number, {std::move(write), std::move(query), next_look});
+}
+
+void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
+                            const WriteQuery& query) {
+  const auto here = replicas_.find(partition);
+  if (here == replicas_.end() || here->second.is_damaged()) return;
+  auto reply = answer_query(here->second, step.tx.view, query);
+  // No answer after a read error: the coordinator must not take corruption for absence.
+  if (reply.ok())
+    step.effects.send(from, partition, *std::move(reply));
+  else
+    step.effects.warnings.push_back(absl::StrCat("request: ", reply.status().ToString()));
+}
+
+void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answer) {
+  const auto it = pre_writes_.find(answer.request);
+  if (it == pre_writes_.end() || !it->second.query.has_value()) return;
+  if (!answer.known) {
+    it->second.query->on_answer(replicas_.at(it->second.write.partition), from, answer);
+    try_finish_query(step, it);
+    return;
+  }
+  Task write = pre_writes_.pop(it).write;
+  if (answer_known(step, write)) return;  // it has come here meanwhile
+  KV_MARK(kRequestElsewhere);
+  write.known_at = from;
+  router_.send(step, *this, std::move(write), from);
+}
+
+bool Writes::try_finish_query(Step& step, PreWriteAt it) {
+  const Partition partition = it->second.write.partition;
+  const auto verdict = it->second.query->verdict(replicas_.at(partition), step.now.mono);
+  // A retry waits for the remaining answers in any case, since one of them may know its request.
+  const Task& write = it->second.write;
+  const bool is_retry = write.request.has_value() && !write.is_first_attempt;
+  if (verdict == PreWriteQuery::Verdict::kWait &&
+      (is_retry || neighbours_.reaches_enough(write.level, partition)))
+    return false;
+  PreWrite done = pre_writes_.pop(it);
+  if (can_still_write(step, done.write)) act_on_verdict(step, std::move(done.write), *done.query);
+  return true;
+}
+
+bool Writes::can_still_write(Step& step, const Task& write) {
+  if (answer_known(step, write) || !reaches_enough(step, write)) return false;
+  if (!is_skewed_for(step.now, write.key)) return true;
+  reject_skewed(step, write);
+  return false;
+}
+
+void Writes::act_on_verdict(Step& step, Task write, const PreWriteQuery& query) {
+  switch (query.verdict(replicas_.at(write.partition), step.now.mono)) {
+    case PreWriteQuery::Verdict::kWrite:
+      return write_here(step, std::move(write), query);
+    case PreWriteQuery::Verdict::kCatchUp:
+      return catch_up(step, std::move(write), query.peer_ahead());
+    case PreWriteQuery::Verdict::kStale:
+      return reject(step, write, absl::StatusCode::kUnavailable,
+                    absl::StrCat("stale: the session has seen writes that no replica asked from ",
+                                 neighbours_.ring.node_id(neighbours_.self),
+                                 " has, and this write depends on them; try another node"));
+    case PreWriteQuery::Verdict::kWait:
+    case PreWriteQuery::Verdict::kTooFew:
+      return reject(step, write, absl::StatusCode::kUnavailable,
+                    absl::StrCat("this write must first read the key at ", to_string(write.level),
+                                 ", and too few in-sync replicas answered in time; try again, "
+                                 "with a longer timeout or a lower level"));
+  }
+}
+
+void Writes::catch_up(Step& step, Task write, NodeIndex peer) {
+  const Instant again = after_us(step.now.mono, kCatchUpUs);
+  if (write.deadline <= again)
+    return reject(step, write, absl::StatusCode::kUnavailable,
+                  absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
+                               " lacks a write of the key that ", neighbours_.ring.node_id(peer),
+                               " has, and did not get it in time; try again"));
+  step.outbox.exchanges.emplace_back(write.partition, peer);
+  pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
+}
+
+void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   const auto it = replicas_.find(write.partition);
   KV_CHECK(it != replicas_.end(), "only a replica of the partition writes here");
   if (is_over(step, write)) return;
@@ -190,8 +340,12 @@ void Writes::write_here(Step& step, Task write) {
                      " writes with a request id, the limit; try again later, or without"));
   }
   std::optional<ClientWrite> again;
-  if (may_be_superseded(write)) again = write;
-  const auto made = issue(step, write);
+  write.after = std::max(write.after, query.latest());
+  if (may_be_superseded(write) && !query.has_read_at_level()) again = write;
+  const auto observed = query.observe(it->second, step.tx, write);
+  const auto made = observed.ok()
+                        ? issue(step, write, observed->has_value() ? &**observed : nullptr)
+                        : observed.status();
   if (is_refusal(made.status().code()))
     return reject(step, write, made.status().code(), std::string(made.status().message()));
   if (!made.ok()) {
@@ -206,13 +360,17 @@ void Writes::write_here(Step& step, Task write) {
            made->dot);
 }
 
-absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
+absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write, const ObservedKey* observed) {
   const Hlc of_token = write.token.has_value() ? write.token->hlc : Hlc{};
   Replica& replica = replicas_.at(write.partition);
-  const absl::Status exact = check_counter_delete(replica, step.tx.view, write);
+  const absl::Status exact = check_counter_delete(replica, step.tx.view, write, observed);
   if (!exact.ok()) return exact;
+  Clock seen_elsewhere;
+  if (!write.session.empty() && !write.token.has_value() &&
+      storage::policy_of(write.key).is_ordered())
+    seen_elsewhere = write.session.minus(replica.clock());
   KeyWrite& taken = write;
-  auto delta = replica.write(step.tx, hlc_, std::move(taken));
+  auto delta = replica.write(step.tx, hlc_, std::move(taken), observed);
   if (!delta.ok()) return delta.status();
   Version made{delta->version.dot, delta->version.hlc, {}, delta->version.expires};
   delta->wants_durable = write.durability == Durability::kDisk;
@@ -225,6 +383,8 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write) {
   delta->answered = own_quorum(write).suffices();
   delta->is_bulk = write.is_bulk;
   delta->goes_to_all = write.level == Level::kQuorum || write.level == Level::kAll;
+  if (!seen_elsewhere.empty())
+    retract(step, write.partition, {delta->key, made.dot, made.hlc, std::move(seen_elsewhere)});
   step.outbox.pushes.emplace_back(write.partition, *std::move(delta));
   if (KV_PLANTED(kReplyTellsOldTime) && of_token > Hlc{}) made.hlc = of_token;
   return made;
@@ -254,9 +414,26 @@ Writes::PendingAt Writes::settle(Step& step, PendingAt it) {
   if (!it->second.quorum.suffices()) return next;
   const Dot dot = it->first.first;
   const Pending done = pending_.pop(it);
+  Clock overwritten;
+  for (const auto& [node, replaced] : done.overwritten)
+    if (done.quorum.has(node)) overwritten.join(replaced);
+  if (!overwritten.empty())
+    retract(step, done.asker.partition, {done.again->key, dot, done.hlc, std::move(overwritten)});
   answer(step, done.asker,
          {Outcome::kApplied, absl::StatusCode::kOk, "", dot, done.hlc, done.quorum.acks()}, true);
   return next;
+}
+
+void Writes::retract(Step& step, Partition partition, Retraction retraction) {
+  const auto here = replicas_.find(partition);
+  if (here == replicas_.end() || here->second.is_damaged()) return;
+  const absl::Status status = here->second.retract_conflicts(step.tx, retraction);
+  if (!status.ok())
+    step.effects.warnings.push_back(absl::StrCat("conflict journal: ", status.ToString()));
+  Envelope::Recipients peers;
+  for (const auto& [peer, clock] : here->second.peers())
+    if (neighbours_.is_up(peer)) peers.push_back(peer);
+  if (!peers.empty()) step.effects.send(std::move(peers), partition, std::move(retraction), true);
 }
 
 ForwardRequest Writes::message(const Task& write, const RequestHeader& header) {
@@ -345,10 +522,11 @@ void Writes::on_new_ring(Step& step, const std::set<Partition>& changed) {
 
 void Writes::on_peer_down(Step& step, NodeIndex peer) {
   std::erase_if(reorders_, [&](const PendingReorder& reorder) { return reorder.node == peer; });
-  for (auto it = pre_writes_.begin(); it != pre_writes_.end();) {
-    const auto next = std::next(it);
-    note_unknown(step, it, peer);
-    it = next;
+  for (auto next = pre_writes_.begin(); next != pre_writes_.end();) {
+    const auto it = next++;
+    if (!it->second.query.has_value()) continue;
+    it->second.query->on_peer_down(peer);
+    try_finish_query(step, it);
   }
 }
 
@@ -356,8 +534,14 @@ void Writes::expire(Step& step) {
   const Instant now = step.now.mono;
   for (auto it = pre_writes_.first_due(now); it != pre_writes_.end();
        it = pre_writes_.first_due(now)) {
+    if (!it->second.query.has_value()) {
+      Task write = pre_writes_.pop(it).write;
+      if (can_still_write(step, write)) execute(step, std::move(write));
+      continue;
+    }
     KV_MARK(kRequestUnanswered);
-    write_unknown(step, pre_writes_.pop(it));
+    if (!try_finish_query(step, it))
+      pre_writes_.set_deadline(it, it->second.query->send(step, it->first));
   }
   for (auto it = pending_.first_due(now); it != pending_.end(); it = pending_.first_due(now)) {
     const Dot dot = it->first.first;

@@ -8,7 +8,7 @@
 // decides all conditions of a key while nothing is wrong; at LOCAL, one in each region. A node whose
 // wall clock is off (node/membership/skew_guard.h) issues no dot in a bucket of an ordered policy.
 //
-// pre_write_query.cc has what the coordinator asks other replicas first; reorder.cc keeps clocks
+// pre_write_query.h has what the coordinator asks other replicas first; reorder.cc keeps clocks
 // from deciding which of two successive writes is later. Not thread-safe: one shard owns it.
 #pragma once
 
@@ -20,6 +20,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "node/base/hlc.h"
+#include "node/coordinator/pre_write_query.h"
 #include "node/coordinator/router.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
@@ -98,6 +99,8 @@ class Writes {
     // so.
     std::optional<ClientWrite> again{};
     std::vector<NodeIndex> superseded_at{};
+    // What each replica has reported that the write replaced there without having seen it.
+    std::vector<std::pair<NodeIndex, Clock>> overwritten{};
   };
 
   // A write that lost at `node`. If something else has replaced it here, that may be ordered again
@@ -115,30 +118,28 @@ class Writes {
   using PendingKey = std::pair<Dot, std::uint64_t>;
   using PendingAt = DeadlineMap<PendingKey, Pending>::Iterator;
 
-  // A write that the others are asked about first: which of them have not answered yet.
-  struct PreWriteQuery {
+  // A write that has not been made yet. It waits for the answers to its query or, without one, for
+  // the replica here to catch up with another.
+  struct PreWrite {
     Task write;
-    std::vector<NodeIndex> silent;
-    Instant deadline;
-    std::size_t spared = 0;            // of the silent ones so many need not answer
-    bool needs_floor = false;          // what the write must be after is asked
-    std::optional<NodeIndex> ahead{};  // who has a later write, which the condition may be about
-    bool is_waiting = false;           // for that write
-    std::optional<std::size_t> most_silent{};  // with more of them at the deadline, it is rejected
+    std::optional<PreWriteQuery> query;
+    Instant deadline;  // when to look at it again
   };
 
-  using PreWriteAt = DeadlineMap<std::uint64_t, PreWriteQuery>::Iterator;
+  using PreWriteAt = DeadlineMap<std::uint64_t, PreWrite>::Iterator;
 
   // The replica here that may coordinate, or null.
   const Replica* coordinator_here(Partition partition) const;
-  // If these three say that the write cannot go on, they have answered it.
+  // If these four say that the write cannot go on, they have answered it.
   bool has_capacity(Step& step, const Task& write);
   bool reaches_enough(Step& step, const Task& write);
   bool is_over(Step& step, const Task& write);
-  void write_here(Step& step, Task write);
+  bool can_still_write(Step& step, const Task& write);  // after it has waited
+  void write_here(Step& step, Task write, const PreWriteQuery& query);
   // Issues the next dot for the write, whose value it takes, and has it pushed. Not ok: nothing has
   // changed.
-  absl::StatusOr<Version> issue(Step& step, ClientWrite& write);
+  absl::StatusOr<Version> issue(Step& step, ClientWrite& write,
+                                const ObservedKey* observed = nullptr);
   Quorum own_quorum(const ClientWrite& write) const;
   void wait_for(Step& step, Pending pending, Dot dot);
   PendingAt settle(Step& step, PendingAt it);
@@ -152,12 +153,15 @@ class Writes {
   void confirm(Step& step, NodeIndex node, Partition partition, const Clock& dots, bool durable,
                Counts counts);
 
-  // pre_write_query.cc
   bool answer_known(Step& step, const Task& write);
   void resume(Step& step, const Task& write, const storage::RequestRecord& made);
-  void note_unknown(Step& step, PreWriteAt it, NodeIndex at);
-  void write_unknown(Step& step, PreWriteQuery pre_write);
-  bool waits_for_later(Step& step, PreWriteQuery& pre_write);
+  // Ends the query if its verdict is there. Returns false if it goes on waiting.
+  bool try_finish_query(Step& step, PreWriteAt it);
+  void act_on_verdict(Step& step, Task write, const PreWriteQuery& query);
+  // Fetches the writes of `peer`, and executes the write again after a short time.
+  void catch_up(Step& step, Task write, NodeIndex peer);
+  // Applies the retraction to the journal here, and sends it to the other replicas.
+  void retract(Step& step, Partition partition, Retraction retraction);
 
   bool is_skewed_for(Now now, const std::string& key) const;
   bool is_damaged_here(Partition partition) const;
@@ -177,7 +181,7 @@ class Writes {
 
   DeadlineMap<PendingKey, Pending> pending_;
   std::vector<PendingReorder> reorders_;
-  DeadlineMap<std::uint64_t, PreWriteQuery> pre_writes_;
+  DeadlineMap<std::uint64_t, PreWrite> pre_writes_;
 
   std::string low_disk_;
 };

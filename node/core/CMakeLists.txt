@@ -4,5 +4,6 @@ kv_test(core_test SRCS backups_test.cc commands_test.cc convergence_test.cc core
              scrub_test.cc slow_primary_test.cc strict_test.cc voting_test.cc
         TIMEOUT 180 DEPS kv_core_testing)
 kv_test(primaries_test SRCS primaries_test.cc DEPS kv_core_testing)
+kv_test(lagging_coordinator_test SRCS lagging_coordinator_test.cc DEPS kv_core_testing)
 kv_test(region_link_test SRCS link_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(lost_region_test SRCS lost_region_test.cc TIMEOUT 180 DEPS kv_core_testing)

@@ -272,7 +272,8 @@ bool Core::has_space_for(const Message& message, Instant now) {
   if (now < full_until_) {
     if (const auto* ask = std::get_if<StrictPrepare>(&message.body)) return ask->ballot == Hlc{};
     return delta == nullptr && !is_repair && !std::holds_alternative<StrictAccept>(message.body) &&
-           !std::holds_alternative<RecoveryReply>(message.body);
+           !std::holds_alternative<RecoveryReply>(message.body) &&
+           !std::holds_alternative<Retraction>(message.body);
   }
   // The catalog is small, and a right that was taken away has to count here too.
   if (message.partition == ring_.catalog()) return true;
@@ -368,6 +369,8 @@ absl::Status Core::handle_for_replica(Step& step, NodeIndex from, Replica& repli
     commands_.on_confirmed(step, from, replica.partition(), ack->dots, ack->durable);
     return absl::OkStatus();
   }
+  if (const auto* retraction = std::get_if<Retraction>(&message.body))
+    return replica.retract_conflicts(step.tx, *retraction);
   if (auto* probe = std::get_if<Probe>(&message.body)) {
     replica.note_knows_provisional_ends(from, probe->knows_provisional_ends);
     replication_->on_probe(step, from, replica, *probe, message.version);

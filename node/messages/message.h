@@ -18,6 +18,7 @@
 #include "node/messages/outcome.h"
 #include "node/messages/payer.h"
 #include "node/messages/redis_reply.h"
+#include "node/resolution/condition.h"
 #include "node/resolution/object.h"
 #include "node/storage/record_codec.h"
 
@@ -73,11 +74,28 @@ struct Ack {
     Hlc hlc;  // of that version
     bool operator==(const Lost&) const = default;
   };
+  // A write that won against versions which the sender held, and which the write had not seen.
+  struct Overwrite {
+    Dot dot;
+    Clock replaced;
+    bool operator==(const Overwrite&) const = default;
+  };
   Clock dots;
   bool durable = false;
   std::vector<Lost> lost{};
   bool is_repeated = false;  // the dots had come before, or not as deltas: what lost is not named
+  std::vector<Overwrite> overwrites{};
   bool operator==(const Ack&) const = default;
+};
+
+// From a write's coordinator to the other replicas: the write came after these versions of the key,
+// so the conflict journal must not list them as lost (node/replica/conflicts.h).
+struct Retraction {
+  std::string key;
+  Dot by;  // the write
+  Hlc hlc;
+  Clock replaced;  // may also name dots of other keys
+  bool operator==(const Retraction&) const = default;
 };
 
 // A key as one replica holds it.
@@ -129,14 +147,6 @@ struct WriteResult {
   bool operator==(const WriteResult&) const = default;
 };
 
-// What must hold of the key at the replica that coordinates a write, or the write is refused. It
-// detects conflicts that have arrived there, and prevents none elsewhere.
-enum class Condition : std::uint8_t {
-  kAlways = 1,
-  kAbsent = 2,   // it has no value
-  kCurrent = 3,  // it has no version that the token has not seen
-};
-
 // What is to be written under one key: from whoever asks for it, over the node that coordinates it,
 // to the replica.
 struct KeyWrite {
@@ -154,6 +164,7 @@ struct KeyWrite {
   bool is_bulk = false;  // it came with many others: single requests go before it, at all replicas
   bool adds = false;     // to a strict key: the value is a number to be added to what is there
   WallMs until{};        // as in Version; such a write is never forwarded
+  Clock session{};       // dots of the key's partition that the client's session has seen
   bool operator==(const KeyWrite&) const = default;
 };
 
@@ -184,7 +195,16 @@ struct WriteQuery {
   std::uint64_t request = 0;
   std::optional<RequestId> id;  // is it known?
   std::string key;  // in storage; which time must a write of it be after? Empty: it is not asked
+  bool wants_state = false;  // the answer is to have a KeyState
   bool operator==(const WriteQuery&) const = default;
+};
+
+// What one replica knows of a key. A version that `clock` names and `object` lacks is deleted.
+struct KeyState {
+  Object object{};  // its values are empty, except the numbers of counter, max and min
+  Clock clock{};
+  bool is_in_sync = true;  // false while the replica is being rebuilt; `clock` is empty then
+  bool operator==(const KeyState&) const = default;
 };
 
 struct WriteAnswer {
@@ -192,6 +212,7 @@ struct WriteAnswer {
   bool known = false;
   Hlc after{};       // of the key's versions, and of the tombstones that were dropped
   Clock versions{};  // dots of the key's versions
+  std::optional<KeyState> state{};  // if it was asked for; nodes before 0.4.0 send none
   bool operator==(const WriteAnswer&) const = default;
 };
 
@@ -529,7 +550,7 @@ struct Message {
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
                TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
                RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage,
-               Group, Statement>
+               Group, Statement, Retraction>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
   // first (Core::is_early).

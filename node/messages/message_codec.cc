@@ -57,6 +57,19 @@ void encode(const Group& group, Record& out) {
   record->set_pass_on(group.to_pass_on);
 }
 
+void encode_overwrite(Dot dot, const Clock& replaced, Record::Overwrite* record) {
+  record->set_actor(dot.actor.id);
+  record->set_counter(dot.counter);
+  encode_clock(replaced, record->mutable_replaced());
+}
+
+void encode(const Retraction& retraction, Record& out) {
+  auto* record = out.mutable_ack()->mutable_retraction();
+  encode_overwrite(retraction.by, retraction.replaced, record);
+  record->set_key(retraction.key);
+  record->set_hlc(retraction.hlc.bits);
+}
+
 void encode(const Ack& ack, Record& out) {
   auto* record = out.mutable_ack();
   encode_clock(ack.dots, record->mutable_dots());
@@ -70,6 +83,8 @@ void encode(const Ack& ack, Record& out) {
     entry->set_to_counter(lost.to.counter);
     entry->set_hlc(lost.hlc.bits);
   }
+  for (const Ack::Overwrite& overwrite : ack.overwrites)
+    encode_overwrite(overwrite.dot, overwrite.replaced, record->add_overwrites());
 }
 
 void encode(const ReadRequest& request, Record& out) {
@@ -97,7 +112,9 @@ void encode_write(const KeyWrite& write, Record::ForwardRequest* record) {
     record->set_has_token(true);
     encode_clock(write.token->context, record->mutable_token_context());
     record->set_token_hlc(write.token->hlc.bits);
+    if (write.token->values.has_value()) record->set_token_values(*write.token->values);
   }
+  if (!write.session.empty()) encode_clock(write.session, record->mutable_session());
   record->set_level(static_cast<std::uint32_t>(write.level));
   record->set_durability(static_cast<std::uint32_t>(write.durability));
   record->set_condition(static_cast<std::uint32_t>(write.condition));
@@ -167,6 +184,7 @@ void encode(const WriteQuery& query, Record& out) {
   out.mutable_write_query()->set_request(query.request);
   if (query.id.has_value()) encode_id(*query.id, out.mutable_write_query()->mutable_id());
   out.mutable_write_query()->set_key(query.key);
+  out.mutable_write_query()->set_wants_state(query.wants_state);
 }
 
 void encode(const WriteAnswer& answer, Record& out) {
@@ -174,6 +192,10 @@ void encode(const WriteAnswer& answer, Record& out) {
   out.mutable_write_answer()->set_known(answer.known);
   out.mutable_write_answer()->set_after(answer.after.bits);
   encode_clock(answer.versions, out.mutable_write_answer()->mutable_versions());
+  if (!answer.state.has_value()) return;
+  storage::object_to_record(answer.state->object, out.mutable_write_answer()->mutable_object());
+  encode_clock(answer.state->clock, out.mutable_write_answer()->mutable_clock());
+  out.mutable_write_answer()->set_in_sync(answer.state->is_in_sync);
 }
 
 void encode_ballot(const Ballot& ballot, Record::Ballot* out) {
@@ -493,7 +515,15 @@ Ack decode(Reader& in, const Record::Ack& record) {
   for (const auto& lost : record.lost())
     ack.lost.push_back({in.dot(lost.actor(), lost.counter()),
                         in.dot(lost.to_actor(), lost.to_counter()), in.hlc(lost.hlc())});
+  for (const auto& overwrite : record.overwrites())
+    ack.overwrites.push_back(
+        {in.dot(overwrite.actor(), overwrite.counter()), in.clock(overwrite.replaced())});
   return ack;
+}
+
+Retraction decode(Reader& in, const Record::Overwrite& record) {
+  return {in.key(record.key()), in.dot(record.actor(), record.counter()), in.hlc(record.hlc()),
+          in.clock(record.replaced())};
 }
 
 ReadRequest decode(Reader& in, const Record::ReadRequest& record) {
@@ -515,6 +545,8 @@ ForwardRequest decode(Reader& in, const Record::ForwardRequest& record) {
   if (record.has_value()) write.value = in.value(record.value());
   if (record.has_token())
     write.token = Token{in.clock(record.token_context()), in.hlc(record.token_hlc())};
+  if (record.has_token() && record.has_token_values()) write.token->values = record.token_values();
+  if (record.has_session()) write.session = in.clock(record.session());
   write.level = in.choice(record.level(), Level::kLocal);
   write.durability = in.choice(record.durability(), Durability::kDisk);
   in.require(record.timeout_ms() <= kMaxDeadlineMs, "forward: timeout out of range");
@@ -580,14 +612,18 @@ Repair decode(Reader& in, const Record::Repair& record) {
 }
 
 WriteQuery decode(Reader& in, const Record::WriteQuery& record) {
-  WriteQuery query{record.request(), {}, {}};
+  WriteQuery query{record.request(), {}, {}, record.wants_state()};
   if (record.has_id()) query.id = decode_id(record.id());
   if (!record.key().empty()) query.key = in.key(record.key());
   return query;
 }
 
 WriteAnswer decode(Reader& in, const Record::WriteAnswer& record) {
-  return {record.request(), record.known(), in.hlc(record.after()), in.clock(record.versions())};
+  WriteAnswer answer{record.request(), record.known(), in.hlc(record.after()),
+                     in.clock(record.versions())};
+  if (record.has_object())
+    answer.state = KeyState{in.object(record.object()), in.clock(record.clock()), record.in_sync()};
+  return answer;
 }
 
 Probe decode(Reader& in, const Record::Probe& record) {
@@ -782,6 +818,8 @@ void decode_body(Reader& in, const Record& record, Message& out) {
     out.body = decode(in, record.group());
   else if (record.has_statement())
     out.body = decode(in, record.statement());
+  else if (record.has_ack() && record.ack().has_retraction())
+    out.body = decode(in, record.ack().retraction());
   else if (record.has_ack())
     out.body = decode(in, record.ack());
   else if (record.has_read_request())

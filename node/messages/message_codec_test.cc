@@ -85,6 +85,8 @@ ForwardRequest any_forward_request() {
   ForwardRequest request{{up_to(9)}, {.key = any_key(), .value = any_value()}};
   KeyWrite& write = request.write;
   if (coin()) write.token = Token{any_clock(), any_hlc()};
+  if (write.token.has_value() && coin()) write.token->values = static_cast<std::uint32_t>(up_to(2));
+  write.session = any_clock();
   write.level = *rc::gen::element(Level::kOne, Level::kQuorum, Level::kAll);
   write.durability = *rc::gen::element(Durability::kOs, Durability::kDisk);
   request.timeout_ms = static_cast<std::uint32_t>(up_to(kMaxDeadlineMs));
@@ -148,6 +150,7 @@ Ack any_ack() {
   Ack ack{any_clock(), coin(), {}, coin()};
   for (std::uint64_t i = up_to(3); i > 0; --i)
     ack.lost.push_back({any_dot(), any_dot(), any_hlc()});
+  if (coin()) ack.overwrites.push_back({any_dot(), any_clock()});
   return ack;
 }
 
@@ -222,9 +225,13 @@ decltype(Message::body) any_body(std::size_t kind) {
                     any_clock()};
     case 12:
       return WriteQuery{up_to(9), coin() ? std::optional(any_id()) : std::nullopt,
-                        coin() ? storage::storage_key(storage::default_bucket(), "k") : ""};
+                        coin() ? storage::storage_key(storage::default_bucket(), "k") : "", coin()};
     case 13:
-      return WriteAnswer{up_to(9), coin(), any_hlc(), any_clock()};
+      return WriteAnswer{
+          up_to(9), coin(), any_hlc(), any_clock(),
+          coin() ? std::optional(KeyState{any_object(), any_clock(), coin()}) : std::nullopt};
+    case 34:
+      return Retraction{any_key(), any_dot(), any_hlc(), any_clock()};
     case 14:
       return ScrubRequest{up_to(9), any_bytes(), any_bytes(), *rc::gen::arbitrary<std::uint64_t>(),
                           *rc::gen::arbitrary<std::uint64_t>()};

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "node/base/check.h"
+#include "node/base/hash.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/storage/keys.h"
@@ -11,6 +12,25 @@
 namespace kv {
 
 using storage::Family;
+
+namespace {
+
+// Of each replica. Beyond it the oldest retractions are forgotten, and their overwrites may be listed.
+constexpr std::size_t kMaxRetractionBytes = 64 << 10;
+
+std::size_t memory_of(const Retraction& retraction) {
+  return sizeof retraction + retraction.key.size() +
+         retraction.replaced.runs().size() * sizeof(Clock::Run);
+}
+
+// Whether the loser was overwritten by the winner, or by a write between the two.
+bool explains(const Retraction& overwrite, const storage::Conflict& conflict) {
+  const auto at = std::tie(overwrite.hlc, overwrite.by);
+  return overwrite.replaced.contains(conflict.lost.dot) && overwrite.key == conflict.key &&
+         at <= std::tie(conflict.winner_hlc, conflict.winner);
+}
+
+}  // namespace
 
 absl::Status Conflicts::ready(const storage::View& view) {
   if (is_ready_) return absl::OkStatus();
@@ -34,8 +54,10 @@ void Conflicts::note(Transaction& tx, const std::string& key, const std::vector<
   for (const Version& version : versions) {
     if (version.value == winner.value || is_expired(version, tx.wall)) continue;
     if (noted_.contains(version.dot)) continue;
-    KV_MARK(kConflictNoted);
     storage::Conflict conflict{key, version, 0, winner.dot, winner.hlc};
+    const auto is_retracted_by = [&](const Retraction& each) { return explains(each, conflict); };
+    if (std::any_of(retractions_.begin(), retractions_.end(), is_retracted_by)) continue;
+    KV_MARK(kConflictNoted);
     if (version.value.has_value() && version.value->size() > kMaxConflictValueBytes) {
       conflict.left_out = version.value->size();
       conflict.lost = {version.dot, version.hlc, std::nullopt, {}};
@@ -50,25 +72,61 @@ void Conflicts::note(Transaction& tx, const std::string& key, const std::vector<
 absl::Status Conflicts::take_back_seen(Transaction& tx, const Delta& write) {
   if (KV_PLANTED(kConflictsKeptSeen)) return absl::OkStatus();
   if (noted_.empty()) return absl::OkStatus();
-  std::vector<Dot> seen;
-  for (const Clock::Run& run : write.context.runs())
+  Retraction overwrite{write.key, write.version.dot, write.version.hlc,
+                       write.context.minus(Clock{write.version.dot})};
+  const auto erased = erase_overwritten(tx, overwrite);
+  if (erased.value_or(0) > 0) KV_MARK(kConflictTakenBack);
+  return erased.status();
+}
+
+absl::Status Conflicts::retract(Transaction& tx, const Retraction& retraction) {
+  retractions_.push_back(retraction);
+  retraction_bytes_ += memory_of(retraction);
+  for (; retraction_bytes_ > kMaxRetractionBytes; retractions_.pop_front())
+    retraction_bytes_ -= memory_of(retractions_.front());
+  const auto erased = erase_overwritten(tx, retraction);
+  if (erased.value_or(0) > 0) KV_MARK(kConflictRetracted);
+  return erased.status();
+}
+
+void Conflicts::forget_retractions(const Clock& processed) {
+  std::erase_if(retractions_, [&](const Retraction& retraction) {
+    const bool is_done = processed.contains(retraction.by) && processed.covers(retraction.replaced);
+    if (is_done) retraction_bytes_ -= memory_of(retraction);
+    return is_done;
+  });
+}
+
+absl::StatusOr<std::size_t> Conflicts::erase_overwritten(Transaction& tx,
+                                                         const Retraction& overwrite) {
+  std::vector<Dot> candidates;
+  const std::uint64_t key_hash = stable_hash(overwrite.key);
+  for (const Clock::Run& run : overwrite.replaced.runs())
     for (auto it = noted_.lower_bound({run.actor, run.first});
          it != noted_.end() && it->first <= Dot{run.actor, run.last}; ++it)
-      if (it->first != write.version.dot) seen.push_back(it->first);
-  for (const Dot dot : seen) {
+      if (it->second.key_hash.value_or(key_hash) == key_hash) candidates.push_back(it->first);
+  std::size_t erased = 0;
+  for (const Dot dot : candidates) {
     const auto record =
         tx.view.get(Family::kMeta, storage::conflict_key(partition_, noted_[dot].at, dot));
     if (!record.ok()) return record.status();
     if (!record->has_value()) continue;
     const auto conflict = storage::decode_conflict(**record);
     if (!conflict.ok()) return conflict.status();
-    if (conflict->key != write.key || std::tie(write.version.hlc, write.version.dot) >
-                                          std::tie(conflict->winner_hlc, conflict->winner))
-      continue;
-    KV_MARK(kConflictTakenBack);
+    noted_[dot].key_hash = stable_hash(conflict->key);
+    if (!explains(overwrite, *conflict)) continue;
     erase(tx, dot);
+    ++erased;
   }
-  return absl::OkStatus();
+  return erased;
+}
+
+Clock Conflicts::lost_to(Dot winner) const {
+  Clock losers;
+  for (auto it = by_winner_.lower_bound({winner, Dot{}});
+       it != by_winner_.end() && it->first == winner; ++it)
+    losers.add(it->second);
+  return losers;
 }
 
 void Conflicts::trim(Transaction& tx, std::size_t limit) {
@@ -85,6 +143,7 @@ void Conflicts::trim(Transaction& tx, std::size_t limit) {
 void Conflicts::add(WallMs at, Dot lost, std::size_t bytes, Dot winner) {
   noted_[lost] = {at, bytes, winner};
   by_time_.emplace(at, lost);
+  by_winner_.emplace(winner, lost);
   bytes_ += bytes;
 }
 
@@ -93,6 +152,7 @@ void Conflicts::erase(Transaction& tx, Dot lost) {
   tx.batch.erase(Family::kMeta, storage::conflict_key(partition_, noted.at, lost));
   noted_.erase(lost);
   by_time_.erase({noted.at, lost});
+  by_winner_.erase({noted.winner, lost});
   bytes_ -= noted.bytes;
 }
 

@@ -15,11 +15,17 @@
 // takes that back when the second comes. If the second never comes by itself, for it has been overwritten and anti-entropy sends
 // only what is left, the entry stays although nothing was lost: it is rather shown once too often than not at all.
 //
+// A write without a token has seen only what its coordinator held, and the coordinator may lag. So an ordinary overwrite can look
+// like a conflict. The coordinator sends a Retraction when it finds out that the write came later: its session had seen the loser,
+// or a replica that counted towards its level held the loser before the client was answered.
+//
 // Bounded by number, bytes and age (node/base/limits.h): `trim`, the oldest first. A value that is large is noted by its size.
 // Not thread-safe: part of one replica.
 #pragma once
 
+#include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -46,6 +52,16 @@ class Conflicts {
   // for its client may have read the outcome.
   absl::Status take_back_seen(Transaction& tx, const Delta& write);
 
+  // Erases the entries that the retraction names, and omits them if their versions meet here later.
+  // An entry stays if its version had already lost to an earlier write.
+  absl::Status retract(Transaction& tx, const Retraction& retraction);
+
+  // Forgets the retractions whose versions have all arrived. `processed` is the replica clock.
+  void forget_retractions(const Clock& processed);
+
+  // The versions that have lost to `winner` since the process started.
+  Clock lost_to(Dot winner) const;
+
   // Whether it was this version that outdid the other, since the process started.
   bool has_lost_to(Dot lost, Dot winner) const {
     const auto noted = noted_.find(lost);
@@ -65,16 +81,23 @@ class Conflicts {
     WallMs at;
     std::size_t bytes = 0;  // of the record
     Dot winner{};           // not of what was read from the disk
+    // Known once the record has been read. It spares writes of other keys from reading it again.
+    std::optional<std::uint64_t> key_hash{};
   };
 
   void add(WallMs at, Dot lost, std::size_t bytes, Dot winner = {});
   void erase(Transaction& tx, Dot lost);
+  // Erases the entries that `overwrite` explains, and returns their number.
+  absl::StatusOr<std::size_t> erase_overwritten(Transaction& tx, const Retraction& overwrite);
 
   Partition partition_;
   bool is_ready_ = false;
   std::map<Dot, Noted> noted_;  // on disk, or in the batch
   std::set<std::pair<WallMs, Dot>> by_time_;
+  std::set<std::pair<Dot, Dot>> by_winner_;  // winner, loser
   std::size_t bytes_ = 0;
+  std::deque<Retraction> retractions_;  // the oldest first
+  std::size_t retraction_bytes_ = 0;
 };
 
 // A note, and when it was made.

@@ -39,22 +39,6 @@ Object unexpired(Object object, WallMs now) {
   return object;
 }
 
-absl::Status check_condition(const Object& object, Condition condition,
-                             const std::optional<Token>& token) {
-  if (KV_PLANTED(kConditionIgnored)) return absl::OkStatus();
-  if (condition == Condition::kAbsent &&
-      std::any_of(object.versions.begin(), object.versions.end(), is_value)) {
-    KV_MARK(kConditionNotMet);
-    return absl::AlreadyExistsError("the key has a value");
-  }
-  if (condition != Condition::kCurrent || !token.has_value()) return absl::OkStatus();
-  for (const Version& version : object.versions)
-    if (!token->context.contains(version.dot))
-      return absl::AbortedError(absl::StrCat("the key has changed since the token was read (",
-                                             to_string(version.dot), "); read it again"));
-  return absl::OkStatus();
-}
-
 // What a write adds to a counter, 0 if it does not.
 std::int64_t amount_of(const Policy& policy, const std::optional<std::string>& value) {
   std::int64_t amount = 0;
@@ -187,7 +171,8 @@ absl::StatusOr<Object> Replica::read_stored(const storage::View& view,
   return object;
 }
 
-absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite write) {
+absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite write,
+                                     const ObservedKey* observed) {
   Delta delta;
   delta.key = std::move(write.key);
   const std::string& key = delta.key;
@@ -197,17 +182,19 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   if (!object.ok()) return object.status();
   const absl::Status ready = conflicts_.ready(tx.view);
   if (!ready.ok()) return noted(ready);
-  const bool has_expired = std::any_of(object->versions.begin(), object->versions.end(),
+  const Object& current = observed != nullptr ? observed->object : *object;
+  const bool has_expired = std::any_of(current.versions.begin(), current.versions.end(),
                                        [&](const Version& each) { return is_expired(each, wall); });
   const Clock spared = spared_by(key, write, *object);
   const bool is_part = has_expired || !spared.empty();
-  Object part = is_part ? unexpired(*object, wall) : Object{};
+  Object part = is_part ? unexpired(current, wall) : Object{};
   std::erase_if(part.versions, [&](const Version& each) { return spared.contains(each.dot); });
-  const Object& seen_by_client = is_part ? part : *object;  // until it is changed
+  const Object& seen_by_client = is_part ? part : current;  // until it is changed
   const Policy& policy = storage::policy_of(key);
   const bool is_for_policy = write.condition == Condition::kAbsent && policy.first_wins();
-  const absl::Status met =
-      is_for_policy ? absl::OkStatus() : check_condition(seen_by_client, write.condition, token);
+  const absl::Status met = is_for_policy
+                               ? absl::OkStatus()
+                               : check_condition(seen_by_client, policy, write.condition, token);
   if (!met.ok()) return met;
   const Traits before = traits_of(key, *object);
   const bool was_hidden = is_hidden(key, *object);
@@ -236,8 +223,9 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   // Before the vote, a node that shows a reset as 0 may still serve sharded databases.
   if (is_delete && voted_format_ < 2 && storage::is_of_spread(key))
     change = Change{{}, std::move(change->context)};
+  if (observed != nullptr) change->context.join(observed->superseded);
   delta.context = spared.empty() ? std::move(change->context) : change->context.minus(spared);
-  for (const Version& version : object->versions)
+  for (const Version& version : current.versions)
     if (is_expired(version, wall)) delta.context.add(version.dot);
   delta.context.add(dot);
   delta.version = {dot, hlc.tick(wall, seen), std::move(change->value), change->expires};
@@ -253,7 +241,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const bool leaves_orphans = file_orphans(tx, key, *object, true);
   if (before.times.size() < 2 && !leaves_orphans) offer_copy(delta, policy, *object);
   if (before.times.size() == 1) delta.replaced_time = before.times.front();
-  note_unshown(tx, delta, object->versions);
+  note_unshown(tx, delta, object->versions, observed);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
     for (const Version& old : object->versions)
       if (old.dot.actor != state_.actor)
@@ -286,14 +274,28 @@ void Replica::resolve(Transaction& tx, const std::string& key, std::vector<Versi
 }
 
 void Replica::note_unshown(Transaction& tx, const Delta& write,
-                           const std::vector<Version>& versions) {
+                           const std::vector<Version>& versions, const ObservedKey* observed) {
   if (KV_PLANTED(kConflictOfSeen)) conflicts_.note(tx, write.key, versions, write.version);
   if (versions.size() < 2) return;
   const Policy& policy = storage::policy_of(write.key);
-  if (!policy.shows_one()) return;
-  std::vector<Version> gone = versions;
-  std::erase_if(gone, [&](const Version& each) { return !write.context.contains(each.dot); });
-  conflicts_.note(tx, write.key, gone, policy.shown(versions).front());
+  if (!policy.shows_one() || storage::is_end(write.key) || storage::is_timed(write.key)) return;
+  // A version is no rival if another replica knows it to be replaced, or if it belongs to a Redis
+  // key that had expired or was deleted before the key was used again.
+  std::vector<Version> rivals = versions;
+  std::erase_if(rivals, [&](const Version& each) {
+    return (observed != nullptr && !dots_of(observed->object).contains(each.dot)) ||
+           is_hidden(write.key, {{each}, {}});
+  });
+  if (rivals.size() < 2) return;
+  const Version winner = policy.shown(rivals).front();
+  std::erase_if(rivals, [&](const Version& each) { return !write.context.contains(each.dot); });
+  conflicts_.note(tx, write.key, rivals, winner);
+}
+
+absl::Status Replica::retract_conflicts(Transaction& tx, const Retraction& retraction) {
+  absl::Status status = conflicts_.ready(tx.view);
+  if (status.ok()) status = conflicts_.retract(tx, retraction);
+  return noted(status);
 }
 
 absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers& transfers) {

@@ -171,7 +171,9 @@ class Replica {
   // One that its policy or its condition refuses has changed nothing (is_refusal). What has expired is to the client as if it were
   // not there; the write supersedes it. Its request is recorded with it, so that whoever processes it knows the request.
   // Precondition: that is not known here.
-  absl::StatusOr<Delta> write(Transaction& tx, HlcClock& hlc, KeyWrite write);
+  // If `observed` is given, the condition and the policy judge that instead of the stored object.
+  absl::StatusOr<Delta> write(Transaction& tx, HlcClock& hlc, KeyWrite write,
+                              const ObservedKey* observed = nullptr);
 
   // Completes a write of a hash field's time: which values it is for, and which times it replaces.
   absl::Status bind_field_time(const storage::View& view, KeyWrite& write) const;
@@ -190,6 +192,12 @@ class Replica {
 
   // Whether this replica has found that a later version outdid this one, which it had not seen.
   bool has_lost_to(Dot dot, Dot winner) const { return conflicts_.has_lost_to(dot, winner); }
+
+  // The versions that the conflict journal lists as lost to `winner`.
+  Clock lost_to(Dot winner) const { return conflicts_.lost_to(winner); }
+
+  // Keeps an ordinary overwrite out of the conflict journal.
+  absl::Status retract_conflicts(Transaction& tx, const Retraction& retraction);
 
   // A version from a read that found this replica behind. No-op when its dot has been processed. Of an ordered policy: what
   // the version superseded is earlier, and need not be named. What those who held it knew becomes the object's context.
@@ -479,7 +487,8 @@ class Replica {
   // Resolves by policy; of an ordered one, notes what is dropped.
   void resolve(Transaction& tx, const std::string& key, std::vector<Version>& versions);
   // What a write supersedes of several values of which readers were shown one.
-  void note_unshown(Transaction& tx, const Delta& write, const std::vector<Version>& versions);
+  void note_unshown(Transaction& tx, const Delta& write, const std::vector<Version>& versions,
+                    const ObservedKey* observed);
   absl::Status apply_items(Transaction& tx, const std::vector<Item>& items,
                            const Transfers& transfers, const Clock& their_clock);
   // What an item's requests mean here.

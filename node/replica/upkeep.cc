@@ -427,6 +427,7 @@ absl::Status Replica::strip_some(Transaction& tx, HlcClock& hlc, std::size_t lim
 absl::Status Replica::trim_conflicts(Transaction& tx, std::size_t limit) {
   const absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok()) conflicts_.trim(tx, limit);
+  conflicts_.forget_retractions(state_.clock);
   return noted(ready);
 }
 

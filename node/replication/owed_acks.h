@@ -20,6 +20,8 @@ class OwedAcks {
   }
   // Dots that had come before, or by an exchange.
   void add_repeated(const Clock& dots) { repeated_.join(dots); }
+  // Reports what a delta has replaced here without having seen it. Its dot must have been added.
+  void add_overwrite(Ack::Overwrite overwrite) { overwrites_.push_back(std::move(overwrite)); }
 
   bool empty() const { return first_.empty() && repeated_.empty(); }
 
@@ -47,12 +49,14 @@ class OwedAcks {
     if (!owed.first_.empty())
       acks.push_back({std::move(owed.first_), durable, std::move(owed.lost_)});
     if (!owed.repeated_.empty()) acks.push_back({std::move(owed.repeated_), durable, {}, true});
+    if (!acks.empty()) acks.front().overwrites = std::move(owed.overwrites_);
     return acks;
   }
 
   Clock first_;
   Clock repeated_;
   std::vector<Ack::Lost> lost_;
+  std::vector<Ack::Overwrite> overwrites_;
 };
 
 }  // namespace kv

@@ -243,6 +243,8 @@ absl::Status Replication::on_delta(Step& step, NodeIndex from, Replica& replica,
     is_repeated ? acks.add_repeated(Clock{dot}) : acks.add(dot, lost);
   };
   owe(peer.acks[replica.partition()]);
+  if (Clock replaced = replica.lost_to(dot); !replaced.empty() && !delta.answered)
+    peer.acks[replica.partition()].add_overwrite({dot, std::move(replaced)});
   peer.acks_awaited |= !delta.answered;
   if (KV_PLANTED(kDurableAtOnce) && delta.wants_durable)
     step.effects.send(from, replica.partition(), Ack{Clock{dot}, true});

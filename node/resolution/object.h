@@ -61,6 +61,12 @@ struct Object {
   bool empty() const { return versions.empty() && context.empty(); }
 };
 
+// A key as several replicas know it together, which a write's coordinator has found out by asking them.
+struct ObservedKey {
+  Object object;     // values that only other replicas hold are empty, unless they are numbers
+  Clock superseded;  // what the write supersedes besides what its policy says
+};
+
 // The order of time: by HLC, and at the same HLC by dot. Total.
 bool is_earlier(const Version& a, const Version& b);
 const Version* latest_of(

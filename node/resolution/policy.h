@@ -42,6 +42,7 @@ class Policy {
   bool values_expire() const { return entry_.values_expire; }
   bool shows_one() const { return entry_.shows_one; }
   bool adds() const { return entry_.adds; }
+  bool any_order() const { return entry_.any_order; }
   bool keeps_each() const { return entry_.keeps_each; }
   // Of two writes that have not seen each other, the later one is shown.
   bool latest_wins() const { return entry_.is_ordered || (entry_.shows_one && !entry_.first_wins); }

@@ -41,7 +41,7 @@ BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, In
       bill_(std::move(bill)),
       count_(request.operations_size()),
       max_bytes_(bytes_for_values(request)),
-      unanswered_(count_) {
+      steps_(order_batch(request)) {
   for (int i = 0; i < count_; ++i) response_.add_results();
 }
 
@@ -50,7 +50,10 @@ std::size_t BatchCall::reads_at_once() const {
                                  std::min(kFirstReads + read_, kMostReads));
 }
 
-bool BatchCall::may_start(int place) const {
+bool BatchCall::may_start_next() const {
+  if (next_ == count_) return false;
+  const auto [place, round] = steps_[next_];
+  if (answered_ < next_ && steps_[next_ - 1].round < round) return false;
   return !request_.operations(place).has_get() || is_full_ || reading_ < reads_at_once();
 }
 
@@ -62,8 +65,8 @@ void BatchCall::resume() {
   is_starting_ = true;
   std::optional<Shard::Bulk> bulk;
   if (count_ > kFewOperations) bulk.emplace();
-  while (next_ < count_ && may_start(next_)) {
-    const int place = next_++;
+  while (may_start_next()) {
+    const int place = steps_[next_++].place;
     const bool is_get = request_.operations(place).has_get();
     const bool is_left_out = is_get && is_full_;
     if (is_get && !is_left_out) ++reading_;
@@ -122,7 +125,6 @@ void BatchCall::handle_answer(int place, v1::GetResponse response, v1::Failure f
     *result.mutable_get() = std::move(response);
   else
     *result.mutable_failure() = std::move(failure);
-  resume();  // before this one counts as answered: then the request may go
   answered_one();
 }
 
@@ -132,7 +134,14 @@ void BatchCall::leave_out(int place) {
 }
 
 void BatchCall::answered_one() {
-  if (unanswered_.fetch_sub(1) == 1) done_(std::move(response_), {});
+  bool is_last = false;
+  {
+    const MutexLock lock(mutex_);
+    is_last = ++answered_ == count_;
+    if (!is_last && !may_start_next()) return;
+  }
+  if (is_last) return done_(std::move(response_), {});
+  resume();
 }
 
 }  // namespace kv

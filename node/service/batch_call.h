@@ -1,17 +1,19 @@
 // The operations of one batch: each is answered in its place, and all answers together fit into one message.
 //
-// They are started in their order. Writes are all under way at once. Gets have to share the room that the answer has, and nobody
+// They start in rounds (batch_order.h). The writes of a round are all under way at once.
+// Gets have to share the room that the answer has, and nobody
 // knows how large a value is before it has been read: so few are read at first, then as many as their sizes allow, and what finds
 // no room is left out and said to be (`Failure.left_out`). At least one get is answered, however large it is.
 //
 // Thread-safe; keeps itself until the last operation is answered.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <memory>
+#include <vector>
 
 #include "node/base/mutex.h"
+#include "node/service/batch_order.h"
 #include "node/service/operations.h"
 
 namespace kv {
@@ -31,7 +33,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   void leave_out(int place);
   void answered_one();
 
-  bool may_start(int place) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool may_start_next() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::size_t reads_at_once() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Operations& operations_;
@@ -42,10 +44,11 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   const int count_;
   const std::size_t max_bytes_;  // for values that are read
   v1::BatchResponse response_;
-  std::atomic<int> unanswered_;
+  const std::vector<BatchStep> steps_;
 
   Mutex mutex_;
-  int next_ ABSL_GUARDED_BY(mutex_) = 0;              // the operation to start
+  int next_ ABSL_GUARDED_BY(mutex_) = 0;  // the index in steps_ of the operation to start
+  int answered_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_starting_ ABSL_GUARDED_BY(mutex_) = false;  // some thread is at it
   bool is_full_ ABSL_GUARDED_BY(mutex_) = false;
   std::size_t reading_ ABSL_GUARDED_BY(mutex_) = 0;  // gets under way

@@ -129,10 +129,7 @@ void Operations::get(const v1::GetRequest& request, Instant deadline, GetDone do
 
 void Operations::read(ClientGet get, std::optional<Session> session, GetDone done) const {
   const Partition partition = get.partition;
-  if (session.has_value()) {
-    const auto needs = session->needs.find(partition);
-    get.session = needs == session->needs.end() ? Clock{} : needs->second;
-  }
+  if (session.has_value()) get.session = needs_of(*session, partition);
   const auto answer = [done, this, partition, session](const ClientReadReply& reply) {
     if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
     v1::GetResponse response;
@@ -309,8 +306,11 @@ void Operations::change(const Request& request, const std::string& token, Condit
         if (!session.ok()) return done({}, not_applied(session.status()));
         const absl::Status room = check_room_for_write(request.session());
         if (!room.ok()) return done({}, not_applied(room));
-        if (session->has_value()) write->after = (*session)->hlc;
         const Partition partition = ring_.partition_of(storage::placement_of(write->key), bucket.n);
+        if (session->has_value()) {
+          write->after = (*session)->hlc;
+          write->session = needs_of(**session, partition);
+        }
         ClientWrite one{*std::move(write), 0, partition, deadline, request.first_attempt()};
         if (bucket.policy == PolicyKind::kCustom && one.value.has_value())
           return put_merged(bucket, std::move(one), *std::move(session), done, bill);
@@ -323,10 +323,11 @@ void Operations::write(ClientWrite write, std::optional<Session> session, WriteD
     return write_strict(std::move(write), session, std::move(done));
   Shard& shard = shards_.of(write.partition);
   const auto answer = [done, this, key = write.key, partition = write.partition,
-                       token = write.token, session](const ClientWriteReply& reply) {
+                       token = write.token, is_delete = !write.value.has_value(),
+                       session](const ClientWriteReply& reply) {
     const std::string token_after =
         reply.result.dot.counter > 0
-            ? token_after_write(token, reply.result.dot, reply.result.hlc, key)
+            ? token_after_write(token, reply.result.dot, reply.result.hlc, is_delete, key)
             : "";
     const std::string session_after =
         session.has_value() ? session_after_write(*session, partition, reply.result) : "";

@@ -97,9 +97,10 @@ PageDone Operations::merged(const storage::Bucket& bucket, PageDone done, const 
 void Operations::put_merged(const storage::Bucket& bucket, ClientWrite write,
                             std::optional<Session> session, WriteDone done,
                             const Bill& bill) const {
-  if (write.token.has_value())
+  if (write.token.has_value() || write.condition == Condition::kAbsent)
     return write_merged(bucket, std::nullopt, std::move(write), std::move(session), done, bill);
   ClientGet get{0, write.partition, write.key, write.level, write.deadline};
+  if (session.has_value()) get.session = write.session;
   Shard& shard = shards_.of(write.partition);
   const auto answer = [=, this, write = std::move(write),
                        session = std::move(session)](const ClientReadReply& reply) {

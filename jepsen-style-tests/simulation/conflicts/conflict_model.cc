@@ -8,6 +8,24 @@
 
 namespace kv::sim {
 
+void ConflictModel::requested(const ClientWrite& write) {
+  if (!write.token.has_value() && storage::policy_of(write.key).is_ordered())
+    overwrites_[write.key].push_back({write.value, write.level, write.session});
+}
+
+bool ConflictModel::may_be_overwritten(const Write& loser) const {
+  const auto of_key = overwrites_.find(*loser.key);
+  if (of_key == overwrites_.end()) return false;
+  for (const Overwrite& overwrite : of_key->second) {
+    if (overwrite.session.contains(loser.version.dot)) return true;
+    // Above ONE another replica counts, and may have held the loser when the write arrived.
+    for (const Dot winner : loser.lost_to)
+      if (overwrite.level != Level::kOne && writes_.at(winner).version.value == overwrite.value)
+        return true;
+  }
+  return false;
+}
+
 void ConflictModel::issued(const Delta& delta) {
   const Dot dot = delta.version.dot;
   const auto [write, is_new] = writes_.try_emplace(dot);
@@ -32,6 +50,7 @@ std::string ConflictModel::noted(std::size_t node, const storage::Conflict& conf
   if (conflict.left_out > 0) kept = {kept.dot, kept.hlc, std::nullopt, {}};
   if (winner == nullptr || kept != conflict.lost)
     return absl::StrCat(name, " is noted as nobody wrote it");
+  writes_.at(conflict.lost.dot).lost_to.insert(conflict.winner);
   if (!is_earlier(lost->version, winner->version))
     return absl::StrCat(name, " is noted, and is the later one");
   if (winner->context.contains(conflict.lost.dot))
@@ -62,7 +81,7 @@ std::string ConflictModel::committed(
     if (notes.empty() || arrived.at != now) continue;
     const auto write = writes_.find(arrived.dot);
     if (write == writes_.end()) continue;  // of nobody: other checks' business
-    const auto& [key, version, context] = write->second;
+    const auto& [key, version, context, lost_to] = write->second;
     const auto noted = notes.find(*key);
     if (noted == notes.end() || noted->second.empty() || !is_processed(*key, arrived.dot)) continue;
     for (const auto& [dot, conflict] : noted->second) {
@@ -97,7 +116,7 @@ std::string ConflictModel::unnoted(const std::string& key, const std::function<b
       const auto noted = node.second.find(key);
       return noted != node.second.end() && noted->second.contains(dot);
     });
-    if (!was_seen && !is_there_twice && !is_noted)
+    if (!was_seen && !is_there_twice && !is_noted && !may_be_overwritten(write))
       return absl::StrCat(to_string(dot), " was lost unseen, and nobody has noted it");
   }
   return "";

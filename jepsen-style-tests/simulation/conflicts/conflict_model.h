@@ -11,13 +11,14 @@
 #include <vector>
 
 #include "jepsen-style-tests/simulation/judges/tables.h"
-#include "node/messages/message.h"
+#include "node/messages/request.h"
 #include "node/storage/record_codec.h"
 
 namespace kv::sim {
 
 class ConflictModel {
  public:
+  void requested(const ClientWrite& write);
   void issued(const Delta& delta);  // the same dot anew: the commit before had failed
 
   // A commit notes a conflict, or drops the note. Empty if that is right; otherwise what is wrong.
@@ -47,7 +48,16 @@ class ConflictModel {
     const std::string* key;  // that of writes_of_
     Version version;
     Clock context;
+    std::set<Dot> lost_to{};  // the winners that any journal has ever named for it
   };
+  // A client's write without a token, which means to replace whatever came before it.
+  struct Overwrite {
+    std::optional<std::string> value;
+    Level level;
+    Clock session;
+  };
+  // Whether such a write may have come after `loser`, so that the journal need not list it.
+  bool may_be_overwritten(const Write& loser) const;
   const Write* find(const std::string& key, Dot dot) const;
   struct Arrived {
     Instant at;
@@ -56,6 +66,7 @@ class ConflictModel {
 
   ByDot<Write> writes_;
   ByKey<std::vector<Dot>> writes_of_;
+  ByKey<std::vector<Overwrite>> overwrites_;
   using Notes = std::map<std::string, std::map<Dot, storage::Conflict>>;  // by storage key
   std::map<std::size_t, Notes> notes_;                                    // by node
   std::map<std::size_t, std::vector<Arrived>> arrived_;  // by node, since its last commit

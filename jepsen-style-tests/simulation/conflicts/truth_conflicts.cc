@@ -8,6 +8,7 @@
 namespace kv::sim {
 
 void Truth::note_delta(std::size_t node, const Event& event) {
+  if (const auto* write = std::get_if<ClientWrite>(&event)) conflicts_.requested(*write);
   const auto* from_peer = std::get_if<FromPeer>(&event);
   if (from_peer == nullptr || cluster_ == nullptr) return;
   const Message& message = from_peer->message;

@@ -263,7 +263,8 @@ std::uint64_t Cluster::write(std::size_t node, const Place& place, std::optional
                      .after = options.after,
                      .level = options.level,
                      .durability = options.durability,
-                     .adds = options.adds},
+                     .adds = options.adds,
+                     .session = std::move(options.session)},
                     id,
                     place.partition,
                     after_ms(now_, options.timeout_ms)};

@@ -75,6 +75,7 @@ struct WriteOptions {
   std::string request_id{};  // empty: none
   bool is_first_attempt = false;
   bool adds = false;
+  Clock session{};  // dots of the key's partition that the client's session has seen
 };
 
 struct CommandOptions {  // as in ClientCommand
