@@ -102,7 +102,7 @@ void Reads::start(Step& step, ClientScan scan) {
                 {},
                 {},
                 {},
-                {},
+                std::move(scan.session),
                 kNever,
                 std::move(to_take)});
 }
@@ -269,7 +269,9 @@ std::vector<ReplicaObject> Reads::objects_of(const Pending& pending) {
   std::vector<ReplicaObject> objects;
   objects.reserve(pending.answers.size());
   for (const Answer& answer : pending.answers)
-    objects.push_back({&answer.items.front().object, &answer.clock, answer.floor});
+    // A scan has no single object, and its session looks at the clocks only.
+    objects.push_back(
+        {pending.is_scan ? nullptr : &answer.items.front().object, &answer.clock, answer.floor});
   return objects;
 }
 
@@ -660,6 +662,9 @@ void Reads::finish(Step& step, Iterator it) {
     for (const Answer& answer : pending.answers)
       answers.push_back({&answer.items, answer.more, &answer.clock, answer.floor});
     join_scan(answers, step.now.wall, reply, merge_strings_);
+    // Any write that these replicas have processed may be the reason why a key is missing.
+    if (pending.session.has_value())
+      for (const Answer& answer : pending.answers) reply.session.join(answer.clock);
   } else {
     std::vector<ReplicaObject> objects = objects_of(pending);
     if (KV_PLANTED(kFirstAnswerWins) && !pending.session.has_value()) objects.resize(1);

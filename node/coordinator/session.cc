@@ -74,8 +74,8 @@ absl::StatusOr<std::string> session_after_read(Session session, Partition partit
                                                const ClientReadReply& reply) {
   if (!reply.session.empty()) session.needs[partition] = reply.session;
   // A fence may be ahead of the clocks, and must not take other writes there.
-  if (const ReadItem& item = reply.items.front(); !storage::is_strict(item.key))
-    session.hlc = std::max(session.hlc, item.token.hlc);
+  for (const ReadItem& item : reply.items)
+    if (!storage::is_strict(item.key)) session.hlc = std::max(session.hlc, item.token.hlc);
   std::string bytes = encode_session(session);
   if (bytes.size() > kMaxTokenBytes) return too_large(bytes.size());
   return bytes;

@@ -50,6 +50,7 @@ struct ClientScan {
   SnapshotUse use = SnapshotUse::kNone;
   std::optional<NodeIndex> holder{};  // of the snapshot; of one to take, who should be
   std::uint64_t snapshot = 0;         // its number there
+  std::optional<Clock> session{};     // as in ClientGet; not with a snapshot
 };
 
 // A command of a Redis client about one key, or about those of one partition; node/redis/commands.h

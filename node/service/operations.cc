@@ -251,13 +251,22 @@ void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, Leav
                         static_cast<std::uint32_t>(kMaxScanPageBytes),
                         level_of(request.level(), bucket),
                         deadline};
-        const auto answer = [done, bill](const ClientReadReply& reply) {
+        const auto sent =
+            checked_session(request.has_session(), request.session(), ring_.all_partitions());
+        if (!sent.ok()) return done({}, not_applied(sent.status()));
+        if (sent->has_value()) scan.session = needs_of(**sent, partition);
+        const auto answer = [done, bill, partition, session = *sent](const ClientReadReply& reply) {
           charge_chunk(bill, reply);
           if (bill != nullptr) bill->charge_page();
           if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
           v1::LeavesResponse response;
           for (const ReadItem& item : reply.items) to_proto(item, response.add_entries());
           if (reply.more) response.set_next(reply.last);
+          if (session.has_value()) {
+            auto bytes = session_after_read(*session, partition, reply);
+            if (!bytes.ok()) return done({}, not_applied(bytes.status()));
+            response.set_session(*std::move(bytes));
+          }
           done(std::move(response), {});
         };
         if (!shards_.of(partition).submit(std::move(scan), answer, timer_of(bill)))
