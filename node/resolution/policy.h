@@ -50,7 +50,7 @@ class Policy {
   bool is_in_maps() const { return entry_.in_maps; }
   bool takes_numbers() const { return entry_.takes_numbers; }
 
-  // What becomes of a client's write at the replica that coordinates it and holds `current`. `token`: the context of the
+  // What becomes of a client's write if its coordinator knows the key as `current`. `token`: the context of the
   // token that came with it, or null. `next`: the dot that it will get. A refused write has changed nothing: ALREADY_EXISTS,
   // FAILED_PRECONDITION, INVALID_ARGUMENT or OUT_OF_RANGE, and the message says what to do.
   absl::StatusOr<Change> admit(const Object& current, Dot next, std::optional<std::string> value,
@@ -69,7 +69,7 @@ class Policy {
 
   virtual absl::StatusOr<Change> admit_put(const Object& current, Dot next, std::string value,
                                            const Clock* token) const = 0;
-  // A delete supersedes what its token has seen, or without one what its replica holds.
+  // A delete supersedes what its token has seen, or without one all of `current`.
   virtual Change admit_delete(const Object& /*current*/, Clock seen) const {
     return {std::nullopt, std::move(seen)};
   }

@@ -6,8 +6,8 @@
 namespace kv {
 namespace {
 
-// The latest of concurrent values, by (HLC, dot). A put supersedes what its token has seen, or without one what its replica
-// holds; so does a delete, and a concurrent put survives it: whoever has not seen a value cannot have meant to remove it.
+// The latest of concurrent values, by (HLC, dot). A put supersedes what its token has seen, or without one all current
+// values; so does a delete, and a concurrent put survives it: whoever has not seen a value cannot have meant to remove it.
 //
 // One mechanism with three names. What is stored is a value of the client's, "true", or nothing at all: that a version is there
 // is what an element of a set, or a flag that is on, consists of.

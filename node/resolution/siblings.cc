@@ -7,7 +7,7 @@ namespace kv {
 namespace {
 
 // Keeps all concurrent values for the client to resolve, by a write with the token of its read. A put without a token
-// supersedes nothing; a delete without one, what its replica sees. A put that would make more than kMaxSiblings or
+// supersedes nothing; a delete without one, all current values. A put that would make more than kMaxSiblings or
 // kMaxSiblingBytes of them is refused.
 //
 // Policy custom is the same, in buckets whose nodes merge siblings by a function of the user's (node/service/merge/merging.h):
