@@ -99,6 +99,18 @@ void Cluster::step() {
   free_.push_back(next.what);
 }
 
+// Messages that are moved to the same instant arrive in the order in which they were sent.
+void Cluster::arrive_by(Instant latest) {
+  for (Happening& event : events_) {
+    const auto* arrival = std::get_if<Arrival>(event.what);
+    if (arrival == nullptr || nodes_[arrival->from].site == nodes_[arrival->to].site) continue;
+    event.at = std::min(event.at, latest);
+    Instant& last = direction(arrival->from, arrival->to).arrived;
+    last = std::min(last, latest);
+  }
+  std::make_heap(events_.begin(), events_.end(), kLater);
+}
+
 void Cluster::run_for(std::int64_t ms) {
   const Instant end = after_ms(now_, ms);
   while (!events_.empty() && events_.front().at <= end) step();

@@ -406,6 +406,7 @@ class Cluster {
     schedule(when) = std::move(it);
   }
   void step();
+  void arrive_by(Instant latest);  // applies to the messages that are under way between regions
   void happen(const Turn& turn);
   void happen(const WakeUp& wake_up);
   void happen(const Arrival& arrival);

@@ -58,9 +58,12 @@ void Cluster::set_region_delay(const std::string& a, const std::string& b,
 }
 
 void Cluster::set_region_bandwidth(std::int64_t bytes_per_s) {
-  trunk_bytes_per_s_ = bytes_per_s;
-  for (Trunk& trunk : trunks_)
-    if (bytes_per_s == 0) trunk.busy_until = now_;
+  const bool was_limited = std::exchange(trunk_bytes_per_s_, bytes_per_s) != 0;
+  if (bytes_per_s != 0 || !was_limited) return;
+  for (Trunk& trunk : trunks_) trunk.busy_until = now_;
+  // The queue drains too. Otherwise new messages would wait behind it as if the limit still held.
+  constexpr std::int64_t kDrainedMs = 3'000;
+  arrive_by(after_ms(now_, kDrainedMs));
 }
 
 std::uint64_t Cluster::bytes_across() const {
