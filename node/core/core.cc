@@ -151,18 +151,18 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
     replica.flush(renewed);
     replicas_.emplace(partition, std::move(replica));
   }
-  if (!renewed.empty()) {
-    const absl::Status committed = engine_.commit(renewed);
-    const absl::Status kept = committed.ok() ? engine_.sync() : committed;
-    if (!kept.ok()) return kept;
-  }
   replication_.emplace(options_.replication, ring_, neighbours_.self, replicas_, Rng(rng_.next()));
   Effects none;
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
   replication_->follow(before_all, std::vector<bool>(ring_.nodes().size()));
-  if (options_.shard != 0 || !options_.votes) return absl::OkStatus();
+  if (options_.shard == 0 && options_.votes) {
   membership_.emplace(neighbours_, options_.configured, options_.format, Rng(Rng(rng_).next() ^ 1));
-  return membership_->recover(engine_, is_empty || !is_same_disk);
+  const absl::Status recovered = membership_->recover(engine_, is_empty || !is_same_disk, renewed);
+  if (!recovered.ok()) return recovered;
+  }
+  if (renewed.empty()) return absl::OkStatus();
+  const absl::Status committed = engine_.commit(renewed);
+  return committed.ok() ? engine_.sync() : committed;
 }
 
 Step Core::step_at(Now now) {

@@ -31,13 +31,15 @@ absl::StatusOr<std::optional<Topology>> stored_topology(const storage::Engine& e
   return std::optional<Topology>(*std::move(topology));
 }
 
-absl::Status Membership::recover(const storage::Engine& engine, bool may_forget) {
+absl::Status Membership::recover(const storage::Engine& engine, bool may_forget, storage::WriteBatch& batch) {
   const auto stored = stored_topology(engine);
   if (!stored.ok()) return stored.status();
   is_stored_ = stored->has_value();
   const absl::Status recovered = voting_.recover(engine, may_forget);
-  if (recovered.ok()) voting_.begin(ring().version() + 1, neighbours_.self, ring().voters());
-  return recovered;
+  if (!recovered.ok()) return recovered;
+  voting_.begin(ring().version() + 1, neighbours_.self, ring().voters());
+  if (may_forget) voting_.put_record(batch);
+  return absl::OkStatus();
 }
 
 // ---- What others say ------------------------------------------------------------------------------------------------

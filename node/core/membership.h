@@ -66,8 +66,9 @@ class Membership {
         format_(format),
         voting_(rng) {}
 
-  // `may_forget`: as Voting has it.
-  absl::Status recover(const storage::Engine& engine, bool may_forget);
+  // `may_forget`: as Voting has it. The caller makes `batch` durable before the start is complete,
+  // because a later start cannot tell that the directory was empty or a copy.
+  absl::Status recover(const storage::Engine& engine, bool may_forget, storage::WriteBatch& batch);
 
   void start(Step& step, ClientChange change);
   // False: the message is none of these.
