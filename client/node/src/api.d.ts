@@ -187,10 +187,12 @@ export interface Bucket {
   readonly name: string;
   get(key: Bytes, options?: GetOptions): Promise<Read>;
   put(key: Bytes, value: Bytes, options?: ConditionalOptions & Expiry): Promise<Written>;
+  /** Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0. */
   delete(key: Bytes, options?: ConditionalOptions): Promise<Written>;
   /**
    * Read-merge-write: replaces the key's values by the result of `change`; null deletes the key.
    * Starts over if another write came in between, so `change` may run several times; never after an unknown outcome.
+   * Without `ttlMs` the key keeps its expiry time. In a bucket with a default TTL, that TTL starts again instead.
    */
   modify(key: Bytes, change: Change, options?: Omit<WriteOptions, "requestId"> & Expiry): Promise<Written>;
 
@@ -201,15 +203,15 @@ export interface Bucket {
 
   setAdd(key: Bytes, element: Bytes, options?: WriteOptions & InMap & Expiry): Promise<Written>;
   setRemove(key: Bytes, element: Bytes, options?: WriteOptions & InMap): Promise<Written>;
-  setMembers(key: Bytes, options?: ReadOptions & InMap): Promise<Buffer[]>;
+  setMembers(key: Bytes, options?: GetOptions & InMap): Promise<Buffer[]>;
 
   mapPut(key: Bytes, path: Path, value: Bytes, options?: WriteOptions & Expiry): Promise<Written>;
   mapAdd(key: Bytes, path: Path, amount: bigint | number, options?: WriteOptions): Promise<Written>;
   mapFlag(key: Bytes, path: Path, isOn: boolean, options?: WriteOptions & Expiry): Promise<Written>;
-  /** The default policy is "register". */
+  /** Removes everything at and below `path`, leaf by leaf. With `policy`, only the field of that type at `path`. */
   mapRemove(key: Bytes, path: Path, options?: WriteOptions & { policy?: Exclude<LeafPolicy, "set"> }): Promise<Written>;
   /** All that a set or map holds. A counter's value is its decimal number. */
-  leaves(key: Bytes, options?: ReadOptions & InMap): Promise<(Leaf & { value: Buffer })[]>;
+  leaves(key: Bytes, options?: GetOptions & InMap): Promise<(Leaf & { value: Buffer })[]>;
 
   /** In byte order. If its node fails, it continues at another. The timeout is for each page. */
   scan(options?: ScanOptions): AsyncGenerator<Entry & { token: Buffer }, void>;

@@ -1,17 +1,22 @@
-const { ConditionFailed, Siblings, isFailedCondition } = require("./errors");
+const { randomBytes } = require("node:crypto");
+const { ConditionFailed, NotApplied, Siblings, isFailedCondition } = require("./errors");
 const input = require("./input");
 const { LockKey } = require("./lock/key");
 const { Taking } = require("./lock/taking");
+const { removeLeaves } = require("./removal");
 const { scan } = require("./scan");
 const { backoff } = require("./scope");
 const { Session } = require("./session");
 const { Watch } = require("./watch");
-const { KeyValue } = require("./wire");
+const { Admin, KeyValue } = require("./wire");
 /** @import * as api from "./api" */
-/** @import { Cluster } from "./cluster" */
+/** @import { Cluster, Plan } from "./cluster" */
+/** @import { Turn } from "./session" */
 /** @import { PutRequest } from "../generated/kv/v1/PutRequest" */
 /** @import { UpdateRequest } from "../generated/kv/v1/UpdateRequest" */
 /** @import { WriteResponse__Output } from "../generated/kv/v1/WriteResponse" */
+
+/** @typedef {import("./wire").Method<PutRequest & UpdateRequest, WriteResponse__Output>} WriteMethod */
 
 const READ = [...input.CALL, "level"];
 const GET = [...READ, "session"];
@@ -42,6 +47,14 @@ function setLeaf(element, { path = [] }) {
 /** @param {api.Path} path @param {api.LeafPolicy} policy */
 const mapLeaf = (path, policy) => ({ path: input.path(path), policy });
 
+/** @param {Partial<WriteResponse__Output>} response none if nothing had to be written @returns {api.Written} */
+function toWritten({ token = Buffer.alloc(0), fence = "0", sum, acks = 0, coordinator = "" } = {}) {
+  return { token, fence: BigInt(fence), sum: sum ? BigInt(sum) : undefined, acks, coordinator };
+}
+
+/** @param {unknown} error @param {api.Code} code */
+const isRejection = (error, code) => error instanceof NotApplied && error.code === code;
+
 /** @implements {api.Bucket} */
 class Bucket {
   #cluster;
@@ -60,10 +73,7 @@ class Bucket {
   async get(key, options = {}) {
     input.options(options, ...GET);
     const request = this.#about(key, options);
-    const response = await Session.run(options.session ?? this.#session, this.#cluster.plan(options), (plan, session) =>
-      this.#cluster.call(KeyValue.Get, { ...request, session }, plan),
-    );
-    return new Read(response);
+    return new Read(await this.#inTurn(options, (turn) => this.#read(KeyValue.Get, request, turn)));
   }
 
   /** @type {api.Bucket["put"]} */
@@ -75,7 +85,20 @@ class Bucket {
   /** @type {api.Bucket["delete"]} */
   async delete(key, options = {}) {
     input.options(options, ...WRITE, "token", "condition");
-    return this.#write(KeyValue.Delete, key, {}, options);
+    const request = this.#writeRequest(key, {}, options);
+    return this.#inTurn(options, async (turn) => {
+      try {
+        return toWritten(await this.#send(KeyValue.Delete, request, turn));
+      } catch (error) {
+        // The policy is looked up only after a rejection, so that other buckets need a single request.
+        const policy = isRejection(error, "INVALID_ARGUMENT") && (await this.#info(turn.plan))?.policy;
+        if (policy !== "set" && policy !== "map") throw error;
+      }
+      if (request.token.length > 0 || request.condition) {
+        throw input.invalid("a set or map has no token and takes no condition; delete it without them");
+      }
+      return this.#remove(request, await this.#list(request, [], turn), turn);
+    });
   }
 
   /** @type {api.Bucket["modify"]} */
@@ -85,15 +108,19 @@ class Bucket {
     const { scope, timeoutMs } = this.#cluster.plan(options);
     const deadline = performance.now() + timeoutMs;
     for (const pause = backoff(250); ; await scope.sleep(pause())) {
-      const { values, token } = await this.get(key, common);
+      const { values, token, expiresMs } = await this.get(key, common);
       /** @type {api.ConditionalOptions} */
       const write = { ...common, durability, token, condition: values.length > 0 ? "if_current" : "if_absent" };
       const value = await change(values);
       try {
         // It gets a whole timeout: a write that is cut short has an unknown outcome.
-        return await (value === null ? this.delete(key, write) : this.put(key, value, { ...write, ttlMs }));
+        if (value === null) return await this.delete(key, write);
+        const expires_ms = ttlMs === undefined ? await this.#keptExpiry(expiresMs, { scope, timeoutMs }) : 0;
+        const fields = { value: input.bytes("value", value), expires_ms };
+        return await this.#write(KeyValue.Put, key, fields, { ...write, ttlMs });
       } catch (error) {
-        if (!(error instanceof ConditionFailed) || performance.now() >= deadline) throw error;
+        const hasExpired = isRejection(error, "OUT_OF_RANGE"); // since it was read
+        if (!(hasExpired || error instanceof ConditionFailed) || performance.now() >= deadline) throw error;
       }
     }
   }
@@ -161,26 +188,23 @@ class Bucket {
   /** @type {api.Bucket["mapRemove"]} */
   async mapRemove(key, path, options = {}) {
     input.options(options, ...WRITE, "policy");
-    return this.#write(
-      KeyValue.Update,
-      key,
-      { leaf: mapLeaf(path, options.policy ?? "register"), remove: true },
-      options,
-    );
+    const leaf = mapLeaf(path, options.policy ?? "register");
+    const request = this.#writeRequest(key, { leaf, remove: true }, options);
+    const isWholeField = options.policy === undefined && leaf.path.length > 0;
+    return this.#inTurn(options, async (turn) => {
+      const leaves = isWholeField ? await this.#list(request, leaf.path, turn) : [];
+      if (leaves.length > 0) return this.#remove(request, leaves, turn);
+      // Removing a missing field is a write like any other. The node rejects an empty path, which must not clear the map.
+      return toWritten(await this.#send(KeyValue.Update, request, turn));
+    });
   }
 
   /** @type {api.Bucket["leaves"]} */
   async leaves(key, options = {}) {
-    input.options(options, ...READ, "path");
-    /** @type {import("../generated/kv/v1/LeavesRequest").LeavesRequest} */
-    const request = { ...this.#about(key, options), path: input.path(options.path ?? []) };
-    const leaves = [];
-    do {
-      const { entries, next } = await this.#cluster.call(KeyValue.Leaves, request, this.#cluster.plan(options));
-      for (const { leaf, value } of entries) leaves.push({ .../** @type {api.Leaf} */ (leaf), value });
-      request.after = next;
-    } while (request.after.length > 0);
-    return leaves;
+    input.options(options, ...GET, "path");
+    const about = this.#about(key, options);
+    const path = input.path(options.path ?? []);
+    return this.#inTurn(options, (turn) => this.#list(about, path, turn));
   }
 
   /** @type {api.Bucket["scan"]} */
@@ -240,14 +264,86 @@ class Bucket {
     return { bucket: this.name, key: input.bytes("key", key), level: input.level(level) ?? this.#level };
   }
 
+  /** @param {Plan} plan */
+  async #info(plan) {
+    // One node may not know a new bucket.
+    for (const level of ["one", "quorum"]) {
+      const { buckets } = await this.#cluster.call(Admin.ListBuckets, { level: input.level(level) }, plan);
+      const info = buckets.find(({ name }) => name === this.name);
+      if (info) return info;
+    }
+    return undefined;
+  }
+
   /**
-   * @param {import("./wire").Method<PutRequest & UpdateRequest, WriteResponse__Output>} method
-   * @param {api.Bytes} key @param {PutRequest & UpdateRequest} fields
+   * When the last of the values expires. It is 0 if one never does, or if the bucket's default TTL applies.
+   * @param {number[]} expiresMs @param {Plan} plan
+   */
+  async #keptExpiry(expiresMs, plan) {
+    if (expiresMs.length === 0 || expiresMs.includes(0)) return 0;
+    const hasDefault = this.name !== "default" && Number((await this.#info(plan))?.ttl_ms) > 0;
+    return hasDefault ? 0 : Math.max(...expiresMs);
+  }
+
+  /**
+   * All requests of a call share one turn, so that no later call of its session comes between them.
+   * @template T
+   * @param {api.GetOptions} options @param {(turn: Turn) => Promise<T>} work
+   */
+  #inTurn(options, work) {
+    return Session.run(options.session ?? this.#session, this.#cluster.plan(options), work);
+  }
+
+  /**
+   * @template Request
+   * @template {{session: Buffer}} Response
+   * @param {import("./wire").Method<Request, Response>} method @param {NoInfer<Request>} request @param {Turn} turn
+   */
+  async #read(method, request, turn) {
+    const response = await this.#cluster.call(method, { ...request, session: turn.session() }, turn.plan);
+    turn.note(response);
+    return response;
+  }
+
+  /** @param {Pick<UpdateRequest, "bucket" | "key" | "level">} about @param {Buffer[]} path @param {Turn} turn */
+  async #list({ bucket, key, level }, path, turn) {
+    /** @type {import("../generated/kv/v1/LeavesRequest").LeavesRequest} */
+    const request = { bucket, key, level, path };
+    const leaves = [];
+    do {
+      const { entries, next } = await this.#read(KeyValue.Leaves, request, turn);
+      for (const { leaf, value } of entries) leaves.push({ .../** @type {api.Leaf} */ (leaf), value });
+      request.after = next;
+    } while (request.after.length > 0);
+    return leaves;
+  }
+
+  /** @param {UpdateRequest & {request_id: Buffer}} request @param {api.Leaf[]} leaves @param {Turn} turn */
+  async #remove(request, leaves, turn) {
+    const last = await removeLeaves(
+      { ...request, remove: true, request_id: request.request_id.length > 0 ? request.request_id : randomBytes(16) },
+      leaves,
+      (update) => this.#send(KeyValue.Update, update, turn),
+      // In a session each write needs the session of the answer before, which rules out batches.
+      turn.session()
+        ? undefined
+        : (batch) => this.#cluster.call(KeyValue.Batch, batch, { ...turn.plan, write: "repeatable" }),
+    );
+    return toWritten(last);
+  }
+
+  /**
+   * @param {WriteMethod} method @param {api.Bytes} key @param {PutRequest & UpdateRequest} fields
    * @param {api.ConditionalOptions & api.Expiry} options
-   * @returns {Promise<api.Written>}
    */
   async #write(method, key, fields, options) {
-    const request = {
+    const request = this.#writeRequest(key, fields, options);
+    return toWritten(await this.#inTurn(options, (turn) => this.#send(method, request, turn)));
+  }
+
+  /** @param {api.Bytes} key @param {PutRequest & UpdateRequest} fields @param {api.ConditionalOptions & api.Expiry} options */
+  #writeRequest(key, fields, options) {
+    return {
       ...this.#about(key, options),
       ...fields,
       token: input.opaque("token", options.token),
@@ -256,15 +352,14 @@ class Bucket {
       ttl_ms: input.integer("ttlMs", options.ttlMs),
       request_id: input.bytes("requestId", options.requestId ?? ""),
     };
+  }
+
+  /** @param {WriteMethod} method @param {PutRequest & UpdateRequest} request @param {Turn} turn */
+  async #send(method, request, { plan, session, note }) {
     try {
-      /** @type {WriteResponse__Output} */
-      const response = await Session.run(
-        options.session ?? this.#session,
-        this.#cluster.plan(options),
-        (plan, session, note) => this.#cluster.write(method, { ...request, session }, plan, note),
-      );
-      const { token, fence, sum, acks, coordinator } = response;
-      return { token, fence: BigInt(fence), sum: sum ? BigInt(sum) : undefined, acks, coordinator };
+      const response = await this.#cluster.write(method, { ...request, session: session() }, plan, note);
+      note(response);
+      return response;
     } catch (error) {
       throw isFailedCondition(error) ? new ConditionFailed(error.code, error.message) : error;
     }

@@ -22,6 +22,8 @@ const { Failure, isTransient } = require("./wire");
 
 // An attempt that is cut short would turn a clear rejection into an unknown outcome.
 const TIME_FOR_ANSWER_MS = 200;
+// A short timeout is not divided at the only endpoint: no part of it might be long enough for an answer.
+const SHORTEST_SILENCE_MS = 1000;
 
 class Cluster {
   #scope = new Scope();
@@ -141,11 +143,21 @@ class Cluster {
   }
 }
 
+/**
+ * An attempt that hangs must leave time for the other nodes, or for a new connection to the only endpoint.
+ * @param {Plan} plan @param {number} nodes
+ */
+function firstAttemptMs({ timeoutMs, write }, nodes) {
+  if (nodes > 1) return timeoutMs / Math.min(nodes, 3);
+  return write === "once" ? timeoutMs : Math.max(timeoutMs / 3, SHORTEST_SILENCE_MS);
+}
+
 /** Decides for one call whether it goes on, and what its error is. */
 class Retries {
   #plan;
   #deadline;
   #attemptMs;
+  #growsAttempts;
   #pause = backoff();
   #mayBeStored = false;
   /** @type {Failure[]} */
@@ -159,8 +171,8 @@ class Retries {
   constructor(plan, nodes) {
     this.#plan = plan;
     this.#deadline = performance.now() + plan.timeoutMs;
-    // A node that hangs must leave time for the others.
-    this.#attemptMs = plan.attemptMs ?? plan.timeoutMs / Math.min(nodes, 3);
+    this.#attemptMs = plan.attemptMs ?? firstAttemptMs(plan, nodes);
+    this.#growsAttempts = nodes === 1 && plan.attemptMs === undefined;
   }
 
   attemptDeadline() {
@@ -182,6 +194,8 @@ class Retries {
     const isRejected = this.#round.some(({ code }) => this.#plan.askOthersAfter?.includes(code));
     const mayPass = this.#mayBeStored || this.#round.some(({ code }) => isTransient(code));
     if (!mayPass || (isRejected && !this.#plan.awaitsAll) || !(await this.#wait(this.#pause()))) return false;
+    // The only endpoint may be slow rather than silent.
+    if (this.#growsAttempts && this.#round.some(({ code }) => code === "DEADLINE_EXCEEDED")) this.#attemptMs *= 2;
     this.#round = [];
     return true;
   }

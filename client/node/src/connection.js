@@ -8,6 +8,9 @@ const { READY, TRANSIENT_FAILURE } = grpc.connectivityState;
 // Nodes reject a deadline of more than a minute.
 const LONGEST_CALL_MS = 59_000;
 
+// A proxy would take these targets of gRPC for its own machine.
+const LOOPBACK_TARGET = /^((dns|ipv4|ipv6):(.*\/)?)?(localhost|127(\.\d+){3}|\[::1\])(:|$)/;
+
 const CHANNEL_OPTIONS = {
   // A value alone may have the default of 4 MiB.
   "grpc.max_receive_message_length": 64 << 20,
@@ -35,7 +38,10 @@ class Connection {
     this.#identity = identity;
     this.#client = host
       ? new grpc.Client(`dns:${address}`, credentials, { ...CHANNEL_OPTIONS, ...options })
-      : new grpc.Client(address, credentials, { ...CHANNEL_OPTIONS, "grpc.enable_http_proxy": 1 });
+      : new grpc.Client(address, credentials, {
+          ...CHANNEL_OPTIONS,
+          "grpc.enable_http_proxy": LOOPBACK_TARGET.test(address) ? 0 : 1,
+        });
   }
 
   acquire() {

@@ -3,6 +3,13 @@ const input = require("./input");
 /** @import * as api from "./api" */
 /** @import { Plan } from "./cluster" */
 
+/**
+ * @typedef {object} Turn The time in which one call has its session to itself.
+ * @property {Plan} plan
+ * @property {() => Buffer | undefined} session what the next request carries; undefined if the call has no session
+ * @property {(answer: {session?: Buffer}) => void} note takes the session of each answer
+ */
+
 /** @implements {api.Session} */
 class Session {
   /** @type {Buffer} */
@@ -21,23 +28,21 @@ class Session {
 
   /**
    * Runs `send` after the session's earlier calls: of two concurrent answers, each lacks what the other has seen.
-   * @template {{session: Buffer}} T
+   * @template T
    * @param {api.Session | undefined} session @param {Plan} plan
-   * @param {(plan: Plan, bytes?: Buffer, note?: (answer: {session?: Buffer}) => void) => Promise<T>} send
+   * @param {(turn: Turn) => Promise<T>} send
    * @returns {Promise<T>}
    */
   static run(session, plan, send) {
-    if (session === undefined) return send(plan);
+    if (session === undefined) return send({ plan, session: () => undefined, note() {} });
     if (!(session instanceof Session)) throw input.mustBe("session", "a Session", session);
     /** @param {{session?: Buffer}} answer */
     const note = (answer) => {
       if (answer.session?.length) session.#bytes = answer.session;
     };
-    const result = awaitTurn(session.#idle, plan).then(async (timeoutMs) => {
-      const response = await send({ ...plan, timeoutMs }, session.#bytes, note);
-      note(response);
-      return response;
-    });
+    const result = awaitTurn(session.#idle, plan).then((timeoutMs) =>
+      send({ plan: { ...plan, timeoutMs }, session: () => session.#bytes, note }),
+    );
     session.#idle = Promise.allSettled([session.#idle, result]).then(() => {});
     return result;
   }

@@ -68,6 +68,60 @@ test("a session keeps what a write of unknown outcome tells", async (t) => {
   assert.equal(`${session.toBytes()}`, "s");
 });
 
+test("a silent connection to the only endpoint is replaced, and the write keeps its id", async (t) => {
+  const sent = [];
+  const Put = ({ request_id }, call) => {
+    sent.push({ request_id, peer: call.getPeer() });
+    return call.getPeer() === sent[0].peer ? never() : {};
+  };
+  const { bucket } = await start(t, { Put });
+  await bucket.put("k", "v", { timeoutMs: 12_000 });
+  assert.deepEqual(sent[1].request_id, sent[0].request_id);
+});
+
+test("modify starts again if the key expires meanwhile", async (t) => {
+  const reads = [{ values: [Buffer.from("v")], expires_ms: [5] }, {}];
+  const sent = [];
+  const Put = ({ expires_ms }) => (sent.push(expires_ms) === 1 ? failure("OUT_OF_RANGE") : {});
+  const { bucket } = await start(t, { Get: () => reads.shift(), Put });
+  await bucket.modify("k", () => "w");
+  assert.deepEqual(sent, ["5", "0"]);
+});
+
+const setOfTwo = {
+  Delete: () => failure("INVALID_ARGUMENT"),
+  ListBuckets: () => ({ buckets: [{ name: "default", policy: "set" }] }),
+  Leaves: () => ({ entries: [..."ab"].map((element) => ({ leaf: { element: Buffer.from(element) } })) }),
+};
+
+test("a failed delete of a set is unknown only if a part may be removed", async (t) => {
+  const rejected = { failure: { code: 14, outcome: "NOT_APPLIED" } };
+  const seconds = [rejected, { write: {} }];
+  const Batch = () => ({ results: [rejected, seconds.shift()] });
+  const { bucket } = await start(t, { ...setOfTwo, Batch, Update: () => failure("PERMISSION_DENIED") });
+  for (const name of ["NotApplied", "OutcomeUnknown"]) {
+    await assert.rejects(bucket.delete("k"), { name, code: "PERMISSION_DENIED" });
+  }
+});
+
+test("a later call of a session waits for all removals of a delete", async (t) => {
+  const Update = ({ session, leaf }) => ({ session: Buffer.concat([session, leaf.element]) });
+  const { bucket } = await start(t, { ...setOfTwo, Update });
+  const session = new Session();
+  await Promise.all([bucket.delete("k", { session }), bucket.setAdd("k", "c", { session })]);
+  assert.equal(`${session.toBytes()}`, "abc");
+});
+
+test("Store reaches loopback without the proxy", async (t) => {
+  const [address, proxy] = await Promise.all([startNode(t, { Get: () => ({}) }), startNode(t, {})]);
+  const { env } = process;
+  process.env = { https_proxy: `http://${proxy}` };
+  t.after(() => Object.assign(process, { env }));
+  const raw = new store.Store([address]);
+  t.after(() => raw.close());
+  await assert.doesNotReject(raw.call("Get", {}, { patience: 20_000 }));
+});
+
 test("numbers keep 64 bits", async (t) => {
   const { bucket } = await start(t, { Update: ({ add }) => ({ sum: add, fence: "18446744073709551615" }) });
   for (const amount of [-(2n ** 63n), 0n, 2n ** 63n - 1n]) {

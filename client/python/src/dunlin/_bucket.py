@@ -3,20 +3,11 @@
 import time
 from collections.abc import Callable, Iterator
 
-from . import _wire
 from ._errors import Code, LockLost, NotApplied, is_transient
 from ._keys import Keys
 from ._lock import Lock, Terms, checked_value
 from ._lock_taking import LockHolder, Taking, holder_in, not_strict
-from ._nodes import Nodes
-from ._retry import call
-from ._types import BucketInfo, Data, Level, to_bytes, to_enum
-
-
-def list_buckets(nodes: Nodes, level: Level, timeout: float) -> list[BucketInfo]:
-    request = _wire.ListBucketsRequest(level=to_enum(level, Level, "LEVEL_"))
-    listed = call(nodes, "Admin/ListBuckets", request, _wire.ListBucketsResponse, timeout)
-    return [BucketInfo(each.name, each.policy, each.ttl_ms / 1000 or None, each.merge, each.n) for each in listed.buckets]
+from ._types import Data, to_bytes
 
 
 class Bucket(Keys):
@@ -66,13 +57,9 @@ class Bucket(Keys):
     def _strict_keys(self, lock: Data) -> Keys:
         """Without this handle's level and session."""
         keys = Keys(self._nodes, self.name, self._timeout).using(level="quorum")
-        policy = self._policy("one") or self._policy("quorum")  # one node may not know a new bucket
-        if policy is None:
+        if not (info := self._info()):
             keys.get(lock)  # tells a missing bucket from one that this user may not see
             raise NotApplied(Code.NOT_FOUND, f'there is no bucket "{self.name}"; use create_bucket("{self.name}", "strict")')
-        if policy != "strict":
+        if info.policy != "strict":
             raise not_strict(self.name)
         return keys
-
-    def _policy(self, level: Level) -> str | None:
-        return next((each.policy for each in list_buckets(self._nodes, level, self._timeout) if each.name == self.name), None)

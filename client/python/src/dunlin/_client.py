@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterable
 
 from . import _wire
-from ._bucket import Bucket, list_buckets
+from ._bucket import Bucket
 from ._credentials import File, TlsFiles, is_loopback, login
+from ._keys import list_buckets
 from ._nodes import Nodes
 from ._retry import call, checked_timeout
 from ._types import BucketInfo, Data, Durability, Level, Session, to_bytes, to_enum, to_ttl_ms
@@ -46,7 +48,8 @@ class Client:
         to_enum(level, Level)
         self._level = level
         self._timeout = checked_timeout(timeout)
-        self._nodes = Nodes(addresses, tls, login(user, password))
+        # http_proxy and https_proxy are meant for the web. Only gRPC's own variable asks for a proxy to the nodes.
+        self._nodes = Nodes(addresses, tls, login(user, password), allows_proxy="grpc_proxy" in os.environ)
 
     def bucket(
         self,

@@ -1,11 +1,18 @@
-"""Lets gRPC shut down before a fork. Otherwise it can hang in the child, also on new channels."""
+"""Lets gRPC shut down before a fork. Otherwise it can hang in the child, also on new channels.
+
+Watches are suspended for that, and resume from their tokens. If another thread has a call under way, gRPC cannot shut down. Calls in
+the child then raise an error instead of hanging.
+"""
 
 import os
+import threading
 import time
 import weakref
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
+
+from ._errors import Code, NotApplied
 
 _LONGEST_WAIT = 2.0  # other libraries may keep gRPC running
 
@@ -14,14 +21,40 @@ class _Owner(Protocol):
     def disconnect(self) -> bool: ...
 
 
+class _Stream(Protocol):
+    def suspend(self) -> None: ...
+
+
+# A fork holds this mutex, and so does a watch while it opens a stream. Other calls never wait for it: a lock could expire meanwhile.
+mutex = threading.RLock()
 _owners: weakref.WeakValueDictionary[int, _Owner] = weakref.WeakValueDictionary()
+_streams: weakref.WeakSet[_Stream] = weakref.WeakSet()
 _has_connected = False  # since the last shutdown
+_is_usable = True
 
 
 def note_connection(owner: _Owner) -> None:
     global _has_connected
     _owners[id(owner)] = owner
     _has_connected = True
+
+
+def note_stream(stream: _Stream) -> None:
+    """The caller holds `mutex`."""
+    _streams.add(stream)
+
+
+def is_usable() -> bool:
+    return _is_usable
+
+
+def check_usable() -> None:
+    if not _is_usable:
+        raise NotApplied(
+            Code.FAILED_PRECONDITION,
+            "this process was forked while a call to Dunlin was under way, and gRPC can hang after that; "
+            'fork while no other thread uses a client, or use the "spawn" or "forkserver" start method of multiprocessing',
+        )
 
 
 def _is_grpc_running() -> bool:
@@ -32,15 +65,31 @@ def _is_grpc_running() -> bool:
     return True
 
 
+def _disconnect_all() -> bool:
+    """Returns whether all clients are idle."""
+    return all([owner.disconnect() for reference in _owners.valuerefs() if (owner := reference())])
+
+
 def _prepare() -> None:
     global _has_connected
-    are_idle = [owner.disconnect() for reference in _owners.valuerefs() if (owner := reference())]
-    if _has_connected and all(are_idle):
-        _has_connected = False
-        deadline = time.monotonic() + _LONGEST_WAIT
-        while _is_grpc_running() and time.monotonic() < deadline:
-            time.sleep(0.005)
+    mutex.acquire()
+    if not (_is_usable and _has_connected):
+        return
+    for stream in list(_streams):
+        stream.suspend()
+    _has_connected = False  # first, so that a connection which another thread opens from now on is noticed
+    if not _disconnect_all():
+        _has_connected = True
+    deadline = time.monotonic() + _LONGEST_WAIT
+    while not _has_connected and _is_grpc_running() and time.monotonic() < deadline:
+        time.sleep(0.005)
+
+
+def _begin_child() -> None:
+    global _is_usable
+    _is_usable = _is_usable and not _has_connected and _disconnect_all()
+    mutex.release()
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_prepare)
+    os.register_at_fork(before=_prepare, after_in_parent=mutex.release, after_in_child=_begin_child)

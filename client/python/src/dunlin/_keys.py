@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 import copy
+import os
 import time
 from collections.abc import Callable, Iterator
-from typing import Self
+from typing import Self, TypeAlias
 
 from . import _wire
 from ._errors import Code, ConditionFailed, NotApplied
 from ._nodes import Nodes
+from ._removal import remove_leaves
 from ._retry import backoff, call, checked_timeout
 from ._scan import scan
-from ._types import Condition, Data, Durability, Entry, Leaf, LeafPolicy, Level, Path, Read, Session, Written
+from ._types import BucketInfo, Condition, Data, Durability, Entry, Leaf, LeafPolicy, Level, Path, Read, Session, Written
 from ._types import expiry_times, leaf_of, to_bytes, to_enum, to_path, to_ttl_ms
 from ._watch import Watch
+
+_WriteRequest: TypeAlias = "_wire.PutRequest | _wire.DeleteRequest | _wire.UpdateRequest"
+
+
+def list_buckets(nodes: Nodes, level: Level, timeout: float) -> list[BucketInfo]:
+    request = _wire.ListBucketsRequest(level=to_enum(level, Level, "LEVEL_"))
+    listed = call(nodes, "Admin/ListBuckets", request, _wire.ListBucketsResponse, timeout)
+    return [BucketInfo(each.name, each.policy, each.ttl_ms / 1000 or None, each.merge, each.n) for each in listed.buckets]
 
 
 class Keys:
@@ -57,10 +67,22 @@ class Keys:
         return self._write("Put", request, key, request_id)
 
     def delete(self, key: Data, *, token: bytes = b"", condition: Condition | None = None, request_id: Data = b"") -> Written:
-        return self._write("Delete", _wire.DeleteRequest(token=token, condition=to_enum(condition, Condition)), key, request_id)
+        """Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0."""
+        try:
+            return self._write("Delete", _wire.DeleteRequest(token=token, condition=to_enum(condition, Condition)), key, request_id)
+        except NotApplied as error:
+            # The policy is looked up only after a rejection, so that other buckets need a single request.
+            if error.code != Code.INVALID_ARGUMENT or not (info := self._info()) or info.policy not in ("set", "map"):
+                raise
+        if token or condition:
+            raise NotApplied(Code.INVALID_ARGUMENT, "a set or map has no token and takes no condition; delete it without them")
+        return self._remove(key, self._leaf_names(key, ()), request_id)
 
     def modify(self, key: Data, change: Callable[[list[bytes]], Data | None], *, ttl: float | None = None) -> Written:
-        """Replaces the key's values by `change(values)`; None deletes the key. If another writer was faster, it calls `change` again."""
+        """Replaces the key's values by `change(values)`; None deletes the key. If another writer was faster, it calls `change` again.
+
+        Without `ttl` the key keeps its expiry time. In a bucket with a default TTL, that TTL starts again instead.
+        """
         deadline = time.monotonic() + self._timeout
         pauses = backoff(0.25)
         while True:
@@ -70,9 +92,13 @@ class Keys:
             try:
                 if value is None:
                     return self.delete(key, token=read.token, condition=condition)
-                return self.put(key, value, token=read.token, condition=condition, ttl=ttl)
-            except ConditionFailed:
-                if time.monotonic() >= deadline:
+                put = _wire.PutRequest(value=to_bytes(value), token=read.token, condition=to_enum(condition, Condition), ttl_ms=to_ttl_ms(ttl))
+                if ttl is None:
+                    put.expires_ms = self._kept_expiry_ms(read)
+                return self._write("Put", put, key, b"")
+            except NotApplied as error:
+                has_expired = error.code == Code.OUT_OF_RANGE  # since it was read
+                if not (has_expired or isinstance(error, ConditionFailed)) or time.monotonic() >= deadline:
                     raise
             time.sleep(next(pauses))
 
@@ -104,14 +130,22 @@ class Keys:
     def map_flag(self, key: Data, path: Path, on: bool, *, ttl: float | None = None, request_id: Data = b"") -> Written:
         return self._write("Update", _wire.UpdateRequest(leaf=_field(path, "flag"), present=on, ttl_ms=to_ttl_ms(ttl)), key, request_id)
 
-    def map_remove(self, key: Data, path: Path, policy: LeafPolicy = "register", *, request_id: Data = b"") -> Written:
-        return self._write("Update", _wire.UpdateRequest(leaf=_field(path, policy), remove=True), key, request_id)
+    def map_remove(self, key: Data, path: Path, policy: LeafPolicy | None = None, *, request_id: Data = b"") -> Written:
+        """Removes everything at and below `path`, leaf by leaf. With `policy`, it removes only the field of that type at `path`."""
+        if policy is None and to_path(path) and (leaves := self._leaf_names(key, path)):
+            return self._remove(key, leaves, request_id)
+        # Removing a missing field is a write like any other. The node rejects an empty path, which must not clear the map.
+        return self._write("Update", _wire.UpdateRequest(leaf=_field(path, policy or "register"), remove=True), key, request_id)
 
     def leaves(self, key: Data, *, path: Path = ()) -> Iterator[Leaf]:
-        """What a set or map holds at or below `path`. A session does not cover it."""
+        """What a set or map holds at or below `path`."""
         request = _wire.LeavesRequest(bucket=self.name, key=to_bytes(key), level=self._level, path=to_path(path))
         while True:
+            if self._session:
+                request.session = self._session.to_bytes()
             page = call(self._nodes, "KeyValue/Leaves", request, _wire.LeavesResponse, self._timeout)
+            if self._session:
+                self._session._advance(page.session)
             yield from (leaf_of(entry.leaf, [entry.value]) for entry in page.entries)
             if not page.next:
                 return
@@ -136,9 +170,40 @@ class Keys:
             request.key = to_bytes(key)
         return Watch(self._nodes, request, self._timeout, patience)
 
-    def _write(self, method: str, request: _wire.PutRequest | _wire.DeleteRequest | _wire.UpdateRequest, key: Data, request_id: Data) -> Written:
+    def _info(self) -> BucketInfo | None:
+        levels: list[Level] = ["one", "quorum"]  # one node may not know a new bucket
+        known = (each for level in levels for each in list_buckets(self._nodes, level, self._timeout))
+        return next((each for each in known if each.name == (self.name or "default")), None)
+
+    def _kept_expiry_ms(self, read: Read) -> int:
+        """When the last of the values expires. It is 0 if one never does, or if the bucket's default TTL applies."""
+        if not read.expires_at or None in read.expires_at:
+            return 0
+        if self.name != "default" and (info := self._info()) and info.ttl:
+            return 0
+        return round(1000 * max(filter(None, read.expires_at)))
+
+    def _leaf_names(self, key: Data, path: Path) -> list[_wire.Leaf]:
+        return [_wire.Leaf(path=leaf.path, policy=leaf.policy, element=leaf.element) for leaf in self.leaves(key, path=path)]
+
+    def _remove(self, key: Data, leaves: list[_wire.Leaf], request_id: Data) -> Written:
+        def send_batch(batch: _wire.BatchRequest) -> _wire.BatchResponse:
+            return call(self._nodes, "KeyValue/Batch", batch, _wire.BatchResponse, self._timeout, is_write=True)
+
+        common = _wire.UpdateRequest(remove=True)
+        self._fill_in(common, key, request_id or os.urandom(16))
+        # In a session each write needs the session of the answer before, which rules out batches.
+        return _written(remove_leaves(common, leaves, lambda update: self._send("Update", update), None if self._session else send_batch))
+
+    def _write(self, method: str, request: _WriteRequest, key: Data, request_id: Data) -> Written:
+        self._fill_in(request, key, request_id)
+        return _written(self._send(method, request))
+
+    def _fill_in(self, request: _WriteRequest, key: Data, request_id: Data) -> None:
         common = type(request)(bucket=self.name, key=to_bytes(key), level=self._level, durability=self._durability, request_id=to_bytes(request_id))
         request.MergeFromString(common.SerializeToString())
+
+    def _send(self, method: str, request: _WriteRequest) -> _wire.WriteResponse:
         if self._session:
             request.session = self._session.to_bytes()
         try:
@@ -149,7 +214,11 @@ class Keys:
             raise
         if self._session:
             self._session._advance(done.session)
-        return Written(done.token, done.acks, done.coordinator, done.fence, done.sum if done.HasField("sum") else None)
+        return done
+
+
+def _written(done: _wire.WriteResponse) -> Written:
+    return Written(done.token, done.acks, done.coordinator, done.fence, done.sum if done.HasField("sum") else None)
 
 
 def _field(path: Path, policy: str) -> _wire.Leaf:

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from . import _fork
 from ._errors import Code, DunlinError, LockLost, OutcomeUnknown
 from ._keys import Keys
 from ._retry import backoff
@@ -93,11 +94,13 @@ class Lock:
 
     def publish(self, value: Data) -> None:
         """Replaces the value that Bucket.lock_holder() shows. After any error but LockLost, the next renewal carries the value."""
+        _fork.check_usable()
         if loss := self._renew(checked_value(value)):
             raise loss
 
     def release(self) -> None:
         """Raises LockLost if it had been lost. After any other error it is free when its TTL is over."""
+        _fork.check_usable()  # a renewal at the time of a fork never releases the mutexes in the child
         with self._lease_mutex:
             if not self._ended.is_set() and not self.is_held():
                 self._error = self._lost("it was not renewed in time")

@@ -1,5 +1,6 @@
 """The connections to the endpoints. Thread-safe."""
 
+import re
 import threading
 import weakref
 from collections.abc import Callable, Iterator, Sequence
@@ -8,7 +9,7 @@ from contextlib import contextmanager
 import grpc
 
 from . import _fork
-from ._credentials import Metadata
+from ._credentials import Metadata, is_loopback
 from ._errors import Code, NotApplied
 
 _METADATA_BYTES = 256 << 10
@@ -39,12 +40,13 @@ class Connection:
 
 
 class Nodes:
-    def __init__(self, endpoints: Sequence[str], tls: Callable[[], grpc.ChannelCredentials] | None, login: Metadata) -> None:
+    def __init__(self, endpoints: Sequence[str], tls: Callable[[], grpc.ChannelCredentials] | None, login: Metadata, *, allows_proxy: bool) -> None:
         self.endpoints = list(dict.fromkeys(endpoints))
         self.preferred = self.endpoints[0]
         self.metadata = [*login, ("kv-max-metadata-bytes", str(_METADATA_BYTES))]
         self.closed = threading.Event()
         self._tls = tls
+        self._allows_proxy = allows_proxy
         self._mutex = threading.Lock()
         self._current: dict[str, Connection] = {}
         self._open: weakref.WeakSet[Connection] = weakref.WeakSet()
@@ -55,6 +57,7 @@ class Nodes:
     @contextmanager
     def use(self, endpoint: str) -> Iterator[Connection]:
         """Raises NotApplied if the client is closed before a call starts."""
+        _fork.check_usable()
         with self._mutex:
             self._check_open()
             connection = self._current.get(endpoint) or self._connect(endpoint)
@@ -64,7 +67,7 @@ class Nodes:
             self._check_open()
             raise
 
-    def drop(self, endpoint: str, connection: Connection) -> None:
+    def drop(self, endpoint: str, connection: Connection | None) -> None:
         """Later calls start at the next node, and get a new connection to this one."""
         with self._mutex:
             if self._current.get(endpoint) is connection:
@@ -75,9 +78,11 @@ class Nodes:
     def disconnect(self) -> bool:
         """Returns whether no connection is left. Running calls keep theirs."""
         self._current.clear()
-        return not self._open
+        return not self._mutex.locked() and not self._open  # whoever holds the mutex may be connecting
 
     def close(self) -> None:
+        if not _fork.is_usable():
+            return  # closing would wait for the threads of the parent process
         with self._mutex:
             self.closed.set()
             connections = list(self._open)
@@ -90,8 +95,10 @@ class Nodes:
             raise NotApplied(Code.CANCELLED, "the client is closed")
 
     def _connect(self, endpoint: str) -> Connection:
-        channel = grpc.secure_channel(endpoint, self._tls(), OPTIONS) if self._tls else grpc.insecure_channel(endpoint, OPTIONS)
+        address = re.sub(r"^(dns|ipv4|ipv6):(.*/)?|,.*", "", endpoint)  # Store takes any target of gRPC
+        options = [*OPTIONS, ("grpc.enable_http_proxy", int(self._allows_proxy and not is_loopback(address)))]
+        _fork.note_connection(self)
+        channel = grpc.secure_channel(endpoint, self._tls(), options) if self._tls else grpc.insecure_channel(endpoint, options)
         connection = self._current[endpoint] = Connection(channel)
         self._open.add(connection)
-        _fork.note_connection(self)
         return connection

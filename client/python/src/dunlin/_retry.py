@@ -39,6 +39,11 @@ def checked_timeout(timeout: float) -> float:
     return timeout
 
 
+def share_of(timeout: float, nodes: Nodes) -> float:
+    """An attempt that hangs must leave time for another node, or for a new connection to the only one, which gets a second at least."""
+    return timeout / 2 if len(nodes.endpoints) > 1 else max(timeout / 2, min(timeout, 1.0))
+
+
 class Attempts(Generic[T]):
     """Calls `send(channel, timeout)` at one node after another. `write` is the request, if it changes anything."""
 
@@ -50,8 +55,7 @@ class Attempts(Generic[T]):
         self._write = write
         self._session = session
         self._deadline = time.monotonic() + timeout
-        # A node that hangs must leave time for the others.
-        self._attempt_time = min(_FIRST_ATTEMPT_TIME, timeout / min(len(nodes.endpoints), 2))
+        self._attempt_time = min(_FIRST_ATTEMPT_TIME, share_of(timeout, nodes))
         # An attempt that is cut short would turn a clear rejection into an unknown outcome.
         self._least_time = min(0.5, timeout / 4)
         self._may_be_applied = False

@@ -7,6 +7,7 @@ from typing import Any
 
 import grpc
 
+from . import _fork
 from ._credentials import login
 from ._errors import Code, DunlinError
 from ._failure import failure_of
@@ -32,7 +33,7 @@ class Store:
         if authority is None and (user or certificate):
             raise ValueError("a login needs TLS: give the cluster's authority")
         tls = None if authority is None else lambda: grpc.ssl_channel_credentials(authority, key, certificate)
-        self._nodes = Nodes(list(endpoints), tls, login(user, password))
+        self._nodes = Nodes(list(endpoints), tls, login(user, password), allows_proxy=True)
 
     def call(self, method: str, request: Any, service: Any = None, patience: float = 10) -> Any:
         """`service` is a stub class, by default KeyValueStub. A write keeps its request id, so you can send it again."""
@@ -53,12 +54,14 @@ class Store:
                 for update in updates:
                     request.token = update.token
                     yield update
+                    _fork.check_usable()
             except grpc.RpcError as error:
                 failure = failure_of(error, endpoint)
                 if error.code() not in (Code.UNAVAILABLE, Code.CANCELLED) or (failure.is_answer and not request.token):
                     raise failure.error from None
             finally:
-                updates.cancel()
+                if _fork.is_usable():
+                    updates.cancel()
             time.sleep(0.5)
 
     def create_bucket(self, bucket: Any) -> Any:

@@ -7,11 +7,11 @@ import threading
 import time
 from collections import deque
 
-from . import _wire
+from . import _fork, _wire
 from ._errors import Code, NotApplied, TokenTooOld
 from ._failure import Failure
 from ._nodes import Nodes
-from ._retry import backoff
+from ._retry import backoff, share_of
 from ._types import Event, expiry_times, leaf_of
 from ._watch_stream import WatchStream
 
@@ -32,7 +32,7 @@ class Watch:
         self._stream: WatchStream | None = None
         self._endpoint = nodes.preferred
         self._has_begun = False
-        self._begin_time = min(_SILENCE, timeout / min(len(nodes.endpoints), 2))
+        self._begin_time = min(_SILENCE, share_of(timeout, nodes))
         self._due = 0.0  # for the next message; without a stream, for the next attempt
         self._failures: dict[str, NotApplied] = {}  # since the last sign of life
         self._pauses = backoff()
@@ -85,6 +85,9 @@ class Watch:
         """Waits for a message or for the next attempt. Returns whether events have come."""
         if self._error:
             raise self._error
+        _fork.check_usable()
+        if self._stream and self._stream.is_suspended:
+            self._stream, self._due = None, 0.0
         wait = min(until, self._due) - time.monotonic()
         if not (stream := self._stream):
             if not self._closed.wait(max(0, wait)) and time.monotonic() >= self._due:
@@ -92,7 +95,7 @@ class Watch:
                 self._due = time.monotonic() + self._begin_time
             return False
         item = stream.take(wait)
-        if self._closed.is_set():
+        if self._closed.is_set() or stream.is_suspended:
             return False
         if item is None:
             if time.monotonic() >= self._due:
@@ -124,7 +127,7 @@ class Watch:
         stream.cancel()
         self._stream = None
         if not failure.is_answer:
-            self._nodes.drop(self._endpoint, stream.connection)
+            self._nodes.drop(self._endpoint, stream.connection())
         now = time.monotonic()
         if self._give_up == math.inf:
             self._give_up = now + self._patience

@@ -2,23 +2,26 @@
 
 import queue
 import threading
+import weakref
+from collections.abc import Iterable
 
 import grpc
 
-from . import _wire
+from . import _fork, _wire
 from ._errors import Code, NotApplied
 from ._failure import Failure, failure_of
-from ._nodes import Nodes
+from ._nodes import Connection, Nodes
 
 
 class WatchStream:
     def __init__(self, nodes: Nodes, endpoint: str, request: _wire.WatchRequest) -> None:
         self.has_begun = False
-        with nodes.use(endpoint) as self.connection:
-            self._call = self.connection.channel.unary_stream("/kv.v1.KeyValue/Watch")(request.SerializeToString(), metadata=nodes.metadata)
+        self.is_suspended = False
         self._items: queue.SimpleQueue[bytes | Failure] = queue.SimpleQueue()
         self._taken = threading.Semaphore(0)
-        threading.Thread(target=self._read, args=[endpoint], name="dunlin-watch", daemon=True).start()
+        with _fork.mutex:
+            self._reader = self._start(nodes, endpoint, request)
+            _fork.note_stream(self)
 
     def take(self, timeout: float) -> _wire.WatchResponse | Failure | None:
         try:
@@ -29,13 +32,30 @@ class WatchStream:
         return item if isinstance(item, Failure) else _wire.WatchResponse.FromString(item)
 
     def cancel(self) -> None:
-        self._call.cancel()
-        self._taken.release()
+        if call := self._call():
+            call.cancel()
+            self._taken.release()
 
-    def _read(self, endpoint: str) -> None:
+    def suspend(self) -> None:
+        """Gives up the connection before a fork. The watch then opens a new stream."""
+        self.is_suspended = True
+        self.cancel()
+        self._reader.join()
+
+    def _start(self, nodes: Nodes, endpoint: str, request: _wire.WatchRequest) -> threading.Thread:
+        """Only the thread keeps the call and its connection alive, so that gRPC can shut down once the stream has ended."""
+        with nodes.use(endpoint) as connection:
+            call = connection.channel.unary_stream("/kv.v1.KeyValue/Watch")(request.SerializeToString(), metadata=nodes.metadata)
+        self.connection = weakref.ref(connection)
+        self._call = weakref.ref(call)
+        reader = threading.Thread(target=self._read, args=[endpoint, call, connection], name="dunlin-watch", daemon=True)
+        reader.start()
+        return reader
+
+    def _read(self, endpoint: str, call: Iterable[bytes], _kept_open: Connection) -> None:
         end = Failure(NotApplied(Code.UNAVAILABLE, f"{endpoint} ended the watch"))
         try:
-            for message in self._call:
+            for message in call:
                 self._items.put(message)
                 self._taken.acquire()
         except grpc.RpcError as error:
