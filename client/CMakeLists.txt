@@ -1,7 +1,7 @@
 # The client library: public headers in include/kv, which show nothing of gRPC or Protobuf.
 kv_library(kv_client
-  SRCS src/async.cc src/batch_pipeline.cc src/batch_retry.cc src/client.cc src/cluster.cc src/codec.cc src/endpoints.cc src/failure.cc src/limits.cc
-       src/messages.cc src/node.cc src/ordered_cluster.cc src/probe.cc src/regions.cc src/single.cc src/watch.cc
+  SRCS src/async.cc src/batch_failover.cc src/batch_pipeline.cc src/batch_retry.cc src/client.cc src/cluster.cc src/codec.cc src/endpoints.cc src/failure.cc src/limits.cc
+       src/messages.cc src/node.cc src/ordered_cluster.cc src/probe.cc src/regions.cc src/removal.cc src/single.cc src/watch.cc
        src/cache/cache.cc src/cache/change_watch.cc src/cache/write_back.cc
        src/connected/course.cc src/connected/fleet.cc src/connected/health.cc src/connected/hedged_get.cc src/connected/places.cc
        src/connected/router.cc
@@ -36,7 +36,7 @@ kv_test(client_unit_test
        src/policies/retry_budget_test.cc
   DEPS kv_client kv_client_testing)
 kv_test(client_test
-  SRCS src/batch_pipeline_test.cc src/client_test.cc src/resend_test.cc src/survey/status_test.cc src/watch_test.cc
+  SRCS src/batch_failover_test.cc src/batch_pipeline_test.cc src/client_test.cc src/resend_test.cc src/survey/status_test.cc src/watch_test.cc
   DEPS kv_client kv_client_testing)
 kv_test(client_connect_test
   SRCS src/async_test.cc src/cache/cache_test.cc src/connected/router_test.cc src/lock/lock_test.cc src/regions_test.cc

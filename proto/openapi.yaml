@@ -278,14 +278,18 @@ paths:
       parameters:
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/Dunlin-Session"
       responses:
         "200":
           description: A page.
+          headers:
+            Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
           content: { application/json: { schema: { $ref: "#/components/schemas/SetPage" } } }
         "400": { $ref: "#/components/responses/BadRequest" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "5XX": { $ref: "#/components/responses/Unavailable" }
     post:
@@ -318,14 +322,18 @@ paths:
       description: The changes are not atomic. Each counts against the rate limit.
       parameters:
         - $ref: "#/components/parameters/durability"
+        - $ref: "#/components/parameters/Dunlin-Session"
       responses:
         "200":
           description: All that was read is removed.
+          headers:
+            Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Removed" } } }
         "400": { $ref: "#/components/responses/BadRequest" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "5XX": { $ref: "#/components/responses/Unavailable" }
 
@@ -343,14 +351,18 @@ paths:
         - $ref: "#/components/parameters/path"
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/Dunlin-Session"
       responses:
         "200":
           description: A page.
+          headers:
+            Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
           content: { application/json: { schema: { $ref: "#/components/schemas/MapPage" } } }
         "400": { $ref: "#/components/responses/BadRequest" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "5XX": { $ref: "#/components/responses/Unavailable" }
     post:
@@ -384,14 +396,18 @@ paths:
       parameters:
         - $ref: "#/components/parameters/path"
         - $ref: "#/components/parameters/durability"
+        - $ref: "#/components/parameters/Dunlin-Session"
       responses:
         "200":
           description: All that was read is removed.
+          headers:
+            Dunlin-Session: { $ref: "#/components/headers/Dunlin-Session" }
           content: { application/json: { schema: { $ref: "#/components/schemas/Removed" } } }
         "400": { $ref: "#/components/responses/BadRequest" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "5XX": { $ref: "#/components/responses/Unavailable" }
 

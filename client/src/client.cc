@@ -8,6 +8,7 @@
 #include <random>
 #include <utility>
 
+#include "client/src/batch_failover.h"
 #include "client/src/callback.h"
 #include "client/src/cluster.h"
 #include "client/src/connected/router.h"
@@ -215,9 +216,11 @@ Result<std::uint64_t> Client::leaves(absl::string_view key, const std::vector<st
                                      const std::function<bool(LeafEntry&&)>& visit) {
   if (absl::Status status = check_options(options); !status.ok()) return to_failure(status);
   if (absl::Status status = check_key(key); !status.ok()) return to_failure(status);
+  if (absl::Status status = check_session(options.session); !status.ok()) return to_failure(status);
   v1::LeavesRequest request = leaves_request(key, path, options);
   std::uint64_t visited = 0;
   while (true) {
+    if (options.session != nullptr) request.set_session(options.session->bytes);
     v1::LeavesResponse page;
     std::optional<Failure> failure =
         cluster_->run({RequestKind::kRead, options.timeout, options.bucket, key, options.sticky_to},
@@ -226,6 +229,7 @@ Result<std::uint64_t> Client::leaves(absl::string_view key, const std::vector<st
                         return stubs.key_value->Leaves(&context, request, &page);
                       });
     if (failure.has_value()) return *std::move(failure);
+    note(options.session, page.session());
     for (v1::LeavesResponse::Entry& entry : *page.mutable_entries()) {
       ++visited;
       if (!visit(to_entry(std::move(entry)))) return visited;
@@ -297,33 +301,13 @@ Result<std::vector<Bucket>> Client::buckets(std::chrono::milliseconds timeout, L
 
 namespace {
 
-// One request, and an answer for each operation.
+// An answer for each operation.
 Result<v1::BatchResponse> send_batch(Cluster& cluster, const std::vector<Operation>& operations,
                                      const BatchOptions& options) {
   v1::BatchRequest request = batch_request(operations, options);
   const RequestKind kind = prepare(cluster, request);
-  v1::BatchResponse response;
-  bool may_be_applied = false;  // by an earlier attempt
-  std::optional<Failure> failure = cluster.run(
-      {kind, options.timeout, options.bucket, operations.front().key},
-      [&](Node::Stubs& stubs, grpc::ClientContext& context) {
-        response.Clear();
-        const grpc::Status status = stubs.key_value->Batch(&context, request, &response);
-        may_be_applied |= may_have_applied(status, kind);
-        if (may_be_applied) clear_first_attempts(request);
-        return status;
-      });
-  if (failure.has_value()) return *std::move(failure);
-  // What the last node did not apply, an earlier one may have.
-  if (may_be_applied)
-    for (int i = 0; i < request.operations_size() && i < response.results_size(); ++i)
-      if (response.results(i).has_failure() && !request.operations(i).has_get())
-        response.mutable_results(i)->mutable_failure()->set_outcome(v1::Failure::UNKNOWN);
-  if (response.results_size() == static_cast<int>(operations.size())) return response;
-  return Failure{.code = absl::StatusCode::kInternal,
-                 .message = absl::StrCat("the node answered ", response.results_size(), " of ",
-                                         operations.size(), " operations of a batch"),
-                 .outcome = kind == RequestKind::kRead ? Outcome::kNotApplied : Outcome::kUnknown};
+  const Call call{kind, options.timeout, options.bucket, operations.front().key};
+  return BatchFailover(cluster, call, std::move(request)).run();
 }
 
 std::vector<int> places_left_out(const v1::BatchResponse& response) {

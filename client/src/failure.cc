@@ -85,6 +85,13 @@ Failure to_failure(const v1::Failure& message, RequestKind kind) {
   return failure;
 }
 
+grpc::Status to_status(const v1::Failure& message) {
+  v1::RpcStatus details;
+  details.add_details()->PackFrom(message);
+  return {static_cast<grpc::StatusCode>(message.code()), message.message(),
+          details.SerializeAsString()};
+}
+
 Failure after_unknown(Failure latest, const Failure& earlier) {
   if (latest.outcome == Outcome::kUnknown) return latest;
   latest.outcome = Outcome::kUnknown;

@@ -50,6 +50,10 @@ inline std::chrono::milliseconds time_to_obey(std::chrono::milliseconds retry_af
   return retry_after.count() == 0 ? retry_after : retry_after + kForAnswer;
 }
 
+// The status by which a node would have reported this failure of an operation of a batch, had the
+// operation been a request of its own.
+grpc::Status to_status(const v1::Failure& message);
+
 // A failure that a node reported, from a status or from inside a batch.
 Failure to_failure(const v1::Failure& message, RequestKind kind);
 

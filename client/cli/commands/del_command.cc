@@ -101,11 +101,12 @@ class Del : public ClientCommand {
       if (present.ok() && present->values.empty())
         console.err << "kv: there is no " << key << pattern_advice(key, "del") << "\n";
     }
-    const auto result = client.del(key, write_options(options, write_, session.session()));
+    const client::WriteOptions write = write_options(options, write_, session.session());
+    const auto result = client.del(key, write);
     const bool has_condition = !write_.token.empty();  // which sets and maps know nothing of
     if (!result.ok() && !has_condition && are_collections(result.failure(), options, client))
-      return print_all(delete_keys(keys_, Holds::kCollections, options, write_, client), options,
-                       console);
+      return session.save(print_all({delete_collection(key, write, client)}, options, console),
+                          options, console);
     return session.save(print_write(options, key, result, console), options, console);
   }
 

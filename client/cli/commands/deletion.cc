@@ -17,7 +17,6 @@ using client::Operation;
 using client::OperationResult;
 
 constexpr std::size_t kKeysPerRequest = 100;
-constexpr std::size_t kPiecesPerRequest = 500;
 constexpr std::size_t kKeysInMemory = 10'000;
 
 std::vector<DeleteResult> delete_values(const std::vector<std::string>& keys,
@@ -54,50 +53,15 @@ std::vector<DeleteResult> delete_values(const std::vector<std::string>& keys,
   return results;
 }
 
-// Of a key of which something has been removed already, nobody may say that it was not changed.
-client::Failure after_a_part(client::Failure failure, bool some_removed) {
-  if (!some_removed || failure.outcome != client::Outcome::kNotApplied) return failure;
-  failure.outcome = client::Outcome::kUnknown;
-  failure.message =
-      absl::StrCat("a part of what the key held was removed; of the rest: ", failure.message);
-  return failure;
-}
-
-// The last of the removals, or the first that failed.
-DeleteResult delete_collection(const std::string& key, const Options& options,
-                               const WriteFlags& write, client::Client& client) {
-  std::vector<Operation> removals;
-  const auto read = client.leaves(key, {}, read_options(options), [&](client::LeafEntry&& entry) {
-    removals.push_back({.kind = Operation::Kind::kUpdate,
-                        .key = key,
-                        .leaf = std::move(entry.leaf),
-                        .change = {.kind = client::LeafChange::Kind::kRemove},
-                        .request_id = write.request_id,
-                        .first_attempt = write.first_attempt});
-    return true;
-  });
-  if (!read.ok()) return OperationResult(read.failure());
-  DeleteResult latest;
-  for (std::size_t from = 0; from < removals.size(); from += kPiecesPerRequest) {
-    const auto first = removals.begin() + static_cast<std::ptrdiff_t>(from);
-    const auto size = std::min(kPiecesPerRequest, removals.size() - from);
-    const std::vector<Operation> some(first, first + static_cast<std::ptrdiff_t>(size));
-    auto results = client.batch(some, batch_options(options, write.durability));
-    if (!results.ok()) return OperationResult(after_a_part(results.failure(), latest.has_value()));
-    const auto failed = std::find_if(results->begin(), results->end(),
-                                     [](const OperationResult& result) { return !result.ok(); });
-    const bool some_removed = latest.has_value() || std::any_of(results->begin(), results->end(),
-                                                                [](const OperationResult& result) {
-                                                                  return result.ok();
-                                                                });
-    if (failed != results->end())
-      return OperationResult(after_a_part(failed->failure(), some_removed));
-    latest = std::move(results->back());
-  }
-  return latest;
-}
-
 }  // namespace
+
+DeleteResult delete_collection(const std::string& key, const client::WriteOptions& write,
+                               client::Client& client) {
+  const auto removed = client.remove(key, {}, write);
+  if (!removed.ok()) return OperationResult(removed.failure());
+  if (!removed->has_value()) return std::nullopt;
+  return OperationResult(client::OperationAnswer(**removed));
+}
 
 std::vector<DeleteResult> delete_keys(const std::vector<std::string>& keys, Holds holds,
                                       const Options& options, const WriteFlags& write,
@@ -106,7 +70,7 @@ std::vector<DeleteResult> delete_keys(const std::vector<std::string>& keys, Hold
   std::vector<DeleteResult> results;
   results.reserve(keys.size());
   for (const std::string& key : keys)
-    results.push_back(delete_collection(key, options, write, client));
+    results.push_back(delete_collection(key, write_options(options, write), client));
   return results;
 }
 

@@ -17,7 +17,11 @@ namespace kv::cli {
 // Empty: a set or map that held nothing, so that there was nothing to write.
 using DeleteResult = std::optional<client::OperationResult>;
 
-// The results have the order of the keys. Like a single delete, none is sent a second time.
+// Removes everything that a set or map holds.
+DeleteResult delete_collection(const std::string& key, const client::WriteOptions& write,
+                               client::Client& client);
+
+// The results have the order of the keys. Each delete fails over as a single one does.
 std::vector<DeleteResult> delete_keys(const std::vector<std::string>& keys, Holds holds,
                                       const Options& options, const WriteFlags& write,
                                       client::Client& client);

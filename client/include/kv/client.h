@@ -103,6 +103,13 @@ class Client {
   // Changes what a set or map holds, in a bucket of that policy; `options.token` and `condition` are not used.
   Result<WriteResult> update(absl::string_view key, const Leaf& leaf, const LeafChange& change,
                              const WriteOptions& options = {});
+  // Removes everything that a map holds at or below `path`; with an empty path, a whole set or map.
+  // It lists the leaves and then removes them, so it is not atomic, and the timeout is for each
+  // request. A failure midway has Outcome::kUnknown; call it again to remove the rest. Returns the
+  // last removal, or nothing if there was nothing to remove. It takes no token and no condition.
+  Result<std::optional<WriteResult>> remove(absl::string_view key,
+                                            const std::vector<std::string>& path,
+                                            const WriteOptions& options = {});
   // Visits what a set or map holds, by path and element, until `visit` returns false; in a map, what is at or below `path`.
   // Returns how many were visited. What is added or removed meanwhile may be seen or not.
   Result<std::uint64_t> leaves(absl::string_view key, const std::vector<std::string>& path,
@@ -130,7 +137,8 @@ class Client {
 
   // Sends all operations in one request. ok(): one result per operation, in the same order. A
   // Failure means that the whole batch got no answer; with kUnknown any of its writes may have been
-  // stored. Limits: kv/limits.h.
+  // stored. Operations that fail at one node move on to the others as single requests would, for
+  // one round of the nodes. Limits: kv/limits.h.
   Result<std::vector<OperationResult>> batch(const std::vector<Operation>& operations,
                                              const BatchOptions& options = {});
 

@@ -174,16 +174,34 @@ class Driver {
 
   void get() {
     const GetResult got = read();
-    ok_ = {{"values", got.values}, {"token", encode_base64(got.token)}};
+    ok_ = {{"values", got.values},
+           {"token", encode_base64(got.token)},
+           {"expires_ms", got.expires_ms}};
   }
 
   void put() {
     ok_["token"] = encode_base64(must(client_->put(text("key"), text("value"), writing())).token);
   }
 
+  void del() { ok_["token"] = encode_base64(must(client_->del(text("key"), writing())).token); }
+
+  void add() {
+    const WriteResult written = must(client_->add(text("key"), amount(), writing()));
+    if (written.sum.has_value()) ok_["sum"] = std::to_string(*written.sum);
+  }
+
   void counter() {
     const Texts values = read().values;
     ok_["value"] = values.empty() ? "0" : values.front();
+  }
+
+  // The expiry that modify() of the packages gives to the new value.
+  std::int64_t kept_expiry(const GetResult& got) {
+    const auto [first, last] = std::minmax_element(got.expires_ms.begin(), got.expires_ms.end());
+    if (got.expires_ms.empty() || *first == 0) return 0;
+    for (const Bucket& bucket : must(client_->buckets(timeout())))
+      if (bucket.name == text("bucket") && bucket.ttl.count() > 0) return 0;
+    return *last;
   }
 
   void modify() {
@@ -197,12 +215,14 @@ class Driver {
       cart[text("item")] += request_.value("count", 0);
       WriteOptions options = writing();
       options.token = got.token;
+      if (options.ttl.count() == 0) options.expires_ms = kept_expiry(got);
       options.condition = got.values.empty() ? Condition::kIfAbsent : Condition::kIfCurrent;
       const auto written = client_->put(text("key"), Json(cart).dump(), options);
       if (written.ok()) return;
       const Failure& failure = written.failure();
       const bool lost_race = failure.code == absl::StatusCode::kAborted ||
-                             failure.code == absl::StatusCode::kAlreadyExists;
+                             failure.code == absl::StatusCode::kAlreadyExists ||
+                             failure.code == absl::StatusCode::kOutOfRange;
       if (!lost_race || failure.outcome == Outcome::kUnknown) throw Failure(failure);
     }
   }
@@ -210,6 +230,17 @@ class Driver {
   void update(const std::string& policy, const LeafChange& change) {
     const Leaf leaf{.path = path(), .policy = policy, .element = text("element")};
     must(client_->update(text("key"), leaf, change, writing()));
+  }
+
+  void change_element(Change kind) { update(path().empty() ? "" : "set", {.kind = kind}); }
+
+  void map_flag() {
+    update("flag", {.kind = request_.value("on", false) ? Change::kPresent : Change::kAbsent});
+  }
+
+  void remove() {
+    if (request_.contains("policy")) return update(text("policy"), {.kind = Change::kRemove});
+    must(client_->remove(text("key"), path(), writing()));
   }
 
   void leaves() {
@@ -234,9 +265,12 @@ class Driver {
                               .limit = request_.value("limit", 0U)};
     ok_["entries"] = Json::array();
     must(client_->scan(options, [&](ScanEntry&& entry) {
+      const Leaf leaf = entry.leaf.value_or(Leaf{});
       ok_["entries"].push_back({{"key", entry.key},
                                 {"values", entry.values},
-                                {"element", entry.leaf.value_or(Leaf{}).element}});
+                                {"path", leaf.path},
+                                {"policy", leaf.policy},
+                                {"element", leaf.element}});
       return true;
     }));
   }
@@ -280,16 +314,19 @@ class Driver {
       {"drop_bucket", [this] { must(client_->drop_bucket(text("bucket"), timeout())); }},
       {"get", [this] { get(); }},
       {"put", [this] { put(); }},
-      {"delete", [this] { must(client_->del(text("key"), writing())); }},
-      {"add", [this] { must(client_->add(text("key"), amount(), writing())); }},
+      {"delete", [this] { del(); }},
+      {"add", [this] { add(); }},
       {"counter", [this] { counter(); }},
       {"modify", [this] { modify(); }},
-      {"set_add", [this] { update("", {.kind = Change::kPresent}); }},
-      {"set_remove", [this] { update("", {.kind = Change::kAbsent}); }},
+      {"set_add", [this] { change_element(Change::kPresent); }},
+      {"set_remove", [this] { change_element(Change::kAbsent); }},
       {"set_members", [this] { leaves(); }},
       {"map_put", [this] { update("register", {.kind = Change::kPut, .value = text("value")}); }},
       {"map_add", [this] { update("counter", {.kind = Change::kAdd, .amount = amount()}); }},
-      {"map_remove", [this] { update(text("policy"), {.kind = Change::kRemove}); }},
+      {"map_remove", [this] { remove(); }},
+      {"map_flag", [this] { map_flag(); }},
+      {"set_delete", [this] { remove(); }},
+      {"map_delete", [this] { remove(); }},
       {"leaves", [this] { leaves(); }},
       {"scan", [this] { scan(); }},
       {"watch", [this] { watch(); }},

@@ -10,6 +10,7 @@ const decode = (text) => (text === undefined ? undefined : Buffer.from(text, "ba
 const encode = (bytes) => bytes.toString("base64");
 const toEntry = ({ key, values }) => ({ key: `${key}`, values: values.map(String) });
 const nothing = () => ({});
+const deleteKey = async (bucket, { key }, options) => ({ token: encode((await bucket.delete(key, options)).token) });
 
 function addToCart(values, item, count) {
   const cart = {};
@@ -41,20 +42,26 @@ const operations = {
   },
   drop_bucket: (bucket, _, options) => client.dropBucket(bucket.name, options),
   async get(bucket, { key }, options) {
-    const { values, token } = await bucket.get(key, options);
-    return { values: values.map(String), token: encode(token) };
+    const { values, token, expiresMs } = await bucket.get(key, options);
+    return { values: values.map(String), token: encode(token), expires_ms: expiresMs };
   },
   put: async (bucket, { key, value }, options) => ({ token: encode((await bucket.put(key, value, options)).token) }),
-  delete: (bucket, { key }, options) => bucket.delete(key, options).then(nothing),
-  add: (bucket, { key, amount }, options) => bucket.add(key, BigInt(amount), options).then(nothing),
+  delete: deleteKey,
+  set_delete: deleteKey,
+  map_delete: deleteKey,
+  async add(bucket, { key, amount }, options) {
+    return { sum: (await bucket.add(key, BigInt(amount), options)).sum?.toString() };
+  },
   counter: async (bucket, { key }, options) => ({ value: `${await bucket.counter(key, options)}` }),
   modify: (bucket, { key, item, count }, options) =>
     bucket.modify(key, (values) => addToCart(values, item, count), options).then(nothing),
-  set_add: (bucket, { key, element }, options) => bucket.setAdd(key, element, options).then(nothing),
-  set_remove: (bucket, { key, element }, options) => bucket.setRemove(key, element, options).then(nothing),
+  set_add: (bucket, { key, element, path }, options) => bucket.setAdd(key, element, { ...options, path }).then(nothing),
+  set_remove: (bucket, { key, element, path }, options) =>
+    bucket.setRemove(key, element, { ...options, path }).then(nothing),
   set_members: async (bucket, { key }, options) => ({ members: (await bucket.setMembers(key, options)).map(String) }),
   map_put: (bucket, { key, path, value }, options) => bucket.mapPut(key, path, value, options).then(nothing),
   map_add: (bucket, { key, path, amount }, options) => bucket.mapAdd(key, path, BigInt(amount), options).then(nothing),
+  map_flag: (bucket, { key, path, on }, options) => bucket.mapFlag(key, path, on, options).then(nothing),
   map_remove: (bucket, { key, path, policy }, options) =>
     bucket.mapRemove(key, path, { ...options, policy }).then(nothing),
   async leaves(bucket, { key, path }, options) {
@@ -69,7 +76,8 @@ const operations = {
   async scan(bucket, { prefix, start, end, limit }, options) {
     const entries = [];
     for await (const entry of bucket.scan({ ...options, prefix, start, end, limit })) {
-      entries.push({ ...toEntry(entry), element: `${entry.leaf?.element ?? ""}` });
+      const { path = [], policy = "", element = "" } = entry.leaf ?? {};
+      entries.push({ ...toEntry(entry), path: path.map(String), policy, element: `${element}` });
     }
     return { entries };
   },

@@ -23,6 +23,10 @@ def with_item(carts, item, count):
     return json.dumps(merged | {item: merged.get(item, 0) + count})
 
 
+def leaf_fields(leaf):
+    return {"path": leaf.path, "policy": leaf.policy, "element": leaf.element} if leaf else {"path": [], "policy": "", "element": ""}
+
+
 class Driver:
     """Each method is an operation, and takes the bucket and the request."""
 
@@ -44,47 +48,53 @@ class Driver:
 
     def get(self, b, r):
         read = b.get(r["key"])
-        return {"values": read.values, "token": b64encode(read.token)}
+        return {"values": read.values, "token": b64encode(read.token), "expires_ms": [round((at or 0) * 1000) for at in read.expires_at]}
 
     def put(self, b, r):
         return {"token": b64encode(b.put(**pick(r, "key", "value", "token", "condition", "ttl", "request_id")).token)}
 
     def delete(self, b, r):
-        b.delete(**pick(r, "key", "token", "condition"))
+        return {"token": b64encode(b.delete(**pick(r, "key", "token", "condition", "request_id")).token)}
+
+    set_delete = map_delete = delete
 
     def add(self, b, r):
-        b.add(r["key"], int(r["amount"]), **pick(r, "request_id"))
+        written = b.add(r["key"], int(r["amount"]), **pick(r, "request_id"))
+        return {} if written.sum is None else {"sum": str(written.sum)}
 
     def counter(self, b, r):
         return {"value": str(b.counter(r["key"]))}
 
     def modify(self, b, r):
-        b.modify(r["key"], lambda carts: with_item(carts, r["item"], r["count"]))
+        b.modify(r["key"], lambda carts: with_item(carts, r["item"], r["count"]), **pick(r, "ttl"))
 
     def set_add(self, b, r):
-        b.set_add(r["key"], r["element"])
+        b.set_add(**pick(r, "key", "element", "path", "ttl"))
 
     def set_remove(self, b, r):
-        b.set_remove(r["key"], r["element"])
+        b.set_remove(**pick(r, "key", "element", "path"))
 
     def set_members(self, b, r):
         return {"members": sorted(b.set_members(r["key"]))}
 
     def map_put(self, b, r):
-        b.map_put(r["key"], r["path"], r["value"])
+        b.map_put(**pick(r, "key", "path", "value", "ttl"))
+
+    def map_flag(self, b, r):
+        b.map_flag(**pick(r, "key", "path", "on", "ttl"))
 
     def map_add(self, b, r):
         b.map_add(r["key"], r["path"], int(r["amount"]))
 
     def map_remove(self, b, r):
-        b.map_remove(r["key"], r["path"], r["policy"])
+        b.map_remove(**pick(r, "key", "path", "policy"))
 
     def leaves(self, b, r):
         return {"leaves": [vars(leaf) for leaf in b.leaves(**pick(r, "key", "path"))]}
 
     def scan(self, b, r):
         entries = b.scan(**pick(r, "prefix", "start", "end", "limit"))
-        return {"entries": [{"key": each.key, "values": each.values, "element": each.leaf.element if each.leaf else ""} for each in entries]}
+        return {"entries": [{"key": each.key, "values": each.values} | leaf_fields(each.leaf) for each in entries]}
 
     def watch(self, b, r):
         self.watches[r["id"]] = b.watch(**pick(r, "key", "prefix", "token", "cluster"))

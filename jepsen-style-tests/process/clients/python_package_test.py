@@ -114,6 +114,88 @@ class Package(unittest.TestCase):
             assert os.waitpid(child, 0)[1] == 0 and keys.get("forked").value == b"child"
         """)
 
+    def test_watches_go_on_in_both_processes_after_a_fork(self):
+        self.program("""
+            import signal
+            for cluster in (True, False):
+                key = f"forked:{cluster}"
+                idle, closed, busy = (keys.watch(key, cluster=cluster) for _ in range(3))
+                closed.close()
+                seen = []
+                reader = threading.Thread(target=lambda: seen.append(next(busy).value), daemon=True)
+                reader.start()
+                if not (child := os.fork()):
+                    signal.alarm(60)
+                    assert not client._nodes._open
+                    keys.put(key, "child")
+                    assert next(idle).value == b"child"
+                    client.close()
+                    os._exit(0)
+                assert os.waitpid(child, 0)[1] == 0
+                reader.join()
+                assert seen == [next(idle).value] == [b"child"]
+        """)
+
+    def test_a_child_that_is_forked_during_a_call_gets_errors(self):
+        self.program("""
+            import signal
+            from kv.v1.kv_pb2 import WatchRequest
+            watch, running = keys.watch("during"), dunlin.Store(sys.argv[1:]).watch(WatchRequest(key=b"during"))
+            next(running)
+            if not (child := os.fork()):
+                signal.alarm(60)
+                for call in (client.buckets, dunlin.Client(sys.argv[1]).buckets, watch.poll, lambda: next(running)):
+                    raises(dunlin.NotApplied, "was forked while", call)
+                watch.close(), client.close()
+                os._exit(0)
+            assert os.waitpid(child, 0)[1] == 0
+            keys.put("during", "parent")
+            assert next(watch).value == b"parent"
+        """, cwd=self.old)
+
+    def test_only_grpc_proxy_counts_and_never_for_loopback(self):
+        self.program("""
+            import select, socket
+            from kv.v1.kv_pb2 import GetRequest
+            proxy = socket.create_server(("127.0.0.1", 0))
+            # The node's address, in a form that the package does not know as loopback.
+            remote = sys.argv[1].replace("127.0.0.1", "127.1")
+            os.environ.update(no_proxy="", no_grpc_proxy="", GRPC_DNS_RESOLVER="native")
+            for name in ("http_proxy", "https_proxy", "grpc_proxy"):
+                os.environ[name] = f"http://127.0.0.1:{proxy.getsockname()[1]}"
+                dunlin.Client(sys.argv[1], timeout=30).buckets()
+                dunlin.Store([f"dns:///{sys.argv[1]}"]).call("Get", GetRequest(key=b"k"), patience=30)
+                if name != "grpc_proxy":
+                    dunlin.Client(remote, timeout=30).buckets()
+            assert not select.select([proxy], [], [], 0)[0]
+            while not select.select([proxy], [], [], 0)[0]:
+                raises(dunlin.NotApplied, "UNAVAILABLE", dunlin.Client(remote, timeout=0.5).buckets)
+        """, cwd=self.old)
+
+    def test_modify_starts_again_if_the_key_expires_meanwhile(self):
+        self.program("""
+            def outlast(values):
+                while keys.get("brief").values:
+                    time.sleep(0.05)
+                return f"after {len(values)}"
+            keys.put("brief", "v", ttl=0.5)
+            keys.modify("brief", outlast)
+            assert keys.get("brief").value == b"after 0"
+        """)
+
+    def test_a_delete_that_fails_midway_is_unknown_and_can_be_repeated(self):
+        relay = self.relay()
+        relay.lose_answer_to("second element")
+        self.program("""
+            direct = dunlin.Client(sys.argv[2]).create_bucket("sets", "set")
+            for element in ("first element", "second element", "third element"):
+                direct.set_add("s", element)
+            with raises(dunlin.OutcomeUnknown, "a part may have been removed") as caught:
+                dunlin.Client(sys.argv[1]).bucket("sets", session=dunlin.Session(), timeout=4).delete("s")
+            assert direct.delete("s", request_id=caught.exception.request_id).acks == 1
+            assert not direct.set_members("s") and direct.delete("s").acks == 0
+        """, relay.address, self.address)
+
     def relay(self):
         relay = Relay(self.cluster.ports["n1"]["client"])
         self.addCleanup(relay.close)

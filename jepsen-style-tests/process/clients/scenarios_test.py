@@ -133,6 +133,59 @@ class Data(Scenario):
         leaves = [(*leaf["path"], leaf["policy"], leaf["value"]) for leaf in client.leaves(**at, path=["home"])["leaves"]]
         self.assertCountEqual(leaves, [("home", "city", "register", "Oslo"), ("home", "visits", "counter", "6")])
 
+    @in_each_language
+    def test_fields_of_any_type_and_whole_maps_are_removed(self, client):
+        at = {"bucket": "map", "key": f"cart:{client.name}"}
+
+        def left():
+            return [(*leaf["path"], leaf["policy"]) for leaf in client.leaves(**at)["leaves"]]
+
+        for field in ("apples", "apples2"):
+            client.map_add(**at, path=[field], amount="2")
+            client.map_flag(**at, path=[field], on=True)
+        client.set_add(**at, path=["apples"], element="red")
+        client.map_put(**at, path=["apples", "note"], value="ripe")
+        client.map_remove(**at, path=["apples2"], policy="flag")
+        for _ in range(2):
+            client.map_remove(**at, path=["apples"])
+        client.rejects("INVALID_ARGUMENT", "map_delete", **at, condition="if_absent")
+        if client.name != "cpp":  # there an empty path is how a map is deleted
+            client.rejects("INVALID_ARGUMENT", "map_remove", **at, path=[])
+        self.assertEqual(left(), [("apples2", "counter")])
+        for _ in range(2):
+            client.map_delete(**at)
+            self.assertEqual(left(), [])
+
+    @in_each_language
+    def test_a_set_of_several_pages_and_batches_is_deleted(self, client):
+        at = {"bucket": "set", "key": f"many:{client.name}"}
+        self.cluster.kv("--bucket", "set", "set", "add", at["key"], *range(1100))
+        client.set_delete(**at)
+        self.assertEqual(client.set_members(**at)["members"], [])
+
+    def test_modify_keeps_the_expiry_or_renews_the_default(self):
+        hour = 3_600_000
+        self.clients[0].create_bucket(bucket="daily", policy="lww", ttl_ms=24 * hour)
+
+        @self.each
+        def _(client):
+            for bucket in ("default", "siblings", "strict", "daily"):
+                at = {"bucket": bucket, "key": f"login:{client.name}"}
+
+                def modified(**options):
+                    client.modify(**at, item="visits", count=1, **options)
+                    [expiry] = client.get(**at)["expires_ms"]
+                    return expiry
+
+                for hours in (1, 2):
+                    client.put(**at, value="{}", ttl_ms=hours * hour, level="all")
+                before = max(client.get(**at)["expires_ms"])
+                if bucket == "daily":
+                    self.assertGreater(modified(), before + hour)
+                else:
+                    self.assertEqual(modified(), before, bucket)
+                self.assertGreater(modified(ttl_ms=48 * hour), before + 24 * hour)
+
     def test_concurrent_read_merge_write_loses_nothing(self):
         at = {"bucket": "strict", "key": "shared"}
         self.clients += map(self.start, LANGUAGES)
@@ -247,6 +300,46 @@ class Faults(Scenario):
                 self.assertIsNone(read(client, **at(writer), session=sessions[writer]))
                 self.connect(client, "n3", "n2")
                 self.assertEqual(eventually(lambda: read(client, **at(writer), session=of_read), "a read")["values"], ["new"])
+
+    def test_kv_takes_batches_past_an_isolated_node(self):
+        def kv(bucket, command):
+            return self.cluster.kv("--endpoints", ",".join(map(self.cluster.address, self.cluster.ids)), "--bucket", bucket, *command.split()).stdout
+
+        with self.cluster.isolated("n1"):
+            kv("set", "set add roles a b c")
+            kv("set", "set rm roles a b")
+            self.assertEqual(kv("set", "set ls roles"), "c\n")
+            kv("set", "del roles others")
+            kv("map", "map put cart apples 2 --type counter")
+            kv("default", "put gone:a v")
+            kv("default", "del gone:a gone:b")
+        self.assertEqual(kv("map", "map get cart apples"), "2")
+        self.assertEqual(kv("set", "scan --prefix roles") + kv("default", "scan --prefix gone:"), "")
+
+    def test_deleting_a_set_covers_what_its_session_has_added_elsewhere(self):
+        def at(client):
+            return {"bucket": "set", "key": f"session:{client.name}", "level": "one"}
+
+        def add(client):
+            session = client.set_add(**at(client), element="a", session="")["session"]
+            session = client.set_add(**at(client), element="b", session=session)["session"]
+            self.connect(client, "n3")
+            self.assertTrue(client.error_of("set_delete", **at(client), session=session, **SHORT))
+            return session
+
+        with self.cluster.isolated("n3"):
+            sessions = self.each(add)
+            client, file = self.clients[0], self.cluster.folder / "session"
+            file.write_text(sessions[client].replace("+", "-").replace("/", "_").rstrip("=") + "\n")
+            done = self.cluster.kv("--bucket", "set", "--level", "one", "del", at(client)["key"], "--session", file, at="n3", check=False)
+            self.assertNotIn(done.returncode, (0, 2), done.stderr)
+
+        @self.each
+        def _(client):
+            session = client.set_delete(**at(client), session=sessions[client])["session"]
+            self.assertNotEqual(session, sessions[client])
+            self.connect(client, "n2")
+            self.assertEqual(client.set_members(**at(client), session=session)["members"], [])
 
     def test_a_cart_keeps_all_items_through_a_partition(self):
         # The nodes merge in the bucket "carts", the client in "siblings".

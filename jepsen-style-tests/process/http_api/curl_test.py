@@ -312,18 +312,28 @@ class Faults(unittest.TestCase):
         with HttpNodes(2) as nodes:
             key = "default/keys/k?level=one"
             nodes.ask("PUT", "default/keys/k?level=all&durability=disk", "old")
+            nodes.kv("bucket", "create", "roles", "--policy", "set")
+            roles = "roles/sets/ada?level=one"
+            nodes.ask("POST", "roles/sets/ada?level=all&durability=disk", {"add": ["reader"]})
             nodes.kv("converged", "--wait")
             nodes.kill("n2")
             session = {"Dunlin-Session": nodes.ask("PUT", key, "new", {"Dunlin-Session": "new"}).headers["Dunlin-Session"]}
+            session = {"Dunlin-Session": nodes.ask("POST", roles, {"add": ["admin"]}, session).headers["Dunlin-Session"]}
             nodes.stop("n1")
             nodes.start("n2")
             self.assertEqual(nodes.ask("GET", key, at="n2").body, b"old")
             stale = nodes.ask("GET", key + "&timeout_ms=300", None, session, at="n2", status=None)
             self.assertIn(stale.status, (503, 504))
             self.assertEqual(stale.headers["Dunlin-Session"], session["Dunlin-Session"])
+            for method in ("GET", "DELETE"):
+                self.assertIn(nodes.ask(method, roles + "&timeout_ms=300", None, session, at="n2", status=None).status, (503, 504))
             nodes.start("n1")
             nodes.kv("converged", "--wait")
             self.assertEqual(nodes.ask("GET", key, None, session, at="n2").body, b"new")
+            deleted = nodes.ask("DELETE", roles, None, session, at="n2")
+            self.assertEqual(deleted.json["removed"], 2)
+            self.assertNotEqual(deleted.headers["Dunlin-Session"], session["Dunlin-Session"])
+            self.assertEqual(nodes.ask("GET", roles, None, {"Dunlin-Session": deleted.headers["Dunlin-Session"]}).json["elements"], [])
 
 
 class Watches(unittest.TestCase):

@@ -28,6 +28,10 @@ std::optional<std::string> Call::session() {
   return text == "new" ? "" : in.opaque("Dunlin-Session", text);
 }
 
+void Call::advance_session(const std::string& session) {
+  if (!session.empty()) http.headers["dunlin-session"] = base64url(session);
+}
+
 std::string Call::request_id() {
   std::string id(absl::StripSuffix(absl::StripPrefix(http.header("idempotency-key"), "\""), "\""));
   if (id.empty() && http.headers.contains("idempotency-key"))

@@ -29,6 +29,9 @@ class Call final : public ClientCall {
   template <typename Request>
   Request request_for_key();
 
+  // For a call of several steps: later requests and the answer carry this session, unless it is empty.
+  void advance_session(const std::string& session);
+
   bool is_valid();                       // if not, it has answered
   void note(const v1::Failure& result);  // of each answer of the service layer
   // From any thread: a failure if there is no memory for an answer of this size.

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <memory>
 #include <set>
 #include "absl/strings/str_cat.h"
 #include "node/api/http/rest/handlers.h"
@@ -31,7 +32,7 @@ void get_page(const CallPtr& call, const char* policy_name, const char* list,
     Json json = {{list, Json::array()}};
     for (const auto& entry : page.entries()) json[list].push_back(entry_json(entry));
     if (!page.next().empty()) json["cursor"] = base64url(page.next());
-    call->respond(json_answer(json));
+    call->respond(json_answer(json), page.session());
   });
 }
 
@@ -75,7 +76,6 @@ void start_updates(LeafUpdates& updates, const Admitted<v1::BatchResponse>& admi
 void write_all(const CallPtr& call, LeafUpdates updates,
                const std::function<void(const v1::WriteResponse&)>& then) {
   if (!call->is_valid()) return;
-  if (updates.batch.operations().empty()) return then({});
   const auto conclude = [call, then](const v1::BatchResponse& response) {
     v1::WriteResponse all;
     v1::Failure failure;
@@ -181,32 +181,63 @@ v1::UpdateRequest map_change(Input& in, const Json& json) {
   return change;
 }
 
-// Page by page, until the end or the deadline.
-void remove_leaves(const CallPtr& call, const char* policy_name, const std::string& after,
-                   std::int64_t removed) {
-  const auto common = call->request_for_key<v1::UpdateRequest>();
-  v1::LeavesRequest request = leaves_request(*call);
-  request.set_after(after);
-  read_leaves(call, policy_name, std::move(request), [=](const v1::LeavesResponse& page) {
+// Removes what a set or map holds, page by page, until the end or the deadline.
+class Removal : public std::enable_shared_from_this<Removal> {
+ public:
+  Removal(CallPtr call, const char* policy_name)
+      : call_(std::move(call)), policy_name_(policy_name) {}
+
+  void start() {
+    call_->in.durability();  // rejects a bad one even if there is nothing to remove
+    read_page();
+  }
+
+ private:
+  void read_page() {
+    v1::LeavesRequest request = leaves_request(*call_);
+    request.set_after(page_.next());
+    read_leaves(call_, policy_name_, std::move(request),
+                [me = shared_from_this()](v1::LeavesResponse& page) {
+                  me->page_ = std::move(page);
+                  me->next_entry_ = 0;
+                  me->go_on(me->page_.session());
+                });
+  }
+
+  void remove_entries() {
+    const auto common = call_->request_for_key<v1::UpdateRequest>();
+    // In a session each write needs the session of the answer before.
+    const int end = common.has_session() ? next_entry_ + 1 : page_.entries_size();
     v1::BatchRequest batch;
-    for (const auto& entry : page.entries()) {
+    for (; next_entry_ < end; ++next_entry_, ++removed_) {
       v1::UpdateRequest& change = *batch.add_operations()->mutable_update();
       change = common;
-      *change.mutable_leaf() = entry.leaf();
+      *change.mutable_leaf() = page_.entries(next_entry_).leaf();
       change.set_remove(true);
     }
-    write_all(call, {policy_name, std::move(batch)},
-              [call, policy_name, next = page.next(),
-               sum = removed + page.entries_size()](const v1::WriteResponse&) {
-                call->has_written = sum > 0;
-                if (next.empty())
-                  return call->respond(json_answer({{"outcome", "applied"}, {"removed", sum}}));
-                if (call->time_left_us() > 0) return remove_leaves(call, policy_name, next, sum);
-                call->fail(not_applied(absl::DeadlineExceededError(
-                    "the time ended before all was removed: send the request again")));
+    write_all(call_, {policy_name_, std::move(batch)},
+              [me = shared_from_this()](const v1::WriteResponse& written) {
+                me->call_->has_written = true;
+                me->go_on(written.session());
               });
-  });
-}
+  }
+
+  void go_on(const std::string& session) {
+    call_->advance_session(session);
+    const bool is_page_done = next_entry_ == page_.entries_size();
+    if (is_page_done && page_.next().empty())
+      return call_->respond(json_answer({{"outcome", "applied"}, {"removed", removed_}}));
+    if (call_->time_left_us() > 0) return is_page_done ? read_page() : remove_entries();
+    call_->fail(not_applied(absl::DeadlineExceededError(
+        "the time ended before all was removed: send the request again")));
+  }
+
+  const CallPtr call_;
+  const char* const policy_name_;
+  v1::LeavesResponse page_;
+  int next_entry_ = 0;
+  std::int64_t removed_ = 0;
+};
 
 }  // namespace
 
@@ -246,7 +277,7 @@ void post_map(const CallPtr& call) {
   changes.write();
 }
 
-void delete_set(const CallPtr& call) { remove_leaves(call, "set", "", 0); }
-void delete_map(const CallPtr& call) { remove_leaves(call, "map", "", 0); }
+void delete_set(const CallPtr& call) { std::make_shared<Removal>(call, "set")->start(); }
+void delete_map(const CallPtr& call) { std::make_shared<Removal>(call, "map")->start(); }
 
 }  // namespace kv::rest

@@ -1,0 +1,90 @@
+// Client::remove(). Nodes remove one leaf at a time, so it lists the leaves and removes each.
+#include <absl/strings/str_cat.h>
+#include <absl/types/span.h>
+
+#include <utility>
+
+#include "client/src/messages.h"
+#include "client/src/single.h"
+#include "kv/client.h"
+#include "kv/limits.h"
+
+namespace kv::client {
+namespace {
+
+// So many of the largest leaves, with the largest key, fit into one batch.
+constexpr std::size_t kRemovalsPerBatch = 250;
+
+// With a session, `leaves` is a single one: each write needs the session of the answer before.
+std::vector<OperationResult> send_removals(Client& client, absl::string_view key,
+                                           absl::Span<const Leaf> leaves,
+                                           const WriteOptions& options) {
+  const LeafChange removal{.kind = LeafChange::Kind::kRemove};
+  if (options.session != nullptr)
+    return {as_operation(client.update(key, leaves.front(), removal, options))};
+  std::vector<Operation> operations;
+  operations.reserve(leaves.size());
+  for (const Leaf& leaf : leaves)
+    operations.push_back({.kind = Operation::Kind::kUpdate,
+                          .key = std::string(key),
+                          .leaf = leaf,
+                          .change = removal,
+                          .request_id = options.request_id,
+                          .first_attempt = options.first_attempt});
+  auto results = client.batch(operations, {.bucket = options.bucket,
+                                           .level = options.level,
+                                           .timeout = options.timeout,
+                                           .durability = options.durability});
+  if (!results.ok()) return {OperationResult(results.failure())};
+  return std::move(results).value();
+}
+
+// Once a leaf is removed, the call must not say that it has changed nothing.
+Failure after_a_part(Failure failure) {
+  if (failure.outcome == Outcome::kUnknown) return failure;
+  failure.outcome = Outcome::kUnknown;
+  failure.reached = true;
+  failure.message =
+      absl::StrCat("a part of what the key held was removed; of the rest: ", failure.message);
+  return failure;
+}
+
+}  // namespace
+
+Result<std::optional<WriteResult>> Client::remove(absl::string_view key,
+                                                  const std::vector<std::string>& path,
+                                                  const WriteOptions& options) {
+  if (!options.token.empty() || options.condition != Condition::kNone)
+    return to_failure(absl::InvalidArgumentError(
+        "a set or map has no token and takes no condition; call remove() without them"));
+  if (absl::Status status = check_request_id(options.request_id); !status.ok())
+    return to_failure(status);
+  std::vector<Leaf> found;
+  const ReadOptions read{.bucket = options.bucket,
+                         .level = options.level,
+                         .timeout = options.timeout,
+                         .session = options.session,
+                         .sticky_to = options.sticky_to};
+  const auto listed = leaves(key, path, read, [&](LeafEntry&& entry) {
+    found.push_back(std::move(entry.leaf));
+    return true;
+  });
+  if (!listed.ok()) return listed.failure();
+
+  const std::size_t at_once = options.session != nullptr ? 1 : kRemovalsPerBatch;
+  std::optional<WriteResult> latest;
+  for (std::size_t from = 0; from < found.size(); from += at_once) {
+    const auto some = absl::MakeConstSpan(found).subspan(from, at_once);
+    std::optional<Failure> failure;
+    for (const OperationResult& result : send_removals(*this, key, some, options)) {
+      if (result.ok())
+        latest = std::get<WriteResult>(*result);
+      else if (!failure.has_value() || result.failure().outcome == Outcome::kUnknown)
+        failure = result.failure();
+    }
+    if (failure.has_value()) return latest.has_value() ? after_a_part(*failure) : *failure;
+  }
+  return latest;
+}
+
+}  // namespace kv::client
