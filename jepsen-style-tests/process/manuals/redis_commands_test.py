@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Compares the commands that docs/redis.md lists, as present and as missing, with those of a node and of Redis 7.0.
+"""Compares the commands that docs/redis/commands.md lists, as present and as missing, with those of a node and of Redis 7.0.
 Each data command of the node must also be in the workload that is judged against one server.
 
 Usage: KV_BIN_DIR=build/bin redis_commands_test.py
@@ -77,7 +77,7 @@ def main():
         # redis-tools has the server under the name of the program that checks databases.
         redis = commands_of(real_port, ["redis-server", "--bind", "127.0.0.1", "--port", real_port, "--dir", folder], "redis-check-rdb")
 
-    section = re.search(r"^## Commands\n(.*?)^## ", (SOURCE / "docs/redis.md").read_text(), re.M | re.S)[1]
+    section = re.search(r"^## Commands\n(.*?)^## ", (SOURCE / "docs/redis/commands.md").read_text(), re.M | re.S)[1]
     present = named_in("\n".join(re.findall(r"^\|.*", section, re.M)))
     # A missing subcommand, such as `CLIENT UNBLOCK`, says nothing about its command.
     missing = named_in(re.sub(r"`[A-Z]+ [A-Z-]+`", "", re.search(r"^Missing.*?\n\n", section, re.M | re.S)[0]))
@@ -87,8 +87,8 @@ def main():
         "the paragraph that begins with 'Missing' lacks": redis - ours - INTERNAL - missing,
         "the paragraph that begins with 'Missing' names commands that a node has": missing & ours,
     }
-    problems = {f"docs/redis.md: {what}": names for what, names in problems.items()}
-    without_data = named_in("\n".join(re.findall(r"^\| (?:pub/sub|connection, server) \|.*", section, re.M)))
+    problems = {f"docs/redis/commands.md: {what}": names for what, names in problems.items()}
+    without_data = named_in("\n".join(re.findall(r"^\| (?:pub/sub|connection|server|discovery) \|.*", section, re.M)))
     problems |= gaps_of_workload(ours - without_data)
     lines = [f"{what}: " + " ".join(f"`{name}`" for name in sorted(names)) for what, names in problems.items() if names]
     sys.exit("\n".join(lines) or None)
