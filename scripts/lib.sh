@@ -40,6 +40,11 @@ help_if_asked() {
   done
 }
 
+# major_version PROGRAM: of one of LLVM's tools; 0 if it is not installed.
+major_version() {
+  if [[ $("$1" --version 2>/dev/null) =~ version\ ([0-9]+) ]]; then echo "${BASH_REMATCH[1]}"; else echo 0; fi
+}
+
 # build_dir PRESET: where CMakePresets.json puts it.
 build_dir() {
   if [[ $1 == release ]]; then
