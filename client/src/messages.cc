@@ -297,8 +297,10 @@ void add_numbers(const google::protobuf::Message& message, const std::string& pr
   for (int i = 0; i < message.GetDescriptor()->field_count(); ++i) {
     const Field* field = message.GetDescriptor()->field(i);
     if (field->is_repeated() || field->name() == "incarnation") continue;
-    if (field->has_optional_keyword() && !reflection.HasField(message, field)) continue;
-    const std::string name = prefix + field->name();
+    // An optional field is the only member of a oneof of its own.
+    const bool is_optional = field->containing_oneof() != field->real_containing_oneof();
+    if (is_optional && !reflection.HasField(message, field)) continue;
+    const std::string name = prefix + std::string(field->name());
     if (field->cpp_type() == Field::CPPTYPE_UINT64)
       out->push_back({name, static_cast<std::int64_t>(reflection.GetUInt64(message, field))});
     else if (field->cpp_type() == Field::CPPTYPE_INT64)

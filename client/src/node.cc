@@ -58,7 +58,9 @@ std::shared_ptr<grpc::Channel> open_channel(const std::string& address, Identity
   if (lean) {
     arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
     arguments.SetInt(GRPC_ARG_MINIMAL_STACK, 1);
+#ifdef GRPC_ARG_ENABLE_DEADLINE_CHECKS  // newer versions of gRPC always check
     arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 1);
+#endif
   }
   return grpc::CreateCustomChannel(target_of(address), identity.for_channel(), arguments);
 }

@@ -4,6 +4,10 @@
 #include <arpa/inet.h>
 #include <grpc/support/log.h>
 #include <grpcpp/security/credentials.h>
+#include <grpcpp/version_info.h>
+#if GRPC_CPP_VERSION_MINOR >= 65  // from here on, gRPC logs through Abseil
+#include <absl/log/globals.h>
+#endif
 
 #include <cstdlib>
 #include <utility>
@@ -91,7 +95,12 @@ std::string Identity::obstacle(const std::string& address, Probe::Time connect_b
 }
 
 void keep_grpc_quiet() {
-  if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function([](gpr_log_func_args*) {});
+  if (std::getenv("GRPC_VERBOSITY") != nullptr) return;
+#if GRPC_CPP_VERSION_MINOR >= 65
+  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
+#else
+  gpr_set_log_function([](gpr_log_func_args*) {});
+#endif
 }
 
 }  // namespace kv::client

@@ -90,7 +90,7 @@ struct Source {
 // `prefix`: of the metric's name. Times are in seconds, as everywhere in Prometheus.
 void add_field(Page& page, const std::string& prefix, MetricType type, const FieldDescriptor& field,
                const std::vector<Source>& sources) {
-  std::string name = field.name();
+  std::string name(field.name());
   double unit = 1;
   if (absl::EndsWith(name, "_ms")) {
     name.replace(name.size() - 2, 2, "seconds");

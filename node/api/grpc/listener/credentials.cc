@@ -3,8 +3,13 @@
 #include <grpc/grpc_security.h>
 #include <grpc/support/log.h>
 #include <grpcpp/security/tls_credentials_options.h>
+#include <grpcpp/version_info.h>
+#if GRPC_CPP_VERSION_MINOR >= 65  // from here on, gRPC logs through Abseil
+#include <absl/log/globals.h>
+#endif
 
 #include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +23,12 @@ namespace kv {
 namespace {
 
 // gRPC would write a line for each handshake that fails, without saying whose. The node's log has that, once.
+#if GRPC_CPP_VERSION_MINOR >= 65
+void silence_failed_handshakes() {
+  if (std::getenv("GRPC_VERBOSITY") == nullptr)
+    absl::SetMinLogLevel(absl::LogSeverityAtLeast::kError);
+}
+#else
 void log_all_but_tls(gpr_log_func_args* line) {
   const std::string_view file = line->file;
   if (line->severity == GPR_LOG_SEVERITY_ERROR &&
@@ -26,10 +37,18 @@ void log_all_but_tls(gpr_log_func_args* line) {
   std::fprintf(stderr, "gRPC: %s:%d: %s\n", line->file, line->line, line->message);
 }
 
+void silence_failed_handshakes() { gpr_set_log_function(log_all_but_tls); }
+#endif
+
 // Only gRPC's interface for C asks for the certificates before each handshake.
 class CurrentCredentials final : public grpc::ServerCredentials {
  public:
+#if GRPC_CPP_VERSION_MINOR >= 64
+  explicit CurrentCredentials(const tls::Setup& setup)
+      : ServerCredentials(nullptr), setup_(setup) {}
+#else
   explicit CurrentCredentials(const tls::Setup& setup) : setup_(setup) {}
+#endif
 
   void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {
     KV_CHECK(false, "logins are checked by the calls, for plain connections too");
@@ -78,7 +97,7 @@ class NodeVerifier final : public grpc::experimental::ExternalCertificateVerifie
 }  // namespace
 
 std::shared_ptr<grpc::ServerCredentials> credentials_of_server(const tls::Setup& setup) {
-  gpr_set_log_function(log_all_but_tls);
+  silence_failed_handshakes();
   return std::make_shared<CurrentCredentials>(setup);
 }
 

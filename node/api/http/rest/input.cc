@@ -148,8 +148,9 @@ std::string Input::one_of(const std::string& name, const Names& choices) {
 v1::Level Input::level() {
   const std::string name = one_of("level", {"one", "local", "quorum", "all"});
   v1::Level named = v1::LEVEL_UNSPECIFIED;
-  if (!name.empty()) v1::Level_Parse("LEVEL_" + absl::AsciiStrToUpper(name), &named);
-  return named;
+  const bool is_named =
+      !name.empty() && v1::Level_Parse("LEVEL_" + absl::AsciiStrToUpper(name), &named);
+  return is_named ? named : v1::LEVEL_UNSPECIFIED;
 }
 
 v1::Durability Input::durability() {
