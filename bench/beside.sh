@@ -12,8 +12,7 @@ start_system() {
       cluster up --fresh >/dev/null
       KV_ENDPOINTS=$(endpoints_of 3)
       watch_cluster 3
-      await 30 takes_writes "$(redis_port_of 3)" || die "Dunlin takes no writes of Redis clients"
-      port_of[$1]=$(redis-cli -p "$(redis_port_of 3)" sentinel get-master-addr-by-name bench | tail -n 1)
+      port_of[$1]=$(redis_primary)
       ;;
     Kvrocks)
       start_kvrocks
@@ -23,12 +22,10 @@ start_system() {
     Redis)
       start_redis
       port_of[$1]=$redis_port
-      note_version "Redis $(redis-cli -p "$redis_port" info server | tr -d '\r' | sed -n 's/^redis_version://p')"
       ;;
   esac
   pids_of[$1]=${servers[*]}
 }
-takes_writes() { [[ $(redis-cli -p "$1" set first 1) == OK ]]; }
 
 # turn_of SYSTEM: its servers are measured from now on.
 turn_of() { read -ra servers <<<"${pids_of[$1]}"; }
@@ -51,27 +48,14 @@ start_on_disk() {
   for system in "${on_disk[@]}"; do start_system "$system"; done
 }
 
-# random_values fill|get|set KEYS BYTES REQUESTS PORT
-random_values() { /usr/bin/python3 "$KV_ROOT/bench/random_values.py" "$@" "$callers"; }
-
-# fill KEYS BYTES: the keys that redis-benchmark names key:__rand_int__.
+# fill KEYS BYTES: stores them in each system.
 fill() {
   local system
+  note_setup "Each system began with $(with_commas "$1") values of $(with_commas "$2") bytes."
   for system in "${on_disk[@]}"; do
-    say "Storing $1 values of $2 bytes in $system"
     turn_of "$system"
-    random_values fill "$1" "$2" "$1" "${port_of[$system]}" >/dev/null
-    await_replicas "$system" "${port_of[$system]}"
-    await 10 is_quiet || say "$system is still busy after 10 s"
+    store_keys "$system" "${port_of[$system]}" "$1" "$2"
   done
-}
-
-# Compaction has ended: $servers use less than a fifth of a core.
-is_quiet() {
-  local before
-  before=$(used_ms)
-  sleep 0.3
-  (($(used_ms) - before < 60))
 }
 
 # client_run SYSTEM WORK COMMAND...: the command gets the port as its last argument, and prints rate, operations, p50 and p99.
@@ -154,6 +138,7 @@ write_buffer_bytes = \"${buffer_mib}MiB\"" kvrocks_settings="rocksdb.block_cache
 rocksdb.write_buffer_size $buffer_mib
 rocksdb.max_write_buffer_number 2" start_on_disk
   fill "$cache_keys" 1024
+  note_setup "Each server had a block cache of $cache_mib MiB and write buffers of $buffer_mib MiB."
 }
 
 cache_round() {

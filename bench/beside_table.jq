@@ -12,9 +12,6 @@ def job: "A BullMQ job takes \(.ratio * 10 | round / 10) times the CPU time that
   if $ARGS.named.rows == "summary" then
     "![Dunlin's throughput divided by that of Kvrocks, for 14 loads](docs/kvrocks.svg)", "", (.beside_kvrocks | mean_and_worst), (.ratios[] | job)
   else
-    "Measured on \(.title)\([.results[] | select(.work == "version") | "; \(.system)"] | join("")). "
-    + if .rounds == 1 then "One round." else "Medians of \(.rounds) rounds." end,
-    "",
     ([["load", "Dunlin, per second", "CPU time each", "Kvrocks, per second", "CPU time each", "Dunlin / Kvrocks"]]
      + [.results[] | select(.system == "Dunlin" and .work != "job") | .work as $work
         | [$work] + cells + (of($work; "Kvrocks") | cells) + [first($all.beside_kvrocks.loads[]? | select(.work == $work).ratio | two_places) // ""]]
@@ -23,5 +20,6 @@ def job: "A BullMQ job takes \(.ratio * 10 | round / 10) times the CPU time that
     ([["BullMQ with", "jobs per second", "CPU time each"]] + [.results[] | select(.work == "job") | [.system] + cells]
      | select(length > 1) | "", table),
     (.ratios[] | "", job),
-    ([["what else", "figure"]] + [.results[] | select(.work == "figure") | [.system, (.figure | number)]] | select(length > 1) | "", table)
+    ([["measurement", "result"]] + [.results[] | select(.work == "figure") | [.system, (.figure | number)]] | select(length > 1) | "", table),
+    "", setup
   end

@@ -3,6 +3,12 @@
 # moment only, and bench/report.jq takes the difference: what a run begins and ends with, and what a node does by itself, is not in it. Sourced after lib.sh and measure.sh.
 # shellcheck shell=bash disable=SC2154
 
+counts_round() {
+  idle
+  idle_clients
+  counts
+}
+
 counts() {
   local work waited
   command -v callgrind_control >/dev/null || {
@@ -12,6 +18,8 @@ counts() {
   KV_ENDPOINTS=$(endpoints_of 1)
   cluster_of 1 up >/dev/null
   watch_cluster 1
+  kv_bench get 0.1 >/dev/null # stores the records
+  settle
   for work in idle put get; do
     waited=$(waits)
     one_by_one "$work" 2

@@ -62,7 +62,7 @@ def one_round(leave: str, seconds: int, come_back: str) -> tuple[float, float, i
     return max(each[0] for each in writes), max(each[0] for each in reads), sum(each[1] for each in writes + reads)
 
 
-print("| the primary is | longest wait of `INCR` | of `GET` | connections closed |\n|---|---|---|---|")
+print("| the primary is | longest wait of `INCR` | longest wait of `GET` | connections closed |\n|---|---|---|---|")
 for name, case in CASES.items():
     write, read, closed = zip(*(one_round(*case) for _ in range(ROUNDS)))
     print(f"| {name} | {max(write) * 1000:,.0f} ms | {max(read) * 1000:,.0f} ms | {sum(closed)} of {4 * ROUNDS} |", flush=True)

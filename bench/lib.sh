@@ -79,6 +79,9 @@ export KV_ENDPOINTS
 KV_ENDPOINTS=$(endpoints_of 3)
 cluster() { cluster_of 3 "$@"; }
 
+# with_commas NUMBER: prints 1234567 as 1,234,567, whatever the locale is.
+with_commas() { sed -E ':again; s/([0-9])([0-9]{3})($|,)/\1,\2\3/; t again' <<<"$1"; }
+
 # used_ms: CPU time that $servers have used so far, all together.
 used_ms() {
   local pid

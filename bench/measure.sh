@@ -17,6 +17,9 @@ note_figure() { jq -cn --arg what "$1" --argjson figure "$2" '{work: "figure", s
 # note_version TEXT: of a peer, such as "Redis 7.0.15".
 note_version() { jq -cn --arg text "$1" '{work: "version", system: $text}' >>"$results"; }
 
+# note_setup SENTENCE: a parameter of the run that its command line does not show.
+note_setup() { jq -cn --arg text "$1" '{work: "setup", system: $text}' >>"$results"; }
+
 # note_commands NAME COMMAND...: how long a command takes that a shell script calls again and again.
 note_commands() {
   local name=$1 i began
@@ -121,12 +124,44 @@ redis_run() {
   note "$work" "$system" "$rate" "$operations" $(($(used_ms) - before)) "$p50" "$p99"
 }
 
+# redis_primary: prints the Redis port of the node of three that is the primary of database 0.
+redis_primary() {
+  await 30 takes_writes "$(redis_port_of 3)" || die "Dunlin takes no writes of Redis clients"
+  # Releases without primaries reject the question. Any of their nodes will do.
+  redis-cli -p "$(redis_port_of 3)" sentinel get-master-addr-by-name bench | grep -xE '[0-9]+' || redis_port_of 3
+}
+takes_writes() { [[ $(redis-cli -p "$1" set first 1) == OK ]]; }
+
+# random_values fill|get|set KEYS BYTES REQUESTS PORT
+random_values() { /usr/bin/python3 "$KV_ROOT/bench/random_values.py" "$@" "$callers"; }
+
+# store_keys SYSTEM PORT KEYS BYTES: stores the keys that redis-benchmark names key:__rand_int__, so that every GET finds its key.
+store_keys() {
+  say "Storing $3 values of $4 bytes in $1"
+  random_values fill "$3" "$4" "$3" "$2" >/dev/null
+  await_replicas "$1" "$2"
+  await 10 is_quiet || say "$1 is still busy after 10 s"
+}
+
+# Compaction has ended: $servers use less than a fifth of a core.
+is_quiet() {
+  local before
+  before=$(used_ms)
+  sleep 0.3
+  (($(used_ms) - before < 60))
+}
+
 # redis_clients SYSTEM: as many operations as take about $seconds.
 redis_clients() {
-  local port
-  port=$(redis_port_of 3)
+  local port other
+  port=$(redis_primary)
+  other=$(redis_port_of 3)
+  ((other != port)) || other=$((port + 1))
+  store_keys "$1" "$port" 100000 100
   redis_run "$1" "$port" put $((seconds * 12000)) -t set
   redis_run "$1" "$port" get $((seconds * 32000)) -t get
+  redis_run "$1, other node" "$other" put $((seconds * 12000)) -t set
+  redis_run "$1, other node" "$other" get $((seconds * 32000)) -t get
   redis_run "$1" "$port" put16 $((seconds * 26000)) -t set -P 16
   redis_run "$1" "$port" get16 $((seconds * 90000)) -t get -P 16
   large_values "$1" "$port"
@@ -183,6 +218,7 @@ idle() {
   before=$(used_ms)
   sleep 10
   jq -cn --argjson ms $(($(used_ms) - before)) '{work: "idle", percent: ($ms / 3 / 100)}' >>"$results"
+  note_figure "MiB of memory of that node" $(($(memory_of_first) / 1024))
   stop_cluster 3
 }
 

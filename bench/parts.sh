@@ -118,7 +118,7 @@ logins_round() {
   seconds=20 logged_in loaded mixed "Dunlin, 1,000 wrong logins a second" quorum "${few[@]}" --rate 1000
   note_figure "MiB of memory of a node meanwhile" $(($(memory_of_first) / 1024))
   end_others
-  note_figure "wrong logins that were refused, a second" "$others_rate"
+  note_figure "wrong logins rejected per second" "$others_rate"
   stop_cluster 3
 }
 

@@ -86,6 +86,7 @@ start_redis() {
     follow=(--replicaof 127.0.0.1 "$redis_port")
   done
   await 30 has_two_replicas "$redis_port" || die "Redis does not start: $(tail -n 3 "$bench_folder"/redis-*/log)"
+  note_version "Redis $(redis-cli -p "$redis_port" info server | tr -d '\r' | sed -n 's/^redis_version://p')"
 }
 
 # has_two_replicas PORT
@@ -98,6 +99,7 @@ has_two_replicas() {
 
 redis_peer_round() {
   start_redis
+  store_keys Redis "$redis_port" 100000 100
   # About as many as take $seconds.
   redis_run "Redis, 2 replicas" "$redis_port" put16 $((seconds * 150000)) -t set -P 16
   redis_run "Redis, 2 replicas" "$redis_port" get16 $((seconds * 400000)) -t get -P 16
@@ -146,6 +148,7 @@ start_etcd() {
   done
   await 30 etcdctl --endpoints "127.0.0.1:$((bench_port + 61))" endpoint health ||
     die "etcd does not start: $(tail -n 3 "$bench_folder"/etcd-*.log)"
+  note_version "etcd $(etcd --version | awk 'NR == 1 { print $3 }')"
 }
 
 # grpc_message FILE BYTES...: what gRPC puts on the wire for a message of these fields, each of under 128 bytes.

@@ -5,7 +5,7 @@ include "text";
 def short: if . >= 1000 then round | thousands else . * 10 | round / 10 | tostring end;
 def colour: if startswith("Dunlin") then "#1f77b4" elif endswith("alone") then "#b5b5b5" else "#e39a3b" end;
 
-{width: 250, row: 20, labels: 205, left: 215, right: 555} as $at
+{width: 250, row: 20, labels: 275, left: 285, right: 625} as $at
 | {put: "Put", get: "Get", mixed: "Half puts, half gets", put16: "Puts, 16 in a call", get16: "Gets, 16 in a call",
    put10k: "Puts of 10 KB", get10k: "Gets of 10 KB"} as $names
 | . as $all
@@ -23,7 +23,7 @@ def colour: if startswith("Dunlin") then "#1f77b4" elif endswith("alone") then "
         | "<rect x=\"\($x)\" y=\"\($y)\" width=\"\($length)\" height=\"15\" fill=\"\($colour)\"/>",
           ("\($value | short)\($unit)" | text($x + $length + 5; $y + 13; ""))]
     | .y = $top + 24 + ($group.rows | length) * $at.row + 14)
-| "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"880\" height=\"\(.y)\" viewBox=\"0 0 880 \(.y)\" font-family=\"sans-serif\" font-size=\"12\">",
+| "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"950\" height=\"\(.y)\" viewBox=\"0 0 950 \(.y)\" font-family=\"sans-serif\" font-size=\"12\">",
   "<rect width=\"100%\" height=\"100%\" fill=\"white\"/>",
   ("Operations a second (longer is better)" | text($at.left; 24; "font-size=\"14\"")),
   ("CPU time for each (shorter is better)" | text($at.right; 24; "font-size=\"14\"")),

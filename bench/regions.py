@@ -1,7 +1,8 @@
-"""The part `regions` of scripts/bench: six nodes in two regions, behind a slow link. Prints tables, and exits 1 if a verdict fails.
+"""The part `regions` of scripts/bench: six nodes in two regions, behind a slow link. Prints its results as Markdown.
 
-Arguments: a directory, the first port, the seconds of overload, and what to divide the numbers of requests by.
-KV_BUILD_DIR names the build. Exits 4 if this machine cannot slow a link down.
+Arguments: a directory, the first port, the seconds of overload, and the number of writes that a region misses. The numbers of
+other requests are in proportion to the last. KV_BUILD_DIR names the build.
+Exits 1 if the run is incomplete, 3 if a result misses its target, and 4 if this machine cannot slow a link down.
 """
 
 import base64
@@ -12,6 +13,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import textwrap
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -123,6 +125,11 @@ class Cluster:
 class Report:
     def __init__(self) -> None:
         self.wrong: list[str] = []
+        self.separator = ""
+
+    def paragraph(self, text: str) -> None:
+        print(self.separator + textwrap.fill(text, 150))
+        self.separator = "\n"
 
     def table(self, *header: str) -> None:
         print()
@@ -160,7 +167,7 @@ def bench_puts(cluster: Cluster, region: str, seconds: float, *more: object) -> 
     return latency["p50"] / 1000, latency["p99"] / 1000
 
 
-def measure_latency(cluster: Cluster, report: Report, fewer: int) -> None:
+def measure_latency(cluster: Cluster, report: Report, keys: int) -> None:
     value = os.urandom(100)
     commands = [
         ("`SET` at ONE", "one", ("SET", "string", value)),
@@ -173,7 +180,7 @@ def measure_latency(cluster: Cluster, report: Report, fewer: int) -> None:
 
     def at_slowest_node(region: str, level: str, command: tuple) -> tuple[float, float]:
         clients = [cluster.redis(node, level) for node in REGIONS[region]]
-        times = [[ms_of(client.execute_command, *command) for _ in range(1 + 1000 // fewer)][1:] for client in clients]
+        times = [[ms_of(client.execute_command, *command) for _ in range(1 + keys // 100)][1:] for client in clients]
         return max(map(median, times)), max(map(p99, times))
 
     def add(name: str, by_region: list[tuple[float, float]], most_ms: float = 5) -> None:
@@ -184,22 +191,27 @@ def measure_latency(cluster: Cluster, report: Report, fewer: int) -> None:
     def lag(region: str) -> tuple[float, float]:
         here, there = cluster.redis(REGIONS[region][0]), cluster.redis(REGIONS["us" if region == "eu" else "eu"][0])
         times = []
-        for _ in range(200 // fewer):
+        for _ in range(keys // 500):
             mark = os.urandom(8)
             here.set(f"mark:{region}", mark)
             times.append(ms_of(await_true, lambda: there.get(f"mark:{region}") == mark, "a write has not arrived", 60, 0.002))
         return median(times), p99(times)
 
+    report.paragraph(
+        f"**Latency.** One client sends each command {keys // 100:,} times to each node, with values of 100 bytes. The table shows the "
+        "slowest node of each region. The puts are those of `kv bench put --callers 1`. The lag is the time from the reply to a `SET` "
+        f"until a client in the other region reads the value, in {keys // 500:,} trials."
+    )
     report.table("request", *(f"{quantile} in {region}" for region in REGIONS for quantile in ("p50", "p99")))
     for name, level, command in commands:
         add(name, [at_slowest_node(region, level, command) for region in REGIONS])
-    add("gRPC put", [bench_puts(cluster, region, max(1, 5 // fewer)) for region in REGIONS])
+    add("gRPC put", [bench_puts(cluster, region, max(1, keys // 20_000)) for region in REGIONS])
     cluster.converge()
     add("lag: until the other region reads a `SET`", [lag(region) for region in REGIONS], ROUND_TRIP_MS)
 
 
-def measure_bytes(cluster: Cluster, report: Report, fewer: int) -> None:
-    count, client = 20_000 // fewer, cluster.redis("eu1")
+def measure_bytes(cluster: Cluster, report: Report, keys: int) -> None:
+    count, client = keys // 5, cluster.redis("eu1")
 
     def import_keys() -> int:
         lines = "".join(f"put:{number:08}\t{base64.b64encode(os.urandom(750)).decode()}\n" for number in range(count))
@@ -210,6 +222,10 @@ def measure_bytes(cluster: Cluster, report: Report, fewer: int) -> None:
     before = cluster.wire_bytes()
     time.sleep(5)
     idle = (cluster.wire_bytes() - before) / 5
+    report.paragraph(
+        "**Traffic.** The kernel counts the bytes on the link, in both directions and with all headers. Each result for a write is the "
+        f"mean of {count:,} pipelined writes, after subtracting the idle traffic."
+    )
     report.table("on the link", "bytes", "copies of key and value")
     report.row("each second without writes", f"{idle:,.0f}", "")
     for name, write, is_judged in [
@@ -229,8 +245,8 @@ def measure_bytes(cluster: Cluster, report: Report, fewer: int) -> None:
             report.judge(0.95 * written <= told <= wire, f"{name}: kv status counts {told} bytes sent, the link {wire}")
 
 
-def measure_catching_up(cluster: Cluster, report: Report, fewer: int) -> None:
-    count, mbit = 100_000 // fewer, max(4, 40 // fewer)
+def measure_catching_up(cluster: Cluster, report: Report, keys: int) -> None:
+    count, mbit = keys, min(40, keys // 2500)
     cluster.link(mbit)
     cluster.control("partition", "eu/us")
     await_true(lambda: cluster.eu_to_us()["nodes_alive"] == 0, "eu still reaches us")
@@ -242,6 +258,7 @@ def measure_catching_up(cluster: Cluster, report: Report, fewer: int) -> None:
     crossed = cluster.wire_bytes() - before
     require_keys(cluster.redis("us1"), "missed", count)
     used = crossed / seconds / (mbit * 125_000)
+    report.paragraph("**Catching up.** The link is cut, eu writes into one Redis database, and then the link is restored.")
     report.table(f"{count:,} missed writes of 500 bytes, {mbit} Mbit/s", "result")
     report.row("until the regions are connected", f"{reconnecting:.1f} s")
     report.row("from then until all replicas are equal", f"{seconds:.1f} s")
@@ -307,7 +324,11 @@ def measure_overload(cluster: Cluster, report: Report, seconds: int) -> None:
     rates = [load.writes / load.seconds for load in (wide, narrow)]
     halfway, last, peak = narrow.lags[len(narrow.lags) // 2], narrow.lags[-1], cluster.peak_bytes()
     lost = cluster.connections_made() - connections
-    report.table(f"{LOAD_MBIT} Mbit/s of writes in eu", "no limit on bandwidth", f"{mbit} Mbit/s for {seconds} s")
+    report.paragraph(
+        f"**Overload.** One client writes values of {LOAD_VALUE_BYTES:,} bytes at a fixed rate, while three others measure the latency "
+        "of small writes. At first the link has no bandwidth limit, and then it carries only half of what is written."
+    )
+    report.table(f"{LOAD_MBIT} Mbit/s of writes in eu", f"no limit, for {wide.seconds:.0f} s", f"{mbit} Mbit/s for {seconds} s")
     report.row("writes per second", *(f"{rate:,.0f}" for rate in rates))
     for name, ms in narrow.ms.items():
         report.row(f"p50 of {name}", f"{wide.ms[name]:.2f} ms", f"{ms:.2f} ms")
@@ -325,30 +346,36 @@ def measure_overload(cluster: Cluster, report: Report, seconds: int) -> None:
 
 
 def main() -> None:
-    directory, (port, seconds, fewer) = Path(sys.argv[1]), map(int, sys.argv[2:])
+    directory, (port, seconds, keys) = Path(sys.argv[1]), map(int, sys.argv[2:])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("regions: terminated"))
     directory.mkdir(parents=True, exist_ok=True)
     cluster, report = Cluster(directory, port), Report()
+    failure: str | None = None
     try:
         cluster.control("up", "--fresh", "--config", cluster.config)
         cluster.link()
         cluster.redis("eu1").set("first", "creates the database")
         cluster.converge()
-        measure_latency(cluster, report, fewer)
-        measure_bytes(cluster, report, fewer)
-        measure_catching_up(cluster, report, fewer)
+        measure_latency(cluster, report, keys)
+        measure_bytes(cluster, report, keys)
+        measure_catching_up(cluster, report, keys)
         measure_overload(cluster, report, seconds)
     except (Failure, redis.RedisError, FileNotFoundError) as error:
-        report.wrong.append(str(error))
+        failure = str(error)
     finally:
         if (cluster.directory / "nodes.tsv").exists():
             cluster.control("down")
     for node in NODES:
         shutil.rmtree(cluster.directory / node / "data", ignore_errors=True)
+    logs = f"The nodes' logs are in {cluster.directory}"
+    if failure is not None:
+        sys.exit(f"regions: {failure}\n{logs}")
     if report.wrong:
-        sys.exit("\n" + "".join(f"regions: {each}\n" for each in report.wrong) + f"The nodes' logs are in {cluster.directory}")
+        report.paragraph(f"**Targets that this run missed:** {'; '.join(report.wrong)}.")
+        print("".join(f"regions: {each}\n" for each in report.wrong) + logs, file=sys.stderr)
+        sys.exit(3)
     shutil.rmtree(cluster.directory)
-    print("\nregions: passed")
+    print("regions: passed", file=sys.stderr)
 
 
 if __name__ == "__main__":

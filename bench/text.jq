@@ -11,5 +11,11 @@ def table:
   | def row: to_entries | map(.value + spaces($widths[.key] - (.value | length))) | "| " + join(" | ") + " |";
     (.[0] | row), ($widths | map([range(.) | "-"] | join("")) | "| " + join(" | ") + " |"), (.[1:][] | row);
 
+# Sentences on the parameters of a report, and on the versions of the other systems.
+def setup:
+  (.results[] | select(.work == "setup").system),
+  (if .rounds == 1 then "Each result is from a single round." else "Each result is the median of \(.rounds) rounds." end),
+  ([.results[] | select(.work == "version").system] | select(. != []) | "The run used \(join(", ")).");
+
 def escaped: gsub("&"; "&amp;") | gsub("<"; "&lt;");
 def text($x; $y; $more): "<text x=\"\($x)\" y=\"\($y)\" \($more)>\(. | escaped)</text>";
