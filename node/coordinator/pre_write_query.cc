@@ -61,7 +61,7 @@ std::size_t required_states(const Neighbours& neighbours, const ClientWrite& wri
   return neighbours.quorum(write.partition, write.level).needed();
 }
 
-KeyState describe_key(const Replica& replica, Object object, const Policy& policy) {
+QueriedKey describe_key(const Replica& replica, Object object, const Policy& policy) {
   if (!policy.takes_numbers())
     for (Version& version : object.versions)
       if (version.value.has_value()) version.value.emplace();
@@ -156,7 +156,7 @@ void PreWriteQuery::on_answer(const Replica& here, NodeIndex from, const WriteAn
   else if (is_ahead)
     peer_ahead_ = from;
   else  // an older node, which holds nothing that is new here
-    states_[from] = KeyState{};
+    states_[from] = QueriedKey{};
 }
 
 bool PreWriteQuery::has_states(const Replica& here, std::size_t count) const {

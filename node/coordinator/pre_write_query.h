@@ -90,7 +90,7 @@ class PreWriteQuery {
 
   std::int64_t interval_us_ = 0;  // between two attempts to ask a silent replica
   std::vector<NodeIndex> silent_;
-  std::map<NodeIndex, KeyState> states_;
+  std::map<NodeIndex, QueriedKey> states_;
   std::optional<NodeIndex> peer_ahead_;
   Hlc latest_;
 };

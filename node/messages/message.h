@@ -195,16 +195,16 @@ struct WriteQuery {
   std::uint64_t request = 0;
   std::optional<RequestId> id;  // is it known?
   std::string key;  // in storage; which time must a write of it be after? Empty: it is not asked
-  bool wants_state = false;  // the answer is to have a KeyState
+  bool wants_state = false;  // the answer is to have a QueriedKey
   bool operator==(const WriteQuery&) const = default;
 };
 
 // What one replica knows of a key. A version that `clock` names and `object` lacks is deleted.
-struct KeyState {
+struct QueriedKey {
   Object object{};  // its values are empty, except the numbers of counter, max and min
   Clock clock{};
   bool is_in_sync = true;  // false while the replica is being rebuilt; `clock` is empty then
-  bool operator==(const KeyState&) const = default;
+  bool operator==(const QueriedKey&) const = default;
 };
 
 struct WriteAnswer {
@@ -212,7 +212,7 @@ struct WriteAnswer {
   bool known = false;
   Hlc after{};       // of the key's versions, and of the tombstones that were dropped
   Clock versions{};  // dots of the key's versions
-  std::optional<KeyState> state{};  // if it was asked for; nodes before 0.4.0 send none
+  std::optional<QueriedKey> state{};  // if it was asked for; nodes before 0.4.0 send none
   bool operator==(const WriteAnswer&) const = default;
 };
 

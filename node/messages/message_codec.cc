@@ -622,7 +622,8 @@ WriteAnswer decode(Reader& in, const Record::WriteAnswer& record) {
   WriteAnswer answer{record.request(), record.known(), in.hlc(record.after()),
                      in.clock(record.versions())};
   if (record.has_object())
-    answer.state = KeyState{in.object(record.object()), in.clock(record.clock()), record.in_sync()};
+    answer.state =
+        QueriedKey{in.object(record.object()), in.clock(record.clock()), record.in_sync()};
   return answer;
 }
 

@@ -229,7 +229,7 @@ decltype(Message::body) any_body(std::size_t kind) {
     case 13:
       return WriteAnswer{
           up_to(9), coin(), any_hlc(), any_clock(),
-          coin() ? std::optional(KeyState{any_object(), any_clock(), coin()}) : std::nullopt};
+          coin() ? std::optional(QueriedKey{any_object(), any_clock(), coin()}) : std::nullopt};
     case 34:
       return Retraction{any_key(), any_dot(), any_hlc(), any_clock()};
     case 14:
