@@ -53,9 +53,9 @@ ReadItem to_read_item(std::string key, Joined joined, const Policy& policy, Wall
   joined.object.versions = without_expired(std::move(joined.object.versions), now);
   if (storage::is_strict(key))
     return to_strict_item(std::move(key), std::move(joined.object.versions));
-  std::vector<Version> shown = policy.shown(std::move(joined.object.versions));
-  Token token{std::move(joined.context), joined.hlc, count_values(shown)};
-  return {std::move(key), std::move(shown), std::move(token)};
+  // All versions count, even if the policy shows them as one value: losing any can change that value.
+  Token token{std::move(joined.context), joined.hlc, count_values(joined.object.versions)};
+  return {std::move(key), policy.shown(std::move(joined.object.versions)), std::move(token)};
 }
 
 }  // namespace kv

@@ -192,9 +192,8 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const Object& seen_by_client = is_part ? part : current;  // until it is changed
   const Policy& policy = storage::policy_of(key);
   const bool is_for_policy = write.condition == Condition::kAbsent && policy.first_wins();
-  const absl::Status met = is_for_policy
-                               ? absl::OkStatus()
-                               : check_condition(seen_by_client, policy, write.condition, token);
+  const absl::Status met =
+      is_for_policy ? absl::OkStatus() : check_condition(seen_by_client, write.condition, token);
   if (!met.ok()) return met;
   const Traits before = traits_of(key, *object);
   const bool was_hidden = is_hidden(key, *object);

@@ -8,10 +8,10 @@
 namespace kv {
 namespace {
 
-absl::Status check_current(const Object& current, const Policy& policy, const Token& token) {
+absl::Status check_current(const Object& current, const Token& token) {
   std::optional<std::uint32_t> values_then = token.values;
   if (KV_PLANTED(kTokenForgetsValues)) values_then.reset();
-  const std::uint32_t values_now = count_values(policy.shown(current.versions));
+  const std::uint32_t values_now = count_values(current.versions);
   // Tombstones are collected after a while, so the result must not depend on them.
   if (values_then == 0U && values_now == 0) return absl::OkStatus();
   for (const Version& version : current.versions)
@@ -30,11 +30,10 @@ std::uint32_t count_values(const std::vector<Version>& versions) {
   return static_cast<std::uint32_t>(std::count_if(versions.begin(), versions.end(), is_value));
 }
 
-absl::Status check_condition(const Object& current, const Policy& policy, Condition condition,
+absl::Status check_condition(const Object& current, Condition condition,
                              const std::optional<Token>& token) {
   if (KV_PLANTED(kConditionIgnored)) return absl::OkStatus();
-  if (condition == Condition::kCurrent && token.has_value())
-    return check_current(current, policy, *token);
+  if (condition == Condition::kCurrent && token.has_value()) return check_current(current, *token);
   if (condition != Condition::kAbsent || count_values(current.versions) == 0)
     return absl::OkStatus();
   KV_MARK(kConditionNotMet);

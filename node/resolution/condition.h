@@ -22,7 +22,7 @@ enum class Condition : std::uint8_t {
 std::uint32_t count_values(const std::vector<Version>& versions);
 
 // Returns ALREADY_EXISTS or ABORTED if the condition is not met. `current` has no expired versions.
-absl::Status check_condition(const Object& current, const Policy& policy, Condition condition,
+absl::Status check_condition(const Object& current, Condition condition,
                              const std::optional<Token>& token);
 
 }  // namespace kv
