@@ -3,9 +3,12 @@
 //   example_balancing HOST:PORT
 //
 // The nodes n1, n2 and n3 have the weights 3, 2 and 1.
+#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <iostream>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "kv/cache.h"
@@ -29,6 +32,16 @@ int fail(const std::string& why) {
   return 1;
 }
 
+// connect() waits only briefly for the other nodes, and one that answers later would get fewer reads.
+void wait_for_all_nodes(const Client& client) {
+  for (int look = 0; look < 100; ++look) {
+    const auto nodes = client.counters().nodes;
+    if (std::all_of(nodes.begin(), nodes.end(), [](const auto& node) { return node.is_well; }))
+      return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -45,6 +58,7 @@ int main(int argc, char** argv) {
         address,
         {.balancing = balancing, .weights = {{"n1", 3}, {"n2", 2}, {"n3", 1}}, .hedges = 0});
     if (!client.ok()) return fail(std::string(client.status().message()));
+    wait_for_all_nodes(**client);
     for (int i = 0; i < kReads; ++i) {
       const auto got = (*client)->get("user:" + std::to_string(i),
                                       {.level = Level::kOne, .sticky_to = "192.0.2.7"});

@@ -272,17 +272,32 @@ TEST(Connect, WhenNobodyAnswersRequestsFailAtOnceUntilANodeIsBack) {
   }));
 }
 
+// If the machine stalls, a health check times out, and the client is right to avoid that node. Such a
+// round says nothing about nodes that are well, so it is repeated.
 TEST(Connect, CallsThatAreTooShortKeepNobodyFromNodesThatAreWell) {
-  FakeCluster cluster;
-  const Switch hangs = std::make_shared<std::atomic<bool>>(true);
-  const auto client = connect(cluster.node(0).address());
-  for (std::size_t i = 0; i < 3; ++i) cluster.node(i).set_hook(hang(hangs));
-  for (int i = 0; i < 40; ++i) EXPECT_FALSE(client->get("k", {.timeout = milliseconds(20)}).ok());
-  *hangs = false;
-  for (const ClientCounters::Node& node : client->counters().nodes)
-    EXPECT_EQ(node.breaker, "closed") << node.id;
-  EXPECT_EQ(client->counters().refused, 0U);
-  EXPECT_TRUE(client->get("k", {.timeout = kPatience}).ok());
+  for (int round = 0; round < 20; ++round) {
+    FakeCluster cluster;
+    const Switch hangs = std::make_shared<std::atomic<bool>>(true);
+    std::atomic<bool> has_missed_health_check = false;
+    const auto log = [&](const std::string& line) {
+      if (line.find("does not say that it is well") != std::string::npos)
+        has_missed_health_check = true;
+    };
+    auto client = connect_to_all(cluster.node(0).address(), {.log = log});
+    for (std::size_t i = 0; i < 3; ++i) cluster.node(i).set_hook(hang(hangs));
+    for (int i = 0; i < 40; ++i) EXPECT_FALSE(client->get("k", {.timeout = milliseconds(20)}).ok());
+    *hangs = false;
+    const ClientCounters counters = client->counters();
+    const bool is_served = client->get("k", {.timeout = kPatience}).ok();
+    client.reset();  // waits for the thread that logs
+    if (has_missed_health_check) continue;
+    for (const ClientCounters::Node& node : counters.nodes)
+      EXPECT_EQ(node.breaker, "closed") << node.id;
+    EXPECT_EQ(counters.refused, 0U);
+    EXPECT_TRUE(is_served);
+    return;
+  }
+  FAIL() << "a health check failed in every round";
 }
 
 TEST(Connect, NoCallTakesLongerThanItsTimeout) {

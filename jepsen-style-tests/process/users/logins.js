@@ -13,7 +13,7 @@ async function main() {
   await assert.rejects(ada.get("bo:1"), /NOPERM/);
 
   const setPassword = (input) =>
-    execFileSync(`${process.env.KV_BIN_DIR}/kv`, ["user", "set", "ada", "--new-password-file", "-", "--level", "all"], {
+    execFileSync(`${process.env.KV_BIN_DIR}/kv`, ["user", "set", "ada", "--new-password-file", "-", "--level", "all", "--timeout", "30s"], {
       input,
       env: { KV_ENDPOINTS: process.argv[3], KV_USER: "root", KV_PASSWORD: "of-root" },
     });

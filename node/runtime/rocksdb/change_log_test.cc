@@ -59,6 +59,8 @@ TEST(ChangeLog, WhatIsKeptIsFoundWhileOlderFilesAreRemoved) {
     ASSERT_TRUE(db->Flush(rocksdb::FlushOptions()).ok());  // its log file goes to the archive
   }
   ASSERT_TRUE(db->Put(rocksdb::WriteOptions(), "e", "v").ok());
+  // Flush() returns before the log file has been moved.
+  ASSERT_TRUE(comes_true([&] { return log_files(dir.path() / "archive").size() == 4; }));
 
   files->arm();
   const auto reader = read_change_log(*db, {}, positions[3], dir.path());

@@ -247,6 +247,10 @@ TEST_F(DamagedTables, DamageThatEndsItsWorkIsRememberedAndTheDirectoryKeptAside)
     for (int i = 0; status.ok() && i < 400; ++i)  // until tables are merged with the damaged one
       status = put(*engine, Family::kObjects, absl::StrCat("c", i % 7),
                    std::string(256 * 1024, static_cast<char>('a' + i % 26)));
+    ASSERT_TRUE(comes_true([&] {  // on a busy machine the compaction lags behind the writes
+      if (status.ok()) status = put(*engine, Family::kObjects, "c0", "c");
+      return !status.ok();
+    }));
     ASSERT_TRUE(absl::IsDataLoss(status)) << status;
   }
   EXPECT_TRUE(absl::IsDataLoss(RocksdbEngine::open(options_for(dir)).status()));

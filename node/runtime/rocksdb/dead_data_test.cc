@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstring>
 #include <set>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/rng.h"
@@ -124,10 +123,7 @@ class DeadDataTest : public testing::Test {
 
   // Without a tick. RocksDB removes the files of a compaction after it has reported the end.
   bool shrinks_to(std::uint64_t bytes) const {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-    while (table_bytes() > bytes && std::chrono::steady_clock::now() < end)
-      std::this_thread::yield();
-    return table_bytes() <= bytes;
+    return comes_true([&] { return table_bytes() <= bytes; });
   }
 
   int count_keys() const {

@@ -3,18 +3,20 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <rocksdb/env.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <fstream>
+#include <future>
 #include <random>
 #include <set>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "node/core/identity.h"
@@ -234,29 +236,38 @@ void begin_second_log_file(Engine& engine, const fs::path& dir) {
   }
 }
 
+// Occupies RocksDB's flush threads, so that no table is written until the result is destroyed.
+std::promise<void> hold_flushes() {
+  using Released = std::shared_future<void>;
+  std::promise<void> hold;
+  const Released released = hold.get_future().share();
+  const auto wait = [](void* copy) {
+    std::unique_ptr<Released>(static_cast<Released*>(copy))->wait();
+  };
+  rocksdb::Env& env = *rocksdb::Env::Default();
+  for (int i = 0; i < env.GetBackgroundThreads(rocksdb::Env::HIGH); ++i)
+    env.Schedule(wait, new Released(released), rocksdb::Env::HIGH);
+  return hold;
+}
+
 // A file behind the hole is dropped as a whole, and could be read as before.
 TEST_F(RocksdbEngineTest, WatchersSeeNothingThatWasDroppedAndAllThatCameSince) {
-  fs::path dir;
-  std::unique_ptr<RocksdbEngine> engine;
-  // Where the older log's table was written in time, all of the directory is damaged: then once more.
-  for (int attempt = 0; engine == nullptr; ++attempt) {
-    ASSERT_LT(attempt, 20) << "the table is always written in time";
-    dir = root_.path() / std::to_string(attempt);
-    {
-      const auto before = open(options_for(dir, "boot 1"));
-      ASSERT_NE(before, nullptr);
-      announce(*before, "ab");
-      begin_second_log_file(*before, dir);
-      announce(*before, "cdefgh");
-    }
-    ASSERT_EQ(log_files(dir).size(), 2U);
-    const fs::path older = log_files(dir).front();
-    fs::resize_file(older, fs::file_size(older) - 50'000);
-    auto recovered = RocksdbEngine::open(options_for(dir, "boot 2"));
-    if (absl::IsDataLoss(recovered.status())) continue;
-    ASSERT_TRUE(recovered.ok()) << recovered.status();
-    engine = *std::move(recovered);
+  const fs::path dir = root_.path() / "d";
+  auto engine = open(options_for(dir, "boot 1"));
+  ASSERT_NE(engine, nullptr);
+  {
+    // If the older log's table were written, the hole would make the whole directory damaged.
+    const std::promise<void> hold = hold_flushes();
+    announce(*engine, "ab");
+    begin_second_log_file(*engine, dir);
+    announce(*engine, "cdefgh");
+    engine.reset();
   }
+  ASSERT_EQ(log_files(dir).size(), 2U);
+  const fs::path older = log_files(dir).front();
+  fs::resize_file(older, fs::file_size(older) - 50'000);
+  engine = open(options_for(dir, "boot 2"));
+  ASSERT_NE(engine, nullptr);
   ASSERT_NE(engine->recovery_note(), "");
   const std::uint64_t position = engine->position();
   announce(*engine, "xyz");
@@ -309,26 +320,34 @@ TEST_F(RocksdbEngineTest, AMissingEndOfAnOlderLogFileIsAHoleToo) {
 
 // --- How much there is -----------------------------------------------------------------------------
 
-// In memory, and in tables.
+// In memory the estimate depends on the random heights in RocksDB's skip list, and now and then it is
+// far off. So there the median of several engines is checked.
 TEST_F(RocksdbEngineTest, ASampleTellsAboutHowMuchThereIs) {
-  const auto engine = open(options_for(root_.path() / "d"));
   constexpr int kObjects = 10'000;
+  constexpr std::size_t kEngines = 7;
+  std::unique_ptr<RocksdbEngine> engine;
   const auto estimate = [&](int most) {
     int visited = 0;
     const double times = engine->sample(
         "k", "l", [&](std::string_view, std::string_view) { return ++visited < most; });
     return times * visited;
   };
-  for (int i = 0; i < kObjects; ++i) {
-    WriteBatch batch;
+  WriteBatch batch;
+  for (int i = 0; i < kObjects; ++i)
     batch.put(Family::kObjects, absl::StrCat("k", 100'000 + i), std::string(200, 'x'));
+  std::vector<double> in_memory;
+  while (in_memory.size() < kEngines) {
+    engine = open(options_for(root_.path() / std::to_string(in_memory.size())));
     ASSERT_TRUE(engine->commit(batch).ok());
+    EXPECT_EQ(estimate(2 * kObjects), kObjects);
+    in_memory.push_back(estimate(1000));
   }
-  for (const char* where : {"memory", "tables"}) {
-    EXPECT_EQ(estimate(2 * kObjects), kObjects) << where;
-    EXPECT_NEAR(estimate(1000), kObjects, kObjects / 2.0) << where;
-    engine->reclaim_space();  // writes the tables
-  }
+  std::ranges::sort(in_memory);
+  EXPECT_NEAR(in_memory[kEngines / 2], kObjects, kObjects / 2.0);
+
+  engine->reclaim_space();  // writes the tables
+  EXPECT_EQ(estimate(2 * kObjects), kObjects);
+  EXPECT_NEAR(estimate(1000), kObjects, kObjects / 2.0);
 }
 
 // --- Whose directory it is ----------------------------------------------------------------------
@@ -559,7 +578,7 @@ TEST_F(RocksdbEngineTest, WhatFreesSpaceIsTakenInTheReserve) {
 
 TEST_F(RocksdbEngineTest, NoSpaceIsTakenAheadThatTheReserveWouldLack) {
   RocksdbOptions options = options_for(root_.path() / "d");
-  options.write_buffer_bytes = 256 << 20;
+  options.write_buffer_bytes = 1 << 30;  // far more than other programs may free meanwhile
   options.reserve_bytes = std::filesystem::space(root_.path()).available - (64 << 20);
   const auto engine = open(options);
   ASSERT_NE(engine, nullptr);
@@ -598,15 +617,16 @@ TEST_F(RocksdbEngineTest, WhatWasDeletedNeedNotWaitToBeGivenBack) {
     for (char& byte : value) byte = static_cast<char>(random() >> 8);
     ASSERT_TRUE(put(*engine, Family::kObjects, std::to_string(i), value).ok());
   }
+  ASSERT_TRUE(comes_true([&] { return engine->disk_bytes() > std::uint64_t{kMebibytes} << 20; }));
   WriteBatch deletes;
   for (int i = 0; i < kMebibytes; ++i) deletes.erase(Family::kObjects, std::to_string(i));
   ASSERT_TRUE(engine->commit(deletes).ok());
-  ASSERT_GT(engine->disk_bytes(), std::uint64_t{kMebibytes} << 20);
-  engine->reclaim_space();
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  while (engine->disk_bytes() > 4 << 20 && std::chrono::steady_clock::now() < end)
-    std::this_thread::yield();
-  EXPECT_LE(engine->disk_bytes(), 4U << 20);
+  // A node that is short of space also repeats the call: a log may reach the archive just after one.
+  const auto is_given_back = [&] {
+    engine->reclaim_space();
+    return engine->disk_bytes() <= 4U << 20;
+  };
+  EXPECT_TRUE(comes_true(is_given_back)) << engine->disk_bytes();
 }
 
 }  // namespace

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <gtest/gtest.h>
+#include <poll.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -14,6 +16,19 @@
 #include "node/runtime/rocksdb/rocksdb_engine.h"
 
 namespace kv::storage {
+
+// Whether the condition comes true within a minute. It pauses between two looks, because compaction
+// has the lowest CPU priority, and a busy loop would starve it.
+template <typename Condition>
+bool comes_true(const Condition& condition) {
+  constexpr int kPauseMs = 10;
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (!condition()) {
+    if (std::chrono::steady_clock::now() >= end) return false;
+    ::poll(nullptr, 0, kPauseMs);
+  }
+  return true;
+}
 
 // Copies the directory of an engine that is open. It may remove a file of its own that it needs no
 // more in the midst of that: then the copy is made anew.
