@@ -52,6 +52,8 @@ foreach(name IN ITEMS
     locks
     redis_failover
     redis_in_regions
+    redis_inline
+    redis_removals
     redis_tools
     redis_tracking
     safe_to_stop

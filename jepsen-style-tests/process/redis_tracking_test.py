@@ -172,5 +172,15 @@ class OtherLayouts(Case):
         self.assertEqual(client.info("stats")["tracking_total_keys"] + len(cache.pushes), 100 * groups)
 
 
+class Subscriptions(Case):
+    def test_a_transaction_may_subscribe_to_events_and_unsubscribe(self):
+        """The first listener's SUBSCRIBE is answered later, and its reply then starts the next command."""
+        self.nodes = self.enterContext(Nodes(1, "replicas = 1"))
+        wire, channel = self.wire("n1"), "__keyevent@0__:set"
+        wire("MULTI"), wire("SUBSCRIBE", channel), wire("UNSUBSCRIBE")
+        self.assertEqual(wire("EXEC"), [["subscribe", channel, 1], ["unsubscribe", channel, 0]])
+        self.assertEqual(wire("PING"), "PONG")
+
+
 if __name__ == "__main__":
     unittest.main()
