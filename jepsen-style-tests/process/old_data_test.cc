@@ -30,6 +30,7 @@ std::string name_of(const testing::TestParamInfo<Directory>& each) { return each
 
 const auto kOf010 = directories_of("0.1.0", 1'797'560'100);
 const auto kOf020 = directories_of("0.2.0", 1'798'283'395);  // commit 5a5086d
+const auto kOf030 = directories_of("0.3.0", 1'798'519'008);  // commit 71b360c
 
 class OldData : public testing::TestWithParam<Directory> {
  protected:
@@ -71,10 +72,15 @@ class OldData : public testing::TestWithParam<Directory> {
 
 // With Redis databases, strict keys and users.
 class OldDataSince020 : public OldData {};
+// In disk format 2.
+class OldDataSince030 : public OldData {};
 
 INSTANTIATE_TEST_SUITE_P(Of010, OldData, kOf010, name_of);
 INSTANTIATE_TEST_SUITE_P(Of020, OldData, kOf020, name_of);
 INSTANTIATE_TEST_SUITE_P(Of020, OldDataSince020, kOf020, name_of);
+INSTANTIATE_TEST_SUITE_P(Of030, OldData, kOf030, name_of);
+INSTANTIATE_TEST_SUITE_P(Of030, OldDataSince020, kOf030, name_of);
+INSTANTIATE_TEST_SUITE_P(Of030, OldDataSince030, kOf030, name_of);
 
 TEST_P(OldData, IsAllThere) {
   start_days_later(0);
@@ -174,6 +180,16 @@ TEST_P(OldDataSince020, HasUsersWithTheirPasswordsAndPermissions) {
   EXPECT_THAT(redis(0, "AUTH ada wrong"), testing::StartsWith("WRONGPASS"));
   EXPECT_THAT(redis(0, "AUTH ada 'the secret of ada'\nGET string\nDEL string"),
               testing::StartsWith("OK text NOPERM"));
+}
+
+TEST_P(OldDataSince030, HasTheFormsOfDiskFormat2) {
+  start_days_later(0);
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 2);
+  EXPECT_EQ(redis(3, "DBSIZE\nEXISTS flushed"), "3 0 ");
+  EXPECT_EQ(redis(3, "GET timed\nEXPIRETIME timed"), "text 4000000000 ");
+  EXPECT_EQ(redis(3, "HEXPIRETIME fields FIELDS 4 lasting timed expired flushed"),
+            "-1 4000000001 -2 -2 ");
+  EXPECT_EQ(redis(3, "SETBIT large 2000000 1\nBITCOUNT large\nSTRLEN large"), "0 3 500001 ");
 }
 
 }  // namespace

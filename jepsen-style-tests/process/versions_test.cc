@@ -22,6 +22,7 @@ const Arguments kLevels = {"one", "quorum", "all"};
 constexpr const char* kFirst = "1ef0bbe";
 constexpr const char* kWithRedis = "a3f1ca0";
 constexpr const char* kWithSecurity = "5a5086d";  // TLS, users and strict keys
+constexpr const char* kWithFormat2 = "71b360c";
 
 // It is not built here, because that takes minutes.
 std::string released_node(const std::string& commit) {
@@ -210,6 +211,10 @@ class Versions : public testing::TestWithParam<const char*> {
 // For releases that know neither TLS, users nor strict keys, and for those that do.
 class VersionsBeforeSecurity : public Versions {};
 class VersionsWithSecurity : public Versions {};
+// For releases that know only disk format 1, for those of them that have users, and for those that know format 2.
+class VersionsBeforeFormat2 : public Versions {};
+class VersionsWithSecurityBeforeFormat2 : public Versions {};
+class VersionsWithFormat2 : public Versions {};
 
 TEST_P(Versions, AClusterIsUpgradedNodeByNodeAndServesMeanwhile) {
   DirectCluster cluster({.settings = kPatient, .with_redis = knows_redis(), .program = released_});
@@ -234,7 +239,7 @@ TEST_P(Versions, AClusterIsUpgradedNodeByNodeAndServesMeanwhile) {
   }
 }
 
-TEST_P(Versions, AClusterWideWatchFindsTheNewerNode) {
+TEST_P(VersionsBeforeFormat2, AClusterWideWatchFindsTheNewerNode) {
   DirectCluster cluster({.settings = kPatient, .program = released_});
   const Arguments watch{"watch", "--cluster", "--prefix", "k", "-o", "json"};
   const Result rejected = cluster.kv()(watch);
@@ -265,7 +270,7 @@ TEST_P(Versions, AWipedNodeIsRefilledByNodesOfTheOtherVersion) {
   expect_equal(cluster);
 }
 
-TEST_P(Versions, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
+TEST_P(VersionsBeforeFormat2, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
   DirectCluster cluster({.program = released_});
   const Arguments upgrade = {"cluster", "upgrade", "--timeout", "5s"};
   expected_ = make_records("kept-", 100);
@@ -318,7 +323,7 @@ TEST_P(Versions, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
   EXPECT_EQ(cluster.status_of("n3")["disk_format"], 2);
 }
 
-TEST_P(Versions, ANewClusterVotesOnTheLatestDiskFormatByItself) {
+TEST_P(VersionsBeforeFormat2, ANewClusterVotesOnTheLatestDiskFormatByItself) {
   for (const std::size_t nodes : {1U, 3U}) {
     DirectCluster cluster({.nodes = nodes});
     const Json state = cluster.kv().json({"cluster", "status"});
@@ -329,7 +334,7 @@ TEST_P(Versions, ANewClusterVotesOnTheLatestDiskFormatByItself) {
 }
 
 // The others start first, so their directories get the latest format.
-TEST_P(Versions, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
+TEST_P(VersionsBeforeFormat2, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
   DirectCluster cluster({.settings = kPatient, .program = released_});
   for (const Node& node : cluster.nodes()) cluster.wipe(node.id);
   for (const std::string id : {"n1", "n2"}) cluster.replace_program(id, kvnode_binary());
@@ -349,8 +354,25 @@ TEST_P(Versions, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
   expect_equal(cluster);
 }
 
+// This checkout stores nothing that these releases cannot read, so every node can go back.
+TEST_P(VersionsWithFormat2, ANewClusterGoesBackNodeByNode) {
+  DirectCluster cluster({.settings = kPatient, .with_redis = true});
+  ASSERT_EQ(cluster.kv().json({"cluster", "status"})["voted_format"], 2);
+  ASSERT_EQ(redis_cli(cluster.node("n1"),
+                      {"HSETEX", "hash", "EXAT", "4000000000", "FIELDS", "1", "f", "v"}),
+            "1\n");
+  write_and_read(cluster, "before");
+  for (const Node& node : cluster.nodes()) {
+    restart_as(cluster, node.id, released_);
+    write_and_read(cluster, "back-" + node.id);
+    serve_redis_clients(cluster, "back-" + node.id);
+    EXPECT_EQ(redis_cli(node, {"HEXPIRETIME", "hash", "FIELDS", "1", "f"}), "4000000000\n");
+  }
+  expect_equal(cluster);
+}
+
 // Format 2 stores times to live, large strings and the end of a database in other forms.
-TEST_P(VersionsWithSecurity, RedisDataStaysTheSameAcrossTheVoteAndCanBeChanged) {
+TEST_P(VersionsWithSecurityBeforeFormat2, RedisDataStaysTheSameAcrossTheVoteAndCanBeChanged) {
   DirectCluster cluster({.settings = kPatient, .with_redis = true, .program = released_});
   const auto replies = [&](const std::string& id, const std::string& commands) {
     const std::string& address = cluster.node(id).redis;
@@ -487,7 +509,7 @@ TEST_P(VersionsWithSecurity, NodesSpeakTlsAndEnforceTheUsersThatTheOtherMade) {
   }
 }
 
-TEST_P(VersionsWithSecurity, ChannelsAreRejectedUntilNoNodeCanIgnoreThem) {
+TEST_P(VersionsWithSecurityBeforeFormat2, ChannelsAreRejectedUntilNoNodeCanIgnoreThem) {
   DirectCluster cluster({.nodes = 2, .settings = kPatient, .program = released_});
   restart_as(cluster, "n1", kvnode_binary());
   const Arguments add = {"user", "add", "ada", "--read", "*", "--channel", "a:*", "--no-password"};
@@ -504,11 +526,17 @@ std::string name_of(const testing::TestParamInfo<const char*>& release) {
   return "Of" + std::string(release.param);
 }
 
-INSTANTIATE_TEST_SUITE_P(Releases, Versions, testing::Values(kFirst, kWithRedis, kWithSecurity),
-                         name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, Versions,
+                         testing::Values(kFirst, kWithRedis, kWithSecurity, kWithFormat2), name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, VersionsBeforeFormat2,
+                         testing::Values(kFirst, kWithRedis, kWithSecurity), name_of);
 INSTANTIATE_TEST_SUITE_P(Releases, VersionsBeforeSecurity, testing::Values(kFirst, kWithRedis),
                          name_of);
-INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurity, testing::Values(kWithSecurity), name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurity,
+                         testing::Values(kWithSecurity, kWithFormat2), name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithSecurityBeforeFormat2,
+                         testing::Values(kWithSecurity), name_of);
+INSTANTIATE_TEST_SUITE_P(Releases, VersionsWithFormat2, testing::Values(kWithFormat2), name_of);
 
 }  // namespace
 }  // namespace kv::e2e
