@@ -14,6 +14,7 @@ const { Failure, isTransient } = require("./wire");
  * @property {Scope} scope
  * @property {number} timeoutMs
  * @property {number} [attemptMs] default: a share of the timeout
+ * @property {number} [silenceMs] the least share if there is only one endpoint
  * @property {"repeatable" | "once"} [write] none: a read
  * @property {string} [only] the address of the only node to ask
  * @property {api.Code[]} [askOthersAfter] rejections that may hold for one node only
@@ -147,9 +148,9 @@ class Cluster {
  * An attempt that hangs must leave time for the other nodes, or for a new connection to the only endpoint.
  * @param {Plan} plan @param {number} nodes
  */
-function firstAttemptMs({ timeoutMs, write }, nodes) {
+function firstAttemptMs({ timeoutMs, write, silenceMs = SHORTEST_SILENCE_MS }, nodes) {
   if (nodes > 1) return timeoutMs / Math.min(nodes, 3);
-  return write === "once" ? timeoutMs : Math.max(timeoutMs / 3, SHORTEST_SILENCE_MS);
+  return write === "once" ? timeoutMs : Math.max(timeoutMs / 3, silenceMs);
 }
 
 /** Decides for one call whether it goes on, and what its error is. */

@@ -39,6 +39,8 @@ async function* updates(cluster, request, plan, patienceMs) {
   let stream = await open(cluster, request, {
     ...plan,
     askOthersAfter,
+    // A node may search for several seconds before it says that a token is too old.
+    silenceMs: request.token?.length ? CLUSTER_SILENCE_MS : undefined,
     awaitsAll: !request.cluster && Boolean(request.token?.length),
   });
   const only = request.cluster ? undefined : stream.address;

@@ -39,9 +39,9 @@ def checked_timeout(timeout: float) -> float:
     return timeout
 
 
-def share_of(timeout: float, nodes: Nodes) -> float:
-    """An attempt that hangs must leave time for another node, or for a new connection to the only one, which gets a second at least."""
-    return timeout / 2 if len(nodes.endpoints) > 1 else max(timeout / 2, min(timeout, 1.0))
+def share_of(timeout: float, nodes: Nodes, least: float = 1.0) -> float:
+    """An attempt that hangs must leave time for another node, or for a new connection to the only one, which gets `least` if possible."""
+    return timeout / 2 if len(nodes.endpoints) > 1 else max(timeout / 2, min(timeout, least))
 
 
 class Attempts(Generic[T]):

@@ -32,7 +32,8 @@ class Watch:
         self._stream: WatchStream | None = None
         self._endpoint = nodes.preferred
         self._has_begun = False
-        self._begin_time = min(_SILENCE, share_of(timeout, nodes))
+        # A node may search for several seconds before it says that a token is too old.
+        self._begin_time = min(_SILENCE, share_of(timeout, nodes, _SILENCE))
         self._due = 0.0  # for the next message; without a stream, for the next attempt
         self._failures: dict[str, NotApplied] = {}  # since the last sign of life
         self._pauses = backoff()
