@@ -54,6 +54,7 @@ struct Flags {
   std::string client_address;
   std::string metrics_address;
   std::string http_address;
+  std::string listen_peer;
   std::string zone;
   std::string region;
   std::vector<std::string> peer_addresses;
@@ -85,6 +86,9 @@ void declare(CLI::App& app, Flags& flags) {
                  "append the log to this file instead of standard error");
   app.add_option("--peer-address", flags.peer_addresses,
                  "ID=HOST:PORT, instead of the peer address in the file; may be repeated");
+  app.add_option("--listen-peer", flags.listen_peer,
+                 "HOST:PORT to listen on for other nodes, if a proxy has the peer address; instead "
+                 "of listen_peer in the file");
   app.add_option("--join", flags.join,
                  "HOST:PORT where a member of a running cluster listens for peers: the node learns "
                  "from it what the cluster is. The file then needs to name this node only. Make it "
@@ -221,7 +225,8 @@ bool override_listeners(const Flags& flags, kv::ConfigNode& own) {
     return false;
   };
   return take("--metrics-address", flags.metrics_address, own.metrics) &&
-         take("--http-address", flags.http_address, own.http);
+         take("--http-address", flags.http_address, own.http) &&
+         take("--listen-peer", flags.listen_peer, own.listen_peer);
 }
 
 bool override_addresses(const Flags& flags, kv::Config& config) {

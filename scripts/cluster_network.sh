@@ -10,9 +10,10 @@
 # groups vanish, as in a real one, and nobody is told. Peers talk over 10.77.0.x; a node's client address stays in the
 # namespace that scripts/cluster runs in, which kvnode enters for that one socket.
 #
-# Otherwise nodes run plainly on the addresses in their configuration, and nothing can be cut.
+# Without root or without namespaces, the nodes reach each other through a proxy (cluster_proxy.sh). In a plain network they are
+# connected directly, and nothing can be cut.
 #
-# $dir/network says which of both it is; $dir/partition holds one line "NODE GROUP" for each node while it is cut.
+# $dir/network says which it is: netns, proxy or plain; $dir/partition holds one line "NODE GROUP" for each node while it is cut.
 
 readonly link_address=02:00:0a:4d:00:ff nobodys_address=02:00:0a:4d:00:00
 
@@ -42,19 +43,24 @@ network_up() {
 }
 
 network_choose() {
-  if ((EUID != 0)) || [[ ${KV_CLUSTER_NETWORK:-} == plain ]] || ((${#nodes[@]} > 254)); then
-    echo plain >"$dir/network"
-    return
+  local mode=proxy problem
+  if [[ ${KV_CLUSTER_NETWORK:-} == plain ]] || ((${#nodes[@]} > 254)); then
+    mode=plain
+  elif ((EUID == 0)) && [[ ${KV_CLUSTER_NETWORK:-} != proxy ]]; then
+    if problem=$(set -e && network_make 2>&1); then
+      mode=netns
+    else
+      say "Network namespaces are not available, so a proxy connects the nodes (${problem##*$'\n'})."
+      network_delete 2>/dev/null || true
+    fi
   fi
-  local problem
-  if problem=$(set -e && network_make 2>&1); then
-    echo netns >"$dir/network"
-  else
-    say "No network namespaces here, so this cluster cannot be partitioned: ${problem##*$'\n'}"
-    network_delete
-    echo plain >"$dir/network"
-  fi
+  # With listen_peer, the peer addresses may already belong to a proxy of the user's.
+  if [[ $mode == proxy ]] && grep -q '^[^#]*listen_peer' "$dir/config.toml"; then mode=plain; fi
+  echo "$mode" >"$dir/network"
 }
+
+# Whether a partition is in force. Namespaces do not survive a restart of the machine.
+network_is_cut() { [[ -f $dir/partition && ($(network_mode) == proxy || -e $(network_namespace switch)) ]]; }
 
 network_make() {
   local prefix i
@@ -112,7 +118,8 @@ network_relink() {
 
 # Removes whatever of this cluster's network there is. Its nodes must have stopped.
 network_down() {
-  rm -f "$dir/partition"
+  proxy_down
+  rm -f "$dir/partition" "$dir/cuts"
   if [[ $(network_mode) == netns ]]; then
     ((EUID == 0)) || die "this cluster's network was made by root; removing it needs root too"
     link_down
@@ -141,16 +148,20 @@ network_arguments() {
 # --- Partitions ---------------------------------------------------------------------------------------------------
 
 need_partitions() {
-  if ((EUID != 0)); then
-    say "cluster: cutting nodes off from each other needs root: run scripts/cluster as root, from up on"
-    exit "$KV_EXIT_NOT_ALLOWED"
-  fi
   [[ -f $dir/network ]] || die "this cluster is down; start it first: scripts/cluster up"
-  if [[ $(network_mode) != netns ]]; then
-    say "cluster: this cluster runs without network namespaces, so it cannot be cut. Started without root, or namespaces
-did not work: as root, run scripts/cluster down, then up; up says what is wrong."
+  if [[ $(network_mode) == netns ]] && ((EUID != 0)); then
+    say "cluster: root started this cluster in network namespaces, so only root can change its links"
     exit "$KV_EXIT_NOT_ALLOWED"
   fi
+  if [[ $(network_mode) == plain ]]; then
+    say "cluster: the nodes of this cluster are connected directly, so their links cannot be cut. Run scripts/cluster down, then up
+without KV_CLUSTER_NETWORK=plain, with at most 254 nodes, and without listen_peer in the configuration."
+    exit "$KV_EXIT_NOT_ALLOWED"
+  fi
+}
+
+apply_partition() {
+  if [[ $(network_mode) == proxy ]]; then proxy_wire; else network_wire; fi
 }
 
 # network_partition A,B/C
@@ -175,12 +186,13 @@ network_partition() {
     done
     number=$((number + 1))
   done
+  [[ $(network_mode) != proxy ]] || need_all_members_behind_proxy
   local lines=()
   for node in "${nodes[@]}"; do
     lines+=("$node ${group_of_node[$node]:-0}")
   done
   printf '%s\n' "${lines[@]}" >"$dir/partition"
-  network_wire
+  apply_partition
   describe_groups
 }
 
@@ -197,7 +209,7 @@ network_isolate() {
 network_heal() {
   need_partitions
   rm -f "$dir/partition"
-  network_wire
+  apply_partition
   say "Every node reaches every other node."
 }
 

@@ -99,7 +99,8 @@ check_ports() {
   local node address addresses
   for node in "$@"; do
     addresses=("${client_address[$node]}")
-    [[ $(network_mode) == netns ]] || addresses+=("${peer_address[$node]}")
+    if [[ $(network_mode) == plain ]] || proxy_is_missing; then addresses+=("${peer_address[$node]}"); fi
+    if [[ $(network_mode) == proxy ]]; then addresses+=("$(address_behind_proxy "$node")"); fi
     for address in "${addresses[@]}"; do
       port_is_free "$address" && continue
       say "cluster: port ${address##*:} of $node ($address) is taken by another process:
@@ -117,6 +118,8 @@ start_node() {
   if [[ $(network_mode) == netns ]]; then
     mapfile -t -O "${#arguments[@]}" arguments < <(network_arguments)
     arguments=(nsenter --net="$(network_namespace "$node")" -- "${arguments[@]}")
+  elif [[ $(network_mode) == proxy ]]; then
+    arguments+=(--listen-peer "$(address_behind_proxy "$node")")
   fi
   start_process "$node" "${arguments[@]}"
 }
@@ -136,7 +139,7 @@ start_process() {
 # start_nodes NODE...: all at once; returns when each answers. When one does not come up, those started here are stopped.
 start_nodes() {
   local node
-  if ! check_ports "$@"; then
+  if ! check_ports "$@" || ! proxy_up; then
     [[ -n $(running_nodes) ]] || network_down
     exit 1
   fi

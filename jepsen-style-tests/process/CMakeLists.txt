@@ -24,7 +24,7 @@ kv_test(e2e_jepsen_test E2E TIMEOUT 240 SRCS jepsen_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_memory_test E2E TIMEOUT 120 SRCS memory_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_metrics_test E2E TIMEOUT 120 SRCS metrics_test.cc DEPS kv_e2e_harness kv_asio)
 kv_test(e2e_old_data_test E2E TIMEOUT 120 SRCS old_data_test.cc DEPS kv_e2e_harness)
-kv_test(e2e_partition_test E2E TIMEOUT 240 SRCS partition_test.cc DEPS kv_e2e_harness)
+kv_test(e2e_partition_test E2E EXTENDED TIMEOUT 240 SRCS partition_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_proxy_test E2E TIMEOUT 180 SRCS proxy_test.cc DEPS kv_e2e_harness)
 kv_test(e2e_queues_test E2E EXTENDED TIMEOUT 300 SRCS queues_test.cc DEPS kv_e2e_harness)
 add_dependencies(e2e_queues_test slow_link)
@@ -63,6 +63,9 @@ foreach(name IN ITEMS
   kv_register_test(e2e_${name}_test)
   set_property(TEST e2e_${name}_test APPEND PROPERTY LABELS e2e)
 endforeach()
+# The stage "partitions" of scripts/test runs this test and e2e_partition_test.
+add_test(NAME e2e_partition_proxy_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/partition_proxy_test.py")
+kv_register_test(e2e_partition_proxy_test)
 unset(arg_TIMEOUT)
 
 # The node with a bug of one's choice: kvnode's own objects around the core, linked with the core that simulations run.

@@ -92,6 +92,24 @@ TEST(Jepsen, ARunLeavesItsHistoryLogsPictureAndVerdictAndNoData) {
   EXPECT_THAT(bad.out, HasSubstr("VIOLATED"));
 }
 
+TEST(Jepsen, TheProxyCutsLinksWithoutNamespaces) {
+  const TempDir dir;
+  const std::string folder = dir / "results";
+  Command command = jepsen({"run", "registers", "--nemesis", "isolate", "--time", "10", "--rate",
+                            "100", "--seed", "1", "--out", folder});
+  command.env["KV_CLUSTER_NETWORK"] = "proxy";
+  const Result result = run(command, 3 * kDeadline);
+  ASSERT_TRUE(fs::exists(folder + "/summary.json")) << result;
+  const Json summary = Json::parse(read_file(folder + "/summary.json"));
+  // A busy machine can violate the demands on time by itself.
+  for (const Json& demand : summary.at("violated"))
+    EXPECT_THAT(demand.get<std::string>(), testing::AnyOf("available", "answered", "progress"))
+        << result;
+  EXPECT_THAT(read_file(folder + "/n1/log"),
+              testing::AllOf(HasSubstr("connected to n2 at 127.0.0.1"), HasSubstr("lost n")));
+  EXPECT_FALSE(somebody_names(folder));
+}
+
 // The disk of a run in namespaces of its own, which only root has.
 TEST(Jepsen, APowerLossTakesWhatWasNotOnDisk) {
   const TempDir dir;

@@ -138,23 +138,5 @@ TEST_F(Partition, OneWorksOnBothSidesAndQuorumIsRefusedOnTheSmallOne) {
   EXPECT_EQ(at("n3")({"put", refused_key, "now it works"}).code, 0);
 }
 
-// What other machines, without root, have instead of a partition. Kept alive here, where it can be
-// compared.
-TEST(PartitionWithoutNamespaces, TheScriptSaysWhyAndTheSidesRunOneAfterTheOther) {
-  ScriptCluster cluster({}, {{"KV_CLUSTER_NETWORK", "plain"}});
-  const Result refused = cluster.script({"isolate", "n3"});
-  EXPECT_EQ(refused.code, 4) << refused;
-  EXPECT_THAT(refused.err, HasSubstr("root"));
-  const auto put = [&](const std::string& id, const std::string& value) {
-    EXPECT_EQ(cluster.at(id)({"put", "key", value, "--level", "one"}).code, 0);
-  };
-  cluster.while_apart(
-      "n3", [&] { put("n1", "majority"); }, [&] { put("n3", "minority"); });
-  cluster.await_connected();
-  cluster.await_nothing_owed();
-  for (const Node& node : cluster.nodes())
-    EXPECT_EQ(cluster.at(node.id).get("key", "one"), "minority") << node.id;
-}
-
 }  // namespace
 }  // namespace kv::e2e

@@ -1,8 +1,6 @@
-// Two regions behind a slow link, as the README starts them with scripts/cluster.
+// Two regions behind a slow link, as docs/regions.md starts them with scripts/cluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-
-#include <iostream>
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 
@@ -31,18 +29,10 @@ class TwoRegions : public testing::Test {
 };
 
 TEST_F(TwoRegions, BothWriteWhileTheLinkIsCutAndMergeAfterwards) {
-  if (read_file(cluster_.dir() / "cluster/network") != "netns\n") {
-    std::cout
-        << "[   NOTE   ] no partition is possible here: only what holds without one is tested.\n";
-    ASSERT_EQ(cluster_.redis("n1", {"INCR", "visits"}), "1\n");
-    converge();
-    EXPECT_EQ(cluster_.redis("n4", {"INCR", "visits"}), "2\n");
-    EXPECT_EQ(link().at("nodes_alive"), 2);
-    return;
-  }
   const Result slowed = cluster_.script({"up", "--delay", "150ms"});
   ASSERT_EQ(slowed.code, 0) << slowed;
-  if (std::filesystem::exists("/dev/net/tun")) {
+  if (read_file(cluster_.dir() / "cluster/network") == "netns\n" &&
+      std::filesystem::exists("/dev/net/tun")) {
     EXPECT_TRUE(eventually([&] { return link().at("round_trip_ms") >= 150; })) << slowed << link();
   }
   cluster_.await_connected();

@@ -162,29 +162,20 @@ class ScriptCluster : public Cluster {
   void resume(const std::string& id) override { must({"resume", id}); }
 
   // Runs both functions while the node and the others do not hear each other, then puts the network
-  // back. Where this machine cannot cut the network, the two sides run one after the other instead,
-  // so that neither hears of the other's writes; the test's output says so.
+  // back.
   template <typename OnOthers, typename OnNode>
   void while_apart(const std::string& id, OnOthers on_others, OnNode on_node) {
-    const bool cut = isolate(id);
-    if (!cut) stop(id);
+    must({"isolate", id});
     on_others();
-    if (!cut) swap_sides(id);
     on_node();
-    if (cut)
-      heal(id);
-    else
-      start_others(id);
+    heal(id);
   }
 
   pid_t pid(const std::string& id) const;
 
  private:
   void must(const Arguments& arguments) const;
-  bool isolate(const std::string& id) const;
   void heal(const std::string& id) const;
-  void swap_sides(const std::string& id);
-  void start_others(const std::string& id);
 
   std::map<std::string, std::string> env_;
 };

@@ -4,11 +4,6 @@
 #include "jepsen-style-tests/process/harness/cluster.h"
 
 namespace kv::e2e {
-namespace {
-
-constexpr int kNotAllowed = 4;
-
-}  // namespace
 
 ScriptCluster::ScriptCluster(const ClusterOptions& options, std::map<std::string, std::string> env)
     : Cluster(options), env_(std::move(env)) {
@@ -45,17 +40,6 @@ pid_t ScriptCluster::pid(const std::string& id) const {
   return text.empty() ? 0 : std::stoi(text);
 }
 
-bool ScriptCluster::isolate(const std::string& id) const {
-  const Result result = script({"isolate", id});
-  if (result.code == 0) return true;
-  if (result.code != kNotAllowed)
-    throw std::runtime_error("scripts/cluster isolate: " + result.err);
-  std::cout
-      << "[   NOTE   ] no partition is possible here, so the two sides run one after the other.\n"
-      << result.err;
-  return false;
-}
-
 // A connection that outlives the cut looks healthy, and may still time out after it.
 void ScriptCluster::heal(const std::string& id) const {
   for (const Node& node : nodes()) {
@@ -64,17 +48,6 @@ void ScriptCluster::heal(const std::string& id) const {
     await_unheard(id, node.id);
   }
   must({"heal"});
-}
-
-void ScriptCluster::swap_sides(const std::string& id) {
-  for (const Node& node : nodes())
-    if (node.id != id) stop(node.id);
-  start(id);
-}
-
-void ScriptCluster::start_others(const std::string& id) {
-  for (const Node& node : nodes())
-    if (node.id != id) start(node.id);
 }
 
 }  // namespace kv::e2e

@@ -95,6 +95,12 @@ Machine::Machine(std::vector<std::string> nodes, std::vector<std::string> places
   make_network(seed);
 }
 
+void Machine::start_proxy(const std::filesystem::path& folder) {
+  std::map<std::string, std::string> peer_addresses;
+  for (const std::string& node : nodes_) peer_addresses[node] = peer_address(node);
+  proxy_ = std::make_unique<Proxy>(folder, peer_addresses);
+}
+
 void Machine::make_network(std::uint64_t seed) {
   must({"ip", "link", "set", "lo", "up"});
   must({"ip", "link", "add", "br0", "address", hardware_text(kOurs), "type", "bridge"});
@@ -155,8 +161,10 @@ std::vector<std::string> Machine::at(const std::string& end) const {
 }
 
 void Machine::hurt(std::size_t id, const Directions& directions, const fault::Link& link) {
-  if (switch_ == nullptr) throw std::logic_error("no switch");
-  switch_->hurt(id, directions, link);
+  if (switch_ != nullptr)
+    switch_->hurt(id, directions, link);
+  else if (proxy_ == nullptr || link.loss_percent != 100 || link.service != fault::Service::kAny)
+    throw std::logic_error("this fault needs a switch");
   hurt_[id] = directions;
   divert();
 }
@@ -164,12 +172,13 @@ void Machine::hurt(std::size_t id, const Directions& directions, const fault::Li
 void Machine::heal(std::size_t id) {
   hurt_.erase(id);
   divert();
-  switch_->heal(id);
+  if (switch_ != nullptr) switch_->heal(id);
 }
 
 void Machine::divert() {
   Directions all;
   for (const auto& [id, directions] : hurt_) all.insert(directions.begin(), directions.end());
+  if (proxy_ != nullptr) return proxy_->cut(all);
   for (const End& from : ends_) {
     std::string batch;
     for (const End& to : ends_) {

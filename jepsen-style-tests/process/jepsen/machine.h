@@ -13,12 +13,14 @@
 // sender has noted for the receiver is the switch's. So every direction of every pair is hurt by itself, and what is sound is as
 // fast as the kernel.
 //
-// Without root nodes listen on 127.0.0.1, and neither networks nor disks can be hurt.
+// Without namespaces, nodes listen on 127.0.0.1. A proxy can then cut the links between them (proxy.h). The other network faults,
+// and disks of their own, are not available.
 //
 // Not thread-safe; commands are run from the thread that calls. Errors are thrown.
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <set>
@@ -28,6 +30,7 @@
 
 #include "jepsen-style-tests/faults/link.h"
 #include "jepsen-style-tests/network/tap.h"
+#include "jepsen-style-tests/process/jepsen/proxy.h"
 
 namespace kv::jepsen {
 
@@ -42,6 +45,10 @@ class Machine {
   Machine(std::vector<std::string> nodes, std::vector<std::string> places, bool isolated,
           std::uint64_t seed);
 
+  // Puts a proxy between the nodes. Preconditions: there are no namespaces, and no node has started.
+  void start_proxy(const std::filesystem::path& folder);
+  const Proxy* proxy() const { return proxy_.get(); }  // null if there is none
+
   bool isolated() const { return isolated_; }
   std::string client_address(const std::string& node) const;
   std::string peer_address(const std::string& node) const;
@@ -49,7 +56,7 @@ class Machine {
   // What to put before a command so that it runs at the node or place.
   std::vector<std::string> at(const std::string& end) const;
 
-  // From now on, until it is healed under the same number. With namespaces only.
+  // From now on, until it is healed under the same number. With the proxy, `link` must be a cut.
   void hurt(std::size_t id, const Directions& directions, const fault::Link& link);
   void heal(std::size_t id);
   // A disk of its own for whatever is in `folder`, which exists and is empty: an ext4 file system in the file `image`.
@@ -65,7 +72,7 @@ class Machine {
 
   void make_network(std::uint64_t seed);
   void plug_in(const End& end, const std::string& port);
-  // Sends what is hurt through the switch, and nothing else.
+  // Sends what is hurt through the switch, and nothing else; or tells the proxy what is cut.
   void divert();
   std::size_t number(const std::string& node) const;  // from 1
   const std::string& own_address(const std::string& node, std::size_t which) const;
@@ -76,6 +83,7 @@ class Machine {
       addresses_;          // without namespaces: client, peer and redis of each node, in turn
   std::vector<End> ends_;  // with namespaces: nodes, then places
   std::unique_ptr<network::Tap> switch_;  // if this machine can have one
+  std::unique_ptr<Proxy> proxy_;
   std::map<std::size_t, Directions> hurt_;
   Directions diverted_;
 };

@@ -10,6 +10,7 @@
 #include "jepsen-style-tests/faults/schedule.h"
 #include "jepsen-style-tests/history/history_codec.h"
 #include "jepsen-style-tests/process/jepsen/clients.h"
+#include "jepsen-style-tests/process/jepsen/proxy.h"
 #include "jepsen-style-tests/process/jepsen/run.h"
 #include "jepsen-style-tests/process/jepsen/suite.h"
 
@@ -28,7 +29,7 @@ int list() {
   std::cout << "\nNemeses\n";
   for (const fault::Nemesis& nemesis : fault::all())
     std::cout << "  " << std::left << std::setw(22) << nemesis.name << nemesis.text
-              << (nemesis.needs_network || nemesis.needs_mounts ? " (needs root)" : "") << "\n";
+              << (needs_root(nemesis) ? " (needs root)" : "") << "\n";
   std::cout << "\nDemands\n";
   for (std::size_t i = 0; i < static_cast<std::size_t>(check::Demand::kCount); ++i)
     std::cout << "  " << std::left << std::setw(22) << check::name_of(static_cast<check::Demand>(i))
@@ -148,9 +149,9 @@ int main_or_throw(int argc, char** argv) {
   };
   CLI::App* suite = app.add_subcommand("suite", "Many runs, which must all be good");
   suite
-      ->add_option(
-          "NAME", suite_options.name,
-          "ci: known seeds, some five minutes; nightly: every workload under every nemesis")
+      ->add_option("NAME", suite_options.name,
+                   "partitions: network partitions with known seeds, also without root; ci: the "
+                   "other faults with known seeds; nightly: every workload under every nemesis")
       ->required();
   suite->add_option("--time", suite_options.seconds, "Seconds of faults in each run")
       ->check(CLI::Range(1, 86400));
@@ -160,14 +161,14 @@ int main_or_throw(int argc, char** argv) {
       ->check(CLI::Range(1, 1'000'000));
   suite
       ->add_option("--jobs", suite_options.jobs,
-                   "Runs at the same time; default: 2 in ci, 1 in nightly")
+                   "Runs at the same time; default: 1 in nightly, else 2")
       ->check(CLI::Range(1, 64));
   suite->add_option("--first", suite_options.first, "Begin with this run, counted from 0");
   suite->add_option("--every", suite_options.every, "Only each so many-th run from there")
       ->check(CLI::Range(1, 1'000'000));
   add_suite_options(
       suite, suite_options,
-      "Of the suite's run 0, the next has the next; default: known ones in ci, any in nightly");
+      "Of the suite's run 0, the next has the next; default: any in nightly, else known ones");
   suite->callback([&] { code = run_suite(suite_options); });
 
   SuiteOptions planted_options;

@@ -140,7 +140,10 @@ void Nodes::start(const std::string& node) {
         std::string("--node"), node, std::string("--data-dir"), data(node).string(),
         std::string("--log-file"), (folder(node) / "log").string()})
     command.argv.push_back(argument);
+  const Proxy* const proxy = machine_.proxy();
+  if (proxy != nullptr) command.argv.push_back("--listen-peer=" + proxy->target(node));
   processes_[node] = std::make_unique<e2e::Process>(command);
+  if (proxy != nullptr) proxy->note_process(node, processes_[node]->pid());
 }
 
 std::map<std::string, std::string> Nodes::environment_of(const std::string& node) const {

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <iostream>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -138,6 +139,7 @@ Run::Run(const RunOptions& options, fs::path folder, bool isolated)
               .bad_disks = some(options, &fault::Nemesis::needs_bad_disks),
               .few_files = some(options, &fault::Nemesis::needs_few_files)}),
       injector_(machine_, nodes_, recorder_) {
+  if (!isolated && some(options, &fault::Nemesis::needs_network)) machine_.start_proxy(folder_);
   crowd_.folder = folder_;
   crowd_.is_secure = options.security == kSecurityOn;
   for (const std::string& node : nodes_.names()) {
@@ -474,10 +476,10 @@ std::string missing_for(const RunOptions& options, bool isolated) {
     if (options.nodes < nemesis.least_nodes)
       return absl::StrCat("nemesis ", name, " needs at least ", nemesis.least_nodes,
                           " nodes: --nodes 5");
-    if ((nemesis.needs_network || nemesis.needs_mounts) && !isolated)
+    if (needs_root(nemesis) && !isolated)
       return absl::StrCat("nemesis ", name, " needs ", nemesis.needs_network ? "networks" : "disks",
                           " of its own: run it as root");
-    if (nemesis.needs_network && !network::why_no_tap().empty())
+    if (isolated && nemesis.needs_network && !network::why_no_tap().empty())
       return absl::StrCat("nemesis ", name, " needs a switch: ", network::why_no_tap());
     if (nemesis.needs_fake_clocks && fake_clock_library().empty())
       return absl::StrCat("nemesis ", name,
@@ -486,14 +488,23 @@ std::string missing_for(const RunOptions& options, bool isolated) {
   return "";
 }
 
+// Whether to stay out of namespaces even if they are available. Inside them only the switch can cut links.
+bool prefers_proxy(const RunOptions& options) {
+  const char* const asked = std::getenv("KV_CLUSTER_NETWORK");
+  const bool is_asked = asked != nullptr && std::string(asked) == "proxy";
+  const bool lacks_switch =
+      some(options, &fault::Nemesis::needs_network) && !network::why_no_tap().empty();
+  return (is_asked || lacks_switch) && missing_for(options, false).empty();
+}
+
 }  // namespace
 
 RunResult run(const RunOptions& options) {
   // A node that stops waits for its idle clients to notice, which gRPC lets them do every 5 s.
   if (options.security == kThereAndBack)
     setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "50", 1);
-  const std::string refused = enter_namespaces();
-  const std::string missing = missing_for(options, refused.empty());
+  const bool isolated = !prefers_proxy(options) && enter_namespaces().empty();
+  const std::string missing = missing_for(options, isolated);
   if (!missing.empty()) throw NotPossible(missing);
   const fs::path folder =
       fs::absolute(options.folder.empty() ? default_folder(options) : options.folder);
@@ -502,7 +513,7 @@ RunResult run(const RunOptions& options) {
                              " holds something other than a run's results; name another folder");
   fs::remove_all(folder);
   fs::create_directories(folder);
-  Run run(options, folder, refused.empty());
+  Run run(options, folder, isolated);
   try {
     run.go();
   } catch (...) {

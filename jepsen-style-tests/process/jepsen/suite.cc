@@ -22,6 +22,7 @@
 #include "jepsen-style-tests/process/harness/place.h"
 #include "jepsen-style-tests/process/harness/process.h"
 #include "jepsen-style-tests/process/jepsen/planted_bugs.h"
+#include "jepsen-style-tests/process/jepsen/proxy.h"
 #include "jepsen-style-tests/process/jepsen/run.h"
 #include "jepsen-style-tests/workloads/workload.h"
 
@@ -213,6 +214,26 @@ bool is_heavy(const Pair& pair) {
                      [](const std::string& name) { return fault::find(name)->surge > 1; });
 }
 
+// Whether the run partitions the network, and needs neither root nor the whole machine.
+bool is_of_partitions(const Pair& pair) {
+  const auto has = [&pair](bool (*property)(const fault::Nemesis&)) {
+    return std::any_of(
+        pair.nemeses.begin(), pair.nemeses.end(),
+        [property](const std::string& name) { return property(*fault::find(name)); });
+  };
+  return has(is_partition) && !has(needs_root) && !is_heavy(pair);
+}
+
+// Empty if there is no such suite.
+std::vector<Pair> runs_of(const std::string& suite) {
+  if (suite == "nightly") return nightly();
+  std::vector<Pair> pairs = ci();
+  std::erase_if(pairs, [&suite](const Pair& pair) {
+    return suite != (is_of_partitions(pair) ? "partitions" : "ci");
+  });
+  return pairs;
+}
+
 struct Job {
   Pair pair{};
   fs::path folder{};
@@ -282,17 +303,18 @@ Tally run_jobs(std::deque<Job> waiting, std::size_t at_once, std::int64_t limit_
 }  // namespace
 
 int run_suite(const SuiteOptions& options) {
-  if (options.name != "ci" && options.name != "nightly") {
-    std::cerr << "jepsen: no suite \"" << options.name << "\"; there are ci and nightly\n";
+  std::vector<Pair> pairs = runs_of(options.name);
+  if (pairs.empty()) {
+    std::cerr << "jepsen: no suite \"" << options.name
+              << "\"; there are partitions, ci and nightly\n";
     return kUsage;
   }
-  std::vector<Pair> pairs = options.name == "ci" ? ci() : nightly();
   if (options.first >= pairs.size()) {
     std::cerr << "jepsen: no run " << options.first << "; " << options.name << " has "
               << pairs.size() << ", counted from 0\n";
     return kUsage;
   }
-  const bool known_seeds = options.name == "ci" && !options.seed.has_value();
+  const bool known_seeds = options.name != "nightly" && !options.seed.has_value();
   const std::uint64_t first_seed = options.seed.value_or(std::random_device()() % 1'000'000);
   const fs::path folder = folder_or(options.folder, options.name.c_str());
   std::vector<std::size_t> chosen;
@@ -314,9 +336,9 @@ int run_suite(const SuiteOptions& options) {
                     .runs_left = known_seeds ? kRunsOfTimed : 1});
   }
   const Tally tally = run_jobs(std::move(jobs),
-                               options.jobs > 0       ? options.jobs
-                               : options.name == "ci" ? 2
-                                                      : 1,
+                               options.jobs > 0            ? options.jobs
+                               : options.name != "nightly" ? 2
+                                                           : 1,
                                options.limit_s);
   std::cout << options.name << ": " << tally.good << " of " << tally.good + tally.bad
             << " runs good, " << tally.left_out << " left out; " << tally.acknowledged

@@ -12,7 +12,8 @@
 namespace kv::jepsen {
 
 struct SuiteOptions {
-  std::string name{};  // ci or nightly; of planted bugs: the only bug to look for, or empty
+  std::string
+      name{};  // partitions, ci or nightly; of planted bugs: the only bug to look for, or empty
   // Of the first run, the next has the next; none: what the suite says.
   std::optional<std::uint64_t> seed{};
   std::int64_t seconds = 0;  // of faults in each run; 0: what the suite says
@@ -25,7 +26,7 @@ struct SuiteOptions {
 };
 
 // 0: every run that this machine can do was good; it is said which it cannot do. 1: a run was not. 2: no such suite.
-// The suite "ci" has known seeds, so that it does not fail by chance.
+// The suites "partitions" and "ci" have known seeds, so that they do not fail by chance. No run is in both.
 int run_suite(const SuiteOptions& options);
 
 // 0: every bug was found, and the same program without a bug is good. `folder` of the options is used, and `name`.
