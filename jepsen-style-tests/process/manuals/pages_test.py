@@ -4,8 +4,8 @@
 Usage: KV_BIN_DIR=build/bin pages_test.py
 
 A block of lines that begin with four spaces is typed if it begins with one of PROGRAMS and needs no other machine. Each command must succeed,
-unless its comment begins with "exit code N". If its comment is "prints: TEXT", it must print that. Blocks that partition the network
-need root, and are left out without it.
+unless its comment begins with "exit code N". If its comment is "prints: TEXT", it must print that. The README's clusters use
+the proxy of scripts/cluster even as root, as they do for an ordinary user.
 
 KV_FIRST_PORT: where the search for free ports begins. KV_NO_NODEJS: leave out the page on Node.js.
 """
@@ -100,6 +100,15 @@ def with_check(line):
     return line
 
 
+def check_test_commands(page):
+    """The page's calls of scripts/test are not typed, because CI runs them anyway. This checks that it does."""
+    stages = subprocess.run([SOURCE / "scripts/test", "--list"], capture_output=True, text=True, check=True).stdout
+    in_ci = (SOURCE / ".ci/run").read_text().splitlines() + [f"scripts/test {name}" for name in re.findall(r"^(\S+) +ci ", stages, re.M)]
+    commands = re.findall(r"^    (scripts/test.*)", (SOURCE / page).read_text(), re.M)
+    if not commands or not set(commands) <= set(in_ci):
+        sys.exit(f"{page} must name test commands that CI runs, but has {commands}")
+
+
 def script_of(page):
     blocks = list(blocks_of(page))
     if not blocks:
@@ -109,10 +118,11 @@ def script_of(page):
         # The page before may have stopped the cluster. Its data stays.
         lines += ["scripts/cluster up --config cluster-configs/three-nodes.toml", "build/bin/kv converged --wait"]
     for block in blocks:
-        typed = [f"place={page}:{number}; {with_check(line)}" for number, line in block]
-        if any(re.search("scripts/cluster (isolate|partition)", line) for line in typed):
-            typed = ["if [[ $(<.cluster/network) == netns ]]; then", *typed, f"else echo 'left out: {page}:{block[0][0]}' >&2; fi"]
-        lines += typed
+        lines += [f"place={page}:{number}; {with_check(line)}" for number, line in block]
+    if page == "README.md":
+        check_test_commands(page)
+        # The other pages start without the README's data.
+        lines = ["export KV_CLUSTER_NETWORK=proxy", *lines, "unset KV_CLUSTER_NETWORK", "scripts/cluster down", "rm -r .cluster"]
     if page == REGIONAL[-1]:
         lines.append("scripts/cluster down")
     return "\n".join(lines) + "\n"
