@@ -127,6 +127,8 @@ class Package(unittest.TestCase):
                 if not (child := os.fork()):
                     signal.alarm(60)
                     assert not client._nodes._open
+                    for _ in range(100):  # while the parent waits for events too
+                        keys.get(key)
                     keys.put(key, "child")
                     assert next(idle).value == b"child"
                     client.close()

@@ -12,6 +12,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
+import grpc
+
 from ._errors import Code, NotApplied
 
 _LONGEST_WAIT = 2.0  # other libraries may keep gRPC running
@@ -92,4 +94,8 @@ def _begin_child() -> None:
 
 
 if hasattr(os, "register_at_fork"):
+    # Older versions of gRPC keep their epoll set when they shut down. Parent and child would then take each other's events, and hang or
+    # crash. gRPC reads the variable once, when it first starts.
+    if tuple(map(int, grpc.__version__.split(".")[:2])) < (1, 60):
+        os.environ.setdefault("GRPC_POLL_STRATEGY", "poll")
     os.register_at_fork(before=_prepare, after_in_parent=mutex.release, after_in_child=_begin_child)
