@@ -219,9 +219,14 @@ void Stream::look_for_first() {
 
 std::int64_t Stream::length() {
   look_for_first();
-  if (!summary_.length.has_value())
-    summary_.length = static_cast<std::int64_t>(key_.order(storage::kStreamEntries).size() +
-                                                (added_.has_value() ? 1 : 0));
+  if (!summary_.length.has_value()) {
+    // Entries before the first one were removed elsewhere, and their deletes have yet to arrive. No
+    // command reaches them, so a trim that counted them would remove later entries in their place.
+    const Order& stored = key_.order(storage::kStreamEntries);
+    const std::size_t shown =
+        summary_.first.empty() ? 0 : stored.size() - stored.count_before(0, summary_.first);
+    summary_.length = static_cast<std::int64_t>(shown + (added_.has_value() ? 1 : 0));
+  }
   // Of concurrent additions only one side's were counted.
   if (key_.region() != 0) summary_.added = std::max(summary_.added, *summary_.length);
   return *summary_.length;
