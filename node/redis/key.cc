@@ -1,6 +1,7 @@
 #include "node/redis/key.h"
 
 #include <algorithm>
+#include <span>
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
@@ -40,6 +41,35 @@ constexpr LeafName kTimedLeaf{kTimed, PolicyKind::kRegister};
 
 bool is_string(const Place& place) {
   return place.path.size() == 1 && place.path.front() == kString.substr(0, 1);
+}
+
+// Prepares a write of a hash field's TTL. The write also removes the TTLs of values that earlier
+// commands have deleted. A peer may have missed such a delete, and would show the value without its
+// TTL. So the delete is repeated first.
+absl::Status prepare_field_time(Replica& replica, Transaction& tx, HlcClock& hlc, KeyWrite& write,
+                                std::vector<Delta>& deltas) {
+  const absl::Status bound = replica.bind_field_time(tx.view, write);
+  if (!bound.ok() || !write.token.has_value() || write.token->context.empty()) return bound;
+  const auto times = replica.read(tx.view, write.key);
+  if (!times.ok()) return times.status();
+  Clock deleted;
+  for (const Version& time : times->versions)
+    if (const std::optional<Dot> value = storage::bound_value(time);
+        value.has_value() && write.token->context.contains(time.dot))
+      deleted.add(*value);
+  std::string leaf = storage::field_value_beside(write.key, PolicyKind::kRegister);
+  // This command's own write of the value travels with the TTL. Only the field's name comes between.
+  for (const Delta& own : std::span(deltas).last(std::min<std::size_t>(deltas.size(), 2)))
+    if (own.key == leaf) deleted = deleted.minus(own.context);
+  if (deleted.empty()) return absl::OkStatus();
+  const auto values = replica.read(tx.view, leaf);
+  if (!values.ok()) return values.status();
+  deleted = deleted.minus(dots_of(*values));
+  if (deleted.empty()) return absl::OkStatus();
+  auto delta = replica.write(tx, hlc, {.key = std::move(leaf), .token = Token{deleted, {}}});
+  if (!delta.ok()) return delta.status();
+  deltas.push_back(*std::move(delta));
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -454,7 +484,8 @@ absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
   if (!status_.ok()) return status_;
   for (std::string& leaf : gone) {
     KeyWrite write{.key = std::move(leaf)};
-    if (storage::is_field_time(write.key)) status_ = replica.bind_field_time(tx.view, write);
+    if (storage::is_field_time(write.key))
+      status_ = prepare_field_time(replica, tx, hlc, write, deltas);
     if (!status_.ok()) return status_;
     auto delta = replica.write(tx, hlc, std::move(write));
     if (!delta.ok()) return delta.status();
@@ -556,7 +587,7 @@ absl::Status Key::write_some(Replica& replica, Transaction& tx, HlcClock& hlc,
                    .after = change.after,
                    .until = change.until};
     const absl::Status status = storage::is_field_time(write.key)
-                                    ? replica.bind_field_time(tx.view, write)
+                                    ? prepare_field_time(replica, tx, hlc, write, deltas)
                                     : delete_ended(replica, tx, hlc, write.key, deltas);
     if (!status.ok()) return status;
     auto delta = replica.write(tx, hlc, std::move(write));
