@@ -242,6 +242,12 @@ bool CommandExecutor::go_to_primary(Step& step, Task& task, const Way& way) {
     answer(step, task, pin_unreachable(task));
     return true;
   }
+  // A replica that has just caught up says so only with its next probe, and a node that is stopping
+  // cannot wait for that. If the replica is still bootstrapping, it rejects the command.
+  if (election_.has_left())
+    for (const NodeIndex node : neighbours_.reachable(partition))
+      if (node != neighbours_.self && neighbours_.is_near(node) && election_.may_follow(node))
+        return go_to(step, task, node, way);
   if (task.writes) {
     answer(step, task, unavailable(why_not_here(step, partition)));
     return true;
