@@ -91,7 +91,8 @@ absl::StatusOr<Watch> Feed::open(storage::KeyRange range, const std::optional<st
   }
   const auto from = decode_watch_token(*token, watch.binding_);
   if (!from.ok()) return from.status();
-  bool is_of_another = from->feed != *feed;
+  // All directories without replicas have the same identity, so it cannot reveal a replaced disk.
+  bool is_of_another = from->feed != *feed || *feed == stable_hash("");
   if (KV_PLANTED(kWatchOfAnyFeed)) is_of_another = false;
   if (is_of_another)
     return watch_too_old(
