@@ -228,6 +228,11 @@ void Writes::resume(Step& step, const Task& write, const storage::RequestRecord&
 // Precondition: this node holds a replica, and may write.
 void Writes::execute(Step& step, Task write) {
   const Replica& here = replicas_.at(write.partition);
+  // A sole replica bootstraps only during a move. If it started from a backup, that move may have
+  // ended long ago, and no other replica takes part in the write that could tell it so.
+  if (!here.is_fit() && !here.is_damaged() &&
+      neighbours_.ring.replicas(write.partition).size() == 1)
+    return reject(step, write, absl::StatusCode::kUnavailable, neighbours_.being_rebuilt());
   if (write.condition != Condition::kAlways) {
     if (const auto deciding = neighbours_.still_deciding(here); deciding.has_value()) {
       KV_MARK(kDecisionHandedOver);

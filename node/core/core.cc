@@ -156,9 +156,11 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
   replication_->follow(before_all, std::vector<bool>(ring_.nodes().size()));
   if (options_.shard == 0 && options_.votes) {
-  membership_.emplace(neighbours_, options_.configured, options_.format, Rng(Rng(rng_).next() ^ 1));
-  const absl::Status recovered = membership_->recover(engine_, is_empty || !is_same_disk, renewed);
-  if (!recovered.ok()) return recovered;
+    membership_.emplace(neighbours_, options_.configured, options_.format,
+                        Rng(Rng(rng_).next() ^ 1));
+    const absl::Status recovered =
+        membership_->recover(engine_, is_empty || !is_same_disk, renewed);
+    if (!recovered.ok()) return recovered;
   }
   if (renewed.empty()) return absl::OkStatus();
   const absl::Status committed = engine_.commit(renewed);
@@ -580,14 +582,20 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
   if (options_.expiry_grace_ms > 0 && agreed.has_value())
     grace = {WallMs{agreed->ms - options_.expiry_grace_ms},
              Quorum(ring_, replica.partition(), Level::kQuorum), neighbours_.self};
+  // A node that the partition is leaving, or only coming to, makes no deletes of its own. A move may
+  // end or be aborted without waiting for them, and they would be erased with the partition.
+  const bool may_write = ring_.is_replica(replica.partition(), neighbours_.self);
+  const absl::StatusOr<std::size_t> nothing(0);
   for (const absl::StatusOr<std::size_t>& done :
        {replica.prune_log(step.tx, step.now.wall, limit),
         replica.cut_log(step.tx, neighbours_.up, max_log_entries(replica.partition()), limit),
         strict_.can_expire_more() ? replica.drop_due(step.tx, step.now.wall, limit, agreed)
-                                  : absl::StatusOr<std::size_t>(0),
-        is_skewed(step.now) ? absl::StatusOr<std::size_t>(0)
-                            : replica.delete_expired(step.tx, hlc_, in_use_since, limit, grace),
-        delete_ended(), replica.delete_orphans(step.tx, hlc_, limit),
+                                  : nothing,
+        is_skewed(step.now) || !may_write
+            ? nothing
+            : replica.delete_expired(step.tx, hlc_, in_use_since, limit, grace),
+        may_write ? delete_ended() : nothing,
+        may_write ? replica.delete_orphans(step.tx, hlc_, limit) : nothing,
         replica.drop_requests(step.tx, step.now.wall, options_.requests, limit)})
     note(done.status(), done.ok() ? *done : 0);
   std::vector<Replication::Push> deletes;
