@@ -85,7 +85,9 @@ class Episodes {
   }
 
   void slow_link() {
-    add(Kind::kSlowLink, rng_.below(3) != 0, rng_.between(5, 200) | 1);  // odd: it keeps the order
+    // Each draw has a statement of its own, because compilers evaluate arguments in different orders.
+    const std::int64_t delay_ms = rng_.between(5, 200) | 1;  // odd: it keeps the order
+    add(Kind::kSlowLink, rng_.below(3) != 0, delay_ms);
     at_ms_ += rng_.between(100, 600);
     const std::uint64_t meanwhile = rng_.below(3);
     if (meanwhile == 0) pause();
@@ -109,7 +111,8 @@ class Episodes {
   }
 
   void partition() {
-    add(rng_.below(2) == 0 ? Kind::kIsolate : Kind::kCut, rng_.below(2) == 0);
+    const bool at_primary = rng_.below(2) == 0;
+    add(rng_.below(2) == 0 ? Kind::kIsolate : Kind::kCut, at_primary);
     at_ms_ += rng_.between(10, 1'200);
     add(Kind::kHeal);
     at_ms_ += kReunitedMs;

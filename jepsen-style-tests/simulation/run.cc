@@ -569,9 +569,8 @@ void Run::check_order(const Operation& operation, const WriteResult& result) {
                                      reach_of(operation.action), Clock{})
                            .greatest;
   // One that has been replaced since leaves it to that.
-  const bool is_latest =
-      truth_.greatest_of(operation.key) <= std::max(result.hlc, earlier ? earlier->first : Hlc{});
-  if (is_latest && earlier.has_value() && std::pair(result.hlc, result.dot) < *earlier)
+  if (earlier.has_value() && truth_.greatest_of(operation.key) <= *earlier &&
+      std::pair(result.hlc, result.dot) < *earlier)
     violate(operation.action.level == Level::kLocal ? Check::kLocalOrder : Check::kLaterWins,
             absl::StrCat(to_string(operation.action), " is ", to_string(result.dot), " at ",
                          to_string(result.hlc), ", and ", to_string(earlier->second), " at ",
@@ -627,7 +626,9 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   if (!is_ordered) return;
   // Ties are not its business: which of them wins is greatest-wins.
   const bool gone =
-      must.has_value() && !seen.has_value() && truth_.gone_at_or_after(operation.key, must->first);
+      must.has_value() &&
+      (seen.has_value() ? truth_.may_have_returned(operation.key, seen->second, must->first)
+                        : truth_.gone_at_or_after(operation.key, must->first));
   if (must.has_value() && !gone && (!seen.has_value() || must->first > seen->first))
     violate(regular, absl::StrCat(to_string(operation.action), " returned ",
                                   seen ? to_string(seen->second) : "nothing", " after ",

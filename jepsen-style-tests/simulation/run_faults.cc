@@ -118,6 +118,7 @@ bool Run::apply_to_process(const Action& action) {
     case Kind::kStartDies:
       if (cluster_.is_up(action.node) || given_up_.contains(action.node)) return false;
       cluster_.engine(action.node).set_faults({});
+      if (cluster_.would_found_again(action.node)) return false;
       cluster_.start(action.node,
                      action.amount == 1 ? Cluster::Until::kClaimed : Cluster::Until::kRecovered);
       return true;
@@ -271,14 +272,19 @@ void Run::crash_all(Disk disk) {
 
 void Run::start_node(std::size_t node) {
   cluster_.engine(node).set_faults({});
+  // The operator has given a sole founder --join, so it does not start until a member answers
+  // (docs/design/membership.md#a-node-that-started-alone).
+  if (cluster_.would_found_again(node)) return;
   if (!cluster_.start(node))
     violate(Check::kLiveness,
             absl::StrCat("n", node + 1, " does not start on a disk that is well"));
 }
 
+// The second pass starts a founder that had to wait for another member.
 void Run::start_all() {
-  for (std::size_t node = 0; node < cluster_.size(); ++node)
-    if (!cluster_.is_up(node) && !given_up_.contains(node)) start_node(node);
+  for (int pass = 0; pass < 2; ++pass)
+    for (std::size_t node = 0; node < cluster_.size(); ++node)
+      if (!cluster_.is_up(node) && !given_up_.contains(node)) start_node(node);
 }
 
 // Somebody put the disks into the wrong machines: both nodes must refuse to start.

@@ -590,6 +590,7 @@ std::string Scene::life(const Words& words) {
                           : has(words, "wiped") ? Disk::kWiped
                                                 : Disk::kKept);
   if (what == "stop") cluster_->stop(node);
+  if (what == "resign") cluster_->control(node, "", ClientControl::HandOver{});
   if (what == "rot") {
     const auto [storage_key, partition] = cluster_->place(words.at(2));
     cluster_->engine(node).damage(storage::Family::kObjects,
@@ -668,7 +669,7 @@ std::string Scene::command(const Words& line) {
       absl::StrAppend(&out, cluster_->warnings()[warnings_shown_], "\n");
   } else if (what == "crash" || what == "stop" || what == "start" || what == "backup" ||
              what == "restore" || what == "swap" || what == "rot" || what == "unreadable" ||
-             what == "readable" || what == "slow")
+             what == "readable" || what == "slow" || what == "resign")
     out = life(words);
   else if (what == "heal" || what == "isolate" || what == "cut" || what == "block" ||
            what == "lose" || what == "hold" || what == "release" || what == "link" ||

@@ -13,7 +13,7 @@
 //   strict keys: cluster strict=1 window=MS upkeep=MS   put NODE strict:KEY VALUE [absent] [adds] [patient] [&: `answers` shows it]
 //     hold NODE NODE asks|takes|answers|pages|others... (such messages wait)   release NODE NODE   link NODE NODE (ends a cut)
 //   Redis: cluster whole=1 large=LEAVES format=2 grace=MS   redis NODE COMMAND ARGUMENT... [&]   hold NODE NODE replies
-//     pin NODE REGION (the database; it takes members=N)
+//     pin NODE REGION (the database; it takes members=N)   resign NODE (it hands over, as before an orderly stop)
 //   regions: cluster regions=eu,eu,us,us (one for each node) delay=MS (the round trip between them)   the level `local`
 //     cut REGION REGION   link REGION REGION   isolate REGION   narrow BYTES_PER_S   across (messages' bytes since the last time)
 //     cluster placed=0 (the topology has no regions yet)   plan NODE [place NODE]... [add NODE]... [replicas N]

@@ -205,7 +205,7 @@ void Truth::issued(const Delta& delta) {
   if (!is_strict) check_time(known, delta.version);  // a ballot may be far ahead
   check_value(known, delta);
   known.issued.push_back(delta.version.hlc);
-  known.greatest = std::max(known.greatest, delta.version.hlc);
+  known.greatest = std::max(known.greatest, std::pair(delta.version.hlc, delta.version.dot));
   if (drop_time(delta.version).has_value())
     known.going.emplace(delta.version.hlc, delta.version.expires);
   const Policy& policy = storage::policy_of(delta.key);
@@ -338,8 +338,8 @@ void Truth::check_time(const OfKey& key, const Version& version) {
   const std::int64_t wall_ms = is_known ? cluster_->wall(issuer->second).ms : greatest_wall_ms();
   const std::int64_t floor_ms =
       std::min(greatest_marker_[key.partition].wall_ms(), greatest_wall_ms());
-  const std::int64_t limit_ms = std::max(
-      {wall_ms + max_skew_ms_, key.greatest.wall_ms(), floor_ms, greatest_carried_.wall_ms()});
+  const std::int64_t limit_ms = std::max({wall_ms + max_skew_ms_, key.greatest.first.wall_ms(),
+                                          floor_ms, greatest_carried_.wall_ms()});
   if (version.hlc.wall_ms() > limit_ms)
     violate(Check::kTimeBounded,
             absl::StrCat(is_known ? name_of_node(issuer->second) : "a new actor", " wrote ",

@@ -58,7 +58,10 @@ class Truth {
   void not_applied(const std::string& value);
   // Or it will expire.
   void deleted(const std::string& storage_key) { of(storage_key).deleted = true; }
-  Hlc greatest_of(const std::string& storage_key) { return of(storage_key).greatest; }
+  // The write that wins over all others so far. Dots break ties between equal times.
+  std::pair<Hlc, Dot> greatest_of(const std::string& storage_key) {
+    return of(storage_key).greatest;
+  }
   bool was_deleted(const std::string& storage_key) { return of(storage_key).deleted; }
   // Every replica of the key holds a value, and nobody has ever deleted it, nor was anything lost.
   bool exists_for_sure(const std::string& storage_key);
@@ -85,6 +88,9 @@ class Truth {
 
   // Some write of the key at that time or later was a delete, or may have expired: nothing is what a read may return.
   bool gone_at_or_after(const std::string& storage_key, Hlc hlc) const;
+  // Whether a read may show `dot` instead of a later write at `hlc`: every replica had lost the dot,
+  // and the later write is gone (docs/promises.md, "Deletes against a disk that returns").
+  bool may_have_returned(const std::string& storage_key, Dot dot, Hlc hlc) const;
   Hlc greatest() const;  // time of any write
 
   void note_walls();  // before and after every change of a wall clock
@@ -159,7 +165,7 @@ class Truth {
     Object object;
     std::vector<std::uint64_t> digests;        // by node: of the versions that it holds
     std::vector<std::pair<Hlc, Dot>> by_time;  // what was ever stored, ascending
-    Hlc greatest;                              // of what was issued
+    std::pair<Hlc, Dot> greatest;              // of what was issued
     std::vector<Hlc> issued;                   // all of that; a commit may hold none of it
     // When what was issued is gone; 0: a delete, at once. Also of what no commit holds, since the same one superseded it: a
     // read may have come between.

@@ -124,6 +124,12 @@ bool Truth::gone_at_or_after(const std::string& storage_key, Hlc hlc) const {
          });
 }
 
+bool Truth::may_have_returned(const std::string& storage_key, Dot dot, Hlc hlc) const {
+  const auto forgotten = forgotten_.find(partition_of(storage_key));
+  return lost_a_disk_ && forgotten != forgotten_.end() && forgotten->second.contains(dot) &&
+         gone_at_or_after(storage_key, hlc);
+}
+
 bool Truth::may_be_gone(Dot dot) const {
   const Written& written = writes_.at(dot);
   return !written.value.has_value() || may_be_expired(written.expires);
@@ -131,7 +137,7 @@ bool Truth::may_be_gone(Dot dot) const {
 
 Hlc Truth::greatest() const {
   Hlc greatest;
-  for (const auto& [name, key] : keys_) greatest = std::max(greatest, key.greatest);
+  for (const auto& [name, key] : keys_) greatest = std::max(greatest, key.greatest.first);
   return greatest;
 }
 

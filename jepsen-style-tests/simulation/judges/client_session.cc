@@ -27,6 +27,8 @@ std::string judge(const ClientSession::Before::Known& known, const ReadItem& ite
     shown = std::max(shown, std::optional(place(version)));
   if (!shown.has_value() && truth.gone_at_or_after(item.key, known.greatest->first)) return "";
   if (shown.has_value() && shown->first >= known.greatest->first) return "";
+  if (shown.has_value() && truth.may_have_returned(item.key, shown->second, known.greatest->first))
+    return "";
   return absl::StrCat("returned ", shown ? to_string(shown->second) : "nothing", " after ",
                       to_string(known.greatest->second));
 }

@@ -275,17 +275,31 @@ std::string OneDatabase::check_at_end() {
   std::size_t sent = 0;
   std::size_t judged = 0;
   std::size_t undecided = 0;
+  std::size_t undecided_stretches = 0;
   for (std::size_t i = 0; i < stretches_.size(); ++i) {
     const Stretch& stretch = stretches_[i];
     const std::vector<Asked> all = check::until(with_flushes(i), stretch.judged_until.us);
-    const check::Search search = check::look_for_order(all, plan_.clocks_apart_ms);
+    check::Search search = check::look_for_order(all, plan_.clocks_apart_ms);
+    std::size_t searched = all.size();
+    // Many commands of unknown outcome can exhaust the search. What came before them is still judged.
+    const auto unknown = std::ranges::find_if(
+        all, [](const Asked& asked) { return !asked.is_known && !asked.commands.empty(); });
+    if (search.order == check::Order::kNotKnown && unknown != all.end()) {
+      const std::vector<Asked> before = check::until(all, unknown->start_us - 1);
+      search = check::look_for_order(before, plan_.clocks_apart_ms);
+      searched = before.size();
+    }
+    if (search.order == check::Order::kNotKnown) searched = 0;
     if (search.order == check::Order::kNone) violate_(Check::kOneOrder, search.why_none);
     sent += stretch.asked.size();
-    (search.order == check::Order::kNotKnown ? undecided : judged) += all.size();
+    judged += searched;
+    undecided += all.size() - searched;
+    undecided_stretches += searched < all.size() ? 1U : 0U;
   }
   std::string words = absl::StrCat("of ", sent, " Redis commands ", judged, " were judged, and ",
                                    undecided, " had too many possible orders");
-  if (4 * undecided > judged) violate_(Check::kOneOrder, words);
+  // This guards against a check that judges too little. A single crash can spoil one long stretch.
+  if (undecided_stretches > 1 && 4 * undecided > judged) violate_(Check::kOneOrder, words);
   return words;
 }
 

@@ -148,8 +148,10 @@ std::string RedisClients::patch(const Action& action) {
       return send({"SETBIT", key, absl::StrCat(8 * (5000 + rng.below(5000)) + 7), "1"});
     case 6:
     case 7:
-    case 8:
-      return send({"SETRANGE", key, absl::StrCat(1024 * (1 + rng.below(5)) - rng.below(3)), "##"});
+    case 8: {
+      const std::uint64_t boundary = 1024 * (1 + rng.below(5));
+      return send({"SETRANGE", key, absl::StrCat(boundary - rng.below(3)), "##"});
+    }
     default:
       return send({"GET", key});
   }

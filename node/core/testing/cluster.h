@@ -262,6 +262,8 @@ class Cluster {
   bool is_member(std::size_t node) const { return ring_.is_member(index_of(node)); }
   // Enough others that know what they have voted for are up and know the latest version.
   bool may_lose_voter(std::size_t node) const;
+  // The node founded the cluster alone, has lost its disk, and reaches nobody who knows of later members.
+  bool would_found_again(std::size_t node);
   bool remembers_votes(std::size_t node) const;
   bool has_reformed() const { return !has_first_members(ring_.topology()); }
   bool is_settled() const;  // all members show the latest version, and nothing moves

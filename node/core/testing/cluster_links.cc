@@ -260,6 +260,15 @@ void Cluster::ask_others(std::size_t node) {
   KV_CHECK(engine.commit(batch).ok() && engine.sync().ok(), "an empty disk works");
 }
 
+bool Cluster::would_found_again(std::size_t node) {
+  if (options_.members != 1 || node != 0 || !has_reformed() || has_owner(node)) return false;
+  for (std::size_t peer = 1; peer < nodes_.size(); ++peer)
+    if (nodes_[peer].up && !link(node, peer).is_cut && version(peer) > 1 &&
+        shown_by(peer).is_member(index_of(peer)))
+      return false;
+  return true;
+}
+
 bool Cluster::start(std::size_t node, Until until) {
   storage::MemoryEngine& engine = *nodes_[node].engine;
   if (options_.core.votes && recorded_cluster(engine).value().empty()) ask_others(node);
