@@ -41,7 +41,7 @@ BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, In
       bill_(std::move(bill)),
       count_(request.operations_size()),
       max_bytes_(bytes_for_values(request)),
-      steps_(order_batch(request)) {
+      order_(request) {
   for (int i = 0; i < count_; ++i) response_.add_results();
 }
 
@@ -51,10 +51,36 @@ std::size_t BatchCall::reads_at_once() const {
 }
 
 bool BatchCall::may_start_next() const {
-  if (next_ == count_) return false;
-  const auto [place, round] = steps_[next_];
-  if (answered_ < next_ && steps_[next_ - 1].round < round) return false;
-  return !request_.operations(place).has_get() || is_full_ || reading_ < reads_at_once();
+  const std::optional<int> place = order_.next();
+  return place.has_value() &&
+         (!request_.operations(*place).has_get() || is_full_ || reading_ < reads_at_once());
+}
+
+void BatchCall::start() {
+  auto names = std::make_shared<std::vector<std::string>>();
+  {
+    const MutexLock lock(mutex_);
+    *names = order_.buckets_to_look_up();
+  }
+  look_up(std::move(names));
+}
+
+void BatchCall::look_up(std::shared_ptr<std::vector<std::string>> names) {
+  if (names->empty()) {
+    {
+      const MutexLock lock(mutex_);
+      order_.plan(policies_);
+    }
+    return resume();
+  }
+  const std::string name = std::move(names->back());
+  names->pop_back();
+  operations_.buckets().find(name, deadline_,
+                             [me = shared_from_this(), names, name](const storage::Bucket& bucket,
+                                                                    const v1::Failure& unknown) {
+                               if (unknown.code() == 0) me->policies_[name] = bucket.policy;
+                               me->look_up(names);
+                             });
 }
 
 // Starts what may be. Of several threads one does it, and sees what the others have changed.
@@ -66,7 +92,8 @@ void BatchCall::resume() {
   std::optional<Shard::Bulk> bulk;
   if (count_ > kFewOperations) bulk.emplace();
   while (may_start_next()) {
-    const int place = steps_[next_++].place;
+    const int place = *order_.next();
+    order_.pop_next();
     const bool is_get = request_.operations(place).has_get();
     const bool is_left_out = is_get && is_full_;
     if (is_get && !is_left_out) ++reading_;
@@ -88,7 +115,7 @@ void BatchCall::start_one(int place) {
       *result.mutable_write() = std::move(response);
     else
       *result.mutable_failure() = std::move(failure);
-    me->answered_one();
+    me->answered_one(place);
   };
   auto& operation = *request_.mutable_operations(place);
   if (operation.has_put())
@@ -125,18 +152,19 @@ void BatchCall::handle_answer(int place, v1::GetResponse response, v1::Failure f
     *result.mutable_get() = std::move(response);
   else
     *result.mutable_failure() = std::move(failure);
-  answered_one();
+  answered_one(place);
 }
 
 void BatchCall::leave_out(int place) {
   *response_.mutable_results(place)->mutable_failure() = left_out_failure();
-  answered_one();
+  answered_one(place);
 }
 
-void BatchCall::answered_one() {
+void BatchCall::answered_one(int place) {
   bool is_last = false;
   {
     const MutexLock lock(mutex_);
+    order_.on_answered(place);
     is_last = ++answered_ == count_;
     if (!is_last && !may_start_next()) return;
   }

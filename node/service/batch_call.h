@@ -1,6 +1,6 @@
 // The operations of one batch: each is answered in its place, and all answers together fit into one message.
 //
-// They start in rounds (batch_order.h). The writes of a round are all under way at once.
+// BatchOrder says when each may start. Writes start as soon as they may.
 // Gets have to share the room that the answer has, and nobody
 // knows how large a value is before it has been read: so few are read at first, then as many as their sizes allow, and what finds
 // no room is left out and said to be (`Failure.left_out`). At least one get is answered, however large it is.
@@ -9,7 +9,9 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "node/base/mutex.h"
@@ -24,14 +26,16 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   BatchCall(const Operations& operations, v1::BatchRequest& request, Instant deadline,
             BatchDone done, Bill bill);
 
-  void start() { resume(); }
+  void start();
 
  private:
+  // Finds the policies of the named buckets, one after another, and then starts the operations.
+  void look_up(std::shared_ptr<std::vector<std::string>> names);
   void resume();
   void start_one(int place);
   void handle_answer(int place, v1::GetResponse response, v1::Failure failure);
   void leave_out(int place);
-  void answered_one();
+  void answered_one(int place);
 
   bool may_start_next() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::size_t reads_at_once() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -44,10 +48,10 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   const int count_;
   const std::size_t max_bytes_;  // for values that are read
   v1::BatchResponse response_;
-  const std::vector<BatchStep> steps_;
+  std::map<std::string, PolicyKind> policies_;  // filled before any operation starts
 
   Mutex mutex_;
-  int next_ ABSL_GUARDED_BY(mutex_) = 0;  // the index in steps_ of the operation to start
+  BatchOrder order_ ABSL_GUARDED_BY(mutex_);
   int answered_ ABSL_GUARDED_BY(mutex_) = 0;
   bool is_starting_ ABSL_GUARDED_BY(mutex_) = false;  // some thread is at it
   bool is_full_ ABSL_GUARDED_BY(mutex_) = false;
