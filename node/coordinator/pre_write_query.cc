@@ -106,11 +106,13 @@ PreWriteQuery::PreWriteQuery(const Neighbours& neighbours, const Replica& here,
   }
   message_.wants_state = required_ > 0 || wanted_ > 0 || !required_dots_.empty();
 
-  if (!write.is_first_attempt) message_.id = write.request;
+  // A first attempt that waits for answers can be overtaken by its own retry. It must notice that,
+  // or it would replace what its client has written since.
+  if (!write.is_first_attempt || message_.wants_state) message_.id = write.request;
   if (KV_PLANTED(kRequestIgnored)) message_.id.reset();
   bool needs_floor = policy.is_ordered() && here.is_catching_up();
   if (KV_PLANTED(kFloorNotAsked)) needs_floor = false;
-  wants_all_ = message_.id.has_value() || needs_floor;
+  wants_all_ = (message_.id.has_value() && !write.is_first_attempt) || needs_floor;
   if (!wants_all_ && !message_.wants_state) return;
 
   if (needs_floor || message_.wants_state) message_.key = write.key;
@@ -164,7 +166,7 @@ bool PreWriteQuery::has_states(const Replica& here, std::size_t count) const {
   for (const auto& [peer, state] : states_)
     if (state.is_in_sync && (level_ != Level::kLocal || neighbours_->is_near(peer))) ++in_sync;
   // A replica that is being rebuilt may lack what it once acknowledged, so it does not count. But
-  // once all replicas have answered, nothing else exists.
+  // once all replicas have answered, no other copy of the key exists.
   return in_sync >= count || states_.size() + 1 == neighbours_->ring.replicas(partition_).size();
 }
 

@@ -29,6 +29,18 @@ absl::Status check_counter_delete(const Replica& replica, const storage::View& v
       "apart; read it again, or delete it without a token");
 }
 
+// A node older than 0.4.0 names only the dots of its versions. That is all that a write needs to
+// replace them, and a put of a max or min can leave them in place. Conditions and counters need more.
+WriteAnswer with_state(WriteAnswer answer, const KeyWrite& write) {
+  const Policy& policy = storage::policy_of(write.key);
+  if (answer.state.has_value() || write.condition != Condition::kAlways || policy.adds())
+    return answer;
+  answer.state = QueriedKey{};
+  if (!policy.takes_numbers() || !write.value.has_value())
+    answer.state->object.context = answer.versions;
+  return answer;
+}
+
 }  // namespace
 
 Writes::Writes(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc, Router& router,
@@ -263,7 +275,8 @@ void Writes::on_write_answer(Step& step, NodeIndex from, const WriteAnswer& answ
   const auto it = pre_writes_.find(answer.request);
   if (it == pre_writes_.end() || !it->second.query.has_value()) return;
   if (!answer.known) {
-    it->second.query->on_answer(replicas_.at(it->second.write.partition), from, answer);
+    const Task& asked = it->second.write;
+    it->second.query->on_answer(replicas_.at(asked.partition), from, with_state(answer, asked));
     try_finish_query(step, it);
     return;
   }
@@ -302,10 +315,12 @@ void Writes::act_on_verdict(Step& step, Task write, const PreWriteQuery& query) 
     case PreWriteQuery::Verdict::kCatchUp:
       return catch_up(step, std::move(write), query.peer_ahead());
     case PreWriteQuery::Verdict::kStale:
-      return reject(step, write, absl::StatusCode::kUnavailable,
-                    absl::StrCat("stale: the session has seen writes that no replica asked from ",
-                                 neighbours_.ring.node_id(neighbours_.self),
-                                 " has, and this write depends on them; try another node"));
+      return reject(
+          step, write, absl::StatusCode::kUnavailable,
+          absl::StrCat("stale: the session has seen writes that no replica asked from ",
+                       neighbours_.ring.node_id(neighbours_.self),
+                       " has, and this write depends on them; try another node, or begin a new "
+                       "session if they were lost with a disk"));
     case PreWriteQuery::Verdict::kWait:
     case PreWriteQuery::Verdict::kTooFew:
       return reject(step, write, absl::StatusCode::kUnavailable,

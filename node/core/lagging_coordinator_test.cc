@@ -230,6 +230,32 @@ TEST_F(LaggingCoordinator, SequentialOverwritesAreNoLostWrites) {
   EXPECT_EQ(journal_of(cluster_), "");
 }
 
+TEST_F(LaggingCoordinator, AValueThatWasPutTwiceIsNoLostWrite) {
+  lag();
+  write(current_, "k", "same");
+  cluster_.run_for(5);
+  write(lagging_, "k", "same");
+  write(lagging_, "k", "other");
+  converge();
+  EXPECT_EQ(journal_of(cluster_), "");
+}
+
+TEST_F(LaggingCoordinator, AStalledFirstAttemptDoesNotReplaceWhatFollowedItsRetry) {
+  lag();
+  for (const std::size_t to : {current_, third_}) cluster_.clog(lagging_, to);
+  sim::WriteOptions options;
+  options.request_id = "first";
+  options.is_first_attempt = true;
+  cluster_.write(lagging_, "register:k", "first", options);
+  options.is_first_attempt = false;
+  write(current_, "register:k", "first", options);
+  write(current_, "register:k", "second");
+  for (const std::size_t to : {current_, third_}) cluster_.unclog(lagging_, to);
+  cluster_.run_for(50);
+  converge();
+  EXPECT_EQ(values("register:k"), "second");
+}
+
 TEST_F(LaggingCoordinator, OverwritesOfASessionAtOneAreNoLostWrites) {
   lag();
   in_session(current_, "k", "old");

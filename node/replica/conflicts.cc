@@ -15,7 +15,8 @@ using storage::Family;
 
 namespace {
 
-// Of each replica. Beyond it the oldest retractions are forgotten, and their overwrites may be listed.
+// The memory for the retractions of one replica. Beyond it, the oldest are forgotten, and their
+// overwrites may be listed.
 constexpr std::size_t kMaxRetractionBytes = 64 << 10;
 
 std::size_t memory_of(const Retraction& retraction) {
@@ -52,6 +53,11 @@ void Conflicts::note(Transaction& tx, const std::string& key, const std::vector<
   KV_CHECK(is_ready_, "what is noted has been read before");
   if (KV_PLANTED(kConflictsUnnoted)) return;
   for (const Version& version : versions) {
+    // An equal value is not lost here, but elsewhere it may meet the next write before this one.
+    // So lost_to() reports it until the next trim().
+    if (version.value == winner.value && version.dot != winner.dot &&
+        by_winner_.size() < 2 * kMaxConflicts)
+      by_winner_.emplace(winner.dot, version.dot);
     if (version.value == winner.value || is_expired(version, tx.wall)) continue;
     if (noted_.contains(version.dot)) continue;
     storage::Conflict conflict{key, version, 0, winner.dot, winner.hlc};
@@ -130,6 +136,9 @@ Clock Conflicts::lost_to(Dot winner) const {
 }
 
 void Conflicts::trim(Transaction& tx, std::size_t limit) {
+  if (by_winner_.size() > noted_.size())
+    std::erase_if(by_winner_,
+                  [&](const auto& pair) { return !has_lost_to(pair.second, pair.first); });
   if (KV_PLANTED(kConflictsUntrimmed)) return;
   while (!by_time_.empty() && limit-- > 0) {
     const auto [at, lost] = *by_time_.begin();
