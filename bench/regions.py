@@ -284,7 +284,6 @@ def run_load(cluster: Cluster, prefix: str, seconds: int) -> Load:
     """One client in eu writes LOAD_MBIT. Three others measure how long small writes take."""
     load, writer = Load(), cluster.redis("eu1")
     probes = {f"`INCR` in {region}": (cluster.redis(nodes[1]), []) for region, nodes in REGIONS.items()}
-    began = time.monotonic()
 
     def watch() -> None:
         while time.monotonic() < began + seconds:
@@ -294,7 +293,10 @@ def run_load(cluster: Cluster, prefix: str, seconds: int) -> Load:
             time.sleep(1)
 
     with ThreadPoolExecutor() as pool:
-        watching, puts = pool.submit(watch), pool.submit(bench_puts, cluster, "eu", seconds - 1, "--rate", 20)
+        puts = pool.submit(bench_puts, cluster, "eu", seconds - 1, "--rate", 20)
+        time.sleep(1.5)  # kv bench first waits for equal replicas, which the load would prevent
+        began = time.monotonic()
+        watching = pool.submit(watch)
         while (elapsed := time.monotonic() - began) < seconds:
             due = min(int(elapsed * LOAD_MBIT * 125_000 / LOAD_VALUE_BYTES), load.writes + 160)
             set_keys(writer, prefix, range(load.writes, due), LOAD_VALUE_BYTES)
@@ -308,9 +310,18 @@ def run_load(cluster: Cluster, prefix: str, seconds: int) -> Load:
     return load
 
 
+def warm_up(cluster: Cluster) -> None:
+    """Runs the load until TCP has raised its rate enough. That can take seconds, and the lag meanwhile is not that of a steady load."""
+    for _ in range(4):
+        lags = run_load(cluster, "warm", 5).lags
+        cluster.converge()
+        if max(lags) < 1:
+            return
+
+
 def measure_overload(cluster: Cluster, report: Report, seconds: int) -> None:
     mbit = LOAD_MBIT // 2
-    cluster.link()
+    warm_up(cluster)
     wide = run_load(cluster, "wide", min(seconds, 20))
     cluster.converge()
     cluster.link(mbit)
@@ -326,7 +337,8 @@ def measure_overload(cluster: Cluster, report: Report, seconds: int) -> None:
     lost = cluster.connections_made() - connections
     report.paragraph(
         f"**Overload.** One client writes values of {LOAD_VALUE_BYTES:,} bytes at a fixed rate, while three others measure the latency "
-        "of small writes. At first the link has no bandwidth limit, and then it carries only half of what is written."
+        "of small writes. At first the link has no bandwidth limit, and then it carries only half of what is written. "
+        "A warm-up precedes the measurement, because the lag can reach several seconds while TCP is still raising its rate."
     )
     report.table(f"{LOAD_MBIT} Mbit/s of writes in eu", f"no limit, for {wide.seconds:.0f} s", f"{mbit} Mbit/s for {seconds} s")
     report.row("writes per second", *(f"{rate:,.0f}" for rate in rates))
@@ -352,14 +364,14 @@ def main() -> None:
     cluster, report = Cluster(directory, port), Report()
     failure: str | None = None
     try:
-        cluster.control("up", "--fresh", "--config", cluster.config)
+        cluster.control("up", "--fresh", "--config", cluster.config, f"--delay={ROUND_TRIP_MS}ms")
         cluster.link()
         cluster.redis("eu1").set("first", "creates the database")
         cluster.converge()
         measure_latency(cluster, report, keys)
         measure_bytes(cluster, report, keys)
+        measure_overload(cluster, report, seconds)  # begins without a bandwidth limit, so no narrow link may precede it
         measure_catching_up(cluster, report, keys)
-        measure_overload(cluster, report, seconds)
     except (Failure, redis.RedisError, FileNotFoundError) as error:
         failure = str(error)
     finally:
