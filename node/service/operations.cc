@@ -171,7 +171,7 @@ absl::StatusOr<KeyWrite> Operations::stored_by(v1::PutRequest& request,
 
 void Operations::del(const v1::DeleteRequest& request, Instant deadline, WriteDone done) const {
   change(request, request.token(), to_condition(request.condition()), deadline, std::move(done),
-         [](const storage::Bucket&) -> absl::StatusOr<KeyWrite> { return KeyWrite{}; });
+         [](const storage::Bucket&) { return absl::StatusOr<KeyWrite>(absl::in_place); });
 }
 
 void Operations::update(const v1::UpdateRequest& request, Instant deadline, WriteDone done) const {

@@ -31,7 +31,7 @@ class Gunzip : public PieceBuffer {
       has_more_output_ = zip_.avail_out == 0 && !between_members_;
       if (between_members_) inflateReset(&zip_);
     }
-    piece.resize(piece.size() - zip_.avail_out);
+    piece.erase(piece.size() - zip_.avail_out);
     return piece;
   }
 
