@@ -95,15 +95,19 @@ grpc::Status BatchFailover::keep_unfinished(const v1::BatchResponse& answer) {
   grpc::Status reason;
   std::vector<int> unfinished;
   // An operation must not be applied after a later one on the same subject, so the last is first.
-  std::set<OperationSubject> finished;
+  std::set<OperationSubject> closed;
   for (int i = answer.results_size() - 1; i >= 0; --i) {
     const v1::Failure& failure = answer.results(i).failure();
     OperationSubject subject = subject_of(pending_.operations(i));
-    if (failure.code() == 0 || failure.left_out() || finished.contains(subject) ||
+    if (failure.code() == 0 || failure.left_out() || closed.contains(subject) ||
         judge(to_status(failure), call_.kind, "").next == Next::kReturn) {
-      finished.insert(std::move(subject));
+      closed.insert(std::move(subject));
       continue;
     }
+    // If it was applied already, its request id keeps that place in the order.
+    const int place = places_[static_cast<std::size_t>(i)];
+    if (is_in_doubt(answer.results(i)) || unanswered_.contains(place))
+      closed.insert(std::move(subject));
     reason = to_status(failure);
     unfinished.push_back(i);
   }

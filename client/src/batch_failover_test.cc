@@ -71,6 +71,9 @@ TEST_F(BatchAtTwoNodes, ALostAnswerOfTheSecondLeavesOnlyItsOperationsUnknown) {
 TEST_F(BatchAtTwoNodes, NoWriteIsAppliedAfterALaterOneOfItsKey) {
   EXPECT_EQ(outcomes({{.key = "a", .value = "rejected"}, {.key = "a"}}), "-+");
   EXPECT_EQ(second_.calls("Batch"), 0);
+  EXPECT_EQ(outcomes({{.key = "a", .value = "rejected", .request_id = "1"},
+                      {.key = "a", .value = "unknown", .request_id = "2"}}),
+            "-+");
 }
 
 }  // namespace
