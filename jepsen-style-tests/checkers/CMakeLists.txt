@@ -7,3 +7,8 @@ kv_library(kv_checkers
   DEPS kv_history PRIVATE_DEPS absl::strings absl::str_format)
 kv_test(checkers_test SRCS answers_test.cc durability_test.cc elements_test.cc expiry_test.cc redis/check_one_server_test.cc redis/one_order_test.cc regions_test.cc register_test.cc sessions_test.cc siblings_test.cc strict/check_strict_test.cc strict/linearizable_test.cc watch/watch_test.cc DEPS kv_checkers kv_workloads)
 kv_binary(check_bench SRCS check_bench.cc DEPS kv_checkers kv_base)
+
+# One sequential client of the key-value API, and the plain server that its answers are compared with.
+kv_library(kv_sequential SRCS sequential/client.cc sequential/generator.cc sequential/judge.cc sequential/operation.cc sequential/plain_server.cc
+  DEPS kv_base PRIVATE_DEPS absl::strings)
+kv_test(sequential_test SRCS sequential/client_test.cc sequential/judge_test.cc DEPS kv_sequential)

@@ -80,6 +80,9 @@ kv_test(e2e_planted_test E2E TIMEOUT 300 SRCS planted_test.cc DEPS kv_e2e_harnes
 # For the stage "languages" of scripts/test.
 kv_binary(kv_e2e_client_driver SRCS clients/driver.cc DEPS kv_client nlohmann_json::nlohmann_json absl::strings)
 
+# For the stage "sequential".
+kv_binary(kv_e2e_sequential_client SRCS sequential/main.cc DEPS kv_sequential nlohmann_json::nlohmann_json)
+
 # The programs that these tests start.
 add_dependencies(kv_tests_nodes kvnode kv)
 add_dependencies(kv_tests_e2e kvnode kv kvnode_planted jepsen bad_disk slow_link

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "jepsen-style-tests/simulation/sequential/run_sequential.h"
 #include "proto/policies.h"
 
 namespace kv::sim {
@@ -403,6 +404,7 @@ Plan make_plan(std::uint64_t seed) {
   // Some, so that all others keep their meaning.
   if (seed % 100 == 98 || seed % 1000 / 50 == 13) return make_one_server_plan(seed);
   if (seed % 1000 >= 300 && seed % 1000 < 340) return make_regions_redis_plan(seed);
+  if (seed % 1000 >= 700 && seed % 1000 < 730) return make_sequential_plan(seed);
   Rng rng = stream(seed, "shape");
   Plan plan;
   plan.seed = seed;
@@ -469,6 +471,11 @@ Plan make_plan(std::uint64_t seed) {
 
 std::string describe(const Plan& plan) {
   const ClusterOptions& c = plan.cluster;
+  if (plan.sequential)
+    return absl::StrCat("seed ", plan.seed, ": ", c.shards.size(), " nodes, N=", c.n, ", ",
+                        c.partitions, " partitions, clocks up to ", plan.clocks_apart_ms,
+                        " ms apart, one sequential client ",
+                        plan.sessions ? "in a session at ONE" : "at QUORUM and ALL");
   const ReplicationOptions& r = c.core.replication;
   return absl::StrCat(
       "seed ", plan.seed, ": ", c.shards.size(), " nodes, N=", c.n, ", ", c.partitions,

@@ -111,6 +111,7 @@ struct Plan {
   bool redis = false;                     // whether its clients speak the commands of Redis
   bool one_server = false;           // whether Redis clients are judged against a single server
   bool regions_redis = false;        // or against the merge table, in several regions
+  bool sequential = false;           // whether one key-value client is judged against one server
   std::int64_t clocks_apart_ms = 0;  // at most, in such a plan
   bool reforms = false;              // whether nodes join and leave
   bool upgrades = false;             // whether the cluster votes on the disk format meanwhile

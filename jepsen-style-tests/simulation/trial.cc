@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "jepsen-style-tests/simulation/sequential/run_sequential.h"
 #include "node/base/check.h"
 
 namespace kv::sim {
@@ -59,8 +60,10 @@ TrialResult from_json(const Json& json) {
 [[noreturn]] void be_child(const Plan& plan, bool with_transcript, int results, int errors) {
   dup2(errors, STDERR_FILENO);
   simulation::marks_reached = {};
-  Run run(plan, with_transcript);  // never taken apart: the process ends first
-  const std::string text = to_json(run.play()).dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::optional<Run> run;  // never taken apart: the process ends first
+  const Outcome outcome = plan.sequential ? play_sequential(plan, with_transcript)
+                                          : run.emplace(plan, with_transcript).play();
+  const std::string text = to_json(outcome).dump(-1, ' ', false, Json::error_handler_t::replace);
   for (std::size_t sent = 0; sent < text.size();) {
     const ssize_t n = write(results, text.data() + sent, text.size() - sent);
     if (n <= 0) std::exit(1);

@@ -100,6 +100,7 @@ namespace kv::sim {
   X(kOneOrder, "one-order",                                                                       \
     "while all nodes can reach each other, Redis clients are told what one server could have "    \
     "told")                                                                                       \
+  X(kSequential, "sequential", "one sequential client gets the answers of one plain server")      \
   X(kOnlySlow, "only-slow",                                                                       \
     "a slow node slows Redis clients down; a command fails only if a node goes or is cut off")    \
   X(kMergeTable, "merge-table",                                                                   \

@@ -36,6 +36,7 @@ class Nodes:
         self.temporary = tempfile.TemporaryDirectory()
         self.folder = Path(self.temporary.name)
         self.processes = {}
+        self.flags = {node: [] for node in self.ids}  # further arguments of kvnode
         lines = ['cluster = "test"', settings]
         for number, node in enumerate(self.ids):
             lines += ["[[node]]", f'id = "{node}"', *(f'{kind} = "127.0.0.1:{port}"' for kind, port in self.ports[node].items())]
@@ -64,7 +65,7 @@ class Nodes:
         for node in nodes:
             command = [program("kvnode"), "--config", self.folder / "config.toml", "--node", node, "--data-dir", self.folder / node]
             with open(self.folder / f"{node}.log", "a") as log:
-                self.processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
+                self.processes[node] = subprocess.Popen(command + self.flags[node], stdout=log, stderr=log)
         self.await_views()
 
     def kill(self, *nodes):

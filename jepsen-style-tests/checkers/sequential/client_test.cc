@@ -1,0 +1,48 @@
+#include "jepsen-style-tests/checkers/sequential/client.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "proto/policies.h"
+
+namespace kv::sequential {
+namespace {
+
+TEST(SequentialClient, UsesEveryOperationOfEveryPolicy) {
+  Generator generator({});
+  std::map<std::string, std::set<Verb>> verbs;
+  std::map<std::string, std::set<std::string>> conditions;
+  std::set<std::string> with_ttl;
+  for (const Step& step : make_steps(1, 20)) {
+    const Operation operation = generator.next(step);
+    generator.on_answer(step, operation, {.token = "token"});
+    verbs[operation.bucket.policy].insert(operation.verb);
+    conditions[operation.bucket.policy].insert(operation.condition);
+    if (operation.ttl_ms > 0) with_ttl.insert(operation.bucket.policy);
+  }
+  for (const std::string& policy : policies_that()) {
+    if (policy == "redis") continue;
+    SCOPED_TRACE(policy);
+    const bool is_collection = policy == "set" || policy == "map";
+    std::set expected{Verb::kScan, Verb::kDelete, is_collection ? Verb::kList : Verb::kGet};
+    if (is_collection) expected.insert(Verb::kClear);
+    if (policy != "counter") expected.insert(Verb::kPut);
+    if (policy == "counter" || policy == "map" || policy == "strict") expected.insert(Verb::kAdd);
+    EXPECT_EQ(verbs[policy], expected);
+    EXPECT_EQ(conditions[policy].contains("if_current"), !is_collection);
+    EXPECT_EQ(with_ttl.contains(policy), policy_named(policy).values_expire);
+  }
+}
+
+TEST(SequentialClient, FailsOnAServerThatStoresNothing) {
+  const Report report = run_client(make_steps(1, 1), {}, [](const Operation&) { return Answer{}; });
+  EXPECT_THAT(report.violation, testing::HasSubstr("but one server gives"));
+}
+
+TEST(SequentialClient, FailsOnAServerThatRejectsEverything) {
+  const auto reject = [](const Operation&) { return Answer{.code = "UNAVAILABLE"}; };
+  EXPECT_THAT(run_client(make_steps(1, 1), {}, reject).violation, testing::HasSubstr("only 0 of"));
+}
+
+}  // namespace
+}  // namespace kv::sequential

@@ -1,0 +1,167 @@
+#include "jepsen-style-tests/checkers/sequential/generator.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace kv::sequential {
+namespace {
+
+constexpr std::int64_t kShortTtlMs = 150;
+constexpr std::int64_t kLongTtlMs = 3'600'000;
+constexpr std::size_t kKeysPerBucket = 3;
+constexpr std::size_t kKeptTokens = 4;
+
+bool one_in(Rng& rng, std::uint64_t count) { return rng.below(count) == 0; }
+
+template <typename T>
+T one_of(Rng& rng, const std::vector<T>& choices) {
+  return choices[rng.below(choices.size())];
+}
+
+void choose_for_key(Rng& rng, const std::vector<Token>& tokens, Operation& operation) {
+  const std::string& policy = operation.policy();
+  operation.verb =
+      one_of<Verb>(rng, {Verb::kGet, Verb::kGet, Verb::kPut, Verb::kPut, Verb::kDelete});
+  if (operation.verb == Verb::kPut &&
+      (policy == "counter" || (policy == "strict" && one_in(rng, 2))))
+    operation.verb = Verb::kAdd;
+  if (operation.verb == Verb::kGet || operation.verb == Verb::kAdd) return;
+  if (!tokens.empty() && one_in(rng, 2)) {
+    operation.token = one_in(rng, 2) ? tokens.back() : one_of(rng, tokens);
+    if (one_in(rng, 2)) operation.condition = "if_current";
+  } else if (operation.verb == Verb::kPut && one_in(rng, 4)) {
+    operation.condition = "if_absent";
+  }
+}
+
+void choose_for_collection(Rng& rng, Operation& operation) {
+  Address& address = operation.address;
+  const bool is_map = operation.bucket.policy == "map";
+  operation.verb = one_in(rng, 12)
+                       ? Verb::kClear
+                       : one_of<Verb>(rng, {Verb::kList, Verb::kPut, Verb::kPut, Verb::kDelete});
+  if (operation.verb == Verb::kList || operation.verb == Verb::kClear) {
+    if (is_map && one_in(rng, 3)) address.path = {"a"};
+    return;
+  }
+  if (is_map) {
+    address.type = one_of<std::string>(rng, {"register", "counter", "flag", "set"});
+    address.path = {one_in(rng, 6) ? "b" : "a"};
+    if (one_in(rng, 6)) address.path.emplace_back("inner");
+  }
+  if (operation.policy() == "set") address.element = one_in(rng, 3) ? "y" : "x";
+  if (operation.policy() == "counter" && operation.verb == Verb::kPut) operation.verb = Verb::kAdd;
+}
+
+std::string choose_value(Rng& rng, const Operation& operation) {
+  const std::string& policy = operation.policy();
+  if (operation.verb == Verb::kAdd) return absl::StrCat(rng.between(-20, 100));
+  if (operation.verb != Verb::kPut || policy == "set") return "";
+  if (policy == "flag") return one_in(rng, 3) ? "false" : "true";
+  if (policy == "custom") return std::string(1, static_cast<char>('a' + rng.below(26)));
+  if (policy == "max" || policy == "min") return absl::StrCat(rng.between(-200, 200), ".5");
+  return absl::StrCat(operation.number);
+}
+
+bool takes_ttl(const Operation& operation) {
+  return operation.verb == Verb::kPut && !operation.removes() && operation.policy() != "max" &&
+         operation.policy() != "min";
+}
+
+}  // namespace
+
+const std::vector<Bucket>& all_buckets() {
+  static const std::vector<Bucket> buckets{{"lww", "lww"},
+                                           {"siblings", "siblings"},
+                                           {"custom", "custom"},
+                                           {"fww", "fww"},
+                                           {"max", "max"},
+                                           {"min", "min"},
+                                           {"counter", "counter"},
+                                           {"register", "register"},
+                                           {"flag", "flag"},
+                                           {"set", "set"},
+                                           {"map", "map"},
+                                           {"strict", "strict"},
+                                           {"expiring", "lww", kShortTtlMs}};
+  return buckets;
+}
+
+std::vector<Step> make_steps(std::uint64_t seed, std::size_t rounds) {
+  Rng rng(seed);
+  std::vector<Step> steps;
+  const std::size_t buckets = all_buckets().size();
+  for (std::size_t visit = 0; visit < rounds * buckets; ++visit) {
+    const std::size_t bucket = visit % buckets;
+    const auto key = static_cast<std::uint32_t>(bucket + buckets * rng.below(kKeysPerBucket));
+    const std::int64_t most = all_buckets()[bucket].policy == "map" ? 50 : 20;
+    for (std::int64_t left = rng.between(6, most); left > 0; --left)
+      steps.push_back({key, rng.next()});
+  }
+  return steps;
+}
+
+Operation Generator::next(const Step& step) {
+  Rng rng(step.seed);
+  const Key& key = keys_[step.key];
+  Operation operation{.number = ++operations_,
+                      .bucket = all_buckets()[step.key % all_buckets().size()]};
+  operation.address.key = absl::StrCat(settings_.prefix, "k", step.key, ".", key.generation);
+  if (one_in(rng, 15)) {
+    operation.verb = Verb::kScan;
+    operation.prefix = settings_.prefix;
+    if (!one_in(rng, 3)) operation.address.key.clear();
+    operation.limit = one_in(rng, 3) ? 2 : 0;
+  } else if (operation.bucket.holds_collections()) {
+    choose_for_collection(rng, operation);
+  } else {
+    choose_for_key(rng, key.tokens, operation);
+  }
+  operation.value = choose_value(rng, operation);
+  if (takes_ttl(operation) && one_in(rng, 3))
+    operation.ttl_ms = one_in(rng, 3) ? kLongTtlMs : kShortTtlMs;
+  choose_route(rng, operation);
+  if (key.expires_soon && one_in(rng, 4))
+    operation.pause_ms = kShortTtlMs + settings_.tolerance.clocks_ms + 2;
+  return operation;
+}
+
+// What a session does not cover at ONE is sent at ALL, the only level that sees all writes at ONE.
+void Generator::choose_route(Rng& rng, Operation& operation) const {
+  operation.node = rng.below(settings_.nodes);
+  if (!settings_.in_session) {
+    operation.level = one_in(rng, 6) ? "all" : "quorum";
+    return;
+  }
+  const Verb verb = operation.verb;
+  operation.in_session = verb != Verb::kScan;
+  const bool is_covered = operation.in_session && operation.condition.empty() &&
+                          !(operation.policy() == "fww" && verb == Verb::kPut) &&
+                          !(operation.policy() == "strict" && verb == Verb::kGet);
+  operation.level = is_covered ? "one" : "all";
+}
+
+void Generator::on_answer(const Step& step, const Operation& operation, const Answer& answer) {
+  Key& key = keys_[step.key];
+  if (answer.is_unknown) key = Key{key.generation + 1, {}, false};
+  if (operation.pause_ms > 0) key.expires_soon = false;
+  if (answer.code != "OK") return;
+  if (takes_ttl(operation))
+    key.expires_soon |= operation.ttl_ms == kShortTtlMs || operation.bucket.ttl_ms > 0;
+  if (answer.token.empty() || operation.verb == Verb::kAdd) return;
+  Token token = operation.token.value_or(Token{});
+  token.bytes = answer.token;
+  if (operation.verb == Verb::kGet) {
+    token.read_at = operation.number;
+    token.values = answer.values;
+    std::sort(token.values->begin(), token.values->end());
+  } else {
+    token.writes.insert(operation.number);
+    token.values = operation.removes() ? std::optional(Values{}) : std::nullopt;
+  }
+  if (key.tokens.size() == kKeptTokens) key.tokens.erase(key.tokens.begin());
+  key.tokens.push_back(std::move(token));
+}
+
+}  // namespace kv::sequential

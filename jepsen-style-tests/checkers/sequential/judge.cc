@@ -1,0 +1,138 @@
+#include "jepsen-style-tests/checkers/sequential/judge.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace kv::sequential {
+namespace {
+
+// What a request can find in the cell: each value that is close to its expiry is there or not.
+std::vector<Cell> views_of(const Cell& cell, const Answer& answer) {
+  std::vector<Cell> views{Cell{{}, cell.last_write}};
+  for (const Stored& stored : cell.stored) {
+    if (stored.expiry.latest_ms < answer.sent_ms) continue;
+    for (std::size_t i = views.size(); i-- > 0;) {
+      if (stored.expiry.earliest_ms <= answer.received_ms) views.push_back(views[i]);
+      views[i].stored.push_back(stored);
+    }
+  }
+  for (Cell& view : views) view.has_lost_value = view.stored.size() < cell.stored.size();
+  return views;
+}
+
+bool is_in_range(const Operation& operation, const Address& address) {
+  const Address& from = operation.address;
+  if (operation.verb == Verb::kScan)
+    return address.key.starts_with(operation.prefix) && address.key >= from.key;
+  return address.key == from.key && address.path.size() >= from.path.size() &&
+         std::equal(from.path.begin(), from.path.end(), address.path.begin());
+}
+
+std::string compare(const std::string& got, const std::set<std::string>& expected) {
+  if (expected.contains(got)) return "";
+  return absl::StrCat("got ", got, ", but one server gives ", absl::StrJoin(expected, " or "));
+}
+
+std::string outcome_text(const std::string& code, const Values& sum) {
+  return sum.empty() ? code : absl::StrCat(code, " ", to_string(sum));
+}
+
+}  // namespace
+
+std::string Judge::check(const Operation& operation, const Answer& answer) {
+  if (answer.is_unserved() && (operation.is_read() || !answer.is_unknown)) return "";
+  if (!operation.is_read() && operation.verb != Verb::kClear) return check_write(operation, answer);
+  if (operation.verb == Verb::kClear && (answer.code == "OK" || answer.is_unknown)) {
+    clear(operation, answer);
+    return "";
+  }
+  if (answer.code != "OK") return compare(answer.code, {"OK"});
+  if (operation.verb != Verb::kGet) return check_rows(operation, answer);
+  return check_values(operation, operation.address, answer.values, answer);
+}
+
+// A read rules out no state: the next node may have another clock, or lack a write that failed.
+std::string Judge::check_values(const Operation& read, const Address& address, Values values,
+                                const Answer& answer) {
+  const std::string& policy = address.type.empty() ? read.bucket.policy : address.type;
+  std::set<std::string> expected;
+  for (const Cell& cell : buckets_[read.bucket.name][address].cells)
+    for (const Cell& view : views_of(cell, answer))
+      expected.insert(to_string(values_of(view, policy)));
+  std::sort(values.begin(), values.end());
+  return compare(to_string(values), expected);
+}
+
+std::string Judge::check_rows(const Operation& read, const Answer& answer) {
+  if (read.limit > 0 && answer.rows.size() > read.limit) return "got more rows than the limit";
+  std::map<Address, Values> rows;
+  std::string last_key;
+  for (const Row& row : answer.rows) {
+    if (!is_in_range(read, row.address) || row.address.key < last_key || row.values.empty() ||
+        !rows.emplace(row.address, row.values).second)
+      return absl::StrCat(to_string(row.address),
+                          " is out of range, out of order, empty or repeated");
+    last_key = row.address.key;
+  }
+  const bool is_cut = read.limit > 0 && answer.rows.size() == read.limit;
+  for (const auto& [address, possible] : buckets_[read.bucket.name])
+    if (is_in_range(read, address) && (!is_cut || address.key < last_key))
+      rows.try_emplace(address);
+  for (const auto& [address, values] : rows)
+    if (const std::string wrong = check_values(read, address, values, answer); !wrong.empty())
+      return absl::StrCat(to_string(address), ": ", wrong);
+  return "";
+}
+
+std::string Judge::check_write(const Operation& write, const Answer& answer) {
+  std::set<Cell>& cells = buckets_[write.bucket.name][write.address].cells;
+  const bool returns_sum = write.verb == Verb::kAdd && write.policy() == "strict";
+  const std::string got = outcome_text(answer.code, answer.values);
+  std::set<std::string> expected;
+  std::set<Cell> next;
+  if (answer.is_unknown) next = cells;
+  for (const Cell& cell : cells) {
+    for (const Cell& view : views_of(cell, answer)) {
+      for (const std::string& code : codes_for(view, write)) {
+        const bool is_ok = code == "OK";
+        const Cell after = is_ok ? after_write(view, write, expiry_of(write, answer)) : cell;
+        const std::string outcome =
+            outcome_text(code, is_ok && returns_sum ? values_of(after, "strict") : Values{});
+        expected.insert(outcome);
+        if (answer.is_unknown || outcome == got) next.insert(after);
+      }
+    }
+  }
+  if (next.empty()) return compare(got, expected);
+  cells = std::move(next);
+  return "";
+}
+
+// A value that seemed to have expired is not removed, so a slower clock may show it once more.
+void Judge::clear(const Operation& operation, const Answer& answer) {
+  for (auto& [address, possible] : buckets_[operation.bucket.name]) {
+    if (!is_in_range(operation, address)) continue;
+    std::set<Cell> next;
+    if (answer.is_unknown) next = possible.cells;
+    for (Cell cell : possible.cells) {
+      std::erase_if(cell.stored, [&](const Stored& stored) {
+        return stored.expiry.earliest_ms > answer.received_ms;
+      });
+      next.insert(std::move(cell));
+    }
+    possible.cells = std::move(next);
+  }
+}
+
+Expiry Judge::expiry_of(const Operation& write, const Answer& answer) const {
+  const std::int64_t ttl_ms = write.ttl_ms > 0 ? write.ttl_ms : write.bucket.ttl_ms;
+  if (ttl_ms == 0) return {};
+  const std::int64_t late_ms =
+      tolerance_.clocks_ms + (write.policy() == "strict" ? tolerance_.strict_delay_ms : 0);
+  return {answer.sent_ms + ttl_ms - tolerance_.clocks_ms,
+          answer.is_unknown ? INT64_MAX : answer.received_ms + ttl_ms + late_ms};
+}
+
+}  // namespace kv::sequential

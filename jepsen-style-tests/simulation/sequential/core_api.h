@@ -1,0 +1,36 @@
+// The key-value API on a simulated cluster. The simulator runs only the core, so this class does what
+// node/service does in a real node: it names storage keys, and encodes tokens and the session.
+#pragma once
+
+#include "jepsen-style-tests/checkers/sequential/operation.h"
+#include "node/causality/session_codec.h"
+#include "node/core/testing/cluster.h"
+
+namespace kv::sim {
+
+class CoreApi {
+ public:
+  explicit CoreApi(Cluster& cluster) : cluster_(cluster) {}
+
+  // Lets time pass until the answer comes.
+  sequential::Answer send(const sequential::Operation& operation, std::int64_t timeout_ms);
+
+ private:
+  sequential::Answer execute(const sequential::Operation& operation);
+  sequential::Answer get(const sequential::Operation& operation);
+  sequential::Answer write(const sequential::Operation& operation);
+  sequential::Answer put_merged(sequential::Operation operation);
+  sequential::Answer read_rows(const sequential::Operation& operation);
+  sequential::Answer clear(sequential::Operation operation);
+
+  std::optional<Clock> needs_for(const sequential::Operation& operation, Partition partition) const;
+  void note_read(Partition partition, const ClientReadReply& reply);
+  Place place_of(const sequential::Operation& operation) const;
+  const ClientReadReply& await_read(std::uint64_t id);
+
+  Cluster& cluster_;
+  Session session_;
+  std::int64_t timeout_ms_ = 0;  // of the current operation
+};
+
+}  // namespace kv::sim
