@@ -52,8 +52,8 @@ void execute(v1::DeleteRequest& request, const Admitted<v1::WriteResponse>& admi
   admitted.operations.del(request, admitted.deadline, admitted.done);
 }
 
-// If-Match needs a value. IF_CURRENT alone also holds once a key has expired, or its tombstone is
-// gone, unless the key is strict.
+// If-Match needs a value. With a token or a node from before version 0.4.0, IF_CURRENT alone also
+// holds once a key has expired, or its tombstone is gone, unless the key is strict.
 template <typename Request>
 bool needs_read(const Request& request, const storage::Bucket& bucket) {
   if (request.condition() != v1::IF_CURRENT) return false;
