@@ -58,7 +58,10 @@ Holds holds(const client::Bucket& bucket) {
 client::Result<Holds> holds(const std::string& bucket, const Options& options,
                             client::Client& client) {
   if (bucket.empty() || bucket == "default") return Holds::kValues;
-  const auto buckets = known_buckets(options, client);
+  auto buckets = known_buckets(options, client);
+  // A request at ONE must also work at a node that is cut off from all others.
+  if (!buckets.ok() && buckets.failure().reached && options.level == client::Level::kOne)
+    buckets = client.buckets(options.timeout, client::Level::kOne);
   if (!buckets.ok()) return buckets.failure();
   for (const client::Bucket& each : *buckets)
     if (each.name == bucket) return holds(each);
