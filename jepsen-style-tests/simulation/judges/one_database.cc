@@ -279,22 +279,11 @@ std::string OneDatabase::check_at_end() {
   for (std::size_t i = 0; i < stretches_.size(); ++i) {
     const Stretch& stretch = stretches_[i];
     const std::vector<Asked> all = check::until(with_flushes(i), stretch.judged_until.us);
-    check::Search search = check::look_for_order(all, plan_.clocks_apart_ms);
-    std::size_t searched = all.size();
-    // Many commands of unknown outcome can exhaust the search. What came before them is still judged.
-    const auto unknown = std::ranges::find_if(
-        all, [](const Asked& asked) { return !asked.is_known && !asked.commands.empty(); });
-    if (search.order == check::Order::kNotKnown && unknown != all.end()) {
-      const std::vector<Asked> before = check::until(all, unknown->start_us - 1);
-      search = check::look_for_order(before, plan_.clocks_apart_ms);
-      searched = before.size();
-    }
-    if (search.order == check::Order::kNotKnown) searched = 0;
+    const check::Search search = check::look_for_order(all, plan_.clocks_apart_ms);
     if (search.order == check::Order::kNone) violate_(Check::kOneOrder, search.why_none);
     sent += stretch.asked.size();
-    judged += searched;
-    undecided += all.size() - searched;
-    undecided_stretches += searched < all.size() ? 1U : 0U;
+    (search.order == check::Order::kNotKnown ? undecided : judged) += all.size();
+    if (search.order == check::Order::kNotKnown) ++undecided_stretches;
   }
   std::string words = absl::StrCat("of ", sent, " Redis commands ", judged, " were judged, and ",
                                    undecided, " had too many possible orders");
