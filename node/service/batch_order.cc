@@ -28,25 +28,55 @@ BatchTarget target_of(const BatchOperation& operation) {
   return operation.has_update() ? of(operation.update()) : of(operation.get());
 }
 
-bool is_conditional(const BatchOperation& operation) {
-  const v1::Condition condition =
-      operation.has_put() ? operation.put().condition() : operation.delete_().condition();
-  return condition == v1::IF_ABSENT || condition == v1::IF_CURRENT;
+// What decides whether an operation has to wait for the one before it on its key.
+struct OrderTraits {
+  bool is_get = false;
+  bool asks_first = false;  // it may ask other replicas before it writes
+  bool commutes = false;    // with other writes that do
+  bool overwrites = false;  // the key's value afterwards does not depend on earlier writes
+};
+
+OrderTraits order_traits(const BatchOperation& operation, PolicyKind kind) {
+  if (operation.has_get()) return {.is_get = true};
+  const auto may_be_retry = [](const auto& write) {
+    return !write.request_id().empty() && !write.first_attempt();
+  };
+  if (operation.has_update()) {
+    const bool adds = operation.update().has_add();
+    return {.asks_first = !adds || may_be_retry(operation.update()),
+            .commutes = adds,
+            .overwrites = !adds};
+  }
+  const auto of = [&](const auto& write, bool is_put) -> OrderTraits {
+    if (kind == PolicyKind::kRedis) return {};  // it becomes a command
+    const Policy& rules = policy(kind);
+    if (write.condition() == v1::IF_ABSENT || write.condition() == v1::IF_CURRENT ||
+        (is_put && rules.first_wins()))
+      return {.asks_first = true};
+    const bool merges = is_put && rules.any_order();
+    const bool needs_state = !rules.is_ordered() && !(is_put && rules.keeps_each());
+    return {.asks_first = needs_state || may_be_retry(write),
+            .commutes = merges && write.token().empty(),
+            .overwrites = !merges && write.token().empty()};
+  };
+  return operation.has_put() ? of(operation.put(), true) : of(operation.delete_(), false);
 }
 
-// Whether the operation may read its key at other replicas before it writes. Strict keys have a
-// queue of their own, and the puts and deletes of a Redis database are commands.
-bool may_read_first(const BatchOperation& operation, PolicyKind kind) {
-  if (operation.has_get() || operation.update().has_add() || kind == PolicyKind::kStrict)
-    return false;
-  if (kind == PolicyKind::kRedis) return operation.has_update();
-  if (is_conditional(operation)) return true;
-  return kind != PolicyKind::kLww && !(operation.has_put() && policy(kind).keeps_each());
-}
-
-// Puts of a max or min give the same result in any order.
-bool is_commutative(const BatchOperation& operation, PolicyKind kind) {
-  return operation.has_put() && policy(kind).takes_numbers() && !is_conditional(operation);
+// For each of the operations on one key, whether it waits until all earlier ones are answered.
+std::vector<bool> round_starts(const std::vector<OrderTraits>& operations) {
+  std::vector<bool> starts{true};
+  bool round_asks = operations.front().asks_first;
+  for (std::size_t i = 1; i < operations.size(); ++i) {
+    const OrderTraits& previous = operations[i - 1];
+    const OrderTraits& current = operations[i];
+    // In a series of overwrites the last one decides the value, so only that one has to wait.
+    const bool is_inside_series = previous.overwrites && current.overwrites && current.asks_first &&
+                                  i + 1 < operations.size() && operations[i + 1].overwrites;
+    const bool may_overtake = is_inside_series || (previous.commutes && current.commutes);
+    starts.push_back(previous.is_get != current.is_get || (round_asks && !may_overtake));
+    round_asks = current.asks_first || (round_asks && !starts.back());
+  }
+  return starts;
 }
 
 }  // namespace
@@ -70,16 +100,17 @@ void BatchOrder::plan(const std::map<std::string, PolicyKind>& policies) {
   std::set<int> waiting;
   for (const SharedKey& key : shared_keys_) {
     const auto kind = policies.find(key.bucket);
-    if (kind == policies.end()) continue;  // its operations will fail
+    // Operations in an unknown bucket fail, and strict keys have a queue of their own.
+    if (kind == policies.end() || kind->second == PolicyKind::kStrict) continue;
+    std::vector<OrderTraits> traits;
+    traits.reserve(key.places.size());
+    for (const int place : key.places)
+      traits.push_back(order_traits(request_.operations(place), kind->second));
+    const std::vector<bool> starts = round_starts(traits);
     const std::size_t first_round = rounds_.size();
-    const BatchOperation* previous = nullptr;
-    for (const int place : key.places) {
-      const BatchOperation& operation = request_.operations(place);
-      const bool begins_round =
-          previous == nullptr ||
-          (may_read_first(*previous, kind->second) &&
-           !(is_commutative(*previous, kind->second) && is_commutative(operation, kind->second)));
-      if (begins_round) rounds_.emplace_back();
+    for (std::size_t i = 0; i < key.places.size(); ++i) {
+      const int place = key.places[i];
+      if (starts[i]) rounds_.emplace_back();
       const std::size_t round = rounds_.size() - 1;
       round_of_[place] = round;
       ++rounds_[round].unanswered;
@@ -87,7 +118,6 @@ void BatchOrder::plan(const std::map<std::string, PolicyKind>& policies) {
         rounds_[round - 1].successors.push_back(place);
         waiting.insert(place);
       }
-      previous = &operation;
     }
   }
   for (int place = 0; place < request_.operations_size(); ++place)

@@ -3,7 +3,8 @@
 // Operations on one key must take effect in the order of the batch. Usually it is enough to start
 // them in that order. But some writes first ask the other replicas
 // (node/coordinator/pre_write_query.h), and a later operation could overtake them. So the later
-// operations on that key wait until such a write has been answered. Other keys do not wait.
+// operations on that key wait until such a write has been answered. Gets and writes of one key
+// also wait for each other, since they may be served by different replicas. Other keys do not wait.
 #pragma once
 
 #include <deque>

@@ -9,7 +9,11 @@ namespace {
 
 class BatchOrderTest : public testing::Test {
  protected:
-  void put(const char* key) { request_.add_operations()->mutable_put()->set_key(key); }
+  v1::PutRequest& put(const char* key) {
+    v1::PutRequest& added = *request_.add_operations()->mutable_put();
+    added.set_key(key);
+    return added;
+  }
   void del(const char* key) { request_.add_operations()->mutable_delete_()->set_key(key); }
   void get(const char* key) { request_.add_operations()->mutable_get()->set_key(key); }
   v1::UpdateRequest& update(const char* field) {
@@ -39,12 +43,28 @@ class BatchOrderTest : public testing::Test {
   std::optional<BatchOrder> order_;
 };
 
-TEST_F(BatchOrderTest, PlainLwwOperationsAllStartAtOnce) {
+TEST_F(BatchOrderTest, PlainLwwWritesWaitOnlyForGets) {
   put("a");
   del("a");
   put("a");
   get("a");
-  EXPECT_EQ(plan(PolicyKind::kLww), "0 1 2 3");
+  del("a");
+  EXPECT_EQ(plan(PolicyKind::kLww), "0 1 2");
+  answer(0);
+  EXPECT_EQ(answer(2), "");
+  EXPECT_EQ(answer(1), "3");
+  EXPECT_EQ(answer(3), "4");
+}
+
+TEST_F(BatchOrderTest, AWriteThatMayBeARetryIsNotOvertaken) {
+  put("a").set_request_id("id");
+  del("a");
+  EXPECT_EQ(plan(PolicyKind::kLww), "0");
+}
+
+TEST_F(BatchOrderTest, OfManyOverwritesOnlyTheLastWaits) {
+  for (int i = 0; i < 5; ++i) put("a");
+  EXPECT_EQ(plan(PolicyKind::kRegister), "0 1 2 3");
 }
 
 TEST_F(BatchOrderTest, OnlyOperationsOnItsKeyWaitForADeleteOfSiblings) {
@@ -52,7 +72,7 @@ TEST_F(BatchOrderTest, OnlyOperationsOnItsKeyWaitForADeleteOfSiblings) {
   put("a");
   del("b");
   put("b");
-  get("b");
+  put("b");
   EXPECT_EQ(plan(PolicyKind::kSiblings), "0 2");
   EXPECT_EQ(answer(2), "3 4");
   EXPECT_EQ(answer(0), "1");
