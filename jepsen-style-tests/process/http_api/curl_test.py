@@ -189,6 +189,19 @@ class Data(unittest.TestCase):
         for other in ("default/keys?prefix=q", "default/keys?prefix=a", "fww/keys?prefix=page"):
             self.ask("GET", f"{other}&cursor={cursor}", status=400)
 
+    def test_a_session_deletes_a_large_set_in_batches(self):
+        for first in (0, 750):
+            self.ask("POST", "set/sets/large?level=all", {"add": [str(first + number) for number in range(750)]})
+        batches = 'requests_total{operation="batch",code="OK"}'
+        before = self.nodes.metric(batches)
+        deleted = self.ask("DELETE", "set/sets/large?level=one", None, {"Dunlin-Session": "new"})
+        self.assertEqual(deleted.json["removed"], 1500)
+        self.assertLess(self.nodes.metric(batches) - before, 100)
+        session = {"Dunlin-Session": deleted.headers["Dunlin-Session"]}
+        added = self.ask("POST", "set/sets/large?level=one", {"add": ["+a", "+b"]}, session)
+        session = {"Dunlin-Session": added.headers["Dunlin-Session"]}
+        self.assertEqual(self.ask("GET", "set/sets/large?level=one", None, session, at="n2").json["elements"], ["+a", "+b"])
+
     def test_sets(self):
         elements = [f"e{number:03}" for number in range(250)]
         self.ask("POST", "set/sets/s", {"add": elements})

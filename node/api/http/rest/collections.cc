@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/http/rest/handlers.h"
 #include "node/base/limits.h"
+#include "node/causality/session_codec.h"
 #include "node/coordinator/validate.h"
 
 namespace kv::rest {
@@ -72,6 +73,20 @@ void start_updates(LeafUpdates& updates, const Admitted<v1::BatchResponse>& admi
       });
 }
 
+// Each write of a batch extends its own copy of the client's session. The result covers all of
+// them, and is empty if no write returned a session.
+std::string joined_session(const v1::BatchResponse& response) {
+  Session all;
+  for (const auto& result : response.results()) {
+    const auto one = decode_session(result.has_failure() ? result.failure().session()
+                                                         : result.write().session());
+    if (!one.ok()) continue;
+    all.hlc = std::max(all.hlc, one->hlc);
+    for (const auto& [partition, dots] : one->needs) all.needs[partition].join(dots);
+  }
+  return all == Session{} ? "" : encode_session(all);
+}
+
 // Calls `then` if all were applied.
 void write_all(const CallPtr& call, LeafUpdates updates,
                const std::function<void(const v1::WriteResponse&)>& then) {
@@ -88,6 +103,8 @@ void write_all(const CallPtr& call, LeafUpdates updates,
     // No request takes the token of a leaf.
     all.clear_token();
     failure.clear_token();
+    all.set_session(joined_session(response));
+    failure.set_session(all.session());
     failure.code() == 0 ? then(all) : call->fail(failure);
   };
   ask<v1::BatchResponse>(call, std::move(updates), &start_updates, conclude);
@@ -126,8 +143,6 @@ class Changes {
     if (!key.ok()) return key.status();
     if (!leaves_.insert(*key).second)
       return absl::InvalidArgumentError("a request may change each field or element only once");
-    if (leaves_.size() > 1 && change.has_session())
-      return absl::InvalidArgumentError("with Dunlin-Session, send one change in each request");
     if (leaves_.size() > 1 && bytes_ > kMaxBatchBytes)
       return absl::InvalidArgumentError(absl::StrCat("the changes have more than ", kMaxBatchBytes,
                                                      " bytes together: send fewer"));
@@ -199,22 +214,21 @@ class Removal : public std::enable_shared_from_this<Removal> {
     read_leaves(call_, policy_name_, std::move(request),
                 [me = shared_from_this()](v1::LeavesResponse& page) {
                   me->page_ = std::move(page);
-                  me->next_entry_ = 0;
                   me->go_on(me->page_.session());
                 });
   }
 
   void remove_entries() {
     const auto common = call_->request_for_key<v1::UpdateRequest>();
-    // In a session each write needs the session of the answer before.
-    const int end = common.has_session() ? next_entry_ + 1 : page_.entries_size();
     v1::BatchRequest batch;
-    for (; next_entry_ < end; ++next_entry_, ++removed_) {
+    for (const auto& entry : page_.entries()) {
       v1::UpdateRequest& change = *batch.add_operations()->mutable_update();
       change = common;
-      *change.mutable_leaf() = page_.entries(next_entry_).leaf();
+      *change.mutable_leaf() = entry.leaf();
       change.set_remove(true);
     }
+    removed_ += page_.entries_size();
+    page_.clear_entries();
     write_all(call_, {policy_name_, std::move(batch)},
               [me = shared_from_this()](const v1::WriteResponse& written) {
                 me->call_->has_written = true;
@@ -224,7 +238,7 @@ class Removal : public std::enable_shared_from_this<Removal> {
 
   void go_on(const std::string& session) {
     call_->advance_session(session);
-    const bool is_page_done = next_entry_ == page_.entries_size();
+    const bool is_page_done = page_.entries().empty();
     if (is_page_done && page_.next().empty())
       return call_->respond(json_answer({{"outcome", "applied"}, {"removed", removed_}}));
     if (call_->time_left_us() > 0) return is_page_done ? read_page() : remove_entries();
@@ -235,7 +249,6 @@ class Removal : public std::enable_shared_from_this<Removal> {
   const CallPtr call_;
   const char* const policy_name_;
   v1::LeavesResponse page_;
-  int next_entry_ = 0;
   std::int64_t removed_ = 0;
 };
 
