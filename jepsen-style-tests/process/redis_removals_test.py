@@ -12,7 +12,7 @@ from harness.nodes import Nodes, eventually
 from harness.wire import Error, Wire, agreed_primary
 
 SETTINGS = "partitions = 4\n[server]\nredis_databases = [0, 2]"
-SHARDED, CACHE = 1, 2
+SHARDED, CACHE, UNUSED = 1, 2, 5
 PRIVATE_MOUNTS = "KV_TEST_HAS_PRIVATE_MOUNTS"
 
 
@@ -43,6 +43,9 @@ class OneNode(unittest.TestCase):
             eventually(lambda before=before: client.info()["expired_keys"] > before, "garbage collection")
         self.assertEqual(self.wire("KEYS *"), [])
 
+    def test_a_transaction_with_a_removal_may_create_a_database(self):
+        self.assertEqual(transaction(self.wire, "DEL moved", f"SELECT {UNUSED}", "SET moved 1", "GET moved"), [0, "OK", "OK", "1"])
+
     def test_a_size_limit_rejects_a_transaction_across_databases_as_a_whole(self):
         self.wire("SET moved 1"), self.wire("SELECT", CACHE), self.wire("SET large", "x" * 900_000), self.wire("COPY large again")
         self.assertEqual(self.wire("CONFIG SET maxmemory 1mb"), "OK")
@@ -62,7 +65,9 @@ STREAM = [f"XADD {{}} {id} f v" for id in (1, 2, 3)], "XLEN {}"
 GROUP = [*STREAM[0], "XGROUP CREATE {} g 0", "XREADGROUP GROUP g c STREAMS {} >"], "XPENDING {} g - + 9"
 # A kind of key, a command, and the size that it leaves.
 REMOVALS = [
-    (STRING, "GETDEL {}", 0),
+    *((STRING, command, 0) for command in ("GETDEL {}", "EXPIRE {} 0", "PEXPIRE {} -1 NX", "EXPIREAT {} 0")),
+    (LIST, "EXPIRE {} -1", 0),
+    *((HASH, command, 2) for command in ("HEXPIRE {} 0 FIELDS 1 a", "HGETEX {} EX 0 FIELDS 1 a")),
     *((LIST, command, 2) for command in ("LPOP {}", "RPOP {}", "LTRIM {} 0 1", "LREM {} 0 b", "BLPOP {} 0", "LMPOP 1 {} LEFT")),
     *((HASH, command, 2) for command in ("HDEL {} a", "HGETDEL {} FIELDS 1 a")),
     *((SET, command, 2) for command in ("SREM {} a", "SPOP {}")),
@@ -84,7 +89,8 @@ class FullDisks(unittest.TestCase):
             cls.nodes = cls.enterClassContext(Nodes(settings=SETTINGS))
         cls.nodes.kv("bucket", "create", f"redis{SHARDED}", "--policy", "redis", "--sharded")
         lines = [line.format(f"key{number}") for number, (kind, _, _) in enumerate(REMOVALS) for line in kind[0]]
-        lines += ["HSET cart tea 1", "RPUSH jobs a b c", "SET lock me", f"SELECT {SHARDED}", "HSET cart tea 1", f"SELECT {CACHE}"]
+        lines += ["HSET cart tea 1", "RPUSH jobs a b c", "SET lock me", "SET moved 1"]
+        lines += [f"SELECT {SHARDED}", "HSET cart tea 1", f"SELECT {CACHE}"]
         lines += [f"SET page{number} {'x' * 50_000}" for number in range(26)]
         with Wire(cls.nodes, "n1") as wire:
             for line in lines:
@@ -120,6 +126,14 @@ class FullDisks(unittest.TestCase):
             for rest in (["HSET cart tea 2"], [script], [f"SET {key} 1" for key in range(9)], ["FLUSHDB", "HSET cart tea 2"]):
                 self.assertRegex(str(transaction(self.wire, "DEL cart", *rest)), "^EXECABORT .* MISCONF .*disk full")
                 self.assertEqual(self.wire("HGET cart tea"), "1")
+
+    def test_a_transaction_that_would_create_a_database_is_rejected_as_a_whole(self):
+        self.assertRegex(str(transaction(self.wire, "DEL moved", f"SELECT {UNUSED}", "SET moved 1")), "^EXECABORT .* MISCONF .*disk full")
+        self.assertEqual(self.wire("GET moved"), "1")
+
+    def test_a_future_expiry_needs_space(self):
+        for command in ("EXPIRE cart 900", "HEXPIRE cart 900 FIELDS 1 tea", "HGETEX cart EX 900 FIELDS 1 tea"):
+            self.assertRegex(str(self.wire(command)), "^MISCONF .*disk full")
 
     def test_a_script_is_rejected_as_a_whole(self):
         for source in (

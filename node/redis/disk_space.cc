@@ -1,6 +1,7 @@
 #include "node/redis/disk_space.h"
 
 #include <algorithm>
+#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
@@ -9,6 +10,21 @@
 #include "node/redis/scripts.h"
 
 namespace kv::redis {
+namespace {
+
+// An expiry time of zero or less has passed whatever the clock says, so the command only deletes.
+bool expires_immediately(const Args& args) {
+  constexpr std::string_view kTimeFollowsKey[] = {"EXPIRE",  "PEXPIRE",  "EXPIREAT",  "PEXPIREAT",
+                                                  "HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT"};
+  const auto has_passed = [&](std::size_t at) {
+    return at < args.size() && to_number(args[at]).value_or(1) <= 0;
+  };
+  const std::string_view name = args.front();
+  if (name == "HGETEX") return has_passed(3);
+  return std::ranges::count(kTimeFollowsKey, name) != 0 && has_passed(2);
+}
+
+}  // namespace
 
 bool needs_disk_space(const Args& args) {
   const std::string& name = args.front();
@@ -21,7 +37,8 @@ bool needs_disk_space(const Args& args) {
     return at < args.size() && !is_word(args[at], "DESTROY") && !is_word(args[at], "DELCONSUMER") &&
            !is_word(args[at], "HELP");
   }
-  return name != kEval && has_flag(args, kWrite) && !has_flag(args, kFreesSpace);
+  return name != kEval && has_flag(args, kWrite) && !has_flag(args, kFreesSpace) &&
+         !expires_immediately(args);
 }
 
 RedisReply out_of_disk_space(const Args& args, const std::string& why) {

@@ -78,6 +78,14 @@ std::optional<std::size_t> place_of(std::string_view database) {
   return number.has_value() ? std::optional(static_cast<std::size_t>(*number)) : std::nullopt;
 }
 
+// Two forms of write never change anything. space_check.cc uses them to ask a replica whether it has
+// space, so they must reach that replica like a read, even if the database does not exist.
+bool may_store(const redis::Args& args) {
+  if (args.size() == 2 && args[0] == "GETEX") return false;
+  if (args.size() == 4 && args[0] == "SETRANGE" && args[3].empty()) return false;
+  return is_write(args);
+}
+
 // As an older node answers a command, or a form of one, that it does not know.
 bool may_be_unknown(const RedisReply& reply) {
   return reply.is_error() && failure_of(reply) == RedisFailure::kAnswer;
@@ -255,7 +263,7 @@ void RedisCalls::submit(const storage::Bucket& database, ClientCommand command, 
       answer(std::move(reply));
     };
   const auto place = place_of(database.name);
-  if (place.has_value() && was_missing_.at(*place) && is_write(command.args))
+  if (place.has_value() && was_missing_.at(*place) && may_store(command.args))
     return create_if_stored(database, std::move(command), std::move(done));
   send(database, std::move(command), std::move(done));
 }

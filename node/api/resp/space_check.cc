@@ -35,21 +35,20 @@ void add_probes(const redis::Args& args, std::vector<redis::Args>& probes) {
                                  : redis::Args{"GETEX", keys[i]});
 }
 
-// Sends one probe of each kind to each partition.
+// Sends one probe of each kind to each partition, even if the database has not been created yet.
 Task<std::vector<RedisReply>> send_probes(const RedisCalls& calls, int number,
                                           const std::vector<redis::Args>& probes) {
   return Task<std::vector<RedisReply>>([&calls, number, probes](const RedisCalls::AllDone& done) {
-    calls.open(redis_database(number),
-               [&calls, probes, done](const storage::Bucket& database, bool exists,
-                                      const RedisReply& error) {
-                 if (error.is_error() || !exists) return done({});
-                 std::set<std::pair<Partition, std::string>> asked;
-                 std::vector<redis::Args> distinct;
-                 for (const redis::Args& probe : probes)
-                   if (asked.emplace(calls.partition_of(database, probe[1]), probe[0]).second)
-                     distinct.push_back(probe);
-                 calls.run_all(database, std::move(distinct), done);
-               });
+    calls.open(redis_database(number), [&calls, probes, done](const storage::Bucket& database, bool,
+                                                              const RedisReply& error) {
+      if (error.is_error()) return done({});
+      std::set<std::pair<Partition, std::string>> asked;
+      std::vector<redis::Args> distinct;
+      for (const redis::Args& probe : probes)
+        if (asked.emplace(calls.partition_of(database, probe[1]), probe[0]).second)
+          distinct.push_back(probe);
+      calls.run_all(database, std::move(distinct), done);
+    });
   });
 }
 
