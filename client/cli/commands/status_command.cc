@@ -204,7 +204,7 @@ With regions, LAG and PEERS count the node's own region. A second table has a
 row for each direction of each link:
 
   REACHES        nodes of TO that FROM reaches, of all
-  LAG            for how long TO has lacked the oldest write that it lacks
+  LAG            age of the oldest write not yet replicated to TO
   ROUND TRIP     between the nearest nodes
   SENT, RECEIVED compressed bytes, since the nodes of FROM started
   FULL TRANSFER  when TO would need one if it stayed away, at the recent rate

@@ -158,7 +158,7 @@ enum class RedisMode : std::uint8_t { kStandalone, kReplicated, kCluster };
   X(log::Level, level, log::Level::kInfo, \
     rule::one_of<log::Level>({{"debug", log::Level::kDebug}, {"info", log::Level::kInfo}, {"warn", log::Level::kWarn}, \
                               {"error", log::Level::kError}}), \
-    "The least that is written.")
+    "Minimum severity to log.")
 
 // In the order of the manual: the section's name, its list, and its member in Config.
 #define KV_SECTIONS(X) \
