@@ -109,7 +109,7 @@ TEST(JoinAnswers, TheTokenCoversAllThatTheAnswersKnew) {
   EXPECT_EQ(item.versions.at(0).value, "b");
   EXPECT_EQ(
       to_read_item("key", join_all({Answer{{}, up_to({{kA, 1}})}}), kPolicy, WallMs{1000}).token,
-      (Token{up_to({{kA, 1}}), Hlc{}}));
+      (Token{up_to({{kA, 1}}), Hlc{}, 0}));
 }
 
 // Replicas that have applied any of the deltas of a history: the order of their answers does not matter, one asked twice

@@ -217,7 +217,11 @@ TEST_F(OneCore, AcknowledgementsOfOneFlushAreOneMessage) {
     core_->step(FromPeer{kPeer, {kP, delta(counter)}}, now());
   Clock all;
   all.add_run({kForeign, 1, 5});
-  EXPECT_EQ(sent<Ack>(flush(), kPeer), (std::vector{Ack{all, false}}));
+  Ack expected{all, false};
+  // None of these deltas has seen the one before it.
+  for (std::uint64_t counter = 2; counter <= 5; ++counter)
+    expected.overwrites.push_back({{kForeign, counter}, Clock{Dot{kForeign, counter - 1}}});
+  EXPECT_EQ(sent<Ack>(flush(), kPeer), std::vector{expected});
 }
 
 TEST_F(OneCore, AWriteIsOneMessageToAllThatAreToHaveIt) {

@@ -31,7 +31,8 @@ absl::StatusOr<std::optional<Topology>> stored_topology(const storage::Engine& e
   return std::optional<Topology>(*std::move(topology));
 }
 
-absl::Status Membership::recover(const storage::Engine& engine, bool may_forget, storage::WriteBatch& batch) {
+absl::Status Membership::recover(const storage::Engine& engine, bool may_forget,
+                                 storage::WriteBatch& batch) {
   const auto stored = stored_topology(engine);
   if (!stored.ok()) return stored.status();
   is_stored_ = stored->has_value();
