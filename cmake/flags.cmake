@@ -63,6 +63,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
        # g++ 12 reports both in correct uses of std::string and std::optional (GCC bugs 105329, 80635). Clang's own
        # check for uninitialised variables stays on in the fuzz build.
        -Wno-restrict -Wno-maybe-uninitialized)
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+    # Newer versions report each move of an empty absl::InlinedVector, which copies its unused storage.
+    list(APPEND KV_WARNINGS -Wno-uninitialized)
+  endif()
   if(KV_UNITE)
     # A source that is compiled with others is included like a header, whose types may not use an anonymous namespace.
     list(APPEND KV_WARNINGS -Wno-subobject-linkage)
