@@ -69,7 +69,7 @@ TEST(SessionCodec, EveryTruncationAndExtensionIsRefused) {
 }
 
 TEST(SessionCodec, ATokenIsNoSessionAndASessionNoToken) {
-  EXPECT_EQ(refusal(encode_token({Clock{{Actor{7}, 1}}, Hlc{5}}, 77)), "session: not a session");
+  EXPECT_EQ(refusal(encode_token({Clock{{Actor{7}, 1}}, Hlc{5}, 1}, 77)), "session: not a session");
   EXPECT_FALSE(decode_token(encode_session(example()), 77).ok());
 }
 
