@@ -319,9 +319,11 @@ TEST(Connect, ABatchThatMayHaveBeenAppliedSaysSo) {
   Tunnel tunnel(cluster.node(0).address());
   cluster.tell_layout({tunnel.address(), cluster.node(1).address()});
   cluster.node(0).set_hook(testing::cut_on("Batch", tunnel));
-  cluster.node(1).set_operation_hook([](const v1::BatchRequest::Operation&) {
-    return std::optional(testing::failure(grpc::StatusCode::UNAVAILABLE, "too few replicas"));
-  });
+  // Both nodes reject the retries, because the client returns to the first once it has reconnected.
+  for (const std::size_t node : {0, 1})
+    cluster.node(node).set_operation_hook([](const v1::BatchRequest::Operation&) {
+      return std::optional(testing::failure(grpc::StatusCode::UNAVAILABLE, "too few replicas"));
+    });
   const auto client =
       connect_to_all(cluster.node(0).address(), {.balancing = Balancing::kRoundRobin});
   const auto results =
