@@ -321,6 +321,16 @@ class Faults(unittest.TestCase):
             self.assertEqual((failed.json["outcome"], failed.headers["Retry-After"]), ("not_applied", "1"))
             self.assertEqual(nodes.ask("GET", "default/keys/k?level=one").body, b"v")
 
+    def test_sets_and_maps_reject_the_session_of_another_cluster(self):
+        with HttpNodes(1) as first, HttpNodes(1) as second:
+            for policy, change in (("set", {"add": ["a"]}), ("map", {"changes": [{"path": ["a"], "put": "b"}]})):
+                for nodes in (first, second):
+                    nodes.ask("PUT", f"{policy}?timeout_ms=30000", {"policy": policy})
+                target = f"{policy}/{policy}s/k?timeout_ms=30000"
+                session = first.ask("POST", target, change, {"Dunlin-Session": "new"}).headers["Dunlin-Session"]
+                for method in ("GET", "DELETE"):
+                    second.ask(method, target, None, {"Dunlin-Session": session}, status=409)
+
     def test_a_session_never_reads_what_is_older_than_its_write(self):
         with HttpNodes(2) as nodes:
             key = "default/keys/k?level=one"
