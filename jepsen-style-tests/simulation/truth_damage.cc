@@ -64,6 +64,15 @@ void Truth::left(std::size_t node, Partition partition) {
   for (std::size_t other = 0; other < cluster_->size(); ++other)
     if (other != node)
       alone = alone.minus(mirror(other, partition).clock).minus(mirror(other, partition).lost);
+  // A proposal for a strict key that no other replica has voted for was never decided. Its client
+  // is told "unknown", and the check of linearizability judges whether it may vanish.
+  Clock proposals;
+  for_each_dot(alone, [&](Dot dot) {
+    const auto written = writes_.find(dot);
+    if (written != writes_.end() && storage::is_strict(*written->second.key->name))
+      proposals.add(dot);
+  });
+  alone = alone.minus(proposals);
   if (!alone.empty() && !lost_a_disk_)
     violate(Check::kOnlyCopyKept,
             absl::StrCat("partition ", partition.value, " left n", node + 1, " with ",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
@@ -41,6 +42,38 @@ constexpr LeafName kTimedLeaf{kTimed, PolicyKind::kRegister};
 
 bool is_string(const Place& place) {
   return place.path.size() == 1 && place.path.front() == kString.substr(0, 1);
+}
+
+// Whether `name`, a dot as to_string() gives it, names a write that the replica has not processed.
+bool is_unprocessed(const Replica& replica, const std::string& name) {
+  const std::size_t colon = name.find(':');
+  Dot dot;
+  return colon != std::string::npos && absl::SimpleHexAtoi(name.substr(0, colon), &dot.actor.id) &&
+         absl::SimpleAtoi(name.substr(colon + 1), &dot.counter) && !replica.clock().contains(dot);
+}
+
+bool is_key_time(const std::string& leaf) {
+  return storage::is_expiry(leaf) || storage::is_timed(leaf);
+}
+
+// Prepares a write of one of the two leaves that hold a key's TTL. An EXPIRE can arrive before the
+// string that it is for. The write must spare that TTL, or the string would never expire.
+// `may_return`: the hidden versions of an expired key, which are spared too; or null.
+absl::Status prepare_key_time(const Replica& replica, const storage::View& view,
+                              const Hidden* may_return, KeyWrite& write) {
+  const auto names = replica.read(view, storage::beside(write.key, storage::kTimedField));
+  if (!names.ok()) return names.status();
+  Clock spared;
+  for (const Version& name : names->versions)
+    if (is_unprocessed(replica, name.value.value_or("")))
+      spared.add_run({name.dot.actor, name.dot.counter, name.dot.counter + 1});  // with its TTL
+  if (spared.empty()) return absl::OkStatus();
+  const auto stored = replica.read(view, write.key);
+  if (!stored.ok()) return stored.status();
+  if (may_return != nullptr)
+    spared.join(may_return->dots_in(storage::policy_of(write.key), *stored));
+  write.token = Token{dots_of(*stored).minus(spared), {}};
+  return absl::OkStatus();
 }
 
 // Prepares a write of a hash field's TTL. The write also removes the TTLs of values that earlier
@@ -484,6 +517,8 @@ absl::Status Key::delete_all(Replica& replica, Transaction& tx, HlcClock& hlc,
   if (!status_.ok()) return status_;
   for (std::string& leaf : gone) {
     KeyWrite write{.key = std::move(leaf)};
+    if (is_key_time(write.key))
+      status_.Update(prepare_key_time(replica, tx.view, may_return() ? &ended() : nullptr, write));
     if (storage::is_field_time(write.key))
       status_ = prepare_field_time(replica, tx, hlc, write, deltas);
     if (!status_.ok()) return status_;
@@ -586,9 +621,11 @@ absl::Status Key::write_some(Replica& replica, Transaction& tx, HlcClock& hlc,
                    .value = std::move(change.value),
                    .after = change.after,
                    .until = change.until};
-    const absl::Status status = storage::is_field_time(write.key)
-                                    ? prepare_field_time(replica, tx, hlc, write, deltas)
-                                    : delete_ended(replica, tx, hlc, write.key, deltas);
+    const absl::Status status =
+        storage::is_field_time(write.key) ? prepare_field_time(replica, tx, hlc, write, deltas)
+        : is_key_time(write.key)
+            ? prepare_key_time(replica, tx.view, may_return() ? &ended() : nullptr, write)
+            : delete_ended(replica, tx, hlc, write.key, deltas);
     if (!status.ok()) return status;
     auto delta = replica.write(tx, hlc, std::move(write));
     if (!delta.ok()) return delta.status();
