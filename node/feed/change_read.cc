@@ -19,6 +19,12 @@ bool may_expire(const std::optional<std::string>& record) {
   });
 }
 
+// A replica can never report the change of a corrupt key: its rebuild begins a new log. If no other
+// replica can either, the client must be told to start again rather than to wait.
+CursorRefusal refusal_for(const absl::Status& read_error) {
+  return absl::IsDataLoss(read_error) ? CursorRefusal::kTooOld : CursorRefusal::kUnavailable;
+}
+
 }  // namespace
 
 ChangeRead::ChangeRead(Feed& feed, const Checkpoints& checkpoints, ChangesRequest request,
@@ -175,11 +181,11 @@ void ChangeRead::add_state(Part& part, std::string_view key, bool is_written, Wa
   }
   const auto record = feed_.engine().get(storage::Family::kObjects,
                                          storage::object_key(part.cursor.partition, key));
-  if (!record.ok()) return refuse(part, CursorRefusal::kUnavailable);
+  if (!record.ok()) return refuse(part, refusal_for(record.status()));
   wanted_ = bytes_ + key.size() + (record->has_value() ? (*record)->size() : 0);
   if (wanted_ > allowed_) return;
   auto shown = shown_by(key, *record, wall);
-  if (!shown.ok()) return refuse(part, CursorRefusal::kUnavailable);
+  if (!shown.ok()) return refuse(part, refusal_for(shown.status()));
   part.states.emplace(key, KeyState{std::string(key), *std::move(shown), is_written});
   ++states_;
   bytes_ = wanted_;
