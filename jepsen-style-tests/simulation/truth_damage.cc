@@ -64,15 +64,26 @@ void Truth::left(std::size_t node, Partition partition) {
   for (std::size_t other = 0; other < cluster_->size(); ++other)
     if (other != node)
       alone = alone.minus(mirror(other, partition).clock).minus(mirror(other, partition).lost);
-  // A proposal for a strict key that no other replica has voted for was never decided. Its client
-  // is told "unknown", and the check of linearizability judges whether it may vanish.
-  Clock proposals;
+  // Two kinds of dot may vanish, because no client was told that they are stored. One is a proposal
+  // for a strict key that no other replica has voted for. The other is a replica's own copy of a
+  // value that a late attempt had hidden: the remaining replicas make such a copy themselves.
+  const auto is_copy = [&](const Written& copy) {
+    const auto& times = copy.key->issued;
+    if (std::count(times.begin(), times.end(), Hlc{copy.hlc.bits - 1}) == 0) return false;
+    for (const auto& [dot, original] : writes_)
+      if (original.key == copy.key && original.value == copy.value && !alone.contains(dot))
+        return true;
+    return false;
+  };
+  Clock dispensable;
   for_each_dot(alone, [&](Dot dot) {
     const auto written = writes_.find(dot);
-    if (written != writes_.end() && storage::is_strict(*written->second.key->name))
-      proposals.add(dot);
+    if (written == writes_.end()) return;
+    if (storage::is_strict(*written->second.key->name) ||
+        (!request_of_.contains(dot) && is_copy(written->second)))
+      dispensable.add(dot);
   });
-  alone = alone.minus(proposals);
+  alone = alone.minus(dispensable);
   if (!alone.empty() && !lost_a_disk_)
     violate(Check::kOnlyCopyKept,
             absl::StrCat("partition ", partition.value, " left n", node + 1, " with ",
