@@ -602,7 +602,10 @@ std::size_t Core::keep_up(Step& step, Replica& replica, std::size_t limit) {
   for (Delta& delta : replica.take_deletes())
     deletes.emplace_back(replica.partition(), std::move(delta));
   replication_->push(step, deletes);
-  note(replica.strip_contexts(step.tx, hlc_, limit));
+  // Once all replicas have equal clocks, stripping writes a delete for each context that is left.
+  const auto differs = [&](const auto& peer) { return peer.second.applied != replica.clock(); };
+  if (may_write || std::any_of(replica.peers().begin(), replica.peers().end(), differs))
+    note(replica.strip_contexts(step.tx, hlc_, limit));
   note(replica.trim_conflicts(step.tx, limit));
   return most;
 }
