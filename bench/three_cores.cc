@@ -21,16 +21,16 @@
 #include "node/api/resp/calls.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
-#include "node/bootstrap.h"
 #include "node/core/core.h"
 #include "node/messages/message_codec.h"
-#include "node/options.h"
 #include "node/redis/scripts.h"
 #include "node/ring/topology_codec.h"
 #include "node/runtime/lua51/redis_script.h"
 #include "node/runtime/memory/budget.h"
 #include "node/runtime/rocksdb/rocksdb_engine.h"
 #include "node/runtime/shard/live_ring.h"
+#include "node/server/bootstrap.h"
+#include "node/server/options.h"
 #include "node/storage/collections.h"
 
 // Callgrind finds it by this name.

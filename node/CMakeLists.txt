@@ -1,11 +1,11 @@
-kv_library(kv_server SRCS bootstrap.cc data_directory.cc options.cc peer_network.cc readiness.cc server.cc spare_memory.cc
+kv_library(kv_server SRCS server/bootstrap.cc server/data_directory.cc server/options.cc server/peer_network.cc server/readiness.cc server/server.cc server/spare_memory.cc
            DEPS kv_config kv_peers PRIVATE_DEPS kv_memory kv_admission kv_grpc kv_http_api kv_metrics kv_reports kv_redis_server kv_merge kv_scripts kv_rocksdb_engine kv_log kv_version)
-kv_binary(kvnode SRCS main.cc private_data.cc DEPS kv_server kv_grpc kv_log kv_version kv_asio CLI11::CLI11 absl::synchronization)
+kv_binary(kvnode SRCS main.cc server/private_data.cc DEPS kv_server kv_grpc kv_log kv_version kv_asio CLI11::CLI11 absl::synchronization)
 
 # Requests make and drop many small things: this allocator takes half of glibc's time for them. The sanitizers bring one of their own.
 if(NOT KV_SANITIZE)
   find_library(KV_TCMALLOC libtcmalloc_minimal.a REQUIRED)
-  add_library(kv_huge_pages OBJECT huge_pages.cc)
+  add_library(kv_huge_pages OBJECT server/huge_pages.cc)
   kv_target_defaults(kv_huge_pages)
   target_link_libraries(kvnode PRIVATE kv_huge_pages)
   target_link_options(kvnode PRIVATE "LINKER:--whole-archive" "${KV_TCMALLOC}" "LINKER:--no-whole-archive")

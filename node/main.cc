@@ -26,7 +26,6 @@
 #include "absl/synchronization/mutex.h"
 #include "cmake/version.h"
 #include "node/api/grpc/health/health_probe.h"
-#include "node/private_data.h"
 #include "node/runtime/config/config.h"
 #include "node/runtime/config/peers.h"
 #include "node/runtime/config/sample.h"
@@ -34,7 +33,8 @@
 #include "node/runtime/log/crashes.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/stop_limit.h"
-#include "node/server.h"
+#include "node/server/private_data.h"
+#include "node/server/server.h"
 
 namespace {
 

@@ -66,11 +66,11 @@ endif()
 
 set_source_files_properties(${admin_messages} ${backup_messages} PROPERTIES COMPILE_OPTIONS "${KV_COLD_OPTIONS}")
 
-kv_library(kv_cluster_health SRCS cluster_health.cc)
-kv_test(cluster_health_test SRCS cluster_health_test.cc DEPS kv_cluster_health)
+kv_library(kv_cluster_health SRCS shared/cluster_health.cc)
+kv_test(cluster_health_test SRCS shared/cluster_health_test.cc DEPS kv_cluster_health)
 
-kv_library(kv_rdb SRCS rdb/packed.cc rdb/payload.cc rdb/reader.cc rdb/snapshot.cc rdb/stream_codec.cc PRIVATE_DEPS absl::strings)
-kv_fuzz(payload_fuzz SRCS rdb/payload_fuzz.cc DEPS kv_base kv_rdb)
+kv_library(kv_rdb SRCS shared/rdb/packed.cc shared/rdb/payload.cc shared/rdb/reader.cc shared/rdb/snapshot.cc shared/rdb/stream_codec.cc PRIVATE_DEPS absl::strings)
+kv_fuzz(payload_fuzz SRCS shared/rdb/payload_fuzz.cc DEPS kv_base kv_rdb)
 
 kv_generate(kv/v1/record record_messages "")
 kv_generate(kv/v1/peer peer_messages peer_service kv/v1/record.proto)

@@ -6,7 +6,7 @@ BEGIN {
   rank["base"] = 1; rank["causality"] = 2; rank["resolution"] = 3; rank["storage"] = 4; rank["ring"] = 5; rank["membership"] = 5
   rank["messages"] = 5; rank["feed"] = 7; rank["replica"] = 6; rank["coordinator"] = 7; rank["replication"] = 7
   rank["strict"] = 7.3; rank["redis"] = 7.6; rank["core"] = 8
-  rank["runtime"] = 9; rank["service"] = 10; rank["api"] = 11; rank["main"] = 12
+  rank["runtime"] = 9; rank["service"] = 10; rank["api"] = 11; rank["server"] = 12; rank["main"] = 13
   only_base["ring"] = 1; only_base["membership"] = 1
 
   # "|" on either side of a name: what the spaces around every code line are for.
@@ -116,7 +116,7 @@ FNR == 1 {
   # Contract suites are tests that several implementations share.
   test = FILENAME ~ /(_test\.(cc|h)|_contract\.h)$/
   layer = layer_of(FILENAME)
-  core = layer != "" && layer !~ /^(runtime|service|api|main|docs)$/
+  core = layer != "" && layer !~ /^(runtime|service|api|server|main|docs)$/
   if (cpp && layer != "" && !(layer in rank)) report("layers", "node/" layer " is in no known layer: add it to scripts/check_layers.awk")
 }
 

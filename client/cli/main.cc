@@ -6,7 +6,7 @@
 #include <iostream>
 
 #include "client/cli/commands/exit_code.h"
-#include "client/cli/commands/terminal.h"
+#include "client/cli/commands/io/terminal.h"
 #include "client/cli/run.h"
 #include "client/src/secure/identity.h"
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "client/cli/command_line.h"
-#include "client/cli/commands/meant.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
+#include "client/cli/commands/suggestions.h"
 
 namespace kv::cli {
 namespace {

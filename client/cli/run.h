@@ -1,7 +1,7 @@
 // The whole of `kv`, from its arguments to its exit code.
 #pragma once
 
-#include "client/cli/commands/console.h"
+#include "client/cli/commands/io/console.h"
 
 namespace kv::cli {
 

@@ -12,7 +12,7 @@
 
 #include "jepsen-style-tests/process/harness/cluster.h"
 #include "kv/codec.h"
-#include "proto/policies.h"
+#include "proto/shared/policies.h"
 
 namespace kv::e2e {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "jepsen-style-tests/simulation/sequential/run_sequential.h"
-#include "proto/policies.h"
+#include "proto/shared/policies.h"
 
 namespace kv::sim {
 namespace {

@@ -9,7 +9,7 @@
 #include "node/base/check.h"
 #include "node/base/simulation.h"
 #include "node/coordinator/publish.h"
-#include "node/redis/leaves.h"
+#include "node/redis/key/leaves.h"
 #include "node/redis/streams/stream.h"
 #include "node/storage/database.h"
 #include "node/storage/keys.h"

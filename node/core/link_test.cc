@@ -4,8 +4,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/core/testing/cluster.h"
 #include "node/messages/group_codec.h"
-#include "node/redis/commands.h"
 #include "node/redis/executor/traits.h"
+#include "node/redis/table/commands.h"
 
 namespace kv {
 namespace {

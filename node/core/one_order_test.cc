@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/core/testing/cluster.h"
-#include "node/redis/commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/table/commands.h"
 #include "node/redis/testing/say.h"
 
 namespace kv {

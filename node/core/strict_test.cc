@@ -5,8 +5,8 @@
 #include <set>
 
 #include "node/core/testing/cluster.h"
-#include "node/redis/commands.h"
 #include "node/redis/exec.h"
+#include "node/redis/table/commands.h"
 #include "node/redis/testing/say.h"
 #include "node/strict/fence_floor.h"
 

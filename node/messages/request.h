@@ -53,7 +53,7 @@ struct ClientScan {
   std::optional<Clock> session{};     // as in ClientGet; not with a snapshot
 };
 
-// A command of a Redis client about one key, or about those of one partition; node/redis/commands.h
+// A command of a Redis client about one key, or about those of one partition; node/redis/table/commands.h
 // executes it.
 struct ClientCommand {
   std::uint64_t id = 0;

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "node/redis/arguments.h"
 #include "node/redis/key_events.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis {
 

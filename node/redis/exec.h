@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis::key_events {
 

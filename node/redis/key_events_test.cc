@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/redis/commands.h"
 #include "node/redis/multi_key/multi_key.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis::key_events {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis {
 

@@ -58,7 +58,7 @@ namespace {
 const PolicyEntry& entry_of(PolicyKind kind) {
   const auto found = std::find_if(kPolicies.begin(), kPolicies.end(),
                                   [&](const PolicyEntry& entry) { return entry.kind == kind; });
-  KV_CHECK(found != kPolicies.end(), "proto/policies.h lists every policy");
+  KV_CHECK(found != kPolicies.end(), "proto/shared/policies.h lists every policy");
   return *found;
 }
 

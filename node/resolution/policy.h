@@ -1,5 +1,5 @@
 // How the versions of a key become its value. A bucket names one policy, for good; the name under which a key is stored says
-// which (node/storage/keys.h), so that every replica resolves a key alike without asking anybody. proto/policies.h lists the
+// which (node/storage/keys.h), so that every replica resolves a key alike without asking anybody. proto/shared/policies.h lists the
 // policies, and each is a file of this folder.
 //
 // Two families, which must not be mixed up:
@@ -20,7 +20,7 @@
 
 #include "absl/status/statusor.h"
 #include "node/resolution/object.h"
-#include "proto/policies.h"
+#include "proto/shared/policies.h"
 
 namespace kv {
 

@@ -1,5 +1,5 @@
-kv_library(kv_request_meter SRCS request_meter.cc DEPS kv_base)
-kv_library(kv_service SRCS batch_call.cc batch_order.cc bucket_limits.cc buckets.cc cluster_control.cc convert.cc declared_databases.cc inspection.cc last_backup.cc layout.cc operations.cc operations_backup.cc operations_merged.cc operations_redis.cc page_call.cc region_warnings.cc snapshot.cc status.cc watch_hub.cc watch_messages.cc watch_sources.cc
+kv_library(kv_request_meter SRCS admission/request_meter.cc DEPS kv_base)
+kv_library(kv_service SRCS operations/batch_call.cc operations/batch_order.cc buckets/bucket_limits.cc buckets/buckets.cc cluster/cluster_control.cc convert.cc buckets/declared_databases.cc cluster/inspection.cc cluster/last_backup.cc cluster/layout.cc operations/operations.cc operations/operations_backup.cc operations/operations_merged.cc operations/operations_redis.cc operations/page_call.cc cluster/region_warnings.cc operations/snapshot.cc status.cc watch/watch_hub.cc watch/watch_messages.cc watch/watch_sources.cc
            DEPS kv_shards kv_feed kv_merge kv_proto_api kv_request_meter PRIVATE_DEPS kv_config kv_log kv_asio kv_proto_records)
-kv_library(kv_admission SRCS admission.cc audited_changes.cc scan_stream.cc user_bill.cc watch_stream.cc DEPS kv_access kv_service)
-kv_test(service_test SRCS admission_test.cc batch_order_test.cc bucket_races_test.cc convert_test.cc default_level_test.cc operations_test.cc request_meter_test.cc task_test.cc DEPS kv_admission)
+kv_library(kv_admission SRCS admission/admission.cc admission/audited_changes.cc operations/scan_stream.cc admission/user_bill.cc watch/watch_stream.cc DEPS kv_access kv_service)
+kv_test(service_test SRCS admission/admission_test.cc operations/batch_order_test.cc buckets/bucket_races_test.cc convert_test.cc operations/default_level_test.cc operations/operations_test.cc admission/request_meter_test.cc task_test.cc DEPS kv_admission)

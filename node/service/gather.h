@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/base/mutex.h"
-#include "node/service/inspection.h"
+#include "node/service/cluster/inspection.h"
 
 namespace kv {
 

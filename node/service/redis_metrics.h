@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/service/request_meter.h"
+#include "node/service/admission/request_meter.h"
 
 namespace kv {
 

@@ -4,8 +4,8 @@
 
 #include "kv/v1/admin.pb.h"
 #include "node/core/status.h"
+#include "node/service/admission/request_meter.h"
 #include "node/service/merge/merging.h"
-#include "node/service/request_meter.h"
 
 namespace kv {
 

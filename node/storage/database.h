@@ -10,11 +10,11 @@
 //   w, dot, index register          a part of a large string that was changed in place (segments.h). It says nothing of the type
 //   h, field    register, counter   a field of a hash, likewise
 //   h, field, t register            when that field expires (field_times.h)
-//   l, position register            an element of a list (node/redis/position.h)
+//   l, position register            an element of a list (node/redis/key/position.h)
 //   s           set                 the members of a set
 //   x, name     register            a part of a stream: an entry, a group ... (node/redis/streams/stream.h)
 //   z, member   register, counter   the score of a member of a sorted set, like a string
-//   N, name     register            the whole of a field or member that is stored by a shorter name (node/redis/names.h)
+//   N, name     register            the whole of a field or member that is stored by a shorter name (node/redis/key/names.h)
 //
 // So concurrent writes merge as they do in a map. If a partition has left a key with leaves of several types, it is a string if it has a
 // value, else of the type whose letter is the first.

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "node/resolution/object.h"
-#include "proto/policies.h"
+#include "proto/shared/policies.h"
 
 namespace kv::storage {
 

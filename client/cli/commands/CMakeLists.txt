@@ -1,11 +1,11 @@
 # The commands, without the command line that chooses among them.
 kv_library(kv_cli_commands
-  SRCS advice.cc bench/bench_command.cc bench/data_set.cc bucket_command.cc bucket_drop.cc cluster_command.cc cluster_scale.cc commands.cc
-       completion/completion.cc conflicts_command.cc converged_command.cc count_command.cc del_command.cc deletion.cc
-       exit_code.cc explain_command.cc export_command.cc exporter.cc flags.cc get_command.cc health.cc help_command.cc
+  SRCS advice.cc bench/bench_command.cc bench/data_set.cc buckets/bucket_command.cc buckets/bucket_drop.cc cluster/cluster_command.cc cluster/cluster_scale.cc commands.cc
+       completion/completion.cc inspect/conflicts_command.cc inspect/converged_command.cc keys/count_command.cc keys/del_command.cc keys/deletion.cc
+       exit_code.cc inspect/explain_command.cc export/export_command.cc export/exporter.cc flags.cc keys/get_command.cc cluster/health.cc help_command.cc
        import/advice.cc import/import_command.cc import/import_log.cc import/importer.cc import/plan.cc import/screen.cc
-       import/targets.cc import/unfinished.cc incr_command.cc input.cc interrupt.cc keys.cc leaves.cc map_command.cc meant.cc output.cc put_command.cc
-       scan_command.cc session_file.cc set_command.cc status_command.cc status_regions.cc terminal.cc top_command.cc ttl_command.cc wait_command.cc watch_command.cc
+       import/targets.cc import/unfinished.cc keys/incr_command.cc io/input.cc io/interrupt.cc keys/keys.cc keys/leaves.cc keys/map_command.cc suggestions.cc io/output.cc keys/put_command.cc
+       keys/scan_command.cc io/session_file.cc keys/set_command.cc cluster/status_command.cc cluster/status_regions.cc io/terminal.cc cluster/top_command.cc keys/ttl_command.cc inspect/wait_command.cc keys/watch_command.cc
        backup/backup_command.cc backup/restore_command.cc
        lock/descendants.cc lock/guard.cc lock/guarded.cc lock/lock_command.cc lock/value_file.cc
        migrate/migrate_command.cc migrate/redis_port.cc migrate/snapshot_import.cc

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/commands/console.h"
 #include "client/cli/commands/exit_code.h"
 #include "client/cli/commands/flags.h"
+#include "client/cli/commands/io/console.h"
 #include "client/cli/commands/options.h"
 #include "kv/client.h"
 

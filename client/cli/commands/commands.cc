@@ -1,6 +1,6 @@
 #include "client/cli/commands/advice.h"
 #include "client/cli/commands/command.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/commands/users/password.h"
 
 namespace kv::cli {

@@ -3,8 +3,8 @@
 #include <CLI/CLI.hpp>
 
 #include "client/cli/commands/command.h"
-#include "client/cli/commands/meant.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
+#include "client/cli/commands/suggestions.h"
 
 namespace kv::cli {
 namespace {

@@ -16,7 +16,7 @@
 
 #include "client/cli/text/utf8.h"
 #include "kv/codec.h"
-#include "proto/size_text.h"
+#include "proto/shared/size_text.h"
 
 namespace kv::cli {
 namespace {

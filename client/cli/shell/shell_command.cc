@@ -17,8 +17,8 @@
 #include <streambuf>
 #include <utility>
 
-#include "client/cli/commands/meant.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
+#include "client/cli/commands/suggestions.h"
 #include "client/cli/run.h"
 #include "client/cli/shell/line_editor.h"
 #include "client/cli/shell/words.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "client/src/secure/tls_files.h"
-#include "proto/password_text.h"
+#include "proto/shared/password_text.h"
 
 namespace kv::client {
 

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "proto/policies.h"
+#include "proto/shared/policies.h"
 
 namespace kv::sequential {
 namespace {

@@ -1,7 +1,7 @@
 #include "node/api/grpc/admin_service.h"
 
 #include "node/api/grpc/calls.h"
-#include "node/service/audited_changes.h"
+#include "node/service/admission/audited_changes.h"
 #include "node/service/auth/user_admin.h"
 
 namespace kv {

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "kv/v1/admin.grpc.pb.h"
-#include "node/service/admission.h"
-#include "node/service/buckets.h"
-#include "node/service/cluster_control.h"
-#include "node/service/inspection.h"
-#include "node/service/layout.h"
+#include "node/service/admission/admission.h"
+#include "node/service/buckets/buckets.h"
+#include "node/service/cluster/cluster_control.h"
+#include "node/service/cluster/inspection.h"
+#include "node/service/cluster/layout.h"
 
 namespace kv {
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "kv/v1/backup.grpc.pb.h"
-#include "node/service/admission.h"
-#include "node/service/last_backup.h"
+#include "node/service/admission/admission.h"
+#include "node/service/cluster/last_backup.h"
 
 namespace kv {
 

@@ -1,5 +1,5 @@
 // Buckets as clients meet them: made, listed, written to by each policy's rules.
-#include "node/service/buckets.h"
+#include "node/service/buckets/buckets.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// gRPC's calls as the service layer sees them (node/service/admission.h). Thread-safe.
+// gRPC's calls as the service layer sees them (node/service/admission/admission.h). Thread-safe.
 #pragma once
 
 #include <grpcpp/server_context.h>
@@ -11,7 +11,7 @@
 
 #include "node/api/grpc/listener/client_connections.h"
 #include "node/api/grpc/listener/origin.h"
-#include "node/service/admission.h"
+#include "node/service/admission/admission.h"
 
 namespace kv {
 

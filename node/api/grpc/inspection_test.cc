@@ -1,5 +1,5 @@
 // What a node tells of its own replicas.
-#include "node/service/inspection.h"
+#include "node/service/cluster/inspection.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "node/api/grpc/calls.h"
-#include "node/service/scan_stream.h"
-#include "node/service/watch_stream.h"
+#include "node/service/operations/scan_stream.h"
+#include "node/service/watch/watch_stream.h"
 
 namespace kv {
 namespace {

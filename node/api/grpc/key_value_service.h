@@ -2,9 +2,9 @@
 #pragma once
 
 #include "kv/v1/kv.grpc.pb.h"
-#include "node/service/admission.h"
-#include "node/service/operations.h"
-#include "node/service/watch_hub.h"
+#include "node/service/admission/admission.h"
+#include "node/service/operations/operations.h"
+#include "node/service/watch/watch_hub.h"
 
 namespace kv {
 

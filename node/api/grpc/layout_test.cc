@@ -1,5 +1,5 @@
 // Where clients are told that keys are.
-#include "node/service/layout.h"
+#include "node/service/cluster/layout.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

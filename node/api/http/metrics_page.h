@@ -8,8 +8,8 @@
 #include <string>
 
 #include "kv/v1/admin.pb.h"
+#include "node/service/admission/request_meter.h"
 #include "node/service/redis_metrics.h"
-#include "node/service/request_meter.h"
 
 namespace kv {
 

@@ -13,9 +13,9 @@
 #include "absl/status/status.h"
 #include "kv/v1/admin.pb.h"
 #include "node/api/http/http_server.h"
+#include "node/service/admission/request_meter.h"
 #include "node/service/overview/cluster_view.h"
 #include "node/service/redis_metrics.h"
-#include "node/service/request_meter.h"
 
 namespace kv {
 

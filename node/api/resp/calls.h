@@ -15,13 +15,13 @@
 #include <string_view>
 #include <vector>
 
-#include "node/api/resp/cursors.h"
+#include "node/api/resp/database/cursors.h"
 #include "node/base/mutex.h"
-#include "node/redis/key_counts.h"
+#include "node/redis/database/key_counts.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shard.h"
-#include "node/service/buckets.h"
+#include "node/service/buckets/buckets.h"
 #include "node/service/task.h"
 
 namespace kv {

@@ -11,11 +11,11 @@
 #include "node/api/resp/unknown_commands.h"
 #include "node/base/check.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/commands.h"
-#include "node/redis/connection_commands.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/strict_commands.h"
 #include "node/redis/scripts.h"
+#include "node/redis/table/commands.h"
+#include "node/redis/table/connection_commands.h"
 #include "node/strict/commands.h"
 
 namespace kv {

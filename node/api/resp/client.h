@@ -1,5 +1,5 @@
 // The state of one client connection, and what becomes of its commands. Single-key commands go to
-// the replica that executes them (node/redis/commands.h); the others are members of RedisClient.
+// the replica that executes them (node/redis/table/commands.h); the others are members of RedisClient.
 #pragma once
 
 #include <array>
@@ -16,24 +16,24 @@
 #include <variant>
 #include <vector>
 
+#include "node/api/resp/auth/login.h"
+#include "node/api/resp/blocking/queues.h"
 #include "node/api/resp/calls.h"
 #include "node/api/resp/client_list.h"
-#include "node/api/resp/command_counts.h"
-#include "node/api/resp/error_counts.h"
-#include "node/api/resp/function_store.h"
-#include "node/api/resp/login.h"
-#include "node/api/resp/monitors.h"
-#include "node/api/resp/primaries.h"
-#include "node/api/resp/pubsub.h"
-#include "node/api/resp/queues.h"
-#include "node/api/resp/recent_counts.h"
-#include "node/api/resp/script_cache.h"
-#include "node/api/resp/sent_commands.h"
-#include "node/api/resp/slow_log.h"
-#include "node/api/resp/subscribers.h"
+#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/diagnostics/command_counts.h"
+#include "node/api/resp/diagnostics/error_counts.h"
+#include "node/api/resp/diagnostics/monitors.h"
+#include "node/api/resp/diagnostics/recent_counts.h"
+#include "node/api/resp/diagnostics/sent_commands.h"
+#include "node/api/resp/diagnostics/slow_log.h"
+#include "node/api/resp/pubsub/pubsub.h"
+#include "node/api/resp/pubsub/subscribers.h"
+#include "node/api/resp/scripting/function_store.h"
+#include "node/api/resp/scripting/script_cache.h"
 #include "node/base/mutex.h"
-#include "node/redis/commands.h"
 #include "node/redis/streams/stream_reader.h"
+#include "node/redis/table/commands.h"
 #include "node/runtime/config/settings.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/memory/budget.h"

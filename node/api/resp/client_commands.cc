@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/client.h"
 #include "node/api/resp/resp.h"
-#include "node/redis/command_table.h"
+#include "node/redis/table/command_table.h"
 #include "node/runtime/shard/clock.h"
 
 namespace kv {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/api/resp/mailbox.h"
+#include "node/api/resp/pubsub/mailbox.h"
 #include "node/base/mutex.h"
 #include "node/base/time.h"
 

@@ -17,7 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"
 #include "node/runtime/tls/refusals.h"

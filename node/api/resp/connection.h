@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "node/api/resp/client.h"
-#include "node/api/resp/mailbox.h"
+#include "node/api/resp/pubsub/mailbox.h"
 #include "node/api/resp/resp.h"
 #include "node/runtime/tls/handshake.h"
 

@@ -8,11 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/resp/client.h"
 #include "node/api/resp/resp.h"
-#include "node/redis/commands.h"
 #include "node/redis/glob.h"
 #include "node/redis/scripts.h"
+#include "node/redis/table/commands.h"
 #include "node/runtime/shard/clock.h"
-#include "proto/size_text.h"
+#include "proto/shared/size_text.h"
 
 namespace kv {
 namespace {

@@ -2,7 +2,7 @@
 // what to use.
 #pragma once
 
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv {
 

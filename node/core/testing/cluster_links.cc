@@ -245,7 +245,7 @@ Identity Cluster::identity(std::size_t node) const {
           absl::StrCat(body.directory)};
 }
 
-// As in node/bootstrap.h: a node with an empty directory takes the latest version it hears of.
+// As in node/server/bootstrap.h: a node with an empty directory takes the latest version it hears of.
 void Cluster::ask_others(std::size_t node) {
   const Ring* latest = &election_;
   for (std::size_t peer = 0; peer < nodes_.size(); ++peer)

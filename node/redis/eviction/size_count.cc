@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "node/redis/names.h"
+#include "node/redis/key/names.h"
 
 namespace kv::redis {
 namespace {

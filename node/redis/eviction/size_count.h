@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "node/redis/database/key_listing.h"
 #include "node/redis/eviction/size_limit.h"
 #include "node/redis/eviction/size_ranges.h"
 #include "node/redis/eviction/use_times.h"
-#include "node/redis/keyspace.h"
 
 namespace kv::redis {
 

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/commands.h"
 #include "node/redis/exec.h"
 #include "node/redis/scripts.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

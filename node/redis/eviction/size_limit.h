@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 #include "node/storage/keys.h"
 
 namespace kv::redis {

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/redis/range_map.h"
+#include "node/redis/database/range_map.h"
 #include "node/replica/leaf_watch.h"
 
 namespace kv::redis {

@@ -3,7 +3,7 @@
 
 #include "node/coordinator/publish.h"
 #include "node/redis/executor/executor.h"
-#include "node/redis/names.h"
+#include "node/redis/key/names.h"
 #include "node/redis/streams/stream.h"
 
 namespace kv {

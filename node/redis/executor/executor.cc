@@ -9,9 +9,9 @@
 #include "node/coordinator/publish.h"
 #include "node/messages/message.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/commands.h"
 #include "node/redis/executor/traits.h"
 #include "node/redis/multi_key/multi_key.h"
+#include "node/redis/table/commands.h"
 #include "node/storage/segments.h"
 
 namespace kv {

@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_split.h"
 #include "node/redis/channels.h"
-#include "node/redis/command_table.h"
-#include "node/redis/grant.h"
 #include "node/redis/multi_key/multi_key.h"
+#include "node/redis/table/command_table.h"
+#include "node/redis/table/grant.h"
 
 namespace kv::redis {
 namespace {

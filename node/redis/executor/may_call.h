@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis {
 

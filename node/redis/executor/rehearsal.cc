@@ -5,9 +5,9 @@
 // replica, which reads the stored data and whose writes are thrown away.
 #include <algorithm>
 
-#include "node/redis/disk_space.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/runner.h"
+#include "node/redis/table/disk_space.h"
 
 namespace kv {
 namespace {

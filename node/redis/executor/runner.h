@@ -1,4 +1,4 @@
-// Executes commands at the replicas of this node (node/redis/commands.h): each in one step, unless
+// Executes commands at the replicas of this node (node/redis/table/commands.h): each in one step, unless
 // it is very large.
 // Not thread-safe: one shard owns it.
 #pragma once
@@ -13,14 +13,14 @@
 #include <vector>
 
 #include "node/base/rng.h"
+#include "node/redis/database/key_counts.h"
 #include "node/redis/eviction/database_sizes.h"
 #include "node/redis/executor/traits.h"
-#include "node/redis/key.h"
-#include "node/redis/key_counts.h"
+#include "node/redis/generic/scan.h"
+#include "node/redis/key/key.h"
+#include "node/redis/key/order.h"
 #include "node/redis/key_events.h"
 #include "node/redis/multi_key/multi_key.h"
-#include "node/redis/order.h"
-#include "node/redis/scan.h"
 #include "node/redis/scripts.h"
 #include "node/replica/neighbours.h"
 #include "node/replica/step.h"
@@ -68,7 +68,7 @@ class CommandRunner {
                                 const Args& args, Progress& progress, bool at_once = false);
   // In an empty database that is never stored: its answer, or else its first write.
   std::pair<RedisReply, Dot> try_in_empty(Now now, const std::string& name, const Args& args);
-  // Which keys the commands of run() may use from now on (node/redis/grant.h).
+  // Which keys the commands of run() may use from now on (node/redis/table/grant.h).
   void set_grant(const std::string& grant) { grant_ = grant; }
   void begin_turn() { orders_.begin_turn(); }
 

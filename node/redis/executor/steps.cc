@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/redis/executor/runner.h"
-#include "node/redis/names.h"
+#include "node/redis/key/names.h"
 #include "node/redis/parts.h"
 
 namespace kv {

@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
-#include "node/redis/all_keys.h"
-#include "node/redis/commands.h"
-#include "node/redis/names.h"
+#include "node/redis/database/all_keys.h"
+#include "node/redis/key/names.h"
+#include "node/redis/table/commands.h"
 
 namespace kv {
 namespace {

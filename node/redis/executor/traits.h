@@ -9,7 +9,7 @@
 #include "node/base/time.h"
 #include "node/messages/redis_failure.h"
 #include "node/messages/request.h"
-#include "node/redis/commands.h"
+#include "node/redis/table/commands.h"
 #include "node/replica/replica.h"
 #include "node/storage/keys.h"
 

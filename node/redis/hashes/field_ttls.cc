@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "node/redis/commands.h"
 #include "node/redis/hashes/field_words.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "node/redis/commands.h"
-#include "node/redis/pick.h"
+#include "node/redis/generic/pick.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "node/base/limits.h"
-#include "node/redis/key.h"
+#include "node/redis/key/key.h"
 #include "node/storage/field_times.h"
 
 namespace kv::redis {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "node/redis/commands.h"
-#include "node/redis/position.h"
+#include "node/redis/key/position.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

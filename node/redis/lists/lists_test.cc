@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/redis/position.h"
+#include "node/redis/key/position.h"
 #include "node/redis/testing/database.h"
 
 namespace kv::redis {

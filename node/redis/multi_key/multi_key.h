@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/redis/commands.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 

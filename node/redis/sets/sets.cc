@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/redis/commands.h"
-#include "node/redis/pick.h"
+#include "node/redis/generic/pick.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

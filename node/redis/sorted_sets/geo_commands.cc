@@ -7,9 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "node/redis/commands.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/sorted_sets/geo.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

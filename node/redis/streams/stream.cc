@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
-#include "node/redis/arguments.h"
 #include "node/redis/streams/stream_group.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis {
 namespace {

@@ -22,7 +22,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/redis/key.h"
+#include "node/redis/key/key.h"
 #include "node/redis/streams/stream_id.h"
 
 namespace kv::redis {

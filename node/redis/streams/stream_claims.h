@@ -1,7 +1,7 @@
 // Commands about what the consumers of a stream's group were given and have yet to acknowledge, and XINFO.
 #pragma once
 
-#include "node/redis/commands.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 

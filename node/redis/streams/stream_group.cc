@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/base/wide_hash.h"
-#include "node/redis/arguments.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis {
 namespace {

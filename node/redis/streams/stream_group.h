@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/key.h"
+#include "node/redis/key/key.h"
 #include "node/redis/streams/stream.h"
 
 namespace kv::redis {

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/redis/commands.h"
 #include "node/redis/streams/stream_claims.h"
 #include "node/redis/streams/stream_group.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

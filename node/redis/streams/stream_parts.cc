@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/redis/key.h"
+#include "node/redis/key/key.h"
 
 namespace kv::redis {
 namespace {

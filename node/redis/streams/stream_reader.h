@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/redis/arguments.h"
 #include "node/redis/streams/stream_id.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv::redis {
 

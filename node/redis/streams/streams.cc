@@ -3,10 +3,10 @@
 #include <optional>
 #include <utility>
 
-#include "node/redis/commands.h"
 #include "node/redis/streams/stream.h"
 #include "node/redis/streams/stream_group.h"
 #include "node/redis/streams/stream_reader.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

@@ -8,11 +8,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
-#include "node/redis/commands.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/parts.h"
 #include "node/redis/sequence.h"
 #include "node/redis/strings/text.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

@@ -3,10 +3,10 @@
 #include <memory>
 #include <utility>
 
-#include "node/redis/commands.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/sequence.h"
 #include "node/redis/strings/hyperloglog.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "node/base/simulation.h"
-#include "node/redis/key.h"
+#include "node/redis/key/key.h"
 #include "node/redis/strings/hyperloglog.h"
 #include "node/storage/segments.h"
 

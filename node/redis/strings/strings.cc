@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
-#include "node/redis/commands.h"
 #include "node/redis/strings/text.h"
+#include "node/redis/table/commands.h"
 
 namespace kv::redis {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/redis/key.h"
+#include "node/redis/key/key.h"
 
 namespace kv::redis {
 

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "node/base/check.h"
-#include "node/redis/all_keys.h"
-#include "node/redis/commands.h"
-#include "node/redis/keyspace.h"
+#include "node/redis/database/all_keys.h"
+#include "node/redis/database/key_listing.h"
+#include "node/redis/table/commands.h"
 #include "node/redis/testing/costs.h"
 #include "node/redis/testing/say.h"
 #include "node/replica/testing/replica_on_disk.h"

@@ -23,7 +23,7 @@
 #include "node/messages/message_codec.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
-#include "node/redis/names.h"
+#include "node/redis/key/names.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
 #include "node/runtime/shard/clock.h"

@@ -12,9 +12,9 @@
 #include "kv/v1/overview.pb.h"
 #include "node/runtime/memory/budget.h"
 #include "node/runtime/tls/setup.h"
+#include "node/service/admission/request_meter.h"
 #include "node/service/auth/authorizer.h"
-#include "node/service/operations.h"
-#include "node/service/request_meter.h"
+#include "node/service/operations/operations.h"
 
 namespace kv {
 

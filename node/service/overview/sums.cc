@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "node/service/overview/history.h"
-#include "proto/cluster_health.h"
+#include "proto/shared/cluster_health.h"
 
 namespace kv {
 namespace {

@@ -14,8 +14,8 @@
 
 #include "node/base/check.h"
 #include "node/runtime/shard/testing/gated_engine.h"
-#include "node/service/operations.h"
-#include "node/service/watch_hub.h"
+#include "node/service/operations/operations.h"
+#include "node/service/watch/watch_hub.h"
 
 namespace kv {
 

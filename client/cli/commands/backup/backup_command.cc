@@ -5,9 +5,9 @@
 
 #include "client/cli/commands/backup/directory.h"
 #include "client/cli/commands/command.h"
-#include "client/cli/commands/exporter.h"
-#include "client/cli/commands/interrupt.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/export/exporter.h"
+#include "client/cli/commands/io/interrupt.h"
+#include "client/cli/commands/io/output.h"
 
 namespace kv::cli {
 namespace {

@@ -4,13 +4,13 @@
 #include <filesystem>
 
 #include "client/cli/commands/backup/directory.h"
+#include "client/cli/commands/cluster/scale_bucket.h"
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/import/importer.h"
-#include "client/cli/commands/output.h"
-#include "client/cli/commands/scale_bucket.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/commands/users/restore.h"
 #include "kv/lock.h"
-#include "proto/policies.h"
+#include "proto/shared/policies.h"
 
 namespace kv::cli {
 namespace {

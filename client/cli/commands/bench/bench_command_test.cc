@@ -6,7 +6,7 @@
 #include <csignal>
 #include <functional>
 
-#include "client/cli/commands/interrupt.h"
+#include "client/cli/commands/io/interrupt.h"
 #include "client/cli/commands/testing/cli_fixture.h"
 #include "client/testing/fake_node.h"
 #include "client/testing/sockets.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/cli/commands/command.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 
 namespace kv::cli {
 namespace {

@@ -3,10 +3,10 @@
 #include "client/cli/commands/command.h"
 #include "client/cli/commands/import/importer.h"
 #include "client/cli/commands/import/unfinished.h"
-#include "client/cli/commands/input.h"
+#include "client/cli/commands/io/input.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/commands/migrate/redis_port.h"
 #include "client/cli/commands/migrate/snapshot_import.h"
-#include "client/cli/commands/output.h"
 #include "client/cli/records/text_source.h"
 #include "kv/limits.h"
 

@@ -2,7 +2,7 @@
 
 #include <absl/strings/str_cat.h>
 
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/text/human.h"
 #include "client/cli/text/progress.h"
 

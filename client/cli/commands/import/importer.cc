@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "client/cli/commands/import/plan.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 
 namespace kv::cli {
 namespace {

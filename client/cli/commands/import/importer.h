@@ -12,7 +12,7 @@
 #include "client/cli/commands/import/advice.h"
 #include "client/cli/commands/import/import_log.h"
 #include "client/cli/commands/import/targets.h"
-#include "client/cli/commands/interrupt.h"
+#include "client/cli/commands/io/interrupt.h"
 #include "client/cli/records/batcher.h"
 #include "client/cli/records/record_reader.h"
 #include "kv/batch_pipeline.h"

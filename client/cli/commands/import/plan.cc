@@ -8,7 +8,7 @@
 #include <limits>
 #include <utility>
 
-#include "proto/policies.h"
+#include "proto/shared/policies.h"
 
 namespace kv::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <string>
 
-#include "client/cli/commands/console.h"
+#include "client/cli/commands/io/console.h"
 
 namespace kv::cli {
 

@@ -6,10 +6,10 @@
 #include <system_error>
 
 #include "client/cli/commands/command.h"
-#include "client/cli/commands/interrupt.h"
+#include "client/cli/commands/io/interrupt.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/commands/lock/guarded.h"
 #include "client/cli/commands/lock/value_file.h"
-#include "client/cli/commands/output.h"
 #include "kv/lock.h"
 
 namespace kv::cli {

@@ -8,7 +8,7 @@
 #include <mutex>
 #include <utility>
 
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 
 namespace kv::cli {
 

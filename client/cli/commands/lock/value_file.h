@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include "client/cli/commands/console.h"
+#include "client/cli/commands/io/console.h"
 #include "client/cli/commands/options.h"
 #include "kv/lock.h"
 

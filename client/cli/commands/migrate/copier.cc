@@ -4,7 +4,7 @@
 #include <absl/strings/str_cat.h>
 #include "client/cli/text/human.h"
 #include "client/cli/text/progress.h"
-#include "proto/rdb/snapshot.h"
+#include "proto/shared/rdb/snapshot.h"
 
 namespace kv::cli::migrate {
 namespace {

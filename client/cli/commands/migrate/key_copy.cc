@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include "proto/rdb/payload.h"
+#include "proto/shared/rdb/payload.h"
 
 namespace kv::cli::migrate {
 namespace {

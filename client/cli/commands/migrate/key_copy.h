@@ -4,7 +4,7 @@
 #include <functional>
 #include <optional>
 #include "client/cli/commands/migrate/resp.h"
-#include "proto/rdb/value.h"
+#include "proto/shared/rdb/value.h"
 
 namespace kv::cli::migrate {
 

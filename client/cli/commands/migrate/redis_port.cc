@@ -2,8 +2,8 @@
 
 #include <absl/strings/str_cat.h>
 #include <signal.h>
-#include "client/cli/commands/interrupt.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/interrupt.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/text/endpoints.h"
 #include "client/src/probe.h"
 

@@ -4,7 +4,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_split.h>
 #include <algorithm>
-#include "proto/rdb/payload.h"
+#include "proto/shared/rdb/payload.h"
 
 namespace kv::cli::migrate {
 namespace {

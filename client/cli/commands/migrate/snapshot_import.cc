@@ -4,7 +4,7 @@
 #include <unistd.h>
 #include "client/cli/commands/migrate/copier.h"
 #include "client/cli/text/human.h"
-#include "proto/rdb/snapshot.h"
+#include "proto/shared/rdb/snapshot.h"
 
 namespace kv::cli {
 namespace {

@@ -1,7 +1,7 @@
 // kv import of a snapshot of Redis or Valkey.
 #pragma once
 
-#include "client/cli/commands/input.h"
+#include "client/cli/commands/io/input.h"
 #include "client/cli/commands/migrate/server.h"
 #include "client/cli/records/text_source.h"
 

@@ -3,7 +3,7 @@
 #include <cstdlib>
 
 #include "client/cli/commands/advice.h"
-#include "client/cli/commands/terminal.h"
+#include "client/cli/commands/io/terminal.h"
 #include "client/cli/text/utf8.h"
 
 namespace kv::cli {

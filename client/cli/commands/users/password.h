@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "client/cli/commands/console.h"
+#include "client/cli/commands/io/console.h"
 #include "client/cli/commands/options.h"
 
 namespace kv::cli {

@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "client/cli/commands/input.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/input.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/commands/users/rights.h"
 #include "client/cli/records/record_reader.h"
 #include "client/cli/records/text_source.h"

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "client/cli/commands/console.h"
 #include "client/cli/commands/exit_code.h"
+#include "client/cli/commands/io/console.h"
 #include "client/cli/commands/options.h"
 
 namespace kv::cli {

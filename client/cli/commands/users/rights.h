@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 #include "kv/users.h"
 
 namespace kv::cli {

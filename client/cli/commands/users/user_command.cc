@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/cli/commands/command.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/commands/users/password.h"
 #include "client/cli/commands/users/restore.h"
 #include "client/cli/commands/users/rights.h"

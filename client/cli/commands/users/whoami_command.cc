@@ -1,5 +1,5 @@
 #include "client/cli/commands/command.h"
-#include "client/cli/commands/output.h"
+#include "client/cli/commands/io/output.h"
 #include "client/cli/commands/users/rights.h"
 
 namespace kv::cli {

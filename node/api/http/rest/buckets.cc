@@ -1,7 +1,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/http/rest/handlers.h"
 #include "node/base/limits.h"
-#include "node/service/audited_changes.h"
+#include "node/service/admission/audited_changes.h"
 
 namespace kv::rest {
 namespace {

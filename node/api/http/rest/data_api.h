@@ -4,8 +4,8 @@
 #include <memory>
 #include "node/api/http/http_server.h"
 #include "node/runtime/memory/budget.h"
-#include "node/service/admission.h"
-#include "node/service/watch_stream.h"
+#include "node/service/admission/admission.h"
+#include "node/service/watch/watch_stream.h"
 
 namespace kv::rest {
 

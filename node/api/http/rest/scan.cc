@@ -1,6 +1,6 @@
 #include "node/api/http/rest/handlers.h"
 #include "node/base/limits.h"
-#include "node/service/scan_stream.h"
+#include "node/service/operations/scan_stream.h"
 
 namespace kv::rest {
 namespace {

@@ -1,6 +1,6 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/http/rest/handlers.h"
-#include "node/service/watch_stream.h"
+#include "node/service/watch/watch_stream.h"
 
 namespace kv::rest {
 namespace {

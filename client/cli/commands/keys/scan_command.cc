@@ -1,0 +1,125 @@
+#include <algorithm>
+#include <limits>
+
+#include "client/cli/commands/command.h"
+#include "client/cli/commands/io/output.h"
+#include "client/cli/commands/keys/keys.h"
+#include "client/cli/records/tsv.h"
+#include "client/cli/text/human.h"
+
+namespace kv::cli {
+namespace {
+
+// Rows of a table that are aligned together.
+constexpr std::size_t kTableBlock = 500;
+
+// The entries of a scan in the format asked for.
+class ScanPrinter {
+ public:
+  ScanPrinter(const Options& options, Console& console) : options_(options), console_(console) {}
+
+  // False when standard output takes no more.
+  bool print(const client::ScanEntry& entry) {
+    if (options_.output == OutputFormat::kJson) {
+      console_.out << to_line(scan_json(entry, options_.base64));
+      return console_.out.good();
+    }
+    for (const std::string& value : entry.values) {
+      if (entry.leaf.has_value()) {
+        print_leaf(entry, value);
+      } else if (options_.output == OutputFormat::kRaw) {
+        console_.out << format_tsv({.key = entry.key, .value = value}, options_.base64) << "\n";
+      } else {
+        add_row(shown(entry.key, options_.base64), shown(value, options_.base64));
+      }
+    }
+    return console_.out.good();
+  }
+
+  void finish() {
+    if (options_.output == OutputFormat::kTable) console_.out << table_.take();
+  }
+
+ private:
+  // An element, or the path of a field and its value.
+  void print_leaf(const client::ScanEntry& entry, const std::string& value) {
+    const std::string key = shown(entry.key, options_.base64);
+    std::string content = leaf_line(*entry.leaf, options_.base64);
+    if (entry.leaf->element.empty()) content += "\t" + shown(value, options_.base64);
+    if (options_.output == OutputFormat::kRaw) {
+      console_.out << key << "\t" << content << "\n";
+      return;
+    }
+    std::replace(content.begin(), content.end(), '\t', ' ');
+    add_row(key, content);
+  }
+
+  void add_row(const std::string& key, const std::string& value) {
+    table_.add({key, value});
+    if (++rows_ % kTableBlock == 0) console_.out << table_.take();
+  }
+
+  const Options& options_;
+  Console& console_;
+  Table table_{{"KEY", "VALUE"}};
+  std::size_t rows_ = 0;
+};
+
+class Scan : public ClientCommand {
+ public:
+  void declare(Flags& flags) override {
+    flags.bytes("--prefix", "PREFIX", scan_.prefix, "Only keys that begin with this");
+    flags.bytes("--start", "KEY", scan_.start, "First key, inclusive");
+    flags.bytes("--end", "KEY", scan_.end, "Last key, exclusive");
+    flags.number("--limit", scan_.limit, 0, std::numeric_limits<std::uint64_t>::max(),
+                 "At most this many keys; 0: all [0]");
+    flags.on("--keys", keys_only_, "Print only keys, as kv del - reads them");
+    flags.base64("Keys are given, and keys and values printed, as base64");
+  }
+
+  ExitCode ask(const Options& options, client::Client& client, Console& console) override {
+    scan_.bucket = options.bucket;
+    scan_.level = options.level;
+    scan_.timeout = options.timeout;
+    if (keys_only_) return print_keys(scan_, options, client, console);
+    ScanPrinter printer(options, console);
+    const client::Result<std::uint64_t> count =
+        client.scan(scan_, [&](client::ScanEntry&& entry) { return printer.print(entry); });
+    printer.finish();
+    const ExitCode code =
+        count.ok() ? kOk : report(count.failure(), false, options.output, console);
+    return finish_output(code, options.output, console);
+  }
+
+ private:
+  client::ScanOptions scan_;
+  bool keys_only_ = false;
+};
+
+}  // namespace
+
+CommandEntry scan_command() {
+  constexpr const char* kHelp = R"help(
+Prints keys in ascending byte order with their values. --timeout limits the time
+from one key to the next, not the whole scan.
+
+Prints a line for each: key, TAB, value. \t \n \r \\ and \xNN stand for bytes that
+would break a line or are not text; with --base64 both are in base64. With
+-o json: {"key":...,"value":...}, or "values" if a key has several.
+
+In a bucket of sets or maps each element or field has a line, and --limit counts
+them: key, TAB, element; or key, path and value with tabs between. With -o json
+they have the members "path", "policy" and "element" of kv map get.
+
+--keys prints a key a line, with the same escapes; with -o json: {"key":...}.
+kv del - reads both, whatever the bytes.
+
+Examples
+  kv scan --prefix user: --limit 10
+  kv scan --start a --end b -o json
+  kv scan --keys --prefix user: | kv del -
+)help";
+  return {"scan", "List keys with their values", kHelp, make_command<Scan>};
+}
+
+}  // namespace kv::cli

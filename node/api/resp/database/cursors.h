@@ -1,0 +1,43 @@
+// The cursors of SCAN. A cursor holds a partition, and a hash of the key after which the scan continues.
+// A node looks that key up in its own cache, then in one that the nodes of its region share, and
+// then searches the partition. If the key is gone too, the partition is scanned again.
+// Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "node/base/mutex.h"
+#include "node/redis/generic/scan.h"
+#include "node/runtime/shard/shard.h"
+#include "node/service/task.h"
+
+namespace kv {
+
+class RedisCalls;
+
+class Cursors {
+ public:
+  struct Position {
+    std::uint32_t partition = 0;  // among those of the database
+    std::string after;            // a key there; "": the first comes next
+  };
+  struct Scan {
+    storage::Bucket database;
+    std::uint64_t cursor = 0;
+    redis::ScanWords words{};
+  };
+
+  // The reply to SCAN. `calls` and `shards` outlive the task.
+  Task<RedisReply> next_page(const RedisCalls& calls, const Shards& shards, Scan scan);
+
+ private:
+  std::optional<std::string> use(std::uint64_t cursor);
+  void keep(std::uint64_t cursor, const std::string& key);
+
+  Mutex mutex_;
+  redis::ScanCursors keys_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kv

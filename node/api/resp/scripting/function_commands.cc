@@ -1,0 +1,235 @@
+// FUNCTION and FCALL. Errors have the words of Redis.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "node/api/resp/client.h"
+#include "node/redis/glob.h"
+#include "proto/shared/rdb/payload.h"
+#include "proto/shared/rdb/reader.h"
+
+namespace kv {
+namespace {
+
+using Kind = RedisReply::Kind;
+using Libraries = FunctionStore::Libraries;
+
+constexpr std::uint8_t kLibraryOpcode = 245;  // in a payload, before each source
+
+RedisReply too_many_function_arguments(const redis::Args& args) {
+  return RedisReply::error(absl::StrCat("ERR unknown subcommand or wrong number of arguments for '",
+                                        args[1], "'. Try FUNCTION HELP."));
+}
+
+// ---- Changes ------------------------------------------------------------------------------------
+
+// FUNCTION LOAD [REPLACE] source
+Task<RedisReply> load_library(FunctionStore& store, FunctionStore::Client client,
+                              redis::Args args) {
+  for (std::size_t i = 2; i + 1 < args.size(); ++i)
+    if (!redis::is_word(args[i], "REPLACE"))
+      co_return RedisReply::error("ERR Unknown option given: " + args[i].substr(0, 128));
+  const bool replaces = args.size() > 3;
+  args.erase(args.begin(), args.end() - 1);
+  Libraries given;
+  const RedisReply error = co_await FunctionStore::compile(client, std::move(args), given);
+  if (error.is_error()) co_return error;
+  const FunctionStore::Library library = given.begin()->second;
+  const FunctionStore::Edit add = [&](Libraries& all) {
+    if (!all.insert_or_assign(library->name, library).second && !replaces)
+      return RedisReply::error(absl::StrCat("ERR Library '", library->name, "' already exists"));
+    return RedisReply::of(library->name);
+  };
+  co_return co_await store.change(client, add);
+}
+
+// An error, or null.
+RedisReply read_library_payload(std::string_view payload, std::vector<std::string>& sources) {
+  const std::optional<std::string_view> body = rdb::unsealed(payload);
+  if (!body.has_value()) return RedisReply::error("ERR DUMP payload version or checksum are wrong");
+  constexpr std::size_t kMostBytesOfSources = 16 * 1024 * 1024;
+  rdb::Room room(kMostBytesOfSources);
+  rdb::Reader reader(*body, room);
+  while (!reader.is_at_end() && !reader.is_broken()) {
+    if (reader.byte() != kLibraryOpcode)
+      return RedisReply::error("ERR given type is not a function");
+    sources.push_back(reader.text());
+  }
+  if (reader.is_broken()) return RedisReply::error("ERR the payload is corrupt, or too large");
+  return {};
+}
+
+// FUNCTION RESTORE payload [APPEND | REPLACE | FLUSH]
+Task<RedisReply> restore_libraries(FunctionStore& store, FunctionStore::Client client,
+                                   redis::Args args) {
+  if (args.size() > 4) co_return too_many_function_arguments(args);
+  const std::string how = args.size() == 4 ? absl::AsciiStrToUpper(args[3]) : "APPEND";
+  if (how != "APPEND" && how != "REPLACE" && how != "FLUSH")
+    co_return RedisReply::error(
+        "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+  std::vector<std::string> sources;
+  Libraries given;
+  RedisReply error = read_library_payload(args[2], sources);
+  if (!error.is_error()) error = co_await FunctionStore::compile(client, std::move(sources), given);
+  if (error.is_error()) co_return error;
+  const FunctionStore::Edit add = [&](Libraries& all) {
+    if (how == "FLUSH") all.clear();
+    for (const auto& [name, library] : given)
+      if (!all.insert_or_assign(name, library).second && how == "APPEND")
+        return RedisReply::error(absl::StrCat("ERR Library ", name, " already exists"));
+    return RedisReply::ok();
+  };
+  co_return co_await store.change(client, add);
+}
+
+RedisReply delete_library(const redis::Args& args, Libraries& all) {
+  return all.erase(args[2]) == 1 ? RedisReply::ok() : RedisReply::error("ERR Library not found");
+}
+
+RedisReply flush_libraries(const redis::Args& args, Libraries& all) {
+  if (args.size() > 3) return too_many_function_arguments(args);
+  if (args.size() == 3 && !redis::is_word(args[2], "SYNC") && !redis::is_word(args[2], "ASYNC"))
+    return RedisReply::error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+  all.clear();
+  return RedisReply::ok();
+}
+
+// ---- Questions ----------------------------------------------------------------------------------
+
+RedisReply describe_functions(const scripts::FunctionLibrary& library) {
+  RedisReply all = RedisReply::list(Kind::kArray, {});
+  for (const auto& function : library.functions) {
+    RedisReply flags = RedisReply::list(Kind::kSet, {});
+    for (const std::string& flag : function.flags) flags.items.push_back({Kind::kStatus, flag});
+    const auto& description = function.description;
+    all.items.push_back(RedisReply::list(
+        Kind::kMap,
+        {RedisReply::of("name"), RedisReply::of(function.name), RedisReply::of("description"),
+         description.has_value() ? RedisReply::of(*description) : RedisReply{},
+         RedisReply::of("flags"), std::move(flags)}));
+  }
+  return all;
+}
+
+// FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]
+RedisReply list_libraries(const redis::Args& args, const FunctionStore::Snapshot& all) {
+  bool with_code = false;
+  std::optional<std::string> pattern;
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    if (!with_code && redis::is_word(args[i], "WITHCODE"))
+      with_code = true;
+    else if (pattern.has_value() || !redis::is_word(args[i], "LIBRARYNAME"))
+      return RedisReply::error("ERR Unknown argument " + args[i].substr(0, 128));
+    else if (++i == args.size())
+      return RedisReply::error("ERR library name argument was not given");
+    else
+      pattern = absl::AsciiStrToLower(args[i]);
+  }
+  RedisReply list = RedisReply::list(Kind::kArray, {});
+  for (const auto& [name, library] : all.libraries) {
+    if (pattern.has_value() && !redis::matches(*pattern, absl::AsciiStrToLower(name))) continue;
+    RedisReply one =
+        RedisReply::texts(Kind::kMap, {"library_name", name, "engine", "LUA", "functions"});
+    one.items.push_back(describe_functions(*library));
+    if (with_code)
+      one.items.insert(one.items.end(),
+                       {RedisReply::of("library_code"), RedisReply::of(library->source)});
+    list.items.push_back(std::move(one));
+  }
+  return list;
+}
+
+RedisReply dump_libraries(const redis::Args&, const FunctionStore::Snapshot& all) {
+  std::string bytes;
+  for (const auto& [name, library] : all.libraries) {
+    rdb::add_little(bytes, kLibraryOpcode, 1);
+    rdb::add_text(bytes, library->source);
+  }
+  return RedisReply::of(rdb::sealed(std::move(bytes)));
+}
+
+RedisReply count_libraries(const redis::Args&, const FunctionStore::Snapshot& all) {
+  const RedisReply counts = RedisReply::list(
+      Kind::kMap, {RedisReply::of("libraries_count"), RedisReply::of(std::ssize(all.libraries)),
+                   RedisReply::of("functions_count"), RedisReply::of(std::ssize(all.functions))});
+  return RedisReply::list(Kind::kMap,
+                          {RedisReply::of("running_script"),
+                           {},
+                           RedisReply::of("engines"),
+                           RedisReply::list(Kind::kMap, {RedisReply::of("LUA"), counts})});
+}
+
+}  // namespace
+
+FunctionStore::Client RedisClient::as_function_client() const {
+  return {calls_, access_.nodes.buckets, memory_.budget()};
+}
+
+void RedisClient::function(const Args& args, const Done& done) {
+  FunctionStore& store = access_.functions;
+  const FunctionStore::Client me = as_function_client();
+  const auto change = [&](auto edit) { store.change(me, std::bind_front(edit, args)).start(done); };
+  const auto ask = [&](auto question) {
+    store.read(me).start([question, args, done](const FunctionStore::Read& read) {
+      done(read.error.is_error() ? read.error : question(args, *read.snapshot));
+    });
+  };
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  if (what == "LOAD" && args.size() > 2) return load_library(store, me, args).start(done);
+  if (what == "RESTORE" && args.size() > 2) return restore_libraries(store, me, args).start(done);
+  if (what == "DELETE" && args.size() == 3) return change(delete_library);
+  if (what == "FLUSH") return change(flush_libraries);
+  if (what == "LIST") return ask(list_libraries);
+  if (what == "DUMP" && args.size() == 2) return ask(dump_libraries);
+  if (what == "STATS" && args.size() == 2) return ask(count_libraries);
+  if (what == "KILL" && args.size() == 2)
+    return done(RedisReply::error("NOTBUSY No scripts in execution right now."));
+  done(no_such_subcommand(args,
+                          {"DELETE", "DUMP", "FLUSH", "KILL", "LIST", "LOAD", "RESTORE", "STATS"}));
+}
+
+RedisReply RedisClient::read_fcall(const Args& args, const FunctionStore::Snapshot& all,
+                                   Args& command) {
+  const auto found = all.functions.find(absl::AsciiStrToLower(args[1]));
+  if (found == all.functions.end()) return RedisReply::error("ERR Function not found");
+  if (!redis::to_number(args[2]).has_value())
+    return RedisReply::error("ERR Bad number of keys provided");
+  if (RedisReply error = check_key_count(args); error.is_error()) return error;
+  const FunctionStore::Snapshot::Entry& entry = found->second;
+  if (args[0] == "FCALL_RO" &&
+      std::ranges::count(entry.function->flags, std::string("no-writes")) == 0)
+    return RedisReply::error("ERR Can not execute a script with write flag using *_ro command.");
+  command = script_command(args, scripts::script_calling(*entry.library, *entry.function));
+  return {};
+}
+
+void RedisClient::fcall(const Args& args, const Done& done) {
+  const auto answer = [done](RedisReply reply) {
+    if (scripts::knows_no_functions(reply))
+      reply = RedisReply::error(
+          "ERR the database's primary runs an older version, which has no functions: upgrade all "
+          "nodes first");
+    done(std::move(reply));
+  };
+  access_.functions.read(as_function_client())
+      .start([this, args, answer](const FunctionStore::Read& read) {
+        if (read.error.is_error()) return answer(read.error);
+        Args command;
+        if (RedisReply error = read_fcall(args, *read.snapshot, command); error.is_error())
+          return answer(std::move(error));
+        calls_.run(database(), std::move(command), answer);
+      });
+}
+
+// A FUNCTION in the transaction may change what it calls, so it is then executed command by command.
+Task<FunctionStore::Read> RedisClient::functions_for(const std::vector<Args>& queued) const {
+  const auto has = [&](std::string_view name) {
+    return std::ranges::any_of(queued,
+                               [name](const Args& each) { return each[0].starts_with(name); });
+  };
+  if (has("FCALL") && !has("FUNCTION")) return access_.functions.read(as_function_client());
+  return Task<FunctionStore::Read>([](const Task<FunctionStore::Read>::Done& done) { done({}); });
+}
+
+}  // namespace kv

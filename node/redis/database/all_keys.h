@@ -1,0 +1,43 @@
+// The commands about all keys of a database, for scripts, which run where they all are: KEYS, SCAN, DBSIZE, RANDOMKEY and FLUSHDB.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "node/base/rng.h"
+#include "node/redis/database/key_counts.h"
+#include "node/redis/database/key_listing.h"
+#include "node/redis/generic/scan.h"
+#include "node/redis/table/arguments.h"
+
+namespace kv::redis {
+
+struct AllKeys {
+  Keyspace keyspace;
+  KeyCounts& counts;
+  std::function<RedisReply(const Args& command)> run;  // one about one key
+  Rng& rng;
+  ScanCursors& cursors;
+  std::size_t most_keys = 100'000;  // it is one step: other clients wait
+  // The answer, if it has flushed the database by one write, or has failed.
+  std::function<std::optional<RedisReply>()> flush_at_once{};
+};
+
+// Flushes what the replica has of the database by one write, which it adds to `deltas`. None: its keys
+// are to be deleted one by one, for they are few, or some node may not know such a write.
+std::optional<RedisReply> flush_at_once(Replica& replica, Transaction& tx, HlcClock& hlc,
+                                        const storage::Bucket& database, const Orders& orders,
+                                        const KeyCounts::PartitionOf& partition_of,
+                                        std::vector<Delta>& deltas);
+
+bool is_about_all(const Args& args);
+
+// Precondition: it is. SCAN shows up to `most_keys` at once, whatever its COUNT, and more in pages.
+RedisReply run_about_all(const Args& args, const AllKeys& keys);
+
+// kListKeys and kCountKeys, of which the same commands are made outside scripts.
+RedisReply list_keys(const Args& args, const Keyspace& keys);
+RedisReply count_keys(const Args& args, const Keyspace& keys, KeyCounts& counts, Rng& rng);
+
+}  // namespace kv::redis

@@ -1,0 +1,119 @@
+#include "node/service/operations/page_call.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/base/limits.h"
+#include "node/service/convert.h"
+
+namespace kv {
+namespace {
+
+constexpr std::size_t kMaxReadBytes = 16 * 1024 * 1024;  // at once, as far as can be foreseen
+
+std::size_t value_bytes(const ClientReadReply& chunk) {
+  std::size_t bytes = 0;
+  for (const ReadItem& item : chunk.items)
+    for (const Version& version : item.versions) bytes += version.value ? version.value->size() : 0;
+  return bytes;
+}
+
+}  // namespace
+
+Shard::OnTime timer_of(const Bill& bill) {
+  if (bill == nullptr) return nullptr;
+  return [bill](std::int64_t cpu_us) { bill->add_to_page(cpu_us); };
+}
+
+// Each replica's records are read or sent, joined and converted: a microsecond for each, and each KiB.
+void charge_chunk(const Bill& bill, const ClientReadReply& chunk) {
+  if (bill == nullptr) return;
+  const std::size_t us = chunk.items.size() + value_bytes(chunk) / 1024;
+  bill->add_to_page(
+      static_cast<std::int64_t>(us * std::max<std::size_t>(chunk.replicas.size(), 1)));
+}
+
+PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket,
+                   ScanRange range, Level level, ScanPageLimits limits, Instant deadline,
+                   PageDone done, std::shared_ptr<const BucketSnapshot> snapshot, Bill bill)
+    : shards_(shards),
+      ring_(ring),
+      first_partition_(ring.first_partition(bucket.n).value),
+      level_(level),
+      max_items_(std::min(limits.items, kMaxScanPageItems)),
+      looked_at_(static_cast<std::uint32_t>(std::min(limits.looked_at, kMaxScanPageItems))),
+      deadline_(deadline),
+      done_(std::move(done)),
+      snapshot_(std::move(snapshot)),
+      bill_(std::move(bill)),
+      range_(std::move(range)) {}
+
+void PageCall::ask(std::size_t partitions) {
+  const std::size_t begin = asked_;
+  const std::size_t end = std::min<std::size_t>(begin + partitions, ring_.partitions());
+  asked_ = end;
+  {
+    const MutexLock lock(mutex_);
+    waiting_ = end - begin;
+  }
+  const ScanRange range = range_;
+  const Shard::Bulk bulk;
+  for (std::size_t i = begin; i < end; ++i) {
+    const Partition partition{static_cast<std::uint16_t>(first_partition_ + i)};
+    ClientScan scan{0,         partition,  range.from,
+                    range.end, looked_at_, chunk_bytes(kMaxScanPageBytes, ring_.partitions()),
+                    level_,    deadline_};
+    if (snapshot_ != nullptr) {
+      scan.use = SnapshotUse::kRead;
+      scan.holder = snapshot_->parts[i].holder;
+      scan.snapshot = snapshot_->parts[i].number;
+    }
+    const auto answer = [me = shared_from_this()](ClientReadReply chunk) {
+      me->handle_answer(std::move(chunk));
+    };
+    if (shards_.of(partition).submit(std::move(scan), answer, timer_of(bill_))) continue;
+    ClientReadReply refused;
+    refused.code = queue_full().code();
+    refused.message = std::string(queue_full().message());
+    handle_answer(std::move(refused));
+  }
+}
+
+void PageCall::handle_answer(ClientReadReply chunk) {
+  charge_chunk(bill_, chunk);
+  {
+    const MutexLock lock(mutex_);
+    if (chunk.code != absl::StatusCode::kOk) failure_ = to_failure(chunk);
+    chunks_.push_back(std::move(chunk));
+    if (--waiting_ > 0) return;
+  }
+  resume();
+}
+
+void PageCall::resume() {
+  MutexLock lock(mutex_);
+  const v1::Failure failure = failure_;
+  std::vector<ClientReadReply> chunks = std::exchange(chunks_, {});
+  lock.unlock();
+  if (failure.code() != 0) return done_({}, "", failure);
+  std::size_t largest = 1;
+  for (const ClientReadReply& chunk : chunks) largest = std::max(largest, value_bytes(chunk));
+  ScanPage page = merge_chunks(std::move(chunks), max_items_, kMaxScanPageBytes);
+  if (asked_ == ring_.partitions()) {
+    v1::ScanResponse response;
+    response.set_of_snapshot(snapshot_ != nullptr);
+    for (const ReadItem& item : page.items) to_proto(item, response.add_entries());
+    return done_(std::move(response), page.more ? storage::next_key(page.last) : "", {});
+  }
+  if (page.more) range_.end = storage::next_key(page.last);
+  ClientReadReply so_far;
+  so_far.items = std::move(page.items);
+  so_far.more = page.more;
+  so_far.last = std::move(page.last);
+  lock.lock();
+  chunks_.push_back(std::move(so_far));
+  lock.unlock();
+  ask(std::max<std::size_t>(kMaxReadBytes / largest, 1));
+}
+
+}  // namespace kv

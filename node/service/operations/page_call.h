@@ -1,0 +1,60 @@
+// One page of a scan: keys in order, out of all partitions, each of which is asked for its share.
+//
+// A partition hands out one key at least, however large its value is, and a page of large values holds few of them: reading all
+// partitions at once would take many times the memory of the page. So some are asked first. What they hold says how many of the
+// others may be read at once, and up to which key the page can reach at all.
+//
+// Keeps itself until the page is there. Thread-safe.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "node/base/mutex.h"
+#include "node/runtime/shard/shard.h"
+#include "node/service/operations/operations.h"
+
+namespace kv {
+
+// What a ClientScan adds to the page on a bill: the time of this node's shard, and an estimate for
+// the other replicas, which report none.
+Shard::OnTime timer_of(const Bill& bill);
+void charge_chunk(const Bill& bill, const ClientReadReply& chunk);
+
+class PageCall : public std::enable_shared_from_this<PageCall> {
+ public:
+  // `shards` and `ring` outlive it. `snapshot`: null for the present.
+  PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket, ScanRange range,
+           Level level, ScanPageLimits limits, Instant deadline, PageDone done,
+           std::shared_ptr<const BucketSnapshot> snapshot, Bill bill);
+
+  void start() { ask(kFirst); }
+
+ private:
+  static constexpr std::size_t kFirst = 16;  // partitions that are asked before anything is known
+
+  void ask(std::size_t partitions);
+  void handle_answer(ClientReadReply chunk);
+  void resume();  // once all that were asked have answered
+
+  const Shards& shards_;
+  const Ring& ring_;
+  const std::uint32_t first_partition_;
+  const Level level_;
+  const std::size_t max_items_;
+  const std::uint32_t looked_at_;
+  const Instant deadline_;
+  const PageDone done_;
+  const std::shared_ptr<const BucketSnapshot> snapshot_;
+  const Bill bill_;
+  ScanRange range_;  // its end comes closer as the page fills
+  std::size_t asked_ = 0;
+
+  Mutex mutex_;
+  std::size_t waiting_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::vector<ClientReadReply> chunks_
+      ABSL_GUARDED_BY(mutex_);  // the page so far is the first of them
+  v1::Failure failure_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kv
