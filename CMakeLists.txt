@@ -40,6 +40,7 @@ set(KV_FOLDERS
     node/membership
     node/messages
     node/replica
+    node/keyspace
     node/coordinator
     node/strict
     node/redis
