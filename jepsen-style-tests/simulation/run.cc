@@ -38,7 +38,7 @@ std::string in_words(const WriteResult& result) {
 Run::Run(const Plan& plan, bool with_transcript)
     : plan_(plan),
       with_transcript_(with_transcript),
-      truth_(outcome_.violations, plan.cluster.core),
+      oracle_(outcome_.violations, plan.cluster.core),
       cluster_(plan.cluster, this),
       watchers_(outcome_.violations, cluster_, plan.seed,
                 plan.watchers ? plan.cluster.kept_changes : 0),
@@ -53,7 +53,7 @@ Run::Run(const Plan& plan, bool with_transcript)
     keys_.push_back({std::move(name), std::move(place)});
   }
   cluster_.limit_events(kMaxEvents);
-  truth_.attach(cluster_);
+  oracle_.attach(cluster_);
   if (plan.history) history_.emplace(plan);
   if (plan.strict_keys > 0)
     strict_.emplace(plan, cluster_,
@@ -65,7 +65,7 @@ Run::Run(const Plan& plan, bool with_transcript)
     regional_.emplace(plan, cluster_,
                       [this](Check check, std::string text) { violate(check, std::move(text)); });
   if (plan.redis)
-    redis_.emplace(cluster_, truth_,
+    redis_.emplace(cluster_, oracle_,
                    [this](Check check, std::string text) { violate(check, std::move(text)); });
 }
 
@@ -102,7 +102,7 @@ void Run::chaos() {
       say([&] { return to_string(action); });
       ++outcome_.done[static_cast<std::size_t>(action.kind)];
     }
-    truth_.check_skew();
+    oracle_.check_skew();
     watchers_.look_now_and_then();
     check_bounds();
   }
@@ -188,7 +188,7 @@ void Run::check_majority(std::uint32_t members, bool silent) {
     }
     if (replicas <= cluster_.ring().replicas(partition).size() / 2) continue;
     // A read that finds damage fails at once where too few others are left, and so do reads while what was damaged is rebuilt.
-    if (truth_.is_rotten(partition) || !unfit(partition).empty()) continue;
+    if (oracle_.is_rotten(partition) || !unfit(partition).empty()) continue;
     if (coordinators.empty() || !can_order(members, place)) continue;
     const std::size_t at = coordinators[rng_.below(coordinators.size())];
     const std::string value = announce(place.key, 100'000 + key, nullptr);
@@ -211,14 +211,14 @@ void Run::check_majority(std::uint32_t members, bool silent) {
                                 result->outcome == kv::Outcome::kUnknown &&
                                 storage::policy_of(name).first_wins();
     if (not_applied && (is_refusal(result->code) || !can_order(members, place)))
-      truth_.not_applied(value);
+      oracle_.not_applied(value);
     else if (may_be_unknown)
       continue;
     else if (result == nullptr || result->outcome != kv::Outcome::kApplied)
       violate(Check::kLiveness, absl::StrCat("a write of ", name, " at n", at + 1, ": ",
                                              result == nullptr ? "no answer" : in_words(*result)));
     else
-      truth_.acknowledged(place.key, *result, Level::kQuorum, Durability::kDisk);
+      oracle_.acknowledged(place.key, *result, Level::kQuorum, Durability::kDisk);
     const ClientReadReply* reply = cluster_.read_reply(read);
     if (reply == nullptr || reply->code != absl::StatusCode::kOk)
       violate(Check::kLiveness, absl::StrCat("a read of ", name, " at n", at + 1, ": ",
@@ -280,20 +280,20 @@ void Run::mend_and_rest() {
     violate(Check::kAtRest, "damage that was found at last is not mended");
   for (const auto& [id, request] : requests_)
     if (request.refused == request.attempts && !request.value.empty())
-      truth_.not_applied(request.value);
-  if (redis_.has_value()) redis_->check_at_end(truth_.lost_something());
+      oracle_.not_applied(request.value);
+  if (redis_.has_value()) redis_->check_at_end(oracle_.lost_something());
   if (one_database_.has_value()) say([judged = one_database_->check_at_end()] { return judged; });
   if (regional_.has_value()) say([judged = regional_->check_at_end()] { return judged; });
   if (strict_.has_value()) strict_->check_at_end();
-  truth_.check_winners();
-  truth_.check_numbers();
-  truth_.check_counters();
-  truth_.check_repeated_puts();
-  truth_.check_key_counts();
+  oracle_.check_winners();
+  oracle_.check_numbers();
+  oracle_.check_counters();
+  oracle_.check_repeated_puts();
+  oracle_.check_key_counts();
   watchers_.check_at_end();
-  truth_.check_conflicts();
+  oracle_.check_conflicts();
   if (!plan_.reforms && reached(simulation::Mark::kFullTransferAsked) > transfers_before_ &&
-      !truth_.lost_a_disk() && reached(simulation::Mark::kLogCut) == cuts_before_)
+      !oracle_.lost_a_disk() && reached(simulation::Mark::kLogCut) == cuts_before_)
     violate(Check::kNoNeedlessTransfer,
             "no disk was lost and no log was cut, and a full transfer was needed");
   if (outcome_.violations.empty()) check_scrub();
@@ -330,7 +330,7 @@ void Run::check_sessions() {
       const auto needs = session.needs(keys_[key].place.partition);
       const auto read = [&] { return cluster_.read_now(node, name, Level::kOne, needs); };
       ClientReadReply reply = read();
-      if (truth_.lost_something()) continue;  // answered it must be all the same
+      if (oracle_.lost_something()) continue;  // answered it must be all the same
       for (std::int64_t ms = 0; reply.code != absl::StatusCode::kOk && ms < kServeWithinMs;
            ms += kLookEveryMs) {  // connections may not all be back
         cluster_.run_for(kLookEveryMs);
@@ -349,11 +349,11 @@ void Run::check_sessions() {
 std::string Run::announce(const std::string& key, std::uint64_t number, const Clock* token) {
   if (!storage::policy_of(key).takes_numbers()) {
     const std::string value = absl::StrCat("v", number);
-    truth_.sent(value, token);
+    oracle_.sent(value, token);
     return value;
   }
   const auto amount = static_cast<std::int64_t>(number * 7919 % 100'003);
-  truth_.sent_number(key, amount);
+  oracle_.sent_number(key, amount);
   return absl::StrCat(amount);
 }
 
@@ -373,7 +373,7 @@ void Run::start(const Action& action) {
   operation.action = action;
   operation.key = place.key;
   operation.partition = place.partition;
-  operation.acknowledged_before = truth_.acknowledged_count(operation.key);
+  operation.acknowledged_before = oracle_.acknowledged_count(operation.key);
   operation.began = cluster_.now();
   operation.deadline = after_ms(cluster_.now(), action.amount);
   operation.incarnation = cluster_.incarnation(action.node);
@@ -423,10 +423,10 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
     operation.seen = read->dots;
   }
   if (action.kind == Kind::kDelete) {
-    truth_.deleted(operation.key);
+    oracle_.deleted(operation.key);
   } else if (again) {
     operation.value = request->value;
-    truth_.sent_again(operation.key, operation.value);
+    oracle_.sent_again(operation.key, operation.value);
   } else {
     operation.value =
         announce(place.key, action.value, operation.token ? &operation.token->context : nullptr);
@@ -440,17 +440,17 @@ std::uint64_t Run::write(const Action& action, const Place& place, Operation& op
       : operation.token.has_value() && action.value % 5 == 0 ? Condition::kCurrent
                                                              : Condition::kAlways;
   operation.must_be_refused =
-      condition == Condition::kAbsent && !again && truth_.exists_for_sure(operation.key);
+      condition == Condition::kAbsent && !again && oracle_.exists_for_sure(operation.key);
   const std::int64_t ttl_ms = action.kind == Kind::kPut ? ttl_for(action, operation.key) : 0;
   if (ttl_ms > 0) {
-    truth_.deleted(operation.key);
+    oracle_.deleted(operation.key);
     watchers_.expires(operation.key);
   }
   if (action.kind == Kind::kPut && !storage::policy_of(place.key).takes_numbers())
-    truth_.has_until(operation.value, after_ms(cluster_.now(), action.amount));
+    oracle_.has_until(operation.value, after_ms(cluster_.now(), action.amount));
   const bool has_session = plan_.sessions && request == nullptr;
   const Hlc after = has_session ? sessions_[action.client].hlc() : Hlc{};
-  truth_.carried(after);
+  oracle_.carried(after);
   std::optional<std::string> value;
   if (action.kind == Kind::kPut) value = operation.value;
   return cluster_.write(action.node, place, std::move(value),
@@ -534,7 +534,7 @@ void Run::on_write(const Operation& operation, const ClientWriteReply& reply) {
   const bool is_request = request != requests_.end();
   if (result.outcome == kv::Outcome::kNotApplied && is_request) ++request->second.refused;
   if (result.outcome == kv::Outcome::kNotApplied && !is_request && !operation.value.empty())
-    truth_.not_applied(operation.value);
+    oracle_.not_applied(operation.value);
   if (plan_.sessions && !is_request) {
     const auto found = sessions_[operation.action.client].on_write(
         operation.key, operation.partition, operation.before, result);
@@ -542,18 +542,18 @@ void Run::on_write(const Operation& operation, const ClientWriteReply& reply) {
   }
   if (result.outcome != kv::Outcome::kApplied) return;
   ++outcome_.acknowledged;
-  if (operation.must_be_refused && truth_.exists_for_sure(operation.key))
+  if (operation.must_be_refused && oracle_.exists_for_sure(operation.key))
     violate(Check::kConditionMet,
             absl::StrCat(to_string(operation.action), " was to be the first, and there was one"));
   // When its request began is not known of a later attempt.
   const bool is_first = !is_request || request->second.attempts == 1;
-  truth_.acknowledged(operation.key, result, operation.action.level, operation.action.durability,
-                      is_first ? operation.acknowledged_before : 0, operation.action.node);
+  oracle_.acknowledged(operation.key, result, operation.action.level, operation.action.durability,
+                       is_first ? operation.acknowledged_before : 0, operation.action.node);
   if (is_first) check_order(operation, result);
   std::int64_t number = 0;
   const bool acknowledged_before = is_request && std::exchange(request->second.acknowledged, true);
   if (absl::SimpleAtoi(operation.value, &number) && !acknowledged_before)
-    truth_.acknowledged_number(operation.key, number);
+    oracle_.acknowledged_number(operation.key, number);
   if (operation.token.has_value() && result.hlc <= operation.token->hlc)
     violate(Check::kCausalOrder,
             absl::StrCat(to_string(operation.action), " is at ", to_string(result.hlc),
@@ -563,13 +563,13 @@ void Run::on_write(const Operation& operation, const ClientWriteReply& reply) {
 void Run::check_order(const Operation& operation, const WriteResult& result) {
   const Policy& policy = storage::policy_of(operation.key);
   // Where a delete leaves nothing, it takes the time of what it deletes with it.
-  if (!policy.latest_wins() || (truth_.was_deleted(operation.key) && !policy.is_ordered())) return;
-  const auto earlier = truth_
+  if (!policy.latest_wins() || (oracle_.was_deleted(operation.key) && !policy.is_ordered())) return;
+  const auto earlier = oracle_
                            .must_see(operation.key, operation.acknowledged_before,
                                      reach_of(operation.action), Clock{})
                            .greatest;
   // One that has been replaced since leaves it to that.
-  if (earlier.has_value() && truth_.greatest_of(operation.key) <= *earlier &&
+  if (earlier.has_value() && oracle_.greatest_of(operation.key) <= *earlier &&
       std::pair(result.hlc, result.dot) < *earlier)
     violate(operation.action.level == Level::kLocal ? Check::kLocalOrder : Check::kLaterWins,
             absl::StrCat(to_string(operation.action), " is ", to_string(result.dot), " at ",
@@ -581,7 +581,7 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   if (reply.code != absl::StatusCode::kOk)
     return say([&] { return absl::StrCat("  answer: ", reply.message); });
   const std::int64_t wall_ms = std::min(operation.wall_ms, cluster_.wall(operation.action.node).ms);
-  for (const ReadItem& item : reply.items) truth_.read(item, WallMs{wall_ms});
+  for (const ReadItem& item : reply.items) oracle_.read(item, WallMs{wall_ms});
   if (operation.action.kind == Kind::kScan) return;
   check_silent(operation, reply);
   const ReadItem& item = reply.items.at(0);
@@ -596,19 +596,19 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   });
   if (plan_.sessions) {
     const auto found = sessions_[operation.action.client].on_read(operation.partition,
-                                                                  operation.before, reply, truth_);
+                                                                  operation.before, reply, oracle_);
     if (found.has_value())
       violate(found->first, absl::StrCat(to_string(operation.action), ": ", found->second));
   }
   // It began with an empty disk, and has heard of no version but its configuration's.
-  if (truth_.lost_a_disk() && cluster_.version(operation.action.node) == 1 &&
+  if (oracle_.lost_a_disk() && cluster_.version(operation.action.node) == 1 &&
       cluster_.has_reformed())
     return;
   const bool is_ordered = storage::policy_of(operation.key).is_ordered();
   last_read_[operation.action.client] = {operation.key, item.token, dots_of(item)};
   if (!is_ordered) last_read_of_key_[operation.key] = {operation.key, item.token, dots_of(item)};
-  const auto [must, missed] = truth_.must_see(operation.key, operation.acknowledged_before,
-                                              reach_of(operation.action), item.token.context);
+  const auto [must, missed] = oracle_.must_see(operation.key, operation.acknowledged_before,
+                                               reach_of(operation.action), item.token.context);
   const Check regular =
       operation.action.level == Level::kLocal ? Check::kLocalRead : Check::kRegularRead;
   if (missed.has_value()) {
@@ -627,8 +627,8 @@ void Run::on_read(const Operation& operation, const ClientReadReply& reply) {
   // Ties are not its business: which of them wins is greatest-wins.
   const bool gone =
       must.has_value() &&
-      (seen.has_value() ? truth_.may_have_returned(operation.key, seen->second, must->first)
-                        : truth_.gone_at_or_after(operation.key, must->first));
+      (seen.has_value() ? oracle_.may_have_returned(operation.key, seen->second, must->first)
+                        : oracle_.gone_at_or_after(operation.key, must->first));
   if (must.has_value() && !gone && (!seen.has_value() || must->first > seen->first))
     violate(regular, absl::StrCat(to_string(operation.action), " returned ",
                                   seen ? to_string(seen->second) : "nothing", " after ",

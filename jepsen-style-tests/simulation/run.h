@@ -21,8 +21,8 @@
 #include "jepsen-style-tests/simulation/judges/redis_clients.h"
 #include "jepsen-style-tests/simulation/judges/region_clients.h"
 #include "jepsen-style-tests/simulation/judges/strict_clients.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "jepsen-style-tests/simulation/plan.h"
-#include "jepsen-style-tests/simulation/truth.h"
 #include "jepsen-style-tests/simulation/violations.h"
 #include "jepsen-style-tests/simulation/watch/watchers.h"
 
@@ -169,16 +169,16 @@ class Run final : private Observer {
   void on_commit(std::size_t node, const storage::WriteBatch& batch) override {
     if (batch.ranges().empty())
       watchers_.on_commit(node, batch, [&](Partition partition, Dot dot) {
-        return truth_.clock_of(node, partition).contains(dot);
+        return oracle_.clock_of(node, partition).contains(dot);
       });
     if (plan_.upgrades) check_format(node, batch);
-    const bool discards = truth_.on_commit(node, batch);
+    const bool discards = oracle_.on_commit(node, batch);
     if (discards) on_discarded(node);
     if (!batch.ranges().empty()) watchers_.start_anew(node);  // it holds other partitions
   }
-  void on_synced(std::size_t node) override { truth_.on_synced(node); }
+  void on_synced(std::size_t node) override { oracle_.on_synced(node); }
   void on_event(std::size_t node, std::size_t shard, const Event& event) override {
-    truth_.on_event(node, shard, event);
+    oracle_.on_event(node, shard, event);
     if (plan_.regions) note_far_write(node, event);
     if (const auto* shown = std::get_if<NewTopology>(&event); shown != nullptr && shard == 0) {
       say([&] {
@@ -194,7 +194,7 @@ class Run final : private Observer {
       if (const auto* page = std::get_if<SyncPage>(&heard->message.body)) check_page(node, *page);
   }
   void on_disk_changed(std::size_t node) override {
-    truth_.on_disk_changed(node);
+    oracle_.on_disk_changed(node);
     if (history_.has_value()) history_->disk_lost(node, cluster_.now());
   }
   bool on_reply(const ClientReply& reply) override;
@@ -214,7 +214,7 @@ class Run final : private Observer {
   const Plan& plan_;
   const bool with_transcript_;
   Outcome outcome_;
-  Truth truth_;
+  Oracle oracle_;
   Cluster cluster_;
   Watchers watchers_;
   Rng rng_;  // of the phases after chaos

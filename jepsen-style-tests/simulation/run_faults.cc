@@ -136,7 +136,7 @@ bool Run::may_lose_disk(std::size_t node) {
 }
 
 void Run::replace_disk(std::size_t node) {
-  truth_.disk_replaced();
+  oracle_.disk_replaced();
   if (strict_.has_value()) strict_->disk_lost(node);
 }
 
@@ -146,7 +146,7 @@ bool Run::apply_to_disk(const Action& action) {
   storage::MemoryEngine::Faults faults;
   const bool takes_disk =
       action.kind == Kind::kWipe || action.kind == Kind::kRestore || action.kind == Kind::kRollBack;
-  if (takes_disk && truth_.is_rotten_beside(node)) return false;  // two of one partition's copies
+  if (takes_disk && oracle_.is_rotten_beside(node)) return false;  // two of one partition's copies
   if ((takes_disk || action.kind == Kind::kRot) && !may_lose_disk(node)) return false;
   switch (action.kind) {
     case Kind::kRot:
@@ -162,7 +162,7 @@ bool Run::apply_to_disk(const Action& action) {
       crash(node, Disk::kWiped);
       return true;
     case Kind::kBackup:
-      if (truth_.is_rotten_on(node)) return false;
+      if (oracle_.is_rotten_on(node)) return false;
       cluster_.backup(node);
       backed_up_[node] = true;
       return true;
@@ -220,44 +220,44 @@ bool Run::rot(std::size_t node, std::size_t number) {
   if (keys.empty()) return false;
   const auto& [family, key] = keys[number % keys.size()];
   const Partition partition = partition_at_start(key);
-  if (cluster_.ring().replicas(partition).size() < 2 || truth_.is_rotten_beside(node, partition))
+  if (cluster_.ring().replicas(partition).size() < 2 || oracle_.is_rotten_beside(node, partition))
     return false;
   const storage::ReplicaState here = cluster_.replica(node, partition);
   for (const NodeIndex other : cluster_.ring().replicas(partition)) {
     const storage::ReplicaState there = cluster_.replica(other.value, partition);
     if (there.rebuilding || !there.clock.covers(here.pruned)) return false;
-    if (truth_.has_lost_some(other.value, partition, here.clock)) return false;
+    if (oracle_.has_lost_some(other.value, partition, here.clock)) return false;
   }
   std::string value;
   cluster_.engine(node).inspect(family, key, "", [&](std::string_view, std::string_view stored) {
     value = stored;
     return false;
   });
-  truth_.rots(node, family, key, value);
+  oracle_.rots(node, family, key, value);
   cluster_.engine(node).damage(family, key);
   return true;
 }
 
 bool Run::apply_to_clock(const Action& action) {
-  truth_.note_walls();
+  oracle_.note_walls();
   if (action.kind == Kind::kClockJump)
     cluster_.set_wall_offset(action.node, action.amount);
   else
     cluster_.set_wall_drift(action.node, action.amount);
-  truth_.note_walls();
+  oracle_.note_walls();
   return true;
 }
 
 // Clocks agree again, and have come to the time of the latest write: markers from the future are due.
 void Run::mend_clocks() {
   if (strict_.has_value()) strict_->clocks_are_set();
-  truth_.note_walls();
-  std::int64_t latest_ms = truth_.greatest().wall_ms();
+  oracle_.note_walls();
+  std::int64_t latest_ms = oracle_.greatest().wall_ms();
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     latest_ms = std::max(latest_ms, cluster_.wall(node).ms);
   for (std::size_t node = 0; node < cluster_.size(); ++node)
     cluster_.set_wall(node, WallMs{latest_ms});
-  truth_.note_walls();
+  oracle_.note_walls();
 }
 
 void Run::crash(std::size_t node, Disk disk) {
@@ -330,7 +330,7 @@ bool Run::roll_back(std::size_t node) {
       pause_left_ms() + 2 * (options.overdue_ms + options.probe_interval_ms) + 1000;
   cluster_.run_for(settle_ms);
   if (!is_known_elsewhere(node)) return false;
-  truth_.disk_replaced();
+  oracle_.disk_replaced();
   crash(node, Disk::kKept);
   cluster_.restore(node, true);
   watchers_.start_anew(node);

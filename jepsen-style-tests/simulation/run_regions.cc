@@ -137,7 +137,7 @@ bool Run::must_serve_local(const Operation& operation) const {
   const bool is_asked_alone = is_region_alone_ && action.client >= plan_.clients;
   if (!plan_.only_link_fails && !is_asked_alone) return false;
   const Ring& ring = cluster_.ring();
-  if (!ring.topology().moves.empty() || truth_.is_rotten(operation.partition)) return false;
+  if (!ring.topology().moves.empty() || oracle_.is_rotten(operation.partition)) return false;
   bool has_replica = false;
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     if (cluster_.distance_us(node, action.node) > 0 || !cluster_.is_member(node)) continue;

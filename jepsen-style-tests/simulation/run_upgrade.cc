@@ -24,7 +24,7 @@ void Run::check_format(std::size_t node, const storage::WriteBatch& batch) {
   for (const auto& [key, change] : batch.changes()) {
     if (key.first != storage::Family::kObjects || !change.value.has_value()) continue;
     const auto object = storage::decode_object(*change.value);
-    if (!object.ok()) continue;  // for Truth to report
+    if (!object.ok()) continue;  // for the oracle to report
     const Partition partition = partition_at_start(key.second);
     const std::uint32_t voted = cluster_.shown_by(node, partition).format();
     for (const Version& version : object->versions) {

@@ -18,16 +18,16 @@ void learn(ClientSession::Before::Known& known, std::pair<Hlc, Dot> version) {
 
 // Ties are not its business: which of them wins is greatest-wins.
 std::string judge(const ClientSession::Before::Known& known, const ReadItem& item,
-                  const Truth& truth) {
+                  const Oracle& oracle) {
   const Clock unknown = known.dots.minus(item.token.context);
   if (!unknown.empty()) return absl::StrCat("knows nothing of ", to_string(unknown));
   if (!storage::policy_of(item.key).is_ordered() || !known.greatest.has_value()) return "";
   std::optional<std::pair<Hlc, Dot>> shown;
   for (const Version& version : item.versions)
     shown = std::max(shown, std::optional(place(version)));
-  if (!shown.has_value() && truth.gone_at_or_after(item.key, known.greatest->first)) return "";
+  if (!shown.has_value() && oracle.gone_at_or_after(item.key, known.greatest->first)) return "";
   if (shown.has_value() && shown->first >= known.greatest->first) return "";
-  if (shown.has_value() && truth.may_have_returned(item.key, shown->second, known.greatest->first))
+  if (shown.has_value() && oracle.may_have_returned(item.key, shown->second, known.greatest->first))
     return "";
   return absl::StrCat("returned ", shown ? to_string(shown->second) : "nothing", " after ",
                       to_string(known.greatest->second));
@@ -67,7 +67,7 @@ ClientSession::Found ClientSession::on_write(const std::string& storage_key, Par
 }
 
 ClientSession::Found ClientSession::on_read(Partition partition, const Before& before,
-                                            const ClientReadReply& reply, const Truth& truth) {
+                                            const ClientReadReply& reply, const Oracle& oracle) {
   const ReadItem& item = reply.items.at(0);
   session_.hlc = std::max(session_.hlc, item.token.hlc);
   if (!reply.session.empty()) session_.needs[partition].join(reply.session);
@@ -85,8 +85,8 @@ ClientSession::Found ClientSession::on_read(Partition partition, const Before& b
                             " back, which an earlier one had shown to be gone")};
   }
   if (shows_all(item.key)) for_each_dot(superseded, [&](Dot dot) { now.gone.insert(dot); });
-  const std::string own = judge(before.written, item, truth);
-  const std::string others = judge(before.read, item, truth);
+  const std::string own = judge(before.written, item, oracle);
+  const std::string others = judge(before.read, item, oracle);
   if (!own.empty())
     found = {Check::kReadYourWrites, absl::StrCat("a read of ", item.key, " ", own)};
   else if (!others.empty())

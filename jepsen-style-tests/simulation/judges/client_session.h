@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "node/causality/session_codec.h"
 
 namespace kv::sim {
@@ -40,7 +40,7 @@ class ClientSession {
   Found on_write(const std::string& storage_key, Partition partition, const Before& before,
                  const WriteResult& result);
   Found on_read(Partition partition, const Before& before, const ClientReadReply& reply,
-                const Truth& truth);
+                const Oracle& oracle);
 
  private:
   Session session_;

@@ -200,9 +200,9 @@ std::string RedisClients::answered(const ClientCommandReply& reply) {
     const Partition partition = cluster_.partition_of_redis(key);
     const auto acks =
         static_cast<std::uint32_t>(needed(asked.level, cluster_.ring().replicas(partition).size()));
-    truth_.acknowledged(cluster_.stored_by_redis(key),
-                        {kv::Outcome::kApplied, absl::StatusCode::kOk, "", reply.wrote, {}, acks},
-                        asked.level, Durability::kOs);
+    oracle_.acknowledged(cluster_.stored_by_redis(key),
+                         {kv::Outcome::kApplied, absl::StatusCode::kOk, "", reply.wrote, {}, acks},
+                         asked.level, Durability::kOs);
   }
   if (absl::StartsWith(key, "own"))
     answered_own(asked, reply);

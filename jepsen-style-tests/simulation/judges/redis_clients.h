@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "jepsen-style-tests/simulation/plan.h"
-#include "jepsen-style-tests/simulation/truth.h"
 #include "jepsen-style-tests/simulation/violations.h"
 #include "node/core/testing/cluster.h"
 
@@ -28,8 +28,8 @@ class RedisClients {
   using Violate = std::function<void(Check, std::string)>;
 
   // Both outlive it.
-  RedisClients(Cluster& cluster, Truth& truth, Violate violate)
-      : cluster_(cluster), truth_(truth), violate_(std::move(violate)) {}
+  RedisClients(Cluster& cluster, Oracle& oracle, Violate violate)
+      : cluster_(cluster), oracle_(oracle), violate_(std::move(violate)) {}
 
   // What was asked for, in words.
   std::string start(const Action& action);
@@ -96,7 +96,7 @@ class RedisClients {
                       bool lost_something);
 
   Cluster& cluster_;
-  Truth& truth_;
+  Oracle& oracle_;
   const Violate violate_;
   std::map<std::uint64_t, Asked> under_way_;
   std::map<std::uint32_t, Own> own_;                            // by client

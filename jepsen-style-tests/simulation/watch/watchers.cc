@@ -1,7 +1,7 @@
 #include "jepsen-style-tests/simulation/watch/watchers.h"
 
 #include "absl/strings/str_cat.h"
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {

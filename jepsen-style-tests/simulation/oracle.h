@@ -36,12 +36,12 @@ struct Reach {
   std::size_t node = 0;
 };
 
-class Truth {
+class Oracle {
  public:
-  Truth(Violations& violations, const CoreOptions& options);
-  ~Truth();
-  Truth(const Truth&) = delete;  // the core tells it of writes
-  Truth& operator=(const Truth&) = delete;
+  Oracle(Violations& violations, const CoreOptions& options);
+  ~Oracle();
+  Oracle(const Oracle&) = delete;  // the core tells it of writes
+  Oracle& operator=(const Oracle&) = delete;
 
   void attach(const Cluster& cluster);  // before anything happens but the first starts
 

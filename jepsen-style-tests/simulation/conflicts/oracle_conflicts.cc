@@ -1,13 +1,13 @@
-// What Truth knows of the journal of conflicts.
+// What the oracle knows of the journal of conflicts.
 #include "absl/strings/str_cat.h"
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {
 
-void Truth::note_delta(std::size_t node, const Event& event) {
+void Oracle::note_delta(std::size_t node, const Event& event) {
   if (const auto* write = std::get_if<ClientWrite>(&event)) conflicts_.requested(*write);
   const auto* from_peer = std::get_if<FromPeer>(&event);
   if (from_peer == nullptr || cluster_ == nullptr) return;
@@ -21,7 +21,7 @@ void Truth::note_delta(std::size_t node, const Event& event) {
     for (const Delta& delta : deltas_in(*group)) arrives(delta);
 }
 
-void Truth::check_taken_back(std::size_t node) {
+void Oracle::check_taken_back(std::size_t node) {
   // A delta that could not be taken for that comes again by an exchange, which says less of it.
   if (cluster_ == nullptr || !cluster_->engine(node).faults().get.ok()) return;
   const std::string wrong =
@@ -31,8 +31,8 @@ void Truth::check_taken_back(std::size_t node) {
   if (!wrong.empty()) violate(Check::kConflictsNoted, absl::StrCat("n", node + 1, ": ", wrong));
 }
 
-void Truth::take_conflict(std::size_t node, std::string_view key,
-                          std::optional<std::string_view> bytes) {
+void Oracle::take_conflict(std::size_t node, std::string_view key,
+                           std::optional<std::string_view> bytes) {
   if (!bytes.has_value()) return conflicts_.dropped(node, storage::noted_at(key).lost);
   const auto conflict = storage::decode_conflict(*bytes);
   KV_CHECK(conflict.ok(), "what a core writes can be read");
@@ -44,7 +44,7 @@ void Truth::take_conflict(std::size_t node, std::string_view key,
 }
 
 // Whoever loses what was not synced may have told others of an outcome that it alone had noted; and what is old is dropped.
-void Truth::check_conflicts() {
+void Oracle::check_conflicts() {
   note_walls();
   if (lost_something_ || lost_a_disk_) return;
   if (cluster_->has_reformed()) return;  // notes stay behind when their partition moves

@@ -1,17 +1,17 @@
 // Which of two writes came later, as their clients know it; and what is written when nobody waits for it any more.
 #include "absl/strings/str_cat.h"
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {
 
-void Truth::has_until(const std::string& value, Instant deadline) {
+void Oracle::has_until(const std::string& value, Instant deadline) {
   Fate& fate = values_[value];
   fate.until = std::max(fate.until, deadline);
 }
 
 // A replica writes a value again only to put it after a version that would hide it.
-void Truth::check_value(const OfKey& key, const Delta& delta) {
+void Oracle::check_value(const OfKey& key, const Delta& delta) {
   if (!delta.version.value.has_value() || !keeps_values(*key.name)) return;
   const auto fate = values_.find(*delta.version.value);
   if (fate == values_.end()) return;
@@ -36,7 +36,7 @@ void Truth::check_value(const OfKey& key, const Delta& delta) {
 }
 
 // What is left in the end must not have been answered before another began that was acknowledged, too.
-void Truth::check_later(const OfKey& key, Dot winner) {
+void Oracle::check_later(const OfKey& key, Dot winner) {
   const auto written = writes_.find(winner);
   if (written == writes_.end() || !written->second.value.has_value()) return;
   if (lost_a_disk_ || may_forget_requests() || !keeps_values(*key.name)) return;

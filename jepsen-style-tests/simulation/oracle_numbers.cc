@@ -1,11 +1,11 @@
-// What Truth knows of requests that come again, and of keys whose values are numbers: what was sent and acknowledged bounds
+// What the oracle knows of requests that come again, and of keys whose values are numbers: what was sent and acknowledged bounds
 // what may be shown. While the two sides of a partition have not heard of each other a request may have been added twice; in the
 // end it counts once. And that a node counts its keys right.
 #include <algorithm>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
 #include "node/storage/database.h"
@@ -13,14 +13,14 @@
 
 namespace kv::sim {
 
-void Truth::sent_number(const std::string& storage_key, std::int64_t number) {
+void Oracle::sent_number(const std::string& storage_key, std::int64_t number) {
   Numbers& numbers = numbers_[storage_key];
   numbers.sent_sum += number;
   numbers.attempted_sum += number;
   numbers.sent_max = std::max(numbers.sent_max, number);
 }
 
-void Truth::sent_again(const std::string& storage_key, const std::string& value) {
+void Oracle::sent_again(const std::string& storage_key, const std::string& value) {
   const auto numbers = numbers_.find(storage_key);
   std::int64_t number = 0;
   if (numbers == numbers_.end() || !absl::SimpleAtoi(value, &number))
@@ -29,19 +29,19 @@ void Truth::sent_again(const std::string& storage_key, const std::string& value)
     numbers->second.attempted_sum += number;
 }
 
-bool Truth::may_forget_requests() const {
+bool Oracle::may_forget_requests() const {
   if (window_ms_ < kRequestWindowMs) return true;
   return least_offset_ms_ < greatest_offset_ms_ &&
          greatest_offset_ms_ - least_offset_ms_ > window_ms_ / 4;
 }
 
 // A full transfer brings no requests.
-bool Truth::may_have_transferred() const {
+bool Oracle::may_have_transferred() const {
   return lost_a_disk_ || renewed_an_actor_ || reached(simulation::Mark::kLogCut) > cuts_before_;
 }
 
 // In an ordered bucket a read may have brought a version alone. A dot whose commit failed is issued again, to another write.
-void Truth::check_request(const Delta& delta) {
+void Oracle::check_request(const Delta& delta) {
   if (const auto failed = request_of_.extract(delta.version.dot); !failed.empty())
     std::erase(dots_of_request_[failed.mapped()], delta.version.dot);
   if (!delta.request.has_value()) return;
@@ -58,13 +58,13 @@ void Truth::check_request(const Delta& delta) {
   request_of_[delta.version.dot] = delta.request->name;
 }
 
-void Truth::acknowledged_number(const std::string& storage_key, std::int64_t number) {
+void Oracle::acknowledged_number(const std::string& storage_key, std::int64_t number) {
   Numbers& numbers = numbers_[storage_key];
   numbers.acknowledged_sum += number;
   numbers.acknowledged_max = std::max(numbers.acknowledged_max, number);
 }
 
-void Truth::check_not_above_sent(const ReadItem& item) {
+void Oracle::check_not_above_sent(const ReadItem& item) {
   const auto numbers = numbers_.find(item.key);
   if (numbers == numbers_.end() || storage::policy_of(item.key).name() != "counter") return;
   for (const Version& version : item.versions)
@@ -73,12 +73,12 @@ void Truth::check_not_above_sent(const ReadItem& item) {
       violate(Check::kNumberRight, absl::StrCat("a read of ", item.key, " returned ", shown));
 }
 
-std::size_t Truth::first_replica(Partition partition) const {
+std::size_t Oracle::first_replica(Partition partition) const {
   return cluster_->ring().replicas(partition).front().value;
 }
 
 // By that node; 0 if there is nothing.
-std::int64_t Truth::number_shown(const std::string& storage_key, std::size_t node) const {
+std::int64_t Oracle::number_shown(const std::string& storage_key, std::size_t node) const {
   const Object object = cluster_->object(node, {storage_key, partition_of(storage_key)});
   if (object.versions.empty()) return 0;
   const auto shown = storage::policy_of(storage_key).shown(object.versions);
@@ -88,7 +88,7 @@ std::int64_t Truth::number_shown(const std::string& storage_key, std::size_t nod
   return number;
 }
 
-void Truth::check_numbers() {
+void Oracle::check_numbers() {
   if (lost_something_) return;
   for (const auto& [key, numbers] : numbers_) {
     if (of(key).deleted) continue;
@@ -107,7 +107,7 @@ void Truth::check_numbers() {
 }
 
 // Whatever was added and deleted where: exactly that counts which no delete had seen.
-void Truth::check_counters() {
+void Oracle::check_counters() {
   if (lost_something_) return;
   for (const OfKey* key : stored_keys()) {
     if (!storage::policy_of(*key->name).adds() || storage::is_of_spread(*key->name)) continue;
@@ -121,7 +121,7 @@ void Truth::check_counters() {
 }
 
 // The value of a put that was sent several times is there once.
-void Truth::check_repeated_puts() {
+void Oracle::check_repeated_puts() {
   if (lost_something_ || may_forget_requests() || may_have_transferred()) return;
   for (const OfKey* key : stored_keys()) {
     if (!storage::policy_of(*key->name).keeps_each()) continue;
@@ -135,7 +135,7 @@ void Truth::check_repeated_puts() {
 }
 
 // What survives whatever disks were lost is another check's business.
-void Truth::check_key_counts() {
+void Oracle::check_key_counts() {
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
     if (!cluster_->is_member(node)) continue;
     std::uint64_t keys = 0;

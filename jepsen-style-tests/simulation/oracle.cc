@@ -1,4 +1,4 @@
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 
 #include <algorithm>
 
@@ -40,7 +40,7 @@ void for_each_change(const storage::WriteBatch& batch, storage::Family family,
 
 }  // namespace
 
-Truth::Truth(Violations& violations, const CoreOptions& options)
+Oracle::Oracle(Violations& violations, const CoreOptions& options)
     : violations_(violations),
       max_skew_ms_(options.max_clock_skew_ms),
       window_ms_(options.requests.window_ms),
@@ -48,14 +48,14 @@ Truth::Truth(Violations& violations, const CoreOptions& options)
   simulation::on_issued = [this](const Delta& delta) { issued(delta); };
 }
 
-void Truth::attach(const Cluster& cluster) {
+void Oracle::attach(const Cluster& cluster) {
   cluster_ = &cluster;
   skew_.emplace(cluster, max_skew_ms_);
 }
 
-Truth::~Truth() { simulation::on_issued = nullptr; }
+Oracle::~Oracle() { simulation::on_issued = nullptr; }
 
-Truth::OfKey& Truth::of(const std::string& storage_key) {
+Oracle::OfKey& Oracle::of(const std::string& storage_key) {
   const auto [it, is_new] = keys_.try_emplace(storage_key);
   if (is_new) {
     it->second.name = &it->first;
@@ -64,12 +64,12 @@ Truth::OfKey& Truth::of(const std::string& storage_key) {
   return it->second;
 }
 
-const Truth::OfKey* Truth::find(const std::string& storage_key) const {
+const Oracle::OfKey* Oracle::find(const std::string& storage_key) const {
   const auto it = keys_.find(storage_key);
   return it == keys_.end() ? nullptr : &it->second;
 }
 
-std::vector<const Truth::OfKey*> Truth::stored_keys() const {
+std::vector<const Oracle::OfKey*> Oracle::stored_keys() const {
   std::vector<const OfKey*> all;
   for (const auto& [name, key] : keys_)
     if (!key.by_time.empty()) all.push_back(&key);
@@ -80,7 +80,7 @@ std::vector<const Truth::OfKey*> Truth::stored_keys() const {
 
 // ---- Commits --------------------------------------------------------------------------------------------------------
 
-bool Truth::on_commit(std::size_t node, const storage::WriteBatch& batch) {
+bool Oracle::on_commit(std::size_t node, const storage::WriteBatch& batch) {
   bool discards = false;
   for (const storage::WriteBatch::Range& range : batch.ranges())
     if (range.family == storage::Family::kObjects)
@@ -108,7 +108,7 @@ bool Truth::on_commit(std::size_t node, const storage::WriteBatch& batch) {
   return discards;
 }
 
-void Truth::take_clock(std::size_t node, Partition partition, std::string_view bytes) {
+void Oracle::take_clock(std::size_t node, Partition partition, std::string_view bytes) {
   auto record = storage::decode_replica_clock(bytes);
   KV_CHECK(record.ok(), "what a core writes can be read");
   auto& [actor, clock] = *record;
@@ -128,8 +128,8 @@ void Truth::take_clock(std::size_t node, Partition partition, std::string_view b
   await_sync(node, partition);
 }
 
-void Truth::take_object(std::size_t node, std::string_view key,
-                        std::optional<std::string_view> bytes) {
+void Oracle::take_object(std::size_t node, std::string_view key,
+                         std::optional<std::string_view> bytes) {
   Mirror& here = mirror(node, partition_at_start(key));
   OfKey& known = of(std::string(key.substr(kPartitionBytes)));
   const std::string& name = *known.name;
@@ -160,7 +160,7 @@ void Truth::take_object(std::size_t node, std::string_view key,
 }
 
 // Mostly another replica has just stored the same.
-void Truth::take_stored(OfKey& known, std::string_view bytes) {
+void Oracle::take_stored(OfKey& known, std::string_view bytes) {
   if (bytes == known.stored) return;
   known.stored = bytes;
   known.object = Object{};
@@ -171,7 +171,7 @@ void Truth::take_stored(OfKey& known, std::string_view bytes) {
   for (const Version& version : known.object.versions) take_version(known, version);
 }
 
-void Truth::put_object(std::size_t node, Mirror& replica, OfKey& known, const Object& object) {
+void Oracle::put_object(std::size_t node, Mirror& replica, OfKey& known, const Object& object) {
   known.digests.resize(std::max(known.digests.size(), node + 1));
   std::uint64_t& digest = known.digests[node];
   replica.digest ^= digest;
@@ -183,7 +183,7 @@ void Truth::put_object(std::size_t node, Mirror& replica, OfKey& known, const Ob
     replica.contexts[*known.name] = object.context;
 }
 
-Clock Truth::replace(std::size_t node, Partition partition, Clock clock) {
+Clock Oracle::replace(std::size_t node, Partition partition, Clock clock) {
   Mirror& here = mirror(node, partition);
   here.lost.join(here.clock);
   here.lost_synced.join(here.synced);
@@ -196,7 +196,7 @@ Clock Truth::replace(std::size_t node, Partition partition, Clock clock) {
   return std::exchange(here.clock, std::move(clock));
 }
 
-void Truth::issued(const Delta& delta) {
+void Oracle::issued(const Delta& delta) {
   const bool is_strict = storage::is_strict(delta.key);
   // Commands on a strict key work on a copy that is never stored.
   if (!is_strict && storage::bucket_of(delta.key) == "strict") return;
@@ -248,7 +248,7 @@ void Truth::issued(const Delta& delta) {
 }
 
 // Unknown is only what a replica has written again, as it was, when it took back a late attempt.
-void Truth::take_emptied(OfKey& key, const Version& version) {
+void Oracle::take_emptied(OfKey& key, const Version& version) {
   const auto known = writes_.find(version.dot);
   if (known == writes_.end()) {
     Version whole = version;
@@ -263,7 +263,7 @@ void Truth::take_emptied(OfKey& key, const Version& version) {
                                                    " is emptied, and is not what has expired"));
 }
 
-void Truth::take_version(OfKey& key, const Version& version) {
+void Oracle::take_version(OfKey& key, const Version& version) {
   if (is_emptied(version)) return take_emptied(key, version);
   const auto [it, is_new] = writes_.try_emplace(
       version.dot, Written{&key, version.hlc, version.value, version.expires, writes_.size()});
@@ -297,7 +297,7 @@ void Truth::take_version(OfKey& key, const Version& version) {
   fate->second.dots.push_back(version.dot);
 }
 
-void Truth::check_skew() {
+void Oracle::check_skew() {
   for (std::size_t node = 0; node < cluster_->size(); ++node)
     if (!skew_->might_have_been_off(node) && cluster_->is_up(node) && cluster_->is_skewed(node) &&
         !skew_->may_be_off(node))
@@ -306,12 +306,12 @@ void Truth::check_skew() {
           absl::StrCat(name_of_node(node), " takes its clock for off, and no majority ever was"));
 }
 
-void Truth::note_walls() {
+void Oracle::note_walls() {
   skew_->note_walls();
   note_offsets();
 }
 
-void Truth::note_offsets() {
+void Oracle::note_offsets() {
   for (std::size_t node = 0; node < cluster_->size(); ++node) {
     greatest_wall_ms_[node] = std::max(greatest_wall_ms_[node], cluster_->wall(node).ms);
     const std::int64_t offset_ms = cluster_->wall(node).ms - now_ms();
@@ -321,7 +321,7 @@ void Truth::note_offsets() {
   }
 }
 
-std::int64_t Truth::greatest_wall_ms() const {
+std::int64_t Oracle::greatest_wall_ms() const {
   std::int64_t greatest = 0;
   for (const auto& [node, wall_ms] : greatest_wall_ms_) greatest = std::max(greatest, wall_ms);
   for (std::size_t node = 0; cluster_ != nullptr && node < cluster_->size(); ++node)
@@ -332,7 +332,7 @@ std::int64_t Truth::greatest_wall_ms() const {
 // A write is after what it replaces, and after every marker that its replica dropped, which it does once its wall clock has
 // come to the marker's time. Whose the very first one of an actor is, which comes with the record that names it, nobody knows
 // yet: then any node's clock may be the one.
-void Truth::check_time(const OfKey& key, const Version& version) {
+void Oracle::check_time(const OfKey& key, const Version& version) {
   const auto issuer = issuers_.find(version.dot.actor);
   const bool is_known = issuer != issuers_.end();
   const std::int64_t wall_ms = is_known ? cluster_->wall(issuer->second).ms : greatest_wall_ms();
@@ -348,7 +348,7 @@ void Truth::check_time(const OfKey& key, const Version& version) {
 }
 
 // Objects whose context says more than the clock are ahead of it; all others are a function of the clock.
-void Truth::compare(std::size_t node, Partition partition) {
+void Oracle::compare(std::size_t node, Partition partition) {
   const Mirror& here = mirror(node, partition);
   const auto is_ahead = [](const Mirror& replica) {
     return std::any_of(replica.contexts.begin(), replica.contexts.end(),
@@ -367,7 +367,7 @@ void Truth::compare(std::size_t node, Partition partition) {
   }
 }
 
-void Truth::on_synced(std::size_t node) {
+void Oracle::on_synced(std::size_t node) {
   for (const Partition partition : unsynced_[node]) {
     Mirror& here = mirror(node, partition);
     here.synced = here.clock;
@@ -376,7 +376,7 @@ void Truth::on_synced(std::size_t node) {
   unsynced_[node].clear();
 }
 
-void Truth::on_disk_changed(std::size_t node) {
+void Oracle::on_disk_changed(std::size_t node) {
   if (cluster_ == nullptr) return;
   lost_something_ = true;
   for (std::uint32_t p = 0; p < cluster_->ring().all_partitions(); ++p) {
@@ -394,7 +394,7 @@ void Truth::on_disk_changed(std::size_t node) {
   drop_holders(node);
 }
 
-void Truth::drop_holders(std::size_t node) {
+void Oracle::drop_holders(std::size_t node) {
   for (auto& [name, key] : keys_) {
     const Mirror& here = mirror(node, key.partition);
     for (Acknowledged& one : key.acknowledged)
@@ -409,8 +409,8 @@ void Truth::drop_holders(std::size_t node) {
 
 // Of all writes of the key that are known, the greatest must remain; if that is a delete or has expired, nothing need. An
 // object's context, from a page, may say more of its key than the clock yet does of all.
-void Truth::check_greatest(std::size_t node, const OfKey& key, const Clock& clock,
-                           const Object& object) {
+void Oracle::check_greatest(std::size_t node, const OfKey& key, const Clock& clock,
+                            const Object& object) {
   const std::vector<Version>& left = object.versions;
   const auto& by_time = key.by_time;
   const auto greatest = std::find_if(by_time.rbegin(), by_time.rend(), [&](const auto& write) {
@@ -435,7 +435,7 @@ void Truth::check_greatest(std::size_t node, const OfKey& key, const Clock& cloc
                          " and is ", left.empty() ? "absent" : to_string(left.front().dot)));
 }
 
-void Truth::check_winners() {
+void Oracle::check_winners() {
   for (const OfKey* key : stored_keys()) {
     const std::string& name = *key->name;
     const std::size_t first = cluster_->ring().replicas(key->partition).front().value;

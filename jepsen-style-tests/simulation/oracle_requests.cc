@@ -1,9 +1,9 @@
-// What Truth knows of what clients sent and were told.
+// What the oracle knows of what clients sent and were told.
 #include <algorithm>
 #include <array>
 
 #include "absl/strings/str_cat.h"
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {
@@ -17,17 +17,17 @@ std::size_t replicas_of(Level level, std::size_t n) {
 }  // namespace
 
 // Whether its values are stored as they were put, each once.
-bool Truth::keeps_values(std::string_view storage_key) {
+bool Oracle::keeps_values(std::string_view storage_key) {
   return !storage::policy_of(storage_key).takes_numbers() && !storage::is_strict(storage_key) &&
          PolicyKind{storage_key.front()} != PolicyKind::kRedis;
 }
 
-void Truth::sent(const std::string& value, const Clock* token) {
+void Oracle::sent(const std::string& value, const Clock* token) {
   Fate& fate = values_[value];
   if (token != nullptr) fate.token = *token;
 }
 
-bool Truth::exists_for_sure(const std::string& storage_key) {
+bool Oracle::exists_for_sure(const std::string& storage_key) {
   const OfKey* key = find(storage_key);
   if (lost_something_ || key == nullptr || key->deleted) return false;
   const auto& replicas = cluster_->ring().replicas(key->partition);
@@ -35,7 +35,7 @@ bool Truth::exists_for_sure(const std::string& storage_key) {
                      [&](NodeIndex node) { return key->digest(node.value) != 0; });
 }
 
-void Truth::not_applied(const std::string& value) {
+void Oracle::not_applied(const std::string& value) {
   Fate& fate = values_[value];
   fate.refused = true;
   if (!fate.dots.empty())
@@ -44,14 +44,14 @@ void Truth::not_applied(const std::string& value) {
                          " and was answered with \"not applied\""));
 }
 
-std::size_t Truth::needed_of(const std::vector<NodeIndex>& replicas, Reach reach) const {
+std::size_t Oracle::needed_of(const std::vector<NodeIndex>& replicas, Reach reach) const {
   const auto counted = std::count_if(replicas.begin(), replicas.end(),
                                      [&](NodeIndex node) { return is_counted(node.value, reach); });
   return replicas_of(reach.level, static_cast<std::size_t>(counted));
 }
 
-void Truth::acknowledged(const std::string& storage_key, const WriteResult& result, Level level,
-                         Durability durability, std::size_t before, std::size_t asked) {
+void Oracle::acknowledged(const std::string& storage_key, const WriteResult& result, Level level,
+                          Durability durability, std::size_t before, std::size_t asked) {
   const Reach reach{level, asked};
   OfKey& key = of(storage_key);
   const Ring& ring = cluster_->ring();
@@ -83,7 +83,7 @@ void Truth::acknowledged(const std::string& storage_key, const WriteResult& resu
 }
 
 // Of two writes of one key in one commit, a read may return the first, which no disk holds.
-void Truth::read(const ReadItem& item, WallMs wall) {
+void Oracle::read(const ReadItem& item, WallMs wall) {
   const std::string& storage_key = item.key;
   check_not_above_sent(item);
   if (!keeps_values(storage_key)) return;
@@ -111,12 +111,12 @@ void Truth::read(const ReadItem& item, WallMs wall) {
   }
 }
 
-std::size_t Truth::acknowledged_count(const std::string& storage_key) const {
+std::size_t Oracle::acknowledged_count(const std::string& storage_key) const {
   const OfKey* key = find(storage_key);
   return key == nullptr ? 0 : key->acknowledged.size();
 }
 
-bool Truth::gone_at_or_after(const std::string& storage_key, Hlc hlc) const {
+bool Oracle::gone_at_or_after(const std::string& storage_key, Hlc hlc) const {
   const OfKey* key = find(storage_key);
   return key != nullptr &&
          std::any_of(key->going.lower_bound(hlc), key->going.end(), [&](const auto& write) {
@@ -124,24 +124,24 @@ bool Truth::gone_at_or_after(const std::string& storage_key, Hlc hlc) const {
          });
 }
 
-bool Truth::may_have_returned(const std::string& storage_key, Dot dot, Hlc hlc) const {
+bool Oracle::may_have_returned(const std::string& storage_key, Dot dot, Hlc hlc) const {
   const auto forgotten = forgotten_.find(partition_of(storage_key));
   return lost_a_disk_ && forgotten != forgotten_.end() && forgotten->second.contains(dot) &&
          gone_at_or_after(storage_key, hlc);
 }
 
-bool Truth::may_be_gone(Dot dot) const {
+bool Oracle::may_be_gone(Dot dot) const {
   const Written& written = writes_.at(dot);
   return !written.value.has_value() || may_be_expired(written.expires);
 }
 
-Hlc Truth::greatest() const {
+Hlc Oracle::greatest() const {
   Hlc greatest;
   for (const auto& [name, key] : keys_) greatest = std::max(greatest, key.greatest.first);
   return greatest;
 }
 
-bool Truth::overlap(Partition partition, Reach written, Reach read) const {
+bool Oracle::overlap(Partition partition, Reach written, Reach read) const {
   if (written.level == Level::kLocal && read.level == Level::kLocal)
     return is_counted(written.node, read);
   const Ring& ring = cluster_->ring();
@@ -153,8 +153,8 @@ bool Truth::overlap(Partition partition, Reach written, Reach read) const {
   return does(ring.sources(partition)) && does(ring.targets(partition));
 }
 
-Truth::MustSee Truth::must_see(const std::string& storage_key, std::size_t count, Reach reach,
-                               const Clock& noticed) const {
+Oracle::MustSee Oracle::must_see(const std::string& storage_key, std::size_t count, Reach reach,
+                                 const Clock& noticed) const {
   MustSee must;
   const OfKey* key = find(storage_key);
   if (key == nullptr) return must;

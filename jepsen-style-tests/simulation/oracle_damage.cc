@@ -1,14 +1,14 @@
-// What Truth knows of damage: which replicas have some, and what may become of them.
+// What the oracle knows of damage: which replicas have some, and what may become of them.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "jepsen-style-tests/simulation/truth.h"
+#include "jepsen-style-tests/simulation/oracle.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {
 
-void Truth::rots(std::size_t node, storage::Family family, const std::string& key,
-                 std::string_view value) {
+void Oracle::rots(std::size_t node, storage::Family family, const std::string& key,
+                  std::string_view value) {
   Rotten& here = rotten_[{partition_at_start(key), node}];
   if (family == storage::Family::kLog)
     here.log.add_run(storage::dots_in_log_value(storage::dot_of_log_key(key), value));
@@ -17,7 +17,7 @@ void Truth::rots(std::size_t node, storage::Family family, const std::string& ke
 }
 
 // What a damaged replica held and no other ever did is lost: only what was damaged may be.
-bool Truth::discarded(std::size_t node, Partition partition) {
+bool Oracle::discarded(std::size_t node, Partition partition) {
   const auto rotten = rotten_.extract({partition, node});
   if (rotten.empty() && cluster_->has_reformed()) {
     left(node, partition);
@@ -51,14 +51,14 @@ bool Truth::discarded(std::size_t node, Partition partition) {
   return true;
 }
 
-std::uint32_t Truth::holders_of(Partition partition) const {
+std::uint32_t Oracle::holders_of(Partition partition) const {
   std::uint32_t holders = 0;
   for (const NodeIndex node : cluster_->ring().holders(partition)) holders |= 1U << node.value;
   return holders;
 }
 
 // The partition is held by others. They have all that was there, and what was acknowledged is acknowledged by them.
-void Truth::left(std::size_t node, Partition partition) {
+void Oracle::left(std::size_t node, Partition partition) {
   Clock alone = replace(node, partition, {});
   if (alone.empty()) return;
   for (std::size_t other = 0; other < cluster_->size(); ++other)
@@ -103,23 +103,23 @@ void Truth::left(std::size_t node, Partition partition) {
                           [&](const std::string& key) { return partition_of(key) == partition; });
 }
 
-bool Truth::is_rotten_beside(std::size_t node, Partition partition) const {
+bool Oracle::is_rotten_beside(std::size_t node, Partition partition) const {
   return std::any_of(rotten_.begin(), rotten_.end(), [&](const auto& where) {
     return where.first.first == partition && where.first.second != node;
   });
 }
 
-bool Truth::is_rotten(Partition partition) const {
+bool Oracle::is_rotten(Partition partition) const {
   return std::any_of(rotten_.begin(), rotten_.end(),
                      [&](const auto& where) { return where.first.first == partition; });
 }
 
-bool Truth::is_rotten_on(std::size_t node) const {
+bool Oracle::is_rotten_on(std::size_t node) const {
   return std::any_of(rotten_.begin(), rotten_.end(),
                      [&](const auto& where) { return where.first.second == node; });
 }
 
-bool Truth::is_rotten_beside(std::size_t node) const {
+bool Oracle::is_rotten_beside(std::size_t node) const {
   for (std::uint32_t p = 0; p < cluster_->ring().all_partitions(); ++p) {
     const Partition partition{static_cast<std::uint16_t>(p)};
     if (cluster_->is_replica(node, partition) && is_rotten_beside(node, partition)) return true;
