@@ -16,14 +16,14 @@ namespace kv {
 using Replicas = FlatMap<Partition, Replica>;
 
 // This node's place in the cluster. The references outlive it. Not thread-safe: one shard owns it.
-struct Neighbours {
+struct PeerStates {
   const Ring& ring;
   const NodeIndex self;
   std::vector<bool> up;     // by NodeIndex: connected now; own entry true
   SkewGuard clocks;         // of those that are connected
   std::string put_aside{};  // CoreOptions
 
-  Neighbours(const Ring& the_ring, NodeIndex me, std::int64_t max_clock_skew_ms)
+  PeerStates(const Ring& the_ring, NodeIndex me, std::int64_t max_clock_skew_ms)
       : ring(the_ring), self(me), up(the_ring.nodes().size(), false), clocks(max_clock_skew_ms) {
     up[me.value] = true;
   }

@@ -1,4 +1,4 @@
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -10,7 +10,7 @@
 
 namespace kv {
 
-std::vector<NodeIndex> Neighbours::connected_peers() const {
+std::vector<NodeIndex> PeerStates::connected_peers() const {
   std::vector<NodeIndex> peers;
   for (std::size_t i = 0; i < up.size(); ++i)
     if (const NodeIndex node{static_cast<std::uint16_t>(i)}; node != self && is_up(node))
@@ -18,11 +18,11 @@ std::vector<NodeIndex> Neighbours::connected_peers() const {
   return peers;
 }
 
-void Neighbours::acquit_if_too_few() {
+void PeerStates::acquit_if_too_few() {
   if (!has_first_members(ring.topology()) && ring.topology().members.size() < 3) clocks.acquit();
 }
 
-std::vector<NodeIndex> Neighbours::reachable(Partition partition) const {
+std::vector<NodeIndex> PeerStates::reachable(Partition partition) const {
   std::vector<NodeIndex> nodes;
   nodes.reserve(ring.replicas(partition).size());
   if (is_up(self) && ring.is_replica(partition, self)) nodes.push_back(self);
@@ -31,13 +31,13 @@ std::vector<NodeIndex> Neighbours::reachable(Partition partition) const {
   return nodes;
 }
 
-std::size_t Neighbours::count_reachable(Partition partition, Level level) const {
+std::size_t PeerStates::count_reachable(Partition partition, Level level) const {
   return static_cast<std::size_t>(std::ranges::count_if(
       ring.replicas(partition),
       [&](NodeIndex node) { return is_up(node) && (level != Level::kLocal || is_near(node)); }));
 }
 
-void Neighbours::prefer_near(std::vector<NodeIndex>& nodes, Level level) const {
+void PeerStates::prefer_near(std::vector<NodeIndex>& nodes, Level level) const {
   if (!ring.has_regions()) return;
   const auto far = std::stable_partition(nodes.begin(), nodes.end(),
                                          [this](NodeIndex node) { return is_near(node); });
@@ -45,13 +45,13 @@ void Neighbours::prefer_near(std::vector<NodeIndex>& nodes, Level level) const {
   if (level == Level::kLocal) nodes.erase(far, nodes.end());
 }
 
-bool Neighbours::reaches_enough(Level level, Partition partition, bool with_self) const {
+bool PeerStates::reaches_enough(Level level, Partition partition, bool with_self) const {
   return quorum(partition, level).would_suffice([&](NodeIndex node) {
     return is_up(node) && (with_self || node != self);
   });
 }
 
-std::optional<NodeIndex> Neighbours::still_deciding(const Replica& here) const {
+std::optional<NodeIndex> PeerStates::still_deciding(const Replica& here) const {
   if (KV_PLANTED(kTwoDecide)) return std::nullopt;
   const Move* const move = ring.move_of(here.partition());
   if (move == nullptr || move->phase != Phase::kReading) return std::nullopt;
@@ -61,7 +61,7 @@ std::optional<NodeIndex> Neighbours::still_deciding(const Replica& here) const {
   return std::nullopt;
 }
 
-std::string Neighbours::being_rebuilt() const {
+std::string PeerStates::being_rebuilt() const {
   if (put_aside.empty())
     return absl::StrCat(ring.node_id(self),
                         " is bootstrapping and has yet to catch up with the others");
@@ -72,7 +72,7 @@ std::string Neighbours::being_rebuilt() const {
 }
 
 // Of several sets of replicas, the one that lacks some.
-std::string Neighbours::too_few(Partition partition, Level level) const {
+std::string PeerStates::too_few(Partition partition, Level level) const {
   if (ring.topology().given_up.contains(ring.node_id(self)))
     return given_up_with_region(ring.node_id(self));
   const auto count_up = [this](const std::vector<NodeIndex>& nodes) {
@@ -103,7 +103,7 @@ std::string Neighbours::too_few(Partition partition, Level level) const {
                       " (not: ", missing, ")");
 }
 
-std::string Neighbours::clock_off(Now now) const {
+std::string PeerStates::clock_off(Now now) const {
   const std::int64_t skew_ms = clocks.skew_ms(now);
   return absl::StrCat(ring.node_id(self), "'s wall clock is ", std::abs(skew_ms), " ms ",
                       skew_ms > 0 ? "ahead of" : "behind",
