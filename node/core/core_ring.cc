@@ -20,7 +20,8 @@ bool is_about_topology(const Message& message) {
   return std::holds_alternative<VoteRequest>(message.body) ||
          std::holds_alternative<VoteReply>(message.body) ||
          std::holds_alternative<TopologyNews>(message.body) ||
-         std::holds_alternative<MoveReport>(message.body);
+         std::holds_alternative<MoveReport>(message.body) ||
+         std::holds_alternative<FormatReport>(message.body);
 }
 
 }  // namespace

@@ -43,6 +43,10 @@ absl::Status Membership::recover(const storage::Engine& engine, bool may_forget,
   return absl::OkStatus();
 }
 
+std::string not_a_member_error(const std::string& node_id) {
+  return absl::StrCat(node_id, " is not a member of the cluster: ask one that is");
+}
+
 // ---- What others say ------------------------------------------------------------------------------------------------
 
 bool Membership::handle(Step& step, NodeIndex from, const Message& message) {
@@ -58,9 +62,8 @@ bool Membership::handle(Step& step, NodeIndex from, const Message& message) {
   } else if (const auto* report = std::get_if<MoveReport>(&message.body)) {
     for (const MoveReport::Entry& entry : report->entries)
       reports_[{entry.partition.value, from}] = entry;
-    if (report->entries.empty() && message.version == ring().version() &&
-        want_format_.insert(from).second)
-      go_on(step);
+  } else if (std::holds_alternative<FormatReport>(message.body)) {
+    if (message.version == ring().version() && want_format_.insert(from).second) go_on(step);
   } else {
     return false;
   }
@@ -308,11 +311,9 @@ void Membership::propose_asked(Step& step) {
       continue;
     }
     // A node that was just removed still has connections, but no voter will answer it.
-    const std::string missing =
-        ring().is_member(neighbours_.self)
-            ? too_few_voters()
-            : absl::StrCat(ring().node_id(neighbours_.self),
-                           " is not a member of the cluster: ask one that is");
+    const std::string missing = ring().is_member(neighbours_.self)
+                                    ? too_few_voters()
+                                    : not_a_member_error(ring().node_id(neighbours_.self));
     const auto next = made_by(asked.change, step.now.wall);
     if (next.ok() && missing.empty() && next->version == ring().version()) {  // it is so already
       asked.made = next->version;
@@ -360,7 +361,7 @@ bool Membership::wants_format() const {
 void Membership::report_format(Step& step) const {
   const NodeIndex first = ring().voters().front();
   if (wants_format() && first != neighbours_.self && neighbours_.is_up(first))
-    step.effects.send(first, Partition{0}, MoveReport{});
+    step.effects.send(first, Partition{0}, FormatReport{});
 }
 
 // Without addresses, so that those of the configuration still count.

@@ -8,8 +8,7 @@
 // hold what moves report to it (MoveReport).
 //
 // A cluster whose directories all have the latest disk format has no way back to lose, so the first
-// voter proposes the format without an operator. Each such member tells it so, by a MoveReport
-// without entries.
+// voter proposes the format without an operator. Each such member tells it so, by a FormatReport.
 //
 // Giving up a region without a majority is in membership_recovery.cc.
 // Not thread-safe: one shard owns it.
@@ -54,6 +53,9 @@ struct ClientChange {
   PinChange pin{};
   std::set<std::string> without{};  // for kRecover: the lost regions
 };
+
+// Returns the error text with which a node outside the cluster rejects a ClientChange.
+std::string not_a_member_error(const std::string& node_id);
 
 class Membership {
  public:

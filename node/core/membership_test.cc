@@ -263,7 +263,8 @@ TEST(Membership, ANewClusterVotesOnItsFormatOnceNoVoterRecovers) {
 TEST(Membership, AFieldTtlWaitsForTheVoteOfANewClusterButNotForEver) {
   for (const bool is_voted : {true, false}) {
     Cluster cluster(with_new_directories());
-    cluster.hold(1, 0, [](const Message& m) { return std::holds_alternative<MoveReport>(m.body); });
+    cluster.hold(1, 0,
+                 [](const Message& m) { return std::holds_alternative<FormatReport>(m.body); });
     cluster.run_for(3000);
     const std::uint64_t id =
         cluster.command(2, {"HSETEX", "h", "EX", "99", "FIELDS", "1", "f", "v"}, 10'000);
@@ -292,7 +293,7 @@ TEST(Membership, OneOlderDirectoryLeavesTheFormatToTheOperator) {
 // n2 is heard last. By then n3 has said that it is ready, and has been replaced.
 TEST(Membership, WhatAMemberSaidOfAnEarlierDirectoryDoesNotCount) {
   Cluster cluster(with_new_directories());
-  cluster.hold(1, 0, [](const Message& m) { return std::holds_alternative<MoveReport>(m.body); });
+  cluster.hold(1, 0, [](const Message& m) { return std::holds_alternative<FormatReport>(m.body); });
   cluster.run_for(3000);
   cluster.crash(2, Disk::kWiped);
   cluster.set_format(2, 1);

@@ -30,6 +30,11 @@ std::vector<std::string> ids_of(const std::vector<Member>& members) {
   return ids;
 }
 
+absl::Status unknown_member(const Topology& topology, const std::string& id) {
+  return absl::NotFoundError(absl::StrCat(id, " is not a member; the members are ",
+                                          absl::StrJoin(ids_of(topology.members), ", ")));
+}
+
 std::string in_words(const Plan& plan) {
   std::vector<std::string> parts;
   if (!plan.adds.empty()) parts.push_back("adds " + absl::StrJoin(ids_of(plan.adds), ", "));
@@ -106,9 +111,7 @@ absl::Status check_members(const Topology& now, const MemberChange& change) {
   for (const std::string& id : change.removes) {
     if (!seen.insert(id).second)
       return absl::InvalidArgumentError(absl::StrCat(id, " is named twice"));
-    if (find_member(now, id) == now.members.end())
-      return absl::NotFoundError(absl::StrCat(id, " is not a member; the members are ",
-                                              absl::StrJoin(ids_of(now.members), ", ")));
+    if (find_member(now, id) == now.members.end()) return unknown_member(now, id);
   }
   const std::size_t left = now.members.size() + change.adds.size() - change.removes.size();
   if (left == 0) return absl::InvalidArgumentError("no node would be left");
@@ -370,9 +373,7 @@ absl::StatusOr<Topology> given_up(const Topology& now, const std::vector<std::st
   Topology next = now;
   ++next.version;
   for (const std::string& id : lost)
-    if (find_member(now, id) == now.members.end())
-      return absl::NotFoundError(absl::StrCat(id, " is not a member; the members are ",
-                                              absl::StrJoin(ids_of(now.members), ", ")));
+    if (find_member(now, id) == now.members.end()) return unknown_member(now, id);
   const auto left =
       static_cast<std::size_t>(std::ranges::count_if(now.members, [&](const Member& member) {
         return !member.leaves && std::ranges::count(lost, member.id) == 0;

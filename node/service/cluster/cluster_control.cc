@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "kv/v1/record.pb.h"
 #include "node/causality/clock_codec.h"
+#include "node/core/membership.h"
 #include "node/ring/plan.h"
 #include "node/ring/quorum.h"
 #include "node/ring/recovery.h"
@@ -254,8 +255,8 @@ void ClusterControl::change(const v1::ClusterChange& request, Instant deadline,
   auto change = checked(request, deadline);
   if (!change.ok()) return done({}, not_applied(change.status()));
   if (!look().is_member())
-    return done({}, not_applied(absl::FailedPreconditionError(absl::StrCat(
-                        node_.self.id(), " is not a member of the cluster: ask one that is"))));
+    return done({},
+                not_applied(absl::FailedPreconditionError(not_a_member_error(node_.self.id()))));
   if (request.upgrade())
     for (const auto& [id, formats] : node_.formats()) change->known_formats[id] = formats.known;
   if (const std::string older = node_.older_member(); !older.empty() && !request.upgrade())
