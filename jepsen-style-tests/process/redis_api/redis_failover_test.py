@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 """How Redis clients find the primary. Usage: KV_BIN_DIR=build/bin redis_failover_test.py"""
 
+import sys
 import unittest
+from pathlib import Path
 
+from redis.crc import key_slot
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import Nodes
 from harness.wire import Wire, agreed_primary
-from redis.crc import key_slot
 
 
 def with_server(settings):

@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """CLIENT TRACKING on real nodes. Usage: KV_BIN_DIR=build/bin redis_tracking_test.py"""
 
+import sys
 import unittest
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import Nodes, eventually
 from harness.wire import Error, Push, Wire, encoded
 

@@ -2,10 +2,14 @@
 """Function libraries in a cluster; scripts/redis_tests has their syntax. Usage: KV_BIN_DIR=build/bin functions_test.py"""
 
 import subprocess
+import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import redis
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import Nodes, eventually
 
 SMALL = "partitions = 4"

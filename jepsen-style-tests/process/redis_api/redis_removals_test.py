@@ -6,8 +6,10 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from pathlib import Path
 from unittest import mock
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import Nodes, eventually
 from harness.wire import Error, Wire, agreed_primary
 

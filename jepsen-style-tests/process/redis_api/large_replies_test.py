@@ -4,10 +4,13 @@
 import re
 import selectors
 import socket
+import sys
 import unittest
 from pathlib import Path
 
 import grpc
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, Nodes
 
 MEGABYTE = "x" * 1_000_000

@@ -29,6 +29,8 @@ from collections import namedtuple
 from pathlib import Path
 
 import grpc
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from manuals.pages_test import SOURCE, free_ports
 
 # Replicas: how many of three the request needs at each level. "default" names no level and, over gRPC, no durability.

@@ -38,8 +38,8 @@ class OldData : public testing::TestWithParam<Directory> {
     cluster_.wipe("n1");
     const std::string folder = cluster_.folder("n1");
     const std::string archive = from_environment("KV_SOURCE_DIR") +
-                                "/jepsen-style-tests/process/old_data/" + GetParam().version +
-                                ".tar.gz";
+                                "/jepsen-style-tests/process/releases/old_data/" +
+                                GetParam().version + ".tar.gz";
     const Result unpacked =
         run({.argv = {"tar", "-xzf", archive, "-C", folder, GetParam().folder}});
     EXPECT_EQ(unpacked.code, 0) << unpacked;

@@ -71,7 +71,7 @@ class Queues : public testing::Test {
   Command command(const Program& program, const std::string& home) const {
     const std::filesystem::path source = from_environment("KV_SOURCE_DIR");
     const std::filesystem::path folder = dir_.path() / program.name;
-    std::filesystem::copy(source / "jepsen-style-tests/process/queues", folder);
+    std::filesystem::copy(source / "jepsen-style-tests/process/redis_api/queues", folder);
     std::string line = "cd '" + folder.string() + "' && PYTHONPATH=. exec " + program.command;
     for (const Node& node : cluster_.nodes())
       if (node.id != home) line += " " + node.redis;
@@ -117,8 +117,9 @@ TEST_F(Queues, DoEveryJobAlthoughANodeDies) {
 
 TEST(ProgramsInRegions, MergeInARegionalDatabaseAndDoEachJobOnceInAPinnedOne) {
   const TempDir dir;
-  std::filesystem::copy(from_environment("KV_SOURCE_DIR") + "/jepsen-style-tests/process/queues",
-                        dir.path());
+  std::filesystem::copy(
+      from_environment("KV_SOURCE_DIR") + "/jepsen-style-tests/process/redis_api/queues",
+      dir.path());
   const bool has_npm = install(dir, "bullmq@6 ioredis@6");
   const ScriptCluster cluster({.nodes = 4,
                                .regions = {"eu", "eu", "us", "us"},

@@ -1,9 +1,13 @@
 #!/usr/bin/python3
 """What Redis clients and operators of one region see of another. Usage: KV_BIN_DIR=build/bin redis_in_regions_test.py"""
 
+import sys
 import unittest
+from pathlib import Path
 
 import redis
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, Nodes, eventually
 
 EU, US = ["n1", "n2", "n3"], ["n4", "n5", "n6"]

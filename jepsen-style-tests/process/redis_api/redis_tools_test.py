@@ -2,8 +2,11 @@
 """What tools for Redis see of three nodes, and shard channels. Usage: KV_BIN_DIR=build/bin redis_tools_test.py"""
 
 import http.client
+import sys
 import unittest
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import Nodes, eventually
 from harness.wire import Error, Wire, encoded
 

@@ -2,8 +2,11 @@
 """TTLs with merge functions and in maps. Usage: KV_BIN_DIR=build/bin bucket_ttls_test.py"""
 
 import json
+import sys
 import unittest
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, Nodes, eventually
 from manuals.pages_test import SOURCE
 

@@ -5,9 +5,13 @@ import itertools
 import random
 import socket
 import subprocess
+import sys
 import unittest
+from pathlib import Path
 
 import redis
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, PORTS, Nodes, eventually
 
 # There is no zero byte among them, because Redis never finds the end of a line that contains one.

@@ -4,9 +4,13 @@
 import json
 import random
 import subprocess
+import sys
 import unittest
+from pathlib import Path
 
 import redis
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, Nodes, eventually
 from migrate.servers import install
 

@@ -2,9 +2,13 @@
 """The cursors of Redis clients, across nodes and restarts. Usage: KV_BIN_DIR=build/bin scan_test.py"""
 
 import itertools
+import sys
 import unittest
+from pathlib import Path
 
 import redis
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import Nodes, program
 
 KEYS = [f"a:long:common:prefix:{number:03}" for number in range(60)]

@@ -3,8 +3,11 @@
 
 import signal
 import subprocess
+import sys
 import unittest
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, Nodes, program
 
 

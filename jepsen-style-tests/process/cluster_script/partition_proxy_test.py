@@ -12,6 +12,7 @@ import time
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from manuals.pages_test import SOURCE, free_ports
 
 sys.path.append(str(SOURCE / "scripts"))

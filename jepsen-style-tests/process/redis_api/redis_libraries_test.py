@@ -9,10 +9,12 @@ import os
 import select
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from harness.nodes import PATIENCE, PORTS, Nodes, eventually
 from harness.wire import agreed_primary
 
