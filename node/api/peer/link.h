@@ -26,7 +26,7 @@ namespace tls {
 class Setup;
 }
 
-// What this node speaks with peers, as it announces it. Nodes that announce nothing speak gRPC (node/api/grpc/peer/).
+// What this node speaks with peers, as it announces it. Nodes that announce nothing speak gRPC (node/api/grpc/legacy/).
 constexpr std::uint32_t kPeerProtocol = 6;
 // From this one on nodes know that the cluster can change.
 constexpr std::uint32_t kTopologyProtocol = 3;

@@ -1,6 +1,6 @@
 // Connections between nodes, over TCP and, as with nodes of version 0.1.0, over gRPC: against our own port, which takes both, and
 // against peers that a test plays.
-#include "node/api/grpc/peer/session.h"
+#include "node/api/grpc/legacy/peer_link.h"
 
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
@@ -23,8 +23,8 @@
 #include <thread>
 #include <vector>
 
+#include "node/api/grpc/legacy/peer_service.h"
 #include "node/api/grpc/listener/listener.h"
-#include "node/api/grpc/peer/service.h"
 #include "node/api/peer/control.h"
 #include "node/api/peer/limits.h"
 #include "node/api/peer/link.h"

@@ -1,4 +1,4 @@
-#include "node/api/grpc/peer/session.h"
+#include "node/api/grpc/legacy/peer_link.h"
 
 #include <grpcpp/grpcpp.h>
 

@@ -1,4 +1,4 @@
-#include "node/api/grpc/peer/service.h"
+#include "node/api/grpc/legacy/peer_service.h"
 
 #include <atomic>
 #include <optional>
