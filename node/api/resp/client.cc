@@ -8,7 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "node/api/resp/unknown_commands.h"
+#include "node/api/resp/commands/unknown_commands.h"
 #include "node/base/check.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"

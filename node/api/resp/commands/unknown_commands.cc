@@ -1,4 +1,4 @@
-#include "node/api/resp/unknown_commands.h"
+#include "node/api/resp/commands/unknown_commands.h"
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
