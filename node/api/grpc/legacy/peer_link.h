@@ -1,12 +1,13 @@
-// A session with a peer of version 0.1.0, which speaks gRPC only: one stream, whose frames take all messages that wait while
-// the one before is written.
+// The sending side of the peer transport of version 0.1.0 (peer_service.h). It uses one gRPC stream
+// for each peer. Messages that are queued while a frame is being written share the next frame.
 #pragma once
 
 #include "node/api/peer/link.h"
 
 namespace kv {
 
-// Handlers are called on gRPC's threads.
+// Starts to connect to the node `peer_id` at `address`, and returns at once. This is the
+// PeerLink::Open for peers of version 0.1.0. The handlers are called on gRPC's threads.
 std::shared_ptr<PeerLink> open_over_grpc(const std::string& address, const std::string& peer_id,
                                          const PeerIdentity& self, std::int64_t silence_ms,
                                          PeerLink::Handlers handlers);

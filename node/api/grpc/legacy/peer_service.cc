@@ -9,12 +9,14 @@
 #include "node/runtime/shard/shard.h"
 
 namespace kv {
+namespace {
 
 // Owned by gRPC from construction until OnDone.
 class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame> {
  public:
-  PeerStream(PeerService& service, grpc::CallbackServerContext* context)
-      : service_(service), context_(context) {
+  PeerStream(PeerGate& gate, const PeerService::Receive& receive,
+             grpc::CallbackServerContext* context)
+      : gate_(gate), receive_(receive), context_(context) {
     StartRead(&incoming_);
   }
 
@@ -29,7 +31,7 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
       if (!accept()) return;
     } else {
       const Shard::Turn turn(Shard::Turn::Length::kBrief);
-      for (const std::string& message : incoming_.messages()) service_.receive_(*peer_, message);
+      for (const std::string& message : incoming_.messages()) receive_(*peer_, message);
       if (incoming_.has_heartbeat()) answer_heartbeat();
     }
     StartRead(&incoming_);
@@ -46,31 +48,31 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
   }
 
   void OnDone() override {
-    if (peer_.has_value()) service_.gate_.leave(*peer_, this);
+    if (peer_.has_value()) gate_.leave(*peer_, this);
     delete this;
   }
 
  private:
   bool accept() {
     const v1::Hello& said = incoming_.hello();
-    const auto peer = service_.gate_.check({.cluster = said.cluster(),
-                                            .node = said.node(),
-                                            .incarnation = said.incarnation(),
-                                            .ring_digest = said.ring(),
-                                            .protocol = said.protocol()});
+    const auto peer = gate_.check({.cluster = said.cluster(),
+                                   .node = said.node(),
+                                   .incarnation = said.incarnation(),
+                                   .ring_digest = said.ring(),
+                                   .protocol = said.protocol()});
     if (!peer.ok()) {
-      service_.gate_.log_refusal(said.node(),
-                                 {peer.status().message().data(), peer.status().message().size()});
+      gate_.log_refusal(said.node(),
+                        {peer.status().message().data(), peer.status().message().size()});
       finish(grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
                           std::string(peer.status().message())));
       return false;
     }
     peer_ = *peer;
-    service_.gate_.enter(*peer_, this, [this] { cut(); });
+    gate_.enter(*peer_, this, [this] { cut(); });
     const MutexLock lock(mutex_);
     if (is_finished_) return false;
     auto* hello = writing_.mutable_hello();
-    const PeerIdentity self = service_.gate_.self();
+    const PeerIdentity self = gate_.self();
     hello->set_cluster(self.cluster);
     hello->set_node(self.node);
     hello->set_incarnation(self.incarnation);
@@ -104,7 +106,8 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
     Finish(status);
   }
 
-  PeerService& service_;
+  PeerGate& gate_;
+  const PeerService::Receive& receive_;
   grpc::CallbackServerContext* const context_;
   v1::PeerFrame incoming_;
   std::optional<NodeIndex> peer_;
@@ -117,9 +120,11 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
   std::optional<std::uint64_t> heartbeat_ ABSL_GUARDED_BY(mutex_);
 };
 
+}  // namespace
+
 grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame>* PeerService::Connect(
     grpc::CallbackServerContext* context) {
-  return new PeerStream(*this, context);
+  return new PeerStream(gate_, receive_, context);
 }
 
 }  // namespace kv

@@ -1,31 +1,31 @@
-// The streams of peers of version 0.1.0, which speak gRPC only (node/api/peer/listener.h has all others).
-//
-// Thread-safe. `receive` is called on gRPC's threads, for one peer in order.
+// The receiving side of the peer transport of version 0.1.0, in which a node sends all its messages
+// over one gRPC stream. Later versions use plain TCP (node/api/peer/listener.h), so this folder is
+// needed only while a cluster is upgraded from 0.1.0.
 #pragma once
 
 #include <functional>
 #include <string_view>
+#include <utility>
 
 #include "kv/v1/peer.grpc.pb.h"
 #include "node/api/peer/gate.h"
 
 namespace kv {
 
-class PeerStream;
-
+// Accepts the streams of such nodes, answers their heartbeats, and passes their messages on.
+// Thread-safe.
 class PeerService final : public v1::Peer::CallbackService {
  public:
+  // Is called on gRPC's threads. The messages of one peer arrive in order.
   using Receive = std::function<void(NodeIndex from, std::string_view message)>;
 
-  // `gate` outlives it.
+  // `gate` decides which peers may connect, and must outlive the service.
   PeerService(PeerGate& gate, Receive receive) : gate_(gate), receive_(std::move(receive)) {}
 
   grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame>* Connect(
       grpc::CallbackServerContext* context) override;
 
  private:
-  friend class PeerStream;
-
   PeerGate& gate_;
   const Receive receive_;
 };
