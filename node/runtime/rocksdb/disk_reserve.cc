@@ -14,15 +14,15 @@ DiskReserve::DiskReserve(std::string dir, std::uint64_t reserve_bytes)
 
 std::uint64_t DiskReserve::free_bytes() const {
   const std::time_t now = std::time(nullptr);
-  const bool is_fresh =
-      unchecked_bytes_ < reserve_bytes_ / 16 && free_bytes_ >= reserve_bytes_ && asked_at_ == now;
-  if (is_fresh) return free_bytes_;
-  asked_at_ = now;
+  const bool is_fresh = unchecked_bytes_ < reserve_bytes_ / 16 &&
+                        cached_free_bytes_ >= reserve_bytes_ && cached_at_ == now;
+  if (is_fresh) return cached_free_bytes_;
+  cached_at_ = now;
   struct statvfs disk = {};
   if (::statvfs(dir_.c_str(), &disk) != 0) return UINT64_MAX;  // the write itself will tell
-  free_bytes_ = std::uint64_t{disk.f_bavail} * disk.f_frsize;
+  cached_free_bytes_ = std::uint64_t{disk.f_bavail} * disk.f_frsize;
   unchecked_bytes_ = 0;
-  return free_bytes_;
+  return cached_free_bytes_;
 }
 
 absl::Status DiskReserve::refusal(std::uint64_t free) const {

@@ -16,27 +16,31 @@ namespace kv::storage {
 
 class DiskReserve {
  public:
-  // `reserve_bytes` 0: never refuses.
+  // Guards the file system that holds `dir`. If `reserve_bytes` is 0, nothing is ever refused.
   DiskReserve(std::string dir, std::uint64_t reserve_bytes);
 
-  // RESOURCE_EXHAUSTED while less than the reserve is free.
+  // Returns RESOURCE_EXHAUSTED while less than the reserve is free.
   absl::Status check_free_space() const;
 
-  // Before writing `bytes`: RESOURCE_EXHAUSTED if that would leave less than a quarter of the reserve.
+  // Call this before writing `bytes`. Returns RESOURCE_EXHAUSTED if the write would leave less than
+  // a quarter of the reserve.
   absl::Status admit(std::uint64_t bytes);
 
  private:
-  // Asks the file system once per sixteenth of the reserve; once a second, since other programs write too; and at every call while less
-  // than the reserve is free.
+  // Returns the free space of the file system. The cached figure is refreshed after a sixteenth of the
+  // reserve has been admitted; every second, since other programs write too; and at every call while
+  // less than the reserve is free.
   std::uint64_t free_bytes() const;
   absl::Status refusal(std::uint64_t free) const;
 
   const std::string dir_;
   const std::uint64_t reserve_bytes_;
-  // Admitted since the file system was last asked.
+  // Bytes admitted since the last `statvfs` call.
   mutable std::atomic<std::uint64_t> unchecked_bytes_;
-  mutable std::atomic<std::uint64_t> free_bytes_ = 0;  // then
-  mutable std::atomic<std::time_t> asked_at_ = 0;
+  // Free space at the last `statvfs` call.
+  mutable std::atomic<std::uint64_t> cached_free_bytes_ = 0;
+  // Time of the last `statvfs` call, in seconds since 1970.
+  mutable std::atomic<std::time_t> cached_at_ = 0;
 };
 
 }  // namespace kv::storage
