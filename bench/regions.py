@@ -11,7 +11,6 @@ import os
 import re
 import shutil
 import signal
-import subprocess
 import sys
 import textwrap
 import time
@@ -23,25 +22,15 @@ from statistics import median
 
 import redis
 
-SOURCE = Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "jepsen-style-tests/process"))
+from harness.nodes import SOURCE, Failure, ScriptNodes, eventually
+
 MIB = 1 << 20
 REGIONS = {"eu": ["eu1", "eu2", "eu3"], "us": ["us1", "us2", "us3"]}
 NODES = [node for nodes in REGIONS.values() for node in nodes]
 ROUND_TRIP_MS = 150
 MEMORY_BYTES = 256 * MIB  # less than what five minutes of overload leave waiting
 MOST_COPIES = 1.5  # of a write on the link, with all headers
-
-
-class Failure(Exception):
-    """The run cannot go on."""
-
-
-def await_true(holds: Callable[[], object], otherwise: str, seconds: float = 60, pause: float = 0.1) -> None:
-    end = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > end:
-            raise Failure(f"after {seconds:.0f} s, {otherwise}")
-        time.sleep(pause)
 
 
 def ms_of(call: Callable[..., object], *arguments: object) -> float:
@@ -54,41 +43,28 @@ def p99(values: list[float]) -> float:
     return sorted(values)[int(0.99 * len(values))]
 
 
-class Cluster:
+class TwoRegions(ScriptNodes):
+    """The cluster of cluster-configs/two-regions.toml, and the figures of its link."""
+
     def __init__(self, directory: Path, port: int) -> None:
-        self.directory, self.config, self.port = directory / "cluster", directory / "regions.toml", port
         layout = (SOURCE / "cluster-configs/two-regions.toml").read_text()
         layout = re.sub(r":7([1-5])0([1-6])", lambda found: f":{port + 10 * int(found[1]) + int(found[2])}", layout)
-        self.config.write_text(f"{layout}\n[limits]\nmemory_bytes = {MEMORY_BYTES}\n")
-
-    def control(self, *arguments: object) -> str:
-        done = subprocess.run([SOURCE / "scripts/cluster", *arguments, "--dir", self.directory], capture_output=True, text=True)
-        if done.returncode != 0:
-            raise Failure(f"scripts/cluster {arguments[0]} failed:\n{done.stderr}")
-        return done.stderr
+        super().__init__(directory, f"{layout}\n[limits]\nmemory_bytes = {MEMORY_BYTES}\n", f"--delay={ROUND_TRIP_MS}ms")
 
     def link(self, mbit: int = 0) -> None:
-        """Starts the nodes too, if they do not run."""
-        said = self.control("up", "--config", self.config, f"--delay={ROUND_TRIP_MS}ms", *([f"--bandwidth={mbit}mbit"] if mbit else []))
+        """Sets the bandwidth of the link. 0 means no limit."""
+        said = self.up(*([f"--bandwidth={mbit}mbit"] if mbit else []))
         if not (self.directory / ".link/pid").exists():
             print(said, end="", file=sys.stderr)
             sys.exit(4)
-        await_true(self.is_connected, "the nodes are not connected")
+        eventually(self.is_connected, "the nodes to connect")
         self.converge()
 
-    def kv(self, region: str, *arguments: object, text: str = "") -> str:
-        endpoints = ",".join(f"127.0.0.1:{self.port + 11 + NODES.index(node)}" for node in REGIONS[region])
-        command = [f"{os.environ['KV_BUILD_DIR']}/bin/kv", "--endpoints", endpoints, *map(str, arguments)]
-        done = subprocess.run(command, input=text, capture_output=True, text=True, env=os.environ | {"KV_TIMEOUT": "20s"})
-        if done.returncode != 0:
-            raise Failure(f"kv {arguments[0]} failed in {region}:\n{done.stderr}")
-        return done.stdout
-
-    def redis(self, node: str, level: str = "local") -> redis.Redis:
-        return redis.Redis("127.0.0.1", self.port + 31 + NODES.index(node), socket_timeout=60, client_name=f"bench@{level}")
+    def client(self, node: str, level: str = "local") -> redis.Redis:
+        return self.redis(node, decode_responses=False, client_name=f"bench@{level}")
 
     def status(self) -> dict:
-        return json.loads(self.kv("eu", "status", "-o", "json"))
+        return json.loads(self.kv("status", "-o", "json", at=REGIONS["eu"]).stdout)
 
     def is_connected(self, status: dict | None = None) -> bool:
         nodes = (status or self.status())["nodes"]
@@ -101,25 +77,22 @@ class Cluster:
         end = time.monotonic() + seconds
         while True:
             try:
-                self.kv("eu", "converged", "--wait", "--timeout", "60s")  # the longest that kv takes
+                self.kv("converged", "--wait", "--timeout", "60s", at=REGIONS["eu"])  # the longest that kv takes
                 return
             except Failure:
                 if time.monotonic() > end:
                     raise
                 time.sleep(0.1)
 
-    def process(self, name: str) -> Path:
-        return Path("/proc") / (self.directory / name / "pid").read_text().strip()
-
     def wire_bytes(self) -> int:
         """Of all frames that have crossed the link, in both directions, as the kernel counts them."""
-        return int(re.search(r"link0:\s*(\d+)", (self.process(".link") / "net/dev").read_text())[1])
+        return int(re.search(r"link0:\s*(\d+)", (self.proc(".link") / "net/dev").read_text())[1])
 
     def peak_bytes(self) -> int:
-        return max(1024 * int(re.search(r"VmHWM:\s*(\d+)", (self.process(node) / "status").read_text())[1]) for node in NODES)
+        return max(1024 * int(re.search(r"VmHWM:\s*(\d+)", (self.proc(node) / "status").read_text())[1]) for node in NODES)
 
     def connections_made(self) -> int:
-        return sum((self.directory / node / "log").read_text().count("connected to ") for node in NODES)
+        return sum(self.log(node).count("connected to ") for node in NODES)
 
 
 class Report:
@@ -160,14 +133,14 @@ def require_keys(client: redis.Redis, prefix: str, count: int) -> None:
         raise Failure(f"the replicas have converged, and the other region lacks keys {prefix}:*")
 
 
-def bench_puts(cluster: Cluster, region: str, seconds: float, *more: object) -> tuple[float, float]:
+def bench_puts(cluster: TwoRegions, region: str, seconds: float, *more: object) -> tuple[float, float]:
     """p50 and p99 in ms."""
     options = ["--level", "local", "--callers", 1, "--records", 100, "--keep", "--warmup", 1, "--seconds", seconds, "-o", "json"]
-    latency = json.loads(cluster.kv(region, "bench", "put", *options, *more))["latency_us"]
+    latency = json.loads(cluster.kv("bench", "put", *options, *more, at=REGIONS[region]).stdout)["latency_us"]
     return latency["p50"] / 1000, latency["p99"] / 1000
 
 
-def measure_latency(cluster: Cluster, report: Report, keys: int) -> None:
+def measure_latency(cluster: TwoRegions, report: Report, keys: int) -> None:
     value = os.urandom(100)
     commands = [
         ("`SET` at ONE", "one", ("SET", "string", value)),
@@ -179,7 +152,7 @@ def measure_latency(cluster: Cluster, report: Report, keys: int) -> None:
     ]
 
     def at_slowest_node(region: str, level: str, command: tuple) -> tuple[float, float]:
-        clients = [cluster.redis(node, level) for node in REGIONS[region]]
+        clients = [cluster.client(node, level) for node in REGIONS[region]]
         times = [[ms_of(client.execute_command, *command) for _ in range(1 + keys // 100)][1:] for client in clients]
         return max(map(median, times)), max(map(p99, times))
 
@@ -189,12 +162,12 @@ def measure_latency(cluster: Cluster, report: Report, keys: int) -> None:
             report.judge(p50 < most_ms, f"{name}: p50 is {p50:.1f} ms in {region}, not under {most_ms} ms")
 
     def lag(region: str) -> tuple[float, float]:
-        here, there = cluster.redis(REGIONS[region][0]), cluster.redis(REGIONS["us" if region == "eu" else "eu"][0])
+        here, there = cluster.client(REGIONS[region][0]), cluster.client(REGIONS["us" if region == "eu" else "eu"][0])
         times = []
         for _ in range(keys // 500):
             mark = os.urandom(8)
             here.set(f"mark:{region}", mark)
-            times.append(ms_of(await_true, lambda: there.get(f"mark:{region}") == mark, "a write has not arrived", 60, 0.002))
+            times.append(ms_of(eventually, lambda: there.get(f"mark:{region}") == mark, "a write to arrive", 60, 0.002))
         return median(times), p99(times)
 
     report.paragraph(
@@ -210,12 +183,12 @@ def measure_latency(cluster: Cluster, report: Report, keys: int) -> None:
     add("lag: until the other region reads a `SET`", [lag(region) for region in REGIONS], ROUND_TRIP_MS)
 
 
-def measure_bytes(cluster: Cluster, report: Report, keys: int) -> None:
-    count, client = keys // 5, cluster.redis("eu1")
+def measure_bytes(cluster: TwoRegions, report: Report, keys: int) -> None:
+    count, client = keys // 5, cluster.client("eu1")
 
     def import_keys() -> int:
         lines = "".join(f"put:{number:08}\t{base64.b64encode(os.urandom(750)).decode()}\n" for number in range(count))
-        cluster.kv("eu", "import", "-", "--level", "local", text=lines)
+        cluster.kv("import", "-", "--level", "local", at=REGIONS["eu"], text=lines)
         return len(lines) - 2 * count
 
     cluster.converge()
@@ -245,18 +218,18 @@ def measure_bytes(cluster: Cluster, report: Report, keys: int) -> None:
             report.judge(0.95 * written <= told <= wire, f"{name}: kv status counts {told} bytes sent, the link {wire}")
 
 
-def measure_catching_up(cluster: Cluster, report: Report, keys: int) -> None:
+def measure_catching_up(cluster: TwoRegions, report: Report, keys: int) -> None:
     count, mbit = keys, min(40, keys // 2500)
     cluster.link(mbit)
-    cluster.control("partition", "eu/us")
-    await_true(lambda: cluster.eu_to_us()["nodes_alive"] == 0, "eu still reaches us")
-    written = set_keys(cluster.redis("eu1"), "missed", range(count), 500)
+    cluster.script("partition", "eu/us")
+    eventually(lambda: cluster.eu_to_us()["nodes_alive"] == 0, "eu to lose contact with us")
+    written = set_keys(cluster.client("eu1"), "missed", range(count), 500)
     before = cluster.wire_bytes()
-    cluster.control("heal")
-    reconnecting = ms_of(await_true, lambda: cluster.eu_to_us()["nodes_alive"] > 0, "eu does not reach us") / 1000
+    cluster.script("heal")
+    reconnecting = ms_of(eventually, lambda: cluster.eu_to_us()["nodes_alive"] > 0, "eu to reach us", 60, 0.1) / 1000
     seconds = ms_of(cluster.converge, 600) / 1000
     crossed = cluster.wire_bytes() - before
-    require_keys(cluster.redis("us1"), "missed", count)
+    require_keys(cluster.client("us1"), "missed", count)
     used = crossed / seconds / (mbit * 125_000)
     report.paragraph("**Catching up.** The link is cut, eu writes into one Redis database, and then the link is restored.")
     report.table(f"{count:,} missed writes of 500 bytes, {mbit} Mbit/s", "result")
@@ -280,10 +253,10 @@ class Load:
 LOAD_MBIT, LOAD_VALUE_BYTES = 20, 4000
 
 
-def run_load(cluster: Cluster, prefix: str, seconds: int) -> Load:
+def run_load(cluster: TwoRegions, prefix: str, seconds: int) -> Load:
     """One client in eu writes LOAD_MBIT. Three others measure how long small writes take."""
-    load, writer = Load(), cluster.redis("eu1")
-    probes = {f"`INCR` in {region}": (cluster.redis(nodes[1]), []) for region, nodes in REGIONS.items()}
+    load, writer = Load(), cluster.client("eu1")
+    probes = {f"`INCR` in {region}": (cluster.client(nodes[1]), []) for region, nodes in REGIONS.items()}
 
     def watch() -> None:
         while time.monotonic() < began + seconds:
@@ -310,7 +283,7 @@ def run_load(cluster: Cluster, prefix: str, seconds: int) -> Load:
     return load
 
 
-def warm_up(cluster: Cluster) -> None:
+def warm_up(cluster: TwoRegions) -> None:
     """Runs the load until TCP has raised its rate enough. That can take seconds, and the lag meanwhile is not that of a steady load."""
     for _ in range(4):
         lags = run_load(cluster, "warm", 5).lags
@@ -319,7 +292,7 @@ def warm_up(cluster: Cluster) -> None:
             return
 
 
-def measure_overload(cluster: Cluster, report: Report, seconds: int) -> None:
+def measure_overload(cluster: TwoRegions, report: Report, seconds: int) -> None:
     mbit = LOAD_MBIT // 2
     warm_up(cluster)
     wide = run_load(cluster, "wide", min(seconds, 20))
@@ -329,8 +302,8 @@ def measure_overload(cluster: Cluster, report: Report, seconds: int) -> None:
     narrow = run_load(cluster, "narrow", seconds)
     # The link needs as long again for the other half.
     draining = ms_of(cluster.converge, 3 * seconds + 60) / 1000
-    await_true(lambda: cluster.eu_to_us()["lag_ms"] < 2000, "the replicas are equal, and kv status still shows a lag")
-    require_keys(cluster.redis("us1"), "narrow", narrow.writes)
+    eventually(lambda: cluster.eu_to_us()["lag_ms"] < 2000, "kv status to show no lag between equal replicas")
+    require_keys(cluster.client("us1"), "narrow", narrow.writes)
 
     rates = [load.writes / load.seconds for load in (wide, narrow)]
     halfway, last, peak = narrow.lags[len(narrow.lags) // 2], narrow.lags[-1], cluster.peak_bytes()
@@ -361,22 +334,19 @@ def main() -> None:
     directory, (port, seconds, keys) = Path(sys.argv[1]), map(int, sys.argv[2:])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("regions: terminated"))
     directory.mkdir(parents=True, exist_ok=True)
-    cluster, report = Cluster(directory, port), Report()
+    cluster, report = TwoRegions(directory, port), Report()
     failure: str | None = None
     try:
-        cluster.control("up", "--fresh", "--config", cluster.config, f"--delay={ROUND_TRIP_MS}ms")
-        cluster.link()
-        cluster.redis("eu1").set("first", "creates the database")
-        cluster.converge()
-        measure_latency(cluster, report, keys)
-        measure_bytes(cluster, report, keys)
-        measure_overload(cluster, report, seconds)  # begins without a bandwidth limit, so no narrow link may precede it
-        measure_catching_up(cluster, report, keys)
+        with cluster:
+            cluster.link()
+            cluster.client("eu1").set("first", "creates the database")
+            cluster.converge()
+            measure_latency(cluster, report, keys)
+            measure_bytes(cluster, report, keys)
+            measure_overload(cluster, report, seconds)  # begins without a bandwidth limit, so no narrow link may precede it
+            measure_catching_up(cluster, report, keys)
     except (Failure, redis.RedisError, FileNotFoundError) as error:
         failure = str(error)
-    finally:
-        if (cluster.directory / "nodes.tsv").exists():
-            cluster.control("down")
     for node in NODES:
         shutil.rmtree(cluster.directory / node / "data", ignore_errors=True)
     logs = f"The nodes' logs are in {cluster.directory}"

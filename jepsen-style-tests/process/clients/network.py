@@ -1,6 +1,5 @@
 """TCP relays on loopback, between a client and a node or between nodes."""
 
-import signal
 import sys
 import threading
 from collections import Counter
@@ -81,13 +80,6 @@ class Cluster(Nodes):
     def pids(self):
         return {node: process.pid for node, process in self.processes.copy().items()}
 
-    def address(self, node):
-        return f"127.0.0.1:{self.ports[node]['client']}"
-
-    def settle(self):
-        self.await_views()
-        self.kv("converged", "--wait")
-
     @contextmanager
     def killed(self, node):
         self.kill(node)
@@ -99,11 +91,11 @@ class Cluster(Nodes):
 
     @contextmanager
     def paused(self, node):
-        self.processes[node].send_signal(signal.SIGSTOP)
+        self.pause(node)
         try:
             yield
         finally:
-            self.processes[node].send_signal(signal.SIGCONT)
+            self.resume(node)
             self.settle()
 
     @contextmanager

@@ -18,8 +18,6 @@ minute, so a slow machine does not fail the test.
 import asyncio
 import importlib
 import itertools
-import os
-import signal
 import struct
 import subprocess
 import sys
@@ -31,7 +29,7 @@ from pathlib import Path
 import grpc
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from manuals.pages_test import SOURCE, free_ports
+from harness.nodes import SOURCE, Nodes, program
 
 # Replicas: how many of three the request needs at each level. "default" names no level and, over gRPC, no durability.
 #   "-": the bucket does not take the request.
@@ -192,42 +190,29 @@ def cells_of(redis_durability):
 
 
 class Node:
-    def __init__(self, name, folder, ports):
-        self.name = name
-        self.folder = folder / name
-        self.folder.mkdir()
-        self.client, self.peer, self.redis = itertools.islice(ports, 3)
-        self.process = self.channel = None
+    """One node of `cluster`, with a gRPC channel to it and a disk whose syncs can be held. Make it before the cluster starts."""
 
-    def section(self):
-        ports = "".join(f'{port} = "127.0.0.1:{getattr(self, port)}"\n' for port in ("client", "peer", "redis"))
-        return f'[[node]]\nid = "{self.name}"\n{ports}'
-
-    def start(self, config, redis_durability):
-        programs = Path(os.environ["KV_BIN_DIR"]).resolve()
-        (self.folder / "control").write_bytes(bytes(64))
-        environment = {
-            "LD_PRELOAD": programs / "libbad_disk.so",
-            "BAD_DISK_CONTROL": self.folder / "control",
-            "BAD_DISK_FOLDER": self.folder,
-            "DUNLIN_SERVER_REDIS_DURABILITY": redis_durability,
-        }
-        flags = ["--config", config, "--node", self.name, "--data-dir", self.folder / "data", "--log-file", self.folder / "log"]
-        self.process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", programs / "kvnode", *flags], env=os.environ | environment)
-        self.channel = grpc.aio.insecure_channel(
-            f"127.0.0.1:{self.client}", [("grpc.initial_reconnect_backoff_ms", 100), ("grpc.enable_http_proxy", 0)]
-        )
+    def __init__(self, cluster, name, redis_durability):
+        self.cluster, self.name, self.redis = cluster, name, cluster.ports[name]["redis"]
+        self.disk_control = cluster.folder / f"disk-of-{name}"
+        self.disk_control.write_bytes(bytes(64))
+        cluster.launchers[name] = [
+            *"setpriv --pdeathsig KILL env".split(),
+            f"LD_PRELOAD={program('libbad_disk.so')}",
+            f"BAD_DISK_CONTROL={self.disk_control}",
+            f"BAD_DISK_FOLDER={cluster.folder / name}",
+            f"DUNLIN_SERVER_REDIS_DURABILITY={redis_durability}",
+        ]
+        self.channel = grpc.aio.insecure_channel(cluster.address(name), [("grpc.enable_http_proxy", 0)])
 
     def become(self, state):
         """A paused node can only go down."""
-        with open(self.folder / "control", "r+b") as control:
+        with open(self.disk_control, "r+b") as control:
             control.write(struct.pack("5I", 0, 0, 0, 0, state == "held"))  # bad_disk::Control, up to `syncs_held`
         if state == "paused":
-            self.process.send_signal(signal.SIGSTOP)
-            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
-        elif state == "down" and self.process:
-            self.process.kill()
-            self.process.wait()
+            self.cluster.pause(self.name)
+        elif state == "down" and self.name in self.cluster.running():
+            self.cluster.kill(self.name)
 
     def call(self, method, request, response, timeout=PATIENCE_S, kind="unary_unary"):
         stub = getattr(self.channel, kind)(f"/kv.v1.{method}", type(request).SerializeToString, response.FromString)
@@ -252,21 +237,8 @@ async def await_peers(nodes, count):
     await eventually(f"each node has {count} peers", have_noticed)
 
 
-async def start_cluster(nodes, config, redis_durability):
-    """Returns the nodes by their roles."""
-    # No timeout ends a connection: a paused node stays connected.
-    settings = 'cluster = "c"\npartitions = 1\n[replication]\nfailure_timeout_ms = 600000\n'
-    config.write_text(settings + "".join(node.section() for node in nodes))
-    roles = dict(zip([*REPLICAS, "outsider"], nodes))
-    for role, node in roles.items():
-        node.start(config, redis_durability[role])
-    await await_peers(nodes, 3)
-
-    async def have_voted():
-        return all([(await node.status()).cluster_version > 1 for node in nodes])
-
-    # A node whose syncs are held could not store the new topology.
-    await eventually("the nodes have voted on the disk format", have_voted)
+async def create_buckets(roles):
+    nodes = list(roles.values())
     placed = await nodes[0].call("Admin/Explain", admin.ExplainRequest(key=b"any"), admin.ExplainResponse)
     assert placed.replicas == [roles[role].name for role in REPLICAS], f"the ring has changed: reorder NAMES to {placed.replicas}"
     for bucket in BUCKETS.values():
@@ -274,7 +246,6 @@ async def start_cluster(nodes, config, redis_durability):
     # Without a majority, a node serves only the buckets that it knows.
     for node in nodes:
         await node.call("Admin/ListBuckets", admin.ListBucketsRequest(level=kv.LEVEL_ALL), admin.ListBucketsResponse)
-    return roles
 
 
 # ---- The clients ----
@@ -486,23 +457,20 @@ async def run_phase(roles, phase, cells, report):
     return len(answers)
 
 
-async def run(folder, ports, redis_durability, report):
+async def run(redis_durability, report):
     cells = list(cells_of(redis_durability))
-    nodes = [Node(name, folder, ports) for name in NAMES]
+    # No timeout ends a connection: a paused node stays connected.
+    cluster = Nodes(len(NAMES), "partitions = 1\n[replication]\nfailure_timeout_ms = 600000")
+    roles = {role: Node(cluster, name, redis_durability[role]) for role, name in zip([*REPLICAS, "outsider"], NAMES)}
     try:
-        roles = await start_cluster(nodes, folder / "cluster.toml", redis_durability)
-        await prepare(roles["primary"], cells)
-        await await_primary(roles)
-        return sum([await run_phase(roles, phase, cells, report) for phase in PHASES])
-    except Exception:
-        for log in folder.glob("*/log"):
-            print(f"---- {log.parent.name}", *log.read_text().splitlines()[-10:], sep="\n", file=sys.stderr)
-        raise
+        with cluster:
+            await create_buckets(roles)
+            await prepare(roles["primary"], cells)
+            await await_primary(roles)
+            return sum([await run_phase(roles, phase, cells, report) for phase in PHASES])
     finally:
-        for node in nodes:
-            node.become("down")
-            if node.channel:
-                await node.channel.close()
+        for node in roles.values():
+            await node.channel.close()
 
 
 async def main(folder):
@@ -519,10 +487,9 @@ async def main(folder):
         options = f"level {cell.level}, durability {cell.durability}, at the {cell.asked}"
         print(f"replicas {'/'.join(phase)}: {' '.join(cell[:3])}, {options}: {fault}", flush=True)
 
-    ports = free_ports()
     requests = 0
     for redis_durability in REDIS_DURABILITIES:
-        requests += await run(Path(tempfile.mkdtemp(dir=folder)), ports, redis_durability, report)
+        requests += await run(redis_durability, report)
     print(f"{requests} requests, {len(faults)} faults")
     return 1 if faults else 0
 

@@ -12,14 +12,15 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
 
-from pages_test import PORTS, PRELUDE, SOURCE, free_ports, with_check
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from harness.nodes import Nodes, eventually, program
+from manuals.pages_test import PRELUDE, SOURCE, free_ports, with_check
 
-BIN = Path(os.environ["KV_BIN_DIR"]).resolve()
 EXAMPLE = "client/examples/go"
 
 # Takes the place of shop.go. It answers each line of its input with one line.
@@ -87,15 +88,9 @@ class Go(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        free, cls.ports = free_ports(), {}
-        config = (SOURCE / "cluster-configs/three-nodes.toml").read_text()
-        cls.ports.update((port, next(free)) for port in sorted(set(PORTS.findall(config))))
-        (cls.root / "nodes.toml").write_text(cls.with_ports(config))
-        cls.nodes = {}
-        for number in (1, 2, 3):
-            cls.start(number)
+        cls.nodes = cls.enterClassContext(Nodes())
         cls.converge()
-        cls.kv(1, "bucket", "create", "visits", "--policy", "counter")
+        cls.nodes.kv("bucket", "create", "visits", "--policy", "counter", at="n1")
 
         # Without modules, Go finds the package "dunlin/kv/v1" by its place in GOPATH.
         cls.example = cls.root / "src/dunlin"
@@ -112,11 +107,7 @@ class Go(unittest.TestCase):
 
     @classmethod
     def with_ports(cls, text):
-        return PORTS.sub(lambda port: cls.ports[port[0]], text)
-
-    @classmethod
-    def address(cls, number):
-        return cls.with_ports(f"127.0.0.1:710{number}")
+        return re.sub(r"127\.0\.0\.1:710(\d)", lambda address: cls.nodes.address(f"n{address[1]}"), text)
 
     @classmethod
     def shell(cls, directory, *lines):
@@ -125,25 +116,10 @@ class Go(unittest.TestCase):
         subprocess.run(["bash", "-c", script], cwd=directory, env=os.environ | go, check=True, timeout=900)
 
     @classmethod
-    def start(cls, number):
-        flags = ["--config", "nodes.toml", "--node", f"n{number}", "--data-dir", f"n{number}", "--log-file", f"n{number}.log"]
-        cls.nodes[number] = cls.enterClassContext(subprocess.Popen([BIN / "kvnode", *flags], cwd=cls.root))
-        cls.addClassCleanup(cls.nodes[number].kill)
-
-    @classmethod
-    def kv(cls, number, *arguments):
-        command = [BIN / "kv", "--endpoints", cls.address(number), "--timeout", "60s", *arguments]
-        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
-
-    @classmethod
     def converge(cls):
-        for number in cls.nodes:
-            check = [BIN / "kvnode", "--config", "nodes.toml", "--node", f"n{number}", "--check-health"]
-            for _ in range(600):
-                if subprocess.run(check, cwd=cls.root, capture_output=True).returncode == 0:
-                    break
-                time.sleep(0.1)
-        cls.kv(1, "converged", "--wait")
+        checks = [[program("kvnode"), "--config", cls.nodes.config, "--node", node, "--check-health"] for node in cls.nodes.ids]
+        eventually(lambda: all(subprocess.run(check, capture_output=True).returncode == 0 for check in checks), "healthy nodes")
+        cls.nodes.settle()
 
     def driver(self, *endpoints):
         """Returns a function that sends a line, if given one, and returns the next answer."""
@@ -157,13 +133,12 @@ class Go(unittest.TestCase):
 
         return ask
 
-    def freeze(self, number):
-        self.nodes[number].send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, self.nodes[number].pid, os.WSTOPPED)  # until then, other threads still answer
-        self.addCleanup(self.thaw, number)
+    def freeze(self, node):
+        self.nodes.pause(node)
+        self.addCleanup(self.thaw, node)
 
-    def thaw(self, number):
-        self.nodes[number].send_signal(signal.SIGCONT)
+    def thaw(self, node):
+        self.nodes.resume(node)
         self.converge()
 
     def test_the_page_prints_what_it_says(self):
@@ -174,41 +149,40 @@ class Go(unittest.TestCase):
         self.shell(self.example, "gofmt -d *.go # prints: ", "go vet .")
 
     def test_a_write_fails_over_and_counts_once(self):
-        ask = self.driver(f"127.0.0.1:{next(free_ports())}", self.address(1), self.address(2))
+        ask = self.driver(f"127.0.0.1:{next(free_ports())}", self.nodes.address("n1"), self.nodes.address("n2"))
         self.assertRegex(ask("add once 60"), "^OK")
-        self.freeze(1)
+        self.freeze("n1")
         self.assertEqual(ask("add once 60"), "OK n2")
         self.assertRegex(ask("again once 60"), "^OK")
-        self.thaw(1)
-        self.assertEqual(self.kv(3, "--bucket", "visits", "get", "once"), "2")
+        self.thaw("n1")
+        self.assertEqual(self.nodes.kv("--bucket", "visits", "get", "once", at="n3").stdout, "2")
 
     def test_a_failed_write_says_whether_it_may_be_stored(self):
         self.assertIn(self.driver(f"127.0.0.1:{next(free_ports())}")("add lost 1"), ("Unavailable", "DeadlineExceeded"))
-        ask = self.driver(self.address(1))
+        ask = self.driver(self.nodes.address("n1"))
         self.assertRegex(ask("create taken 60"), "^OK")
         self.assertEqual(ask("create taken 60"), "AlreadyExists")
-        self.freeze(1)
+        self.freeze("n1")
         self.assertEqual(ask("add lost 1"), "unknown")
 
     def test_a_watch_resumes_after_a_restart(self):
-        ask = self.driver(self.address(3))
+        ask = self.driver(self.nodes.address("n3"))
         self.assertEqual(ask("watch news 120"), "begun")
-        self.kv(1, "put", "news", "before")
+        self.nodes.kv("put", "news", "before", at="n1")
         self.assertEqual(ask(), "before")
-        self.nodes[3].terminate()
-        self.nodes[3].wait()
-        self.kv(1, "put", "news", "meanwhile")
-        self.start(3)
+        self.nodes.stop("n3")
+        self.nodes.kv("put", "news", "meanwhile", at="n1")
+        self.nodes.start("n3")
         self.converge()
         self.assertEqual(ask(), "meanwhile")
 
     def test_a_cluster_wide_watch_leaves_a_node_that_hangs(self):
-        ask = self.driver(f"127.0.0.1:{next(free_ports())}", self.address(3), self.address(2))
+        ask = self.driver(f"127.0.0.1:{next(free_ports())}", self.nodes.address("n3"), self.nodes.address("n2"))
         self.assertEqual(ask("watch-cluster weather 120"), "begun")
-        self.kv(1, "put", "weather", "before")
+        self.nodes.kv("put", "weather", "before", at="n1")
         self.assertEqual(ask(), "before")
-        self.freeze(3)
-        self.kv(1, "put", "weather", "meanwhile")
+        self.freeze("n3")
+        self.nodes.kv("put", "weather", "meanwhile", at="n1")
         self.assertEqual(next(value for value in iter(ask, None) if value != "before"), "meanwhile")
 
     def test_all_client_protos_compile(self):

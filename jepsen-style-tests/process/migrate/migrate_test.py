@@ -147,7 +147,7 @@ def breaks(lab, kind):
         for i in range(6):
             source("INCR", "{tag}" + str(i % 2), db=2)
             writer.write_more(50)
-        cluster.nodes[0].kill()
+        cluster.nodes.kill("n1")
         writer.write_more()
         caught_up(source, cluster)
     tool.signal().ends(0, SWITCH)
@@ -255,19 +255,27 @@ def tls_and_passwords(lab, kind):
         subprocess.run([*usual.split(), *more], cwd=lab.folder, check=True, capture_output=True)
 
     openssl("ca")
-    openssl("n0", *"-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:false -addext subjectAltName=IP:127.0.0.1".split())
+    openssl("n1", *"-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:false -addext subjectAltName=IP:127.0.0.1".split())
     port = next(PORTS)
-    source = Source(lab, kind, *f"--tls-port {port} --tls-cert-file n0.crt --tls-key-file n0.key --tls-ca-cert-file ca.crt".split())
+    source = Source(lab, kind, *f"--tls-port {port} --tls-cert-file n1.crt --tls-key-file n1.key --tls-ca-cert-file ca.crt".split())
     fill(source, FEW)
     source("ACL SETUSER mover on >theirs ~* +@read +@connection +@transaction +info +psync +replconf +function|list")
     (lab.folder / "theirs").write_text("theirs\n")
     (lab.folder / "ours").write_text("a password of ours\n")
-    settings = '[server]\nredis_password_file = "ours"\n[tls]\ncertificate = "n0.crt"\nkey = "n0.key"\nauthority = "ca.crt"\nrequired = "nodes"'
+    settings = f"""
+        [server]
+        redis_password_file = "{lab.folder}/ours"
+        [tls]
+        certificate = "{lab.folder}/n1.crt"
+        key = "{lab.folder}/n1.key"
+        authority = "{lab.folder}/ca.crt"
+        required = "nodes"
+    """
     cluster = Cluster(lab, settings=settings)
     cluster.login = {"password": "a password of ours"}
 
     def migrate(flags, host="127.0.0.1"):
-        usual = "--tls-ca ca.crt --source-tls-certificate n0.crt --source-tls-key n0.key --source-password-file "
+        usual = "--tls-ca ca.crt --source-tls-certificate n1.crt --source-tls-key n1.key --source-password-file "
         return cluster.kv("migrate", f"rediss://mover@{host}:{port}", *(usual + flags).split())
 
     migrate("theirs").ends(3, "not trusted")
@@ -314,8 +322,8 @@ def overtaken_run(lab, kind):
     source, cluster = Source(lab, kind), Cluster(lab)
     source("SET n 0")
     first = cluster.kv("migrate", source.url).says(IN_SYNC).signal(signal.SIGSTOP)
-    cluster.nodes[0].kill()
-    cluster.start(0)
+    cluster.nodes.kill("n1")
+    cluster.nodes.start("n1")
     until(lambda: cluster.answers("GET n"), "the node")
     second = cluster.kv("migrate", source.url).says(IN_SYNC)
     source("INCR n")

@@ -1,23 +1,19 @@
 """The processes of a migration: a source, a cluster, and kv."""
 
-import os
 import shutil
 import signal
 import subprocess
 import sys
-import time
+from contextlib import ExitStack
 from pathlib import Path
 
 import redis
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "manuals"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-import conda_forge
-from pages_test import free_ports
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from harness import conda_forge
+from harness.nodes import PORTS, Nodes, eventually, program
 
-BIN = Path(os.environ.get("KV_BIN_DIR", "build/bin")).resolve()
 PACKAGES = {"redis7": None, "redis8": "redis-server=8.8", "valkey9": "valkey-server=9.1"}
-PORTS = map(int, free_ports())
 
 
 def install(kind):
@@ -29,15 +25,12 @@ def install(kind):
 
 def until(condition, what, seconds=180):
     """The limit only ends a test that hangs."""
-    end = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < end, f"still waiting for {what}"
-        time.sleep(0.05)
+    eventually(condition, what, seconds)
 
 
 class Side:
-    def __init__(self):
-        self.port, self.login, self.clients = next(PORTS), {}, {}
+    def __init__(self, port):
+        self.port, self.login, self.clients = port, {}, {}
 
     def client(self, db=0):
         if db not in self.clients:
@@ -67,7 +60,7 @@ class Side:
 
 class Source(Side):
     def __init__(self, lab, kind, *settings):
-        super().__init__()
+        super().__init__(int(next(PORTS)))
         self.kind, self.url, self.file = kind, f"redis://127.0.0.1:{self.port}", lab.folder / f"{self.port}.rdb"
         self.has_field_ttls = kind != "redis7"
         usual = f"redis-server --bind 127.0.0.1 --port {self.port} --repl-diskless-sync-delay 0 --repl-backlog-size 256mb"
@@ -79,22 +72,13 @@ class Cluster(Side):
     """Its client talks to the last node, and kv migrate first to the first."""
 
     def __init__(self, lab, size=1, settings=""):
-        super().__init__()
-        self.lab = lab
-        self.endpoints = [f"127.0.0.1:{next(PORTS)}" for _ in range(size)]
-        config = f'cluster = "c"\nreplicas = {min(size, 3)}\n{settings}\n'
-        for i, endpoint in enumerate(self.endpoints):
-            self.port = next(PORTS)
-            config += f'[[node]]\nid = "n{i}"\nclient = "{endpoint}"\npeer = "127.0.0.1:{next(PORTS)}"\nredis = "127.0.0.1:{self.port}"\n'
-        (lab.folder / "cluster.toml").write_text(config)
-        self.nodes = [self.start(i) for i in range(size)]
-        until(lambda: self.kv("put", "up", "1", "--level", "all").process.wait() == 0, "the cluster")
-
-    def start(self, i):
-        return self.lab.start(f"n{i}", [BIN / "kvnode", "--config", "cluster.toml", "--node", f"n{i}", "--data-dir", f"n{i}"])
+        self.lab, self.nodes = lab, lab.enter_context(Nodes(size, f"replicas = {min(size, 3)}\n{settings}"))
+        super().__init__(self.nodes.ports[self.nodes.ids[-1]]["redis"])
 
     def kv(self, *arguments, **options):
-        return self.lab.start("kv", [BIN / "kv", "--endpoints", ",".join(self.endpoints), "--timeout", "20s", *arguments], **options)
+        """Starts kv in the background."""
+        endpoints = ",".join(map(self.nodes.address, self.nodes.ids))
+        return self.lab.start("kv", [program("kv"), "--endpoints", endpoints, "--timeout", "20s", *arguments], **options)
 
 
 class Program:
@@ -126,21 +110,20 @@ class Program:
         self.process.wait()
 
 
-class Lab:
+class Lab(ExitStack):
     """Ends all its processes, and shows their output after a failure."""
 
     def __init__(self, folder, patience):
+        super().__init__()
         self.folder, self.patience, self.programs = Path(folder), patience, []
 
     def start(self, name, arguments, **options):
         self.programs.append(Program(self.folder / f"{len(self.programs)}-{name}.log", self.patience, arguments, **options))
         return self.programs[-1]
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, failure, *_):
-        for program in reversed(self.programs):
-            program.kill()
-        for program in self.programs if failure else []:
-            print(f"--- {program.log.name}", *(line[:300] for line in program.text().splitlines()[-12:]), sep="\n")
+    def __exit__(self, failure, *details):
+        for each in reversed(self.programs):
+            each.kill()
+        for each in self.programs if failure else []:
+            print(f"--- {each.log.name}", *(line[:300] for line in each.text().splitlines()[-12:]), sep="\n")
+        return super().__exit__(failure, *details)

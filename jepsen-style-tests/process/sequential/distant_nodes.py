@@ -36,6 +36,3 @@ class DistantNodes(Nodes):
         for relay in self.relays:
             relay.close()
         super().__exit__()
-
-    def address(self, node, kind="client"):
-        return f"127.0.0.1:{self.ports[node][kind]}"

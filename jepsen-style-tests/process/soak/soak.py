@@ -1,10 +1,10 @@
 """The run of scripts/soak. Arguments: a directory, the first port, minutes."""
 
+import itertools
 import json
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import time
 from dataclasses import asdict
@@ -14,17 +14,18 @@ import redis
 from verdict import MIB, NodeSample, Sample, compare_quarters, peak_bytes, table
 from workloads import Cache, ListJobs, Sessions, StalledSubscriber, StreamJobs, Subscribers, Violation, Workload, require
 
-NODES = ["n1", "n2", "n3"]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from harness.nodes import Failure, ScriptNodes, make_config
+
 MEMORY_BYTES = 256 * MIB
 STEP_S = 0.1
 # When n3 is killed and started again. It has until the middle of the run to catch up.
-FAULTS = [(0.15, "kill"), (0.3, "start")]
+FAULTS = [(0.15, ScriptNodes.kill), (0.3, ScriptNodes.start)]
 FAILOVER_S = 15  # so long after a fault, requests may fail
 MOST_FAILED_STEPS = 0.01  # of each workload at other times: a busy machine can stall a node
 
 # Buffers, caches and logs are small, so that they are full early in the first half.
 SETTINGS = f"""
-cluster = "soak"
 [storage]
 write_buffer_bytes = "1MiB"
 block_cache_bytes = "8MiB"
@@ -42,41 +43,18 @@ def size_of(path: Path) -> int:
         return 0
 
 
-class Cluster:
-    def __init__(self, directory: Path, port: int) -> None:
-        self.directory = directory / "cluster"
-        self.config = directory / "soak.toml"
-        self.redis_ports = [port + 6 + i for i in range(len(NODES))]
-        self.running = list(NODES)
-        nodes = (
-            f'[[node]]\nid = "{name}"\nclient = "127.0.0.1:{port + i}"\npeer = "127.0.0.1:{port + 3 + i}"\n'
-            f'redis = "127.0.0.1:{self.redis_ports[i]}"\n'
-            for i, name in enumerate(NODES)
-        )
-        self.config.write_text(SETTINGS + "".join(nodes))
-
-    def control(self, *arguments: str) -> None:
-        script = Path(__file__).resolve().parents[3] / "scripts/cluster"
-        environment = {**os.environ, "KV_CLUSTER_NETWORK": "plain"}
-        done = subprocess.run([script, *arguments, "--dir", self.directory], env=environment, capture_output=True, text=True)
-        require(done.returncode == 0, f"scripts/cluster {arguments[0]} failed:\n{done.stderr}")
-
-    def inject(self, fault: str) -> None:
-        self.control(fault, NODES[-1])
-        self.running = NODES[:-1] if fault == "kill" else NODES
-
-    def measure(self, name: str) -> NodeSample:
-        try:
-            process = Path("/proc") / (self.directory / name / "pid").read_text().strip()
-            status = dict(line.split(":", 1) for line in (process / "status").read_text().splitlines())
-            memory, peak = (1024 * int(status[field].split()[0]) for field in ("RssAnon", "VmHWM"))
-            user, system = (process / "stat").read_text().rpartition(")")[2].split()[11:13]
-        except (OSError, KeyError):
-            raise Violation(f"{name} has ended: see {self.directory / name / 'log'}") from None
-        files = [Path(folder, file) for folder, _, names in os.walk(self.directory / name / "data") for file in names]
-        tables = sum(size_of(file) for file in files if file.suffix == ".sst")
-        other = sum(size_of(file) for file in files if file.suffix != ".sst")
-        return NodeSample(tables, other, memory, peak, (int(user) + int(system)) / os.sysconf("SC_CLK_TCK"))
+def measure(cluster: ScriptNodes, name: str) -> NodeSample:
+    try:
+        process = cluster.proc(name)
+        status = dict(line.split(":", 1) for line in (process / "status").read_text().splitlines())
+        memory, peak = (1024 * int(status[field].split()[0]) for field in ("RssAnon", "VmHWM"))
+        user, system = (process / "stat").read_text().rpartition(")")[2].split()[11:13]
+    except (OSError, KeyError):
+        raise Violation(f"{name} has ended: see {cluster.directory / name / 'log'}") from None
+    files = [Path(folder, file) for folder, _, names in os.walk(cluster.directory / name / "data") for file in names]
+    tables = sum(size_of(file) for file in files if file.suffix == ".sst")
+    other = sum(size_of(file) for file in files if file.suffix != ".sst")
+    return NodeSample(tables, other, memory, peak, (int(user) + int(system)) / os.sysconf("SC_CLK_TCK"))
 
 
 def make_workloads(ports: list[int]) -> dict[str, Workload]:
@@ -91,14 +69,15 @@ def make_workloads(ports: list[int]) -> dict[str, Workload]:
     }
 
 
-def run(cluster: Cluster, workloads: dict[str, Workload], seconds: float, record: Path) -> list[Sample]:
+def run(cluster: ScriptNodes, workloads: dict[str, Workload], seconds: float, record: Path) -> list[Sample]:
     samples: list[Sample] = []
     faults, failed, steps = list(FAULTS), dict.fromkeys(workloads, 0), 0
     began = step_at = sample_at = excused_until = time.monotonic()
     with record.open("w", buffering=1) as lines:
         while (progress := (time.monotonic() - began) / seconds) < 1:
             if faults and progress >= faults[0][0]:
-                cluster.inject(faults.pop(0)[1])
+                _, inject = faults.pop(0)
+                inject(cluster, "n3")
                 excused_until = time.monotonic() + FAILOVER_S
             for name, workload in workloads.items():
                 is_excused = time.monotonic() < excused_until
@@ -112,7 +91,8 @@ def run(cluster: Cluster, workloads: dict[str, Workload], seconds: float, record
             if time.monotonic() >= sample_at:
                 sample_at = time.monotonic() + 1
                 requests = sum(workload.requests for workload in workloads.values())
-                samples.append(Sample(progress, requests, time.process_time(), {name: cluster.measure(name) for name in cluster.running}))
+                nodes = {name: measure(cluster, name) for name in cluster.running()}
+                samples.append(Sample(progress, requests, time.process_time(), nodes))
                 print(json.dumps(asdict(samples[-1])), file=lines)
             # A step that is late does not hurry the next ones.
             step_at = max(step_at + STEP_S, time.monotonic())
@@ -142,18 +122,16 @@ def judge(workloads: dict[str, Workload], samples: list[Sample]) -> list[str]:
 def main() -> None:
     directory, port, minutes = Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("soak: terminated"))
-    cluster = Cluster(directory, port)
+    os.environ["KV_CLUSTER_NETWORK"] = "plain"
+    cluster = ScriptNodes(directory, make_config(3, SETTINGS, ports=itertools.count(port), kinds=("client", "peer", "redis")))
     try:
-        cluster.control("up", "--fresh", "--config", str(cluster.config))
-        workloads = make_workloads(cluster.redis_ports)
-        for workload in workloads.values():
-            workload.prepare()
-        wrong = judge(workloads, run(cluster, workloads, 60 * minutes, directory / "samples.jsonl"))
-    except (Violation, redis.RedisError) as error:
+        with cluster:
+            workloads = make_workloads([ports["redis"] for ports in cluster.ports.values()])
+            for workload in workloads.values():
+                workload.prepare()
+            wrong = judge(workloads, run(cluster, workloads, 60 * minutes, directory / "samples.jsonl"))
+    except (Failure, Violation, redis.RedisError) as error:
         wrong = [str(error)]
-    finally:
-        if (cluster.directory / "nodes.tsv").exists():
-            cluster.control("down")
     if wrong:
         sys.exit("".join(f"soak: {each}\n" for each in wrong) + f"The samples, and the nodes' logs and data, are in {directory}")
     shutil.rmtree(cluster.directory)
