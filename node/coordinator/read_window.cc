@@ -13,21 +13,22 @@ bool ReadWindow::is_slowed(Instant now) const {
 }
 
 bool ReadWindow::try_enter(const Read& read, Instant now) {
-  const Lane& lane = lanes_[read.level];
-  if (!lane.waiting.empty() || !fits(lane, read.bytes) || is_slowed(now)) return false;
+  const Lane& lane = lane_of(read.level);
+  if (!lane.waiting.empty() || !lane.budget.has_room_for(read.bytes) || is_slowed(now))
+    return false;
   enter(read, now);
   return true;
 }
 
 void ReadWindow::enter(const Read& read, Instant now) {
-  Lane& lane = lanes_[read.level];
+  Lane& lane = lane_of(read.level);
   lane.running.emplace(read.request, read.bytes);
-  lane.held += read.bytes;
+  lane.budget.acquire(read.bytes);
   slowed_until_ = after_us(now, slow_transfer_us(read.bytes));
 }
 
 void ReadWindow::enqueue(const Read& read) {
-  lanes_[read.level].waiting.emplace(read.request, read.bytes);
+  lane_of(read.level).waiting.emplace(read.request, read.bytes);
 }
 
 std::optional<ReadWindow::Read> ReadWindow::next(Instant now) const {
@@ -35,7 +36,7 @@ std::optional<ReadWindow::Read> ReadWindow::next(Instant now) const {
   for (const auto& [level, lane] : lanes_) {
     if (lane.waiting.empty()) continue;
     const auto [request, bytes] = *lane.waiting.begin();
-    if (fits(lane, bytes) && (!oldest.has_value() || request < oldest->request))
+    if (lane.budget.has_room_for(bytes) && (!oldest.has_value() || request < oldest->request))
       oldest = Read{request, level, bytes};
   }
   if (oldest.has_value() && is_slowed(now)) return std::nullopt;
@@ -47,12 +48,12 @@ void ReadWindow::leave(std::uint64_t request, Level level) {
   if (found == lanes_.end()) return;
   Lane& lane = found->second;
   lane.waiting.erase(request);
-  if (const auto ran = lane.running.extract(request)) lane.ended += ran.mapped();
+  if (const auto ran = lane.running.extract(request)) lane.budget.release_after_turn(ran.mapped());
 }
 
 void ReadWindow::end_group(Instant now) {
   constexpr std::int64_t kLookAtBuffersUs = 1000;
-  for (auto& [level, lane] : lanes_) lane.held -= std::exchange(lane.ended, 0);
+  for (auto& [level, lane] : lanes_) lane.budget.end_turn();
   std::erase_if(lanes_, [](const auto& each) {
     return each.second.waiting.empty() && each.second.running.empty();
   });
@@ -62,7 +63,7 @@ void ReadWindow::end_group(Instant now) {
 
 std::size_t ReadWindow::held_bytes() const {
   std::size_t bytes = 0;
-  for (const auto& [level, lane] : lanes_) bytes += lane.held;
+  for (const auto& [level, lane] : lanes_) bytes += lane.budget.used();
   return bytes;
 }
 

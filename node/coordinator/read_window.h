@@ -9,11 +9,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <utility>
 
+#include "node/base/byte_budget.h"
 #include "node/base/time.h"
 #include "node/messages/request.h"
 
@@ -21,56 +21,56 @@ namespace kv {
 
 constexpr std::size_t kReadWindowBytes = 8 << 20;
 
-// How long a slow receiver takes for a reply: 16 MB a second.
-constexpr std::int64_t slow_transfer_us(std::size_t bytes) {
-  return static_cast<std::int64_t>(bytes / 16);
-}
-
 class ReadWindow {
  public:
-  // Whether the buffers for clients, or for peers, are full once they get `unsent` more bytes.
-  using IsFull = std::function<bool(bool is_for_peer, std::size_t unsent)>;
   struct Read {
     std::uint64_t request = 0;  // lower ones go first
     Level level = Level::kOne;
     std::size_t bytes = 0;
   };
 
-  explicit ReadWindow(std::size_t bytes = kReadWindowBytes, IsFull is_full = nullptr)
+  explicit ReadWindow(std::size_t bytes = kReadWindowBytes, BuffersAreFull is_full = nullptr)
       : bytes_(bytes), is_full_(std::move(is_full)) {}
 
-  std::size_t small_bytes() const { return 1 + bytes_ / 512; }  // so much needs no turn
+  // A read of at most this many bytes needs no turn.
+  std::size_t small_bytes() const { return 1 + bytes_ / 512; }
   // What another replica may send for a read without a turn. While there are few `reads`, it is
   // more than small_bytes(), which saves them a round trip.
   std::size_t unasked_bytes(std::size_t reads) const;
 
-  bool try_enter(const Read& read, Instant now);  // false: it has to wait
-  void enter(const Read& read, Instant now);      // in the place of the one from next()
+  // Starts the read's turn if there is room and no other read waits. Returns false otherwise.
+  bool try_enter(const Read& read, Instant now);
+  // Starts a turn unconditionally, for a read that takes the place of the one from next().
+  void enter(const Read& read, Instant now);
   void enqueue(const Read& read);
-  std::optional<Read> next(Instant now) const;  // whose turn it is
+  // Returns the oldest waiting read for which there is room now.
+  std::optional<Read> next(Instant now) const;
+  // Removes a waiting or running read. Its bytes count until end_group().
   void leave(std::uint64_t request, Level level);
 
-  void end_group(Instant now);  // its replies go to the buffers
+  // Call this when the shard hands the replies of a group commit to the transports.
+  void end_group(Instant now);
   Instant next_wake() const { return wake_at_; }
-  std::size_t held_bytes() const;  // of one copy of each value
+  // Returns the bytes in all windows, counting one copy of each value.
+  std::size_t held_bytes() const;
 
  private:
+  // The window of one consistency level. Both maps give the bytes of each request.
   struct Lane {
-    std::map<std::uint64_t, std::size_t> waiting;  // bytes by request
+    explicit Lane(std::size_t limit_bytes) : budget(limit_bytes) {}
+
+    ByteBudget budget;
+    std::map<std::uint64_t, std::size_t> waiting;
     std::map<std::uint64_t, std::size_t> running;
-    std::size_t held = 0;   // by those that run, and those that have ended in this group
-    std::size_t ended = 0;  // the latter
   };
 
-  bool fits(const Lane& lane, std::size_t bytes) const {
-    return lane.held == 0 || lane.held + bytes <= bytes_;
-  }
+  Lane& lane_of(Level level) { return lanes_.try_emplace(level, bytes_).first->second; }
   bool is_slowed(Instant now) const;
 
   std::size_t bytes_;
-  IsFull is_full_;
-  std::map<Level, Lane> lanes_;  // none that is empty, between two groups
-  Instant slowed_until_{};       // if the buffers are full
+  BuffersAreFull is_full_;
+  std::map<Level, Lane> lanes_;  // end_group() removes the empty ones.
+  Instant slowed_until_{};       // While the buffers are full, no turn starts before this.
   Instant wake_at_ = kNever;
 };
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 
+#include "node/base/byte_budget.h"
 #include "node/base/time.h"
 
 namespace kv {
@@ -17,23 +18,23 @@ class WatchWindow {
   static constexpr std::size_t kSmallBytes = 8 << 10;
 
   bool is_open(bool is_memory_short) const {
-    return is_memory_short ? bytes_ == 0 : bytes_ < kBytes;
+    return is_memory_short ? budget_.used() == 0 : budget_.has_room_for(1);
   }
 
-  // They count until release(), or at most until `until`.
+  // Counts the bytes sent to watcher `id` until release(), or at most until `until`.
   void add(std::uint64_t id, std::size_t bytes, Instant until) {
     if (bytes <= kSmallBytes) return;
     sent_[id].bytes += bytes;
     sent_[id].until = until;
-    bytes_ += bytes;
+    budget_.acquire(bytes);
   }
   void release(std::uint64_t id) {
-    if (const auto sent = sent_.extract(id)) bytes_ -= sent.mapped().bytes;
+    if (const auto sent = sent_.extract(id)) budget_.release(sent.mapped().bytes);
   }
   void expire(Instant now) {
     std::erase_if(sent_, [&](const auto& sent) {
       if (sent.second.until > now) return false;
-      bytes_ -= sent.second.bytes;
+      budget_.release(sent.second.bytes);
       return true;
     });
   }
@@ -46,7 +47,7 @@ class WatchWindow {
   };
 
   std::map<std::uint64_t, Sent> sent_;
-  std::size_t bytes_ = 0;
+  ByteBudget budget_{kBytes};
 };
 
 }  // namespace kv
