@@ -76,7 +76,7 @@ CursorRefusal ChangeRead::attach(Cursor& cursor, bool is_last_resort, WallMs wal
     return CursorRefusal::kNone;
   }
   const bool has_all =
-      replica->clock.covers(cursor.delivered) && replica->clock.covers(cursor.ahead);
+      replica->clock.covers(cursor.delivered) && replica->clock.covers(cursor.maybe_delivered);
   if (!has_all && !is_last_resort) return CursorRefusal::kBehind;
   if (cursor.actor == replica->actor && cursor.next.commit <= end) return CursorRefusal::kNone;
   return take_over(cursor, *replica);
@@ -87,12 +87,12 @@ CursorRefusal ChangeRead::take_over(Cursor& cursor, const storage::ReplicaState&
   if (start == nullptr) return CursorRefusal::kTooOld;
   KV_MARK(kWatchTakenOver);
   // A state from here may undo the effects of dots that this replica lacks, so they come again.
-  cursor.ahead.join(cursor.delivered.minus(replica.clock));
+  cursor.maybe_delivered.join(cursor.delivered.minus(replica.clock));
   Clock shared = cursor.delivered.intersect(replica.clock);
   if (KV_PLANTED(kTakeoverTrustsDelivered)) shared = cursor.delivered;
   cursor.delivered = std::move(shared);
   Clock all = replica.clock;
-  all.join(cursor.ahead);
+  all.join(cursor.maybe_delivered);
   cursor.unverified = all.minus(start->find(cursor.partition, replica.actor)->clock);
   cursor.actor = replica.actor;
   cursor.next = {start->before, 0};
@@ -199,7 +199,7 @@ CursorRefusal ChangeRead::move_on(Part& part, WallMs wall) const {
     // After the states: it covers them, and shows that they are not of an erased replica.
     const auto replica = replica_of(cursor.partition);
     if (!replica.has_value() || replica->actor != cursor.actor) return CursorRefusal::kUnavailable;
-    cursor.ahead.join(replica->clock);
+    cursor.maybe_delivered.join(replica->clock);
   }
   const Checkpoint* const passed = checkpoints_.passed_at(cursor.next.commit);
   if (const auto* then = passed ? passed->find(cursor.partition, cursor.actor) : nullptr) {
@@ -210,7 +210,7 @@ CursorRefusal ChangeRead::move_on(Part& part, WallMs wall) const {
       cursor.expired = std::max(cursor.expired, then->expired);
   }
   cursor.expired = std::min(cursor.expired, wall);
-  cursor.ahead = cursor.ahead.minus(cursor.delivered);
+  cursor.maybe_delivered = cursor.maybe_delivered.minus(cursor.delivered);
   return CursorRefusal::kNone;
 }
 

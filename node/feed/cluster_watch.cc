@@ -21,8 +21,8 @@ constexpr std::int64_t kMaxStuckMs = 5'000;  // clients leave a node after 10 s 
 
 // Both are of one source, since a reply that changes the source has no states.
 Cursor between(Cursor before, const Cursor& after) {
-  before.ahead = after.delivered.minus(before.delivered);
-  before.ahead.join(after.ahead);
+  before.maybe_delivered = after.delivered.minus(before.delivered);
+  before.maybe_delivered.join(after.maybe_delivered);
   before.expired = std::min(before.expired, after.expired);
   return before;
 }

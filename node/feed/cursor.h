@@ -25,13 +25,14 @@ struct Cursor {
   Clock unverified{};  // dots that its log must still name, or it has a gap
 
   // What any other replica needs to take over.
-  Clock delivered{};  // the watcher has the effects of these dots
-  Clock ahead{};      // and may have those of these
-  WallMs expired{};   // it knows of every expiry up to this time
+  Clock delivered{};        // Dots whose effects the watcher has received.
+  Clock maybe_delivered{};  // Dots whose effects the watcher may already have received.
+  WallMs expired{};         // The watcher has been told of every expiry up to this time.
 
   std::size_t bytes() const {
-    return sizeof(Cursor) + sizeof(Clock::Run) * (unverified.runs().size() +
-                                                  delivered.runs().size() + ahead.runs().size());
+    return sizeof(Cursor) +
+           sizeof(Clock::Run) *
+               (unverified.runs().size() + delivered.runs().size() + maybe_delivered.runs().size());
   }
 };
 

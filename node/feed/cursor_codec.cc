@@ -18,15 +18,16 @@ void encode_cursor(const Cursor& cursor, v1::CursorRecord* out) {
   out->set_event(cursor.next.event);
   out->set_expired_ms(cursor.expired.ms);
   if (!cursor.delivered.empty()) encode_clock(cursor.delivered, out->mutable_delivered());
-  if (!cursor.ahead.empty()) encode_clock(cursor.ahead, out->mutable_ahead());
+  if (!cursor.maybe_delivered.empty()) encode_clock(cursor.maybe_delivered, out->mutable_ahead());
   if (!cursor.unverified.empty()) encode_clock(cursor.unverified, out->mutable_unverified());
 }
 
 absl::StatusOr<Cursor> decode_cursor(const v1::CursorRecord& record) {
   auto delivered = decode_clock(record.delivered());
-  auto ahead = decode_clock(record.ahead());
+  auto maybe_delivered = decode_clock(record.ahead());
   auto unverified = decode_clock(record.unverified());
-  if (!delivered.ok() || !ahead.ok() || !unverified.ok() || record.partition() > UINT16_MAX)
+  if (!delivered.ok() || !maybe_delivered.ok() || !unverified.ok() ||
+      record.partition() > UINT16_MAX)
     return absl::InvalidArgumentError("token: damaged; start a new watch");
   return Cursor{.partition = Partition{static_cast<std::uint16_t>(record.partition())},
                 .node = record.node(),
@@ -34,7 +35,7 @@ absl::StatusOr<Cursor> decode_cursor(const v1::CursorRecord& record) {
                 .next = {record.commit(), record.event()},
                 .unverified = *std::move(unverified),
                 .delivered = *std::move(delivered),
-                .ahead = *std::move(ahead),
+                .maybe_delivered = *std::move(maybe_delivered),
                 .expired = WallMs{record.expired_ms()}};
 }
 
