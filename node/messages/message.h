@@ -461,6 +461,12 @@ struct MoveReport {
   bool operator==(const MoveReport&) const = default;
 };
 
+// Says that the sender's data directory has the latest disk format. On the wire it is a MoveReport
+// without entries.
+struct FormatReport {
+  bool operator==(const FormatReport&) const = default;
+};
+
 // ---- Strict keys (docs/design/strict-keys.md) ---------------------------------------------------
 
 // "What do you hold of this key? And promise to refuse all ballots before this one."
@@ -550,10 +556,10 @@ struct Message {
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
                TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
                RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage,
-               Group, Statement, Retraction>
+               Group, Statement, Retraction, FormatReport>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
-  // first (Core::is_early).
+  // first (TopologyFence).
   std::uint64_t version = 1;
   bool operator==(const Message&) const = default;
 };

@@ -227,6 +227,8 @@ void encode(const TopologyNews& news, Record& out) {
   out.mutable_topology_news()->set_document(news.document);
 }
 
+void encode(const FormatReport&, Record& out) { out.mutable_move_report(); }
+
 void encode(const MoveReport& report, Record& out) {
   out.mutable_move_report();
   for (const MoveReport::Entry& entry : report.entries) {
@@ -745,7 +747,8 @@ VoteReply decode(Reader&, const Record::VoteReply& record) {
 
 TopologyNews decode(Reader&, const Record::TopologyNews& record) { return {record.document()}; }
 
-MoveReport decode(Reader& in, const Record::MoveReport& record) {
+decltype(Message::body) decode(Reader& in, const Record::MoveReport& record) {
+  if (record.entries().empty()) return FormatReport{};
   MoveReport report;
   for (const auto& each : record.entries()) {
     in.require(each.partition() < kMaxAllPartitions, "move report: partition out of range");

@@ -294,6 +294,8 @@ decltype(Message::body) any_body(std::size_t kind) {
     }
     case 31:
       return ElectionMessage{up_to(9), election::Objection{up_to(9), -1, any_bytes()}, any_clock()};
+    case 35:
+      return FormatReport{};
     default:
       return MoveReport{{{Partition{3}, up_to(9), coin(), {1, 2}}, {Partition{4}, 1, true, {}}}};
   }
