@@ -3,14 +3,15 @@
 #include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
-#include <hiredis/hiredis.h>
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
 
+#include "client/cli/commands/migrate/errors.h"
 #include "jepsen-style-tests/checkers/redis/model/words.h"
 #include "jepsen-style-tests/process/jepsen/nodes.h"
 #include "jepsen-style-tests/workloads/commands.h"
@@ -18,6 +19,7 @@
 namespace kv::jepsen {
 namespace {
 
+using RespReply = cli::migrate::Reply;
 using history::Kind;
 using history::Level;
 using history::Operation;
@@ -69,15 +71,9 @@ std::vector<workload::Command> commands_of(const Operation& op) {
   return {words};
 }
 
-std::string encoded(const std::vector<std::string>& args) {
-  std::string bytes = absl::StrCat("*", args.size(), "\r\n");
-  for (const std::string& arg : args) absl::StrAppend(&bytes, "$", arg.size(), "\r\n", arg, "\r\n");
-  return bytes;
-}
-
 // What a single server would say, too, and not that this command was not carried out.
-bool is_answer(const redisReply& reply) {
-  if (reply.type != REDIS_REPLY_ERROR) return true;
+bool is_answer(const RespReply& reply) {
+  if (!reply.is_error()) return true;
   constexpr std::array kPhrases{"WRONGTYPE",
                                 "NOGROUP",
                                 "BUSYGROUP",
@@ -90,20 +86,19 @@ bool is_answer(const redisReply& reply) {
                                 "could not decode requested zset member",
                                 "requires the key to exist",
                                 "smaller than the target stream top item"};
-  const std::string text(reply.str, reply.len);
   return std::any_of(kPhrases.begin(), kPhrases.end(),
-                     [&](const char* phrase) { return absl::StrContains(text, phrase); });
+                     [&](const char* phrase) { return absl::StrContains(reply.text, phrase); });
 }
 
 // As check::OneServer does it.
-std::string in_words(const redisReply& reply) {
-  if (reply.type == REDIS_REPLY_NIL) return "nil";
-  if (reply.type == REDIS_REPLY_ERROR) return "error";
-  if (reply.type == REDIS_REPLY_INTEGER) return std::to_string(reply.integer);
-  if (reply.type != REDIS_REPLY_ARRAY) return check::model::as_word({reply.str, reply.len});
+std::string in_words(const RespReply& reply) {
+  if (reply.kind == RespReply::Kind::kNull) return "nil";
+  if (reply.is_error()) return "error";
+  if (reply.kind == RespReply::Kind::kNumber) return std::to_string(reply.number);
+  if (reply.kind != RespReply::Kind::kArray) return check::model::as_word(reply.text);
   std::vector<std::string> items;
-  items.reserve(reply.elements);
-  for (std::size_t i = 0; i < reply.elements; ++i) items.push_back(in_words(*reply.element[i]));
+  items.reserve(reply.items.size());
+  for (const RespReply& item : reply.items) items.push_back(in_words(item));
   return absl::StrCat("[", absl::StrJoin(items, " "), "]");
 }
 
@@ -114,81 +109,58 @@ void fail(Operation& op, std::string why, bool is_unknown) {
                                                                  : std::move(why);
 }
 
-void take_answer(Operation& op, const redisReply& answer, const history::Setup& setup) {
+void take_answer(Operation& op, const RespReply& answer, const history::Setup& setup) {
   if (op.kind == history::Kind::kCommand && is_answer(answer)) {
     op.values.push_back(in_words(answer));
     return;
   }
-  if (answer.type == REDIS_REPLY_ERROR) {
-    const std::string text(answer.str, answer.len);
+  if (answer.is_error()) {
+    const std::string& text = answer.text;
     return fail(op, text, absl::StartsWith(text, "TIMEOUT") || absl::StartsWith(text, "PARTIAL"));
   }
-  op.unmet = op.only_if != history::If::kAlways && answer.type == REDIS_REPLY_NIL;
+  op.unmet = op.only_if != history::If::kAlways && answer.kind == RespReply::Kind::kNull;
   if (op.unmet) return fail(op, "its condition is not met", false);
-  if (op.kind == history::Kind::kAdd) op.sum = answer.integer;
+  if (op.kind == history::Kind::kAdd) op.sum = answer.number;
   op.acks = history::needed_by(setup, op);
   if (is_write(op)) return;
-  if (answer.type == REDIS_REPLY_STRING) op.values.emplace_back(answer.str, answer.len);
-  for (std::size_t i = 0; i < answer.elements; ++i)
-    op.values.emplace_back(answer.element[i]->str, answer.element[i]->len);
+  if (answer.kind == RespReply::Kind::kText) op.values.push_back(answer.text);
+  for (const RespReply& item : answer.items) op.values.push_back(item.text);
+}
+
+// Runs `transfer`, and returns the error for the history if the connection breaks meanwhile.
+template <typename Transfer>
+std::optional<std::string> connection_error_of(const Transfer& transfer) {
+  try {
+    transfer();
+    return std::nullopt;
+  } catch (const cli::migrate::Broken& broken) {
+    return absl::StrCat("UNAVAILABLE: ", broken.what());
+  }
 }
 
 }  // namespace
 
-// Without TLS the bytes leave with the next read.
-bool RedisLink::write(Connection& connection, const std::string& bytes) {
-  if (connection.tls) return connection.tls->write(bytes);
-  return redisAppendFormattedCommand(connection.context.get(), bytes.data(), bytes.size()) ==
-         REDIS_OK;
-}
-
-RedisAnswer RedisLink::read(Connection& connection) {
-  redisContext* const context = connection.context.get();
-  void* reply = nullptr;
-  if (!connection.tls) redisGetReply(context, &reply);
-  while (connection.tls && redisReaderGetReply(context->reader, &reply) == REDIS_OK &&
-         reply == nullptr) {
-    const std::string bytes = connection.tls->read();
-    if (bytes.empty()) break;
-    redisReaderFeed(context->reader, bytes.data(), bytes.size());
-  }
-  return {static_cast<redisReply*>(reply), [](redisReply* made) { freeReplyObject(made); }};
-}
-
-RedisAnswer RedisLink::call(Connection& connection, const std::vector<std::string>& args) {
-  return write(connection, encoded(args)) ? read(connection) : RedisAnswer(nullptr, nullptr);
-}
-
-std::string RedisLink::why_lost(const Connection& connection) {
-  return absl::StrCat("UNAVAILABLE: ",
-                      connection.tls ? "no answer over TLS" : connection.context->errstr);
-}
-
 RedisLink::Connection* RedisLink::connected(const std::string& node) {
   if (const auto it = connections_.find(node); it != connections_.end()) return &it->second;
-  const std::string& address = addresses_.at(node);
-  const std::size_t colon = address.rfind(':');
-  const timeval timeout{static_cast<time_t>(timeout_.count() / 1000),
-                        static_cast<suseconds_t>(timeout_.count() % 1000 * 1000)};
-  Connection connection{{redisConnectWithTimeout(address.substr(0, colon).c_str(),
-                                                 std::stoi(address.substr(colon + 1)), timeout),
-                         redisFree},
-                        ++made_};
-  if (connection.context == nullptr || connection.context->err != 0) return nullptr;
-  redisSetTimeout(connection.context.get(), timeout);
-  std::vector<std::string> login{"AUTH", kRedisPassword};
-  if (!credentials_.authority_file.empty()) {
-    connection.tls =
-        std::make_unique<TlsStream>(connection.context->fd, address.substr(0, colon), credentials_);
-    login = {"AUTH", credentials_.user, credentials_.password};
-    if (credentials_.user.empty()) login = {"PING"};  // the certificate is the login
+  cli::migrate::Endpoint endpoint{.address = addresses_.at(node),
+                                  .is_tls = !credentials_.authority_file.empty(),
+                                  .login_timeout = timeout_,
+                                  .reply_timeout = timeout_};
+  if (endpoint.is_tls)
+    endpoint.credentials = credentials_;
+  else
+    endpoint.credentials.password = kRedisPassword;
+  try {
+    Connection connection{std::make_unique<cli::migrate::Link>(endpoint), ++connections_made_};
+    return &connections_.emplace(node, std::move(connection)).first->second;
+  } catch (const cli::migrate::Broken&) {
+    return nullptr;
+  } catch (const cli::migrate::Fatal& fatal) {
+    if (fatal.code != cli::kNotAllowed) throw;  // the run's own certificates are unusable
+    return nullptr;
   }
-  const RedisAnswer known = call(connection, login);
-  if (known == nullptr || known->type != REDIS_REPLY_STATUS) return nullptr;
-  return &connections_.emplace(node, std::move(connection)).first->second;
 }
 
-// A connection that has been told the operation's database and level. Null: there is none, and the operation has failed.
 RedisLink::Connection* RedisLink::prepared(Operation& op) {
   Connection* const connection = connected(op.node);
   if (connection == nullptr) {
@@ -201,10 +173,11 @@ RedisLink::Connection* RedisLink::prepared(Operation& op) {
   const std::string database = op.bucket.substr(std::string_view("redis").size());
   for (const std::vector<std::string>& before :
        {std::vector<std::string>{"SELECT", database}, {"CLIENT", "LEVEL", word_for(op.level)}}) {
-    const RedisAnswer said = call(*connection, before);
-    if (said != nullptr && said->type != REDIS_REPLY_ERROR) continue;
-    fail(op, said == nullptr ? why_lost(*connection) : std::string(said->str, said->len), false);
-    if (said == nullptr) connections_.erase(op.node);
+    RespReply reply;
+    const auto lost = connection_error_of([&] { reply = connection->link->ask(before); });
+    if (!lost.has_value() && !reply.is_error()) continue;
+    fail(op, lost.value_or(reply.text), false);
+    if (lost.has_value()) connections_.erase(op.node);
     return nullptr;
   }
   return connection;
@@ -218,35 +191,36 @@ void RedisLink::send(std::span<Operation> pipeline, const Recorder& recorder) {
   std::map<const Operation*, std::size_t> replies;
   for (const Operation& op : pipeline) {
     for (const workload::Command& command : commands_of(op)) {
-      bytes += encoded(command);
+      cli::migrate::add_command(bytes, command);
       ++replies[&op];
     }
   }
-  bool is_open = connection != nullptr && write(*connection, bytes);
+  // A write that fails may have sent a part of the pipeline, so from here on outcomes are unknown.
+  std::optional<std::string> lost;
+  if (connection != nullptr) lost = connection_error_of([&] { connection->link->write(bytes); });
   bool is_stale = false;
   std::int64_t waited_us = 0;
   for (Operation& op : pipeline) {
-    RedisAnswer answer(nullptr, nullptr);
-    for (std::size_t left = replies[&op]; is_open && left > 0; --left) {
-      answer = read(*connection);
-      is_open = answer != nullptr;
-    }
+    RespReply answer;
+    for (std::size_t left = replies[&op]; connection != nullptr && !lost.has_value() && left > 0;
+         --left)
+      lost = connection_error_of([&] { answer = cli::migrate::read_reply(*connection->link); });
     op.start_us = first.start_us;
     op.end_us = recorder.now_us();
     op.session = first.session;
     op.reached = first.reached;
     // Each answer has the whole timeout.
     if (op.timeout_us > 0) op.timeout_us += std::exchange(waited_us, op.end_us - op.start_us);
-    if (is_open)
-      take_answer(op, *answer, recorder.history().setup);
+    if (lost.has_value())
+      fail(op, *lost, true);
     else if (connection != nullptr)
-      fail(op, why_lost(*connection), true);
+      take_answer(op, answer, recorder.history().setup);
     else if (&op != &first)
       fail(op, first.error, false);
     is_stale |= absl::StartsWith(op.error, "stale");
   }
   // What a client has seen may be on nodes only that are away: it starts again.
-  if (connection != nullptr && (!is_open || is_stale)) connections_.erase(first.node);
+  if (connection != nullptr && (lost.has_value() || is_stale)) connections_.erase(first.node);
 }
 
 }  // namespace kv::jepsen

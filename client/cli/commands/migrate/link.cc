@@ -19,8 +19,8 @@
 namespace kv::cli::migrate {
 namespace {
 
-void set_timeouts(int socket, std::chrono::seconds timeout) {
-  const timeval time{timeout.count(), 0};
+void set_timeouts(int socket, std::chrono::milliseconds timeout) {
+  const timeval time{timeout.count() / 1000, timeout.count() % 1000 * 1000};
   for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
     ::setsockopt(socket, SOL_SOCKET, option, &time, sizeof time);
 }
@@ -82,7 +82,7 @@ struct Link::Socket {
 };
 
 Link::Link(const Endpoint& endpoint) {
-  connect(endpoint.address);
+  connect(endpoint.address, endpoint.login_timeout);
   if (endpoint.is_tls) start_tls(endpoint);
   const client::Credentials& login = endpoint.credentials;
   const Reply reply = login.password.empty() ? ask({"PING"})
@@ -93,12 +93,12 @@ Link::Link(const Endpoint& endpoint) {
       throw Fatal(kNotAllowed, absl::StrCat(endpoint.address, " rejects the login: ", reply.text,
                                             " (--help names the flags for passwords)"));
   if (reply.is_error()) throw Broken(reply.text);
-  set_timeouts(socket_->file, kLongestSilence);
+  set_timeouts(socket_->file, endpoint.reply_timeout);
 }
 
 Link::~Link() = default;
 
-void Link::connect(const std::string& address) {
+void Link::connect(const std::string& address, std::chrono::milliseconds timeout) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
@@ -109,7 +109,7 @@ void Link::connect(const std::string& address) {
   for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
     socket_ = std::make_unique<Socket>();
     socket_->file = ::socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    set_timeouts(socket_->file, std::chrono::seconds(10));
+    set_timeouts(socket_->file, timeout);
     const int on = 1;
     ::setsockopt(socket_->file, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     if (::connect(socket_->file, each->ai_addr, each->ai_addrlen) == 0) return;

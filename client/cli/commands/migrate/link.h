@@ -20,6 +20,9 @@ struct Endpoint {
   std::string address{};  // "host:port"
   bool is_tls = false;    // without a CA file, the system's CAs count
   client::Credentials credentials{};
+  // The longest wait for the server while connecting and logging in, and the longest afterwards.
+  std::chrono::milliseconds login_timeout = std::chrono::seconds(10);
+  std::chrono::milliseconds reply_timeout = kLongestSilence;
 };
 
 // redis://[USER@]HOST[:PORT], or rediss:// for TLS. An error never repeats the text.
@@ -30,6 +33,8 @@ class Link : public PieceBuffer {
   explicit Link(const Endpoint& endpoint);
   ~Link() override;
 
+  // Sends commands that add_command has encoded. read_reply reads their replies from this link.
+  void write(const std::string& bytes);
   void send(const Words& command);
   Reply ask(const Words& command);
   // `commands`: so many, encoded.
@@ -40,9 +45,8 @@ class Link : public PieceBuffer {
  private:
   struct Socket;
 
-  void connect(const std::string& address);
+  void connect(const std::string& address, std::chrono::milliseconds timeout);
   void start_tls(const Endpoint& endpoint);
-  void write(const std::string& bytes);
   std::string next_piece() override;
 
   std::unique_ptr<Socket> socket_;
