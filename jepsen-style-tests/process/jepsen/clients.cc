@@ -48,8 +48,8 @@ history::History read_on(const std::filesystem::path& path, const history::Setup
 }  // namespace
 
 Clients::Clients(const Machine& machine, const std::vector<std::string>& places,
-                 const Endpoints& endpoints, const CrowdOptions& options, std::uint32_t most_times,
-                 std::uint64_t seed, Recorder& recorder)
+                 const Endpoints& endpoints, const ClientPoolOptions& options,
+                 std::uint32_t most_times, std::uint64_t seed, Recorder& recorder)
     : recorder_(recorder) {
   const std::size_t count = std::max<std::size_t>(places.size(), 1);
   for (std::size_t i = 0; i < count; ++i) {
@@ -169,25 +169,27 @@ int work_as_clients() {
   const auto seed = orders.at("seed").get<std::uint64_t>();
   const std::filesystem::path folder = orders.at("folder").get<std::string>();
   const bool is_secure = orders.at("is_secure");
-  Crowd crowd(workload, endpoints,
-              {.clients = orders.at("clients"),
-               .rate = orders.at("rate"),
-               .timeout = std::chrono::milliseconds(orders.at("timeout_ms").get<std::int64_t>()),
-               .first = orders.at("first"),
-               .step = orders.at("step"),
-               .redis = orders.at("redis").get<Endpoints>(),
-               .folder = folder,
-               .is_secure = is_secure},
-              orders.at("most_times"), seed, recorder);
+  ClientPool client_pool(
+      workload, endpoints,
+      {.clients = orders.at("clients"),
+       .rate = orders.at("rate"),
+       .timeout = std::chrono::milliseconds(orders.at("timeout_ms").get<std::int64_t>()),
+       .first = orders.at("first"),
+       .step = orders.at("step"),
+       .redis = orders.at("redis").get<Endpoints>(),
+       .folder = folder,
+       .is_secure = is_secure},
+      orders.at("most_times"), seed, recorder);
   Followers followers(
       workload, followed(workload, endpoints, orders.at("first"), orders.at("step")),
       is_secure ? worker_of(folder, orders.at("first")) : client::Credentials(), seed, recorder);
   while (std::getline(std::cin, line)) {
-    if (line == kResume) crowd.resume();
+    if (line == kResume) client_pool.resume();
     if (line.starts_with(kSurge))
-      crowd.surge(static_cast<std::uint32_t>(std::stoul(line.substr(std::string(kSurge).size()))));
-    if (line == kPause) crowd.pause();
-    if (line == kSecure || line == kPlain) crowd.reconnect(line == kSecure);
+      client_pool.surge(
+          static_cast<std::uint32_t>(std::stoul(line.substr(std::string(kSurge).size()))));
+    if (line == kPause) client_pool.pause();
+    if (line == kSecure || line == kPlain) client_pool.reconnect(line == kSecure);
     if (line == kAwaitFollowers) followers.await_mark(kMark);
     if (line != kPause && line != kAwaitFollowers) continue;
     recorder.flush();

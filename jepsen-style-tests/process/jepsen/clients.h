@@ -1,6 +1,6 @@
 // The clients of a run, in processes of their own: one for each place, in that place's network namespace.
 //
-// A process holds the Crowd of its place, and the Followers of some nodes, which do not pause. It is told by its standard input
+// A process holds the ClientPool of its place, and the Followers of some nodes, which do not pause. It is told by its standard input
 // what to do, and notes its operations, and what followers are told, in a file in the run's folder, from where they come into the
 // run's history whenever the clients pause. They begin paused. Not thread-safe; see Process. Errors are thrown.
 #pragma once
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "jepsen-style-tests/process/harness/process.h"
-#include "jepsen-style-tests/process/jepsen/crowd.h"
+#include "jepsen-style-tests/process/jepsen/client_pool.h"
 #include "jepsen-style-tests/process/jepsen/machine.h"
 #include "jepsen-style-tests/process/jepsen/recorder.h"
 
@@ -23,7 +23,7 @@ class Clients {
   // Client i is at the place i % size; without places all are where this process is. `most_times`: the greatest surge that will
   // be. `recorder` must outlive it.
   Clients(const Machine& machine, const std::vector<std::string>& places,
-          const Endpoints& endpoints, const CrowdOptions& options, std::uint32_t most_times,
+          const Endpoints& endpoints, const ClientPoolOptions& options, std::uint32_t most_times,
           std::uint64_t seed, Recorder& recorder);
 
   void resume();

@@ -174,8 +174,8 @@ void Injector::spoil(const std::string& node, const Spell& spell, bool begins) {
     case Kind::kLeave:
       state.leaving += begins ? 1 : -1;
       state.is_member = false;
-      if (begins) reformer_->remove(node, static_cast<std::size_t>(spell.amount));
-      if (state.leaving == 0) reformer_->add(node);
+      if (begins) membership_nemesis_->remove(node, static_cast<std::size_t>(spell.amount));
+      if (state.leaving == 0) membership_nemesis_->add(node);
       break;
     default:
       break;
@@ -400,7 +400,7 @@ void Injector::lose_disk(const std::string& node, bool unsynced_only) {
 // Of a node that is to come back nothing is expected before it is a member again.
 void Injector::note_members() {
   for (auto& [node, state] : states_)
-    if (!state.is_member && state.leaving == 0 && reformer_->is_settled(node)) {
+    if (!state.is_member && state.leaving == 0 && membership_nemesis_->is_settled(node)) {
       state.is_member = true;
       note_condition();
     }

@@ -14,9 +14,9 @@
 #include "jepsen-style-tests/faults/schedule.h"
 #include "jepsen-style-tests/process/harness/idle_clients.h"
 #include "jepsen-style-tests/process/jepsen/machine.h"
+#include "jepsen-style-tests/process/jepsen/membership_nemesis.h"
 #include "jepsen-style-tests/process/jepsen/nodes.h"
 #include "jepsen-style-tests/process/jepsen/recorder.h"
-#include "jepsen-style-tests/process/jepsen/reformer.h"
 
 namespace kv::jepsen {
 
@@ -28,7 +28,9 @@ class Injector {
   void on_surge(std::function<void(std::int64_t times)> surge) { surge_ = std::move(surge); }
 
   // Who removes and adds members; outlives this, or is taken back by nullptr. None: they all stay.
-  void set_reformer(Reformer* reformer) { reformer_ = reformer; }
+  void set_membership_nemesis(MembershipNemesis* membership_nemesis) {
+    membership_nemesis_ = membership_nemesis;
+  }
   bool all_are_members() const;
 
   // For strict keys, which bear the loss of one disk at a time: from now on none is lost before the node that lost the last one votes
@@ -109,7 +111,7 @@ class Injector {
   std::map<std::size_t, Begun> begun_;
   fault::Spell distance_;
   std::map<std::string, std::unique_ptr<e2e::IdleClients>> idle_;  // by the node that has them
-  Reformer* reformer_ = nullptr;
+  MembershipNemesis* membership_nemesis_ = nullptr;
   std::function<void(std::int64_t)> surge_;
   std::function<std::set<std::string>()> voters_;
   std::int64_t voters_noted_us_ = 0;

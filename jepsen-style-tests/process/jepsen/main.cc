@@ -130,8 +130,9 @@ int main_or_throw(int argc, char** argv) {
       ->check(CLI::Range(1, 3));
   run->add_option("--delay", options.delay_ms, "The round trip between regions in ms; default 100")
       ->check(CLI::Range(0, 300));
-  run->add_option("--clients", options.crowd.clients, "Default 10")->check(CLI::Range(1, 200));
-  run->add_option("--rate", options.crowd.rate, "Calls a second; default 500")
+  run->add_option("--clients", options.client_pool.clients, "Default 10")
+      ->check(CLI::Range(1, 200));
+  run->add_option("--rate", options.client_pool.rate, "Calls a second; default 500")
       ->check(CLI::Range(1, 100'000));
   run->add_option("--security", options.security,
                   "TLS for everything, and logins; there-and-back: from plain to that, and back; "

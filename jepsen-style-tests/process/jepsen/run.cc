@@ -109,7 +109,7 @@ class Run {
 
   const RunOptions& options_;
   const workload::Workload& workload_;
-  CrowdOptions crowd_;
+  ClientPoolOptions pool_options_;
   const fs::path folder_;
   Recorder recorder_;
   Machine machine_;
@@ -125,7 +125,7 @@ class Run {
 Run::Run(const RunOptions& options, fs::path folder, bool isolated)
     : options_(options),
       workload_(*workload::find(options.workload)),
-      crowd_(options.crowd),
+      pool_options_(options.client_pool),
       folder_(std::move(folder)),
       recorder_(folder_ / "history.jsonl", setup_of(options, workload_, isolated)),
       machine_(node_names(options.nodes), client_places(isolated), isolated, options.seed),
@@ -140,11 +140,11 @@ Run::Run(const RunOptions& options, fs::path folder, bool isolated)
               .few_files = some(options, &fault::Nemesis::needs_few_files)}),
       injector_(machine_, nodes_, recorder_) {
   if (!isolated && some(options, &fault::Nemesis::needs_network)) machine_.start_proxy(folder_);
-  crowd_.folder = folder_;
-  crowd_.is_secure = options.security == kSecurityOn;
+  pool_options_.folder = folder_;
+  pool_options_.is_secure = options.security == kSecurityOn;
   for (const std::string& node : nodes_.names()) {
     endpoints_[node] = machine_.client_address(node);
-    crowd_.redis[node] = machine_.redis_address(node);
+    pool_options_.redis[node] = machine_.redis_address(node);
     addresses_.push_back(machine_.client_address(node));
   }
   if (options.security == kSecurityOff) return;
@@ -160,14 +160,14 @@ void Run::connect(const client::Credentials& credentials) {
 
 void Run::prepare() {
   if (options_.regions > 1) injector_.set_distance(distance_in(history().setup, options_.delay_ms));
-  if (crowd_.is_secure) nodes_.configure(security_->settings("everything"));
-  connect(crowd_.is_secure ? security_->stranger() : client::Credentials());
+  if (pool_options_.is_secure) nodes_.configure(security_->settings("everything"));
+  connect(pool_options_.is_secure ? security_->stranger() : client::Credentials());
   for (const std::string& node : nodes_.names()) nodes_.start(node);
   await_ready();
   await_recovered();
   make_buckets();
   pin_databases();
-  if (crowd_.is_secure) {
+  if (pool_options_.is_secure) {
     security_->add_users();
     security_->require_login(true);
     connect(admin_of(folder_));
@@ -212,12 +212,12 @@ void Run::go() {
   prepare();
   const StallWatch watch(recorder_);
   {
-    Clients clients(machine_, history().setup.places, endpoints_, crowd_, greatest_surge(options_),
-                    options_.seed, recorder_);
+    Clients clients(machine_, history().setup.places, endpoints_, pool_options_,
+                    greatest_surge(options_), options_.seed, recorder_);
     injector_.on_surge(
         [&clients](std::int64_t times) { clients.surge(static_cast<std::uint32_t>(times)); });
-    Reformer reformer(endpoints_, credentials_, options_.seed);
-    injector_.set_reformer(&reformer);
+    MembershipNemesis membership_nemesis(endpoints_, credentials_, options_.seed);
+    injector_.set_membership_nemesis(&membership_nemesis);
     const bool changes_over = options_.security == kThereAndBack;
     if (changes_over) go_there_and_back(clients);
     const std::int64_t total_ms = changes_over ? 0 : options_.seconds * 1000;
@@ -231,10 +231,10 @@ void Run::go() {
     end_watches(clients);
   }
   injector_.on_surge({});
-  injector_.set_reformer(nullptr);
+  injector_.set_membership_nemesis(nullptr);
   read_all();
   injector_.look_after();
-  if (crowd_.is_secure && history().rests.back().converged) security_->expect_closed();
+  if (pool_options_.is_secure && history().rests.back().converged) security_->expect_closed();
   recorder_.complete();
 }
 
@@ -408,8 +408,9 @@ void Run::read_all() {
   const std::int64_t until_us = recorder_.now_us() + kSomeUs;
   std::map<std::string, std::set<std::string>> keys;  // by bucket
   for (const history::Operation& op : history().operations) keys[op.bucket].insert(op.key);
-  Session session(endpoints_, crowd_.redis, crowd_.clients, crowd_.timeout, folder_, recorder_);
-  session.connect(crowd_.is_secure);
+  Session session(endpoints_, pool_options_.redis, pool_options_.clients, pool_options_.timeout,
+                  folder_, recorder_);
+  session.connect(pool_options_.is_secure);
   for (const std::string& node : nodes_.names())
     for (const workload::Mix& mix : workload_.mixes) {
       if (mix.weights.command + mix.weights.lock > 0) continue;  // judged by their answers alone

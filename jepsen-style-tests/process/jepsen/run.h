@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "jepsen-style-tests/checkers/verdict.h"
-#include "jepsen-style-tests/process/jepsen/crowd.h"
+#include "jepsen-style-tests/process/jepsen/client_pool.h"
 #include "jepsen-style-tests/workloads/workload.h"
 
 namespace kv::jepsen {
@@ -31,7 +31,7 @@ struct RunOptions {
   std::uint32_t nodes = 3;      // 3 to 7
   std::uint32_t regions = 1;    // 1 to 3
   std::int64_t delay_ms = 100;  // the round trip between two of them
-  CrowdOptions crowd{};
+  ClientPoolOptions client_pool{};
   std::filesystem::path folder{};  // of the results; empty: one in the build folder, by what is run
   std::string binary{};            // kvnode
   bool keep_data = false;

@@ -1,4 +1,4 @@
-#include "jepsen-style-tests/process/jepsen/reformer.h"
+#include "jepsen-style-tests/process/jepsen/membership_nemesis.h"
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
@@ -25,7 +25,7 @@ constexpr std::uint64_t kStepsToAbort =
 
 }  // namespace
 
-class Reformer::Operator {
+class MembershipNemesis::Operator {
  public:
   Operator(const std::map<std::string, std::string>& addresses,
            const client::Credentials& credentials, std::size_t number, std::uint64_t seed)
@@ -86,7 +86,7 @@ class Reformer::Operator {
   std::thread thread_;
 };
 
-void Reformer::Operator::run() {
+void MembershipNemesis::Operator::run() {
   while (!is_stopping_) {
     if (has_changed_) step();
     std::this_thread::sleep_for(kBetweenSteps);
@@ -95,7 +95,7 @@ void Reformer::Operator::run() {
 
 // The latest that members know, by a node that another operator does not ask if several know it. A node that was removed may not know
 // more than that.
-std::optional<Reformer::Operator::View> Reformer::Operator::look() {
+std::optional<MembershipNemesis::Operator::View> MembershipNemesis::Operator::look() {
   std::vector<View> latest;
   for (const auto& [node, client] : clients_) {
     auto state = client->cluster(kAnswerTime);
@@ -109,7 +109,7 @@ std::optional<Reformer::Operator::View> Reformer::Operator::look() {
 }
 
 // Also notes which nodes need no change.
-client::ClusterPlan Reformer::Operator::plan_for(const client::ClusterState& state) {
+client::ClusterPlan MembershipNemesis::Operator::plan_for(const client::ClusterState& state) {
   std::set<std::string> members;
   for (const auto& member : state.members)
     if (member.state != "joins") members.insert(member.id);
@@ -127,14 +127,14 @@ client::ClusterPlan Reformer::Operator::plan_for(const client::ClusterState& sta
 }
 
 // Whether this operator would have begun it.
-bool Reformer::Operator::is_wanted(const client::ClusterState& running) const {
+bool MembershipNemesis::Operator::is_wanted(const client::ClusterState& running) const {
   const std::lock_guard lock(mutex_);
   const auto is_out = [this](const std::string& node) { return out_.contains(node); };
   return std::all_of(running.removes.begin(), running.removes.end(), is_out) &&
          std::none_of(running.adds.begin(), running.adds.end(), is_out);
 }
 
-void Reformer::Operator::step() {
+void MembershipNemesis::Operator::step() {
   const std::optional<View> now = look();
   if (!now.has_value()) return;
   // Whatever becomes of what is asked for, the next step looks again.
@@ -150,23 +150,23 @@ void Reformer::Operator::step() {
     static_cast<void>(now->client->commit_change(planned->version, {}, kAnswerTime));
 }
 
-Reformer::Reformer(const std::map<std::string, std::string>& addresses,
-                   const client::Credentials& credentials, std::uint64_t seed) {
+MembershipNemesis::MembershipNemesis(const std::map<std::string, std::string>& addresses,
+                                     const client::Credentials& credentials, std::uint64_t seed) {
   for (std::size_t i = 0; i < fault::kOperators; ++i)
     operators_.push_back(std::make_unique<Operator>(addresses, credentials, i, seed + i));
 }
 
-Reformer::~Reformer() = default;
+MembershipNemesis::~MembershipNemesis() = default;
 
-void Reformer::remove(const std::string& node, std::size_t number) {
+void MembershipNemesis::remove(const std::string& node, std::size_t number) {
   operators_.at(number)->remove(node);
 }
 
-void Reformer::add(const std::string& node) {
+void MembershipNemesis::add(const std::string& node) {
   for (const auto& one : operators_) one->add(node);
 }
 
-bool Reformer::is_settled(const std::string& node) const {
+bool MembershipNemesis::is_settled(const std::string& node) const {
   return std::all_of(operators_.begin(), operators_.end(),
                      [&node](const auto& one) { return one->is_settled(node); });
 }

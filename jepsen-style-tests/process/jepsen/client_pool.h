@@ -15,7 +15,7 @@
 
 namespace kv::jepsen {
 
-struct CrowdOptions {
+struct ClientPoolOptions {
   std::uint32_t clients = 10;
   std::uint32_t rate = 500;  // calls a second, of all together, as far as answers come in time
   std::chrono::milliseconds timeout{2000};
@@ -27,15 +27,16 @@ struct CrowdOptions {
   bool is_secure = false;          // they begin with TLS and a login
 };
 
-class Crowd {
+class ClientPool {
  public:
   // `workload` and `recorder` must outlive it.
   // `most_times`: the greatest surge that will be.
-  Crowd(const workload::Workload& workload, const Endpoints& endpoints, const CrowdOptions& options,
-        std::uint32_t most_times, std::uint64_t seed, Recorder& recorder);
-  ~Crowd();
-  Crowd(const Crowd&) = delete;
-  Crowd& operator=(const Crowd&) = delete;
+  ClientPool(const workload::Workload& workload, const Endpoints& endpoints,
+             const ClientPoolOptions& options, std::uint32_t most_times, std::uint64_t seed,
+             Recorder& recorder);
+  ~ClientPool();
+  ClientPool(const ClientPool&) = delete;
+  ClientPool& operator=(const ClientPool&) = delete;
 
   void resume();
   void pause();                     // returns when nothing is under way
@@ -51,7 +52,7 @@ class Crowd {
 
   const workload::Workload& workload_;
   const Endpoints endpoints_;
-  const CrowdOptions options_;
+  const ClientPoolOptions options_;
   const std::uint64_t seed_;
   Recorder& recorder_;
   std::mutex mutex_;

@@ -15,12 +15,12 @@
 
 namespace kv::jepsen {
 
-class Reformer {
+class MembershipNemesis {
  public:
   // `addresses`: for clients, by the names of all nodes; at first all are members.
-  Reformer(const std::map<std::string, std::string>& addresses,
-           const client::Credentials& credentials, std::uint64_t seed);
-  ~Reformer();
+  MembershipNemesis(const std::map<std::string, std::string>& addresses,
+                    const client::Credentials& credentials, std::uint64_t seed);
+  ~MembershipNemesis();
 
   void remove(const std::string& node, std::size_t number);  // by the operator of that number
   void add(const std::string& node);                         // nobody wants it to leave any more

@@ -1,4 +1,4 @@
-#include "jepsen-style-tests/process/jepsen/crowd.h"
+#include "jepsen-style-tests/process/jepsen/client_pool.h"
 
 namespace kv::jepsen {
 namespace {
@@ -76,9 +76,9 @@ class Asker {
 
 }  // namespace
 
-Crowd::Crowd(const workload::Workload& workload, const Endpoints& endpoints,
-             const CrowdOptions& options, std::uint32_t most_times, std::uint64_t seed,
-             Recorder& recorder)
+ClientPool::ClientPool(const workload::Workload& workload, const Endpoints& endpoints,
+                       const ClientPoolOptions& options, std::uint32_t most_times,
+                       std::uint64_t seed, Recorder& recorder)
     : workload_(workload),
       endpoints_(endpoints),
       options_(options),
@@ -88,7 +88,7 @@ Crowd::Crowd(const workload::Workload& workload, const Endpoints& endpoints,
     threads_.emplace_back([this, i] { work(i); });
 }
 
-Crowd::~Crowd() {
+ClientPool::~ClientPool() {
   {
     const std::lock_guard lock(mutex_);
     order_ = Order::kEnd;
@@ -97,32 +97,32 @@ Crowd::~Crowd() {
   for (std::thread& thread : threads_) thread.join();
 }
 
-void Crowd::resume() {
+void ClientPool::resume() {
   const std::lock_guard lock(mutex_);
   order_ = Order::kWork;
   changed_.notify_all();
 }
 
-void Crowd::pause() {
+void ClientPool::pause() {
   std::unique_lock lock(mutex_);
   order_ = Order::kPause;
   changed_.notify_all();
   changed_.wait(lock, [this] { return at_work_ == 0; });
 }
 
-void Crowd::surge(std::uint32_t times) {
+void ClientPool::surge(std::uint32_t times) {
   const std::lock_guard lock(mutex_);
   times_ = times;
   changed_.notify_all();
 }
 
-void Crowd::reconnect(bool is_secure) {
+void ClientPool::reconnect(bool is_secure) {
   const std::lock_guard lock(mutex_);
   is_secure_ = is_secure;
   ++reconnects_;
 }
 
-bool Crowd::await_turn(std::uint32_t number, Clock::time_point due) {
+bool ClientPool::await_turn(std::uint32_t number, Clock::time_point due) {
   std::unique_lock lock(mutex_);
   while (true) {
     if (order_ == Order::kEnd) return false;
@@ -136,7 +136,7 @@ bool Crowd::await_turn(std::uint32_t number, Clock::time_point due) {
   return true;
 }
 
-void Crowd::work(std::uint32_t number) {
+void ClientPool::work(std::uint32_t number) {
   Session session(endpoints_, options_.redis, number, options_.timeout, options_.folder, recorder_);
   session.connect(options_.is_secure);
   std::uint32_t reconnects = 0;

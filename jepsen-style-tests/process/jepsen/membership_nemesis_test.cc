@@ -1,4 +1,4 @@
-#include "jepsen-style-tests/process/jepsen/reformer.h"
+#include "jepsen-style-tests/process/jepsen/membership_nemesis.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
