@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/diagnostics/command_log.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/table/arguments.h"
 #include "node/runtime/log/log.h"
@@ -114,15 +115,16 @@ void RedisConnection::serve(tls::Begun begun) {
     const auto me = weak.lock();
     return me != nullptr && me->is_connected();
   };
-  client_.emplace(access_, memory_, id_,
+  client_.emplace(access_, memory_,
                   RedisClient::Transport{is_connected, info, std::move(begun.origin)});
+  dispatcher_.emplace(*client_);
   memory_.set_owner(
       [id = id_, known = std::weak_ptr(info)] {
         const auto still = known.lock();
         return still == nullptr ? absl::StrCat("Redis client ", id) : still->description();
       },
       info->close);
-  set_known(client_->is_known());
+  set_known(client_->login().is_known());
   wait();
 }
 
@@ -155,7 +157,7 @@ void RedisConnection::time_login() {
 }
 
 void RedisConnection::end_if_unknown() {
-  if (client_.has_value() && client_->is_known()) return set_known(true);
+  if (client_.has_value() && client_->login().is_known()) return set_known(true);
   access_.late_logins.met(
       "", absl::StrCat("closing connections of Redis clients that have not logged in within ",
                        access_.login_time.count() / 1000, " s"));
@@ -282,7 +284,7 @@ void RedisConnection::resume() {
   if (is_ended_) return;
   if (next_ == commands_.size()) {
     commands_.clear();
-    set_known(client_->is_known());
+    set_known(client_->login().is_known());
     hold(incoming_.size() + parser_.bytes() + ahead_bytes_);
     next_ = 0;
     first_ = 0;
@@ -309,22 +311,22 @@ void RedisConnection::start_some() {
                          (had_large_replies_ && memory_.budget().is_short());
     const std::size_t end = std::min(next_ + (is_busy ? 1 : kCommandsAtOnce), commands_.size());
     while (next_ < end) {
-      const bool is_alone = client_->must_wait(commands_[next_]);
+      const bool is_alone = dispatcher_->must_run_alone(commands_[next_]);
       // In this order: an answer is noted as lost before it stops being under way.
       if ((is_alone && under_way_ > 1) || is_last()) break;
       const std::size_t command = next_++;
       ++under_way_;
       ++access_.under_way;
-      const redis::Command* row = RedisClient::row_for(commands_[command]);
+      const redis::Command* row = find_client_command(commands_[command][0]);
       has_waited_ |= row != nullptr && row->has(redis::kBlocking);
       const Instant begun = monotonic_now();
-      client_->execute(std::move(commands_[command]), begun,
-                       [me = shared_from_this(), command, row, begun](const RedisReply& reply) {
-                         if (row != nullptr)
-                           me->samples_[command] = CommandCounts::sample(
-                               *row, elapsed_us(begun, monotonic_now()), reply);
-                         me->answered(command, reply);
-                       });
+      dispatcher_->execute(std::move(commands_[command]), begun,
+                           [me = shared_from_this(), command, row, begun](const RedisReply& reply) {
+                             if (row != nullptr)
+                               me->samples_[command] = CommandCounts::sample(
+                                   *row, elapsed_us(begun, monotonic_now()), reply);
+                             me->answered(command, reply);
+                           });
       if (is_alone) break;
     }
     memory_.set_served(!has_waited_);
@@ -340,11 +342,11 @@ bool RedisConnection::is_to_write() {
   for (std::size_t i = first_; i < next_; ++i) bytes += answers_[i].size();
   // What has been answered does not wait with a command that waits itself: a job that was taken would be lost with its client.
   return next_ == commands_.size() || bytes > kWriteBytes || is_last() ||
-         client_->is_subscribed() != was_subscribed_ ||
-         (bytes > 0 && RedisClient::may_block(commands_[next_]));
+         client_->subscriptions().is_active() != was_subscribed_ ||
+         (bytes > 0 && may_block(commands_[next_]));
 }
 
-bool RedisConnection::is_last() const { return client_->is_over() || lost_ != kNone; }
+bool RedisConnection::is_last() const { return client_->is_closing() || lost_ != kNone; }
 
 // Programs know what to do when a connection ends: Redis ends it when another server takes over. They do not with an error that
 // Redis does not have.
@@ -372,7 +374,7 @@ void RedisConnection::write() {
   is_executing_ = false;
   memory_.set_served(false);
   access_.counts.add(samples_.data() + first_, samples_.data() + next_);
-  client_->log_slow({samples_.data(), next_}, first_, sent_);
+  log_slow_commands(*client_, {samples_.data(), next_}, first_, sent_);
   const std::size_t last = std::min(next_, lost_.load());
   if (first_ + 1 == last && outgoing_.empty()) outgoing_.swap(answers_[first_++]);
   std::size_t bytes = outgoing_.size();
@@ -383,8 +385,8 @@ void RedisConnection::write() {
   if (ends && lost_ == kNone) outgoing_ += last_words_;
   had_large_replies_ = outgoing_.size() > kWriteBytes;
   // No message may follow the end of the last subscription.
-  if (was_subscribed_ && !client_->is_subscribed()) mailbox_.admit();
-  was_subscribed_ = client_->is_subscribed();
+  if (was_subscribed_ && !client_->subscriptions().is_active()) mailbox_.admit();
+  was_subscribed_ = client_->subscriptions().is_active();
   mailbox_.mark_replies();
   client_->after_replies();
   after_write_ = [this, ends] { ends ? end() : resume(); };

@@ -22,6 +22,8 @@
 #include <vector>
 
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/dispatcher.h"
+#include "node/api/resp/diagnostics/sent_commands.h"
 #include "node/api/resp/pubsub/mailbox.h"
 #include "node/api/resp/resp.h"
 #include "node/runtime/tls/handshake.h"
@@ -39,7 +41,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   void close();  // from any thread
 
  private:
-  using Args = RedisClient::Args;
+  using Args = redis::Args;
   static constexpr std::size_t kNone = std::numeric_limits<std::size_t>::max();
 
   void serve(tls::Begun begun);
@@ -74,8 +76,10 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   const std::uint64_t id_;
   MemoryAccount memory_;
   Mailbox mailbox_{memory_};
-  bool was_subscribed_ = false;              // at the last write
-  std::optional<RedisClient> client_;        // from serve() on
+  bool was_subscribed_ = false;  // at the last write
+  // serve() creates these two. The callback of each command keeps the connection, and so them, alive.
+  std::optional<RedisClient> client_;
+  std::optional<CommandDispatcher> dispatcher_;
   std::unique_ptr<tls::Stream> tls_stream_;  // none: it is plain
   bool has_spoken_ = false;
   const std::function<void()> on_end_;

@@ -20,6 +20,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/api/peer/listen.h"
+#include "node/api/resp/access.h"
+#include "node/api/resp/commands/client_commands.h"
 #include "node/api/resp/connection.h"
 #include "node/base/mutex.h"
 #include "node/runtime/log/lasting.h"
@@ -180,7 +182,7 @@ void RedisServer::Impl::drop_subscribers(const std::set<std::uint64_t>& ids) {
 
 void RedisServer::Impl::start_own_requests() {
   calls = std::make_shared<RedisCalls>(access.nodes, Level::kOne, access.is_stopping);
-  access.answer_about_clients();
+  serve_client_queries(access);
   access.subscribers.start(
       [this](const std::string& text, const Subscribers::Told& told) {
         calls->publish(PubSub::kAmongNodes, text, [told](const RedisReply& nodes) {

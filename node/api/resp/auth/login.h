@@ -51,7 +51,7 @@ class RedisLogin {
   void note_made(const std::string& database) const;
   void note_changed(const std::string& what, const v1::Failure& failure) const;
 
-  // The time of commands (login_time.cc).
+  // These charge the time that commands take to the user's rate limit.
   Payer payer() const;
   // `is_part`: of the command that check_rate() has admitted last.
   void charge_time(std::uint64_t busy_us, bool is_part) const;

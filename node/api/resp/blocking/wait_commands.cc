@@ -1,13 +1,23 @@
 // WAIT: until other replicas have what the client has written. WAITAOF: until it is on disks.
 #include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <utility>
 
+#include "node/api/resp/access.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/handlers.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/table/arguments.h"
 #include "node/runtime/shard/clock.h"
+#include "node/service/task.h"
 
 namespace kv {
 namespace {
+
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 
 // WAIT replicas ms, or WAITAOF local replicas ms.
 struct WaitsFor {
@@ -43,13 +53,14 @@ RedisReply read_wanted(const redis::Args& args, WaitsFor& wanted) {
   return {};
 }
 
-// Asks again and again, after a pause that grows.
-Task<RedisReply> await_replicas(const RedisAccess& access, const RedisCalls& calls,
-                                const std::function<bool()>& is_connected, storage::Bucket database,
-                                WaitsFor wanted, Instant until) {
+// Polls the replicas with exponential backoff until enough of them confirm, or `until` has passed.
+Task<RedisReply> await_replicas(RedisClient& client, storage::Bucket database, WaitsFor wanted,
+                                Instant until) {
   constexpr std::int64_t kAtLeastMs = 100;  // for the answer to travel
   constexpr std::int64_t kAtMostMs = 2000;
   constexpr int kSlowestPollMs = 50;
+  const RedisAccess& access = client.access();
+  const RedisCalls& calls = client.calls();
   for (int pause_ms = 1;; pause_ms = std::min(2 * pause_ms, kSlowestPollMs)) {
     // By then the replicas of this region have answered, and were not enough.
     const bool asks_far = pause_ms == kSlowestPollMs;
@@ -63,7 +74,7 @@ Task<RedisReply> await_replicas(const RedisAccess& access, const RedisCalls& cal
     if (found.is_error() && wanted.is_on_disk && failure_of(found) == RedisFailure::kTooFew)
       co_return found;
     if (found.is_error()) found = wanted.nothing();
-    if (wanted.is_met_by(found) || monotonic_now() >= until || !is_connected() ||
+    if (wanted.is_met_by(found) || monotonic_now() >= until || !client.is_connected() ||
         access.is_stopping)
       co_return found;
     co_await access.delay(std::chrono::milliseconds(pause_ms));
@@ -72,15 +83,15 @@ Task<RedisReply> await_replicas(const RedisAccess& access, const RedisCalls& cal
 
 }  // namespace
 
-void RedisClient::wait(const Args& args, const Done& done) {
+void handle_wait(RedisClient& client, const Args& args, const Done& done) {
   WaitsFor wanted;
   if (RedisReply error = read_wanted(args, wanted); error.is_error()) return done(std::move(error));
   constexpr std::int64_t kLongestMs = std::int64_t{1} << 40;
-  const Instant until = is_executing_ ? monotonic_now()
+  const Instant until = client.transaction().is_executing() ? monotonic_now()
                         : wanted.ms == 0
                             ? kNever
                             : after_ms(monotonic_now(), std::min(wanted.ms, kLongestMs));
-  await_replicas(access_, calls_, transport_.is_connected, database(), wanted, until).start(done);
+  await_replicas(client, client.database().bucket(), wanted, until).start(done);
 }
 
 }  // namespace kv

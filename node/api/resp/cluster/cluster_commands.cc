@@ -1,15 +1,30 @@
 // CLUSTER: for clients in cluster mode, the nodes of this region are one shard with all slots. Any
 // node takes any key, so none is ever redirected.
 #include <boost/crc.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/access.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/sentinel_commands.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/commands/unknown_commands.h"
 #include "node/api/resp/resp.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv {
 namespace {
+
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 
 constexpr std::int64_t kSlots = 16384;
 using ShardNodes = std::vector<Primaries::Node>;  // the master first
@@ -69,16 +84,16 @@ RedisReply cluster_info(const ShardNodes& nodes) {
 
 }  // namespace
 
-void RedisClient::asking(const Args&, const Done& done) {
-  done(access_.mode == RedisMode::kCluster ? RedisReply::ok() : cluster_is_off());
+void handle_asking(RedisClient& client, const Args&, const Done& done) {
+  done(client.access().mode == RedisMode::kCluster ? RedisReply::ok() : cluster_is_off());
 }
 
-void RedisClient::cluster(const Args& args, const Done& done) {
-  if (access_.mode != RedisMode::kCluster) return done(cluster_is_off());
+void handle_cluster(RedisClient& client, const Args& args, const Done& done) {
+  RedisAccess& access = client.access();
+  if (access.mode != RedisMode::kCluster) return done(cluster_is_off());
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "KEYSLOT" && args.size() == 3) return done(RedisReply::of(slot_of(args[2])));
-  if (what == "MYID" && args.size() == 2)
-    return done(RedisReply::of(access_.primaries.self().id()));
+  if (what == "MYID" && args.size() == 2) return done(RedisReply::of(access.primaries.self().id()));
   const auto show = what == "SLOTS"    ? cluster_slots
                     : what == "SHARDS" ? cluster_shards
                     : what == "NODES"  ? cluster_nodes
@@ -86,8 +101,8 @@ void RedisClient::cluster(const Args& args, const Done& done) {
                                        : nullptr;
   if (show == nullptr || args.size() != 2)
     return done(no_such_subcommand(args, {"INFO", "KEYSLOT", "MYID", "NODES", "SHARDS", "SLOTS"}));
-  shown_master().start(
-      [near = access_.primaries.near(), show, done](const Primaries::Node& master) {
+  reported_master(client).start(
+      [near = access.primaries.near(), show, done](const Primaries::Node& master) {
         ShardNodes nodes{master};
         for (const Primaries::Node& node : near)
           if (node.name != master.name) nodes.push_back(node);

@@ -1,4 +1,9 @@
-// Questions to all other nodes, as messages that no client hears. Thread-safe.
+// NodeQuestions: broadcasts a question to all other nodes and collects their answers, over a pub/sub
+// channel that is hidden from clients. Thread-safe.
+//
+// Do not add topics: new queries between nodes use peer messages (node/messages/message.h). This
+// transport remains because released versions use it to count subscribers, and to list and kill
+// clients.
 #pragma once
 
 #include <chrono>
@@ -16,7 +21,7 @@ namespace kv {
 
 class NodeQuestions {
  public:
-  // Sends to the other nodes, and says to how many.
+  // Tell broadcasts `text`, and calls `told` with the number of nodes that it was sent to.
   using Told = std::function<void(std::size_t nodes)>;
   using Tell = std::function<void(const std::string& text, Told told)>;
   using After = std::function<void(std::chrono::milliseconds, std::function<void()>)>;
@@ -24,24 +29,29 @@ class NodeQuestions {
   using Answers = std::vector<std::string>;
   using Done = std::function<void(const Answers&)>;
 
-  // Both before the first call of the others. A topic is one word.
+  // Both must be called before ask() and hear(). answer() registers the function that answers the
+  // questions of a topic, which is a single word.
   void start(Tell tell, After after);
   void answer(const std::string& topic, Answer answer) { topics_[topic] = std::move(answer); }
 
-  // With the answers that come in time. Older nodes take every question for a channel's name, and
-  // answer with the number of its subscribers. Waits while the topic has `most_open` questions.
+  // Calls `done` with the answers that arrive within `patience`. Older nodes take every question for
+  // a channel's name, and answer with the number of its subscribers. The question is delayed while
+  // the topic already has `most_open` unanswered ones.
   void ask(const std::string& topic, const std::string& question,
            std::chrono::milliseconds patience, Done done, std::size_t most_open = SIZE_MAX);
+  // Handles a question or an answer that another node has broadcast.
   void hear(const std::string& text);
 
+  // Returns the sum of those answers that are decimal numbers.
   static std::size_t sum_of(const Answers& numbers);
 
  private:
   struct Question {
     Done done;
     Answers answers{};
-    std::optional<std::size_t> nodes{};  // that were asked; none: it is not known yet
+    std::optional<std::size_t> nodes{};  // How many nodes were asked, once that is known.
   };
+  // Applies `how` to an open question, and completes the question if no answer is missing.
   void change(const std::string& id, const std::function<void(Question&)>& how);
 
   Tell tell_;

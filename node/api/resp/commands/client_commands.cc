@@ -1,22 +1,36 @@
-// CLIENT: what clients say of themselves, and ask about each other.
+// CLIENT: the settings of a connection, and listing, killing and pausing clients.
+#include "node/api/resp/commands/client_commands.h"
+
 #include <algorithm>
-#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/auth/login.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/client_list.h"
+#include "node/api/resp/cluster/node_questions.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/commands/reply_mode.h"
+#include "node/api/resp/commands/unknown_commands.h"
 #include "node/api/resp/resp.h"
-#include "node/redis/table/command_table.h"
+#include "node/api/resp/tracking/tracking_commands.h"
+#include "node/redis/table/arguments.h"
 #include "node/runtime/shard/clock.h"
 
 namespace kv {
 namespace {
 
-using Args = RedisClient::Args;
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 
-// Which clients CLIENT LIST and CLIENT KILL are about; what is empty says nothing.
+// Selects the clients for CLIENT LIST and CLIENT KILL. An empty field matches every client.
 struct ClientFilter {
   std::set<std::uint64_t> ids{};
   std::string type{};
@@ -38,7 +52,7 @@ RedisReply no_user_named(const std::string& name) {
   return RedisReply::error(absl::StrCat("ERR No such user '", name, "'"));
 }
 
-// One word and what follows it; an error, or null.
+// Adds one option and its value to `filter`. Returns an error, or a null reply.
 RedisReply read_client_filter(const std::string& word, const std::string& value,
                               ClientFilter& filter) {
   if (redis::is_word(word, "ID")) {
@@ -66,7 +80,7 @@ RedisReply read_client_filter(const std::string& word, const std::string& value,
   return {};
 }
 
-// Questions to other nodes, which are a filter.
+// The topics of the queries to other nodes. Each query is an encoded ClientFilter.
 constexpr char kListClients[] = "list";
 constexpr char kKillClients[] = "kill";
 constexpr std::chrono::milliseconds kAnswerWithin{1000};
@@ -102,32 +116,8 @@ bool is_client_name(const std::string& name) {
   return std::all_of(name.begin(), name.end(), [](char c) { return c >= '!' && c <= '~'; });
 }
 
-}  // namespace
-
-void RedisAccess::answer_about_clients() {
-  subscribers.questions().answer(kListClients, [this](const std::string& question) {
-    std::string lines;
-    for (const auto& client : clients_meant_by(*this, question))
-      if (const std::string line = client->line(monotonic_now(), node);
-          lines.size() + line.size() <= kMostAnswerBytes)
-        lines += line;
-    return lines;
-  });
-  subscribers.questions().answer(kKillClients, [this](const std::string& question) {
-    const RedisClientList::Clients meant = clients_meant_by(*this, question);
-    for (const auto& client : meant) client->close();
-    return absl::StrCat(meant.size());
-  });
-}
-
-RedisReply RedisClient::check_client_name(const std::string& name) {
-  return is_client_name(name)
-             ? RedisReply{}
-             : RedisReply::error(
-                   "ERR Client names cannot contain spaces, newlines or special characters.");
-}
-
-RedisReply RedisClient::set_client_library(const Args& args) {
+// CLIENT SETINFO LIB-NAME | LIB-VER value
+RedisReply set_client_library(RedisClient& client, const Args& args) {
   const bool is_name = redis::is_word(args[2], "LIB-NAME");
   if (!is_name && !redis::is_word(args[2], "LIB-VER"))
     return RedisReply::error(absl::StrCat("ERR Unrecognized option '", args[2], "'"));
@@ -135,15 +125,12 @@ RedisReply RedisClient::set_client_library(const Args& args) {
     return RedisReply::error(
         absl::StrCat("ERR ", absl::AsciiStrToLower(args[2]),
                      " cannot contain spaces, newlines or special characters."));
-  {
-    const MutexLock lock(info_->mutex);
-    (is_name ? info_->library : info_->library_version) = args[3];
-  }
-  show_state();
+  is_name ? client.set_library_name(args[3]) : client.set_library_version(args[3]);
   return RedisReply::ok();
 }
 
-void RedisClient::list_clients(const Args& args, const Done& done) const {
+void list_clients(RedisClient& client, const Args& args, const Done& done) {
+  RedisAccess& access = client.access();
   ClientFilter filter;
   if (args.size() == 4 && redis::is_word(args[2], "TYPE")) {
     if (RedisReply error = read_client_filter(args[2], args[3], filter); error.is_error())
@@ -155,11 +142,11 @@ void RedisClient::list_clients(const Args& args, const Done& done) const {
   } else if (args.size() > 2) {
     return done(redis::syntax_error());
   }
-  if (!login_->may_do_all()) filter.user = login_->name();
+  if (!client.login().may_do_all()) filter.user = client.login().name();
   std::string lines;
-  for (const auto& client : access_.client_list.all())
-    if (filter.admits(*client)) lines += client->line(monotonic_now(), access_.node);
-  ask_about_clients(access_, kListClients, filter,
+  for (const auto& each : access.client_list.all())
+    if (filter.admits(*each)) lines += each->line(monotonic_now(), access.node);
+  ask_about_clients(access, kListClients, filter,
                     [here = std::move(lines), done](const auto& answers) {
                       std::string all = here;
                       for (const std::string& answer : answers)
@@ -168,8 +155,9 @@ void RedisClient::list_clients(const Args& args, const Done& done) const {
                     });
 }
 
-// CLIENT KILL address, or words with values. Who ends itself gets its answer before that.
-void RedisClient::kill_clients(const Args& args, const Done& done) {
+// CLIENT KILL address, or CLIENT KILL with filters. A client that kills itself gets the reply first.
+void kill_clients(RedisClient& client, const Args& args, const Done& done) {
+  RedisAccess& access = client.access();
   const bool is_short = args.size() == 3;
   ClientFilter filter;
   if (is_short) {
@@ -182,17 +170,17 @@ void RedisClient::kill_clients(const Args& args, const Done& done) {
     if (RedisReply error = read_client_filter(args[i], args[i + 1], filter); error.is_error())
       return done(std::move(error));
   if (!filter.user.empty() && filter.user != RedisLogin::kDefaultUser &&
-      (access_.authorizer == nullptr ||
-       access_.authorizer->user_cache().get()->find(filter.user) == nullptr))
+      (access.authorizer == nullptr ||
+       access.authorizer->user_cache().get()->find(filter.user) == nullptr))
     return done(no_user_named(filter.user));
   std::int64_t killed = 0;
-  for (const auto& client : access_.client_list.all()) {
-    if (!filter.admits(*client) || (client->id == id_ && filter.spares_self)) continue;
+  for (const auto& each : access.client_list.all()) {
+    if (!filter.admits(*each) || (each->id == client.id() && filter.spares_self)) continue;
     ++killed;
-    if (client->id == id_)
-      is_over_ = true;
+    if (each->id == client.id())
+      client.close_after_reply();
     else
-      client->close();
+      each->close();
   }
   const auto answer = [is_short, killed, done](const NodeQuestions::Answers& others) {
     const std::int64_t all = killed + static_cast<std::int64_t>(NodeQuestions::sum_of(others));
@@ -201,10 +189,10 @@ void RedisClient::kill_clients(const Args& args, const Done& done) {
   };
   // A single client that CLIENT LIST has shown may be at another node.
   if (killed > 0 || (filter.ids.empty() && filter.address.empty())) return answer({});
-  ask_about_clients(access_, kKillClients, filter, answer);
+  ask_about_clients(access, kKillClients, filter, answer);
 }
 
-RedisReply RedisClient::pause_clients(const Args& args) {
+RedisReply pause_clients(RedisClient& client, const Args& args) {
   const auto ms = redis::to_number(args[2]);
   if (!ms.has_value() || *ms > kLongestPauseMs)
     return RedisReply::error("ERR timeout is not an integer or out of range");
@@ -212,63 +200,91 @@ RedisReply RedisClient::pause_clients(const Args& args) {
   const bool only_writes = args.size() == 4 && redis::is_word(args[3], "WRITE");
   if (args.size() == 4 && !only_writes && !redis::is_word(args[3], "ALL"))
     return RedisReply::error("ERR CLIENT PAUSE mode must be WRITE or ALL");
-  access_.client_list.pause(after_ms(monotonic_now(), *ms), only_writes);
+  client.access().client_list.pause(after_ms(monotonic_now(), *ms), only_writes);
   return RedisReply::ok();
 }
 
-// Whether the command has to wait for the end of CLIENT PAUSE; it then begins later.
-bool RedisClient::put_off(const Args& args, const Done& done) {
-  is_put_off_ = false;
-  if (!access_.client_list.is_paused()) return false;
-  Args command = args;
-  command[0] = absl::AsciiStrToUpper(args[0]);
-  const auto is_subcommand = [&](const char* word) { return redis::is_word(command[1], word); };
-  const bool writes =
-      redis::has_flag(command, redis::kWrite) ||
-      (command[0] == "FUNCTION" && command.size() > 1 &&
-       std::ranges::any_of(std::array{"LOAD", "DELETE", "FLUSH", "RESTORE"}, is_subcommand));
-  if (command[0] == "CLIENT" || is_ended_ || access_.is_stopping ||
-      (access_.client_list.pauses_only_writes() && !writes))
-    return false;
-  is_put_off_ = true;
-  constexpr std::chrono::milliseconds kLookAgain{5};
-  access_.after(kLookAgain, [this, args, done] {
-    is_ended_ ? done({}) : execute(args, monotonic_now(), done);
+// CLIENT LEVEL [ONE | LOCAL | QUORUM | ALL], which Redis does not have.
+RedisReply choose_level(RedisClient& client, const Args& args) {
+  if (args.size() == 2) return RedisReply::of(std::string(to_string(client.calls().level())));
+  for (const Level level : kClientLevels)
+    if (redis::is_word(args[2], to_string(level))) {
+      client.calls().set_level(level);
+      return RedisReply::ok();
+    }
+  return RedisReply::error(
+      absl::StrCat("ERR unknown level '", args[2], "': ONE, LOCAL, QUORUM and ALL are known"));
+}
+
+// CLIENT REPLY ON | OFF | SKIP
+RedisReply set_replies(RedisClient& client, const Args& args) {
+  ReplyMode& mode = client.reply_mode();
+  if (redis::is_word(args[2], "ON")) {
+    mode.turn_on();
+    return RedisReply::ok();
+  }
+  if (redis::is_word(args[2], "OFF"))
+    mode.turn_off();
+  else if (redis::is_word(args[2], "SKIP"))
+    mode.skip_next();
+  else
+    return redis::syntax_error();
+  return no_reply();
+}
+
+RedisReply set_client_name(RedisClient& client, const std::string& name) {
+  if (RedisReply error = check_client_name(name); error.is_error()) return error;
+  client.set_name(name);
+  return RedisReply::ok();
+}
+
+}  // namespace
+
+void serve_client_queries(RedisAccess& access) {
+  access.subscribers.questions().answer(kListClients, [&access](const std::string& question) {
+    std::string lines;
+    for (const auto& client : clients_meant_by(access, question))
+      if (const std::string line = client->line(monotonic_now(), access.node);
+          lines.size() + line.size() <= kMostAnswerBytes)
+        lines += line;
+    return lines;
   });
-  return true;
+  access.subscribers.questions().answer(kKillClients, [&access](const std::string& question) {
+    const RedisClientList::Clients meant = clients_meant_by(access, question);
+    for (const auto& client : meant) client->close();
+    return absl::StrCat(meant.size());
+  });
 }
 
-void RedisClient::show_state() {
-  const MutexLock lock(info_->mutex);
-  info_->name = name_;
-  info_->database = database_;
-  info_->protocol = protocol_;
-  memory_.set(MemoryKind::kClientNames, name_.capacity() + info_->name.capacity() +
-                                            info_->library.capacity() +
-                                            info_->library_version.capacity());
+RedisReply check_client_name(const std::string& name) {
+  return is_client_name(name)
+             ? RedisReply{}
+             : RedisReply::error(
+                   "ERR Client names cannot contain spaces, newlines or special characters.");
 }
 
-void RedisClient::show_command(const std::string& name, Instant now) {
-  const MutexLock lock(info_->mutex);
-  info_->command = name;
-  info_->active = now;
-  info_->queued = queued_.has_value() ? static_cast<std::int64_t>(queued_->size()) : -1;
-}
-
-void RedisClient::other_clients(const std::string& what, const Args& args, const Done& done) {
+void handle_client(RedisClient& client, const Args& args, const Done& done) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
   const std::size_t size = args.size();
-  if (what == "SETINFO" && size == 4) return done(set_client_library(args));
-  if (what == "LIST") return list_clients(args, done);
+  if (what == "ID" && size == 2)
+    return done(RedisReply::of(static_cast<std::int64_t>(client.id())));
+  if (what == "GETNAME" && size == 2)
+    return done(client.name().empty() ? RedisReply{} : RedisReply::of(client.name()));
+  if (what == "SETNAME" && size == 3) return done(set_client_name(client, args[2]));
+  if (what == "LEVEL" && size <= 3) return done(choose_level(client, args));
+  if (what == "REPLY" && size == 3) return done(set_replies(client, args));
+  if (what == "SETINFO" && size == 4) return done(set_client_library(client, args));
+  if (what == "LIST") return list_clients(client, args, done);
   if (what == "INFO" && size == 2)
-    return done(verbatim(info_->line(monotonic_now(), access_.node)));
-  if (what == "KILL" && size > 2) return kill_clients(args, done);
-  if (what == "TRACKING" && size > 2) return set_tracking(args, done);
-  if (what == "CACHING" && size == 3) return done(set_caching(args));
-  if (what == "TRACKINGINFO" && size == 2) return done(tracking_info());
-  if (what == "GETREDIR" && size == 2) return done(RedisReply::of(info_->redirect.load()));
-  if (what == "PAUSE" && (size == 3 || size == 4)) return done(pause_clients(args));
+    return done(verbatim(client.info().line(monotonic_now(), client.access().node)));
+  if (what == "KILL" && size > 2) return kill_clients(client, args, done);
+  if (what == "TRACKING" && size > 2) return set_tracking(client, args, done);
+  if (what == "CACHING" && size == 3) return done(set_caching(client, args));
+  if (what == "TRACKINGINFO" && size == 2) return done(tracking_info(client));
+  if (what == "GETREDIR" && size == 2) return done(RedisReply::of(client.info().redirect.load()));
+  if (what == "PAUSE" && (size == 3 || size == 4)) return done(pause_clients(client, args));
   if (what == "UNPAUSE" && size == 2) {
-    access_.client_list.pause({}, false);
+    client.access().client_list.pause({}, false);
     return done(RedisReply::ok());
   }
   // No client is exempt from the memory budget, and no times of access are kept.

@@ -1,22 +1,37 @@
-// What clients and people ask about the server.
+// CONFIG, TIME and MODULE.
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/access.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/commands/unknown_commands.h"
+#include "node/api/resp/database/limit_commands.h"
+#include "node/api/resp/diagnostics/slow_log.h"
 #include "node/api/resp/resp.h"
+#include "node/redis/eviction/size_limit.h"
 #include "node/redis/glob.h"
 #include "node/redis/scripts.h"
-#include "node/redis/table/commands.h"
+#include "node/redis/table/arguments.h"
 #include "node/runtime/shard/clock.h"
 #include "proto/shared/size_text.h"
 
 namespace kv {
 namespace {
 
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 using Kind = RedisReply::Kind;
 
 // Settings that clients look up on connecting. The write-ahead log is what Redis calls its append-only file.
@@ -35,7 +50,7 @@ constexpr char kKeyEvents[] = "notify-keyspace-events";
 constexpr char kMaxMemory[] = "maxmemory";
 constexpr char kMaxMemoryPolicy[] = "maxmemory-policy";
 
-// Of this node, until it restarts.
+// A numeric setting that applies to this node only, and lasts until it restarts.
 struct NumberSetting {
   const char* name;
   std::atomic<std::int64_t> SlowLog::*value;
@@ -48,15 +63,13 @@ constexpr std::array<NumberSetting, 3> kNumberSettings{{
     {"latency-monitor-threshold", &SlowLog::spike_from_ms, 0, INT64_MAX},
 }};
 
-}  // namespace
-
-// Of a fixed setting, only its current value can be set.
-void RedisClient::set_config(const Args& args, const Done& done) const {
+// CONFIG SET. A fixed setting can only be set to the value that it already has.
+void set_config(RedisClient& client, const Args& args, const Done& done) {
   const auto refuse = [&](std::size_t at, const std::string& why) {
     done(RedisReply::error(absl::StrCat("ERR CONFIG SET failed (possibly related to argument '",
                                         args[at], "') - ", why)));
   };
-  const auto settings = fixed_settings(access_);
+  const auto settings = fixed_settings(client.access());
   std::optional<std::string> classes;
   v1::SetBucketLimitRequest limit;
   std::vector<std::pair<const NumberSetting*, std::int64_t>> numbers;
@@ -101,45 +114,30 @@ void RedisClient::set_config(const Args& args, const Done& done) const {
     if (!absl::EqualsIgnoreCase(args[i + 1], known->second))
       return refuse(i, "can't set immutable config");
   }
-  const auto set_rest = [this, classes, numbers, done](RedisReply reply) {
+  const auto set_rest = [&client, classes, numbers, done](RedisReply reply) {
     if (reply.is_error()) return done(std::move(reply));
-    if (classes.has_value()) access_.pubsub.set_event_classes(*classes);
-    for (const auto& [setting, value] : numbers) access_.slow_log.*setting->value = value;
+    if (classes.has_value()) client.access().pubsub.set_event_classes(*classes);
+    for (const auto& [setting, value] : numbers) client.access().slow_log.*setting->value = value;
     done(std::move(reply));
   };
   if (!limit.has_max_bytes() && !limit.has_eviction()) return set_rest(RedisReply::ok());
-  set_size_limit(std::move(limit)).start(set_rest);
+  set_size_limit(client, std::move(limit)).start(set_rest);
 }
 
-RedisReply RedisClient::no_such_subcommand(const Args& args,
-                                           std::initializer_list<std::string_view> known) {
-  const std::string what = absl::AsciiStrToUpper(args[1]);
-  const std::string command = absl::AsciiStrToLower(args[0]);
-  if (what == "HELP" && args.size() == 2) {
-    std::vector<std::string> lines{
-        absl::StrCat(args[0], " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")};
-    for (const std::string_view name : known) lines.emplace_back(name);
-    lines.insert(lines.end(), {"HELP", "    Print this help."});
-    return RedisReply::texts(Kind::kArray, std::move(lines));
-  }
-  if (std::find(known.begin(), known.end(), what) != known.end())
-    return redis::wrong_number_of_arguments(
-        absl::StrCat(command, "|", absl::AsciiStrToLower(what)));
-  return RedisReply::error(absl::StrCat("ERR unknown subcommand '", args[1].substr(0, 128),
-                                        "'. Try ", absl::AsciiStrToUpper(command), " HELP."));
-}
+}  // namespace
 
-void RedisClient::config(const Args& args, const Done& done) {
+void handle_config(RedisClient& client, const Args& args, const Done& done) {
+  RedisAccess& access = client.access();
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (what == "GET" && args.size() > 2) {
     std::vector<RedisReply> found;
-    auto settings = fixed_settings(access_);
-    const redis::SizeLimit limit = size_limit();
+    auto settings = fixed_settings(access);
+    const redis::SizeLimit limit = selected_size_limit(client);
     settings.emplace_back(kMaxMemory, absl::StrCat(limit.max_bytes));
     settings.emplace_back(kMaxMemoryPolicy, redis::name_of(limit.eviction));
-    settings.emplace_back(kKeyEvents, access_.pubsub.event_classes());
+    settings.emplace_back(kKeyEvents, access.pubsub.event_classes());
     for (const NumberSetting& each : kNumberSettings)
-      settings.emplace_back(each.name, absl::StrCat((access_.slow_log.*each.value).load()));
+      settings.emplace_back(each.name, absl::StrCat((access.slow_log.*each.value).load()));
     for (const auto& [name, value] : settings) {
       bool is_asked = false;
       for (std::size_t i = 2; i < args.size(); ++i)
@@ -150,20 +148,23 @@ void RedisClient::config(const Args& args, const Done& done) {
     }
     return done(RedisReply::list(Kind::kMap, std::move(found)));
   }
-  if (what == "SET" && args.size() > 3 && args.size() % 2 == 0) return set_config(args, done);
+  if (what == "SET" && args.size() > 3 && args.size() % 2 == 0)
+    return set_config(client, args, done);
   if (what == "RESETSTAT" && args.size() == 2) {
-    access_.commands = 0;
-    access_.rejected_clients = access_.bytes_in = access_.bytes_out = 0;
-    access_.errors.clear();
-    access_.counts.reset();
+    access.commands = 0;
+    access.rejected_clients = access.bytes_in = access.bytes_out = 0;
+    access.errors.clear();
+    access.counts.reset();
     return done(RedisReply::ok());
   }
   done(no_such_subcommand(args, {"GET", "SET", "RESETSTAT"}));
 }
 
-void RedisClient::time(const Args&, const Done& done) { done(redis::time_reply(wall_now())); }
+void handle_time(RedisClient&, const Args&, const Done& done) {
+  done(redis::time_reply(wall_now()));
+}
 
-void RedisClient::modules(const Args& args, const Done& done) {
+void handle_module(RedisClient&, const Args& args, const Done& done) {
   if (redis::is_word(args[1], "LIST")) return done(array_reply());
   done(RedisReply::error(
       "ERR there are no modules, since their data types would not merge. Use a script"));

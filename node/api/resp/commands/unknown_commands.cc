@@ -1,11 +1,20 @@
 #include "node/api/resp/commands/unknown_commands.h"
 
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 
 namespace kv {
 namespace {
+
+using Args = redis::Args;
+using Kind = RedisReply::Kind;
 
 struct LeftOut {
   const char* names;  // one that ends with a dot stands for all commands of a module
@@ -52,6 +61,23 @@ RedisReply unknown_command(const redis::Args& args) {
   for (std::size_t i = 1; i < args.size() && text.size() < 256; ++i)
     absl::StrAppend(&text, "'", args[i].substr(0, 128), "' ");
   return RedisReply::error(std::move(text));
+}
+
+RedisReply no_such_subcommand(const Args& args, std::initializer_list<std::string_view> known) {
+  const std::string what = absl::AsciiStrToUpper(args[1]);
+  const std::string command = absl::AsciiStrToLower(args[0]);
+  if (what == "HELP" && args.size() == 2) {
+    std::vector<std::string> lines{
+        absl::StrCat(args[0], " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")};
+    for (const std::string_view name : known) lines.emplace_back(name);
+    lines.insert(lines.end(), {"HELP", "    Print this help."});
+    return RedisReply::texts(Kind::kArray, std::move(lines));
+  }
+  if (std::find(known.begin(), known.end(), what) != known.end())
+    return redis::wrong_number_of_arguments(
+        absl::StrCat(command, "|", absl::AsciiStrToLower(what)));
+  return RedisReply::error(absl::StrCat("ERR unknown subcommand '", args[1].substr(0, 128),
+                                        "'. Try ", absl::AsciiStrToUpper(command), " HELP."));
 }
 
 }  // namespace kv

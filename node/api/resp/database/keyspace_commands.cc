@@ -1,15 +1,25 @@
 // Commands about all keys of a database.
+#include <cstdint>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/hash/hash.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/database/cursors.h"
 #include "node/redis/generic/pick.h"
 #include "node/redis/glob.h"
+#include "node/redis/table/arguments.h"
 #include "node/runtime/shard/clock.h"
+#include "node/service/task.h"
 
 namespace kv {
 namespace {
 
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 using Kind = RedisReply::Kind;
 using KeyPage = RedisCalls::KeyPage;
 
@@ -26,43 +36,49 @@ Task<RedisReply> matching_keys(const RedisCalls& calls, storage::Bucket database
   co_return RedisReply::list(Kind::kArray, std::move(names));
 }
 
+// FLUSHDB and FLUSHALL accept SYNC or ASYNC, and treat both alike.
+bool has_valid_flush_mode(const Args& args) {
+  return args.size() == 1 || (args.size() == 2 && (redis::is_word(args[1], "SYNC") ||
+                                                   redis::is_word(args[1], "ASYNC")));
+}
+
 }  // namespace
 
-void RedisClient::scan(const Args& args, const Done& done) {
+void handle_scan(RedisClient& client, const Args& args, const Done& done) {
   redis::ScanWords words;
   const auto cursor = redis::to_number(args[1]);
   if (!cursor.has_value() || *cursor < 0) return done(RedisReply::error("ERR invalid cursor"));
   if (RedisReply error = redis::read_scan_words(args, 2, true, words); error.is_error())
     return done(std::move(error));
-  Cursors::Scan asked{database(), static_cast<std::uint64_t>(*cursor), std::move(words)};
-  access_.cursors.next_page(calls_, access_.nodes.shards, std::move(asked)).start(done);
+  Cursors::Scan asked{client.database().bucket(), static_cast<std::uint64_t>(*cursor),
+                      std::move(words)};
+  client.access()
+      .cursors.next_page(client.calls(), client.access().nodes.shards, std::move(asked))
+      .start(done);
 }
 
-void RedisClient::keys(const Args& args, const Done& done) {
-  matching_keys(calls_, database(), args[1]).start(done);
+void handle_keys(RedisClient& client, const Args& args, const Done& done) {
+  matching_keys(client.calls(), client.database().bucket(), args[1]).start(done);
 }
 
-void RedisClient::randomkey(const Args&, const Done& done) {
-  const std::uint64_t random = absl::HashOf(access_.commands.load(), monotonic_now().us, id_);
-  calls_.random_key(database(), random).start(done);
+void handle_randomkey(RedisClient& client, const Args&, const Done& done) {
+  const std::uint64_t random =
+      absl::HashOf(client.access().commands.load(), monotonic_now().us, client.id());
+  client.calls().random_key(client.database().bucket(), random).start(done);
 }
 
-void RedisClient::dbsize(const Args&, const Done& done) {
-  calls_.count_keys(database()).start(done);
+void handle_dbsize(RedisClient& client, const Args&, const Done& done) {
+  client.calls().count_keys(client.database().bucket()).start(done);
 }
 
-void RedisClient::flushdb(const Args& args, const Done& done) {
-  if (args.size() > 2 ||
-      (args.size() == 2 && !redis::is_word(args[1], "SYNC") && !redis::is_word(args[1], "ASYNC")))
-    return done(redis::syntax_error());
-  calls_.clear(database()).start(done);
+void handle_flushdb(RedisClient& client, const Args& args, const Done& done) {
+  if (!has_valid_flush_mode(args)) return done(redis::syntax_error());
+  client.calls().clear(client.database().bucket()).start(done);
 }
 
-void RedisClient::flushall(const Args& args, const Done& done) {
-  if (args.size() > 2 ||
-      (args.size() == 2 && !redis::is_word(args[1], "SYNC") && !redis::is_word(args[1], "ASYNC")))
-    return done(redis::syntax_error());
-  calls_.clear_all().start(done);
+void handle_flushall(RedisClient& client, const Args& args, const Done& done) {
+  if (!has_valid_flush_mode(args)) return done(redis::syntax_error());
+  client.calls().clear_all().start(done);
 }
 
 }  // namespace kv

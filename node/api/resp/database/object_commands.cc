@@ -1,12 +1,24 @@
 // OBJECT and MEMORY USAGE: what programs ask about how a key is kept. Encodings are those that Redis would choose.
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/commands/unknown_commands.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv {
 namespace {
+
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 
 constexpr std::size_t kSampled =
     512;  // elements; as many as the largest that Redis keeps as a list
@@ -45,7 +57,7 @@ std::int64_t bytes_of_key(const std::string& name, const KeySample& key) {
 }
 
 // The commands that give its size, and some of it.
-std::vector<RedisClient::Args> sampling(const std::string& type, const std::string& key) {
+std::vector<Args> sampling(const std::string& type, const std::string& key) {
   const std::string count = std::to_string(kSampled);
   if (type == "string") return {{"STRLEN", key}, {"GETRANGE", key, "0", "63"}};
   if (type == "list") return {{"LLEN", key}, {"LRANGE", key, "0", std::to_string(kSampled - 1)}};
@@ -89,12 +101,12 @@ void sample_key(const redis::Runner& runner, const std::string& key, const UseSa
 
 }  // namespace
 
-void RedisClient::object(const Args& args, const Done& done) {
+void handle_object(RedisClient& client, const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
   if (args.size() != 3 ||
       (what != "ENCODING" && what != "IDLETIME" && what != "REFCOUNT" && what != "FREQ"))
     return done(no_such_subcommand(args, {"ENCODING", "IDLETIME", "REFCOUNT", "FREQ"}));
-  const redis::Runner runner = calls_.runner(database());
+  const redis::Runner runner = client.calls().runner(client.database().bucket());
   if (what == "ENCODING")
     return sample_key(
         runner, args[2], [](const KeySample& key) { return RedisReply::of(encoding_of(key)); },
@@ -107,19 +119,19 @@ void RedisClient::object(const Args& args, const Done& done) {
           "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
           "that when switching between policies at runtime LRU and LFU data will take some time to "
           "adjust."));
-    // Nobody keeps when a key was read: who deletes what is idle deletes nothing.
+    // Access times are not stored. IDLETIME is 0, so a tool that deletes idle keys deletes nothing.
     done(RedisReply::of(what == "REFCOUNT" ? 1 : 0));
   });
 }
 
-void RedisClient::memory(const Args& args, const Done& done) {
+void handle_memory(RedisClient& client, const Args& args, const Done& done) {
   if (!redis::is_word(args[1], "USAGE") || args.size() < 3)
     return done(no_such_subcommand(args, {"USAGE"}));
   const bool has_samples = args.size() == 5 && redis::is_word(args[3], "SAMPLES");
   if (args.size() > 3 && !has_samples) return done(redis::syntax_error());
   if (has_samples && !redis::to_number(args[4]).has_value()) return done(redis::not_a_number());
   sample_key(
-      calls_.runner(database()), args[2],
+      client.calls().runner(client.database().bucket()), args[2],
       [name = args[2]](const KeySample& key) { return RedisReply::of(bytes_of_key(name, key)); },
       done);
 }

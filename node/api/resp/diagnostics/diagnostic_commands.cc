@@ -1,17 +1,28 @@
 // SLOWLOG, LATENCY and MONITOR. Each covers the commands of this node's clients.
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/commands/unknown_commands.h"
+#include "node/api/resp/diagnostics/command_counts.h"
+#include "node/api/resp/diagnostics/slow_log.h"
 #include "node/api/resp/resp.h"
-#include "node/runtime/shard/clock.h"
+#include "node/redis/table/arguments.h"
 
 namespace kv {
 namespace {
+
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 
 constexpr char kLatencyEvent[] = "command";
 
@@ -45,48 +56,11 @@ std::string latency_report(const SlowLog::Spikes& spikes, std::int64_t from_ms) 
   return "Latency monitoring is off. Use CONFIG SET latency-monitor-threshold <milliseconds>.\n";
 }
 
-void append_quoted(std::string& line, const std::string& arg) {
-  constexpr std::string_view kSpecial = "\\\"\n\r\t\a\b";
-  constexpr std::string_view kEscaped = "\\\"nrtab";
-  line += " \"";
-  for (const char c : arg) {
-    if (const std::size_t at = kSpecial.find(c); at != std::string_view::npos)
-      line.append({'\\', kEscaped[at]});
-    else if (c >= ' ' && c <= '~')
-      line += c;
-    else
-      absl::StrAppendFormat(&line, "\\x%02x", static_cast<unsigned char>(c));
-  }
-  line += '"';
-}
-
 }  // namespace
 
-void RedisClient::log_slow(std::span<const CommandCounts::Sample> samples, std::size_t first,
-                           const SentCommands& sent) const {
-  // One slow command delays the whole pipeline behind it, which would push it out of the log.
-  constexpr std::size_t kMostOfPipeline = 8;
-  constexpr std::size_t kLongestName = 128;
-  SlowLog& log = access_.slow_log;
-  const std::int64_t from_us = log.slower_than_us;
-  std::size_t left = from_us < 0 ? 0 : from_us == 0 ? samples.size() : kMostOfPipeline;
-  std::int64_t longest_us = 0;
-  for (std::size_t i = first; i < samples.size(); ++i) {
-    const CommandCounts::Sample& sample = samples[i];
-    if (sample.number == CommandCounts::kNone || sample.is_rejected) continue;
-    longest_us = std::max(longest_us, sample.us);
-    if (sample.us < from_us || left == 0) continue;
-    --left;
-    log.add({wall_now().ms / 1000, sample.us, sent.excerpt(i), info_->address,
-             name_.substr(0, kLongestName)});
-  }
-  if (const std::int64_t from_ms = log.spike_from_ms; from_ms > 0 && longest_us / 1000 >= from_ms)
-    log.add_spike({wall_now().ms / 1000, longest_us / 1000});
-}
-
-void RedisClient::slowlog(const Args& args, const Done& done) {
+void handle_slowlog(RedisClient& client, const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
-  SlowLog& log = access_.slow_log;
+  SlowLog& log = client.access().slow_log;
   if (what == "LEN" && args.size() == 2) return done(RedisReply::of(std::ssize(log)));
   if (what == "RESET" && args.size() == 2) {
     log.clear();
@@ -105,10 +79,10 @@ void RedisClient::slowlog(const Args& args, const Done& done) {
   done(std::move(all));
 }
 
-void RedisClient::latency(const Args& args, const Done& done) {
+void handle_latency(RedisClient& client, const Args& args, const Done& done) {
   const std::string what = absl::AsciiStrToUpper(args[1]);
-  if (what == "HISTOGRAM") return done(latency_histograms(access_.counts, args));
-  SlowLog& log = access_.slow_log;
+  if (what == "HISTOGRAM") return done(latency_histograms(client.access().counts, args));
+  SlowLog& log = client.access().slow_log;
   const bool is_of_event =
       args.size() == 2 || std::find(args.begin() + 2, args.end(), kLatencyEvent) != args.end();
   if (what == "RESET") return done(RedisReply::of(is_of_event && log.clear_spikes() ? 1 : 0));
@@ -128,32 +102,11 @@ void RedisClient::latency(const Args& args, const Done& done) {
   done(std::move(all));
 }
 
-void RedisClient::monitor(const Args&, const Done& done) {
-  if (is_executing_) return done(RedisReply::error("ERR MONITOR inside MULTI is not allowed"));
-  info_->is_monitor = true;  // it begins in after_replies(), so that no line comes before the reply
+void handle_monitor(RedisClient& client, const Args&, const Done& done) {
+  if (client.transaction().is_executing())
+    return done(RedisReply::error("ERR MONITOR inside MULTI is not allowed"));
+  client.request_monitor();
   done(RedisReply::ok());
-}
-
-void RedisClient::start_monitor() {
-  access_.monitors.add(id_, [login = login_, info = info_](const SharedMessage& line) {
-    login->may_do_all() ? info->push(line) : info->close();
-  });
-}
-
-void RedisClient::stop_monitor() {
-  if (info_->is_monitor.exchange(false)) access_.monitors.remove(id_);
-}
-
-void RedisClient::show_to_monitors(const Args& args) const {
-  constexpr std::size_t kMostArgs = 256;
-  constexpr std::size_t kMostBytes = 1024;
-  if (info_->is_monitor) return;
-  const std::int64_t ms = wall_now().ms;
-  std::string line =
-      absl::StrFormat("%d.%03d000 [%d %s]", ms / 1000, ms % 1000, database_, info_->address);
-  for (const std::string& arg : excerpt_of(args, kMostArgs, kMostBytes)) append_quoted(line, arg);
-  access_.monitors.show(
-      std::make_shared<PushedMessage>(RedisReply{RedisReply::Kind::kStatus, std::move(line)}, 2));
 }
 
 }  // namespace kv

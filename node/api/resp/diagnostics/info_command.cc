@@ -4,19 +4,39 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <fstream>
+#include <string>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "node/api/resp/access.h"
+#include "node/api/resp/auth/login.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/cluster/primaries.h"
+#include "node/api/resp/cluster/sentinel_commands.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/database/limit_commands.h"
+#include "node/api/resp/pubsub/pubsub.h"
 #include "node/api/resp/resp.h"
+#include "node/redis/eviction/size_limit.h"
 #include "node/redis/scripts.h"
+#include "node/redis/table/arguments.h"
+#include "node/redis/table/commands.h"
+#include "node/runtime/memory/budget.h"
 #include "node/runtime/shard/clock.h"
+#include "node/service/task.h"
 
 namespace kv {
 namespace {
+
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 
 // The sections that a client has asked for.
 class InfoText {
@@ -135,59 +155,89 @@ void add_keyspace(InfoText& text, const RedisCalls::Counts& counts, const RedisL
   }
 }
 
-}  // namespace
-
-std::string RedisClient::server_section() const {
-  const std::int64_t uptime_s = elapsed_us(access_.started, monotonic_now()) / 1'000'000;
+std::string server_section(RedisClient& client) {
+  RedisAccess& access = client.access();
+  const std::int64_t uptime_s = elapsed_us(access.started, monotonic_now()) / 1'000'000;
   return absl::StrCat(
-      "redis_version:", redis::kVersion, "\r\ndunlin_version:", access_.version,
-      "\r\ndunlin_node:", access_.node, "\r\nredis_mode:", access_.shown_mode(),
+      "redis_version:", redis::kVersion, "\r\ndunlin_version:", access.version,
+      "\r\ndunlin_node:", access.node, "\r\nredis_mode:", access.mode_name(),
       "\r\nos:Linux\r\narch_bits:", 8 * sizeof(void*), "\r\nprocess_id:", getpid(),
-      "\r\nrun_id:", access_.run_id, "\r\nserver_time_usec:", wall_now().ms * 1000,
-      "\r\ntcp_port:", info_->local_address.substr(info_->local_address.rfind(':') + 1),
+      "\r\nrun_id:", access.run_id, "\r\nserver_time_usec:", wall_now().ms * 1000, "\r\ntcp_port:",
+      client.info().local_address.substr(client.info().local_address.rfind(':') + 1),
       "\r\nuptime_in_seconds:", uptime_s, "\r\nuptime_in_days:", uptime_s / 86'400, "\r\n");
 }
 
-void RedisClient::info(const Args& args, const Done& done) { collect_info(args).start(done); }
+std::string budget_lines(RedisClient& client) {
+  const MemoryBudget& budget = client.memory().budget();
+  std::string lines =
+      absl::StrCat("memory_budget:", budget.total(), "\r\nclient_memory:", budget.used(),
+                   "\r\nmax_client_memory:", budget.limit(), "\r\nslowed_clients:", budget.slowed(),
+                   "\r\nevicted_clients:", budget.disconnected(), "\r\n");
+  absl::StrAppend(&lines, "number_of_cached_scripts:", client.access().scripts.count(), "\r\n");
+  for (const MemoryBudget::Use& use : budget.uses())
+    absl::StrAppend(&lines, "charged_", use.kind, ":", use.bytes, "\r\n");
+  return lines;
+}
 
-Task<RedisReply> RedisClient::collect_info(Args args) const {
+std::string replication_section(RedisClient& client, const Primaries::Node& master) {
+  std::string lines =
+      master.is_self
+          ? "role:master\r\n"
+          : absl::StrCat("role:slave\r\nmaster_host:", master.host, "\r\nmaster_port:", master.port,
+                         "\r\nmaster_link_status:up\r\nslave_read_only:0\r\n");
+  lines += "connected_slaves:0\r\n";
+  const Ring now(client.access().nodes.ring);  // one version
+  const auto& pins = now.topology().pins;
+  if (const auto pin = pins.find(client.database().name()); pin != pins.end())
+    absl::StrAppend(&lines, "pinned_to:", pin->second.region, "\r\n");
+  return lines;
+}
+
+Task<RedisReply> collect_info(RedisClient& client, Args args) {
+  RedisAccess& access = client.access();
   InfoText text(std::move(args));
-  const redis::SizeLimit limit = size_limit();
-  Usage usage;
-  if (text.wants("memory") || text.wants("stats")) usage = co_await usage_for_info(limit);
+  const redis::SizeLimit limit = selected_size_limit(client);
+  DatabaseUsage usage;
+  if (text.wants("memory") || text.wants("stats")) usage = co_await usage_for_info(client, limit);
   Primaries::Node master;
-  if (text.wants("replication")) master = co_await shown_master();
+  if (text.wants("replication")) master = co_await reported_master(client);
   RedisCalls::Counts counts;
   if (text.names("keyspace"))
-    counts = co_await calls_.count_all(false);
+    counts = co_await client.calls().count_all(false);
   else if (text.wants("keyspace"))
-    counts = co_await access_.recent_counts.get();
+    counts = co_await access.recent_counts.get();
   if (counts.error.is_error()) co_return counts.error;
-  co_await access_.delay(std::chrono::milliseconds(0));  // a shard's thread must not read /proc
+  co_await access.delay(std::chrono::milliseconds(0));  // a shard's thread must not read /proc
 
-  if (text.begin("Server")) text.add(server_section());
-  if (text.begin("Clients")) add_clients(text, access_);
+  if (text.begin("Server")) text.add(server_section(client));
+  if (text.begin("Clients")) add_clients(text, access);
   if (text.begin("Memory")) {
     text.add(memory_section());
     if (limit.max_bytes > 0 && usage.is_complete) text.add("used_memory_dataset", usage.bytes);
-    text.add(limit_lines(limit) + budget_lines());
-    text.add("used_memory_lua", memory_.budget().used(MemoryKind::kLuaStates));
-    text.add("used_memory_scripts", memory_.budget().used(MemoryKind::kScripts));
+    text.add(limit_lines(limit) + budget_lines(client));
+    text.add("used_memory_lua", client.memory().budget().used(MemoryKind::kLuaStates));
+    text.add("used_memory_scripts", client.memory().budget().used(MemoryKind::kScripts));
   }
   if (text.begin("Persistence")) text.add(kPersistence);
   if (text.begin("Stats")) {
-    add_stats(text, access_);
+    add_stats(text, access);
     if (usage.is_complete) text.add("evicted_keys", usage.evicted_keys);
   }
-  if (text.begin("Replication")) text.add(replication_section(master));
+  if (text.begin("Replication")) text.add(replication_section(client, master));
   if (text.begin("CPU")) text.add(cpu_section());
-  if (text.begin("Commandstats", false)) text.add(access_.counts.command_lines());
-  if (text.begin("Errorstats")) text.add(access_.errors.lines());
-  if (text.begin("Latencystats", false)) text.add(access_.counts.latency_lines());
+  if (text.begin("Commandstats", false)) text.add(access.counts.command_lines());
+  if (text.begin("Errorstats")) text.add(access.errors.lines());
+  if (text.begin("Latencystats", false)) text.add(access.counts.latency_lines());
   if (text.begin("Cluster"))
-    text.add("cluster_enabled", access_.mode == RedisMode::kCluster ? 1 : 0);
-  if (text.begin("Keyspace")) add_keyspace(text, counts, *login_);
+    text.add("cluster_enabled", access.mode == RedisMode::kCluster ? 1 : 0);
+  if (text.begin("Keyspace")) add_keyspace(text, counts, client.login());
   co_return text.take();
+}
+
+}  // namespace
+
+void handle_info(RedisClient& client, const Args& args, const Done& done) {
+  collect_info(client, args).start(done);
 }
 
 }  // namespace kv

@@ -1,17 +1,27 @@
 // COMMAND: what there is, and where each command has its keys.
-#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/commands/unknown_commands.h"
+#include "node/redis/table/arguments.h"
 #include "node/redis/table/command_table.h"
 
 namespace kv {
 namespace {
 
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 using Kind = RedisReply::Kind;
 
-RedisReply keys_of_command(RedisClient::Args args) {
+RedisReply keys_of_command(Args args) {
   args[0] = absl::AsciiStrToUpper(args[0]);
   const redis::Command* command = redis::find_command(args[0]);
   if (command == nullptr) return RedisReply::error("ERR Invalid command specified");
@@ -47,7 +57,7 @@ RedisReply describe_command(std::string_view name) {
 
 }  // namespace
 
-void RedisClient::command(const Args& args, const Done& done) {
+void handle_command(RedisClient&, const Args& args, const Done& done) {
   const std::vector<std::string_view>& names = redis::command_names();
   const std::string what = args.size() > 1 ? absl::AsciiStrToUpper(args[1]) : "";
   if (what == "COUNT") return done(RedisReply::of(static_cast<std::int64_t>(names.size())));
@@ -60,7 +70,7 @@ void RedisClient::command(const Args& args, const Done& done) {
   }
   if (what == "GETKEYS" && args.size() > 2)
     return done(keys_of_command(Args(args.begin() + 2, args.end())));
-  // DOCS neither: redis-cli then shows the help that it has itself.
+  // DOCS is rejected too, which makes redis-cli fall back on its built-in help.
   if (!what.empty() && what != "INFO")
     return done(no_such_subcommand(args, {"COUNT", "GETKEYS", "INFO", "LIST"}));
   std::vector<RedisReply> items;

@@ -1,17 +1,33 @@
 // FUNCTION and FCALL. Errors have the words of Redis.
-#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "node/api/resp/calls.h"
 #include "node/api/resp/client.h"
+#include "node/api/resp/commands/handlers.h"
+#include "node/api/resp/commands/unknown_commands.h"
+#include "node/api/resp/scripting/function_store.h"
+#include "node/api/resp/scripting/script_calls.h"
 #include "node/redis/glob.h"
+#include "node/redis/table/arguments.h"
+#include "node/runtime/lua51/redis_script.h"
+#include "node/service/task.h"
 #include "proto/shared/rdb/payload.h"
 #include "proto/shared/rdb/reader.h"
 
 namespace kv {
 namespace {
 
+using Args = redis::Args;
+using Done = RedisCalls::Done;
 using Kind = RedisReply::Kind;
 using Libraries = FunctionStore::Libraries;
 
@@ -162,13 +178,9 @@ RedisReply count_libraries(const redis::Args&, const FunctionStore::Snapshot& al
 
 }  // namespace
 
-FunctionStore::Client RedisClient::as_function_client() const {
-  return {calls_, access_.nodes.buckets, memory_.budget()};
-}
-
-void RedisClient::function(const Args& args, const Done& done) {
-  FunctionStore& store = access_.functions;
-  const FunctionStore::Client me = as_function_client();
+void handle_function(RedisClient& client, const Args& args, const Done& done) {
+  FunctionStore& store = client.access().functions;
+  const FunctionStore::Client me = as_function_client(client);
   const auto change = [&](auto edit) { store.change(me, std::bind_front(edit, args)).start(done); };
   const auto ask = [&](auto question) {
     store.read(me).start([question, args, done](const FunctionStore::Read& read) {
@@ -189,22 +201,7 @@ void RedisClient::function(const Args& args, const Done& done) {
                           {"DELETE", "DUMP", "FLUSH", "KILL", "LIST", "LOAD", "RESTORE", "STATS"}));
 }
 
-RedisReply RedisClient::read_fcall(const Args& args, const FunctionStore::Snapshot& all,
-                                   Args& command) {
-  const auto found = all.functions.find(absl::AsciiStrToLower(args[1]));
-  if (found == all.functions.end()) return RedisReply::error("ERR Function not found");
-  if (!redis::to_number(args[2]).has_value())
-    return RedisReply::error("ERR Bad number of keys provided");
-  if (RedisReply error = check_key_count(args); error.is_error()) return error;
-  const FunctionStore::Snapshot::Entry& entry = found->second;
-  if (args[0] == "FCALL_RO" &&
-      std::ranges::count(entry.function->flags, std::string("no-writes")) == 0)
-    return RedisReply::error("ERR Can not execute a script with write flag using *_ro command.");
-  command = script_command(args, scripts::script_calling(*entry.library, *entry.function));
-  return {};
-}
-
-void RedisClient::fcall(const Args& args, const Done& done) {
+void handle_fcall(RedisClient& client, const Args& args, const Done& done) {
   const auto answer = [done](RedisReply reply) {
     if (scripts::knows_no_functions(reply))
       reply = RedisReply::error(
@@ -212,24 +209,15 @@ void RedisClient::fcall(const Args& args, const Done& done) {
           "nodes first");
     done(std::move(reply));
   };
-  access_.functions.read(as_function_client())
-      .start([this, args, answer](const FunctionStore::Read& read) {
+  client.access()
+      .functions.read(as_function_client(client))
+      .start([&client, args, answer](const FunctionStore::Read& read) {
         if (read.error.is_error()) return answer(read.error);
         Args command;
-        if (RedisReply error = read_fcall(args, *read.snapshot, command); error.is_error())
+        if (RedisReply error = translate_fcall(*read.snapshot, args, command); error.is_error())
           return answer(std::move(error));
-        calls_.run(database(), std::move(command), answer);
+        client.calls().run(client.database().bucket(), std::move(command), answer);
       });
-}
-
-// A FUNCTION in the transaction may change what it calls, so it is then executed command by command.
-Task<FunctionStore::Read> RedisClient::functions_for(const std::vector<Args>& queued) const {
-  const auto has = [&](std::string_view name) {
-    return std::ranges::any_of(queued,
-                               [name](const Args& each) { return each[0].starts_with(name); });
-  };
-  if (has("FCALL") && !has("FUNCTION")) return access_.functions.read(as_function_client());
-  return Task<FunctionStore::Read>([](const Task<FunctionStore::Read>::Done& done) { done({}); });
 }
 
 }  // namespace kv

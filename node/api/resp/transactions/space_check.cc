@@ -1,19 +1,23 @@
-// A transaction that spans partitions or databases is executed command by command, so no replica can
-// reject it as a whole. If space is short, its removals would succeed and its other writes fail.
-// Therefore each partition that it needs space in is asked first, with a write that changes nothing.
+#include "node/api/resp/transactions/space_check.h"
+
 #include <algorithm>
+#include <cstddef>
 #include <map>
 #include <set>
+#include <string>
 #include <utility>
 
-#include "node/api/resp/client.h"
+#include "node/api/resp/database/selected_database.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/eviction/size_limit.h"
 #include "node/redis/exec.h"
+#include "node/redis/table/command_table.h"
 #include "node/redis/table/disk_space.h"
 
 namespace kv {
 namespace {
+
+using Args = redis::Args;
 
 bool calls_script(const redis::Args& args) {
   return args[0].starts_with("EVAL") || args[0].starts_with("FCALL");
@@ -54,18 +58,18 @@ Task<std::vector<RedisReply>> send_probes(const RedisCalls& calls, int number,
 
 }  // namespace
 
-Task<RedisReply> RedisClient::check_space(const std::vector<Args>& queued) const {
+Task<RedisReply> check_transaction_space(const RedisCalls& calls, int selected,
+                                         const std::vector<Args>& queued) {
   if (std::ranges::none_of(queued, may_remove_without_space)) co_return RedisReply{};
   std::map<int, std::vector<Args>> by_database;
-  int selected = database_;
   for (const Args& args : queued) {
-    selected = selected_by(args).value_or(selected);
+    selected = database_after(args, selected);
     add_probes(args, by_database[selected]);
   }
   for (const auto& probes : by_database) {
     if (probes.second.empty()) continue;
     const std::vector<RedisReply> replies =
-        co_await send_probes(calls_, probes.first, probes.second);
+        co_await send_probes(calls, probes.first, probes.second);
     // Any other error is left for the command itself to report.
     for (const RedisReply& reply : replies)
       if (reply.is_error() && failure_of(reply) == RedisFailure::kNoSpace)

@@ -1,19 +1,15 @@
-// Commands that wait until there is something to take.
-#include <algorithm>
+#include "node/api/resp/blocking/blocked_command.h"
+
 #include <atomic>
-#include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/api/resp/client.h"
+#include "node/api/resp/blocking/queues.h"
 #include "node/base/mutex.h"
 #include "node/messages/redis_failure.h"
-#include "node/redis/executor/strict_commands.h"
-#include "node/runtime/shard/clock.h"
 
 namespace kv {
 namespace {
@@ -22,7 +18,7 @@ using Done = RedisCalls::Done;
 
 constexpr std::chrono::milliseconds kTryAgain{100};
 
-// Nothing was taken, because no node could, or too few.
+// Returns true if the attempt took nothing because too few nodes were available.
 bool is_refused(const RedisReply& reply) {
   if (!reply.is_error()) return false;
   const RedisFailure failure = failure_of(reply);
@@ -33,46 +29,24 @@ bool is_wrong_type(const RedisReply& reply) {
   return reply.is_error() && failure_of(reply) == RedisFailure::kWrongType;
 }
 
-// What every blocked command needs. The references outlive it.
-struct Blocked {
-  // `key`: which of them; none: all.
-  using Try = std::function<void(std::optional<std::size_t> key, const Done&)>;
-
-  RedisAccess& access;
-  const RedisCalls& calls;
-  const std::function<bool()>& is_connected;
-  storage::Bucket database;
-  std::vector<std::string> keys;
-  Instant until;
-  Try attempt;
-
-  bool is_over() const { return monotonic_now() >= until || !is_connected(); }
-  // No single wait is longer, so that a client that has gone is noticed.
-  Instant next_look() const { return std::min(until, after_ms(monotonic_now(), 2000)); }
-  std::chrono::milliseconds until_next_look() const {
-    return std::chrono::milliseconds(elapsed_us(monotonic_now(), next_look()) / 1000 + 1);
-  }
-};
-
-// Takes from a list or sorted set once there is something, until the client has gone or its time
-// is over.
+// Pops from a list or sorted set once it has an element.
 //
-// It waits in a queue for each key. Only the first of a queue watches that key, and goes on doing
-// so until it leaves. The watch ends at once if the key has something, so nothing is left behind.
-// Who has taken something invites the next to try, and each round of invitations is twice as large
-// as the one before: many elements are handed out in few round trips.
+// The pop joins one queue for each key. Only the head of a queue watches the key, until it leaves.
+// A watch fires at once if the key has an element, so none is overlooked. A successful pop invites
+// those behind it to try. Each round invites twice as many as the last, so that many elements are
+// handed out in few round trips.
 //
-// No coroutine: it waits for its turns, its keys and a timer at once. It lives while it is in a
-// queue or tries; timers and watches outlast it and its connection.
+// This is no coroutine because it waits for queues, keys and a timer at once. Its queues and its
+// current attempt own it. Timers and watches may outlast it, and hold weak pointers.
 class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
  public:
-  BlockedPop(Blocked blocked, bool is_sorted_set, bool is_move, Done done)
+  BlockedPop(BlockedCommand blocked, bool is_sorted_set, bool is_move, Done done)
       : blocked_(std::move(blocked)),
         is_sorted_set_(is_sorted_set),
         is_move_(is_move),
         done_(std::move(done)) {}
 
-  // Most often there is something at once.
+  // Tries once before joining the queues, because there is usually an element already.
   void start() {
     if (!blocked_.is_connected()) return done_({});
     blocked_.attempt(std::nullopt, [me = shared_from_this()](RedisReply reply) {
@@ -88,21 +62,22 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
 
   struct Key {
     bool is_first = false;
-    bool is_watched = false;  // or will be, after a pause
+    bool is_watched = false;  // Also true during the pause before a watch.
     int pause_ms = 0;
   };
 
   void answer(RedisReply reply) { done_(reply.is_null() ? redis::no_array() : std::move(reply)); }
 
-  // Nobody waits behind one whose tries fail where its own would not: for another type, at another
-  // level, or in a database that has since been created as another kind.
+  // A pop must not wait behind one whose attempts fail where its own would succeed. So there are
+  // separate queues for each data type, consistency level and kind of database.
   void join() {
     const storage::Bucket& database = blocked_.database;
     std::string kind =
         absl::StrCat(is_sorted_set_ ? "zset " : "list ", static_cast<int>(blocked_.calls.level()),
                      " ", static_cast<int>(database.policy),
                      database.is_single_partition ? "1 " : "n ", database.name, " ");
-    // So does a move whose destination is in another partition, which may fail alone.
+    // A move gets a queue of its own if its destination may be in another partition, which can fail
+    // independently.
     if (is_move_ && !database.is_single_partition)
       absl::StrAppend(&kind, reinterpret_cast<std::uintptr_t>(this), " ");
     {
@@ -115,15 +90,15 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
       blocked_.access.queues.join(
           queues_[i], this,
           [me = shared_from_this(), i](const Queues::Turn& turn) { me->take_turn(i, turn); });
-    look_later();
+    check_later();
     end_try();
   }
 
-  void look_later() {
-    blocked_.access.after(blocked_.until_next_look(), [weak = weak_from_this()] {
+  void check_later() {
+    blocked_.access.after(blocked_.until_next_check(), [weak = weak_from_this()] {
       const auto me = weak.lock();
       if (me == nullptr) return;
-      if (!me->blocked_.is_over()) return me->look_later();
+      if (!me->blocked_.is_over()) return me->check_later();
       MutexLock lock(me->mutex_);
       me->is_over_ = true;
       lock.unlock();
@@ -140,7 +115,8 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
     turn.is_invited ? go_on() : watch(key, false);
   }
 
-  // If it is the first, and does not yet. `was_refused`: its last try.
+  // Starts to watch the key if this pop is the head of its queue and has no watch yet. If the last
+  // attempt `was_refused`, it pauses first.
   void watch(std::size_t key, bool was_refused) {
     MutexLock lock(mutex_);
     Key& state = keys_[key];
@@ -155,7 +131,7 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
 
   void await_key(std::size_t key) {
     blocked_.calls.await(
-        blocked_.database, blocked_.keys[key], blocked_.next_look(),
+        blocked_.database, blocked_.keys[key], blocked_.next_check(),
         [weak = weak_from_this(), key](const RedisReply& change) {
           const auto me = weak.lock();
           if (me == nullptr) return;
@@ -166,7 +142,8 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
         });
   }
 
-  // What this node has may have been taken at another already: back off, unless the wait ran out.
+  // Marks the key as worth an attempt. An element that this replica shows may already have been
+  // popped at another node, so the next watch backs off, unless this one merely timed out.
   void wake(std::size_t key, bool ran_out) {
     {
       const MutexLock lock(mutex_);
@@ -178,7 +155,8 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
     go_on();
   }
 
-  // One try at a time. The last is of all keys.
+  // Starts the next attempt unless one is in flight. The final attempt, at the timeout, covers all
+  // keys.
   void go_on() {
     MutexLock lock(mutex_);
     if (is_busy_ || (ready_.empty() && !is_over_)) return;
@@ -201,7 +179,8 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
     blocked_.attempt(tries_all ? std::nullopt : key,
                      [me = shared_from_this(), key, invites](RedisReply reply) {
                        if (reply.is_error()) me->has_failed_ = true;
-                       // It keeps waiting while another type has the key. A move's other key may keep its type.
+                       // A pop keeps waiting while its key has another type. A move does not,
+                       // because the error may concern its destination.
                        if (!me->is_move_ && is_wrong_type(reply)) reply = {};
                        if (!key.has_value() || (!reply.is_null() && !is_refused(reply)))
                          return me->finish(std::move(reply), key, invites);
@@ -219,35 +198,38 @@ class BlockedPop : public std::enable_shared_from_this<BlockedPop> {
     go_on();
   }
 
-  // It stays busy, so nothing begins any more.
+  // Leaves the queues and replies. `is_busy_` stays set, so no further attempt starts.
   void finish(RedisReply reply, std::optional<std::size_t> key, std::size_t invites) {
     for (std::size_t i = 0; i < queues_.size(); ++i)
       blocked_.access.queues.leave(queues_[i], this, key == i && !reply.is_error() ? invites : 0);
     answer(std::move(reply));
   }
 
-  const Blocked blocked_;
+  const BlockedCommand blocked_;
   const bool is_sorted_set_;
   const bool is_move_;
-  const Done done_;                       // keeps the connection, and so what `blocked_` refers to
-  std::vector<std::string> queues_;       // of each key
-  std::atomic<bool> has_failed_ = false;  // a try: one key must not keep it from the others
+  const Done done_;                       // Keeps alive what `blocked_` refers to.
+  std::vector<std::string> queues_;       // The name of each key's queue.
+  std::atomic<bool> has_failed_ = false;  // An attempt failed, so keys are now tried singly.
   Mutex mutex_;
   std::vector<Key> keys_ ABSL_GUARDED_BY(mutex_);
-  // The keys that are to be tried, and how many it invites if it gets something there.
+  // Maps the index of each key that is worth an attempt to the number of pops to invite on success.
   std::map<std::size_t, std::size_t> ready_ ABSL_GUARDED_BY(mutex_);
-  bool is_busy_ ABSL_GUARDED_BY(mutex_) = true;  // it tries, joins its queues, or has finished
+  bool is_busy_ ABSL_GUARDED_BY(mutex_) = true;  // Attempting, joining queues, or finished.
   bool is_over_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-// Reads until a stream has something new. Whatever is added while a try is under way is noticed, for the change is awaited before it.
+// Repeats a read until a stream has new entries. The watch starts before each attempt, so an entry
+// that is added during the attempt is noticed.
 //
-// What is new to a group goes to one consumer: so of those that wait for it at this node one tries, and the next when that one has gone.
+// A group delivers each entry to one consumer. So its consumers at this node form a queue, of which
+// only the head makes attempts.
 //
-// No coroutine: it waits for two things at once, for its turn or a timer, and for a try and a change.
+// This is no coroutine because it waits for two things at once: for its turn or a timer, and then
+// for an attempt and a change.
 class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
  public:
-  BlockedReader(Blocked blocked, const redis::Waiting& waiting, Done done)
+  BlockedReader(BlockedCommand blocked, const redis::Waiting& waiting, Done done)
       : blocked_(std::move(blocked)),
         is_group_(waiting.again.front() == "XREADGROUP"),
         queue_(is_group_ && waiting.keys.size() == 1
@@ -256,11 +238,11 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
                    : ""),
         done_(std::move(done)) {}
 
-  // Most often there is something at once. `was_fit`: so the keys have been found just now.
-  void start(bool was_fit) {
-    blocked_.attempt(std::nullopt, [me = shared_from_this(), was_fit](RedisReply reply) {
-      const bool must_wait =
-          reply.is_null() || me->may_try_again(reply) || (was_fit && is_wrong_type(reply));
+  // Tries once before joining a queue, because there is usually data already.
+  void start(bool were_types_checked) {
+    blocked_.attempt(std::nullopt, [me = shared_from_this(), were_types_checked](RedisReply reply) {
+      const bool must_wait = reply.is_null() || me->may_try_again(reply) ||
+                             (were_types_checked && is_wrong_type(reply));
       if (!must_wait) return me->done_(std::move(reply));
       if (me->queue_.empty()) return me->resume();
       me->blocked_.access.queues.join(me->queue_, me.get(), [me](const Queues::Turn&) {
@@ -282,20 +264,21 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
   void wait_for_turn() {
     if (has_turn_) return;
     if (blocked_.is_over() && !has_turn_.exchange(true)) return finish({});
-    blocked_.access.after(blocked_.until_next_look(),
+    blocked_.access.after(blocked_.until_next_check(),
                           [me = shared_from_this()] { me->wait_for_turn(); });
   }
 
   void resume() {
     if (blocked_.is_over()) return finish({});
-    Instant until = blocked_.next_look();
+    Instant until = blocked_.next_check();
     // This replica may get a write of another region before the primary does, which answers the
     // tries. So a change is followed by more tries, ever more rarely.
     if (blocked_.access.nodes.ring.has_regions()) {
       until = std::min(until, after_ms(monotonic_now(), again_ms_));
       again_ms_ = std::min(4 * again_ms_, kLongestAgainMs);
     }
-    // The first change and the answer that there is nothing: the second of them goes on.
+    // The next round needs both a change and this attempt's empty reply. The later of the two
+    // starts it.
     const auto has_changed = std::make_shared<std::atomic<bool>>(false);
     const auto has_met = std::make_shared<std::atomic<bool>>(false);
     for (const std::string& key : blocked_.keys)
@@ -322,13 +305,13 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
     });
   }
 
-  // Who only reads has lost nothing, whatever has become of the command.
+  // XREAD changes nothing, so it can also be repeated after an unknown outcome.
   bool may_try_again(const RedisReply& reply) const {
     const bool is_lost = !is_group_ && reply.is_error() && is_unknown(reply);
     return (is_refused(reply) || is_lost) && !blocked_.is_over();
   }
 
-  // Since the client began to wait, its stream or its group has gone.
+  // Finishes with `error`, reworded if the stream or the group was deleted during the wait.
   void explain(RedisReply error) {
     const auto unblocked = RedisReply::error("UNBLOCKED the stream key no longer exists");
     if (is_wrong_type(error)) return finish(unblocked);
@@ -355,73 +338,26 @@ class BlockedReader : public std::enable_shared_from_this<BlockedReader> {
     blocked_.access.after(kPause, [me = shared_from_this()] { me->resume(); });
   }
 
-  const Blocked blocked_;
+  const BlockedCommand blocked_;
   const bool is_group_;
-  const std::string queue_;  // empty: it waits for nobody
+  const std::string queue_;  // The group's queue, or empty if the reader needs none.
   const Done done_;
   std::atomic<std::int64_t> again_ms_{kSoonestAgainMs};
   std::atomic<bool> is_known_{true};
-  std::atomic<bool> has_turn_{false};  // or needs none any more
+  std::atomic<bool> has_turn_{false};  // Also set when the wait for the turn is over.
 };
 
 }  // namespace
 
-void RedisClient::read_streams(const Args& args, const Done& done) {
-  if (args[0] != "XREAD" || is_strict_ || !access_.nodes.ring.has_regions())
-    return multi_key(args, done);
-  multi_key(stream_reader_.ask(database_, args),
-            [this, done](RedisReply reply) { done(stream_reader_.take(std::move(reply))); });
+void wait_to_pop(BlockedCommand command, bool is_sorted_set, bool is_move, Done done) {
+  std::make_shared<BlockedPop>(std::move(command), is_sorted_set, is_move, std::move(done))
+      ->start();
 }
 
-void RedisClient::block(const Args& args, const Done& done) {
-  if (is_executing_) return multi_key(args, done);  // nothing waits in a transaction
-  redis::Waiting waiting;
-  if (RedisReply error = redis::read_waiting(args, waiting); error.is_error())
-    return done(std::move(error));
-  if (!waiting.waits) return read_streams(args, done);
-  const Instant until =
-      waiting.seconds == 0
-          ? kNever
-          : after_ms(monotonic_now(),
-                     std::max<std::int64_t>(1, static_cast<std::int64_t>(waiting.seconds * 1000)));
-  ++access_.blocked;
-  const auto answer = [this, done](RedisReply reply) {
-    --access_.blocked;
-    const bool may_have_taken = reply.is_error() && is_unknown(reply);
-    done(may_have_taken ? failed(RedisFailure::kLost, reply.text) : std::move(reply));
-  };
-  // While the client waits, the database may be created as another kind than the empty one in which it began.
-  const auto blocked = [this, until](const std::vector<std::string>& keys,
-                                     const Blocked::Try& attempt) {
-    const auto in_database = [this, attempt](std::optional<std::size_t> key, const Done& tried) {
-      if (is_open() && !is_strict_) return attempt(key, tried);
-      with_database(tried, [this, attempt, key, tried] {
-        is_strict_ ? tried(one_key_only()) : attempt(key, tried);
-      });
-    };
-    return Blocked{access_, calls_, transport_.is_connected, database(), keys, until, in_database};
-  };
-  if (!waiting.again.empty())
-    return redis::name_last_ids(
-        calls_.runner(database()), waiting,
-        [this, answer, waiting, blocked](const Args& again, RedisReply error) {
-          if (error.is_error()) return answer(std::move(error));
-          const auto read = [this, again](std::optional<std::size_t>, const Done& tried) {
-            read_streams(again, tried);
-          };
-          std::make_shared<BlockedReader>(blocked(waiting.keys, read), waiting, answer)
-              ->start(again != waiting.again);
-        });
-  const auto pop = [this, waiting](std::optional<std::size_t> key, const Done& tried) {
-    if (!waiting.move.empty()) return multi_key(waiting.move, tried);
-    const redis::Runner runner = calls_.runner(database());
-    if (!key.has_value()) return redis::take_any(runner, waiting, transport_.is_connected, tried);
-    const redis::Waiting one{.keys = {}, .takes = {waiting.takes[*key]}, .show = waiting.show};
-    redis::take_any(runner, one, transport_.is_connected, tried);
-  };
-  std::make_shared<BlockedPop>(blocked(waiting.keys, pop), args[0].starts_with("BZ"),
-                               !waiting.move.empty(), answer)
-      ->start();
+void wait_to_read(BlockedCommand command, const redis::Waiting& waiting, bool were_types_checked,
+                  Done done) {
+  std::make_shared<BlockedReader>(std::move(command), waiting, std::move(done))
+      ->start(were_types_checked);
 }
 
 }  // namespace kv
