@@ -1,2 +1,4 @@
-kv_library(kv_replica SRCS conflicts.cc copy.cc damage.cc dot_log.cc ended.cc ending.cc ending_codec.cc expired_fields.cc expired_keys.cc flushes.cc key_filter.cc key_indexes.cc peer_states.cc replica.cc resident_key.cc residents.cc repair.cc requests.cc scrub.cc segments.cc shown_range.cc upkeep.cc votes.cc DEPS absl::btree kv_membership kv_messages kv_ring PRIVATE_DEPS kv_proto_records)
-kv_test(replica_test SRCS conflicts_test.cc copy_test.cc damage_test.cc dot_log_test.cc residents_test.cc replica_test.cc repair_test.cc requests_test.cc upkeep_test.cc DEPS kv_replica rapidcheck rapidcheck_gtest)
+kv_library(kv_replica SRCS anti_entropy.cc conflicts.cc context_index.cc corruption.cc dot_log.cc due_index.cc duplicates.cc garbage_collection.cc peer_states.cc replica.cc request_index.cc scrub.cc
+           DEPS kv_membership kv_messages kv_ring)
+kv_test(replica_test SRCS anti_entropy_test.cc conflicts_test.cc copy_test.cc corruption_test.cc dot_log_test.cc garbage_collection_test.cc indexes_test.cc replica_owner_test.cc replica_test.cc requests_test.cc
+        DEPS kv_replica rapidcheck rapidcheck_gtest)

@@ -149,6 +149,11 @@ void Conflicts::trim(Transaction& tx, std::size_t limit) {
   }
 }
 
+std::uint64_t Conflicts::backlog() const {
+  if (noted_.size() > kMaxConflicts) return noted_.size() - kMaxConflicts;
+  return bytes_ > kMaxConflictBytes ? 1 : 0;
+}
+
 void Conflicts::add(WallMs at, Dot lost, std::size_t bytes, Dot winner) {
   noted_[lost] = {at, bytes, winner};
   by_time_.emplace(at, lost);

@@ -76,6 +76,9 @@ class Conflicts {
   // Drops what is beyond the bounds, up to `limit` entries.
   void trim(Transaction& tx, std::size_t limit);
 
+  // Returns roughly how many entries exceed the bounds on number and bytes: at least 1 if any does.
+  std::uint64_t backlog() const;
+
  private:
   struct Noted {
     WallMs at;

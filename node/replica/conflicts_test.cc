@@ -188,7 +188,7 @@ void lose(ReplicaOnDisk& a, ReplicaOnDisk& b, std::size_t count, const std::stri
 
 absl::Status trim(ReplicaOnDisk& replica, std::size_t limit) {
   absl::Status status;
-  replica.change([&](Transaction& tx) { status = replica->trim_conflicts(tx, limit); });
+  replica.change([&](Transaction& tx) { status = kv::trim_conflicts(*replica, tx, limit); });
   return status;
 }
 

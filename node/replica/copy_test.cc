@@ -26,7 +26,7 @@ class Copy : public testing::Test {
   }
 
   sim::ReplicaOnDisk a_{0, 2};
-  sim::ReplicaOnDisk b_{1, 2, 1 << 20};
+  sim::ReplicaOnDisk b_{1, 2};
 };
 
 TEST_F(Copy, AReplicaInStepStoresWhatItsWriterHasWithoutReading) {
@@ -72,10 +72,11 @@ TEST_F(Copy, NotOverAMarkerThatOnlyTheWriterHasDropped) {
   EXPECT_TRUE(copies(a_.put("other", "1"))) << "both hold the marker";
   a_->note_durable(a_->clock());
   a_->note_peer(b_.index(), b_->clock(), b_->clock());
-  a_.change([&](Transaction& tx) { EXPECT_TRUE(a_->prune_log(tx, WallMs{10'000}, 100).ok()); });
-  ASSERT_EQ(a_->markers(), 0U);
+  a_.change(
+      [&](Transaction& tx) { EXPECT_TRUE(kv::prune_log(*a_, tx, WallMs{10'000}, 100).ok()); });
+  ASSERT_EQ(a_->state().markers, 0U);
   EXPECT_FALSE(copies(a_.put("k", "2")));
-  EXPECT_EQ(b_->markers(), 0U);
+  EXPECT_EQ(b_->state().markers, 0U);
   EXPECT_TRUE(copies(a_.put("k", "3")));
 }
 

@@ -1,4 +1,5 @@
-// What a shard must know of the cluster around it.
+// What a shard knows about the other nodes: which are connected, which are in its region, and what
+// their wall clocks show. From that it tells whether enough replicas of a partition can be reached.
 #pragma once
 
 #include <optional>
@@ -13,62 +14,65 @@
 
 namespace kv {
 
-using Replicas = FlatMap<Partition, Replica>;
-
-// This node's place in the cluster. The references outlive it. Not thread-safe: one shard owns it.
+// The ring must outlive this object. Not thread-safe: one shard owns it.
 struct PeerStates {
   const Ring& ring;
   const NodeIndex self;
-  std::vector<bool> up;     // by NodeIndex: connected now; own entry true
-  SkewGuard clocks;         // of those that are connected
-  std::string put_aside{};  // CoreOptions
+  std::vector<bool> up;     // Whether each node is connected, by NodeIndex. True for this node.
+  SkewGuard clocks;         // Compares this node's wall clock with those of connected peers.
+  std::string put_aside{};  // Where this node's corrupt data was set aside, or "".
 
   PeerStates(const Ring& the_ring, NodeIndex me, std::int64_t max_clock_skew_ms)
       : ring(the_ring), self(me), up(the_ring.nodes().size(), false), clocks(max_clock_skew_ms) {
     up[me.value] = true;
   }
 
-  // Who is no member, or was given up as lost, answers for nothing: also this node.
+  // True if the node is connected and a member. A node that has left or was given up is never up, not
+  // even this one.
   bool is_up(NodeIndex node) const { return up[node.value] && ring.is_member(node); }
 
+  // True if the node is in this node's region.
   bool is_near(NodeIndex node) const { return ring.is_near(node, self); }
 
-  // Without regions LOCAL is QUORUM, which peers of earlier releases know.
+  // Returns the level to use. Without regions LOCAL becomes QUORUM, which older releases understand.
   Level effective(Level level) const {
     return level == Level::kLocal && !ring.has_regions() ? Level::kQuorum : level;
   }
 
-  // For a request that this node coordinates.
+  // Returns an empty quorum for a request that this node coordinates.
   Quorum quorum(Partition partition, Level level, Durability durability = Durability::kOs) const {
     return {ring, partition, level, durability, self};
   }
 
+  // Returns all other nodes that are up.
   std::vector<NodeIndex> connected_peers() const;
 
-  // Forgets that this node's clock was outvoted, if the cluster has shrunk below a size that could say otherwise.
+  // Forgets that this node's clock was outvoted, if too few members are left to vote again.
   void acquit_if_too_few();
 
-  // The partition's replicas that can be reached, this node first if it is one, else in order of preference.
+  // Returns the partition's replicas that are up: this node first, then in order of preference.
   std::vector<NodeIndex> reachable(Partition partition) const;
-  // How many of those the level counts.
+  // Returns how many of those count towards the level.
   std::size_t count_reachable(Partition partition, Level level = Level::kAll) const;
 
   // Moves the nodes of this region to the front, and at LOCAL removes the others. Keeps the order otherwise.
   void prefer_near(std::vector<NodeIndex>& nodes, Level level) const;
 
-  // Whether so many replicas can be reached as a write of that level needs. `with_self`: this node's counts.
+  // True if enough replicas are up for a write at this level. This node counts only if `with_self`.
   bool reaches_enough(Level level, Partition partition, bool with_self = true) const;
 
-  // While a partition's replicas change, the new ones must not decide anything before the old ones do so no more, and all that they
-  // have decided is here: one of the old ones of which that is not known yet.
+  // While a partition moves, its new replicas must not decide anything until the old ones have stopped
+  // and their writes have arrived. Returns an old replica that `here` still waits for, if any.
   std::optional<NodeIndex> still_deciding(const Replica& here) const;
 
+  // Returns the error text for a level that cannot be reached, such as
   // "QUORUM needs 2 of the key's 3 replicas and 1 is reachable (not: n2, n3)"
   std::string too_few(Partition partition, Level level) const;
 
-  // What is to be said of this node's replica while it is being rebuilt: "n1 began empty and has yet to catch up with the others"
+  // Returns the error text for a local replica that is rebuilding.
   std::string being_rebuilt() const;
 
+  // Returns the error text for a skewed clock, such as
   // "n1's wall clock is 5003 ms ahead of most of those that it hears; the limit is 500 ms"
   std::string clock_off(Now now) const;
 };

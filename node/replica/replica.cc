@@ -1,30 +1,24 @@
 #include "node/replica/replica.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/replica/scrub.h"
 #include "node/resolution/sums.h"
-#include "node/storage/database.h"
 #include "node/storage/keys.h"
 
 namespace kv {
 
 using storage::Family;
 
-Actor fresh_actor(Rng& rng) {
-  Actor actor{rng.next()};
-  while (actor.id == 0) actor.id = rng.next();
-  return actor;
-}
-
 namespace {
 
-// A delete's marker exists in buckets of ordered policies only.
+// True if the write stores a version. A delete leaves a tombstone only under an ordered policy.
 bool leaves_version(const Policy& policy, const Version& version) {
   if (version.value.has_value()) return true;
   if (KV_PLANTED(kDeleteLeavesNothing)) return false;
@@ -32,21 +26,21 @@ bool leaves_version(const Policy& policy, const Version& version) {
   return policy.is_ordered();
 }
 
-// What a client sees of the object; the rest has expired.
+// Returns the object without its expired versions, as a client sees it.
 Object unexpired(Object object, WallMs now) {
   if (KV_PLANTED(kConditionSeesExpired)) return object;
   object.versions = without_expired(std::move(object.versions), now);
   return object;
 }
 
-// What a write adds to a counter, 0 if it does not.
+// Returns what a write adds to a counter, or 0 for any other write.
 std::int64_t amount_of(const Policy& policy, const std::optional<std::string>& value) {
   std::int64_t amount = 0;
   const bool adds = policy.adds() && value.has_value() && absl::SimpleAtoi(*value, &amount);
   return adds ? amount : 0;
 }
 
-// Apart from markers and resets. A dot always means the same version.
+// True if the objects differ at most in tombstones and resets. Equal dots mean equal versions.
 bool same_values(const Object& a, const Object& b) {
   const auto values = [](const Object& object) {
     absl::InlinedVector<Dot, 4> dots;
@@ -57,8 +51,8 @@ bool same_values(const Object& a, const Object& b) {
   return values(a) == values(b);
 }
 
-// A version brings its own dot along, also when it came in answer to another: if it stayed unnamed and its issuer lost it, the
-// clocks of two replicas could be equal and their objects not.
+// Returns the item's dots and those of its versions. If a version were stored without its dot and its
+// writer lost it, two replicas could have equal clocks and different objects.
 Clock dots_with_versions(const Item& item) {
   Clock dots = item.dots;
   if (KV_PLANTED(kVersionUnnamed)) return dots;
@@ -66,14 +60,14 @@ Clock dots_with_versions(const Item& item) {
   return dots;
 }
 
-// Then it takes the place of what is there.
+// True if joining the delta leaves only the delta's version.
 bool has_seen_all(const Delta& delta, const Object& object) {
   return object.context.empty() && leaves_version(storage::policy_of(delta.key), delta.version) &&
          std::all_of(object.versions.begin(), object.versions.end(),
                      [&](const Version& each) { return delta.context.contains(each.dot); });
 }
 
-// A version that the transfer has shown to be gone, and that this replica knows nothing of.
+// True if the item has a version that is new here, but that the transfer has shown to be superseded.
 bool brings_back(const Item& item, const Transfer& transfer, const Clock& known) {
   if (KV_PLANTED(kTransferForgetsGone)) return false;
   if (item.key > transfer.last) return false;
@@ -85,91 +79,312 @@ bool brings_back(const Item& item, const Transfer& transfer, const Clock& known)
   return brings;
 }
 
-// What was here and is later than a request, of which an attempt that was made later now takes its place; or null.
-const Version* undone_by(const std::vector<std::pair<Dot, Hlc>>& late, const Object& before,
-                         const Object& joined) {
-  if (late.empty() || before.versions.empty() || joined.versions.empty()) return nullptr;
-  const Version& was = before.versions.front();
-  const Version* latest = latest_of(joined.versions);
-  const bool is_undone = std::any_of(late.begin(), late.end(), [&](const auto& attempt) {
-    return attempt.first == latest->dot && attempt.second < was.hlc;
+// Returns the timestamp that a new write must be ordered after.
+Hlc latest_seen(const Object& object, const KeyWrite& write, Hlc floor) {
+  const Hlc of_object = greatest_hlc(object);
+  const Hlc of_token = write.token.has_value() ? write.token->hlc : Hlc{};
+  Hlc seen = std::max({of_object, of_token, floor, write.after});
+  if (KV_PLANTED(kTimeIgnoresObject)) seen = std::max({of_token, floor, write.after});
+  if (KV_PLANTED(kTimeIgnoresToken)) seen = std::max({of_object, floor, write.after});
+  if (KV_PLANTED(kTimeIgnoresFloor)) seen = std::max({of_object, of_token, write.after});
+  if (KV_PLANTED(kTimeIgnoresSession)) seen = std::max({of_object, of_token, floor});
+  return seen;
+}
+
+// Resolves the versions by the key's policy, and journals those that an ordered policy drops.
+void resolve_and_journal(Conflicts& conflicts, Transaction& tx, const std::string& key,
+                         std::vector<Version>& versions) {
+  if (versions.size() < 2) return;
+  const Policy& policy = storage::policy_of(key);
+  // A strict version that loses was built upon, or never confirmed.
+  if (!policy.is_ordered() || storage::is_strict(key)) return policy.resolve(versions);
+  const std::vector<Version> all = versions;
+  policy.resolve(versions);
+  conflicts.note(tx, key, all, versions.front());
+}
+
+// Where readers see one of several concurrent values, journals the others that a write supersedes.
+void journal_unseen(Conflicts& conflicts, ReplicaOwner* owner, Transaction& tx, const Delta& write,
+                    const std::vector<Version>& versions, const ObservedKey* observed) {
+  if (KV_PLANTED(kConflictOfSeen)) conflicts.note(tx, write.key, versions, write.version);
+  if (versions.size() < 2) return;
+  const Policy& policy = storage::policy_of(write.key);
+  if (!policy.shows_one()) return;
+  // A version is no rival if another replica knows it to be replaced.
+  std::vector<Version> rivals = versions;
+  std::erase_if(rivals, [&](const Version& each) {
+    return (observed != nullptr && !dots_of(observed->object).contains(each.dot)) ||
+           (owner != nullptr && !owner->can_conflict(write.key, each));
   });
-  if (KV_PLANTED(kLaterAttemptCounts)) return nullptr;
-  return is_undone ? &was : nullptr;
+  if (rivals.size() < 2) return;
+  const Version winner = policy.shown(rivals).front();
+  std::erase_if(rivals, [&](const Version& each) { return !write.context.contains(each.dot); });
+  conflicts.note(tx, write.key, rivals, winner);
+}
+
+// Returns which of the versions `left` after a join beat the item's only version, if one did. `gone`
+// is what the stored object already knew to be superseded.
+std::optional<Ack::Lost> find_lost(const Item& item, const Clock& gone,
+                                   const std::vector<Version>& left) {
+  if (item.object.versions.size() != 1 || left.empty()) return std::nullopt;
+  if (!storage::policy_of(item.key).latest_wins()) return std::nullopt;
+  const Dot came = item.object.versions.front().dot;
+  const Version* latest = latest_of(left);
+  if (latest->dot == came || gone.contains(came)) return std::nullopt;
+  return Ack::Lost{came, latest->dot, latest->hlc};
+}
+
+// True if the write simply replaces `before` by a plain record or by nothing, so that a replica with
+// the same object can copy it. `clock` is the replica clock before the write.
+bool is_plain_overwrite(const Delta& delta, const Policy& policy, const Object& before,
+                        const Clock& clock) {
+  const auto is_replaced = [&](const Version& version) {
+    return is_lasting(version) && delta.context.contains(version.dot);
+  };
+  const bool leaves_tombstone = !delta.version.value.has_value() && policy.is_ordered();
+  if (delta.request.has_value() || delta.version.expires.ms != 0 || leaves_tombstone ||
+      storage::is_strict(delta.key) ||
+      !std::all_of(before.versions.begin(), before.versions.end(), is_replaced))
+    return false;
+  // What the context names beyond the clock would be stored with the version.
+  return delta.context.minus(clock) == Clock{delta.version.dot};
+}
+
+// What an object's tombstones and expiring versions contribute to the counts and indexes.
+struct Perishables {
+  bool has_tombstone = false;
+  std::uint64_t digest = 0;        // See storage::ReplicaState::perishables.
+  std::vector<WallMs> drop_times;  // The object's entries in the due index.
+  Clock kept;                      // The dots whose log entries were kept when the log was cut.
+};
+
+Perishables summarize_perishables(const Replica& replica, const Object& object) {
+  Perishables found;
+  for (const Version& version : object.versions) {
+    const auto at = drop_time(version);
+    if (!at.has_value()) continue;
+    found.has_tombstone |= !version.value.has_value();
+    found.digest ^= Clock{version.dot}.digest();
+    bool may_go = replica.is_stable(version.dot);
+    if (KV_PLANTED(kExpiredDroppedUnstable)) may_go = true;
+    // Every value that expires is indexed, even if it must stay: watchers learn of it by the entry.
+    const bool expires =
+        version.value.has_value() && (version.lineage || version.expires > kEmptiedTime);
+    if (expires || (may_go && !is_needed(version, object.versions)))
+      found.drop_times.push_back(*at);
+    if (!may_go && replica.state().cut.contains(version.dot)) found.kept.add(version.dot);
+  }
+  return found;
+}
+
+// Updates a count of objects with some property, and returns whether it changed. It stops at 0:
+// copies are counted by their writer's word, so silent corruption can leave the count too low.
+bool recount(std::uint64_t& counter, bool had, bool has) {
+  if (has == had || (had && counter == 0)) return false;
+  counter = has ? counter + 1 : counter - 1;
+  return true;
+}
+
+void advance_covered(PeerClock& peer, const Clock& durable) {
+  if (!peer.to_be_covered.has_value() || !durable.covers(peer.to_be_covered->clock)) return;
+  peer.covered_since = peer.to_be_covered->version;
+  peer.to_be_covered.reset();
 }
 
 }  // namespace
 
+Actor fresh_actor(Rng& rng) {
+  Actor actor{rng.next()};
+  while (actor.id == 0) actor.id = rng.next();
+  return actor;
+}
+
+std::size_t item_bytes(const Item& item) {
+  std::size_t bytes = item.key.size() + 64;
+  for (const Version& version : item.object.versions)
+    bytes += 32 + (version.value ? version.value->size() : 0);
+  return bytes;
+}
+
+void erase_partition(storage::WriteBatch& batch, Partition partition) {
+  const std::string from = storage::partition_prefix(partition);
+  const std::string to = storage::partition_end(partition);
+  batch.erase_range(Family::kObjects, from, to);
+  batch.erase_range(Family::kLog, from, to);
+  for (const std::string& index :
+       {storage::context_prefix(partition), storage::due_prefix(partition),
+        storage::expiry_prefix(partition), storage::conflict_prefix(partition),
+        storage::requests_prefix(partition), storage::request_age_prefix(partition),
+        storage::orphans_prefix(partition), storage::pins_prefix(partition)})
+    batch.erase_range(Family::kMeta, index, storage::prefix_end(index));
+  batch.erase(Family::kMeta, storage::replica_key(partition));
+}
+
 Replica::Replica(Partition partition, storage::ReplicaState state,
-                 const std::vector<NodeIndex>& others, ReplicaNews* news, Residents* residents)
+                 const std::vector<NodeIndex>& others, ReplicaEvents* events)
     : partition_(partition),
-      news_(news),
-      residents_(residents),
+      events_(events),
       state_(std::move(state)),
       durable_(state_.clock),
       log_(partition),
-      object_key_(storage::partition_prefix(partition)),
-      ended_(partition),
-      conflicts_(partition) {
+      due_(storage::due_prefix(partition)),
+      contexts_(partition),
+      requests_(partition, state_.requests),
+      conflicts_(partition),
+      object_key_(storage::partition_prefix(partition)) {
   if (state_.live_keys == 0 && state_.markers == 0) state_.perishables = 0;
   for (const NodeIndex other : others) peers_[other];
   if (state_.rebuilding) unheard_.insert(others.begin(), others.end());
 }
 
-Residents& Replica::residents() const {
-  if (residents_ == nullptr) {
-    own_residents_ = std::make_unique<Residents>(0);
-    residents_ = own_residents_.get();
-  }
-  return *residents_;
-}
-
-absl::StatusOr<std::string_view> Replica::record(const storage::View& view, std::string_view prefix,
-                                                 std::string_view leaf) const {
-  return checked(residents().get(view, {partition_, prefix, state_.live_keys}, leaf));
-}
+// ---- Reads --------------------------------------------------------------------------------------
 
 absl::StatusOr<std::string_view> Replica::checked(absl::StatusOr<std::string_view> record) const {
   if (record.ok()) return record;
   KV_MARK(kDiskReadFailed);
   if (KV_PLANTED(kReadErrorIsAbsence)) return std::string_view();
-  return noted(record.status());
-}
-
-absl::Status Replica::visit_records(const storage::View& view, std::string_view prefix,
-                                    std::string_view from, std::string_view end,
-                                    ResidentKey::Visitor visit) const {
-  return noted(residents().scan(view, {partition_, prefix, state_.live_keys}, from, end, visit));
-}
-
-absl::StatusOr<std::uint64_t> Replica::digest(const storage::View& view,
-                                              std::string_view prefix) const {
-  auto digest = residents().digest(view, {partition_, prefix, state_.live_keys});
-  return digest.ok() ? digest : noted(digest.status());
+  return record_if_corrupt(record.status());
 }
 
 absl::StatusOr<Object> Replica::decode(std::string_view record) const {
   if (record.empty()) return Object{};
   auto object = storage::decode_object(record);
-  if (!object.ok()) return noted(object.status());
+  if (!object.ok()) return record_if_corrupt(object.status());
   return object;
 }
 
 absl::StatusOr<Object> Replica::read(const storage::View& view, std::string_view key) const {
-  const auto stored = checked(residents().get(view, partition_, key));
+  if (owner_ == nullptr) return read_uncached(view, key);
+  const auto stored = checked(owner_->read_record(view, key));
   if (!stored.ok()) return stored.status();
   return decode(*stored);
 }
 
-absl::StatusOr<Object> Replica::read_stored(const storage::View& view,
-                                            const std::string& object_key) const {
-  auto bytes = view.get(Family::kObjects, object_key);
-  if (!bytes.ok()) return noted(bytes.status());
+absl::StatusOr<Object> Replica::read_uncached(const storage::View& view,
+                                              std::string_view key) const {
+  auto bytes = view.get(Family::kObjects, storage::object_key(partition_, key));
+  if (!bytes.ok()) return record_if_corrupt(bytes.status());
   if (!bytes->has_value()) return Object{};
   auto object = storage::decode_object(**bytes);
-  if (!object.ok()) return noted(object.status());
+  if (!object.ok()) return record_if_corrupt(object.status());
   return object;
 }
+
+absl::Status Replica::read_range(const storage::View& view, std::string_view from,
+                                 std::string_view end, std::size_t max_items, std::size_t max_bytes,
+                                 std::vector<Item>& items, bool& more) const {
+  KV_CHECK(max_items > 0, "a range of nothing has no end");
+  const std::string prefix = storage::partition_prefix(partition_);
+  const std::string first = storage::object_key(partition_, from);
+  const std::string to =
+      end.empty() ? storage::partition_end(partition_) : storage::object_key(partition_, end);
+  more = false;
+  std::size_t bytes = 0;
+  absl::Status corrupt;
+  const absl::Status status =
+      view.scan(Family::kObjects, first, to, [&](std::string_view key, std::string_view value) {
+        if (items.size() >= max_items || (!items.empty() && bytes >= max_bytes)) {
+          more = true;
+          return false;
+        }
+        auto object = storage::decode_object(value);
+        if (!object.ok()) {
+          corrupt = object.status();
+          return false;
+        }
+        items.push_back({std::string(key.substr(prefix.size())), *std::move(object), {}});
+        bytes += item_bytes(items.back());
+        return true;
+      });
+  return record_if_corrupt(status.ok() ? corrupt : status);
+}
+
+// ---- The commit path ----------------------------------------------------------------------------
+
+CopyHint Replica::commit(Transaction& tx, const ObjectChange& change) {
+  // Neither the old nor the new object of a copy has a context or a perishable version.
+  const bool is_copy = change.cause == ChangeCause::kCopy;
+  if (!is_copy) reindex(tx.batch, change.key, *change.before, *change.after);
+  ObjectObserver* const observer = owner_;
+  const CopyHint hint = observer != nullptr ? observer->before_store(tx, change) : CopyHint{};
+
+  const bool is_live = is_copy ? !change.record.empty() : has_value(*change.after);
+  bool was_live =
+      is_copy ? change.copied_write->replaces == Replaces::kValue : has_value(*change.before);
+  // The versions that scrub restores were counted when they were written.
+  if (change.cause == ChangeCause::kMend) was_live = is_live;
+  if (KV_PLANTED(kKeysMiscounted) && !is_copy && !is_live) was_live = false;
+  if (recount(state_.live_keys, was_live, is_live)) mark_dirty();
+
+  if (change.record.empty())
+    tx.batch.erase(Family::kObjects, object_key(change.key));
+  else
+    tx.batch.put(Family::kObjects, object_key(change.key), change.record);
+  if (observer != nullptr) observer->after_store(tx, change);
+  return hint;
+}
+
+CopyHint Replica::encode_and_commit(Transaction& tx, ChangeCause cause, std::string_view key,
+                                    const Object& before, Object& after) {
+  static thread_local std::string record;  // Keeps its memory, up to kLargestKept bytes.
+  constexpr std::size_t kLargestKept = 64 << 10;
+  strip(after, state_.clock);
+  record.clear();
+  if (!after.empty()) storage::append_object(record, after);
+  const CopyHint hint = commit(tx, {cause, key, record, &before, &after});
+  if (record.size() > kLargestKept) std::string().swap(record);
+  return hint;
+}
+
+void Replica::reindex(storage::WriteBatch& batch, std::string_view key, const Object& before,
+                      const Object& after) {
+  contexts_.update(batch, key, before.context, after.context, state_.clock);
+  if (std::ranges::all_of(before.versions, is_lasting) &&
+      std::ranges::all_of(after.versions, is_lasting))
+    return;
+  const Perishables old = summarize_perishables(*this, before);
+  const Perishables now = summarize_perishables(*this, after);
+  if (recount(state_.markers, old.has_tombstone, now.has_tombstone)) mark_dirty();
+  if (state_.perishables.has_value() && old.digest != now.digest) {
+    *state_.perishables ^= old.digest ^ now.digest;
+    mark_dirty();
+  }
+  for (const WallMs at : old.drop_times) due_.erase(batch, key, at);
+  for (const WallMs at : now.drop_times) due_.add(batch, key, at);
+  for_each_dot(old.kept.minus(now.kept), [&](Dot dot) { log_.forget_kept(batch, dot); });
+}
+
+std::string_view Replica::object_key(std::string_view key) {
+  object_key_.resize(sizeof partition_.value);
+  return object_key_.append(key);
+}
+
+void Replica::add_to_log(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry) {
+  if (KV_PLANTED(kLogOwnOnly) && dot.actor != state_.actor) return;
+  log_.add(batch, dot, entry);
+  if (events_ != nullptr) ++events_->logged;
+}
+
+void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key, const Clock& dots,
+                             const Clock& perishable,
+                             const std::vector<storage::RequestRecord>& requests) {
+  const Clock fresh = dots.minus(state_.clock);
+  if (fresh.empty()) return;
+  mark_dirty();
+  state_.clock.join(fresh);
+  if (peers_.empty()) {
+    state_.pruned.join(fresh);  // nobody will ever ask for them
+    return;
+  }
+  for_each_dot(fresh, [&](Dot dot) {
+    storage::LogEntry entry{perishable.contains(dot), key, {}};
+    for (const storage::RequestRecord& request : requests)
+      if (request.dot == dot) entry.request = request.id.name;
+    add_to_log(batch, dot, entry);
+  });
+}
+
+// ---- Local changes ------------------------------------------------------------------------------
 
 absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite write,
                                      const ObservedKey* observed) {
@@ -178,50 +393,41 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   const std::string& key = delta.key;
   const std::optional<Token>& token = write.token;
   const WallMs wall = tx.wall;
-  auto object = read(tx.view, key);
+  const auto object = read(tx.view, key);
   if (!object.ok()) return object.status();
   const absl::Status ready = conflicts_.ready(tx.view);
-  if (!ready.ok()) return noted(ready);
+  if (!ready.ok()) return record_if_corrupt(ready);
   const Object& current = observed != nullptr ? observed->object : *object;
   const bool has_expired = std::any_of(current.versions.begin(), current.versions.end(),
                                        [&](const Version& each) { return is_expired(each, wall); });
-  const Clock spared = spared_by(key, write, *object);
+  const WriteRules rules =
+      owner_ != nullptr ? owner_->rules_for(key, write, *object) : WriteRules{};
+  const Clock& spared = rules.spared;
   const bool is_part = has_expired || !spared.empty();
   Object part = is_part ? unexpired(current, wall) : Object{};
   std::erase_if(part.versions, [&](const Version& each) { return spared.contains(each.dot); });
-  const Object& seen_by_client = is_part ? part : current;  // until it is changed
+  const Object& seen_by_client = is_part ? part : current;
   const Policy& policy = storage::policy_of(key);
   const bool is_for_policy = write.condition == Condition::kAbsent && policy.first_wins();
   const absl::Status met =
       is_for_policy ? absl::OkStatus() : check_condition(seen_by_client, write.condition, token);
   if (!met.ok()) return met;
-  const Traits before = traits_of(key, *object);
-  const bool was_hidden = is_hidden(key, *object);
   Dot dot = next_dot();
   KV_CHECK(!state_.clock.contains(dot),
            "an actor's own dots have no holes, and none is issued twice");
   if (KV_PLANTED(kCounterRestarts)) dot.counter = durable_.base(state_.actor) + 1;
 
-  // Markers that others have dropped are not ahead of their clocks, nor are those ahead of this one by more than the limit.
+  // A new actor may not know the peers' floors, but those are not ahead of the peers' wall clocks.
   const Hlc floor =
       unheard_.empty() ? state_.floor : std::max(state_.floor, hlc.latest_elsewhere(wall));
-  const Hlc of_object = greatest_hlc(*object);
-  const Hlc of_token = token.has_value() ? token->hlc : Hlc{};
-  Hlc seen = std::max({of_object, of_token, floor, write.after});
-  if (KV_PLANTED(kTimeIgnoresObject)) seen = std::max({of_token, floor, write.after});
-  if (KV_PLANTED(kTimeIgnoresToken)) seen = std::max({of_object, floor, write.after});
-  if (KV_PLANTED(kTimeIgnoresFloor)) seen = std::max({of_object, of_token, write.after});
-  if (KV_PLANTED(kTimeIgnoresSession)) seen = std::max({of_object, of_token, floor});
+  const Hlc seen = latest_seen(*object, write, floor);
   std::vector<storage::RequestRecord> requests;
   if (write.request.has_value())
     requests.push_back({*write.request, dot, {}, amount_of(policy, write.value)});
-  const bool is_delete = !write.value.has_value();
   auto change = policy.admit(seen_by_client, dot, std::move(write.value),
                              token.has_value() ? &token->context : nullptr);
   if (!change.ok()) return change.status();
-  // Before the vote, a node that shows a reset as 0 may still serve sharded databases.
-  if (is_delete && voted_format_ < 2 && storage::is_of_spread(key))
-    change = Change{{}, std::move(change->context)};
+  if (rules.omits_reset) change = Change{{}, std::move(change->context)};
   if (observed != nullptr) change->context.join(observed->superseded);
   delta.context = spared.empty() ? std::move(change->context) : change->context.minus(spared);
   for (const Version& version : current.versions)
@@ -237,70 +443,120 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   }
 
   KV_ISSUED(delta);
-  const bool leaves_orphans = file_orphans(tx, key, *object, true);
-  if (before.times.size() < 2 && !leaves_orphans) offer_copy(delta, policy, *object);
-  if (before.times.size() == 1) delta.replaced_time = before.times.front();
-  note_unshown(tx, delta, object->versions, observed);
+  std::optional<std::uint64_t> copy_state;
+  if (!peers_.empty() && is_plain_overwrite(delta, policy, *object, state_.clock))
+    copy_state = state_digest(key, policy);
+  journal_unseen(conflicts_, owner_, tx, delta, object->versions, observed);
   if (KV_PLANTED(kForgetsSuperseded) && peers_.empty())
     for (const Version& old : object->versions)
       if (old.dot.actor != state_.actor)
         state_.clock = state_.clock.minus(Clock{old.dot}.intersect(delta.context));
-  discard(*object, delta.context);
-  if (leaves_version(policy, delta.version)) object->versions.push_back(delta.version);
-  sort_by_dot(object->versions);
-  resolve(tx, key, object->versions);
-  mark_processed(tx.batch, key, Clock{dot}, perishables_of(*object), requests);
-  const bool is_shown = !was_hidden || !is_hidden(key, *object);
-  save(tx.batch, key, *std::move(object), before, is_shown);
-  if (storage::is_end(key)) end_of(tx.view, key).IgnoreError();
+  Object after{std::move(spare_versions_), object->context, object->voted};
+  after.context.join(delta.context);
+  for (const Version& version : object->versions)
+    if (!delta.context.contains(version.dot)) after.versions.push_back(version);
+  if (leaves_version(policy, delta.version)) after.versions.push_back(delta.version);
+  sort_by_dot(after.versions);
+  resolve_and_journal(conflicts_, tx, key, after.versions);
+  mark_processed(tx.batch, key, Clock{dot}, perishables_of(after), requests);
+  const CopyHint hint = encode_and_commit(tx, ChangeCause::kWrite, key, *object, after);
+  after.versions.clear();
+  spare_versions_ = std::move(after.versions);
+
+  delta.replaced_time = hint.replaced_time;
+  if (copy_state.has_value() && hint.allows_copy) {
+    delta.state = *copy_state;
+    delta.replaces = object->versions.empty() ? Replaces::kNothing : Replaces::kValue;
+  }
   for (storage::RequestRecord& record : requests) {
     if (KV_PLANTED(kRequestUnrecorded)) break;
     record.hlc = delta.version.hlc;
-    remember(tx.batch, record);
+    requests_.add(tx.batch, record);
+    update_request_count();
   }
-  announce(tx.batch, key, Clock{dot});
+  tx.batch.announce(object_key(key), Clock{dot});
   return delta;
 }
 
-void Replica::resolve(Transaction& tx, const std::string& key, std::vector<Version>& versions) {
-  if (versions.size() < 2) return;
-  const Policy& policy = storage::policy_of(key);
-  // A strict version that loses was built upon, or never confirmed.
-  if (!policy.is_ordered() || storage::is_strict(key)) return policy.resolve(versions);
-  const std::vector<Version> all = versions;
-  policy.resolve(versions);
-  conflicts_.note(tx, key, all, versions.front());
+void Replica::vote(Transaction& tx, const std::string& key, const Object& held,
+                   const Version& version) {
+  if (version.dot == next_dot()) KV_ISSUED((Delta{key, version, Clock{version.dot}}));
+  const bool is_new = !state_.clock.contains(version.dot);
+  Object after{{version}, held.context, version.hlc};
+  mark_processed(tx.batch, key, Clock{version.dot}, perishables_of(after));
+  encode_and_commit(tx, ChangeCause::kVote, key, held, after);
+  if (is_new) tx.batch.announce(object_key(key), Clock{version.dot});
 }
 
-void Replica::note_unshown(Transaction& tx, const Delta& write,
-                           const std::vector<Version>& versions, const ObservedKey* observed) {
-  if (KV_PLANTED(kConflictOfSeen)) conflicts_.note(tx, write.key, versions, write.version);
-  if (versions.size() < 2) return;
-  const Policy& policy = storage::policy_of(write.key);
-  if (!policy.shows_one() || storage::is_end(write.key) || storage::is_timed(write.key)) return;
-  // A version is no rival if another replica knows it to be replaced, or if it belongs to a Redis
-  // key that had expired or was deleted before the key was used again.
-  std::vector<Version> rivals = versions;
-  std::erase_if(rivals, [&](const Version& each) {
-    return (observed != nullptr && !dots_of(observed->object).contains(each.dot)) ||
-           is_hidden(write.key, {{each}, {}});
-  });
-  if (rivals.size() < 2) return;
-  const Version winner = policy.shown(rivals).front();
-  std::erase_if(rivals, [&](const Version& each) { return !write.context.contains(each.dot); });
-  conflicts_.note(tx, write.key, rivals, winner);
+absl::Status Replica::mend(Transaction& tx, const std::string& key,
+                           const std::vector<Version>& lasting) {
+  auto object = read_uncached(tx.view, key);
+  if (!object.ok()) return object.status();
+  const Object before = *object;
+  std::erase_if(object->versions, is_lasting);
+  object->versions.insert(object->versions.end(), lasting.begin(), lasting.end());
+  sort_by_dot(object->versions);
+  storage::policy_of(key).resolve(object->versions);
+  if (*object == before) return absl::OkStatus();
+  encode_and_commit(tx, ChangeCause::kMend, key, before, *object);
+  tx.batch.announce(object_key(key), {});
+  return absl::OkStatus();
 }
 
-absl::Status Replica::retract_conflicts(Transaction& tx, const Retraction& retraction) {
-  absl::Status status = conflicts_.ready(tx.view);
-  if (status.ok()) status = conflicts_.retract(tx, retraction);
-  return noted(status);
+void Replica::rewrite(Transaction& tx, std::string_view key, const Object& before, Object after) {
+  encode_and_commit(tx, ChangeCause::kRewrite, key, before, after);
+}
+
+// ---- Changes from other replicas ----------------------------------------------------------------
+
+// Replicas with equal clocks hold equal objects, with three exceptions. An object may be ahead of the
+// clock. A replica may be out of sync. And one may have dropped a tombstone or an expired version
+// before the other. So both sides rule out the first two, and the digest covers perishable versions.
+std::optional<std::uint64_t> Replica::state_digest(std::string_view key,
+                                                   const Policy& policy) const {
+  bool is_ahead = contexts_.may_be_ahead();
+  if (KV_PLANTED(kCopiedWhileAhead)) is_ahead = false;
+  if (is_ahead || !is_in_sync()) return std::nullopt;
+  std::uint64_t clock = state_.clock.digest();
+  if (KV_PLANTED(kCopiedOutOfStep)) clock = 0;
+  bool may_perish = owner_ == nullptr || owner_->may_hold_garbage(key, policy);
+  if (KV_PLANTED(kCopiedDespiteGarbage)) may_perish = false;
+  if (!may_perish) return clock;
+  return state_.perishables.has_value() ? std::optional(clock ^ *state_.perishables) : std::nullopt;
+}
+
+absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& tx,
+                                                                  const Group& group,
+                                                                  const GroupWrite& write) {
+  if (write.replaces == Replaces::kUnknown) return std::nullopt;
+  const storage::PlainRecord plain = storage::read_plain(write.record).value();
+  if (state_.clock.contains(plain.dot) ||
+      state_digest(write.key, storage::policy_of(write.key)) != write.state)
+    return std::nullopt;
+  if (owner_ != nullptr && !owner_->accepts_copy(write.key, !plain.value.has_value()))
+    return std::nullopt;
+  absl::Status ready = conflicts_.ready(tx.view);
+  if (ready.ok() && !conflicts_.empty())
+    ready = conflicts_.take_back_seen(tx, to_delta(group, write));
+  if (!ready.ok()) return record_if_corrupt(ready);
+  KV_MARK(kWriteCopied);
+  mark_dirty();
+  state_.clock.add(plain.dot);
+  add_to_log(tx.batch, plain.dot, {false, write.key});
+  if (KV_PLANTED(kDotWithoutObject) && plain.dot.counter % 16 == 0) return plain;
+  commit(tx, {.cause = ChangeCause::kCopy,
+              .key = write.key,
+              .record = plain.value.has_value() ? write.record : "",
+              .copied_write = &write,
+              .copied_version = &plain});
+  tx.batch.announce(object_key(write.key), Clock{plain.dot});
+  return plain;
 }
 
 absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers& transfers) {
   absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok()) ready = conflicts_.take_back_seen(tx, delta);
-  if (!ready.ok()) return noted(ready);
+  if (!ready.ok()) return record_if_corrupt(ready);
   const bool is_known = state_.clock.contains(delta.version.dot);
   if (is_known) KV_MARK(kDeltaRepeated);
   // The dot may have come without its request: by a full transfer, or from a read.
@@ -309,21 +565,15 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, {});
     return absl::OkStatus();
   }
-  // Most deltas have seen all that is here, so that only their own version is left: this does what apply_items() would, without copies.
+  // Most deltas supersede all that is stored. This shortcut spares them the copies of apply_items().
   const auto mine = read(tx.view, delta.key);
   if (!mine.ok()) return mine.status();
   if (!delta.request.has_value() && transfers.empty() && has_seen_all(delta, *mine)) {
-    const Traits before = traits_of(delta.key, *mine);
-    const bool was_hidden = is_hidden(delta.key, *mine);
     Object object{{delta.version}, delta.context};
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object));
     lost_.reset();
-    file_orphans(tx, delta.key, *mine, false);
-    ended_.note_overtaken(delta.key, *mine, object, state_.actor);
-    const bool is_shown = !was_hidden || !is_hidden(delta.key, object);
-    save(tx.batch, delta.key, std::move(object), before, is_shown);
-    if (storage::is_end(delta.key)) end_of(tx.view, delta.key).IgnoreError();
-    announce(tx.batch, delta.key, Clock{delta.version.dot});
+    encode_and_commit(tx, ChangeCause::kJoin, delta.key, *mine, object);
+    tx.batch.announce(object_key(delta.key), Clock{delta.version.dot});
     return absl::OkStatus();
   }
   std::vector<Item> items(1);  // filled in place: a value may be large
@@ -348,36 +598,35 @@ absl::Status Replica::apply(Transaction& tx, const Repair& repair, const Transfe
   items[0].key = repair.key;
   items[0].object.versions.push_back(repair.version);
   items[0].dots.add(dot);
-  // What this replica passes on with the version is then as much as those knew who had it.
+  // This replica then passes the version on with all that its holders knew.
   items[0].object.context = repair.known;
   if (KV_PLANTED(kRepairMarksBelow)) items[0].dots.add_run({dot.actor, 1, dot.counter});
   if (KV_PLANTED(kRepairOverwrites)) {
     auto mine = read(tx.view, repair.key);
     if (!mine.ok()) return mine.status();
-    const Traits before = traits_of(repair.key, *mine);
     mark_processed(tx.batch, repair.key, items[0].dots, perishables_of(items[0].object));
-    save(tx.batch, repair.key, std::move(items[0].object), before);
+    rewrite(tx, repair.key, *mine, std::move(items[0].object));
     return absl::OkStatus();
   }
   return apply_items(tx, items, transfers, Clock{});
 }
 
-// All or nothing: every object is read before the first is changed. The dots of all items enter the clock first, so that the
-// objects need no context for what the others bring.
+// Every object is read before the first is changed. The dots of all items enter the clock first, so
+// that no object needs a context for the dots of the others.
 absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& items,
                                   const Transfers& transfers, const Clock& their_clock) {
   const absl::Status ready = conflicts_.ready(tx.view);
-  if (!ready.ok()) return noted(ready);
+  if (!ready.ok()) return record_if_corrupt(ready);
   std::vector<Object> mine;
-  std::map<std::size_t, Requested> requested;  // by place in `items`; of those that have any
+  std::map<std::size_t, IncomingRequests> requests;  // By index into `items`.
   mine.reserve(items.size());
   for (const Item& item : items) {
     auto object = read(tx.view, item.key);
     if (!object.ok()) return object.status();
     if (!item.requests.empty()) {
-      auto found = look_up(tx.view, item);
-      if (!found.ok()) return found.status();
-      requested.emplace(mine.size(), *std::move(found));
+      auto found = classify_requests(tx.view, requests_, state_, item);
+      if (!found.ok()) return record_if_corrupt(found.status());
+      requests.emplace(mine.size(), *std::move(found));
     }
     mine.push_back(*std::move(object));
   }
@@ -386,204 +635,154 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
     mark_processed(tx.batch, item.key, dots_with_versions(item), perishables_of(item.object),
                    item.requests);
   }
-  const Requested none;
+  const IncomingRequests none;
   for (std::size_t i = 0; i < items.size(); ++i) {
-    const auto found = requested.find(i);
-    join_item(tx, items[i], their_clock, known, transfers, std::move(mine[i]),
-              found == requested.end() ? none : found->second);
+    const auto found = requests.find(i);
+    join_item(tx, items[i], their_clock, known, transfers, mine[i],
+              found == requests.end() ? none : found->second);
   }
-  for (const auto& [i, found] : requested)
-    for (const storage::RequestRecord& request : found.fresh) remember(tx.batch, request);
+  for (const auto& [i, found] : requests)
+    for (const storage::RequestRecord& request : found.fresh) requests_.add(tx.batch, request);
+  update_request_count();
   return absl::OkStatus();
 }
 
-// `known`: the clock from before the items' dots entered it.
 void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_clock,
-                        const Clock& known, const Transfers& transfers, Object mine,
-                        const Requested& requested) {
+                        const Clock& known, const Transfers& transfers, const Object& before,
+                        const IncomingRequests& requests) {
   if (KV_PLANTED(kPagedMarkerIgnored) && !their_clock.empty() && !markers_of(item.object).empty()) {
     state_.floor = std::max(state_.floor, greatest_hlc(item.object));
     return;
   }
   if (KV_PLANTED(kJoinForgetsTheirClock) && !their_clock.empty())
-    return join_item(tx, item, Clock{}, known, transfers, std::move(mine), requested);
-  const Object before = mine;
+    return join_item(tx, item, Clock{}, known, transfers, before, requests);
+  Object mine = before;
   for (const Transfer& transfer : transfers)
     if (brings_back(item, transfer, known)) mine.context.join(*transfer.clock);
   const Clock gone = mine.context;
   join(mine, known, item.object, their_clock);
-  const Version* undone = undone_by(requested.late, before, mine);
-  // Its sender has seen it, and sends more than the attempt: that may have replaced it.
+  const Version* undone = hidden_by_late_attempt(requests, before, mine);
+  // If the sender knew that version and sends further writes, one of those may have replaced it.
   if (undone != nullptr && their_clock.contains(undone->dot) &&
       dots_with_versions(item).minus(known).count() > 1)
     undone = nullptr;
   if (undone != nullptr)
     storage::policy_of(item.key).resolve(mine.versions);
   else
-    resolve(tx, item.key, mine.versions);
-  note_lost(item, gone, mine.versions);
+    resolve_and_journal(conflicts_, tx, item.key, mine.versions);
+  lost_ = find_lost(item, gone, mine.versions);
   if (!mine.versions.empty() && !item.object.versions.empty() &&
       mine.versions.front().dot != item.object.versions.front().dot)
     KV_MARK(kDeltaLost);
   strip(mine, state_.clock);
   if (!mine.context.empty()) KV_MARK(kContextOutlivedPage);
   if (mine.versions.size() > 1) KV_MARK(kSiblingsJoined);
-  // Announced is also what lost against a version that was here, and what goes without a dot: the sender knew it to be gone.
+  // Watchers also hear of writes that lost, and of versions that the join removed without a new dot.
   Clock fresh = dots_with_versions(item).minus(known);
-  if (undone != nullptr) {
-    Clock hidden = dots_of(mine);
-    hidden.add(undone->dot);
-    correct(tx.batch, item.key, mine, {undone->value, std::move(hidden)}, fresh, undone->expires);
-  }
-  drop_deleted(tx.batch, item.key, dots_of(before), mine, requested, fresh);
-  for (const storage::RequestRecord& own : requested.superfluous)
-    take_back(tx.batch, item.key, mine, own, requested, fresh);
+  const auto get_next_dot = [this] { return next_dot(); };
+  const auto on_issued = [&](Dot dot) {
+    mark_processed(tx.batch, item.key, Clock{dot}, perishables_of(mine));
+    fresh.add(dot);
+    corrected_ = true;
+  };
+  Corrector corrector(item.key, mine, requests, get_next_dot, on_issued);
+  if (undone != nullptr) corrector.restore(*undone);
+  corrector.remove_deleted(before);
+  for (const storage::RequestRecord& own : requests.superfluous)
+    corrector.undo(own, requests_, tx.batch);
   const bool values_differ = !same_values(mine, before);
   bool announced = values_differ || !fresh.empty();
   if (KV_PLANTED(kWatchForgetsLost)) announced = values_differ;
   if (announced && fresh.empty()) KV_MARK(kAnnouncedWithoutDot);
   if (announced && !values_differ) KV_MARK(kAnnouncedUnchanged);
-  if (mine != before || announced) {
-    file_orphans(tx, item.key, before, false);
-    ended_.note_overtaken(item.key, before, mine, state_.actor);
-    const bool is_shown = !is_hidden(item.key, before) || !is_hidden(item.key, mine);
-    save(tx.batch, item.key, std::move(mine), traits_of(item.key, before), is_shown);
-    if (storage::is_end(item.key)) end_of(tx.view, item.key).IgnoreError();
-  }
+  if (mine != before || announced)
+    encode_and_commit(tx, ChangeCause::kJoin, item.key, before, mine);
   if (KV_PLANTED(kWatchForgetsGone) && fresh.empty()) return;
-  if (announced) announce(tx.batch, item.key, fresh);
+  if (announced) tx.batch.announce(object_key(item.key), fresh);
 }
 
-// `gone`: what the object that was here had seen to be superseded.
-void Replica::note_lost(const Item& item, const Clock& gone, const std::vector<Version>& left) {
-  lost_.reset();
-  if (item.object.versions.size() != 1 || left.empty()) return;
-  if (!storage::policy_of(item.key).latest_wins()) return;
-  const Dot came = item.object.versions.front().dot;
-  const Version* latest = latest_of(left);
-  if (latest->dot != came && !gone.contains(came)) lost_ = {came, latest->dot, latest->hlc};
+absl::Status Replica::apply_page(Transaction& tx, const SyncPage& page,
+                                 const Transfers& transfers) {
+  absl::Status status = apply_items(tx, page.items, transfers, page.applied);
+  if (status.ok()) status = record_if_corrupt(requests_.add_missing(tx, page.requests));
+  update_request_count();
+  if (!status.ok()) return status;
+  // Some of these dots may name tombstones that the sender has dropped.
+  bool is_later = page.floor > state_.floor;
+  if (KV_PLANTED(kFloorNotTaken)) is_later = false;
+  if (is_later) raise_floor(page.floor);
+  if (KV_PLANTED(kTransferIgnoresAbsent)) return absl::OkStatus();
+  return page.full ? apply_absent(tx, page) : absl::OkStatus();
 }
 
-Replica::Traits Replica::traits_of(std::string_view key, const Object& object) const {
-  Traits traits{has_value(object), false, !object.context.empty(), {}, {}};
-  if (traits.value) traits.bytes = key.size();
-  for (const Version& version : object.versions) {
-    if (version.value.has_value()) traits.bytes += version.value->size();
-    if (version.value.has_value())
-      if (const WallMs due = storage::due_time(key, *version.value, version.until); due.ms != 0)
-        traits.times.push_back({due, version.dot.actor});
-    const auto at = drop_time(version);
-    if (!at.has_value()) continue;
-    traits.marker |= !version.value.has_value();
-    traits.perishables ^= Clock{version.dot}.digest();
-    bool may_go = is_stable(version.dot);
-    if (KV_PLANTED(kExpiredDroppedUnstable)) may_go = true;
-    // Every value that expires is filed, even if it must stay: watchers learn of it by the entry.
-    const bool expires =
-        version.value.has_value() && (version.lineage || version.expires > kEmptiedTime);
-    if (expires || (may_go && !is_needed(version, object.versions)))
-      traits.drop_times.push_back(*at);
-    if (!may_go && state_.cut.contains(version.dot)) traits.kept.add(version.dot);
-  }
-  return traits;
+absl::Status Replica::apply_absent(Transaction& tx, const SyncPage& page) {
+  std::vector<Item> mine;
+  bool more = false;
+  const std::string end = storage::next_key(page.last);
+  const absl::Status status = read_range(tx.view, storage::next_key(page.after), end,
+                                         std::numeric_limits<std::size_t>::max(),
+                                         std::numeric_limits<std::size_t>::max(), mine, more);
+  if (!status.ok()) return status;
+  std::map<std::string_view, bool> theirs;
+  for (const Item& item : page.items) theirs[item.key] = true;
+  for (const Item& item : mine)
+    if (!theirs.contains(item.key))
+      join_item(tx, {item.key, {}, {}}, page.applied, state_.clock, {}, item.object, {});
+  return absl::OkStatus();
 }
 
-void Replica::save(storage::WriteBatch& batch, const std::string& key, Object object,
-                   const Traits& before, bool is_shown) {
-  strip(object, state_.clock);
-  // What is left of a hidden leaf shows nothing, but whoever lists keys has to read it.
-  if (news_ != nullptr && (is_shown || !object.empty())) news_->leaves.note(key);
-  const Traits now = traits_of(key, object);
-  if (news_ != nullptr && news_->leaves.meter() != nullptr && is_shown) {
-    WallMs due{};
-    for (const KeyTime time : now.times) due = due.ms == 0 ? time.at : std::min(due, time.at);
-    news_->leaves.meter()->on_resize(partition_, key, {before.bytes, now.bytes, due});
-  }
-  bool had_value = before.value;
-  if (KV_PLANTED(kKeysMiscounted) && !now.value) had_value = false;
-  count(state_.live_keys, had_value, now.value);
-  count(state_.markers, before.marker, now.marker);
-  if (state_.perishables.has_value() && before.perishables != now.perishables) {
-    *state_.perishables ^= before.perishables ^ now.perishables;
-    touch();
-  }
-  if (now.context) note_ahead(key, object.context);
-  if (now.context && !before.context)
-    batch.put(Family::kMeta, storage::context_key(partition_, key), "");
-  if (before.context && !now.context)
-    batch.erase(Family::kMeta, storage::context_key(partition_, key));
-  for (const WallMs at : before.drop_times)
-    batch.erase(Family::kMeta, storage::due_key(partition_, at, key));
-  for (const WallMs at : now.drop_times) drop_later(batch, key, at);
-  for (const KeyTime time : before.times) unfile_time(batch, key, time);
-  for (const KeyTime time : now.times) file_time(batch, key, time);
-  if (storage::is_end(key))
-    if (const auto gone = ended_.note(batch, key, object); gone.has_value())
-      unwatch_ended(key, *gone);
-  for_each_dot(before.kept.minus(now.kept), [&](Dot dot) { log_.forget_kept(batch, dot); });
-  static thread_local std::string record;  // keeps its memory
-  constexpr std::size_t kLargestKept = 64 << 10;
-  record.clear();
-  if (!object.empty()) storage::append_object(record, object);
-  store(batch, key, record, is_shown);
-  if (record.size() > kLargestKept) std::string().swap(record);
-}
-
-// A copied write is counted by its writer's word, so a replica that damage has changed unnoticed may
-// have counted too few.
-void Replica::count(std::uint64_t& counter, bool had, bool has) {
-  if (has == had || (had && counter == 0)) return;
-  counter = has ? counter + 1 : counter - 1;
-  touch();
-}
-
-std::string_view Replica::object_key(std::string_view key) {
-  object_key_.resize(sizeof partition_.value);
-  return object_key_.append(key);
-}
-
-void Replica::store(storage::WriteBatch& batch, std::string_view key, std::string_view record,
-                    bool is_shown) {
-  if (record.empty())
-    batch.erase(Family::kObjects, object_key(key));
-  else
-    batch.put(Family::kObjects, object_key(key), record);
-  if (ended_.is_flushing() && !record.empty() && ended_.note_written(key)) {
-    const std::string_view prefix = storage::collection_prefix(key);
-    cut_flushed(prefix, {key.substr(prefix.size())});
-  }
-  if (KV_PLANTED(kCacheStale)) return;
-  if (residents_ != nullptr) residents_->put(partition_, key, record, is_shown);
-}
-
-void Replica::announce(storage::WriteBatch& batch, std::string_view key, const Clock& dots) {
-  batch.announce(object_key(key), dots);
-}
-
-void Replica::add_to_log(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry) {
-  if (KV_PLANTED(kLogOwnOnly) && dot.actor != state_.actor) return;
-  log_.add(batch, dot, entry);
-  if (news_ != nullptr) ++news_->logged;
-}
-
-void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key, const Clock& dots,
-                             const Clock& perishable,
-                             const std::vector<storage::RequestRecord>& requests) {
-  const Clock fresh = dots.minus(state_.clock);
+void Replica::finish_full_transfer(const Clock& theirs) {
+  const Clock fresh = theirs.minus(state_.clock);
   if (fresh.empty()) return;
-  touch();
   state_.clock.join(fresh);
-  if (peers_.empty()) {
-    state_.pruned.join(fresh);  // nobody will ever ask for them
-    return;
-  }
-  for_each_dot(fresh, [&](Dot dot) {
-    storage::LogEntry entry{perishable.contains(dot), key, {}};
-    for (const storage::RequestRecord& request : requests)
-      if (request.dot == dot) entry.request = request.id.name;
-    add_to_log(batch, dot, entry);
-  });
+  if (KV_PLANTED(kClockReplaced)) state_.clock = theirs;
+  state_.pruned.join(fresh);
+  mark_dirty();
 }
+
+// ---- Logs and indexes ---------------------------------------------------------------------------
+
+absl::Status Replica::retract_conflicts(Transaction& tx, const Retraction& retraction) {
+  absl::Status status = conflicts_.ready(tx.view);
+  if (status.ok()) status = conflicts_.retract(tx, retraction);
+  return record_if_corrupt(status);
+}
+
+absl::StatusOr<std::optional<storage::RequestRecord>> Replica::find_request(
+    const storage::View& view, const RequestId& id) const {
+  auto found = requests_.find(view, id);
+  if (!found.ok()) return record_if_corrupt(found.status());
+  return found;
+}
+
+absl::StatusOr<std::size_t> Replica::drop_requests(Transaction& tx, WallMs wall,
+                                                   const RequestLimits& limits, std::size_t limit) {
+  auto done =
+      requests_.drop_old(tx, wall, limits, limit, [this](Dot dot) { return is_stable(dot); });
+  if (!done.ok()) return record_if_corrupt(done.status());
+  update_request_count();
+  return done;
+}
+
+void Replica::update_request_count() {
+  if (std::exchange(state_.requests, requests_.size()) != requests_.size()) mark_dirty();
+}
+
+void Replica::mark_pruned(const Clock& dots, bool is_cut) {
+  state_.pruned.join(dots);
+  if (is_cut)
+    state_.cut.join(dots);
+  else
+    state_.cut = state_.cut.minus(dots);
+  mark_dirty();
+}
+
+void Replica::raise_floor(Hlc hlc) {
+  state_.floor = std::max(state_.floor, hlc);
+  mark_dirty();
+}
+
+// ---- The other replicas -------------------------------------------------------------------------
 
 void Replica::set_others(const std::vector<NodeIndex>& others) {
   std::vector<NodeIndex> gone;
@@ -592,25 +791,15 @@ void Replica::set_others(const std::vector<NodeIndex>& others) {
   for (const NodeIndex peer : gone) {
     peers_.erase(peer);
     unheard_.erase(peer);
+    if (owner_ != nullptr) owner_->on_peer_removed(peer);
   }
   for (const NodeIndex peer : others) peers_[peer];
   if (!state_.rebuilding || is_catching_up()) return;
-  state_.rebuilding = false;  // whoever it still waited for is gone
-  touch();
+  state_.rebuilding = false;  // The peers that it waited for are gone.
+  mark_dirty();
 }
 
-void Replica::note_durable(const Clock& clock) {
-  durable_.join(clock);
-  for (auto& [peer, known] : peers_) note_covered(known);
-}
-
-void Replica::note_covered(PeerClock& peer) const {
-  if (!peer.to_be_covered.has_value() || !durable_.covers(peer.to_be_covered->clock)) return;
-  peer.covered_since = peer.to_be_covered->version;
-  peer.to_be_covered.reset();
-}
-
-void Replica::note_peer(NodeIndex peer, const Clock& applied, const Clock& durable, bool is_fit,
+void Replica::note_peer(NodeIndex peer, const Clock& applied, const Clock& durable, bool is_in_sync,
                         std::uint64_t version, bool has_lost_data) {
   const auto it = peers_.find(peer);
   KV_CHECK(it != peers_.end(), "only replicas of the partition are noted");
@@ -618,26 +807,34 @@ void Replica::note_peer(NodeIndex peer, const Clock& applied, const Clock& durab
   PeerClock& known = it->second;
   known.applied = applied;
   known.durable = durable;
-  known.is_fit = is_fit;
-  // The first that it has said at a version will do, and is covered soonest.
+  known.is_in_sync = is_in_sync;
+  // The peer's first report under a version suffices, and is covered soonest.
   const std::uint64_t awaited = known.to_be_covered ? known.to_be_covered->version : 0;
-  if (is_fit && version > std::max(known.covered_since, awaited)) {
+  if (is_in_sync && version > std::max(known.covered_since, awaited)) {
     known.to_be_covered = {version, applied};
-    note_covered(known);
+    advance_covered(known, durable_);
   }
   PeerClock::Statement& stated = known.stated.has_value() ? *known.stated : known.stated.emplace();
   stated.applied = applied;
   stated.durable = durable;
   if (!durable.covers(known.settled))  // it has lost its disk
     known.settled = known.settled.intersect(durable);
-  if (state_.clock.covers(applied)) return note_caught_up(peer, is_fit, has_lost_data);
+  if (state_.clock.covers(applied)) return note_caught_up(peer, is_in_sync, has_lost_data);
   end_rebuilding();
 }
 
-void Replica::note_caught_up(NodeIndex peer, bool is_fit, bool has_lost_data) {
+void Replica::note_peer_health(NodeIndex peer, bool is_in_sync, Instant now, bool is_rebuilding) {
+  const auto it = peers_.find(peer);
+  KV_CHECK(it != peers_.end(), "only replicas of the partition are noted");
+  it->second.in_sync_at = is_in_sync ? std::optional(now) : std::nullopt;
+  it->second.intact_at = is_in_sync || is_rebuilding ? std::optional(now) : std::nullopt;
+  it->second.is_in_sync = is_in_sync;
+}
+
+void Replica::note_caught_up(NodeIndex peer, bool is_in_sync, bool has_lost_data) {
   // Of two empty replicas, one of which has lost its data, neither knows that there is nothing.
-  if (is_fit || (!has_lost_data && !lost_data())) unheard_.erase(peer);
-  has_caught_up_ |= is_fit;
+  if (is_in_sync || (!has_lost_data && !lost_data())) unheard_.erase(peer);
+  has_caught_up_ |= is_in_sync;
   if (KV_PLANTED(kCaughtUpWithAnyone)) has_caught_up_ = true;
   end_rebuilding();
 }
@@ -645,7 +842,7 @@ void Replica::note_caught_up(NodeIndex peer, bool is_fit, bool has_lost_data) {
 void Replica::end_rebuilding() {
   if (!state_.rebuilding || is_catching_up()) return;
   state_.rebuilding = false;
-  touch();
+  mark_dirty();
   KV_MARK(kRebuilt);
 }
 
@@ -654,6 +851,15 @@ void Replica::note_acknowledged(NodeIndex peer, const Clock& dots, bool durable)
   KV_CHECK(it != peers_.end(), "only replicas of the partition are noted");
   it->second.applied.join(dots);
   if (durable) it->second.durable.join(dots);
+}
+
+void Replica::settle_peers() {
+  for (auto& [peer, clock] : peers_) {
+    if (!clock.stated.has_value()) continue;
+    if (!state_.clock.covers(clock.stated->applied)) continue;
+    clock.settled = std::move(clock.stated->durable);
+    clock.stated.reset();
+  }
 }
 
 Clock Replica::debt(NodeIndex peer) const {
@@ -666,14 +872,20 @@ bool Replica::owes_transfer(NodeIndex peer) const {
   return it != peers_.end() && !it->second.applied.covers(state_.cut);
 }
 
-void Replica::put_record(storage::WriteBatch& batch) const {
-  std::string record = storage::encode_replica(state_);
-  if (KV_PLANTED(kRecordForgetsSome) && state_.clock.count() % 64 == 63) {
-    storage::ReplicaState lacking = state_;
-    lacking.clock = lacking.clock.minus(Clock{Dot{lacking.clock.runs().back().actor, 1}});
-    record = storage::encode_replica(lacking);
+bool Replica::is_converged() const {
+  return !peers_.empty() && is_in_sync() &&
+         std::all_of(peers_.begin(), peers_.end(),
+                     [&](const auto& peer) { return peer.second.applied == state_.clock; });
+}
+
+// ---- Health -------------------------------------------------------------------------------------
+
+absl::Status Replica::record_if_corrupt(absl::Status status) const {
+  if (absl::IsDataLoss(status) && corruption_.empty()) {
+    corruption_ = std::string(status.message());
+    if (events_ != nullptr) events_->corrupt = true;
   }
-  batch.put(Family::kMeta, storage::replica_key(partition_), record);
+  return status;
 }
 
 bool Replica::is_behind_itself(const Clock& clock) const {
@@ -685,10 +897,74 @@ bool Replica::is_behind_itself(const Clock& clock) const {
 
 void Replica::renew_actor(Rng& rng) {
   state_.actor = fresh_actor(rng);
-  to_all_ = to_majority_ = {};
+  if (owner_ != nullptr) owner_->on_new_actor();
   has_caught_up_ = false;
-  touch();
+  mark_dirty();
   for (const auto& [peer, clock] : peers_) unheard_.insert(peer);
+}
+
+void Replica::discard(storage::WriteBatch& batch, Rng& rng) {
+  if (owner_ != nullptr) owner_->on_discard();
+  log_.drop_unflushed();
+  erase_partition(batch, partition_);
+  state_ = {};
+  state_.rebuilding = true;
+  state_.perishables = 0;
+  durable_ = {};
+  contexts_.reset();
+  due_.reset();
+  requests_ = RequestIndex(partition_, 0);
+  conflicts_.clear();
+  corrected_ = false;
+  corruption_.clear();
+  for (auto& [peer, clock] : peers_) {
+    clock.stated.reset();
+    clock.settled = {};  // None of the peer's writes is here any more.
+    clock.covered_since = 0;
+    clock.to_be_covered.reset();
+  }
+  renew_actor(rng);
+  KV_MARK(kDiscarded);
+}
+
+// ---- The replica record -------------------------------------------------------------------------
+
+void Replica::reserve(Hlc ballot) {
+  state_.reserved = std::max(state_.reserved, ballot);
+  mark_dirty();
+}
+
+void Replica::set_forgot(bool forgot) {
+  state_.forgot = forgot;
+  mark_dirty();
+}
+
+void Replica::note_durable(const Clock& clock) {
+  durable_.join(clock);
+  for (auto& [peer, known] : peers_) advance_covered(known, durable_);
+}
+
+void Replica::use_format(std::uint32_t of_directory, std::uint32_t voted) {
+  if (of_directory >= 2) log_.allow_groups();
+  voted_format_ = voted;
+  expects_format_vote_ = voted < of_directory;
+}
+
+void Replica::mark_dirty() {
+  if (!std::exchange(is_dirty_, true) && events_ != nullptr) events_->changed.push_back(partition_);
+}
+
+bool Replica::flush(storage::WriteBatch& batch) {
+  log_.flush(batch);
+  if (!std::exchange(is_dirty_, false)) return false;
+  std::string record = storage::encode_replica(state_);
+  if (KV_PLANTED(kRecordForgetsSome) && state_.clock.count() % 64 == 63) {
+    storage::ReplicaState lacking = state_;
+    lacking.clock = lacking.clock.minus(Clock{Dot{lacking.clock.runs().back().actor, 1}});
+    record = storage::encode_replica(lacking);
+  }
+  batch.put(Family::kMeta, storage::replica_key(partition_), record);
+  return true;
 }
 
 }  // namespace kv

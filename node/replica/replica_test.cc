@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "node/replica/scrub.h"
 #include "node/replica/testing/replica_on_disk.h"
 
 namespace kv {
@@ -73,7 +74,7 @@ TEST(Replica, ItsVoteIsNoPartOfWhatScrubCompares) {
   const Version version{replica->next_dot(), Hlc{5}, "v", {}};
   replica.change([&](Transaction& tx) {
     replica->vote(tx, storage::storage_key({PolicyKind::kStrict, "locks"}, "k"), {}, version);
-    EXPECT_EQ(replica->read_lasting(tx.view, "", "", 1000).value().items.at(0).object,
+    EXPECT_EQ(kv::read_lasting(*replica, tx.view, "", "", 1000).value().items.at(0).object,
               (Object{{version}, {}}));
   });
 }
@@ -151,10 +152,10 @@ TEST(Replica, DamageIsAnErrorAndNeverAbsence) {
     bool more = false;
     EXPECT_EQ(replica->read_range(tx.view, "", "", 10, 1000, items, more).code(),
               absl::StatusCode::kDataLoss);
-    const auto page = replica->answer(tx.view, SyncRequest{}, {});
+    const auto page = answer_sync(*replica, tx.view, SyncRequest{}, {});
     ASSERT_TRUE(page.ok());
     EXPECT_TRUE(page->items.empty()) << "the damaged object is left out, and its dot with it";
-    EXPECT_FALSE(replica->answer(tx.view, SyncRequest{{}, {}, true, ""}, {}).ok())
+    EXPECT_FALSE(answer_sync(*replica, tx.view, SyncRequest{{}, {}, true, ""}, {}).ok())
         << "who walks the keys would take it for gone";
     EXPECT_TRUE(tx.batch.empty());
   });

@@ -58,7 +58,7 @@ class Requests : public testing::Test {
       for (const ReplicaOnDisk* peer : {&a_, &b_, &c_})
         if (peer != at) (*at)->note_peer(peer->index(), (*peer)->clock(), (*peer)->clock());
       at->change(
-          [&](Transaction& tx) { EXPECT_TRUE((*at)->prune_log(tx, WallMs{1000}, 1000).ok()); });
+          [&](Transaction& tx) { EXPECT_TRUE(prune_log(**at, tx, WallMs{1000}, 1000).ok()); });
     }
   }
 
@@ -80,12 +80,12 @@ TEST_F(Requests, AreRecordedInTheBatchOfTheirWrite) {
   const Delta delta = write(a_, "5");
   EXPECT_EQ(a_.engine().unsynced(), before + 1) << "one commit";
   EXPECT_EQ(known(a_), (storage::RequestRecord{kId, delta.version.dot, delta.version.hlc, 5}));
-  EXPECT_EQ(a_->requests(), 1U);
+  EXPECT_EQ(a_->requests().size(), 1U);
   EXPECT_EQ(a_.stored_state().requests, 1U);
   EXPECT_EQ(delta.request, kId);
   a_.engine().crash(before);
   a_.reopen();
-  EXPECT_EQ(a_->requests(), 0U);
+  EXPECT_EQ(a_->requests().size(), 0U);
   EXPECT_FALSE(known(a_).has_value()) << "gone with the write";
 }
 
@@ -148,7 +148,7 @@ TEST_F(Requests, WhoDeletesOneAttemptHasDeletedTheRequest) {
 
 TEST_F(Requests, AWriteWithoutAnIdLeavesNoTrace) {
   const Delta delta = write(a_, "5", {});
-  EXPECT_EQ(a_->requests(), 0U);
+  EXPECT_EQ(a_->requests().size(), 0U);
   EXPECT_EQ(delta.request, std::nullopt);
   EXPECT_EQ(a_.log().at(delta.version.dot), kVisits);
   drop(a_, 1'000'000);
@@ -160,7 +160,7 @@ TEST_F(Requests, ADeltaTellsOfThem) {
   b_.apply(delta);
   EXPECT_EQ(known(b_)->dot, delta.version.dot);
   EXPECT_EQ(known(b_)->hlc, delta.version.hlc);
-  EXPECT_EQ(b_->requests(), 1U) << "once";
+  EXPECT_EQ(b_->requests().size(), 1U) << "once";
 }
 
 TEST_F(Requests, PagesTellOfThemAlsoSecondHand) {
@@ -172,7 +172,7 @@ TEST_F(Requests, PagesTellOfThemAlsoSecondHand) {
   EXPECT_EQ(known(c_)->dot, delta.version.dot);
   EXPECT_EQ(known(c_)->id, kId);
   EXPECT_TRUE(known(c_, {8, 80}).has_value());
-  EXPECT_EQ(c_->requests(), 2U);
+  EXPECT_EQ(c_->requests().size(), 2U);
 }
 
 TEST_F(Requests, APageThatIsCutTellsOfThoseThatItsVersionsBringAlong) {
@@ -219,7 +219,7 @@ TEST_F(Requests, WhatTwoSidesAddedIsCountedOnce) {
   for (ReplicaOnDisk* at : {&a_, &b_, &c_}) {
     EXPECT_EQ(sum(*at), 1105);
     EXPECT_EQ((*at)->clock(), a_->clock());
-    EXPECT_EQ((*at)->requests(), 2U);
+    EXPECT_EQ((*at)->requests().size(), 2U);
   }
 }
 
@@ -334,7 +334,7 @@ TEST_F(Forgetting, ComesAfterTheWindow) {
   EXPECT_TRUE(known(a_).has_value());
   drop(a_, 1000 + kLimits.window_ms);
   EXPECT_FALSE(known(a_).has_value());
-  EXPECT_EQ(a_->requests(), 0U);
+  EXPECT_EQ(a_->requests().size(), 0U);
   EXPECT_EQ(a_.stored_state().requests, 0U);
 }
 
@@ -366,7 +366,7 @@ TEST_F(Forgetting, WaitsForWhoeverMayLackTheWrite) {
 TEST_F(Forgetting, DoesNotWaitWhenThereIsLittleRoom) {
   for (std::uint64_t i = 0; i < kLimits.most; ++i) write(a_, "5", RequestId{100 + i, 1});
   drop(a_, 1'000'000);
-  EXPECT_EQ(a_->requests(), kLimits.most / 2);
+  EXPECT_EQ(a_->requests().size(), kLimits.most / 2);
 }
 
 TEST_F(Forgetting, OfAClockThatWasFarAheadDoesNotTakeLonger) {

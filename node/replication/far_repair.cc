@@ -38,8 +38,8 @@ constexpr double kRateOverS = 30;
 // ---- Comparing ----------------------------------------------------------------------------------
 
 Statement Replication::statement_of(const Replica& replica) const {
-  return {replica.clock(), replica.durable(), !replica.is_fit(),
-          !replica.is_fit() && !replica.is_damaged(), replica.lost_data()};
+  return {replica.clock(), replica.durable(), !replica.is_in_sync(),
+          !replica.is_in_sync() && !replica.is_corrupt(), replica.lost_data()};
 }
 
 // The question is the time at which it is asked.
@@ -84,7 +84,7 @@ void Replication::on_statement(Step& step, NodeIndex from, Replica& replica,
   Peer& peer = peers_.at(from);
   replica.note_peer(from, statement.applied, statement.durable, !statement.unfit, version,
                     statement.lost_data);
-  replica.note_fit(from, !statement.unfit, now, statement.rebuilding);
+  replica.note_peer_health(from, !statement.unfit, now, statement.rebuilding);
   on_acknowledged(step, from, replica, statement.applied.intersect(replica.clock()));
   if (Far* const far = far_of(peer, partition); far != nullptr)
     note_stated(
@@ -119,7 +119,7 @@ void Replication::ask_urgently(Step& step, NodeIndex node, Peer& peer) {
   for (const Partition partition : std::exchange(far.urgent, {})) {
     const Replica& replica = replicas_.at(partition);
     Instant& from = far.probed[partition].asks_all_from;
-    if (now < from || !replica.is_fit() || !far.fetches.has_room()) {
+    if (now < from || !replica.is_in_sync() || !far.fetches.has_room()) {
       ask_clocks(step, node, replica, true);
       continue;
     }
@@ -140,7 +140,7 @@ Clock Replication::comes_otherwise(const Replica& replica) const {
     const Peer& peer = peers_.at(node);
     if (peer.far != nullptr)
       dots.join(peer.far->fetches.asked(replica.partition()));
-    else if (peer.outbound.is_up() && (known.is_fit || known.sound_at.has_value()))
+    else if (peer.outbound.is_up() && (known.is_in_sync || known.intact_at.has_value()))
       dots.join(known.applied);
   }
   return dots;
@@ -156,17 +156,17 @@ bool Replication::is_walked(const Replica& replica) const {
 
 Clock Replication::to_fetch(const Far& far, const Replica& replica, Instant now) const {
   if (KV_PLANTED(kNeverFetched)) return {};
-  if (replica.is_damaged() || is_walked(replica)) return {};
+  if (replica.is_corrupt() || is_walked(replica)) return {};
   const bool is_gateway = gateway(replica, own_region_) == self_;
   if (!is_gateway && now < abroad_.at(replica.partition()).defers_until) return {};
   std::optional<Clock> otherwise;
   for (const Fetches::Stated& stated : far.fetches.stated(replica.partition())) {
     const std::int64_t wait_ms =
         kUnderWayMs +
-        (is_gateway && stated.is_fit ? 0 : kGatewayFirst * options_.probe_interval_ms);
+        (is_gateway && stated.is_in_sync ? 0 : kGatewayFirst * options_.probe_interval_ms);
     const bool is_ripe = after_ms(stated.at, wait_ms) <= now;
     const bool is_urgent =
-        stated.is_urgent && replica.is_fit() && after_ms(stated.at, kUrgentMs) <= now;
+        stated.is_urgent && replica.is_in_sync() && after_ms(stated.at, kUrgentMs) <= now;
     if (!is_ripe && !is_urgent) continue;
     if (!otherwise.has_value()) otherwise = comes_otherwise(replica);
     Clock lacking = stated.applied.minus(replica.clock()).minus(*otherwise);
@@ -182,7 +182,7 @@ void Replication::fetch(Step& step, NodeIndex node, Peer& peer) {
   for (const Partition partition : partitions) {
     Replica& replica = replicas_.at(partition);
     for (const Fetches::Stated& stated : far.fetches.take_covered(partition, replica.clock()))
-      if (!replica.is_damaged()) replica.note_caught_up(node, stated.is_fit, stated.lost_data);
+      if (!replica.is_corrupt()) replica.note_caught_up(node, stated.is_in_sync, stated.lost_data);
   }
   // A page for each in turn.
   while (!partitions.empty()) {
@@ -268,7 +268,7 @@ void Replication::tell_of_regions(const Replica& replica, Instant now, Probe& pr
     const bool is_known = region != own_region_ && gateway(replica, region).has_value();
     probe.lags_ms.push_back(is_known ? lag_ms(replica, region, now) : -1);
   }
-  if (loses_pages_ || replica.is_damaged()) return;  // the others are to try
+  if (loses_pages_ || replica.is_corrupt()) return;  // the others are to try
   probe.is_fetching =
       is_walked(replica) || std::ranges::any_of(replica.peers(), [&](const auto& each) {
         const Far* const far = peers_.at(each.first).far.get();
@@ -319,7 +319,7 @@ void Replication::note_lags(Step& step, const Replica& replica, Abroad& abroad) 
   // What fills an empty replica was not written now.
   const std::uint64_t dots = replica.clock().count();
   const auto before =
-      std::exchange(abroad.dots, replica.is_fit() ? std::optional(dots) : std::nullopt);
+      std::exchange(abroad.dots, replica.is_in_sync() ? std::optional(dots) : std::nullopt);
   if (!before.has_value() || dots < *before || !maintained_at_.has_value()) return;
   const double seconds = static_cast<double>(elapsed_us(*maintained_at_, now)) / 1e6;
   abroad.writes_per_s = (abroad.writes_per_s * kRateOverS + static_cast<double>(dots - *before)) /

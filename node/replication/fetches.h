@@ -26,7 +26,7 @@ class Fetches {
   struct Stated {
     Clock applied;
     Instant at;
-    bool is_fit = true;
+    bool is_in_sync = true;
     bool lost_data = false;
     bool is_urgent = false;
   };

@@ -48,7 +48,7 @@ std::optional<NodeIndex> Replication::gateway(const Replica& replica, std::size_
   const Partition partition = replica.partition();
   for (const auto* nodes : {&ring_.replicas(partition), &ring_.holders(partition)}) {
     for (const NodeIndex node : *nodes) {
-      bool is_fit = replica.is_fit();
+      bool is_in_sync = replica.is_in_sync();
       if (node == self_) {
         if (region != own_region_) continue;
       } else {
@@ -57,9 +57,10 @@ std::optional<NodeIndex> Replication::gateway(const Replica& replica, std::size_
         const Peer& peer = peers_.at(node);
         if (!peer.outbound.is_up() || region != (peer.far ? peer.far->region : own_region_))
           continue;
-        is_fit = known->second.is_fit && !(now && peer.far && *now < peer.far->shunned_until);
+        is_in_sync =
+            known->second.is_in_sync && !(now && peer.far && *now < peer.far->shunned_until);
       }
-      if (is_fit) return node;
+      if (is_in_sync) return node;
       if (!second_best.has_value()) second_best = node;
     }
   }

@@ -36,7 +36,7 @@ Replication::Replication(const ReplicationOptions& options, const Ring& ring, No
 Probe Replication::probe_of(const Replica& replica) const {
   return {.applied = replica.clock().digest(),
           .durable = replica.durable().digest(),
-          .unfit = !replica.is_fit(),
+          .unfit = !replica.is_in_sync(),
           .lost_data = replica.lost_data(),
           .takes_groups = options_.has_groups};
 }
@@ -211,7 +211,7 @@ absl::Status Replication::on_group(Step& step, NodeIndex from, Replica& replica,
       const Delta delta = to_delta(group, write);
       hlc.observe(step.now.wall, delta.version.hlc);
       status.Update(on_delta(step, from, replica, delta));
-      if (replica.is_damaged()) break;
+      if (replica.is_corrupt()) break;
       continue;
     }
     const Dot dot = (*copied)->dot;
@@ -243,7 +243,7 @@ absl::Status Replication::on_delta(Step& step, NodeIndex from, Replica& replica,
     is_repeated ? acks.add_repeated(Clock{dot}) : acks.add(dot, lost);
   };
   owe(peer.acks[replica.partition()]);
-  if (Clock replaced = replica.lost_to(dot); !replaced.empty() && !delta.answered)
+  if (Clock replaced = replica.conflicts().lost_to(dot); !replaced.empty() && !delta.answered)
     peer.acks[replica.partition()].add_overwrite({dot, std::move(replaced)});
   peer.acks_awaited |= !delta.answered;
   if (KV_PLANTED(kDurableAtOnce) && delta.wants_durable)
@@ -302,7 +302,7 @@ void Replication::on_probe(Step& step, NodeIndex from, Replica& replica, const P
   if (!probe.lags_ms.empty())
     hear_of_regions(from, replica, probe, version == ring_.version(), step.now.mono);
   // Only what is known to be up to date tells that the peer has what this replica has.
-  if (same || probe.unfit) replica.note_fit(from, !probe.unfit, step.now.mono);
+  if (same || probe.unfit) replica.note_peer_health(from, !probe.unfit, step.now.mono);
 }
 
 void Replication::announce(Step& step, Partition partition) {
@@ -344,7 +344,7 @@ absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& r
   if (request.only.empty()) {
     replica.note_peer(from, request.applied, request.durable, !request.unfit, version,
                       request.lost_data);
-    replica.note_fit(from, !request.unfit, step.now.mono, request.rebuilding);
+    replica.note_peer_health(from, !request.unfit, step.now.mono, request.rebuilding);
     on_acknowledged(step, from, replica, request.applied.intersect(replica.clock()));
     if (far != nullptr)
       note_stated(
@@ -356,9 +356,9 @@ absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& r
     limits.bytes *= std::min(std::size_t{request.extra_pages} + 1,
                              is_busy_ ? kMostPagesInOneWhenBusy : kMostPagesInOne);
   if (is_busy_ && request.unfit) limits.bytes /= kShorter;
-  auto page = replica.answer(step.tx.view, request, limits);
+  auto page = answer_sync(replica, step.tx.view, request, limits);
   if (!page.ok()) return page.status();
-  page->unfit = !replica.is_fit();
+  page->unfit = !replica.is_in_sync();
   page->lost_data = replica.lost_data();
   page->busy = is_busy_;
   counters_.objects_sent += page->items.size();
@@ -405,7 +405,7 @@ absl::Status Replication::on_sync_page(Step& step, NodeIndex from, Replica& repl
   counters_.full_transfers += progress.turned_full ? 1U : 0U;
   if (KV_PLANTED(kTransferJoinedEarly) && page.full) replica.finish_full_transfer(page.applied);
   if (progress.finished.has_value()) replica.finish_full_transfer(*progress.finished);
-  const bool is_filled = page.full || !replica.is_fit();
+  const bool is_filled = page.full || !replica.is_in_sync();
   if (progress.ask_again && is_filled && (is_busy_ || page.busy)) {
     peer.sessions.rest(replica.partition());
     resting_.emplace_back(from, replica.partition());
@@ -427,8 +427,8 @@ Transfers Replication::transfers(Partition partition) const {
 }
 
 SyncRequest Replication::with_fitness(const Replica& replica, SyncRequest request) const {
-  request.unfit = !replica.is_fit();
-  request.rebuilding = request.unfit && !replica.is_damaged();
+  request.unfit = !replica.is_in_sync();
+  request.rebuilding = request.unfit && !replica.is_corrupt();
   request.lost_data = replica.lost_data();
   return request;
 }

@@ -25,7 +25,8 @@
 
 #include "node/base/counter.h"
 #include "node/base/rng.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/anti_entropy.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 #include "node/replication/fetches.h"
 #include "node/replication/lag.h"

@@ -70,11 +70,11 @@ absl::Status Scrub::begin(Step& step) {
   if (at->first != partition_) after_.clear();
   partition_ = at->first;
   const Replica& replica = at->second;
-  if (!replica.is_fit()) {
+  if (!replica.is_in_sync()) {
     next_partition();
     return absl::OkStatus();
   }
-  auto mine = replica.read_lasting(step.tx.view, after_, "", options_.range_bytes);
+  auto mine = read_lasting(replica, step.tx.view, after_, "", options_.range_bytes);
   if (!mine.ok()) {  // damage is told of by the replica
     next_partition();
     return mine.status();
@@ -89,7 +89,7 @@ absl::Status Scrub::begin(Step& step) {
               {},
               after_ms(step.now.mono, options_.reply_timeout_ms)};
   for (const auto& [peer, clock] : replica.peers())
-    if (neighbours_.is_up(peer)) range.awaited.push_back(peer);
+    if (peer_states_.is_up(peer)) range.awaited.push_back(peer);
   for (const NodeIndex peer : range.awaited)
     step.effects.send(
         peer, partition_,
@@ -104,10 +104,10 @@ absl::Status Scrub::begin(Step& step) {
 absl::Status Scrub::on_request(Step& step, NodeIndex from, const Replica& replica,
                                const ScrubRequest& request) const {
   ScrubReply reply{request.request, ScrubVerdict::kNotComparable, {}, {}};
-  if (replica.is_fit() && replica.clock().digest() == request.clock) {
+  if (replica.is_in_sync() && replica.clock().digest() == request.clock) {
     // More than the requester has read: what it lacks may make all the difference.
     auto mine =
-        replica.read_lasting(step.tx.view, request.after, request.last, 2 * options_.range_bytes);
+        read_lasting(replica, step.tx.view, request.after, request.last, 2 * options_.range_bytes);
     if (!mine.ok()) return mine.status();
     const bool equal = !mine->more && mine->digest == request.objects;
     reply.verdict = equal ? ScrubVerdict::kEqual : ScrubVerdict::kDifferent;
@@ -139,7 +139,7 @@ absl::Status Scrub::on_reply(Step& step, NodeIndex from, Replica& replica, Scrub
 absl::Status Scrub::conclude(Step& step) {
   const Range range = *std::exchange(range_, std::nullopt);
   const auto it = replicas_.find(range.partition);
-  const bool holds = it->second.is_fit() && it->second.clock().digest() == range.clock;
+  const bool holds = it->second.is_in_sync() && it->second.clock().digest() == range.clock;
   if (!holds || range.answers.empty()) {
     retry_or_advance(range);
     return absl::OkStatus();

@@ -22,7 +22,8 @@
 #include <vector>
 
 #include "node/base/counter.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
+#include "node/replica/scrub.h"
 #include "node/replica/step.h"
 
 namespace kv {
@@ -42,10 +43,10 @@ KV_COUNTERS(ScrubCounters, KV_SCRUB_COUNTERS);
 class Scrub {
  public:
   // `first_request`: where the numbering of requests starts; random, so that no late reply is taken for another.
-  Scrub(const ScrubOptions& options, const Neighbours& neighbours, Replicas& replicas,
+  Scrub(const ScrubOptions& options, const PeerStates& peer_states, Replicas& replicas,
         std::uint64_t first_request)
       : options_(options),
-        neighbours_(neighbours),
+        peer_states_(peer_states),
         replicas_(replicas),
         last_request_(first_request) {}
 
@@ -82,7 +83,7 @@ class Scrub {
   void next_partition();
 
   const ScrubOptions options_;
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   Replicas& replicas_;
   std::uint64_t last_request_;
   Partition partition_{0};  // where the pass is

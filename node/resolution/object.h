@@ -22,7 +22,7 @@ struct Version {
   WallMs expires{};
   SharedLineage lineage{};  // of a strict key
   // Of a Redis string: the time that it was set with. Other leaves may override that, so it drops
-  // nothing by itself (node/storage/database.h).
+  // nothing by itself (node/keyspace/key_layout.h).
   WallMs until{};
   bool operator==(const Version&) const = default;
 };
@@ -69,8 +69,8 @@ struct ObservedKey {
 
 // The order of time: by HLC, and at the same HLC by dot. Total.
 bool is_earlier(const Version& a, const Version& b);
-const Version* latest_of(
-    const std::vector<Version>& versions);  // by that order; null if there is none
+// Returns the latest version by that order, or null if there is none.
+const Version* latest_of(const std::vector<Version>& versions);
 
 void sort_by_dot(std::vector<Version>& versions);
 

@@ -78,6 +78,10 @@ class Policy {
 bool is_policy(char kind);  // whether it is the value of a PolicyKind
 const Policy& policy(PolicyKind kind);
 
+// True if buckets of this policy hold maps that are placed by the hash tags in their keys
+// (node/storage/collections.h).
+constexpr bool is_tagged_map(PolicyKind kind) { return kind == PolicyKind::kRedis; }
+
 // By its name, or none.
 std::optional<PolicyKind> find_policy(std::string_view name);
 

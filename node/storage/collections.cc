@@ -64,8 +64,7 @@ std::string start_of(const Bucket& bucket, std::size_t more_bytes = 0) {
 
 // As its client knows it.
 void show(PolicyKind policy, std::string& user_key) {
-  if (policy == PolicyKind::kRedis && user_key.starts_with(kWhole))
-    user_key.erase(0, kWhole.size());
+  if (is_tagged_map(policy) && user_key.starts_with(kWhole)) user_key.erase(0, kWhole.size());
 }
 
 bool is_size(std::size_t bytes, std::size_t limit) { return bytes >= 1 && bytes <= limit; }
@@ -97,7 +96,7 @@ bool read_leaf(std::string_view storage_key, Leaf* leaf) {
   if (zero == std::string_view::npos) return false;
   const PolicyKind policy{storage_key.front()};
   std::string_view rest = storage_key.substr(zero + 1);
-  if (policy == PolicyKind::kRedis && rest.starts_with(kWhole)) rest.remove_prefix(kWhole.size());
+  if (is_tagged_map(policy) && rest.starts_with(kWhole)) rest.remove_prefix(kWhole.size());
   std::size_t size = 0;
   if (take_component(rest, nullptr, &size) != kNext || !is_size(size, kMaxKeyBytes)) return false;
   if (has_paths(policy)) return read_leaf_in_map(rest, leaf);
@@ -109,9 +108,7 @@ bool read_leaf(std::string_view storage_key, Leaf* leaf) {
 
 bool is_collection(PolicyKind policy) { return policy == PolicyKind::kSet || has_paths(policy); }
 
-bool has_paths(PolicyKind policy) {
-  return policy == PolicyKind::kMap || policy == PolicyKind::kRedis;
-}
+bool has_paths(PolicyKind policy) { return policy == PolicyKind::kMap || is_tagged_map(policy); }
 
 bool is_leaf_policy(PolicyKind policy) { return kv::policy(policy).is_in_maps(); }
 
@@ -179,8 +176,8 @@ std::optional<PolicyKind> leaf_policy(std::string_view storage_key) {
 
 std::string collection_of(std::string_view storage_key) {
   std::string user_key;
-  const bool is_single_partition = after_user_key(storage_key, &user_key).has_value();
-  KV_CHECK(is_single_partition, "what is stored was checked");
+  const bool is_valid = after_user_key(storage_key, &user_key).has_value();
+  KV_CHECK(is_valid, "what is stored was checked");
   show(PolicyKind{storage_key.front()}, user_key);
   return user_key;
 }
@@ -202,7 +199,7 @@ KeyRange keys_of(const Bucket& bucket, std::string_view user_key) {
 
 std::string placement_of(std::string_view storage_key) {
   const std::string_view prefix = collection_prefix(storage_key);
-  if (PolicyKind{storage_key.front()} != PolicyKind::kRedis) return std::string(prefix);
+  if (!is_tagged_map(PolicyKind{storage_key.front()})) return std::string(prefix);
   const std::size_t user_key = prefix.find(kZero);  // after the bucket
   const std::size_t open = prefix.find('{', user_key);
   const std::size_t close = prefix.find('}', open);

@@ -4,7 +4,7 @@
 //
 //   set  policy 't', bucket, 0, user key, 0 1, element
 //   map  policy 'm', bucket, 0, user key, 0 1, field, (0 1, field)..., 0 0, policy of the leaf, element (of a set leaf only)
-//   a database's key: the same with policy 'd' (database.h). In a single-partition database "{", 1, "}" comes before each user key
+//   tagged map  the same with policy 'd'. In a single-partition bucket, kWhole comes before each user key
 //
 // In a user key or field followed by a separator a zero byte stands as 0 255, so that byte order is the order of user keys and
 // paths, and everything below a path is one range.
@@ -33,7 +33,7 @@ struct Leaf {
 
 bool is_collection(PolicyKind policy);  // whether its buckets hold collections
 
-// Of those, whether what they hold has a path: maps, and the keys of a database (database.h).
+// True if the leaves of the policy's collections have paths, as in maps and tagged maps.
 bool has_paths(PolicyKind policy);
 
 // Whether a map may hold it as a leaf.
@@ -82,12 +82,13 @@ KeyRange keys_of(const Bucket& bucket, std::string_view user_key);
 // What the storage keys of all that a collection holds begin with; of another bucket's key, all of it.
 std::string_view collection_prefix(std::string_view storage_key);
 
-// What decides on the partition of a storage key: the same for all that a collection holds, and for all keys of a database that have the
-// same text in braces, as {user:1}:name and {user:1}:visits have. So all keys of a single-partition database are in one partition, also for nodes
-// that do not know that there are such.
+// Returns the bytes that determine a storage key's partition. They are equal for all leaves of a
+// collection, and for all tagged maps of a bucket with the same *hash tag*: the text in braces, as in
+// {user:1}:name and {user:1}:visits.
 std::string placement_of(std::string_view storage_key);
 
-// What the names of keys begin with in single-partition databases, and thus in no others.
+// The hash tag that begins every key of a single-partition bucket, and no other key. So even nodes that
+// do not know of such buckets place all their keys in one partition.
 constexpr std::string_view kWhole("{\1}");
 
 }  // namespace kv::storage

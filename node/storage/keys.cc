@@ -147,20 +147,23 @@ std::string orphans_prefix(Partition partition) { return "o" + partition_prefix(
 
 std::string pins_prefix(Partition partition) { return "p" + partition_prefix(partition); }
 
+std::string time_index_key(std::string_view prefix, WallMs at, std::string_view storage_key) {
+  std::string out(prefix);
+  append_time(out, at);
+  out.append(storage_key);
+  return out;
+}
+
 std::string due_prefix(Partition partition) { return "d" + partition_prefix(partition); }
 
 std::string due_key(Partition partition, WallMs at, std::string_view storage_key) {
-  std::string out = due_prefix(partition);
-  append_time(out, at);
-  return out.append(storage_key);
+  return time_index_key(due_prefix(partition), at, storage_key);
 }
 
 std::string expiry_prefix(Partition partition) { return "e" + partition_prefix(partition); }
 
 std::string expiry_key(Partition partition, WallMs at, std::string_view storage_key) {
-  std::string out = expiry_prefix(partition);
-  append_time(out, at);
-  return out.append(storage_key);
+  return time_index_key(expiry_prefix(partition), at, storage_key);
 }
 
 bool is_due_key(std::string_view meta_key) {

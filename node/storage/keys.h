@@ -5,9 +5,9 @@
 //   meta     'r', partition (2)                          -> ReplicaRecord
 //            'c', partition (2), storage key             -> nothing: an object that keeps a context
 //            'd', partition (2), time (8), storage key   -> nothing: a version to be dropped at that time
-//            'e', partition (2), time (8), storage key   -> nothing: the leaf e of a key that expired then, and is to be deleted
-//            'o', partition (2), prefix of a Redis key   -> nothing: it may have segments that are to be deleted
-//            'p', partition (2), Redis database          -> the version of the pin under which this replica has been its primary
+//            'e', partition (2), time (8), storage key   -> nothing: expired data that node/keyspace is to delete
+//            'o', partition (2), collection prefix       -> nothing: a collection in which node/keyspace looks for orphans
+//            'p', partition (2), bucket                  -> the version of the pin under which this replica has been its primary
 //            'q', partition (2), name (8), actor (8), counter (8) -> RequestRecord: a write with a request id
 //            'a', partition (2), time (8), name (8), actor (8), counter (8) -> nothing: how old the one before is
 //            'j', partition (2), time (8), actor (8), counter (8) -> ConflictRecord: a version that lost, noted at that time
@@ -39,7 +39,7 @@ struct Bucket {
   std::int64_t ttl_ms = 0;
   std::string merge{};               // of policy custom: the source of its merge function
   std::uint32_t n = 0;               // replicas of each of its keys; 0: as the cluster's
-  bool is_single_partition = false;  // of policy redis: all of its keys are in one partition
+  bool is_single_partition = false;  // All keys share one hash tag (collections.h).
   bool rejects_counters = false;     // of policy map with a TTL: they would not expire
   bool operator==(const Bucket&) const = default;
 };
@@ -83,6 +83,8 @@ std::string orphans_prefix(Partition partition);
 std::string pins_prefix(Partition partition);
 std::string expiry_prefix(Partition partition);
 std::string expiry_key(Partition partition, WallMs at, std::string_view storage_key);
+// Returns the entry for an object in an index that is ordered by time, such as the two above.
+std::string time_index_key(std::string_view prefix, WallMs at, std::string_view storage_key);
 struct Due {
   WallMs at;
   std::string_view storage_key;

@@ -325,17 +325,4 @@ absl::StatusOr<VoteState> decode_vote(std::string_view bytes) {
   return state;
 }
 
-std::string end_value(const Clock& seen) {
-  v1::ClockRecord record;
-  encode_clock(seen, &record);
-  return record.SerializeAsString();
-}
-
-Clock ended_by(std::string_view value) {
-  v1::ClockRecord record;
-  if (!record.ParseFromArray(value.data(), static_cast<int>(value.size()))) return {};
-  auto seen = decode_clock(record);
-  return seen.ok() ? *std::move(seen) : Clock{};
-}
-
 }  // namespace kv::storage

@@ -119,9 +119,5 @@ absl::StatusOr<Version> version_from_record(const v1::VersionRecord& record);
 void request_to_record(const RequestRecord& request, v1::RequestRecord* out);
 absl::StatusOr<RequestRecord> request_from_record(const v1::RequestRecord& record);
 
-// The value of the leaf that says what a delete of a whole key had seen (database.h), and what it says; nothing if it cannot be read.
-std::string end_value(const Clock& seen);
-Clock ended_by(std::string_view value);
-
 }  // namespace storage
 }  // namespace kv

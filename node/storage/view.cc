@@ -46,4 +46,15 @@ absl::Status View::scan(Family family, std::string_view from, std::string_view t
   return absl::OkStatus();
 }
 
+absl::StatusOr<std::vector<std::string>> View::keys(Family family, std::string_view from,
+                                                    std::string_view to, std::size_t limit) const {
+  std::vector<std::string> found;
+  const absl::Status status = scan(family, from, to, [&](std::string_view key, std::string_view) {
+    found.emplace_back(key);
+    return found.size() < limit;
+  });
+  if (!status.ok()) return status;
+  return found;
+}
+
 }  // namespace kv::storage

@@ -4,6 +4,9 @@
 // Not of a batch that erases ranges. Holds references to both; neither may die first. Not thread-safe with changes to the batch.
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "node/storage/engine.h"
 
 namespace kv::storage {
@@ -17,6 +20,10 @@ class View {
   // As Engine::scan, with the pending changes merged in.
   absl::Status scan(Family family, std::string_view from, std::string_view to,
                     const Visitor& visit) const;
+
+  // Returns the first `limit` keys in [from, to). `limit` must be positive.
+  absl::StatusOr<std::vector<std::string>> keys(Family family, std::string_view from,
+                                                std::string_view to, std::size_t limit) const;
 
  private:
   const Readable& engine_;

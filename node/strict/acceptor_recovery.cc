@@ -15,16 +15,16 @@ constexpr std::int64_t kMostPatienceMs = 8'000;
 // who has left.
 AcceptorRecovery::Inquiry& AcceptorRecovery::inquiry_of(const Replica& replica) {
   Inquiry& inquiry = inquiries_[replica.partition()];
-  if (inquiry.actor == replica.actor() && inquiry.version == neighbours_.ring.version())
+  if (inquiry.actor == replica.actor() && inquiry.version == peer_states_.ring.version())
     return inquiry;
-  inquiry = {replica.actor(), neighbours_.ring.version(), router_.next_number()};
+  inquiry = {replica.actor(), peer_states_.ring.version(), router_.next_number()};
   for (const auto& [peer, known] : replica.peers()) inquiry.peers[peer];
   return inquiry;
 }
 
 void AcceptorRecovery::on_reply(Step& step, NodeIndex from, Replica& replica,
                                 const RecoveryReply& reply) {
-  if (!replica.forgot()) return;
+  if (!replica.state().forgot) return;
   Inquiry& inquiry = inquiry_of(replica);
   if (reply.request != inquiry.request) return;
   // What it has lost since, with its power, was no vote yet. What it has got since is not needed.
@@ -59,7 +59,7 @@ bool AcceptorRecovery::is_done(const Replica& replica) {
 void AcceptorRecovery::resume(Step& step) {
   std::erase_if(inquiries_, [&](const auto& entry) { return !replicas_.contains(entry.first); });
   for (auto& [partition, replica] : replicas_)
-    if (replica.forgot()) resume(step, replica);
+    if (replica.state().forgot) resume(step, replica);
 }
 
 void AcceptorRecovery::resume(Step& step, Replica& replica) {
@@ -72,8 +72,8 @@ void AcceptorRecovery::resume(Step& step, Replica& replica) {
   }
   Inquiry& inquiry = inquiry_of(replica);
   for (auto& [peer, asked] : inquiry.peers) {
-    if (asked.again_at > step.now.mono || !neighbours_.is_up(peer)) continue;
-    if (asked.clock.has_value() && (!replica.is_fit() || replica.clock().covers(*asked.clock)))
+    if (asked.again_at > step.now.mono || !peer_states_.is_up(peer)) continue;
+    if (asked.clock.has_value() && (!replica.is_in_sync() || replica.clock().covers(*asked.clock)))
       continue;
     step.effects.send(peer, replica.partition(), RecoveryRequest{inquiry.request});
     asked.again_at = after_ms(step.now.mono, asked.patience_ms);

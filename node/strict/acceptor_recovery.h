@@ -16,7 +16,7 @@
 #include <map>
 
 #include "node/coordinator/router.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/strict/voter.h"
 
 namespace kv::strict {
@@ -24,8 +24,8 @@ namespace kv::strict {
 class AcceptorRecovery {
  public:
   // All outlive it.
-  AcceptorRecovery(const Neighbours& neighbours, Replicas& replicas, Voter& voter, Router& router)
-      : neighbours_(neighbours), replicas_(replicas), voter_(voter), router_(router) {}
+  AcceptorRecovery(const PeerStates& peer_states, Replicas& replicas, Voter& voter, Router& router)
+      : peer_states_(peer_states), replicas_(replicas), voter_(voter), router_(router) {}
 
   void on_reply(Step& step, NodeIndex from, Replica& replica, const RecoveryReply& reply);
   void on_peer_up(NodeIndex peer);
@@ -49,7 +49,7 @@ class AcceptorRecovery {
   bool is_done(const Replica& replica);
   void resume(Step& step, Replica& replica);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   Replicas& replicas_;
   Voter& voter_;
   Router& router_;

@@ -32,9 +32,9 @@ void FollowUps::note_peer(NodeIndex peer, bool knows_follow_ups) {
 }
 
 bool FollowUps::are_known_to_all(Partition partition) const {
-  const auto& holders = neighbours_.ring.holders(partition);
+  const auto& holders = peer_states_.ring.holders(partition);
   return std::all_of(holders.begin(), holders.end(), [&](NodeIndex node) {
-    return node == neighbours_.self || knowing_.contains(node);
+    return node == peer_states_.self || knowing_.contains(node);
   });
 }
 

@@ -9,15 +9,15 @@
 #include <optional>
 #include <set>
 
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/replica.h"
 
 namespace kv::strict {
 
 class FollowUps {
  public:
-  // `neighbours` outlives it.
-  explicit FollowUps(const Neighbours& neighbours) : neighbours_(neighbours) {}
+  // `peer_states` outlives it.
+  explicit FollowUps(const PeerStates& peer_states) : peer_states_(peer_states) {}
 
   // A majority has promised the ballot to this node.
   void note_promised(Partition partition, Hlc ballot) { since_.try_emplace(partition, ballot); }
@@ -32,7 +32,7 @@ class FollowUps {
   bool are_known_to_all(Partition partition) const;
 
  private:
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   std::map<Partition, Hlc> since_;  // a node's ballots in a partition only grow
   std::set<NodeIndex> knowing_;
 };

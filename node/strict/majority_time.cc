@@ -24,21 +24,21 @@ std::optional<WallMs> at_majority(const Ring& ring, Partition partition, const R
 
 }  // namespace
 
-std::optional<MajorityTime> majority_time(const Neighbours& neighbours, Partition partition,
+std::optional<MajorityTime> majority_time(const PeerStates& peer_states, Partition partition,
                                           Now now) {
   Readings least;
   Readings most;
-  for (const NodeIndex node : neighbours.ring.holders(partition)) {
+  for (const NodeIndex node : peer_states.ring.holders(partition)) {
     const std::optional<WallBounds> wall =
-        node == neighbours.self ? own_wall(now) : neighbours.clocks.heard(node);
+        node == peer_states.self ? own_wall(now) : peer_states.clocks.heard(node);
     if (!wall.has_value()) continue;
     least.emplace_back(WallMs{(wall->low_us + now.mono.us) / 1000}, node);
     most.emplace_back(WallMs{(wall->high_us + now.mono.us) / 1000}, node);
   }
   std::sort(least.rbegin(), least.rend());
   std::sort(most.begin(), most.end());
-  std::optional<WallMs> earliest = at_majority(neighbours.ring, partition, least);
-  std::optional<WallMs> latest = at_majority(neighbours.ring, partition, most);
+  std::optional<WallMs> earliest = at_majority(peer_states.ring, partition, least);
+  std::optional<WallMs> latest = at_majority(peer_states.ring, partition, most);
   if (!earliest.has_value() || !latest.has_value()) return std::nullopt;
   if (KV_PLANTED(kStrictOwnClockEnds)) earliest = std::max(*earliest, now.wall);
   if (KV_PLANTED(kStrictOwnClockStarts)) latest = std::min(*latest, now.wall);

@@ -8,7 +8,7 @@
 
 #include <optional>
 
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 
 namespace kv::strict {
 
@@ -18,7 +18,7 @@ struct MajorityTime {
 };
 
 // None: too few clocks are known, as in the moment after a connection was made.
-std::optional<MajorityTime> majority_time(const Neighbours& neighbours, Partition partition,
+std::optional<MajorityTime> majority_time(const PeerStates& peer_states, Partition partition,
                                           Now now);
 
 }  // namespace kv::strict

@@ -58,26 +58,26 @@ bool Rounds::Waiting::may_be_made() const {
 }
 
 std::string Rounds::too_few(Partition partition) const {
-  if (neighbours_.reaches_enough(Level::kQuorum, partition)) return "";
+  if (peer_states_.reaches_enough(Level::kQuorum, partition)) return "";
   return absl::StrCat("a strict key needs a majority: ",
-                      neighbours_.too_few(partition, Level::kQuorum));
+                      peer_states_.too_few(partition, Level::kQuorum));
 }
 
 std::string Rounds::obstacle(Partition partition, Now now) const {
   const auto here = replicas_.find(partition);
-  const std::string& self = neighbours_.ring.node_id(neighbours_.self);
+  const std::string& self = peer_states_.ring.node_id(peer_states_.self);
   if (here == replicas_.end()) return absl::StrCat("the key has left ", self);
   if (!here->second.may_vote())
     return absl::StrCat("a strict key needs a majority, and the replica at ", self,
                         " is new or was corrupt: it votes once it has caught up with all others");
-  if (neighbours_.clocks.is_off(now))
-    return absl::StrCat(neighbours_.clock_off(now),
+  if (peer_states_.clocks.is_off(now))
+    return absl::StrCat(peer_states_.clock_off(now),
                         ", so it cannot tell what has expired; set its clock");
   return too_few(partition);
 }
 
 bool Rounds::is_majority(const Key& key, const NodeSet& replicas) const {
-  const Ring& ring = neighbours_.ring;
+  const Ring& ring = peer_states_.ring;
   if (KV_PLANTED(kStrictMajority) && key.round.stage == Stage::kAccepting)
     return replicas.count() > 0;
   if (KV_PLANTED(kStrictBoth))
@@ -92,7 +92,7 @@ bool Rounds::is_majority(const Key& key, const NodeSet& replicas) const {
 
 bool Rounds::may_succeed(const Key& key) const {
   NodeSet left;
-  for (const NodeIndex node : neighbours_.ring.holders(key.partition))
+  for (const NodeIndex node : peer_states_.ring.holders(key.partition))
     if (key.round.asked.has(node) && !key.round.refusing.has(node)) left.add(node);
   return is_majority(key, left);
 }
@@ -184,7 +184,7 @@ void Rounds::begin(Step& step, Key& key) {
     round.ballot = *unprepared;
     if (Draft next = draft(step, key); next.changes() > 0) {
       KV_MARK(kStrictFollowedUp);
-      return put_to_vote(step, key, std::move(next), *std::move(held));
+      return put_to_vote(step, key, std::move(next), *held);
     }
   }
   round.ballot = ballot_after(
@@ -197,12 +197,12 @@ void Rounds::begin(Step& step, Key& key) {
     if (key.waiting.empty()) return pause(key, kAtOnce);
     if (voter_.is_full(step.now.mono))
       return give_up(key, absl::StrCat("a strict key needs a majority, and the disk of ",
-                                       neighbours_.ring.node_id(neighbours_.self), " is full"));
+                                       peer_states_.ring.node_id(peer_states_.self), " is full"));
   }
   enter(step, key, looks ? Stage::kLooking : Stage::kPreparing);
   const StrictPrepare own{round.number, *key.name, looks ? Hlc{} : round.ballot,
                           time_of(round.newest)};
-  if (!voter_.promise(step, neighbours_.self, replica, own, *std::move(held)))
+  if (!voter_.promise(step, peer_states_.self, replica, own, *std::move(held)))
     return fail(step, key);
   send_ask(step, key, !looks);
 }
@@ -238,12 +238,12 @@ bool Rounds::lacks_clocks(const Key& key, Now now) const {
   };
   const bool needs_them = (key.round.newest.has_value() && key.round.newest->expires.ms != 0) ||
                           std::any_of(key.waiting.begin(), key.waiting.end(), may_set_ttl);
-  return needs_them && !majority_time(neighbours_, key.partition, now).has_value();
+  return needs_them && !majority_time(peer_states_, key.partition, now).has_value();
 }
 
 // Precondition: the round lacks no clocks.
 MajorityTime Rounds::time_for(const Key& key, Now now) const {
-  return majority_time(neighbours_, key.partition, now).value_or(MajorityTime{now.wall, now.wall});
+  return majority_time(peer_states_, key.partition, now).value_or(MajorityTime{now.wall, now.wall});
 }
 
 // If the key is as the replica here has it.
@@ -266,7 +266,7 @@ void Rounds::enter(Step& step, Key& key, Stage stage, const std::optional<std::s
   round = {stage,        router_.next_number(), round.actor,
            round.ballot, round.until,           std::move(round.newest)};
   by_round_.emplace(round.number, &key);
-  round.asked.add(neighbours_.self);
+  round.asked.add(peer_states_.self);
   wake_at(key, after_ms(step.now.mono, patience_ms << std::min(key.failures, kMostDoublings)));
 }
 
@@ -274,17 +274,17 @@ void Rounds::enter(Step& step, Key& key, Stage stage, const std::optional<std::s
 Envelope::Recipients Rounds::ask_more(Key& key, bool all) {
   Envelope::Recipients to;
   const auto ask = [&](bool near) {
-    for (const NodeIndex node : neighbours_.ring.holders(key.partition)) {
+    for (const NodeIndex node : peer_states_.ring.holders(key.partition)) {
       if (!all && is_majority(key, key.round.asked)) break;
-      if (key.round.asked.has(node) || !neighbours_.is_up(node) ||
-          neighbours_.is_near(node) != near)
+      if (key.round.asked.has(node) || !peer_states_.is_up(node) ||
+          peer_states_.is_near(node) != near)
         continue;
       key.round.asked.add(node);
       to.push_back(node);
     }
   };
   ask(true);
-  if (neighbours_.ring.has_regions()) ask(false);
+  if (peer_states_.ring.has_regions()) ask(false);
   return to;
 }
 
@@ -298,7 +298,7 @@ bool Rounds::send_ask(Step& step, Key& key, bool all) {
       std::move(to), key.partition,
       StrictPrepare{round.number, *key.name, looks ? Hlc{} : round.ballot, time_of(round.newest)},
       false);
-  const bool has_spare = round.asked.count() < neighbours_.count_reachable(key.partition);
+  const bool has_spare = round.asked.count() < peer_states_.count_reachable(key.partition);
   if (looks) wake_at(key, after_ms(step.now.mono, has_spare ? kShortPatienceMs : kPatienceMs));
   return true;
 }
@@ -335,7 +335,7 @@ void Rounds::judge(Step& step, Key& key) {
   const auto here = replicas_.find(key.partition);
   if (here == replicas_.end() || here->second.actor() != round.actor || !here->second.may_vote())
     return pause(key, kAtOnce);
-  if (round.stage != Stage::kAccepting && neighbours_.clocks.is_off(step.now))
+  if (round.stage != Stage::kAccepting && peer_states_.clocks.is_off(step.now))
     return pause(key, kAtOnce);
   if (round.stage == Stage::kLooking) return judge_look(step, key);
   if (is_majority(key, round.granted))
@@ -377,17 +377,17 @@ void Rounds::propose(Step& step, Key& key) {
     return decide(key, voters);
   if (next.changes() == 0) KV_MARK(kStrictProposedAgain);
   follow_ups_.note_promised(key.partition, round.ballot);
-  put_to_vote(step, key, std::move(next), *std::move(held));
+  put_to_vote(step, key, std::move(next), *held);
 }
 
 // `held`: by the replica here.
-void Rounds::put_to_vote(Step& step, Key& key, Draft next, Object held) {
+void Rounds::put_to_vote(Step& step, Key& key, Draft next, const Object& held) {
   Round& round = key.round;
   Replica& replica = replicas_.at(key.partition);
   if (next.changes() > 1) KV_MARK(kStrictShared);
   enter(step, key, Stage::kAccepting, next.value());
   StrictAccept take{round.number, *key.name, std::move(next).finish(replica.next_dot())};
-  if (!voter_.vote(step, neighbours_.self, replica, take, std::move(held))) {
+  if (!voter_.vote(step, peer_states_.self, replica, take, held)) {
     round.is_superseded = voter_.latest(replica) >= round.ballot && !voter_.is_low_on_disk();
     return fail(step, key);
   }
@@ -405,7 +405,7 @@ void Rounds::put_to_vote(Step& step, Key& key, Draft next, Object held) {
 // Carries out the round's operations on its newest version, and notes their answers.
 Draft Rounds::draft(Step& step, Key& key) {
   Round& round = key.round;
-  Draft next(round.newest, {round.ballot, replicas_.at(key.partition).floor(),
+  Draft next(round.newest, {round.ballot, replicas_.at(key.partition).state().floor,
                             time_for(key, step.now), window_ms_});
   const bool has_expired = next.changes() > 0;
   std::size_t count = 0;
@@ -457,7 +457,7 @@ Rounds::Attempt Rounds::execute(Step& step, const Waiting& waiting, Draft& draft
 // ---- Ends ---------------------------------------------------------------------------------------
 
 void Rounds::decide(Key& key, const NodeSet& voters) {
-  const Ring& ring = neighbours_.ring;
+  const Ring& ring = peer_states_.ring;
   const Dot dot = key.round.newest.has_value() ? key.round.newest->dot : Dot{};
   while (!key.waiting.empty() && key.waiting.begin()->first < key.round.until) {
     auto& [place, waiting] = *key.waiting.begin();
@@ -494,7 +494,7 @@ void Rounds::fail(Step& step, Key& key) {
                    "new, corrupt or short of disk space (`kv status`)");
   // By chance, so that of two coordinators one gets through.
   std::int64_t most_us = 1000 << std::min(key.failures, kTriesWithoutVoters);
-  if (key.round.is_superseded && neighbours_.ring.has_regions()) most_us *= kFarBackoffFactor;
+  if (key.round.is_superseded && peer_states_.ring.has_regions()) most_us *= kFarBackoffFactor;
   pause(key, after_us(step.now.mono, rng_.between(1, most_us)));
 }
 

@@ -18,7 +18,7 @@
 
 #include "node/base/counter.h"
 #include "node/coordinator/router.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/ring/quorum.h"
 #include "node/strict/commands.h"
 #include "node/strict/draft.h"
@@ -35,9 +35,9 @@ namespace strict {
 class Rounds {
  public:
   // What is given by reference outlives it. `window_ms`: as in RequestLimits.
-  Rounds(const Neighbours& neighbours, Replicas& replicas, Voter& voter, FollowUps& follow_ups,
+  Rounds(const PeerStates& peer_states, Replicas& replicas, Voter& voter, FollowUps& follow_ups,
          Router& router, Commands& commands, Rng rng, std::int64_t window_ms)
-      : neighbours_(neighbours),
+      : peer_states_(peer_states),
         replicas_(replicas),
         voter_(voter),
         follow_ups_(follow_ups),
@@ -122,7 +122,7 @@ class Rounds {
   void judge(Step& step, Key& key);
   void judge_look(Step& step, Key& key);
   void propose(Step& step, Key& key);
-  void put_to_vote(Step& step, Key& key, Draft next, Object held);
+  void put_to_vote(Step& step, Key& key, Draft next, const Object& held);
   Draft draft(Step& step, Key& key);
   Attempt execute(Step& step, const Waiting& waiting, Draft& draft, Hlc ballot);
   void decide(Key& key, const NodeSet& voters);
@@ -136,7 +136,7 @@ class Rounds {
   bool may_succeed(const Key& key) const;
   static NodeSet voters_of_newest(const Round& round);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   Replicas& replicas_;
   Voter& voter_;
   FollowUps& follow_ups_;

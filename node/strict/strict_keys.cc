@@ -8,6 +8,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/join_answers.h"
 #include "node/coordinator/publish.h"
+#include "node/replica/garbage_collection.h"
 #include "node/strict/fence_floor.h"
 
 namespace kv {
@@ -22,17 +23,17 @@ constexpr std::size_t kManyExpiringBytes = 4 << 20;
 
 }  // namespace
 
-StrictKeys::StrictKeys(const Neighbours& neighbours, Replicas& replicas, Router& router,
+StrictKeys::StrictKeys(const PeerStates& peer_states, Replicas& replicas, Router& router,
                        strict::Commands& commands, Rng rng, std::size_t max_pending,
                        std::int64_t window_ms)
-    : neighbours_(neighbours),
+    : peer_states_(peer_states),
       replicas_(replicas),
       router_(router),
       commands_(commands),
       max_pending_(max_pending),
-      recovery_(neighbours, replicas, voter_, router),
-      follow_ups_(neighbours),
-      rounds_(neighbours, replicas, voter_, follow_ups_, router, commands, rng, window_ms) {}
+      recovery_(peer_states, replicas, voter_, router),
+      follow_ups_(peer_states),
+      rounds_(peer_states, replicas, voter_, follow_ups_, router, commands, rng, window_ms) {}
 
 bool StrictKeys::only_reads(const StrictOperation& operation) const {
   return operation.kind == OperationKind::kGet ||
@@ -73,13 +74,13 @@ void StrictKeys::start(Step& step, ClientCommand command) {
 }
 
 // Whoever reads a key that has expired deletes it.
-void StrictKeys::expire(Step& step, std::vector<ReplicaNews::ToExpire> keys) {
-  for (ReplicaNews::ToExpire& each : keys) {
-    const auto time = strict::majority_time(neighbours_, each.partition, step.now);
+void StrictKeys::expire(Step& step, std::vector<ReplicaEvents::ToExpire> keys) {
+  for (ReplicaEvents::ToExpire& each : keys) {
+    const auto time = strict::majority_time(peer_states_, each.partition, step.now);
     if (time.has_value() && time->earliest < each.expires) {
       if (!each.is_overdue)
-        replicas_.at(each.partition)
-            .expire_after(step.tx, each.key, each.expires.ms - time->earliest.ms);
+        schedule_expiry_check(replicas_.at(each.partition), step.tx, each.key,
+                              each.expires.ms - time->earliest.ms);
       continue;
     }
     Task task{.partition = each.partition,
@@ -104,7 +105,7 @@ void StrictKeys::admit(Step& step, Task task) {
         step, std::move(task),
         strict::refused(StatusCode::kResourceExhausted,
                         absl::StrCat(max_pending_, " operations on strict keys are in progress at ",
-                                     neighbours_.ring.node_id(neighbours_.self),
+                                     peer_states_.ring.node_id(peer_states_.self),
                                      ", the limit; try again later")));
   if (task.route.from.has_value()) return execute(step, std::move(task));
   task.route.is_idempotent = only_reads(task.operation);
@@ -120,11 +121,11 @@ Candidates StrictKeys::candidates(const Step& step, const Task& task) const {
   const auto here = replicas_.find(task.partition);
   Candidates nodes;
   Candidates doubtful;
-  for (const NodeIndex node : neighbours_.ring.replicas(task.partition)) {
-    if (!neighbours_.is_up(node)) continue;
-    const bool is_sound = node == neighbours_.self ||
-                          ((here == replicas_.end() || here->second.peers().at(node).is_fit) &&
-                           !neighbours_.clocks.seems_off(node, step.now));
+  for (const NodeIndex node : peer_states_.ring.replicas(task.partition)) {
+    if (!peer_states_.is_up(node)) continue;
+    const bool is_sound = node == peer_states_.self ||
+                          ((here == replicas_.end() || here->second.peers().at(node).is_in_sync) &&
+                           !peer_states_.clocks.seems_off(node, step.now));
     (is_sound ? nodes : doubtful).push_back(node);
   }
   nodes.insert(nodes.end(), doubtful.begin(), doubtful.end());
@@ -133,7 +134,7 @@ Candidates StrictKeys::candidates(const Step& step, const Task& task) const {
 
 bool StrictKeys::is_coordinator(const Step& step, const Task& task) const {
   const Candidates nodes = candidates(step, task);
-  return !nodes.empty() && nodes.front() == neighbours_.self;
+  return !nodes.empty() && nodes.front() == peer_states_.self;
 }
 
 void StrictKeys::retry(Step& step, Task task) {
@@ -143,8 +144,8 @@ void StrictKeys::retry(Step& step, Task task) {
 
 void StrictKeys::execute(Step& step, Task task) {
   std::string why;
-  if (!neighbours_.ring.is_replica(task.partition, neighbours_.self))
-    why = absl::StrCat("the key is not at ", neighbours_.ring.node_id(neighbours_.self));
+  if (!peer_states_.ring.is_replica(task.partition, peer_states_.self))
+    why = absl::StrCat("the key is not at ", peer_states_.ring.node_id(peer_states_.self));
   else if (!low_disk_.empty() && needs_space(task.operation))
     why = absl::StrCat("the node could not write: ", low_disk_);
   if (const KeyWrite& write = task.operation.write; why.empty() && strict::raises_floor(write.key))
@@ -183,12 +184,12 @@ void StrictKeys::on_request(Step& step, NodeIndex from, Partition partition,
   answer(step, std::move(task),
          strict::refused(StatusCode::kUnavailable,
                          absl::StrCat("the request came too late to ",
-                                      neighbours_.ring.node_id(neighbours_.self))));
+                                      peer_states_.ring.node_id(peer_states_.self))));
 }
 
 void StrictKeys::handle_for_replica(Step& step, NodeIndex from, Message& message) {
   // A sender that is behind is being told of this version, and begins again then.
-  bool is_behind = message.version < neighbours_.ring.version();
+  bool is_behind = message.version < peer_states_.ring.version();
   if (KV_PLANTED(kStrictFence)) is_behind = false;
   const auto here = replicas_.find(message.partition);
   if (is_behind || here == replicas_.end() || !here->second.peers().contains(from)) return;
@@ -249,14 +250,14 @@ void StrictKeys::flush(Step& step) {
     std::vector<strict::Voter::Answer> answers = voter_.take_answers();
     for (auto& [to, partition, said] : answers) {
       said.knows_follow_ups = true;
-      if (to == neighbours_.self)
+      if (to == peer_states_.self)
         rounds_.on_answer(step, to, std::move(said));
       else
         step.effects.send(to, partition, std::move(said));
     }
     std::vector<strict::Rounds::Ended> ended = rounds_.take_ended();
     for (auto& [task, result, published] : ended) {
-      publish(step, neighbours_, router_, task.partition, std::move(published));
+      publish(step, peer_states_, router_, task.partition, std::move(published));
       if (result.has_value())
         on_result(step, std::move(task), *std::move(result));
       else
@@ -275,8 +276,7 @@ StrictCounters StrictKeys::counters() const {
 // ---- Answers ------------------------------------------------------------------------------------
 
 void StrictKeys::on_result(Step& step, Task task, StrictResult result) {
-  const bool may_retry =
-      result.write.outcome == Outcome::kNotApplied && result.write.code == StatusCode::kUnavailable;
+  const bool may_retry = Router::classify(result.write) == Router::Verdict::kRejected;
   if (!may_retry || task.route.from.has_value())
     return answer(step, std::move(task), std::move(result));
   if (task.only_looks) return retry(step, std::move(task));
@@ -310,7 +310,7 @@ void StrictKeys::answer(Step& step, Task task, StrictResult result) {
 }
 
 ClientReply StrictKeys::reply_to(Task task, StrictResult result) const {
-  const NodeIndex coordinator = task.route.at.value_or(neighbours_.self);
+  const NodeIndex coordinator = task.route.at.value_or(peer_states_.self);
   WriteResult& write = result.write;
   const bool is_done = write.outcome == Outcome::kApplied;
   if (task.operation.kind == OperationKind::kCommand)
@@ -332,7 +332,7 @@ ClientReply StrictKeys::reply_to(Task task, StrictResult result) const {
   if (result.shown.has_value()) versions.push_back(*std::move(result.shown));
   reply.items.push_back(to_strict_item(std::move(task.operation.write.key), std::move(versions)));
   for (const std::string& id : result.replicas)
-    if (const auto node = neighbours_.ring.find(id); node.has_value())
+    if (const auto node = peer_states_.ring.find(id); node.has_value())
       reply.replicas.push_back(*node);
   return reply;
 }

@@ -19,14 +19,14 @@ class StrictKeys {
   using Task = strict::Task;
 
   // What is given by reference outlives it. `window_ms`: as in RequestLimits.
-  StrictKeys(const Neighbours& neighbours, Replicas& replicas, Router& router,
+  StrictKeys(const PeerStates& peer_states, Replicas& replicas, Router& router,
              strict::Commands& commands, Rng rng, std::size_t max_pending, std::int64_t window_ms);
 
   void start(Step& step, ClientWrite write);
   void start(Step& step, ClientGet get);
   void start(Step& step, ClientCommand command);
 
-  void expire(Step& step, std::vector<ReplicaNews::ToExpire> keys);
+  void expire(Step& step, std::vector<ReplicaEvents::ToExpire> keys);
   bool can_expire_more() const;
 
   // False: the message is about something else.
@@ -69,7 +69,7 @@ class StrictKeys {
   void answer(Step& step, Task task, StrictResult result);
   ClientReply reply_to(Task task, StrictResult result) const;
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   Replicas& replicas_;
   Router& router_;
   strict::Commands& commands_;

@@ -23,7 +23,10 @@ Hlc later_by(Hlc time, std::int64_t ms) { return hlc_from_wall(WallMs{time.wall_
 Voter::OfPartition& Voter::of(const Replica& replica) {
   OfPartition& known = partitions_[replica.partition()];
   if (known.actor == replica.actor()) return known;
-  known = {replica.actor(), replica.reserved(), std::max(known.latest, replica.reserved()), {}};
+  known = {replica.actor(),
+           replica.state().reserved,
+           std::max(known.latest, replica.state().reserved),
+           {}};
   if (KV_PLANTED(kStrictReserve)) known.floor = known.latest = {};
   return known;
 }
@@ -42,13 +45,13 @@ void Voter::refuse_up_to(Replica& replica, Hlc ballot) {
 
 Hlc Voter::floor_of(const Replica& replica) {
   if (KV_PLANTED(kStrictFloor)) return of(replica).floor;
-  return std::max(of(replica).floor, replica.floor());
+  return std::max(of(replica).floor, replica.state().floor);
 }
 
 std::uint64_t Voter::reserve(Replica& replica, Hlc ballot) {
   OfPartition& known = of(replica);
-  if (known.sync <= syncs_ended_) known.on_disk = replica.reserved();
-  if (later_by(ballot, kReserveMs / 2) > replica.reserved()) {
+  if (known.sync <= syncs_ended_) known.on_disk = replica.state().reserved;
+  if (later_by(ballot, kReserveMs / 2) > replica.state().reserved) {
     replica.reserve(later_by(ballot, kReserveMs));
     known.sync = next_sync();
   }
@@ -73,7 +76,7 @@ void Voter::on_prepare(Step& step, NodeIndex from, Replica& replica, const Stric
 
 void Voter::on_accept(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take) {
   if (auto object = held_by(step, from, replica, take.round, take.key); object.has_value())
-    vote(step, from, replica, take, *std::move(object));
+    vote(step, from, replica, take, *object);
 }
 
 bool Voter::promise(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask,
@@ -111,7 +114,7 @@ bool Voter::is_barred(const Replica& replica, const std::string& key, Hlc ballot
 }
 
 bool Voter::vote(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take,
-                 Object object) {
+                 const Object& object) {
   const Version& version = take.version;
   hear(replica, greatest_hlc(object));
   if (is_low_on_disk_ && version.value.has_value())
@@ -123,7 +126,7 @@ bool Voter::vote(Step& step, NodeIndex from, Replica& replica, const StrictAccep
     return refuse(from, replica, take.round, StrictVerdict::kSuperseded);
   hear(replica, version.hlc);
   if (raises_floor(take.key)) refuse_up_to(replica, Hlc{version.hlc.bits - 1});
-  replica.vote(step.tx, take.key, std::move(object), version);
+  replica.vote(step.tx, take.key, object, version);
   OfKey& known = of(replica).keys[take.key];
   known = {{}, {}, next_sync()};  // the version keeps the promise from now on
   if (KV_PLANTED(kStrictUnsynced)) known.sync = 0;

@@ -24,7 +24,8 @@ class Voter {
   // The same for a replica that may vote, and has just read the key. False: it has refused.
   bool promise(Step& step, NodeIndex from, Replica& replica, const StrictPrepare& ask,
                Object object);
-  bool vote(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take, Object object);
+  bool vote(Step& step, NodeIndex from, Replica& replica, const StrictAccept& take,
+            const Object& object);
 
   // A vote for the ballot would break a promise.
   bool is_barred(const Replica& replica, const std::string& key, Hlc ballot);
@@ -38,7 +39,7 @@ class Voter {
   std::vector<Answer> take_answers() { return std::exchange(ready_, {}); }
 
   // The greatest ballot that has been heard of in the replica's partition.
-  Hlc latest(const Replica& replica) { return std::max(of(replica).latest, replica.floor()); }
+  Hlc latest(const Replica& replica) { return std::max(of(replica).latest, replica.state().floor); }
   void hear(const Replica& replica, Hlc ballot);
   void refuse_up_to(Replica& replica, Hlc ballot);
 

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "node/base/check.h"
+#include "node/replica/anti_entropy.h"
+#include "node/replica/garbage_collection.h"
 #include "node/replica/replica.h"
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"
@@ -19,30 +21,31 @@ namespace kv::sim {
 class ReplicaOnDisk {
  public:
   // Replica `number` of `replicas`; its actor is number + 1.
-  explicit ReplicaOnDisk(std::size_t number, std::size_t replicas = 3,
-                         std::size_t resident_bytes = 0)
-      : number_(number), resident_bytes_(resident_bytes) {
+  explicit ReplicaOnDisk(std::size_t number, std::size_t replicas = 3) : number_(number) {
     for (std::size_t i = 0; i < replicas; ++i)
       if (i != number) others_.push_back(NodeIndex{static_cast<std::uint16_t>(i)});
     storage::ReplicaState state;
     state.actor = Actor{number + 1};
     open(std::move(state));
   }
+  virtual ~ReplicaOnDisk() = default;
 
+  Replica& operator*() { return *replica_; }
+  const Replica& operator*() const { return *replica_; }
   Replica* operator->() { return replica_.get(); }
   const Replica* operator->() const { return replica_.get(); }
   storage::MemoryEngine& engine() { return engine_; }
   NodeIndex index() const { return NodeIndex{static_cast<std::uint16_t>(number_)}; }
   void set_wall_ms(std::int64_t ms) { wall_.ms = ms; }
   HlcClock& hlc() { return hlc_; }
-  ReplicaNews& news() { return news_; }
+  ReplicaEvents& events() { return events_; }
   void set_policy(PolicyKind policy) { bucket_.policy = policy; }  // of the keys from now on; lww
 
   // As after a restart of the process.
-  void reopen() { open(stored_state()); }
+  void reopen() { restart(stored_state()); }
   void reopen(std::uint32_t format) {
     format_ = format;
-    open(has_stored_state() ? stored_state() : storage::ReplicaState{replica_->actor(), {}, {}});
+    restart(has_stored_state() ? stored_state() : storage::ReplicaState{replica_->actor(), {}, {}});
   }
 
   void change(const std::function<void(Transaction&)>& what) {
@@ -92,12 +95,12 @@ class ReplicaOnDisk {
   }
 
   absl::Status strip_contexts(Transaction& tx, std::size_t limit) {
-    return replica_->strip_contexts(tx, hlc_, limit);
+    return kv::strip_contexts(*replica_, tx, hlc_, limit);
   }
 
   SyncPage answer(const SyncRequest& request, const PageLimits& limits = {}) const {
     const storage::WriteBatch none;
-    return replica_->answer(storage::View(engine_, none), request, limits).value();
+    return answer_sync(*replica_, storage::View(engine_, none), request, limits).value();
   }
 
   // One session without a full transfer, to its end. Returns the number of pages.
@@ -159,21 +162,24 @@ class ReplicaOnDisk {
   }
 
  private:
+  // A subclass that gives the replica an owner attaches it here again after a restart.
+  virtual void on_open() {}
+
+  void restart(storage::ReplicaState state) {
+    open(std::move(state));
+    on_open();
+  }
   std::string stored(const std::string& key) const { return storage::storage_key(bucket_, key); }
   void open(storage::ReplicaState state) {
-    residents_ = std::make_unique<Residents>(resident_bytes_);
-    replica_ = std::make_unique<Replica>(Partition{0}, std::move(state), others_, &news_,
-                                         residents_.get());
+    replica_ = std::make_unique<Replica>(Partition{0}, std::move(state), others_, &events_);
     replica_->use_format(format_, format_);
   }
 
   const std::size_t number_;
   std::vector<NodeIndex> others_;
   storage::MemoryEngine engine_;
-  ReplicaNews news_;
-  std::size_t resident_bytes_;
+  ReplicaEvents events_;
   std::uint32_t format_ = 2;
-  std::unique_ptr<Residents> residents_;
   std::unique_ptr<Replica> replica_;
   HlcClock hlc_{500};
   WallMs wall_{1000};

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/replica/corruption.h"
 #include "node/replica/testing/replica_on_disk.h"
 
 namespace kv {
@@ -24,11 +25,11 @@ class Damage : public testing::Test {
   bool is_backed(ReplicaOnDisk& replica, const ReplicaOnDisk& peer) {
     const storage::WriteBatch none;
     replica->note_peer(peer.index(), peer->clock(), peer->clock());
-    return replica->is_backed_by(storage::View(replica.engine(), none), peer.index());
+    return kv::is_backed_by(*replica, storage::View(replica.engine(), none), peer.index());
   }
   void discard(ReplicaOnDisk& replica) {
     storage::WriteBatch batch;
-    replica->start_anew(batch, rng_);
+    replica->discard(batch, rng_);
     replica->flush(batch);
     ASSERT_TRUE(replica.engine().commit(batch).ok());
   }
@@ -39,15 +40,15 @@ class Damage : public testing::Test {
 TEST_F(Damage, IsNoticedByTheReadThatFindsIt) {
   a_.put("k", "v");
   damage(a_, "k");
-  EXPECT_TRUE(a_->is_fit()) << "nobody has looked yet";
+  EXPECT_TRUE(a_->is_in_sync()) << "nobody has looked yet";
   EXPECT_EQ(read(a_, "k").status().code(), absl::StatusCode::kDataLoss);
-  EXPECT_TRUE(a_->is_damaged());
-  EXPECT_FALSE(a_->is_fit());
+  EXPECT_TRUE(a_->is_corrupt());
+  EXPECT_FALSE(a_->is_in_sync());
 }
 
 TEST_F(Damage, IsNewsAsIsAChange) {
   storage::MemoryEngine engine;
-  ReplicaNews news;
+  ReplicaEvents news;
   const Partition partition{3};
   const std::string key = storage::storage_key(storage::default_bucket(), "k");
   Replica replica(partition, {Actor{1}, {}, {}, 0}, {}, &news);
@@ -73,7 +74,7 @@ TEST_F(Damage, ARecordWithAWrongChecksumIsDamage) {
             "no record");
   ASSERT_TRUE(a_.engine().commit(batch).ok());
   EXPECT_EQ(read(a_, "k").status().code(), absl::StatusCode::kDataLoss);
-  EXPECT_TRUE(a_->is_damaged());
+  EXPECT_TRUE(a_->is_corrupt());
 }
 
 TEST_F(Damage, AnErrorOfTheDiskIsNone) {
@@ -81,7 +82,7 @@ TEST_F(Damage, AnErrorOfTheDiskIsNone) {
   faults.get = absl::UnavailableError("read error");
   a_.engine().set_faults(faults);
   EXPECT_FALSE(read(a_, "k").ok());
-  EXPECT_FALSE(a_->is_damaged());
+  EXPECT_FALSE(a_->is_corrupt());
 }
 
 TEST_F(Damage, WhatCanStillBeReadIsHandedOverAndNothingElseIsWaitedFor) {
@@ -104,7 +105,7 @@ TEST_F(Damage, WhoWalksTheKeysIsNotAnswered) {
   damage(a_, "a");
   EXPECT_FALSE(read(a_, "a").ok());
   const storage::WriteBatch none;
-  EXPECT_FALSE(a_->answer(storage::View(a_.engine(), none), {{}, {}, true, ""}, {}).ok());
+  EXPECT_FALSE(answer_sync(*a_, storage::View(a_.engine(), none), {{}, {}, true, ""}, {}).ok());
 }
 
 TEST_F(Damage, ADiscardedReplicaStartsAnewAndIsFitOnceItHasCaughtUp) {
@@ -115,21 +116,21 @@ TEST_F(Damage, ADiscardedReplicaStartsAnewAndIsFitOnceItHasCaughtUp) {
   ASSERT_TRUE(is_backed(a_, b_));
   const Actor old = a_->actor();
   discard(a_);
-  EXPECT_FALSE(a_->is_damaged());
-  EXPECT_FALSE(a_->is_fit());
+  EXPECT_FALSE(a_->is_corrupt());
+  EXPECT_FALSE(a_->is_in_sync());
   EXPECT_NE(a_->actor(), old);
   EXPECT_TRUE(a_->clock().empty());
-  EXPECT_EQ(a_->live_keys() + a_->markers(), 0U);
+  EXPECT_EQ(a_->live_keys() + a_->state().markers, 0U);
   EXPECT_TRUE(a_.log().empty());
   EXPECT_EQ(read(a_, "b").value(), Object{});
   a_.reopen();
-  EXPECT_FALSE(a_->is_fit()) << "that it has not caught up is not forgotten";
+  EXPECT_FALSE(a_->is_in_sync()) << "that it has not caught up is not forgotten";
   EXPECT_TRUE(a_->is_catching_up());
   a_.repair_from(b_);
   a_->note_peer(b_.index(), b_->clock(), b_->clock());
-  EXPECT_TRUE(a_->is_fit());
+  EXPECT_TRUE(a_->is_in_sync());
   EXPECT_EQ(a_.value("b"), "v");
-  EXPECT_EQ(a_->markers(), 1U);
+  EXPECT_EQ(a_->state().markers, 1U);
 }
 
 }  // namespace

@@ -20,8 +20,8 @@ void hear(ReplicaOnDisk& here, const ReplicaOnDisk& peer) {
 void keep_up(ReplicaOnDisk& replica, std::int64_t wall_ms = 10'000, std::size_t limit = 100) {
   replica->note_durable(replica->clock());
   replica.change([&](Transaction& tx) {
-    EXPECT_TRUE(replica->prune_log(tx, WallMs{wall_ms}, limit).ok());
-    EXPECT_TRUE(replica->drop_due(tx, WallMs{wall_ms}, limit).ok());
+    EXPECT_TRUE(kv::prune_log(*replica, tx, WallMs{wall_ms}, limit).ok());
+    EXPECT_TRUE(kv::drop_due(*replica, tx, WallMs{wall_ms}, limit).ok());
     EXPECT_TRUE(replica.strip_contexts(tx, limit).ok());
   });
 }
@@ -44,7 +44,7 @@ class Markers : public testing::Test {
 };
 
 TEST_F(Markers, StayUntilEveryReplicaHasThemOnDisk) {
-  EXPECT_EQ(a_->markers(), 1U);
+  EXPECT_EQ(a_->state().markers, 1U);
   b_.apply(erased_);
   hear(a_, b_);
   hear(a_, c_);
@@ -55,8 +55,8 @@ TEST_F(Markers, StayUntilEveryReplicaHasThemOnDisk) {
   keep_up(a_);
   EXPECT_FALSE(has_marker(a_, "k"));
   EXPECT_TRUE(a_.object("k").empty()) << "nothing is left of the key";
-  EXPECT_EQ(a_->markers(), 0U);
-  EXPECT_EQ(a_->floor(), erased_.version.hlc);
+  EXPECT_EQ(a_->state().markers, 0U);
+  EXPECT_EQ(a_->state().floor, erased_.version.hlc);
   EXPECT_EQ(a_.stored_state().floor, erased_.version.hlc) << "in the same batch";
 }
 
@@ -70,7 +70,7 @@ TEST_F(Markers, WaitForWhatAReplicaHadWrittenBefore) {
   EXPECT_TRUE(has_marker(a_, "k")) << "what b states it has written has not arrived";
   a_.apply(older);
   keep_up(a_);
-  EXPECT_EQ(a_->markers(), 0U);
+  EXPECT_EQ(a_->state().markers, 0U);
 }
 
 TEST_F(Markers, OfAKeyThatWasWrittenAgainLeaveTheNewValueAlone) {
@@ -80,16 +80,16 @@ TEST_F(Markers, OfAKeyThatWasWrittenAgainLeaveTheNewValueAlone) {
     peer->apply(again);
     hear(a_, *peer);
   }
-  EXPECT_EQ(a_->markers(), 0U);
+  EXPECT_EQ(a_->state().markers, 0U);
   a_->note_durable(a_->clock());
   a_.change([&](Transaction& tx) {
-    EXPECT_TRUE(a_->prune_log(tx, WallMs{10'000}, 100).ok());
+    EXPECT_TRUE(kv::prune_log(*a_, tx, WallMs{10'000}, 100).ok());
     for (const auto& [key, value] : tx.batch.changes())
       EXPECT_NE(key.first, storage::Family::kObjects) << "it is not stored once more";
   });
   EXPECT_TRUE(a_.log().empty());
   EXPECT_EQ(a_.value("k"), "again");
-  EXPECT_EQ(a_->floor(), Hlc{}) << "nothing was dropped";
+  EXPECT_EQ(a_->state().floor, Hlc{}) << "nothing was dropped";
 }
 
 TEST_F(Markers, FromTheFutureWaitForTheirTime) {
@@ -103,7 +103,7 @@ TEST_F(Markers, FromTheFutureWaitForTheirTime) {
   EXPECT_TRUE(a_.log().empty()) << "the log need not name it any more";
   keep_up(a_, its_ms + 1);
   EXPECT_FALSE(has_marker(a_, "k"));
-  EXPECT_EQ(a_->floor(), erased_.version.hlc);
+  EXPECT_EQ(a_->state().floor, erased_.version.hlc);
 }
 
 // Nothing but its log entry would ever bring up a marker again.
@@ -118,7 +118,8 @@ TEST_F(Markers, KeepTheirLogEntryWhileTheyCannotBeRead) {
   storage::MemoryEngine::Faults faults;
   faults.get = absl::UnavailableError("read error");
   a_.engine().set_faults(faults);
-  a_.change([&](Transaction& tx) { EXPECT_FALSE(a_->prune_log(tx, WallMs{10'000}, 100).ok()); });
+  a_.change(
+      [&](Transaction& tx) { EXPECT_FALSE(kv::prune_log(*a_, tx, WallMs{10'000}, 100).ok()); });
   a_.engine().set_faults({});
   EXPECT_TRUE(has_marker(a_, "k"));
   keep_up(a_);
@@ -146,7 +147,7 @@ TEST_F(Markers, ThatAPeerDroppedOrderWritesHereToo) {
   ReplicaOnDisk new_c(2);
   new_c.set_wall_ms(1);
   new_c.apply_page(a_.answer({{}, {}, true, ""}));
-  EXPECT_EQ(new_c->floor(), erased_.version.hlc);
+  EXPECT_EQ(new_c->state().floor, erased_.version.hlc);
   EXPECT_GT(new_c.put("k", "later").version.hlc, erased_.version.hlc);
 }
 
@@ -193,7 +194,7 @@ TEST(Upkeep, ALoneReplicaDropsItsMarkers) {
   EXPECT_TRUE(has_marker(a, "k"));
   keep_up(a, erased.version.hlc.wall_ms() + 1);
   EXPECT_TRUE(a.object("k").empty());
-  EXPECT_EQ(a->markers(), 0U);
+  EXPECT_EQ(a->state().markers, 0U);
 }
 
 TEST(Upkeep, AContextGoesOnceTheClockCoversIt) {
@@ -262,7 +263,7 @@ TEST(Upkeep, ADiskThatCannotBeReadIsLeftAsItIs) {
   faults.get = absl::UnavailableError("read error");
   a.engine().set_faults(faults);
   a.change([&](Transaction& tx) {
-    EXPECT_FALSE(a->drop_due(tx, WallMs{erased.version.hlc.wall_ms() + 1}, 100).ok());
+    EXPECT_FALSE(kv::drop_due(*a, tx, WallMs{erased.version.hlc.wall_ms() + 1}, 100).ok());
   });
   a.engine().set_faults({});
   EXPECT_TRUE(has_marker(a, "k"));
@@ -327,7 +328,8 @@ class BoundedLog : public testing::Test {
  protected:
   // Only the first peer is connected.
   void cut(std::uint64_t max_entries, const std::vector<bool>& up = {true, true, false}) {
-    a_.change([&](Transaction& tx) { EXPECT_TRUE(a_->cut_log(tx, up, max_entries, 100).ok()); });
+    a_.change(
+        [&](Transaction& tx) { EXPECT_TRUE(kv::cut_log(*a_, tx, up, max_entries, 100).ok()); });
   }
   ReplicaOnDisk a_{0}, b_{1}, c_{2};
 };
@@ -392,10 +394,10 @@ TEST_F(BoundedLog, AMarkerThatWasCutStaysUntilItIsStableAndNoLonger) {
   b_.apply(older);
   hear(a_, b_);
   keep_up(a_);
-  EXPECT_EQ(a_->markers(), 0U);
+  EXPECT_EQ(a_->state().markers, 0U);
   EXPECT_TRUE(a_.log().empty());
   EXPECT_TRUE(a_.stored_state().cut.empty());
-  EXPECT_EQ(a_->floor(), erased.version.hlc);
+  EXPECT_EQ(a_->state().floor, erased.version.hlc);
 }
 
 TEST_F(BoundedLog, AMarkerThatWasCutAndOverwrittenLeavesNoEntry) {
@@ -433,7 +435,7 @@ TEST(Expired, StaysAContenderUntilEveryReplicaHasIt) {
   hear(a, c);
   keep_up(a, 10'000);
   EXPECT_TRUE(a.object("k").empty());
-  EXPECT_EQ(a->floor(), expires.version.hlc) << "later writes are after it";
+  EXPECT_EQ(a->state().floor, expires.version.hlc) << "later writes are after it";
   EXPECT_EQ(a->live_keys(), 0U);
 }
 
@@ -457,7 +459,7 @@ TEST(Expired, LargeValuesArePrunedAFewAtATime) {
   a->note_durable(a->clock());
   for (const std::uint64_t left : {8U, 6U, 4U, 2U, 0U}) {
     a.change([&](Transaction& tx) {
-      EXPECT_EQ(a->prune_log(tx, WallMs{kWall}, 100).value(), 100U) << "it is to go on";
+      EXPECT_EQ(kv::prune_log(*a, tx, WallMs{kWall}, 100).value(), 100U) << "it is to go on";
     });
     EXPECT_EQ(a->logged().count(), left);
   }

@@ -35,8 +35,9 @@ void make_stable(ReplicaOnDisk& replica) {
 }
 
 void prune(ReplicaOnDisk& replica, std::size_t limit = 1000) {
-  replica.change(
-      [&](Transaction& tx) { EXPECT_TRUE(replica->prune_log(tx, WallMs{10'000}, limit).ok()); });
+  replica.change([&](Transaction& tx) {
+    EXPECT_TRUE(kv::prune_log(*replica, tx, WallMs{10'000}, limit).ok());
+  });
 }
 
 TEST(Repair, SendsTheNewestStateOfEachMissingKeyOnce) {
@@ -454,7 +455,7 @@ TEST(ReadRepair, BringsADelete) {
   const Delta deleted = a.put("k", std::nullopt);
   ASSERT_TRUE(repair(b, {stored_at("k"), deleted.version}).ok());
   EXPECT_EQ(b.value("k"), std::nullopt);
-  EXPECT_EQ(b->markers(), 1U);
+  EXPECT_EQ(b->state().markers, 1U);
 }
 
 }  // namespace

@@ -1,0 +1,200 @@
+#include "node/replica/anti_entropy.h"
+
+#include <limits>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "node/base/simulation.h"
+#include "node/storage/keys.h"
+
+namespace kv {
+
+using storage::Family;
+
+namespace {
+
+// Sorts after every storage key. A full transfer whose cursor starts with it is sending request ids.
+constexpr char kBehindAllKeys[] = "\xff";
+
+// Appends the request that a log entry names, if it is still known.
+absl::Status add_request(const Replica& replica, const storage::View& view, Dot dot,
+                         std::optional<std::uint64_t> name,
+                         std::vector<storage::RequestRecord>& out) {
+  if (KV_PLANTED(kPageForgetsRequests)) return absl::OkStatus();
+  if (!name.has_value()) return absl::OkStatus();
+  const auto request = replica.requests().get(view, *name, dot);
+  if (!request.ok() || !request->has_value()) return request.status();
+  out.push_back(**request);
+  out.back().amount = 0;
+  return absl::OkStatus();
+}
+
+// The receiver processes the dot of every version, even one that lies beyond the end of the page. It
+// will never ask for that dot again, so the version's request id has to come along now.
+absl::Status add_requests_of_versions(const Replica& replica, const storage::View& view,
+                                      const Clock& missing, Item& item) {
+  for (const Version& version : item.object.versions) {
+    if (item.dots.contains(version.dot) || !missing.contains(version.dot)) continue;
+    const Dot dot = version.dot;
+    std::optional<std::uint64_t> request;
+    const auto find = [&](Dot, const storage::LogEntry& entry) {
+      request = entry.request;
+      return false;
+    };
+    const Clock::Run run{dot.actor, dot.counter, dot.counter};
+    absl::Status looked = replica.is_corrupt()
+                              ? absl::OkStatus()
+                              : replica.record_if_corrupt(replica.log().visit(view, run, find));
+    if (replica.is_corrupt()) looked = replica.log().visit_readable(view, run, find);
+    if (!looked.ok() && !absl::IsDataLoss(looked)) return looked;
+    const absl::Status added = add_request(replica, view, dot, request, item.requests);
+    if (!added.ok()) return added;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status answer_from_log(const Replica& replica, const storage::View& view,
+                             const Clock& missing, const PageLimits& limits, SyncPage& page) {
+  struct Named {
+    Clock dots;
+    std::vector<storage::RequestRecord> requests;
+  };
+  std::map<std::string, Named> by_key;
+  std::size_t named = 0;
+  std::size_t dots = 0;  // in the page
+  std::size_t bytes = 0;
+  absl::Status status;
+  // See ReplicaOwner::AddToPage.
+  const auto add_unnamed = [&](const std::string& key, bool even_if_absent) {
+    if (by_key.contains(key)) return true;
+    auto object = replica.read(view, key);
+    if (!absl::IsDataLoss(object.status())) status.Update(object.status());
+    if (!object.ok() || (object->empty() && !even_if_absent)) return false;
+    by_key.try_emplace(key);
+    page.items.push_back({key, *std::move(object), {}});
+    bytes += item_bytes(page.items.back());
+    return true;
+  };
+  const auto add = [&](Dot dot, const storage::LogEntry& entry) {
+    const std::string_view key = entry.storage_key;
+    const auto [it, is_new] = by_key.try_emplace(std::string(key));
+    it->second.dots.add(dot);
+    status = add_request(replica, view, dot, entry.request, it->second.requests);
+    if (!status.ok()) return false;
+    ++named;
+    ++dots;
+    if (!is_new) return true;
+    auto object = replica.read(view, key);
+    bool is_left_out = absl::IsDataLoss(object.status());
+    if (KV_PLANTED(kDamageStopsPage)) is_left_out = false;
+    if (is_left_out) {
+      KV_MARK(kDamageSkipped);  // The other objects can still be handed over.
+      by_key.erase(it);
+      --dots;
+      return true;
+    }
+    if (!object.ok()) {
+      status = object.status();
+      return false;
+    }
+    page.items.push_back({it->first, *std::move(object), {}});
+    bytes += item_bytes(page.items.back());
+    if (replica.owner() != nullptr) replica.owner()->add_related(it->first, add_unnamed);
+    return status.ok();
+  };
+  for (const Clock::Run& run : missing.runs()) {
+    if (!status.ok() || page.more) break;
+    const std::uint64_t before = named;
+    const auto visit = [&](Dot dot, const storage::LogEntry& entry) {
+      page.more = bytes >= limits.bytes || dots >= limits.dots;
+      if (KV_PLANTED(kPagesUncut)) page.more = false;
+      if (page.more) KV_MARK(kPageCut);
+      return !page.more && add(dot, entry);
+    };
+    if (replica.is_corrupt()) {
+      replica.log().visit_readable(view, run, visit).IgnoreError();
+      continue;
+    }
+    const absl::Status scanned = replica.log().visit(view, run, visit);
+    if (status.ok()) status = scanned;
+    if (status.ok() && !page.more && named - before != run.last - run.first + 1)
+      status =
+          absl::DataLossError(absl::StrCat("the dot log lacks entries of actor ", run.actor.id));
+  }
+  // A peer that asks for specific dots may lack any other dot, too.
+  const bool is_cut = page.more || page.is_part;
+  const Clock& may_lack = page.is_part ? replica.clock() : missing;
+  for (Item& item : page.items) {
+    Named& known = by_key[item.key];
+    item.dots = std::move(known.dots);
+    item.requests = std::move(known.requests);
+    if (status.ok() && is_cut && replica.requests().size() > 0)
+      status = add_requests_of_versions(replica, view, may_lack, item);
+  }
+  return replica.record_if_corrupt(status);
+}
+
+// `after` is the key of the last request record that was sent, without the prefix of the index.
+absl::Status answer_requests(const Replica& replica, const storage::View& view,
+                             std::string_view after, const PageLimits& limits, SyncPage& page) {
+  const std::string prefix = storage::requests_prefix(replica.partition());
+  const std::string from = after.empty() ? prefix : storage::next_key(prefix + std::string(after));
+  absl::Status corrupt;
+  const absl::Status status =
+      view.scan(Family::kMeta, from, storage::prefix_end(prefix), [&](auto key, auto value) {
+        page.more = page.requests.size() >= limits.dots;
+        if (page.more) return false;
+        auto request = storage::decode_request(value);
+        corrupt = request.status();
+        if (!request.ok()) return false;
+        request->amount = 0;
+        page.requests.push_back(*request);
+        page.last = kBehindAllKeys + std::string(key.substr(prefix.size()));
+        return true;
+      });
+  if (!page.more) page.last.clear();
+  return replica.record_if_corrupt(status.ok() ? corrupt : status);
+}
+
+absl::Status answer_full(const Replica& replica, const storage::View& view,
+                         const SyncRequest& request, const PageLimits& limits, SyncPage& page) {
+  if (replica.is_corrupt())  // The receiver would take every omitted object for deleted.
+    return absl::UnavailableError("a corrupt replica does not know which keys it holds");
+  page.after = request.after;
+  if (request.after.starts_with(kBehindAllKeys))
+    return answer_requests(replica, view, std::string_view(request.after).substr(1), limits, page);
+  const absl::Status status = replica.read_range(view, storage::next_key(request.after), "",
+                                                 std::numeric_limits<std::size_t>::max(),
+                                                 limits.bytes, page.items, page.more);
+  if (status.ok() && page.more) page.last = page.items.back().key;
+  if (!status.ok() || page.more || replica.requests().size() == 0) return status;
+  page.more = true;
+  page.last = kBehindAllKeys;
+  return status;
+}
+
+}  // namespace
+
+absl::StatusOr<SyncPage> answer_sync(const Replica& replica, const storage::View& view,
+                                     const SyncRequest& request, const PageLimits& limits) {
+  SyncPage page;
+  page.applied = replica.clock();
+  page.is_part = !request.only.empty();
+  if (!page.is_part) page.durable = replica.durable();
+  page.floor = replica.state().floor;
+  page.full = request.full;
+  page.request = request.request;
+  const Clock missing = page.is_part ? replica.clock().intersect(request.only)
+                                     : replica.clock().minus(request.applied);
+  if (!request.full) page.unnamed = missing.intersect(replica.pruned());
+  if (KV_PLANTED(kCutNotTold)) page.unnamed = page.unnamed.minus(replica.state().cut);
+  absl::Status status;
+  if (request.full)
+    status = answer_full(replica, view, request, limits, page);
+  else if (page.unnamed.empty())
+    status = answer_from_log(replica, view, missing, limits, page);
+  if (!status.ok()) return status;
+  return page;
+}
+
+}  // namespace kv

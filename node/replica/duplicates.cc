@@ -1,0 +1,137 @@
+#include "node/replica/duplicates.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "node/base/simulation.h"
+#include "node/resolution/sums.h"
+#include "node/storage/keys.h"
+
+namespace kv {
+
+using storage::RequestRecord;
+
+namespace {
+
+// Classifies `request`, which has arrived for the first time. `known` are the stored records with
+// its name, ordered by dot.
+void compare_attempts(Actor self, const Policy& policy, const RequestRecord& request,
+                      const std::vector<RequestRecord>& known, IncomingRequests& requests) {
+  const RequestRecord* least = nullptr;
+  for (const RequestRecord& other : known) {
+    if (other.id != request.id) continue;
+    if (least == nullptr) least = &other;
+    if (policy.is_ordered() && other.hlc < request.hlc && other.dot.actor != request.dot.actor)
+      requests.late.emplace_back(request.dot, other.hlc);
+  }
+  // An own attempt without the least dot has already been undone.
+  if (least != nullptr && least->dot.actor == self)
+    requests.also_own.emplace_back(least->dot, request.dot);
+}
+
+}  // namespace
+
+absl::StatusOr<IncomingRequests> classify_requests(const storage::View& view,
+                                                   const RequestIndex& index,
+                                                   const storage::ReplicaState& replica,
+                                                   const Item& item) {
+  IncomingRequests requests;
+  std::map<Dot, RequestRecord> fresh;
+  std::map<Dot, RequestRecord> superfluous;
+  const Policy& policy = storage::policy_of(item.key);
+  for (const RequestRecord& request : item.requests) {
+    const auto known = index.named(view, request.id.name);
+    if (!known.ok()) return known.status();
+    fresh.emplace(request.dot, request);
+    if (!replica.clock.contains(request.dot))
+      compare_attempts(replica.actor, policy, request, *known, requests);
+    for (const RequestRecord& other : *known) {
+      if (other.dot == request.dot) fresh.erase(request.dot);
+      bool is_earlier = request.dot < other.dot;
+      if (KV_PLANTED(kDuplicatesAllTakenBack)) is_earlier = true;
+      if (other.dot.actor == replica.actor && other.id == request.id && is_earlier &&
+          (other.amount != 0 || policy.keeps_each()))
+        superfluous.emplace(other.dot, other);
+    }
+  }
+  for (const auto& [dot, request] : fresh) requests.fresh.push_back(request);
+  for (const auto& [dot, request] : superfluous) requests.superfluous.push_back(request);
+  return requests;
+}
+
+const Version* hidden_by_late_attempt(const IncomingRequests& requests, const Object& before,
+                                      const Object& joined) {
+  if (requests.late.empty() || before.versions.empty() || joined.versions.empty()) return nullptr;
+  const Version& was = before.versions.front();
+  const Version* latest = latest_of(joined.versions);
+  const bool is_undone =
+      std::any_of(requests.late.begin(), requests.late.end(), [&](const auto& attempt) {
+        return attempt.first == latest->dot && attempt.second < was.hlc;
+      });
+  if (KV_PLANTED(kLaterAttemptCounts)) return nullptr;
+  return is_undone ? &was : nullptr;
+}
+
+void Corrector::restore(const Version& hidden) {
+  Clock superseded = dots_of(object_);
+  superseded.add(hidden.dot);
+  issue({hidden.value, std::move(superseded)}, hidden.expires);
+}
+
+void Corrector::remove_deleted(const Object& before) {
+  const Policy& policy = storage::policy_of(key_);
+  if (KV_PLANTED(kDeleteTakesOneAttempt)) return;
+  if (policy.is_ordered() || policy.adds()) return;
+  // An attempt at a max or min also stands for the numbers that it had seen: a put does not remove those.
+  bool is_replaced_number = policy.takes_numbers() && !before.versions.empty();
+  if (KV_PLANTED(kAttemptTakesNumbers)) is_replaced_number = false;
+  if (is_replaced_number) return;
+  for (const auto& [own, other] : requests_.also_own) {
+    const Clock held = dots_of(object_);
+    // If the own attempt goes only now, it was the other attempt that replaced it.
+    if (dots_of(before).contains(own)) continue;
+    if (!held.contains(own) && held.contains(other)) issue({std::nullopt, Clock{other}});
+  }
+}
+
+void Corrector::undo(RequestRecord own, RequestIndex& index, storage::WriteBatch& batch) {
+  if (KV_PLANTED(kDuplicateKept)) return;
+  if (storage::policy_of(key_).keeps_each()) {
+    const bool is_there =
+        std::any_of(object_.versions.begin(), object_.versions.end(),
+                    [&](const Version& version) { return version.dot == own.dot; });
+    if (is_there) issue({std::nullopt, Clock{own.dot}});
+    return;
+  }
+  const std::int64_t added = std::exchange(own.amount, 0);
+  const std::string negative = absl::StrCat(-added);  // see checked_request_id
+  if (KV_PLANTED(kDuplicateTakenAgain)) own.amount = added;
+  index.update(batch, own);
+  // If a delete has reset this attempt, the other attempt's amount must go as well.
+  bool is_elsewhere =
+      std::any_of(requests_.also_own.begin(), requests_.also_own.end(), [&](const auto& dots) {
+        return dots.first == own.dot && counts(object_.versions, dots.second);
+      });
+  if (KV_PLANTED(kDeleteTakesOneAttempt)) is_elsewhere = false;
+  if (!counts(object_.versions, own.dot) && !is_elsewhere) return;
+  auto change = storage::policy_of(key_).admit(object_, next_dot_(), negative, nullptr);
+  if (!change.ok()) return;  // The sum has overflowed 64 bits.
+  issue(*std::move(change));
+}
+
+void Corrector::issue(Change change, WallMs expires) {
+  KV_MARK(kDuplicateTakenBack);
+  const Dot dot = next_dot_();
+  const Hlc hlc{greatest_hlc(object_).bits + 1};  // A correction must not beat newer writes.
+  Delta delta{key_, {dot, hlc, std::move(change.value), expires}, std::move(change.context)};
+  delta.context.add(dot);
+  KV_ISSUED(delta);
+  discard(object_, delta.context);
+  if (delta.version.value.has_value() || storage::policy_of(key_).is_ordered())
+    object_.versions.push_back(std::move(delta.version));
+  sort_by_dot(object_.versions);
+  on_issued_(dot);
+}
+
+}  // namespace kv
