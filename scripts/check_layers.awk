@@ -5,7 +5,7 @@ BEGIN {
   # The layer of each folder under node/. What is in no layer is checked by path alone.
   rank["base"] = 1; rank["causality"] = 2; rank["resolution"] = 3; rank["storage"] = 4; rank["ring"] = 5; rank["membership"] = 5
   rank["messages"] = 5; rank["feed"] = 7; rank["replica"] = 6; rank["coordinator"] = 7; rank["replication"] = 7
-  rank["strict"] = 7.3; rank["redis"] = 7.6; rank["core"] = 8
+  rank["keyspace"] = 6.5; rank["strict"] = 7.3; rank["redis"] = 7.6; rank["core"] = 8
   rank["runtime"] = 9; rank["service"] = 10; rank["api"] = 11; rank["server"] = 12; rank["main"] = 13
   only_base["ring"] = 1; only_base["membership"] = 1
 
@@ -25,6 +25,8 @@ BEGIN {
   # Names of our files in comments, by how they end or by the folder in which they are.
   source_name = "^[A-Za-z0-9_*][A-Za-z0-9_*./-]*\\.(awk|cc|cmake|h|lua|md|proto)$"
   folder_name = "^(bench|client|cluster-configs|cmake|docs|jepsen-style-tests|node|proto|scripts)/"
+  # The namespace of the layout of Redis keys, and its constants for the kinds of leaves.
+  redis_layout = name_edge "(layout::|namespace +(kv::)?layout" name_edge "|k[A-Z][A-Za-z]*Field" name_edge ")"
   pointer_hash = "std::hash<[^>]*\\*[^>]*>"
   io_headers = "^(fstream|iostream|filesystem|thread|condition_variable|future|sys/.*|unistd\\.h|boost/.*|rocksdb/.*|toml\\+\\+/.*|CLI/.*)$"
 }
@@ -105,9 +107,15 @@ function check_core(code) {
   if (code ~ threads && !test) report("pure", "the core starts no thread")
   if (code ~ sleeps) report("pure", "the core does not wait: it returns when to be called next")
   if (code ~ environment && !test) report("pure", "the core does not read the environment: pass a setting")
-  # The engine that simulations run on looks its keys up in one, and walks them in a map. Resident keys are walked in a vector.
-  if (code ~ hashed && FILENAME !~ /^node\/(storage\/memory_engine|replica\/residents)\.h$/) report("order", "a hashed container's order differs from run to run: use std::map or a sorted vector")
+  # The engine that simulations run on looks its keys up in one, and walks them in a map. Cached keys are walked in a vector.
+  if (code ~ hashed && FILENAME !~ /^node\/(storage\/memory_engine|keyspace\/key_cache)\.h$/) report("order", "a hashed container's order differs from run to run: use std::map or a sorted vector")
   if (code ~ pointer_hash) report("order", "a pointer's hash differs from run to run")
+}
+
+# Including the layout is already against the order of layers. This also finds a copy of it.
+function check_no_redis(code) {
+  if (code ~ redis_layout) report("redis-layout", "the layout of Redis keys belongs into node/keyspace")
+  if (code ~ /[Rr]edis([^a-z]|$)/ && !test) report("redis-policy", layer " knows nothing of Redis: ask the ReplicaOwner, or a property of the policy")
 }
 
 FNR == 1 {
@@ -139,6 +147,7 @@ index($0, TO_DO) || index($0, FIX_ME) { report("unfinished", "do it now, or file
   code = " " strip($0) " "
   if (comment != "") check_comment(comment)
   if (core) check_core(code)
+  if (layer == "replica" || layer == "storage") check_no_redis(code)
   if (FILENAME ~ /^node\/.*\.h$/ && FILENAME != "node/base/simulation.h" && code ~ simulated)
     report("twice", "marks and planted bugs stand in .cc files: headers are the same in both builds of the core")
   if (FILENAME ~ /^node\/.*\.cc$/ && code ~ planted && code !~ planted_statement)
