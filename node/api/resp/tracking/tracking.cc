@@ -3,9 +3,9 @@
 #include <string_view>
 
 #include "node/api/resp/calls.h"
+#include "node/keyspace/key_layout.h"
 #include "node/redis/key/names.h"
 #include "node/storage/collections.h"
-#include "node/storage/database.h"
 
 namespace kv {
 namespace {
@@ -99,7 +99,7 @@ void Tracking::note_commit(const storage::WriteBatch& batch) {
     const std::string_view stored = place.second.substr(before_key);
     const bool is_strict_key = storage::is_strict(stored);
     if (!is_strict_key && PolicyKind{stored.front()} != PolicyKind::kRedis) continue;
-    if (!is_strict_key && storage::is_flush(stored) && change.value.has_value()) invalidate_all();
+    if (!is_strict_key && layout::is_flush(stored) && change.value.has_value()) invalidate_all();
     const std::optional<int> database = number_of_database(storage::bucket_of(stored));
     const std::string_view whole = storage::collection_prefix(stored);
     if (!database.has_value() || std::exchange(last, whole) == whole) continue;
