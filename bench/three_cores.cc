@@ -154,7 +154,7 @@ class ThreeCores {
   void check_finished() const {
     const auto applied = [](const Node& node) {
       std::map<Partition, std::uint64_t> digests;
-      for (const ReplicaClocks& replica : node.core->clocks())
+      for (const ReplicaClocks& replica : node.core->inspect().clocks())
         digests[replica.partition] = replica.applied;
       return digests;
     };

@@ -8,7 +8,7 @@
 #include "jepsen-style-tests/simulation/oracle.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
-#include "node/storage/database.h"
+#include "node/keyspace/key_layout.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {
@@ -110,7 +110,8 @@ void Oracle::check_numbers() {
 void Oracle::check_counters() {
   if (lost_something_) return;
   for (const OfKey* key : stored_keys()) {
-    if (!storage::policy_of(*key->name).adds() || storage::is_of_spread(*key->name)) continue;
+    if (!storage::policy_of(*key->name).adds() || layout::is_in_sharded_database(*key->name))
+      continue;
     const std::size_t first = first_replica(key->partition);
     const std::int64_t number = number_shown(*key->name, first);
     const auto right = additions_.total(*key->name, mirror(first, key->partition).clock);

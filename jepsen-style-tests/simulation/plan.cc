@@ -87,7 +87,7 @@ ClusterOptions make_cluster(Rng& rng, std::uint64_t seed) {
   if (Rng log = stream(seed, "dot log"); log.below(2) == 0)
     core.max_log_entries = 1 + log.below(40);
   if (Rng cache = stream(seed, "object cache"); cache.below(2) == 0)
-    core.resident_bytes = std::size_t{8192} << cache.below(8);
+    core.key_cache_bytes = std::size_t{8192} << cache.below(8);
   if (seed % 1000 > 500 && seed % 17 == 10)  // some, so that all others keep their meaning
     core.read_window_bytes = 1 + stream(seed, "read window").below(100);
   core.replication.has_groups = stream(seed, "groups").below(3) != 0;

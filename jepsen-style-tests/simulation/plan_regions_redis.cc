@@ -25,7 +25,7 @@ ClusterOptions make_regional_cluster(std::uint64_t seed) {
   options.voted_format = options.core.format = kLatestFormat;
   options.core.run_script = run_named_script;
   if (rng.below(3) == 0) options.core.orders.leaves_at_once = 1 + rng.below(12);
-  if (rng.below(2) == 0) options.core.resident_bytes = std::size_t{8192} << rng.below(10);
+  if (rng.below(2) == 0) options.core.key_cache_bytes = std::size_t{8192} << rng.below(10);
   return options;
 }
 

@@ -502,8 +502,8 @@ TEST_F(OneCore, ADamagedReplicaIsEqualToNoOtherNotEvenToADamagedOne) {
     engine.damage(storage::Family::kObjects, storage::object_key(kP, kKey));
     core.step(ClientGet{1, kP, kKey, Level::kOne, after_ms(now_, 1000)}, now());
     EXPECT_TRUE(engine.commit(core.flush(now()).batch).ok());
-    EXPECT_EQ(core.clocks().at(0).applied, core.clocks().at(0).durable);
-    return core.clocks().at(0).applied;
+    EXPECT_EQ(core.inspect().clocks().at(0).applied, core.inspect().clocks().at(0).durable);
+    return core.inspect().clocks().at(0).applied;
   };
   const std::uint64_t here = digest_when_damaged_at(kSelf);
   EXPECT_NE(here, Clock{}.digest());

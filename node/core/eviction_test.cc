@@ -30,7 +30,7 @@ class SizeLimit : public testing::TestWithParam<bool> {
     options.voted_format = 2;
     options.redis_is_single_partition = GetParam();
     options.core.orders.leaves_at_once = 64;
-    options.core.resident_bytes = 1 << 20;
+    options.core.key_cache_bytes = 1 << 20;
     return options;
   }
 

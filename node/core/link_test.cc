@@ -24,7 +24,7 @@ class Link : public testing::Test, public sim::Observer {
     options.n = 6;
     options.voted_format = options.core.format = 2;
     options.core.replication.page.bytes = 64 << 10;
-    options.core.resident_bytes = 1 << 20;
+    options.core.key_cache_bytes = 1 << 20;
     options.core.scrub.bytes_per_s = 0;
     return options;
   }

@@ -38,7 +38,7 @@ absl::Status Membership::recover(const storage::Engine& engine, bool may_forget,
   is_stored_ = stored->has_value();
   const absl::Status recovered = voting_.recover(engine, may_forget);
   if (!recovered.ok()) return recovered;
-  voting_.begin(ring().version() + 1, neighbours_.self, ring().voters());
+  voting_.begin(ring().version() + 1, peer_states_.self, ring().voters());
   if (may_forget) voting_.put_record(batch);
   return absl::OkStatus();
 }
@@ -103,7 +103,7 @@ void Membership::tell(Step& step, const Topology& latest, std::optional<std::siz
   const std::string document = encode_topology(latest);
   for (std::size_t i = 0; i < ring().nodes().size(); ++i) {
     const NodeIndex node{static_cast<std::uint16_t>(i)};
-    if (node == neighbours_.self || !neighbours_.is_up(node)) continue;
+    if (node == peer_states_.self || !peer_states_.is_up(node)) continue;
     const auto found = places.find(ring().node_id(node));
     const bool is_due = found == places.end()
                             ? !place.has_value()
@@ -122,7 +122,7 @@ void Membership::hear(Step& step, const std::string& document, std::optional<Nod
   if (!descends_from(*topology, latest) || is_bound_against(*topology, from)) return;
   for (Asked& asked : asked_)
     if (asked.document == document) asked.made = topology->version;
-  if (!succeeds(*topology, latest, ring().node_id(neighbours_.self))) return;
+  if (!succeeds(*topology, latest, ring().node_id(peer_states_.self))) return;
   written_ = document;
   written_format_ = topology->format;
   heard_ = *std::move(topology);
@@ -132,14 +132,14 @@ void Membership::on_taken(Step& step) {
   taken_at_ = step.now.mono;
   is_stored_ = true;
   if (heard_.has_value() && heard_->version <= ring().version()) heard_.reset();
-  voting_.begin(ring().version() + 1, neighbours_.self, ring().voters());
+  voting_.begin(ring().version() + 1, peer_states_.self, ring().voters());
   want_format_.clear();
   std::erase_if(reports_, [&](const auto& entry) {
     const Partition partition{entry.first.first};
     return partition.value >= ring().all_partitions() || ring().move_of(partition) == nullptr;
   });
   const Topology& latest = ring().topology();
-  if (const Member* const self = ring().member(neighbours_.self); self != nullptr)
+  if (const Member* const self = ring().member(peer_states_.self); self != nullptr)
     tell(step, latest, static_cast<std::size_t>(self - latest.members.data()));
   go_on(step);
 }
@@ -199,7 +199,7 @@ std::string Membership::too_few_voters() const {
   std::string silent;
   std::size_t up = 0;
   for (const NodeIndex voter : ring().voters()) {
-    if (neighbours_.is_up(voter))
+    if (peer_states_.is_up(voter))
       ++up;
     else
       absl::StrAppend(&silent, silent.empty() ? "" : ", ", ring().node_id(voter));
@@ -208,7 +208,7 @@ std::string Membership::too_few_voters() const {
   if (up >= majority) return "";
   return absl::StrCat("a change needs ", majority, " of the cluster's ", ring().voters().size(),
                       " nodes, and ", up, up == 1 ? " is" : " are", " reachable from ",
-                      ring().node_id(neighbours_.self), " (not: ", silent, ")");
+                      ring().node_id(peer_states_.self), " (not: ", silent, ")");
 }
 
 std::string Membership::why_late() const {
@@ -217,7 +217,7 @@ std::string Membership::why_late() const {
            "happen when they are connected: `kv cluster status`";
   std::vector<std::string> ids;
   for (const NodeIndex node : voting_.recovering())
-    if (neighbours_.is_up(node)) ids.emplace_back(ring().node_id(node));
+    if (peer_states_.is_up(node)) ids.emplace_back(ring().node_id(node));
   const std::string recovering =
       ids.empty() ? ""
                   : absl::StrCat(" (", absl::StrJoin(ids, ", "),
@@ -244,9 +244,9 @@ absl::Status Membership::check_upgrade(const ClientChange& change) const {
   std::vector<std::string> silent;
   for (const Member& member : ring().topology().members) {
     const NodeIndex node = *ring().find(member.id);
-    if (node == neighbours_.self || member.is_lost) continue;
+    if (node == peer_states_.self || member.is_lost) continue;
     const auto known = change.known_formats.find(member.id);
-    if (!neighbours_.is_up(node) || known == change.known_formats.end())
+    if (!peer_states_.is_up(node) || known == change.known_formats.end())
       silent.push_back(member.id);
     else if (known->second < kLatestFormat)
       older.push_back(member.id);
@@ -257,7 +257,7 @@ absl::Status Membership::check_upgrade(const ClientChange& change) const {
     absl::StrAppend(&why,
                     ". Upgrade the nodes that run an older release: ", absl::StrJoin(older, ", "));
   if (!silent.empty())
-    absl::StrAppend(&why, ". Start or remove the nodes that ", ring().node_id(neighbours_.self),
+    absl::StrAppend(&why, ". Start or remove the nodes that ", ring().node_id(peer_states_.self),
                     " cannot reach: ", absl::StrJoin(silent, ", "));
   return older.empty() ? absl::UnavailableError(why) : absl::FailedPreconditionError(why);
 }
@@ -279,9 +279,9 @@ absl::StatusOr<Topology> Membership::made_by(const ClientChange& change, WallMs 
         "the cluster is at version ", now.version, ", not ", change.version,
         ". Look at it with `kv cluster status`: commit the plan that it shows, or plan again"));
   for (const std::string& id : change.lost)
-    if (const auto node = ring().find(id); node.has_value() && neighbours_.is_up(*node))
+    if (const auto node = ring().find(id); node.has_value() && peer_states_.is_up(*node))
       return absl::FailedPreconditionError(absl::StrCat(
-          id, " is not lost: ", ring().node_id(neighbours_.self), " is connected to it"));
+          id, " is not lost: ", ring().node_id(peer_states_.self), " is connected to it"));
   return committed(now, change.lost, wall.ms);
 }
 
@@ -311,9 +311,9 @@ void Membership::propose_asked(Step& step) {
       continue;
     }
     // A node that was just removed still has connections, but no voter will answer it.
-    const std::string missing = ring().is_member(neighbours_.self)
+    const std::string missing = ring().is_member(peer_states_.self)
                                     ? too_few_voters()
-                                    : not_a_member_error(ring().node_id(neighbours_.self));
+                                    : not_a_member_error(ring().node_id(peer_states_.self));
     const auto next = made_by(asked.change, step.now.wall);
     if (next.ok() && missing.empty() && next->version == ring().version()) {  // it is so already
       asked.made = next->version;
@@ -354,13 +354,13 @@ static_assert(kLatestFormat == 2, "a report must name its format once there is a
 // its operator commits by the version, and which may add a node of an older release.
 bool Membership::wants_format() const {
   return format_ == kLatestFormat && ring().format() < kLatestFormat && !voting_.is_new() &&
-         ring().is_member(neighbours_.self) &&
+         ring().is_member(peer_states_.self) &&
          ring().topology().plan.state != Plan::State::kPlanned;
 }
 
 void Membership::report_format(Step& step) const {
   const NodeIndex first = ring().voters().front();
-  if (wants_format() && first != neighbours_.self && neighbours_.is_up(first))
+  if (wants_format() && first != peer_states_.self && peer_states_.is_up(first))
     step.effects.send(first, Partition{0}, FormatReport{});
 }
 
@@ -370,7 +370,7 @@ void Membership::propose_format(Step& step) {
   if (!wants_format() || want_format_.size() + 1 < now.members.size()) return;
   for (const Member& member : now.members) {
     const NodeIndex node = *ring().find(member.id);
-    if (node != neighbours_.self && !(neighbours_.is_up(node) && want_format_.contains(node)))
+    if (node != peer_states_.self && !(peer_states_.is_up(node) && want_format_.contains(node)))
       return;
   }
   voting_.propose(encode_topology(upgraded(now)), step.now);
@@ -381,8 +381,8 @@ void Membership::propose_format(Step& step) {
 bool Membership::drives() const {
   const auto& voters = ring().voters();
   const auto first = std::find_if(voters.begin(), voters.end(),
-                                  [&](NodeIndex voter) { return neighbours_.is_up(voter); });
-  return first != voters.end() && *first == neighbours_.self;
+                                  [&](NodeIndex voter) { return peer_states_.is_up(voter); });
+  return first != voters.end() && *first == peer_states_.self;
 }
 
 // Copying: every new replica is filled. After that: each has all that any old one held after it had heard of the phase. Nobody waits

@@ -25,7 +25,7 @@
 #include <vector>
 
 #include "node/core/voting.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 #include "node/ring/pins.h"
 #include "node/ring/plan.h"
@@ -61,9 +61,9 @@ class Membership {
  public:
   // `configured`: the first version by this node's configuration, which may have learnt of more nodes since; or null.
   // `format`: of the data directory.
-  Membership(const Neighbours& neighbours, std::shared_ptr<const Topology> configured,
+  Membership(const PeerStates& peer_states, std::shared_ptr<const Topology> configured,
              std::uint32_t format, Rng rng)
-      : neighbours_(neighbours),
+      : peer_states_(peer_states),
         configured_(std::move(configured)),
         format_(format),
         voting_(rng) {}
@@ -102,7 +102,7 @@ class Membership {
     bool is_forced = false;
   };
 
-  const Ring& ring() const { return neighbours_.ring; }
+  const Ring& ring() const { return peer_states_.ring; }
   void add_addresses(Topology& topology) const;
   absl::StatusOr<Topology> made_by(const ClientChange& change, WallMs wall) const;
   absl::Status check_upgrade(const ClientChange& change) const;
@@ -134,7 +134,7 @@ class Membership {
   void on_vote_request(Step& step, NodeIndex from, const VoteRequest& request);
   void on_vote_reply(Step& step, NodeIndex from, VoteReply reply);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   const std::shared_ptr<const Topology> configured_;
   const std::uint32_t format_;
   Voting voting_;

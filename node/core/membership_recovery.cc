@@ -39,7 +39,7 @@ std::vector<NodeIndex> Membership::survivors_of(const Topology& recovery) const 
 
 const Member* Membership::reached_among_lost(const Topology& recovery) const {
   for (const Member& member : ring().topology().members)
-    if (live_member(recovery, member.id) == nullptr && neighbours_.is_up(*ring().find(member.id)))
+    if (live_member(recovery, member.id) == nullptr && peer_states_.is_up(*ring().find(member.id)))
       return &member;
   return nullptr;
 }
@@ -47,7 +47,7 @@ const Member* Membership::reached_among_lost(const Topology& recovery) const {
 std::string Membership::unreached_survivors(const Topology& recovery) const {
   std::string ids;
   for (const NodeIndex node : survivors_of(recovery))
-    if (!neighbours_.is_up(node))
+    if (!peer_states_.is_up(node))
       absl::StrAppend(&ids, ids.empty() ? "" : ", ", ring().node_id(node));
   return ids;
 }
@@ -63,7 +63,7 @@ bool Membership::has_majority_without(const std::set<std::string>& regions) cons
 
 absl::StatusOr<Topology> Membership::recovery_by(const Topology& now, const ClientChange& change,
                                                  WallMs wall) const {
-  const std::string& self = ring().node_id(neighbours_.self);
+  const std::string& self = ring().node_id(peer_states_.self);
   const bool is_forced = !has_majority_without(change.without);
   auto next = recovered(now, change.without, is_forced, wall.ms);
   if (!next.ok()) return next;
@@ -82,7 +82,7 @@ bool Membership::force_asked(Step& step) {
     Asked& asked = asked_.front();
     if (asked.change.kind != ClientChange::Kind::kRecover || asked.made.has_value()) break;
     if (asked.is_forced && voting_.is_forcing()) return true;
-    if (!ring().is_member(neighbours_.self) || has_majority_without(asked.change.without)) break;
+    if (!ring().is_member(peer_states_.self) || has_majority_without(asked.change.without)) break;
     const auto next = made_by(asked.change, step.now.wall);
     if (next.ok()) {
       asked.document = encode_topology(*next);
@@ -127,7 +127,7 @@ void Membership::on_vote_request(Step& step, NodeIndex from, const VoteRequest& 
   }
   if (heard_.has_value()) return;  // too late to be bound
   // Only a proposal that needs this node has seen what it accepted.
-  const bool survives = live_member(*proposed, ring().node_id(neighbours_.self)) != nullptr;
+  const bool survives = live_member(*proposed, ring().node_id(peer_states_.self)) != nullptr;
   if (is_bound && !survives && request.document != voting_.accepted()) return;
   forced_at_ = step.now.mono;
   const bool objects = reached_among_lost(*proposed) != nullptr;

@@ -1,5 +1,5 @@
 // What a shard says of itself, for operators. The fields of StatusResponse in proto/kv/v1/admin.proto have the same names, and
-// say what each number is. Plain data.
+// say what each number is.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,8 @@
 
 #include "node/base/counter.h"
 #include "node/coordinator/reads.h"
+#include "node/core/maintenance.h"
+#include "node/core/options.h"
 #include "node/redis/eviction/size_limit.h"
 #include "node/replication/replication.h"
 #include "node/replication/scrub.h"
@@ -50,9 +52,14 @@ struct CoreStatus : CoreCounters {
   ScrubCounters scrub;
   StrictCounters strict;
   std::map<std::string, redis::DatabaseStatus> databases;  // that have a size limit, by name
+  MaintenanceBacklog maintenance_backlog;
 };
 
-// Of a whole node. All zero if there is none.
+// Returns a status in which only the figures about the replicas, their peers and other regions are set.
+CoreStatus replica_status(const CoreOptions& options, const PeerStates& peer_states,
+                          const Replicas& replicas, const Replication& replication, Instant now);
+
+// Returns the status of a whole node, which is all zero if `shards` is empty.
 CoreStatus sum_of(const std::vector<CoreStatus>& shards);
 
 }  // namespace kv

@@ -73,7 +73,7 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   Shard::Options options;
   options.core.shard = shard;
   options.core.shards = shards;
-  options.core.resident_bytes = memory.key_cache / shards;
+  options.core.key_cache_bytes = memory.key_cache / shards;
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;
   options.core.sync_interval_ms = config.storage.sync_interval_ms;
   const std::int64_t heartbeat_ms = config.replication.heartbeat_interval_ms;

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/grpc/legacy/peer_link.h"
 #include "node/api/grpc/listener/credentials.h"
-#include "node/api/grpc/peer/session.h"
 #include "node/api/peer/address.h"
 #include "node/api/peer/limits.h"
 #include "node/api/peer/send_queues.h"

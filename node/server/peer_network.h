@@ -12,10 +12,10 @@
 #include <string_view>
 #include <vector>
 
+#include "node/api/grpc/legacy/peer_service.h"
 #include "node/api/grpc/listener/listener.h"
 #include "node/api/grpc/peer/changes.h"
 #include "node/api/grpc/peer/overview.h"
-#include "node/api/grpc/peer/service.h"
 #include "node/api/peer/address_book.h"
 #include "node/api/peer/links.h"
 #include "node/api/peer/listener.h"

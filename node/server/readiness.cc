@@ -44,7 +44,7 @@ bool Readiness::finds_data_lacking(bool has_peer) const {
         const Partition partition{static_cast<std::uint16_t>(p)};
         is_lacking |= (!has_peer || partition == shown.catalog()) &&
                       shown.is_replica(partition, self_) && shown.replicas(partition).size() > 1 &&
-                      !core.is_fit(partition);
+                      !core.inspect().is_in_sync(partition);
       }
       lacks->set_value(is_lacking);
     });

@@ -25,6 +25,11 @@ void to_proto(const CoreStatus& from, v1::StatusResponse* out) {
   copy(from.reads, out->mutable_reads());
   copy(from.scrub, out->mutable_scrub());
   copy(from.strict, out->mutable_strict());
+  for (const auto& [name, backlog] : from.maintenance_backlog) {
+    v1::StatusResponse::MaintenanceTask* const task = out->add_maintenance_tasks();
+    task->set_name(name);
+    task->set_backlog(backlog);
+  }
   for (const auto& [name, status] : from.databases) {
     v1::StatusResponse::Database* const database = out->add_databases();
     database->set_name(name);

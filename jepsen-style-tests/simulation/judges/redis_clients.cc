@@ -7,10 +7,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "node/keyspace/key_layout.h"
+#include "node/keyspace/segment_layout.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/executor.h"
-#include "node/storage/database.h"
-#include "node/storage/segments.h"
 
 namespace kv::sim {
 namespace {
@@ -137,7 +137,7 @@ std::string RedisClients::patch(const Action& action) {
     case 2: {
       std::string value;
       for (std::size_t i = 0; i < kTagBytes; ++i) value += static_cast<char>('a' + rng.below(26));
-      while (value.size() < storage::kLeastBaseBytes) value += value;
+      while (value.size() < layout::kLeastBaseBytes) value += value;
       return send({"SET", key, std::move(value)});
     }
     case 3:
@@ -373,10 +373,10 @@ std::string RedisClients::find_orphan() const {
     for (const NodeIndex node : cluster_.ring().replicas(cluster_.partition_of_redis(key))) {
       auto objects = cluster_.objects(node.value, cluster_.partition_of_redis(key));
       for (const auto& [leaf, versions] : objects) {
-        if (!storage::is_segment(leaf) || versions.empty()) continue;
+        if (!layout::is_segment(leaf) || versions.empty()) continue;
         const Dot base =
-            storage::segment_named(leaf.substr(storage::collection_prefix(leaf).size()))->base;
-        const auto strings = objects.find(storage::beside(leaf, storage::kStringField));
+            layout::segment_named(leaf.substr(storage::collection_prefix(leaf).size()))->base;
+        const auto strings = objects.find(layout::beside(leaf, layout::kStringField));
         if (strings == objects.end() || !dots_of(Object{strings->second, {}}).contains(base))
           return absl::StrCat("n", node.value + 1, " keeps a segment of ", to_string(base),
                               ", which is gone");

@@ -265,6 +265,9 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
     page.add("dunlin_memory_charged_bytes",
              "what is charged to the memory budget; a cache counts with its full size",
              MetricType::kGauge, {{"kind", use.kind()}}, static_cast<double>(use.bytes()));
+  for (const auto& task : status.maintenance_tasks())
+    page.add("dunlin_maintenance_backlog", "items that a background task has yet to process",
+             MetricType::kGauge, {{"task", task.name()}}, static_cast<double>(task.backlog()));
   if (memory_limit_bytes > 0)
     page.add("dunlin_memory_limit_bytes",
              "memory that the process may use: the machine's, or less if a container or a systemd "

@@ -34,6 +34,9 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
   auto* use = status.add_memory_uses();
   use->set_kind("messages");
   use->set_bytes(512);
+  auto* task = status.add_maintenance_tasks();
+  task->set_name("expired_keys");
+  task->set_backlog(7);
   for (const char* id : {"n2", "n3"}) {
     auto* peer = status.add_peers();
     peer->set_id(id);
@@ -55,6 +58,7 @@ TEST(MetricsPage, ShowsEveryNumberOfTheStatusUnderItsName) {
               AllOf(HasSubstr("\ndunlin_database_used_bytes{database=\"redis0\"} 900\n"),
                     HasSubstr("\ndunlin_database_evicted_keys_total{database=\"redis0\"} 3\n")));
   EXPECT_THAT(page, HasSubstr("\ndunlin_memory_charged_bytes{kind=\"messages\"} 512\n"));
+  EXPECT_THAT(page, HasSubstr("\ndunlin_maintenance_backlog{task=\"expired_keys\"} 7\n"));
   EXPECT_THAT(page, Not(HasSubstr("incarnation")));
   EXPECT_THAT(page, Not(HasSubstr("\ndunlin_certificate_expires"))) << "it has none";
 }

@@ -281,6 +281,7 @@ class Cluster {
   const storage::MemoryEngine& engine(std::size_t node) const { return *nodes_[node].engine; }
   CoreStatus status(std::size_t node) const;  // the sum of its shards
   Held held(std::size_t node) const;          // of each kind, by the shard that holds most
+  MaintenanceBacklog maintenance_backlog(std::size_t node) const;
   ReadCounters reads(std::size_t node) const;
   bool has_owner(std::size_t node) const;     // its disk says whose it is
   Place place(const std::string& key) const;  // of what the name means
@@ -288,7 +289,7 @@ class Cluster {
   Partition home_of(const std::string& storage_key) const;
   // The replica there is neither damaged nor being rebuilt. The node is up and has one.
   bool is_fit(std::size_t node, Partition partition) const;
-  bool is_catching_up(std::size_t node, Partition partition) const;  // as core.h says; likewise
+  bool is_catching_up(std::size_t node, Partition partition) const;  // see ReplicaInspector
   bool is_replica(std::size_t node, Partition partition) const;
 
   // As committed.

@@ -85,14 +85,21 @@ CoreStatus Cluster::status(std::size_t node) const {
   return sum;
 }
 
+MaintenanceBacklog Cluster::maintenance_backlog(std::size_t node) const {
+  std::vector<CoreStatus> shards;
+  for (const Shard& shard : nodes_[node].shards)
+    shards.emplace_back().maintenance_backlog = shard.core->maintenance_backlog(now_at(node));
+  return sum_of(shards).maintenance_backlog;
+}
+
 bool Cluster::is_fit(std::size_t node, Partition partition) const {
   const auto& shards = nodes_[node].shards;
-  return shards[partition.value % shards.size()].core->is_fit(partition);
+  return shards[partition.value % shards.size()].core->inspect().is_in_sync(partition);
 }
 
 bool Cluster::is_catching_up(std::size_t node, Partition partition) const {
   const auto& shards = nodes_[node].shards;
-  return shards[partition.value % shards.size()].core->is_catching_up(partition);
+  return shards[partition.value % shards.size()].core->inspect().is_catching_up(partition);
 }
 
 Held Cluster::held(std::size_t node) const {

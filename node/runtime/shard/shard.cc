@@ -249,7 +249,7 @@ struct Shard::Impl {
   bool is_disk_low = false;    // as the core was told
   NewSizeLimits size_limits;   // likewise
   Instant log_failed_commit_from{};
-  std::uint64_t index_uses = 0;  // as in Residents::Excess
+  std::uint64_t index_uses = 0;  // as in KeyCache::Excess
   Instant index_used_at{};
   log::Lasting large_indexes;
   std::optional<Core> core;
@@ -461,6 +461,7 @@ void Shard::Impl::handle(Queued& item, Now at) {
     shrink_indexes(at.mono);
   } else if (auto* inspect = std::get_if<Inspect>(&item)) {
     CoreStatus status = core->status(at);
+    status.maintenance_backlog = core->maintenance_backlog(at);
     status.anti_entropy.bytes_sent = anti_entropy_bytes_sent;
     status.anti_entropy.bytes_received = anti_entropy_bytes_received;
     status.queued_requests = inspect->queued_requests;
@@ -491,7 +492,7 @@ void Shard::Impl::handle_request(Asked& asked, Now at) {
 }
 
 void Shard::Impl::note_indexes(Instant at) {
-  const Residents::Excess excess = core->residents().excess();
+  const KeyCache::Excess excess = core->key_cache().excess();
   index_bytes.store(excess.bytes, std::memory_order_relaxed);
   if (std::exchange(index_uses, excess.uses) != excess.uses) index_used_at = at;
 }
@@ -499,7 +500,7 @@ void Shard::Impl::note_indexes(Instant at) {
 void Shard::Impl::shrink_indexes(Instant at) {
   constexpr std::size_t kShownBytes = 100;
   note_indexes(at);
-  if (const std::string_view prefix = core->residents().excess().prefix; !prefix.empty()) {
+  if (const std::string_view prefix = core->key_cache().excess().prefix; !prefix.empty()) {
     const std::string key = redis::shown_key(storage::collection_of(prefix));
     large_indexes.met(
         "", absl::StrCat("memory is short, and the index of the key \"",
@@ -508,7 +509,7 @@ void Shard::Impl::shrink_indexes(Instant at) {
                          " exceeds the key cache: it is dropped whenever it is idle. Split that "
                          "key, or raise limits.memory_bytes"));
   }
-  if (after_ms(index_used_at, options.index_idle_ms) <= at) core->residents().drop_excess();
+  if (after_ms(index_used_at, options.index_idle_ms) <= at) core->key_cache().drop_excess();
 }
 
 // The nodes that it names may be more.

@@ -338,18 +338,18 @@ void ClusterControl::safe_to_stop(const v1::SafeToStopRequest& request,
       std::make_shared<Gather<v1::SafeToStopResponse>>(shards_.all().size(), finish, first);
   const std::uint32_t shards = static_cast<std::uint32_t>(shards_.all().size());
   const auto is_backed = [this, level = request.level()](const Core& core, const HeldClock& each) {
-    if (!core.is_backed(each, to_level(level))) return false;
+    if (!core.inspect().is_backed(each, to_level(level))) return false;
     const Ring ring(ring_);  // one version
     const auto self = ring.find(node_.self.id());
     if (level != v1::LEVEL_UNSPECIFIED || !ring.has_regions() || !self.has_value()) return true;
     // A region with fewer than three replicas can never spare one, so waiting would not help.
     const bool can_spare = Quorum(ring, each.partition, Level::kLocal, Durability::kOs, self)
                                .would_suffice([&](NodeIndex node) { return node != *self; });
-    return !can_spare || core.is_backed(each, Level::kLocal);
+    return !can_spare || core.inspect().is_backed(each, Level::kLocal);
   };
   for (std::uint32_t shard = 0; shard < shards; ++shard)
     shards_.all()[shard]->look([=](const Core& core) {
-      const std::vector<HeldClock> now = held->empty() ? core.held_clocks() : *held;
+      const std::vector<HeldClock> now = held->empty() ? core.inspect().held_clocks() : *held;
       gather->add([&](v1::SafeToStopResponse& response) {
         for (const HeldClock& each : now) {
           if (each.partition.value % shards != shard) continue;

@@ -97,7 +97,7 @@ void Inspection::clocks(InspectionDone<v1::ClocksResponse> done) const {
   for (const auto& shard : shards_.all())
     shard->look([this, gather](const Core& core) {
       gather->add([&](v1::ClocksResponse& response) {
-        for (const ReplicaClocks& clocks : core.clocks()) {
+        for (const ReplicaClocks& clocks : core.inspect().clocks()) {
           auto* replica = response.add_replicas();
           replica->set_partition(clocks.partition.value);
           replica->set_applied(clocks.applied);
@@ -126,7 +126,7 @@ void Inspection::holds(const v1::HoldsRequest& request,
     shard->look([this, gather, dots](const Core& core) {
       gather->add([&](v1::HoldsResponse& response) {
         for (std::size_t i = 0; i < dots.size(); ++i) {
-          const auto found = core.find(dots[i]);
+          const auto found = core.inspect().find(dots[i]);
           if (!found.has_value()) continue;
           auto* held = response.mutable_held(static_cast<int>(i));
           held->set_applied(true);
@@ -153,7 +153,7 @@ void Inspection::explain(const v1::ExplainRequest& request, Instant deadline,
                   add_replicas(partition, response.mutable_replicas());
                   if (!ring_.is_replica(partition, self_)) return done(std::move(response), {});
                   shards_.of(partition).look([=, key = *std::move(key)](const Core& core) mutable {
-                    const auto object = core.object(partition, key);
+                    const auto object = core.inspect().object(partition, key);
                     if (!object.ok()) return done({}, not_applied(object.status()));
                     response.set_is_replica(true);
                     response.set_context_dots(object->context.count());
@@ -188,7 +188,7 @@ void Inspection::conflicts(const v1::ConflictsRequest& request,
       std::make_shared<Gather<v1::ConflictsResponse>>(shards_.all().size(), latest, first);
   for (const auto& shard : shards_.all())
     shard->look([gather, request](const Core& core) {
-      const auto noted = core.conflicts();
+      const auto noted = core.inspect().conflicts();
       if (!noted.ok()) return gather->fail(not_applied(noted.status()));
       gather->add([&](v1::ConflictsResponse& response) {
         for (const NotedConflict& each : *noted)

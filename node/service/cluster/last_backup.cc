@@ -1,11 +1,11 @@
 #include "node/service/cluster/last_backup.h"
 
-#include <algorithm>
 #include <string>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
+#include "node/resolution/object.h"
 #include "node/runtime/shard/clock.h"
 #include "node/service/convert.h"
 #include "node/storage/keys.h"
@@ -21,7 +21,7 @@ std::string last_backup_key() {
 std::int64_t backup_time_in(const ClientReadReply& reply) {
   if (reply.items.empty() || reply.items.front().versions.empty()) return 0;
   const auto& versions = reply.items.front().versions;
-  const auto latest = std::max_element(versions.begin(), versions.end(), is_earlier);
+  const Version* const latest = latest_of(versions);
   std::int64_t ms = 0;
   return absl::SimpleAtoi(latest->value.value_or(""), &ms) ? ms : 0;
 }

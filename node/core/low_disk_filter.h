@@ -1,0 +1,42 @@
+// Decides which messages of peers a shard still accepts while it is short of disk space.
+//
+// A *low* disk takes the writes that free space, the catalog's, and votes. A *full* disk takes no
+// writes. Whatever is dropped comes again by anti-entropy, or with the next round of votes.
+// Not thread-safe: one shard owns it.
+#pragma once
+
+#include "node/base/time.h"
+#include "node/messages/message.h"
+#include "node/ring/ring.h"
+
+namespace kv {
+
+class LowDiskFilter {
+ public:
+  // `ring` outlives the filter.
+  explicit LowDiskFilter(const Ring& ring) : ring_(ring) {}
+
+  void update(bool is_low, Instant full_until) {
+    is_low_ = is_low;
+    full_until_ = full_until;
+  }
+  bool is_low() const { return is_low_; }
+  bool is_full(Instant now) const { return now < full_until_; }
+
+  // Returns false if the message must be dropped. While the disk is low, the caller splits each
+  // Group into its deltas and passes them in order.
+  bool accepts(const Message& message, Instant now) {
+    return !is_low_ || accepts_while_low(message, now);
+  }
+
+ private:
+  bool accepts_while_low(const Message& message, Instant now);
+  bool is_part_of_removal(const Delta& delta);
+
+  const Ring& ring_;
+  bool is_low_ = false;
+  Instant full_until_{};
+  Dot after_skipped_entry_{};  // The dot that follows the last stream entry that was dropped.
+};
+
+}  // namespace kv

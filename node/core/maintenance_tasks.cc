@@ -1,0 +1,268 @@
+#include "node/core/maintenance_tasks.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "node/keyspace/keyspace.h"
+#include "node/replica/garbage_collection.h"
+#include "node/ring/quorum.h"
+#include "node/strict/majority_time.h"
+
+namespace kv {
+namespace {
+
+// A node that a partition is leaving, or only joining, writes no deletes of its own. The move may end
+// or be aborted without waiting for them, and they would be erased with the partition.
+bool may_write_deletes(const PeerStates& peer_states, const Replica& replica) {
+  return peer_states.ring.is_replica(replica.partition(), peer_states.self);
+}
+
+// Returns a time that the clocks of a majority of the replicas have reached, if one is known.
+std::optional<WallMs> agreed_time(const PeerStates& peer_states, const Replica& replica, Now now) {
+  const auto time = strict::majority_time(peer_states, replica.partition(), now);
+  if (!time.has_value()) return std::nullopt;
+  return time->earliest;
+}
+
+void push_gc_deltas(Step& step, Replica& replica, Replication& replication) {
+  std::vector<Replication::Push> pushes;
+  for (Delta& delta : keyspace_of(replica).take_gc_deltas())
+    pushes.emplace_back(replica.partition(), std::move(delta));
+  replication.push(step, pushes);
+}
+
+std::uint64_t log_length(const Replica& replica) {
+  return replica.clock().count() - replica.pruned().count();
+}
+
+// The result of a task that is not urgent: it keeps to the budget, but never asks for another turn.
+absl::StatusOr<std::size_t> uncharged(const absl::Status& status) {
+  if (!status.ok()) return status;
+  return 0;
+}
+
+// Removes causally stable log entries, and the tombstones that they name.
+class PruneLogTask final : public MaintenanceTask {
+ public:
+  std::string_view name() const override { return "prune_log"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    return prune_log(replica, step.tx, step.now.wall, budget.entries);
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
+    return prune_backlog(replica);
+  }
+};
+
+// Shortens a log that lagging peers have made too long.
+class CutLogTask final : public MaintenanceTask {
+ public:
+  CutLogTask(const CoreOptions& options, const PeerStates& peer_states)
+      : options_(options), peer_states_(peer_states) {}
+
+  std::string_view name() const override { return "cut_log"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    const std::uint64_t limit = dot_log_limit(options_, peer_states_.ring, replica.partition());
+    return cut_log(replica, step.tx, peer_states_.up, limit, budget.entries);
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
+    const std::uint64_t limit = dot_log_limit(options_, peer_states_.ring, replica.partition());
+    return std::max(log_length(replica), limit) - limit;
+  }
+
+ private:
+  const CoreOptions& options_;
+  const PeerStates& peer_states_;
+};
+
+// Drops expired versions, and hands expired Redis keys and strict keys over for deletion.
+class DueVersionsTask final : public MaintenanceTask {
+ public:
+  DueVersionsTask(const PeerStates& peer_states, const StrictKeys& strict)
+      : peer_states_(peer_states), strict_(strict) {}
+
+  std::string_view name() const override { return "due_versions"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    if (!strict_.can_expire_more()) return 0;
+    return drop_due(replica, step.tx, step.now.wall, budget.entries,
+                    agreed_time(peer_states_, replica, step.now));
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
+    return replica.due_index().backlog(query.view, query.wall, query.max_scanned);
+  }
+
+ private:
+  const PeerStates& peer_states_;
+  const StrictKeys& strict_;
+};
+
+// Deletes expired Redis keys and hash fields.
+class ExpiredKeysTask final : public MaintenanceTask {
+ public:
+  ExpiredKeysTask(const CoreOptions& options, const PeerStates& peer_states, HlcClock& hlc,
+                  const KeyLocks& key_locks)
+      : options_(options), peer_states_(peer_states), hlc_(hlc), key_locks_(key_locks) {}
+
+  std::string_view name() const override { return "expired_keys"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    if (peer_states_.clocks.is_off(step.now) || !may_write_deletes(peer_states_, replica)) return 0;
+    std::optional<ExpiryGrace> grace;
+    if (options_.expiry_grace_ms > 0)
+      if (const auto agreed = agreed_time(peer_states_, replica, step.now))
+        grace = {WallMs{agreed->ms - options_.expiry_grace_ms},
+                 Quorum(peer_states_.ring, replica.partition(), Level::kQuorum), peer_states_.self};
+    // A command that runs in several turns still sees the keys that were alive at its start.
+    const WallMs in_use_since = key_locks_.oldest_time(replica.partition(), step.now.wall);
+    return keyspace_of(replica).delete_expired(step.tx, hlc_, in_use_since, budget.entries, grace);
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
+    return keyspace_of(replica).expiry_queue().backlog(query.view, query.wall, query.max_scanned);
+  }
+
+ private:
+  const CoreOptions& options_;
+  const PeerStates& peer_states_;
+  HlcClock& hlc_;
+  const KeyLocks& key_locks_;
+};
+
+// Deletes the leaves of lazily deleted keys and flushed databases.
+class LazyDeletesTask final : public MaintenanceTask {
+ public:
+  LazyDeletesTask(const PeerStates& peer_states, HlcClock& hlc, Replication& replication)
+      : peer_states_(peer_states), hlc_(hlc), replication_(replication) {}
+
+  std::string_view name() const override { return "lazy_deletes"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    if (!may_write_deletes(peer_states_, replica)) return 0;
+    // A flushed database takes many turns in a row, and each command would wait for one of them.
+    constexpr std::size_t kShorterForClients = 12;
+    const std::size_t share =
+        budget.has_clients ? budget.entries / kShorterForClients + 1 : budget.entries;
+    auto done = keyspace_of(replica).lazy_deletes().collect_garbage(step.tx, hlc_, share);
+    push_gc_deltas(step, replica, replication_);
+    if (done.ok() && *done >= share) return budget.entries;
+    return done;
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
+    return keyspace_of(replica).lazy_deletes().backlog();
+  }
+
+ private:
+  const PeerStates& peer_states_;
+  HlcClock& hlc_;
+  Replication& replication_;
+};
+
+// Deletes the segments of large strings that have been replaced.
+class OrphanSegmentsTask final : public MaintenanceTask {
+ public:
+  OrphanSegmentsTask(const PeerStates& peer_states, HlcClock& hlc, Replication& replication)
+      : peer_states_(peer_states), hlc_(hlc), replication_(replication) {}
+
+  std::string_view name() const override { return "orphan_segments"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    if (!may_write_deletes(peer_states_, replica)) return 0;
+    auto done = keyspace_of(replica).segments().delete_orphans(step.tx, hlc_, budget.entries);
+    push_gc_deltas(step, replica, replication_);
+    return done;
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
+    return keyspace_of(replica).segments().backlog();
+  }
+
+ private:
+  const PeerStates& peer_states_;
+  HlcClock& hlc_;
+  Replication& replication_;
+};
+
+// Forgets the request ids that clients may no longer repeat.
+class RequestIdsTask final : public MaintenanceTask {
+ public:
+  explicit RequestIdsTask(const CoreOptions& options) : options_(options) {}
+
+  std::string_view name() const override { return "request_ids"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    return replica.drop_requests(step.tx, step.now.wall, options_.requests, budget.entries);
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
+    return replica.requests().backlog(query.view, query.wall, options_.requests, query.max_scanned);
+  }
+
+ private:
+  const CoreOptions& options_;
+};
+
+// Removes from stored contexts the dots that the replica clock covers.
+class StripContextsTask final : public MaintenanceTask {
+ public:
+  StripContextsTask(const PeerStates& peer_states, HlcClock& hlc)
+      : peer_states_(peer_states), hlc_(hlc) {}
+
+  std::string_view name() const override { return "strip_contexts"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    // Once all replicas have equal clocks, stripping writes a delete for each context that is left.
+    const auto is_equal = [&](const auto& peer) { return peer.second.applied == replica.clock(); };
+    if (!may_write_deletes(peer_states_, replica) &&
+        std::all_of(replica.peers().begin(), replica.peers().end(), is_equal))
+      return 0;
+    return uncharged(strip_contexts(replica, step.tx, hlc_, budget.entries));
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
+    return replica.contexts().backlog(replica.clock());
+  }
+
+ private:
+  const PeerStates& peer_states_;
+  HlcClock& hlc_;
+};
+
+// Keeps the conflict journal within its bounds.
+class TrimConflictsTask final : public MaintenanceTask {
+ public:
+  std::string_view name() const override { return "trim_conflicts"; }
+
+  absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
+    return uncharged(trim_conflicts(replica, step.tx, budget.entries));
+  }
+
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
+    return replica.conflicts().backlog();
+  }
+};
+
+}  // namespace
+
+void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& options,
+                           const PeerStates& peer_states, HlcClock& hlc, const KeyLocks& key_locks,
+                           const StrictKeys& strict, Replication& replication) {
+  scheduler.add(std::make_unique<PruneLogTask>());
+  scheduler.add(std::make_unique<CutLogTask>(options, peer_states));
+  scheduler.add(std::make_unique<DueVersionsTask>(peer_states, strict));
+  scheduler.add(std::make_unique<ExpiredKeysTask>(options, peer_states, hlc, key_locks));
+  scheduler.add(std::make_unique<LazyDeletesTask>(peer_states, hlc, replication));
+  scheduler.add(std::make_unique<OrphanSegmentsTask>(peer_states, hlc, replication));
+  scheduler.add(std::make_unique<RequestIdsTask>(options));
+  scheduler.add(std::make_unique<StripContextsTask>(peer_states, hlc));
+  scheduler.add(std::make_unique<TrimConflictsTask>());
+}
+
+}  // namespace kv
