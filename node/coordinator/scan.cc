@@ -7,8 +7,8 @@
 
 #include "node/base/check.h"
 #include "node/coordinator/join_answers.h"
+#include "node/keyspace/key_layout.h"
 #include "node/storage/collections.h"
-#include "node/storage/database.h"
 
 namespace kv {
 namespace {
@@ -27,7 +27,7 @@ std::size_t bytes_of(const ReadItem& item) {
 ReadItem to_scan_item(std::string_view key, Joined joined, const Policy& policy, WallMs now,
                       MergeStrings merge) {
   std::vector<Version> concurrent;
-  if (merge != nullptr && joined.object.versions.size() > 1 && storage::is_string(key))
+  if (merge != nullptr && joined.object.versions.size() > 1 && layout::is_string(key))
     concurrent = joined.object.versions;
   ReadItem item = to_read_item(std::string(key), std::move(joined), policy, now);
   if (concurrent.empty()) return item;
@@ -36,13 +36,14 @@ ReadItem to_scan_item(std::string_view key, Joined joined, const Policy& policy,
   return item;
 }
 
-// Each replica has folded the segments of a Redis string into it (Replica::read_shown_range), so one
+// Each replica has folded the segments of a Redis string into it (read_visible_range), so one
 // version may have several values. The value counts whose replica has seen all segments that the
 // others have, for it has those or what replaced them. False: there is no such replica.
 bool take_complete_fold(const std::vector<const Item*>& items,
                         const std::vector<ScanAnswer>& answers, Object& joined) {
-  const auto shown = std::max_element(joined.versions.begin(), joined.versions.end(), is_earlier);
-  if (shown == joined.versions.end()) return true;
+  const Version* const latest = latest_of(joined.versions);
+  if (latest == nullptr) return true;
+  const auto shown = std::ranges::find(joined.versions, latest->dot, &Version::dot);
   Clock segments;
   for (const Item* item : items)
     if (item != nullptr && item->dots.contains(shown->dot)) segments.join(item->dots);

@@ -54,13 +54,13 @@ void SnapshotReads::ask(Step& step, Iterator it) {
   // No other replica stands in for a primary: it may have half of a command.
   if (scan.use == SnapshotUse::kTakeAtPrimary) {
     const std::optional<NodeIndex> primary = held_.source().find_primary(step, scan.partition);
-    pending.scan.holder = primary.value_or(neighbours_.self);
+    pending.scan.holder = primary.value_or(peer_states_.self);
     if (!primary.has_value())
       return fail(step, it, absl::StatusCode::kUnavailable,
                   "finds no primary to take the snapshot; try again later");
   }
   const NodeIndex holder = *scan.holder;
-  if (holder.value >= neighbours_.up.size() || !neighbours_.is_up(holder))
+  if (holder.value >= peer_states_.up.size() || !peer_states_.is_up(holder))
     return fail(step, it, absl::StatusCode::kUnavailable,
                 "holds the snapshot and cannot be reached; start again");
   const ScanChunkRequest request{it->first,      scan.from, scan.end,      scan.max_items,
@@ -68,7 +68,7 @@ void SnapshotReads::ask(Step& step, Iterator it) {
   pending.ask_at = std::min(scan.deadline, after_ms(step.now.mono, pending.patience_ms));
   pending.patience_ms *= 2;
   next_wake_ = std::min(next_wake_, pending.ask_at);
-  if (holder != neighbours_.self)
+  if (holder != peer_states_.self)
     step.effects.send(holder, scan.partition, request);
   else if (const auto reply = serve(step, holder, scan.partition, request); reply.has_value())
     return on_reply(step, holder, *reply);
@@ -159,12 +159,12 @@ Instant SnapshotReads::next_deadline() const {
 void SnapshotReads::fail(Step& step, Iterator it, absl::StatusCode code,
                          const std::string& what_holder_does) {
   const NodeIndex holder = *it->second.scan.holder;
-  const bool is_known = holder.value < neighbours_.ring.nodes().size();
+  const bool is_known = holder.value < peer_states_.ring.nodes().size();
   ClientReadReply reply;
   reply.id = it->second.scan.id;
   reply.code = code;
-  reply.message = absl::StrCat(is_known ? neighbours_.ring.node_id(holder) : "an unknown node", " ",
-                               what_holder_does);
+  reply.message = absl::StrCat(is_known ? peer_states_.ring.node_id(holder) : "an unknown node",
+                               " ", what_holder_does);
   step.effects.replies.push_back(std::move(reply));
   pending_.erase(it);
 }

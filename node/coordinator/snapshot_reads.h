@@ -29,9 +29,9 @@ class SnapshotReads {
     std::optional<Hlc> reserved;  // none: the node knows no snapshots
   };
 
-  SnapshotReads(const Neighbours& neighbours, const Replicas& replicas, Snapshots::Source source,
+  SnapshotReads(const PeerStates& peer_states, const Replicas& replicas, Snapshots::Source source,
                 std::size_t max_pending, std::uint64_t first_request, MergeStrings merge_strings)
-      : neighbours_(neighbours),
+      : peer_states_(peer_states),
         merge_strings_(merge_strings),
         max_pending_(max_pending),
         next_request_(first_request),
@@ -65,7 +65,7 @@ class SnapshotReads {
                                       const ScanChunkRequest& request);
   void fail(Step& step, Iterator it, absl::StatusCode code, const std::string& what_holder_does);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   const MergeStrings merge_strings_;
   const std::size_t max_pending_;
   std::uint64_t next_request_;

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
+#include "node/keyspace/visible_range.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -35,7 +36,7 @@ Replica frozen(const Replica& replica) {
   storage::ReplicaState state;
   state.actor = replica.actor();
   state.clock = replica.clock();
-  state.floor = replica.floor();
+  state.floor = replica.state().floor;
   Replica copy(replica.partition(), std::move(state), {});
   copy.use_format(1, replica.voted_format());
   return copy;
@@ -50,11 +51,11 @@ ScanChunkReply Snapshots::take(Step& step, NodeIndex from, Partition partition,
                                     !source_.is_settled_primary(step, partition, from)))
     return in_state(request, SnapshotState::kNotYet);
   const auto here = replicas_.find(partition);
-  if (here == replicas_.end() || !here->second.is_fit())
+  if (here == replicas_.end() || !here->second.is_in_sync())
     return in_state(request, SnapshotState::kNotYet);
   const Replica& replica = here->second;
   ScanChunkReply reply = in_state(request, SnapshotState::kReady);
-  reply.reserved = replica.reserved();
+  reply.reserved = replica.state().reserved;
   const std::pair asked{from, request.request};
   for (auto it = held_.lower_bound({partition, 0});
        it != held_.end() && it->first.first == partition; ++it) {
@@ -71,9 +72,12 @@ ScanChunkReply Snapshots::take(Step& step, NodeIndex from, Partition partition,
   if (!make_room(partition, step.now.mono)) return in_state(request, SnapshotState::kTooMany);
   if (held_.empty()) next_expiry_ = after_ms(step.now.mono, kExpireEveryMs);
   reply.snapshot = rng_.next() | 1;
-  held_.emplace(Name{partition, reply.snapshot},
-                Held{asked, step.now.mono, step.now.mono, source_.engine->snapshot(),
-                     changes_of(partition, step.tx.batch), frozen(replica)});
+  Held& held = held_
+                   .emplace(Name{partition, reply.snapshot},
+                            Held{asked, step.now.mono, step.now.mono, source_.engine->snapshot(),
+                                 changes_of(partition, step.tx.batch), frozen(replica)})
+                   .first->second;
+  held.keyspace = std::make_unique<Keyspace>(held.replica);
   return reply;
 }
 
@@ -93,7 +97,7 @@ bool Snapshots::make_room(Partition partition, Instant now) {
 bool Snapshots::is_lost(const Held& held, Instant now) const {
   const auto here = replicas_.find(held.replica.partition());
   return here == replicas_.end() || here->second.actor() != held.replica.actor() ||
-         !here->second.is_fit() || now >= after_ms(held.read_at, kMaxSnapshotIdleMs) ||
+         !here->second.is_in_sync() || now >= after_ms(held.read_at, kMaxSnapshotIdleMs) ||
          now >= after_ms(held.taken_at, kMaxSnapshotAgeMs);
 }
 
@@ -106,9 +110,9 @@ ScanChunkReply Snapshots::read(Step& step, Partition partition, const ScanChunkR
   const auto read_into = [&request](ScanChunkReply& chunk, const Replica& replica,
                                     const storage::View& view) {
     chunk.clock = replica.clock();
-    chunk.floor = replica.floor();
-    return replica.read_shown_range(view, request.from, request.end, request.max_items,
-                                    request.max_bytes, chunk.items, chunk.more);
+    chunk.floor = replica.state().floor;
+    return read_visible_range(keyspace_of(replica), view, request.from, request.end,
+                              request.max_items, request.max_bytes, chunk.items, chunk.more);
   };
   ScanChunkReply reply = in_state(request, SnapshotState::kReady);
   const absl::Status status =

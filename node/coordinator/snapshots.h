@@ -15,7 +15,8 @@
 #include <utility>
 
 #include "node/base/rng.h"
-#include "node/replica/neighbours.h"
+#include "node/keyspace/keyspace.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 
 namespace kv {
@@ -50,7 +51,8 @@ class Snapshots {
     Instant read_at;
     std::unique_ptr<const storage::Readable> stored;
     storage::WriteBatch uncommitted;  // at that moment
-    Replica replica;                  // without a cache, which would be of the present
+    Replica replica;
+    std::unique_ptr<Keyspace> keyspace{};  // It has no cache, which would hold later writes.
   };
   using Name = std::pair<Partition, std::uint64_t>;
 

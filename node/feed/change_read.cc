@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/base/simulation.h"
+#include "node/keyspace/key_layout.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -169,8 +170,7 @@ void ChangeRead::take_expiry(std::string_view due_key, WallMs wall) {
   if (part == nullptr) return;
   const auto [at, key] = storage::due_of_key(due_key);
   // A Redis key expires by a write, once its replicas agree.
-  if (at > part->cursor.expired && is_watched(range_, key) &&
-      PolicyKind{key.front()} != PolicyKind::kRedis)
+  if (at > part->cursor.expired && is_watched(range_, key) && !layout::is_redis(key))
     add_state(*part, key, false, wall);
 }
 

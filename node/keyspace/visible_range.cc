@@ -1,41 +1,206 @@
-// A range of keys as scans show it: without what is hidden, and with each Redis key in the form of format 1.
-#include "node/replica/replica.h"
-#include "node/storage/database.h"
-#include "node/storage/keys.h"
+#include "node/keyspace/visible_range.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "node/keyspace/field_layout.h"
+#include "node/keyspace/key_layout.h"
+#include "node/keyspace/segment_layout.h"
 
 namespace kv {
+namespace {
 
-absl::Status Replica::read_shown_range(const storage::View& view, std::string_view from,
-                                       std::string_view end, std::size_t max_items,
-                                       std::size_t max_bytes, std::vector<Item>& items,
-                                       bool& more) const {
-  absl::Status status = read_range(view, from, end, max_items, max_bytes, items, more);
-  if (!status.ok()) return status;
-  std::vector<Item> stored = std::exchange(items, {});
-  // Makes room for the time, which hide_ended() fills in.
-  std::string looked_at;
-  const auto add_time = [&](const std::string& expiry) {
-    if (!status.ok() || expiry < from || (!items.empty() && items.back().key >= expiry)) return;
-    if (std::exchange(looked_at, expiry) == expiry) return;
-    const auto strings = read_strings(view, expiry);
-    status = strings.status();
-    if (strings.ok() && !storage::times_of({}, *strings).empty()) items.push_back({expiry, {}, {}});
-  };
-  for (Item& item : stored) {
-    if (PolicyKind{item.key.front()} == PolicyKind::kRedis)
-      if (const std::string expiry = storage::beside(item.key, storage::kExpiryField);
-          expiry < item.key)
-        add_time(expiry);
-    items.push_back(std::move(item));
+// Removes deleted versions and internal leaves, and reduces a key's expiry to the effective one.
+absl::Status normalize_leaf(const Keyspace& keyspace, const storage::View& view,
+                            const std::string& leaf, Object& object) {
+  const auto hidden = keyspace.lazy_deletes().hidden_in_leaf(view, leaf);
+  if (!hidden.ok()) return hidden.status();
+  hidden->erase_from(leaf, object);
+  if (layout::is_expiry_binding(leaf) || layout::is_lazy_delete(leaf)) object.versions.clear();
+  if (!layout::is_expiry(leaf)) return absl::OkStatus();
+  const auto expiries = keyspace.key_expiry().read(view, leaf);
+  if (!expiries.ok()) return expiries.status();
+  object.versions.clear();
+  const std::optional<Version>& effective = expiries->effective;
+  if (effective.has_value() && layout::expiry_ms(effective->value.value_or("")) != 0)
+    object.versions.push_back({effective->dot, effective->hlc, effective->value});
+  return absl::OkStatus();
+}
+
+// The steps that turn stored items into the answer to a scan.
+class RangeAnswer {
+ public:
+  RangeAnswer(const Keyspace& keyspace, const storage::View& view, std::string_view from)
+      : keyspace_(keyspace), view_(view), from_(from) {}
+
+  // Inserts an empty leaf `e` for each key whose expiry is stored only with its string.
+  // `named`: see register_named_by().
+  absl::Status add_expiry_leaves(std::vector<Item>& items, const std::string& named) const {
+    absl::Status status;
+    std::string checked;  // So the string is read once for each key, not for each element.
+    const auto add = [&](const std::string& expiry) {
+      if (!status.ok() || expiry < from_ || (!items.empty() && items.back().key >= expiry)) return;
+      if (std::exchange(checked, expiry) == expiry) return;
+      const auto strings = keyspace_.leaves().read_string_metadata(view_, expiry);
+      status = strings.status();
+      if (strings.ok() && !layout::all_expiries({}, *strings).empty())
+        items.push_back({expiry, {}, {}});
+    };
+    for (Item& item : std::exchange(items, {})) {
+      if (layout::is_redis(item.key))
+        if (const std::string expiry = layout::beside(item.key, layout::kExpiryField);
+            expiry < item.key)
+          add(expiry);
+      items.push_back(std::move(item));
+    }
+    if (!named.empty() && layout::is_expiry(named)) add(named);
+    return status;
   }
-  // A range of that leaf alone.
-  const std::string first = std::string(from) + static_cast<char>(PolicyKind::kRegister);
-  if (!more && first < end && storage::is_leaf_key(first) && storage::is_expiry(first))
-    add_time(first);
-  if (status.ok()) status = hide_ended(view, items);
-  if (status.ok()) status = show_field_times(view, items);
-  if (status.ok()) status = name_early_segments(view, from, end, items, more);
-  return status.ok() ? fold_segments(view, max_bytes, items, more) : status;
+
+  absl::Status normalize(std::vector<Item>& items) const {
+    for (Item& item : items) {
+      const absl::Status status = normalize_leaf(keyspace_, view_, item.key, item.object);
+      if (!status.ok()) return status;
+    }
+    return absl::OkStatus();
+  }
+
+  // Reduces each field's expiry to the effective one, without the dot that binds it to a value.
+  absl::Status normalize_field_expiries(std::vector<Item>& items) const {
+    for (Item& item : items) {
+      if (!layout::is_field_expiry(item.key)) continue;
+      const auto field = keyspace_.field_expiry().read(view_, item.key);
+      if (!field.ok()) return field.status();
+      std::erase_if(item.object.versions,
+                    [&](const Version& each) { return each.dot != field->effective; });
+      for (Version& each : item.object.versions) each.value = std::to_string(field->expires.ms);
+    }
+    return absl::OkStatus();
+  }
+
+  // Adds to each string's item the dots of segments whose base has not arrived here. They tell the
+  // coordinator if a replica that has the base lacks these segments.
+  absl::Status name_early_segments(std::vector<Item>& items, const std::string& named) const {
+    if (keyspace_.replica().voted_format() < 2) return absl::OkStatus();
+    std::set<std::string> strings;
+    for (const Item& item : items) {
+      // The page may end between a string and its segments.
+      const bool is_last = &item == &items.back() && layout::is_redis(item.key);
+      if (!is_last && !layout::is_segment(item.key)) continue;
+      std::string key = layout::beside(item.key, layout::kStringField);
+      if (from_ <= key && key <= item.key) strings.insert(std::move(key));
+    }
+    if (!named.empty() && layout::is_string(named)) strings.insert(named);
+
+    for (const std::string& key : strings) {
+      const auto at = std::ranges::lower_bound(items, key, {}, &Item::key);
+      const bool is_stored = at != items.end() && at->key == key;
+      Item absent{key, {}, {}};
+      const absl::Status status = name_early_segments_of(is_stored ? *at : absent);
+      if (!status.ok()) return status;
+      if (!absent.dots.empty()) items.insert(at, std::move(absent));
+    }
+    return absl::OkStatus();
+  }
+
+  // Moves the bytes of segments into their strings, and drops the items that then exceed `max_bytes`.
+  absl::Status fold_segments(std::size_t max_bytes, std::vector<Item>& items, bool& more) const {
+    std::size_t bytes = 0;
+    bool has_folded = false;
+    for (auto item = items.begin(); item != items.end(); ++item) {
+      if (has_folded && bytes >= max_bytes) {
+        items.erase(item, items.end());
+        more = true;
+        break;
+      }
+      if (layout::is_segment(item->key)) item->object.versions.clear();
+      for (Version& version : item->object.versions) {
+        if (layout::may_have_segments(version) && layout::is_string(item->key)) {
+          const absl::Status folded = fold_into(*item, version.dot, &*version.value);
+          if (!folded.ok()) return folded;
+          has_folded |= !item->dots.empty();
+        }
+        if (version.value.has_value()) bytes += version.value->size();
+      }
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  // If `base` has segments, adds its dot and theirs to the item, and copies their bytes into
+  // `value` unless that is null.
+  absl::Status fold_into(Item& item, Dot base, std::string* value) const {
+    const std::string_view prefix = storage::collection_prefix(item.key);
+    const std::string from = std::string(prefix) + layout::segments_of(base);
+    std::vector<Item> segments;
+    bool more = false;
+    absl::Status status = keyspace_.replica().read_range(view_, from, storage::prefix_end(from),
+                                                         SIZE_MAX, SIZE_MAX, segments, more);
+    if (status.ok()) status = normalize(segments);
+    if (!status.ok()) return status;
+    for (const Item& each : segments) {
+      const auto segment = layout::segment_named(std::string_view(each.key).substr(prefix.size()));
+      const Version* latest = latest_of(each.object.versions);
+      if (!segment.has_value() || latest == nullptr || !latest->value.has_value()) continue;
+      if (value != nullptr) layout::lay_over(*value, segment->index, *latest->value);
+      item.dots.add(base);
+      item.dots.add(latest->dot);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status name_early_segments_of(Item& item) const {
+    for (std::string from;;) {
+      const auto run =
+          keyspace_.segments().next_run(view_, storage::collection_prefix(item.key), from);
+      if (!run.ok() || !run->has_value()) return run.status();
+      from = (*run)->range.end;
+      if (keyspace_.replica().clock().contains((*run)->base)) continue;  // Stored or superseded.
+      const absl::Status status = fold_into(item, (*run)->base, nullptr);
+      if (!status.ok()) return status;
+    }
+  }
+
+  const Keyspace& keyspace_;
+  const storage::View& view_;
+  const std::string_view from_;
+};
+
+// If the range begins at one path of a key, returns the storage key of the register at that path,
+// and otherwise an empty string. What makes up that leaf may be stored outside the range.
+std::string register_named_by(std::string_view from, std::string_view end) {
+  std::string leaf = std::string(from) + static_cast<char>(PolicyKind::kRegister);
+  if (leaf >= end || !storage::is_leaf_key(leaf)) leaf.clear();
+  return leaf;
+}
+
+}  // namespace
+
+absl::StatusOr<Object> read_visible_object(const Keyspace& keyspace, const storage::View& view,
+                                           const std::string& key) {
+  auto object = keyspace.replica().read(view, key);
+  if (!object.ok()) return object;
+  const absl::Status status = normalize_leaf(keyspace, view, key, *object);
+  if (!status.ok()) return status;
+  return object;
+}
+
+absl::Status read_visible_range(const Keyspace& keyspace, const storage::View& view,
+                                std::string_view from, std::string_view end, std::size_t max_items,
+                                std::size_t max_bytes, std::vector<Item>& items, bool& more) {
+  absl::Status status =
+      keyspace.replica().read_range(view, from, end, max_items, max_bytes, items, more);
+  if (!status.ok()) return status;
+  const std::string named = more ? "" : register_named_by(from, end);
+  const RangeAnswer answer(keyspace, view, from);
+  status = answer.add_expiry_leaves(items, named);
+  if (status.ok()) status = answer.normalize(items);
+  if (status.ok()) status = answer.normalize_field_expiries(items);
+  if (status.ok()) status = answer.name_early_segments(items, named);
+  return status.ok() ? answer.fold_segments(max_bytes, items, more) : status;
 }
 
 }  // namespace kv
