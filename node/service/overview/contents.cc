@@ -3,16 +3,18 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <memory>
+#include <optional>
 
 #include "node/base/limits.h"
+#include "node/keyspace/key_layout.h"
+#include "node/keyspace/key_view.h"
+#include "node/keyspace/keyspace.h"
 #include "node/resolution/object.h"
 #include "node/runtime/shard/clock.h"
 #include "node/storage/collections.h"
-#include "node/storage/database.h"
-#include "node/storage/field_times.h"
 #include "node/storage/keys.h"
 #include "node/storage/record_codec.h"
-#include "node/storage/segments.h"
 
 namespace kv {
 namespace {
@@ -23,12 +25,43 @@ constexpr std::size_t kFewObjects = 20;  // of a partition, however many there a
 constexpr std::int64_t kLeastRestUs = 2'000'000;
 constexpr std::int64_t kRests = 20;  // so many times as long as it works
 
-// Leaves that say something of a key which others make up.
-bool is_about_key(std::string_view storage_key) {
-  return storage::is_expiry(storage_key) || storage::is_timed(storage_key) ||
-         storage::is_end(storage_key) || storage::is_segment(storage_key) ||
-         storage::is_field_time(storage_key);
-}
+// Tells which Redis keys of a partition exist. The shard's own keyspace belongs to another thread,
+// so this builds one over a snapshot of the engine.
+class StoredRedisKeys {
+ public:
+  StoredRedisKeys(const storage::Engine& engine, Partition partition)
+      : stored_(engine.snapshot()), replica_(partition, state_of(*stored_, partition), {}) {}
+
+  // Returns true for one leaf of each key that commands show. Call it for the leaves in their order.
+  bool counts(std::string_view leaf, const Object& object, WallMs now) {
+    const std::string_view prefix = storage::collection_prefix(leaf);
+    if (prefix == judged_ || KeyView::type_of_leaf(leaf.substr(prefix.size())) == KeyType::kNone)
+      return false;
+    // KeyView would walk through all leaves of a deleted key, however small the sample is.
+    const auto hidden = keyspace_.lazy_deletes().hidden_in_leaf(view_, leaf);
+    if (!hidden.ok() || hidden->hides_all(leaf, object)) return false;
+    judged_ = prefix;
+    storage::Bucket database{PolicyKind::kRedis, std::string(storage::bucket_of(leaf))};
+    database.is_single_partition = !layout::is_in_sharded_database(leaf);
+    return KeyView(keyspace_, view_, now, database, storage::collection_of(leaf)).type() !=
+           KeyType::kNone;
+  }
+
+ private:
+  // Only provisional deletes depend on the state, so an empty one stands in if it cannot be read.
+  static storage::ReplicaState state_of(const storage::Readable& stored, Partition partition) {
+    const auto record = stored.get(storage::Family::kMeta, storage::replica_key(partition));
+    if (!record.ok() || !record->has_value()) return {};
+    return storage::decode_replica(**record).value_or(storage::ReplicaState{});
+  }
+
+  const std::unique_ptr<const storage::Readable> stored_;
+  const storage::WriteBatch no_changes_{};
+  const storage::View view_{*stored_, no_changes_};
+  Replica replica_;
+  Keyspace keyspace_{replica_};
+  std::string judged_;  // The prefix of the last key that KeyView was asked about.
+};
 
 void keep_latest(std::vector<v1::Lost>& lost) {
   if (lost.size() <= kMaxConflicts) return;
@@ -102,6 +135,7 @@ void BucketContents::count() {
 void BucketContents::count_objects(Partition partition, std::size_t most, All& all) const {
   const std::string prefix = storage::partition_prefix(partition);
   const std::string end = storage::partition_end(partition);
+  std::optional<StoredRedisKeys> redis_keys;
   for (std::string from = prefix; !from.empty();) {
     std::string first;
     const absl::Status found =
@@ -112,14 +146,15 @@ void BucketContents::count_objects(Partition partition, std::size_t most, All& a
     if (!found.ok() || first.empty()) return;
     const std::string_view first_key = std::string_view(first).substr(prefix.size());
     from = storage::prefix_end(prefix + std::string(bucket_prefix(first_key)));
-    if (storage::is_flush(first_key)) continue;
+    if (layout::is_flush(first_key)) continue;
     const std::string name(storage::bucket_of(first_key));
     v1::Contents& contents = all.contents[{name, first_key.front()}];
     contents.set_bucket(name);
     contents.set_policy(std::string(policy(PolicyKind{first_key.front()}).name()));
+    const bool is_redis = layout::is_redis(first_key);
+    if (is_redis && !redis_keys.has_value()) redis_keys.emplace(engine_, partition);
     // Mostly all keys of a database of Redis clients are in one partition.
-    const bool has_all =
-        PolicyKind{first_key.front()} == PolicyKind::kRedis && !storage::is_of_spread(first_key);
+    const bool has_all = is_redis && !layout::is_in_sharded_database(first_key);
     const std::size_t most_here = has_all ? kMostObjects : most;
     std::size_t seen = 0;
     std::uint64_t bytes = 0;
@@ -130,10 +165,11 @@ void BucketContents::count_objects(Partition partition, std::size_t most, All& a
       key.remove_prefix(prefix.size());
       bytes += key.size() + value.size();
       const std::string_view whole = storage::collection_prefix(key);
-      if (whole != counted && !is_about_key(key)) {
+      if (whole != counted) {
         auto object = storage::decode_object(value);
         if (object.ok()) object->versions = without_expired(std::move(object->versions), now);
-        if (object.ok() && has_value(*object)) {
+        if (object.ok() && has_value(*object) &&
+            (!is_redis || redis_keys->counts(key, *object, now))) {
           ++keys;
           counted = whole;
         }

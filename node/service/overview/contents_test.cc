@@ -3,8 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "node/keyspace/key_layout.h"
+#include "node/keyspace/keyspace.h"
 #include "node/storage/collections.h"
-#include "node/storage/database.h"
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"
 #include "node/storage/record_codec.h"
@@ -71,10 +72,33 @@ TEST_F(BucketContentsTest, ASetIsOneKey) {
 TEST_F(BucketContentsTest, CountsAllOfADatabaseThatIsInOnePartition) {
   storage::Bucket database{PolicyKind::kRedis, "redis0"};
   database.is_single_partition = true;
-  const storage::Leaf string{{std::string(1, storage::kStringField)}, PolicyKind::kRegister, ""};
+  const storage::Leaf string{{std::string(1, layout::kStringField)}, PolicyKind::kRegister, ""};
   for (int i = 0; i < 6000; ++i)
     put(storage::leaf_key(database, absl::StrCat("k", i), string), "value");
   EXPECT_EQ(counted().contents(0).keys(), 6000U);
+}
+
+TEST_F(BucketContentsTest, CountsNoRedisKeyThatIsFlushedDeletedOrExpired) {
+  const storage::Bucket database{PolicyKind::kRedis, "redis0"};
+  Replica replica(kPartition, {Actor{1}, {}, {}, 0}, {});
+  Keyspace keyspace(replica);
+  storage::WriteBatch batch;
+  Transaction tx{storage::View(engine_, batch), batch, WallMs{1000}};
+  HlcClock hlc(500);
+  const auto write = [&](const char* key, const char* field, const char* value) {
+    const std::string leaf = storage::leaf_key(database, key, {{field}, PolicyKind::kRegister, ""});
+    ASSERT_TRUE(replica.write(tx, hlc, {.key = leaf, .value = value}).ok());
+  };
+  write("flushed", "v", "value");
+  ASSERT_TRUE(keyspace.lazy_deletes().flush_database(tx, hlc, layout::flush_key(database, 0)).ok());
+  write("deleted", "v", "value");
+  ASSERT_TRUE(keyspace.lazy_deletes().delete_key(tx, hlc, database, "deleted").ok());
+  write("expired", "v", "value");
+  write("expired", "e", "2000");
+  write("live", "v", "value");
+  replica.flush(batch);
+  ASSERT_TRUE(engine_.commit(batch).ok());
+  EXPECT_EQ(counted().contents(0).keys(), 1U);
 }
 
 TEST_F(BucketContentsTest, EstimatesWhatItHasNotRead) {
