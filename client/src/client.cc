@@ -363,8 +363,9 @@ class ScanProgress {
 
   // One request, from where the last one stopped.
   grpc::Status advance(Node::Stubs& stubs, grpc::ClientContext& context) {
-    const auto reader =
-        stubs.key_value->Scan(&context, scan_request(options_, last_, visited_, last_leaf_));
+    v1::ScanRequest request = scan_request(options_, last_, visited_, last_leaf_);
+    request.set_cursor(cursor_);
+    const auto reader = stubs.key_value->Scan(&context, request);
     v1::ScanResponse page;
     while (!stopped_ && reader->Read(&page)) {
       if (!options_.snapshot.empty() && !page.of_snapshot()) {
@@ -372,6 +373,8 @@ class ScanProgress {
         reader->Finish();
         return {grpc::StatusCode::UNIMPLEMENTED, ""};  // another endpoint may know snapshots
       }
+      cursor_ = page.cursor();
+      moved_ |= !cursor_.empty();
       for (v1::ScanResponse::Entry& entry : *page.mutable_entries()) {
         if (!take(to_entry(std::move(entry)))) break;
       }
@@ -386,7 +389,7 @@ class ScanProgress {
   // Whether the last request has ended before all was visited.
   bool is_cut() const { return is_cut_; }
 
-  // Whether any entry came since the last call.
+  // Whether the scan has advanced since the last call.
   bool moved() { return std::exchange(moved_, false); }
   std::uint64_t visited() const { return visited_; }
 
@@ -406,6 +409,7 @@ class ScanProgress {
   Visitor<ScanEntry>& visit_;
   std::string last_;
   std::optional<Leaf> last_leaf_;  // of a set or map
+  std::string cursor_;             // Where to continue, if the last page had no entries.
   std::uint64_t visited_ = 0;
   bool moved_ = false;
   bool stopped_ = false;

@@ -494,6 +494,16 @@ TEST_F(ScanTest, GoesOnWhenTheTimeOfOneRequestEnds) {
   EXPECT_EQ(first_.calls("Scan"), 3);
 }
 
+TEST_F(ScanTest, GoesOnAfterRequestsThatFoundOnlyExpiredKeys) {
+  first_.set_expired_before("h");
+  first_.set_page_hook([](int) -> std::optional<grpc::Status> {
+    return packed(failure(grpc::StatusCode::DEADLINE_EXCEEDED, "no time left"));
+  });
+  const auto client = client_of({first_.address()});
+  EXPECT_EQ(scan(*client), "hij");
+  EXPECT_EQ(scan(*client, {.include_expired = true}), "abcdefghij");
+}
+
 TEST_F(ScanTest, EndsWhenItGetsNoFurther) {
   first_.set_hook([](const std::string&, grpc::ServerContext&) {
     return packed(failure(grpc::StatusCode::DEADLINE_EXCEEDED, "no replica answered"));

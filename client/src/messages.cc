@@ -137,6 +137,7 @@ v1::LeavesRequest leaves_request(absl::string_view key, const std::vector<std::s
   request.set_key(text(key));
   request.set_level(to_message(options.level));
   for (const std::string& field : path) request.add_path(field);
+  request.set_visible_only(!options.include_expired);
   return request;
 }
 
@@ -197,6 +198,7 @@ v1::ScanRequest scan_request(const ScanOptions& options, const std::string& last
   if (last_leaf.has_value()) *request.mutable_after() = to_message(*last_leaf);
   request.set_end(options.end);
   request.set_snapshot(options.snapshot);
+  request.set_visible_only(!options.include_expired);
   request.set_prefix(options.prefix);
   request.set_limit(options.limit == 0 ? 0 : options.limit - visited);
   request.set_level(to_message(options.level));

@@ -64,7 +64,8 @@ Result<std::optional<WriteResult>> Client::remove(absl::string_view key,
                          .level = options.level,
                          .timeout = options.timeout,
                          .session = options.session,
-                         .sticky_to = options.sticky_to};
+                         .sticky_to = options.sticky_to,
+                         .include_expired = true};
   const auto listed = leaves(key, path, read, [&](LeafEntry&& entry) {
     found.push_back(std::move(entry.leaf));
     return true;

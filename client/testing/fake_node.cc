@@ -380,9 +380,14 @@ grpc::Status FakeNode::send_pages(const v1::ScanRequest& request,
     if (key < request.start() || !absl::StartsWith(key, request.prefix())) continue;
     if (!request.end().empty() && key >= request.end()) break;
     if (request.limit() != 0 && sent == request.limit()) break;
-    ++sent;
-    *page.add_entries() = store_->entry(key);
-    if (page.entries_size() < page_entries) continue;
+    if (key <= request.cursor()) continue;
+    if (request.visible_only() && key < get(expired_before_)) {
+      page.set_cursor(key);
+    } else {
+      ++sent;
+      *page.add_entries() = store_->entry(key);
+      if (page.entries_size() < page_entries) continue;
+    }
     writer.Write(page);
     page.Clear();
     if (!hook) continue;

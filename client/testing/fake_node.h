@@ -85,6 +85,8 @@ class FakeNode {
   // What it says when it is asked how it is; at first, that it is well.
   void set_well(bool is_well);
   void set_region(std::string region) { set(region_, std::move(region)); }  // that its answers name
+  // Scans with visible_only send an empty page with a cursor for each key before this one.
+  void set_expired_before(std::string key) { set(expired_before_, std::move(key)); }
   void set_page_entries(int entries) { set(page_entries_, entries); }
   void set_status(v1::StatusResponse response) { set(status_, std::move(response)); }
   void set_conflicts(v1::ConflictsResponse response) { set(conflicts_, std::move(response)); }
@@ -136,6 +138,7 @@ class FakeNode {
   PageHook page_hook_;
   WatchHook watch_hook_;
   int page_entries_ = 2;
+  std::string expired_before_;
   std::string region_;
   v1::StatusResponse status_;
   v1::ListBucketsResponse buckets_;

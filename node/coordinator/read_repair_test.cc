@@ -39,9 +39,9 @@ class ReadRepairTest : public testing::Test {
 
   std::uint64_t next_ = 100;
   NodeAlone there_{4, 3};
-  Reads reads_{there_.neighbours(), there_.replicas(), 10, 50, 100};
+  Reads reads_{there_.peer_states(), there_.replicas(), 10, 50, 100};
   NodeAlone here_{3, 0};
-  Reads reads_here_{here_.neighbours(), here_.replicas(), 10, 50, 100};
+  Reads reads_here_{here_.peer_states(), here_.replicas(), 10, 50, 100};
 };
 
 TEST_F(ReadRepairTest, WhatWonIsSentToEachThatHasNotProcessedIt) {
@@ -106,7 +106,7 @@ TEST_F(ReadRepairTest, WhereVersionsAreNotOrderedTheReplicasExchange) {
 }
 
 TEST_F(ReadRepairTest, HasABudgetOfBytes) {
-  Reads reads(there_.neighbours(), there_.replicas(), 10, 50, 100, 100);
+  Reads reads(there_.peer_states(), there_.replicas(), 10, 50, 100, 100);
   const auto differ = [&] {
     const std::uint64_t request = get(there_, reads);
     reply(there_, reads, 0, request, {kNew}, 2);

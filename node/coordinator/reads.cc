@@ -8,6 +8,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/scan.h"
 #include "node/coordinator/session.h"
+#include "node/keyspace/visible_range.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -19,10 +20,10 @@ constexpr std::int64_t kFarPatienceUs = 350'000;
 // So often a large read that waits for its session's writes looks whether others need its turn.
 constexpr std::int64_t kSessionKeepsTurnMs = 1000;
 
-// One that is damaged, or began empty and has yet to catch up, leaves the answer to others.
+// A replica that is corrupt, or began empty and has yet to catch up, leaves the answer to others.
 bool serves(const Replica& replica) {
   if (KV_PLANTED(kUnfitServes)) return true;
-  return replica.is_fit();
+  return replica.is_in_sync();
 }
 
 std::size_t bytes_of_values(const std::vector<Item>& items) {
@@ -35,18 +36,18 @@ std::size_t bytes_of_values(const std::vector<Item>& items) {
 
 }  // namespace
 
-Reads::Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
+Reads::Reads(const PeerStates& peer_states, const Replicas& replicas, std::size_t max_pending,
              std::int64_t spare_after_ms, std::uint64_t first_request,
              std::int64_t repair_bytes_per_s, Snapshots::Source snapshots,
              MergeStrings merge_strings, ReadWindow window)
-    : neighbours_(neighbours),
+    : peer_states_(peer_states),
       replicas_(replicas),
       max_pending_(max_pending),
       spare_after_ms_(spare_after_ms),
       next_request_(first_request),
-      repairs_(neighbours.self, repair_bytes_per_s),
+      repairs_(peer_states.self, repair_bytes_per_s),
       // Its requests are of the same kind, so their numbers stay far from these.
-      snapshots_(neighbours, replicas, std::move(snapshots), max_pending,
+      snapshots_(peer_states, replicas, std::move(snapshots), max_pending,
                  first_request ^ (1ULL << 63), merge_strings),
       merge_strings_(merge_strings),
       window_(std::move(window)) {}
@@ -59,63 +60,44 @@ ReadCounters Reads::counters() const {
 }
 
 void Reads::start(Step& step, ClientGet get) {
-  get.level = neighbours_.effective(get.level);
-  begin(step,
-        Pending{get.id,
-                get.partition,
-                false,
-                std::move(get.key),
-                "",
-                0,
-                0,
-                get.level,
-                get.deadline,
-                get.deadline,
-                spare_after_ms_,
-                Quorum::for_read(neighbours_.ring, get.partition, get.level, neighbours_.self),
-                {},
-                {},
-                {},
-                std::move(get.session)});
+  begin(step, {.client = get.id,
+               .partition = get.partition,
+               .key = std::move(get.key),
+               .level = peer_states_.effective(get.level),
+               .deadline = get.deadline,
+               .session = std::move(get.session)});
 }
 
 void Reads::start(Step& step, ClientScan scan) {
-  scan.level = neighbours_.effective(scan.level);
+  scan.level = peer_states_.effective(scan.level);
   std::optional<ClientScan> to_take;
   if (scan.use == SnapshotUse::kTake || scan.use == SnapshotUse::kTakeAtPrimary)
     to_take = scan;
   else if (scan.use != SnapshotUse::kNone)
     return snapshots_.start(step, std::move(scan));
-  begin(step,
-        Pending{scan.id,
-                scan.partition,
-                true,
-                std::move(scan.from),
-                std::move(scan.end),
-                scan.max_items,
-                scan.max_bytes,
-                scan.level,
-                scan.deadline,
-                scan.deadline,
-                spare_after_ms_,
-                Quorum::for_read(neighbours_.ring, scan.partition, scan.level, neighbours_.self),
-                {},
-                {},
-                {},
-                std::move(scan.session),
-                kNever,
-                std::move(to_take)});
+  begin(step, {.client = scan.id,
+               .partition = scan.partition,
+               .key = std::move(scan.from),
+               .level = scan.level,
+               .deadline = scan.deadline,
+               .session = std::move(scan.session),
+               .is_scan = true,
+               .end = std::move(scan.end),
+               .max_items = scan.max_items,
+               .max_bytes = scan.max_bytes,
+               .to_take = std::move(to_take),
+               .from_one_replica = scan.from_one_replica});
 }
 
 std::vector<NodeIndex> Reads::askable(Partition partition, Level level, Instant now) const {
-  std::vector<NodeIndex> nodes = neighbours_.reachable(partition);
+  std::vector<NodeIndex> nodes = peer_states_.reachable(partition);
   latencies_.sort(nodes, now);
-  neighbours_.prefer_near(nodes, level);
+  peer_states_.prefer_near(nodes, level);
   const auto here = replicas_.find(partition);
   if (here == replicas_.end()) return nodes;
-  if (!serves(here->second)) std::erase(nodes, neighbours_.self);
+  if (!serves(here->second)) std::erase(nodes, peer_states_.self);
   std::stable_partition(nodes.begin(), nodes.end(), [&](NodeIndex node) {
-    return node == neighbours_.self || here->second.peers().at(node).is_fit;
+    return node == peer_states_.self || here->second.peers().at(node).is_in_sync;
   });
   return nodes;
 }
@@ -123,13 +105,13 @@ std::vector<NodeIndex> Reads::askable(Partition partition, Level level, Instant 
 const Replica* Reads::replica_here(Partition partition) const {
   const auto here = replicas_.find(partition);
   const bool is_one =
-      here != replicas_.end() && neighbours_.ring.is_replica(partition, neighbours_.self);
+      here != replicas_.end() && peer_states_.ring.is_replica(partition, peer_states_.self);
   return is_one ? &here->second : nullptr;
 }
 
 bool Reads::may_serve_later(Partition partition) const {
   const Replica* const here = replica_here(partition);
-  return here != nullptr && !here->is_fit() && !here->is_damaged();
+  return here != nullptr && !here->is_in_sync() && !here->is_corrupt();
 }
 
 void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
@@ -144,37 +126,20 @@ void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
 
 // With another number, so that no earlier answer counts.
 void Reads::begin_anew(Step& step, Iterator it, std::size_t turn_bytes) {
-  Pending& old = it->second;
-  Pending anew{old.client,
-               old.partition,
-               old.is_scan,
-               std::move(old.key),
-               std::move(old.end),
-               old.max_items,
-               old.max_bytes,
-               old.level,
-               old.deadline,
-               old.deadline,
-               spare_after_ms_,
-               Quorum::for_read(neighbours_.ring, old.partition, old.level, neighbours_.self),
-               {},
-               {},
-               {},
-               std::move(old.session)};
-  anew.to_take = std::move(old.to_take);
+  Query query = std::move(it->second);
   forget(it);
-  begin(step, std::move(anew), turn_bytes);
+  begin(step, std::move(query), turn_bytes);
 }
 
 // Logins and all other requests wait for the catalog.
 bool Reads::takes_turns(const Pending& pending) const {
-  return pending.partition != neighbours_.ring.catalog() && !pending.to_take.has_value();
+  return pending.partition != peer_states_.ring.catalog() && !pending.to_take.has_value();
 }
 
 // The replica here, which shows the size before any other sends a value. False: the read waits.
 bool Reads::ask_first(Step& step, Iterator it, std::size_t turn_bytes) {
   Pending& pending = it->second;
-  if (!pending.candidates.empty() && pending.candidates.front() == neighbours_.self)
+  if (!pending.candidates.empty() && pending.candidates.front() == peer_states_.self)
     ask_next(step, it->first, pending);
   const std::size_t here = pending.answers.empty() ? 0 : bytes_of_values(pending.answers[0].items);
   const ReadWindow::Read read{it->first, pending.level, std::max(here, turn_bytes)};
@@ -202,26 +167,35 @@ void Reads::await_turn(Step& step, Iterator it, std::size_t bytes) {
   set_wake(it->first, pending, after_us(now, elapsed_us(now, pending.deadline) / 4 * 3));
 }
 
-// It tries again if that can end in time. Who has answered is kept for the error.
 void Reads::give_up_turn(Step& step, Iterator it) {
+  const Pending& pending = it->second;
+  const Instant again =
+      after_ms(step.now.mono, std::min(pending.patience_ms, spare_after_ms_ * kPatienceGrows));
+  retry_at(it, again);
+}
+
+// The read remembers which replicas have answered, for its error message.
+void Reads::retry_at(Iterator it, Instant again) {
   Pending& pending = it->second;
   pending.turn = Turn::kGivenUp;
   pending.waiting.clear();
   for (Answer& answer : pending.answers) answer.items.clear();
   window_.leave(it->first, pending.level);
-  const Instant again =
-      after_ms(step.now.mono, std::min(pending.patience_ms, spare_after_ms_ * kPatienceGrows));
   set_wake(it->first, pending,
            after_ms(again, spare_after_ms_) < pending.deadline ? again : kNever);
 }
 
 bool Reads::lacks_replicas(const Pending& pending) const {
   const std::size_t later =
-      !pending.quorum.has(neighbours_.self) && may_serve_later(pending.partition) ? 1 : 0;
+      !pending.quorum.has(peer_states_.self) && may_serve_later(pending.partition) ? 1 : 0;
   return pending.answers.size() + pending.waiting.size() + later < pending.quorum.needed();
 }
 
-void Reads::begin(Step& step, Pending pending, std::size_t turn_bytes) {
+void Reads::begin(Step& step, Query query, std::size_t turn_bytes) {
+  Quorum quorum =
+      Quorum::for_read(peer_states_.ring, query.partition, query.level, peer_states_.self);
+  const Instant deadline = query.deadline;
+  Pending pending{std::move(query), std::move(quorum), deadline, spare_after_ms_};
   pending.candidates = askable(pending.partition, pending.level, step.now.mono);
   const std::size_t wanted = pending.quorum.needed();
   const std::uint64_t request = next_request_++;
@@ -233,15 +207,15 @@ void Reads::begin(Step& step, Pending pending, std::size_t turn_bytes) {
     return fail(
         step, it, absl::StatusCode::kResourceExhausted,
         absl::StrCat(max_pending_, " reads are in progress at ",
-                     neighbours_.ring.node_id(neighbours_.self), ", the limit; try again later"));
+                     peer_states_.ring.node_id(peer_states_.self), ", the limit; try again later"));
   if (it->second.candidates.size() < wanted &&
-      (neighbours_.count_reachable(it->second.partition, it->second.level) < wanted ||
+      (peer_states_.count_reachable(it->second.partition, it->second.level) < wanted ||
        !may_serve_later(it->second.partition)))
     return fail(
         step, it, absl::StatusCode::kUnavailable,
-        neighbours_.count_reachable(it->second.partition, it->second.level) < wanted
-            ? neighbours_.too_few(it->second.partition, it->second.level)
-            : absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
+        peer_states_.count_reachable(it->second.partition, it->second.level) < wanted
+            ? peer_states_.too_few(it->second.partition, it->second.level)
+            : absl::StrCat("the replica at ", peer_states_.ring.node_id(peer_states_.self),
                            " is corrupt and serves no requests, and too few others are left for ",
                            to_string(it->second.level)));
   if (KV_PLANTED(kSessionAtReplicasOnly) && it->second.session.has_value() &&
@@ -289,9 +263,9 @@ void Reads::go_on(Step& step, Iterator it) {
   while (!pending.candidates.empty()) ask_next(step, it->first, pending);
   if (pending.waiting.empty()) ask_other_regions(step, it->first, pending);
   if (!pending.waiting.empty()) return;
-  const std::size_t replicas = neighbours_.ring.replicas(pending.partition).size();
+  const std::size_t replicas = peer_states_.ring.replicas(pending.partition).size();
   if (pending.answers.size() < replicas ||
-      neighbours_.count_reachable(pending.partition) < replicas) {
+      peer_states_.count_reachable(pending.partition) < replicas) {
     if (pending.turn == Turn::kTaken) give_up_turn(step, it);
     return;  // who has not answered now may have it
   }
@@ -306,7 +280,7 @@ void Reads::go_on(Step& step, Iterator it) {
 void Reads::ask_other_regions(Step& step, std::uint64_t request, Pending& pending) {
   if (pending.level != Level::kLocal || std::exchange(pending.has_left_region, true)) return;
   pending.candidates = askable(pending.partition, Level::kAll, step.now.mono);
-  std::erase_if(pending.candidates, [&](NodeIndex node) { return neighbours_.is_near(node); });
+  std::erase_if(pending.candidates, [&](NodeIndex node) { return peer_states_.is_near(node); });
   while (!pending.candidates.empty()) ask_next(step, request, pending);
 }
 
@@ -316,7 +290,7 @@ Instant Reads::far_answers_due(const Pending& pending, Instant now) const {
   Instant due{};
   if (pending.quorum.suffices()) return due;
   for (const Asked& asked : pending.waiting) {
-    if (neighbours_.is_near(asked.node)) return {};
+    if (peer_states_.is_near(asked.node)) return {};
     const std::int64_t usual_us = latencies_.p95_us(asked.node, now);
     due = std::max(
         due, after_us(asked.at, usual_us > 0 ? usual_us + spare_after_ms_ * 1000 : kFarPatienceUs));
@@ -336,8 +310,6 @@ void Reads::wait_on(Step& step, std::uint64_t request, Pending& pending) {
   set_wake(request, pending, hedges ? after_us(step.now.mono, hedge_us) : spare_at);
 }
 
-// The longest that those who are waited for take as a rule; 0 where that is not known, or nobody
-// else could be asked.
 std::int64_t Reads::hedge_after_us(const Pending& pending, Instant now) const {
   constexpr std::int64_t kLeastUs = 1000;
   if (pending.is_scan || pending.candidates.empty()) return 0;
@@ -374,7 +346,7 @@ bool Reads::may_ask_spare(Step& step, std::uint64_t request, Pending& pending) {
 void Reads::ask_next(Step& step, std::uint64_t request, Pending& pending) {
   const NodeIndex node = pending.candidates.front();
   pending.candidates.erase(pending.candidates.begin());
-  if (node == neighbours_.self) return ask_here(step, pending);
+  if (node == peer_states_.self) return ask_here(step, pending);
   pending.waiting.push_back({node, step.now.mono});
   ask(step, request, pending, node);
 }
@@ -401,16 +373,16 @@ void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeI
 
 void Reads::ask_here(Step& step, Pending& pending) {
   const Replica& replica = replicas_.at(pending.partition);
-  Answer answer{neighbours_.self, {}, false, replica.clock(), replica.floor(), replica.reserved()};
+  Answer answer{peer_states_.self,       {}, false, replica.clock(), replica.state().floor,
+                replica.state().reserved};
   absl::Status status;
   if (pending.is_scan) {
-    status = replica.read_shown_range(step.tx.view, pending.key, pending.end, pending.max_items,
-                                      pending.max_bytes, answer.items, answer.more);
+    status = read_visible_range(keyspace_of(replica), step.tx.view, pending.key, pending.end,
+                                pending.max_items, pending.max_bytes, answer.items, answer.more);
   } else {
-    auto object = replica.read(step.tx.view, pending.key);
+    auto object = read_visible_object(keyspace_of(replica), step.tx.view, pending.key);
     status = object.status();
     if (object.ok()) answer.items.push_back({pending.key, *std::move(object), {}});
-    if (status.ok()) status = replica.hide_ended(step.tx.view, answer.items);
   }
   if (!status.ok()) {
     step.effects.warnings.push_back(absl::StrCat("read: ", status.ToString()));
@@ -427,7 +399,7 @@ void Reads::ask_again(Step& step, std::uint64_t request, Pending& pending) {
   if (!pending.quorum.suffices()) {
     KV_MARK(kReadAskedAgain);
     const Replica* const here = replica_here(pending.partition);
-    if (here != nullptr && here->is_fit() && !pending.quorum.has(neighbours_.self))
+    if (here != nullptr && here->is_in_sync() && !pending.quorum.has(peer_states_.self))
       ask_here(step, pending);  // it has caught up meanwhile
     for (const Asked& asked : pending.waiting) ask(step, request, pending, asked.node);
     return;
@@ -446,18 +418,17 @@ void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
     KV_MARK(kUnfitAsked);
     return;  // the coordinator asks another replica
   }
-  auto object = it->second.read(step.tx.view, request.key);
-  absl::Status status = object.status();
+  auto object = read_visible_object(keyspace_of(it->second), step.tx.view, request.key);
+  const absl::Status status = object.status();
   std::vector<Item> items;
   if (status.ok()) items.push_back({request.key, *std::move(object), {}});
-  if (status.ok()) status = it->second.hide_ended(step.tx.view, items);
   const std::size_t bytes = bytes_of_values(items);
   if (status.ok() && request.withhold_above != 0 && bytes > request.withhold_above)
     step.effects.send(from, partition, ReadReply{request.request, {}, {}, {}, bytes});
   else if (status.ok())
     step.effects.send(from, partition,
                       ReadReply{request.request, std::move(items.front().object),
-                                it->second.clock(), it->second.floor()});
+                                it->second.clock(), it->second.state().floor});
   else  // no answer: the coordinator asks another replica; damage is never passed on as absence
     step.effects.warnings.push_back(absl::StrCat("read for a peer: ", status.ToString()));
 }
@@ -469,14 +440,14 @@ void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
   const auto it = replicas_.find(partition);
   if (it == replicas_.end() || request.max_items == 0) return;
   if (!serves(it->second)) return;
-  ScanChunkReply reply{request.request, {}, it->second.clock(), false, it->second.floor()};
+  ScanChunkReply reply{request.request, {}, it->second.clock(), false, it->second.state().floor};
   if (request.use == SnapshotUse::kPrepare) {
     reply.state = SnapshotState::kReady;
-    reply.reserved = it->second.reserved();
+    reply.reserved = it->second.state().reserved;
   }
   const absl::Status status =
-      it->second.read_shown_range(step.tx.view, request.from, request.end, request.max_items,
-                                  request.max_bytes, reply.items, reply.more);
+      read_visible_range(keyspace_of(it->second), step.tx.view, request.from, request.end,
+                         request.max_items, request.max_bytes, reply.items, reply.more);
   const std::size_t bytes = bytes_of_values(reply.items);
   if (request.withhold_above != 0 && bytes > request.withhold_above)
     reply = {.request = request.request, .items = {}, .clock = {}, .withheld_bytes = bytes};
@@ -535,7 +506,7 @@ void Reads::on_peer_down(Step& step, NodeIndex peer) {
         go_on(step, it);
       else if (lacks_replicas(pending))
         fail(step, it, absl::StatusCode::kUnavailable,
-             neighbours_.too_few(pending.partition, pending.level));
+             peer_states_.too_few(pending.partition, pending.level));
     }
     it = next;
   }
@@ -604,24 +575,28 @@ void Reads::give_up(Step& step, Iterator it) {
         pending.is_scan ? absl::StatusCode::kDeadlineExceeded
                         : absl::StatusCode::kResourceExhausted,
         absl::StrCat(
-            "reads of large values take turns at ", neighbours_.ring.node_id(neighbours_.self),
+            "reads of large values take turns at ", peer_states_.ring.node_id(peer_states_.self),
             ", and earlier ones took too long; try again, with fewer at once or a longer timeout"));
   if (!pending.quorum.suffices())
     return fail(step, it, absl::StatusCode::kDeadlineExceeded,
                 absl::StrCat("only ", pending.answers.size(), " of the ", pending.quorum.needed(),
                              " replicas that ", to_string(pending.level), " needs answered in time",
                              may_serve_later(pending.partition)
-                                 ? absl::StrCat("; the one at ", neighbours_.being_rebuilt())
+                                 ? absl::StrCat("; the one at ", peer_states_.being_rebuilt())
                                  : ""));
+  if (pending.required.has_value())
+    return fail(step, it, absl::StatusCode::kDeadlineExceeded,
+                "the replicas of this Redis database differ, and none has caught up with the "
+                "others in time; try again, or read at ONE");
   KV_MARK(kSessionStale);
   const std::vector<NodeIndex> answered = nodes_of(pending);
   std::string silent;
-  for (const NodeIndex node : neighbours_.ring.replicas(pending.partition))
+  for (const NodeIndex node : peer_states_.ring.replicas(pending.partition))
     if (std::ranges::count(answered, node) == 0)
-      absl::StrAppend(&silent, silent.empty() ? "" : ", ", neighbours_.ring.node_id(node));
+      absl::StrAppend(&silent, silent.empty() ? "" : ", ", peer_states_.ring.node_id(node));
   fail(step, it, absl::StatusCode::kUnavailable,
        absl::StrCat("stale: the session has seen writes that no replica asked from ",
-                    neighbours_.ring.node_id(neighbours_.self), " has yet",
+                    peer_states_.ring.node_id(peer_states_.self), " has yet",
                     silent.empty() ? "" : absl::StrCat(" (not answering: ", silent, ")"),
                     "; try again later, or at another node"));
 }
@@ -648,8 +623,38 @@ void Reads::take_snapshot(Step& step, Iterator it) {
   forget(it);
 }
 
+bool Reads::join_chunks(Pending& pending, WallMs now, ClientReadReply& reply) const {
+  std::vector<ScanAnswer> answers;
+  answers.reserve(pending.answers.size());
+  for (const Answer& answer : pending.answers)
+    answers.push_back({&answer.items, answer.more, &answer.clock, answer.floor});
+  if (pending.from_one_replica) {
+    // Later attempts require no more than the first, so continuing writes cannot starve the read.
+    if (!pending.required.has_value()) {
+      Clock& required = pending.required.emplace();
+      for (const ScanAnswer& answer : answers) required.join(*answer.clock);
+    }
+    const auto complete = std::ranges::find_if(
+        answers, [&](const ScanAnswer& answer) { return answer.clock->covers(*pending.required); });
+    if (complete != answers.end()) answers = {*complete};
+  }
+  join_scan(answers, now, reply, merge_strings_);
+  return reply.agreed || !pending.from_one_replica;
+}
+
+void Reads::await_catch_up(Step& step, Iterator it) {
+  constexpr std::int64_t kFirstWaitMs = 2;
+  constexpr std::int64_t kLongestWaitMs = 200;
+  Pending& pending = it->second;
+  for (const Answer& answer : pending.answers)
+    if (answer.node != peer_states_.self)
+      step.outbox.exchanges.emplace_back(pending.partition, answer.node);
+  pending.catch_up_ms = std::clamp(2 * pending.catch_up_ms, kFirstWaitMs, kLongestWaitMs);
+  retry_at(it, after_ms(step.now.mono, pending.catch_up_ms));
+}
+
 void Reads::finish(Step& step, Iterator it) {
-  const Pending& pending = it->second;
+  Pending& pending = it->second;
   if (pending.to_take.has_value()) return take_snapshot(step, it);
   ClientReadReply reply;
   reply.id = pending.client;
@@ -657,11 +662,7 @@ void Reads::finish(Step& step, Iterator it) {
   std::sort(reply.replicas.begin(), reply.replicas.end());
   if (KV_PLANTED(kReplicaNamedTwice)) reply.replicas.back() = reply.replicas.front();
   if (pending.is_scan) {
-    std::vector<ScanAnswer> answers;
-    answers.reserve(pending.answers.size());
-    for (const Answer& answer : pending.answers)
-      answers.push_back({&answer.items, answer.more, &answer.clock, answer.floor});
-    join_scan(answers, step.now.wall, reply, merge_strings_);
+    if (!join_chunks(pending, step.now.wall, reply)) return await_catch_up(step, it);
     // Any write that these replicas have processed may be the reason why a key is missing.
     if (pending.session.has_value())
       for (const Answer& answer : pending.answers) reply.session.join(answer.clock);
@@ -674,7 +675,7 @@ void Reads::finish(Step& step, Iterator it) {
     reply.agreed = joined.agreed;
     // An answer of a later version may have a disk format that no directory here is marked with.
     const bool is_behind = std::ranges::any_of(pending.answers, [&](const Answer& answer) {
-      return answer.version > neighbours_.ring.version();
+      return answer.version > peer_states_.ring.version();
     });
     if (objects.size() > 1 && !is_behind)
       repairs_.repair(step, pending.partition, pending.key, policy, nodes_of(pending), objects,

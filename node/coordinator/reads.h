@@ -36,7 +36,7 @@
 #include "node/coordinator/read_repair.h"
 #include "node/coordinator/read_window.h"
 #include "node/coordinator/snapshot_reads.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 #include "node/ring/quorum.h"
 
@@ -51,7 +51,7 @@ class Reads {
   static constexpr std::int64_t kRepairBytesPerS = 4 * 1024 * 1024;
 
   // `spare_after_ms`: how long to wait for a replica at most before asking one more; at least 1.
-  Reads(const Neighbours& neighbours, const Replicas& replicas, std::size_t max_pending,
+  Reads(const PeerStates& peer_states, const Replicas& replicas, std::size_t max_pending,
         std::int64_t spare_after_ms, std::uint64_t first_request,
         std::int64_t repair_bytes_per_s = kRepairBytesPerS, Snapshots::Source snapshots = {},
         MergeStrings merge_strings = nullptr, ReadWindow window = ReadWindow());
@@ -100,29 +100,37 @@ class Reads {
     kNeedsNone,  // as far as is known
     kAwaited,
     kTaken,
-    kGivenUp  // while no replica has what its session needs
+    kGivenUp  // while no replica has the writes that the read needs
   };
-  struct Pending {
+  // What a read asks for. It stays the same when the read begins anew.
+  struct Query {
     std::uint64_t client = 0;
     Partition partition;
-    bool is_scan = false;
-    std::string key;  // a scan: where it starts
-    std::string end;
-    std::uint32_t max_items = 0;
-    std::uint32_t max_bytes = 0;
+    std::string key;  // The key of a get, or the first key of a scan.
     Level level = Level::kOne;
     Instant deadline;
+    std::optional<Clock> session;
+    bool is_scan = false;
+    std::string end{};
+    std::uint32_t max_items = 0;
+    std::uint32_t max_bytes = 0;
+    std::optional<ClientScan> to_take{};  // The snapshot that this read prepares.
+    bool from_one_replica = false;
+    // With from_one_replica: the joined clocks of the first answers, which that replica must cover.
+    std::optional<Clock> required{};
+    std::int64_t catch_up_ms = 0;  // How long the read last waited for such a replica.
+  };
+  // One attempt to answer a query.
+  struct Pending : Query {
+    Quorum quorum;
     // When to ask a spare, or those again that have not answered; the deadline at the latest.
     Instant wake_at;
-    std::int64_t patience_ms = 0;  // from one of these to the next
-    Quorum quorum;
-    std::vector<NodeIndex> candidates;  // replicas not yet asked, best first
-    std::vector<Asked> waiting;         // asked, not yet answered
-    std::vector<Answer> answers;        // one for each node
-    std::optional<Clock> session;
-    Instant spare_at = kNever;  // set while a hedge is planned: when to ask one more without it
-    std::optional<ClientScan> to_take{};  // the snapshot that it prepares
-    bool has_left_region = false;         // at LOCAL, for its session
+    std::int64_t patience_ms = 0;         // The time from one wake-up to the next.
+    std::vector<NodeIndex> candidates{};  // Replicas not yet asked, best first.
+    std::vector<Asked> waiting{};         // Replicas that were asked and have not answered.
+    std::vector<Answer> answers{};        // At most one for each node.
+    Instant spare_at = kNever;     // While a hedge is planned: when to ask a spare in any case.
+    bool has_left_region = false;  // A LOCAL read has asked other regions for its session's writes.
     Turn turn = Turn::kNeedsNone;
   };
   using Iterator = std::map<std::uint64_t, Pending>::iterator;
@@ -137,12 +145,14 @@ class Reads {
   // Whether too few replicas have answered, will, or may.
   bool lacks_replicas(const Pending& pending) const;
   // `turn_bytes`: the size of its values if the window has room for them, or 0.
-  void begin(Step& step, Pending pending, std::size_t turn_bytes = 0);
+  void begin(Step& step, Query query, std::size_t turn_bytes = 0);
   void begin_anew(Step& step, Iterator it, std::size_t turn_bytes = 0);
   bool takes_turns(const Pending& pending) const;
   bool ask_first(Step& step, Iterator it, std::size_t turn_bytes);
   void await_turn(Step& step, Iterator it, std::size_t bytes);
   void give_up_turn(Step& step, Iterator it);
+  // Drops the values that the read holds. It begins anew at `again`, if it can then end in time.
+  void retry_at(Iterator it, Instant again);
   void ask_next(Step& step, std::uint64_t request, Pending& pending);
   void ask(Step& step, std::uint64_t request, const Pending& pending, NodeIndex node) const;
   void ask_here(Step& step, Pending& pending);
@@ -156,16 +166,20 @@ class Reads {
   void ask_other_regions(Step& step, std::uint64_t request, Pending& pending);
   Instant far_answers_due(const Pending& pending, Instant now) const;
   void give_up(Step& step, Iterator it);
+  // Returns the highest p95 latency among pending replicas, at least 1 ms. 0 disables hedging.
   std::int64_t hedge_after_us(const Pending& pending, Instant now) const;
   bool may_ask_spare(Step& step, std::uint64_t request, Pending& pending);
   void wait_on(Step& step, std::uint64_t request, Pending& pending);
   void set_wake(std::uint64_t request, Pending& pending, Instant at);
   void take_snapshot(Step& step, Iterator it);
+  // Fills in the reply of a scan. Returns false if it must wait for a replica to catch up instead.
+  bool join_chunks(Pending& pending, WallMs now, ClientReadReply& reply) const;
+  void await_catch_up(Step& step, Iterator it);
   void finish(Step& step, Iterator it);
   void fail(Step& step, Iterator it, absl::StatusCode code, std::string why);
   void forget(Iterator it);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   const Replicas& replicas_;
   const std::size_t max_pending_;
   const std::int64_t spare_after_ms_;

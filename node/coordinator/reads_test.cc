@@ -18,7 +18,7 @@ constexpr Actor kA{0xa}, kB{0xb};
 class Bench {
  public:
   Bench(std::size_t nodes, std::size_t place)
-      : node(nodes, place), reads(node.neighbours(), node.replicas(), kMaxPending, 50, 100) {}
+      : node(nodes, place), reads(node.peer_states(), node.replicas(), kMaxPending, 50, 100) {}
 
   Effects get(Level level, std::int64_t timeout_ms = 1000) {
     return node.step([&](Step& step) {

@@ -267,7 +267,7 @@ struct Probe {
   std::uint64_t durable = 0;           // digest of its durable part
   bool unfit = false;                  // the sender's replica is damaged, or is being rebuilt
   bool lost_data = false;              // and its node had data that it had to put aside
-  bool knows_provisional_ends = true;  // node/replica/ended.h
+  bool knows_provisional_ends = true;  // node/keyspace/lazy_deletes.h
   bool takes_groups = false;
   // From a region's gateway to its other replicas (node/replication/far_repair.cc).
   bool is_fetching = false;             // from another region: the receiver need not

@@ -51,6 +51,9 @@ struct ClientScan {
   std::optional<NodeIndex> holder{};  // of the snapshot; of one to take, who should be
   std::uint64_t snapshot = 0;         // its number there
   std::optional<Clock> session{};     // as in ClientGet; not with a snapshot
+  // If the replicas' answers differ, do not join them key by key. Use the answer of one replica that
+  // has processed the writes of all of them, and wait for one if necessary.
+  bool from_one_replica = false;
 };
 
 // A command of a Redis client about one key, or about those of one partition; node/redis/table/commands.h
@@ -120,7 +123,7 @@ struct ClientCommandReply {
   bool is_elsewhere =
       false;  // not the node that was asked: the client's next commands must come after that write
   std::uint32_t acks = 0;  // replicas known to have its writes; 0: an older node does not say
-  Clock bases{};           // earlier writes without which its own show nothing (storage/segments.h)
+  Clock bases{};  // earlier writes without which its own show nothing (keyspace/segment_layout.h)
   std::uint32_t busy_us = 0;  // CPU time of the shard that executed it, if it has a payer
 };
 

@@ -191,6 +191,7 @@ struct ReadOptions {
   Session* session = nullptr;                           // outlives the request
   // With Balancing::kSticky (kv/connect.h): requests with the same text, such as a user's address, go to the same of a key's nodes.
   std::string sticky_to{};
+  bool include_expired = false;  // for leaves(): as in ScanOptions
 };
 
 // What must hold of the key; otherwise the write is refused, with kAlreadyExists or kAborted. Of several writes at the same time
@@ -293,6 +294,9 @@ struct ScanOptions {
   std::string end{};        // exclusive; empty: to the end
   std::uint64_t limit = 0;  // 0: no limit
   std::string snapshot{};   // Snapshot::name: read that, whatever `level` says. Empty: the present
+  // In a Redis database: also return what is stored although commands do not show it, such as
+  // expired keys and hash fields. Set it to find what has to be deleted.
+  bool include_expired = false;
 };
 
 // Each partition of a bucket as of one moment.

@@ -204,7 +204,7 @@ class Bucket {
     input.options(options, ...GET, "path");
     const about = this.#about(key, options);
     const path = input.path(options.path ?? []);
-    return this.#inTurn(options, (turn) => this.#list(about, path, turn));
+    return this.#inTurn(options, (turn) => this.#list(about, path, turn, true));
   }
 
   /** @type {api.Bucket["scan"]} */
@@ -217,6 +217,7 @@ class Bucket {
       start: input.bytes("start", options.start ?? ""),
       end: input.bytes("end", options.end ?? ""),
       limit: input.integer("limit", options.limit),
+      visible_only: true,
     };
     return scan(this.#cluster, request, this.#cluster.plan(options));
   }
@@ -306,9 +307,9 @@ class Bucket {
   }
 
   /** @param {Pick<UpdateRequest, "bucket" | "key" | "level">} about @param {Buffer[]} path @param {Turn} turn */
-  async #list({ bucket, key, level }, path, turn) {
+  async #list({ bucket, key, level }, path, turn, visibleOnly = false) {
     /** @type {import("../generated/kv/v1/LeavesRequest").LeavesRequest} */
-    const request = { bucket, key, level, path };
+    const request = { bucket, key, level, path, visible_only: visibleOnly };
     const leaves = [];
     do {
       const { entries, next } = await this.#read(KeyValue.Leaves, request, turn);

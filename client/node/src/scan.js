@@ -31,6 +31,8 @@ async function* scan(cluster, request, plan) {
     let hasMoved = false;
     try {
       for (let page = stream.first; page; page = await stream.next()) {
+        request.cursor = page.cursor;
+        if (page.cursor.length > 0) hasMoved = true;
         for (const { key, values, token, leaf } of page.entries) {
           if (plan.scope.isEnded) throw new NotApplied("CANCELLED", "the scan was aborted, or its client is closed");
           hasMoved = true;

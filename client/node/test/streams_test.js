@@ -68,6 +68,18 @@ test("a scan continues after its last key, with the rest of its limit", async (t
   );
 });
 
+test("a scan continues at the cursor of an empty page", async (t) => {
+  const { bucket } = await start(t, {
+    Scan({ cursor, visible_only }, call) {
+      if (cursor.length > 0) call.write({ entries: [{ key: Buffer.from(`${cursor} ${visible_only}`) }] });
+      else call.write({ cursor: Buffer.from("far") }, () => call.emit("error", failure("UNAVAILABLE")));
+    },
+  });
+  const keys = [];
+  for await (const { key } of bucket.scan({ limit: 1 })) keys.push(`${key}`);
+  assert.deepEqual(keys, ["far true"]);
+});
+
 test("a scan that fails after a page does not look complete", async (t) => {
   let current;
   const { bucket } = await start(t, {

@@ -29,8 +29,7 @@ const ReadItem* find_entry(const std::vector<ReadItem>& entries, const std::stri
 std::string value_of_entry(const std::vector<ReadItem>& entries, const std::string& key) {
   const ReadItem* const entry = find_entry(entries, key);
   if (entry == nullptr || entry->versions.empty()) return "";
-  return std::max_element(entry->versions.begin(), entry->versions.end(), is_earlier)
-      ->value.value_or("");
+  return latest_of(entry->versions)->value.value_or("");
 }
 
 // Only what Redis clients can select, so there are 16 at most.

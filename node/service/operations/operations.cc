@@ -256,7 +256,6 @@ void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, Leav
         if (!sent.ok()) return done({}, not_applied(sent.status()));
         if (sent->has_value()) scan.session = needs_of(**sent, partition);
         const auto answer = [done, bill, partition, session = *sent](const ClientReadReply& reply) {
-          charge_chunk(bill, reply);
           if (bill != nullptr) bill->charge_page();
           if (reply.code != absl::StatusCode::kOk) return done({}, to_failure(reply));
           v1::LeavesResponse response;
@@ -269,8 +268,8 @@ void Operations::leaves(const v1::LeavesRequest& request, Instant deadline, Leav
           }
           done(std::move(response), {});
         };
-        if (!shards_.of(partition).submit(std::move(scan), answer, timer_of(bill)))
-          done({}, not_applied(queue_full()));
+        read_chunk(shards_.of(partition), std::move(scan),
+                   request.visible_only() && bucket.policy == PolicyKind::kRedis, bill, answer);
       });
 }
 

@@ -38,6 +38,7 @@ using FloorDone = std::function<void(v1::RaiseFenceFloorResponse, v1::Failure)>;
 struct ScanPageLimits {
   std::uint64_t items = 0;
   std::uint64_t looked_at = 0;  // in each partition
+  bool visible_only = false;    // as in v1::ScanRequest
 };
 
 // What requests need to know of the node that is asked.

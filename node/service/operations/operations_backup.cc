@@ -8,6 +8,7 @@
 #include "node/service/convert.h"
 #include "node/service/gather.h"
 #include "node/service/operations/operations.h"
+#include "node/storage/collections.h"
 #include "node/strict/fence_floor.h"
 
 namespace kv {
@@ -53,9 +54,8 @@ void Operations::take_snapshot(const v1::TakeSnapshotRequest& request, Instant d
                   if (unknown.code() != 0) return done({}, unknown);
                   std::optional<Partition> at_primary;
                   if (bucket.is_single_partition && level != Level::kOne)
-                    at_primary = to_command(bucket, {"EXISTS", "any key"}, v1::LEVEL_ONE, deadline,
-                                            std::nullopt)
-                                     .partition;
+                    at_primary = ring_.partition_of(
+                        storage::placement_of(storage::prefix_of(bucket, "")), bucket.n);
                   take_parts(bucket, level, at_primary, deadline, done);
                 });
 }

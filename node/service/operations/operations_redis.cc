@@ -4,6 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/coordinator/session.h"
+#include "node/keyspace/key_layout.h"
+#include "node/keyspace/key_view.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/key/names.h"
 #include "node/redis/table/commands.h"
@@ -43,27 +45,6 @@ v1::Failure to_failure(const RedisReply& error) {
   const Outcome outcome =
       code == absl::StatusCode::kDeadlineExceeded ? Outcome::kUnknown : Outcome::kNotApplied;
   return to_failure(WriteResult{outcome, code, error.text, {}, {}, 0}, "");
-}
-
-// Of what begins with this field (node/storage/database.h).
-redis::Type type_of(std::string_view field) {
-  using redis::Type;
-  switch (field.size() == 1 ? field.front() : '\0') {
-    case storage::kStringField:
-      return Type::kString;
-    case storage::kHashField:
-      return Type::kHash;
-    case storage::kListField:
-      return Type::kList;
-    case storage::kSetField:
-      return Type::kSet;
-    case storage::kStreamField:
-      return Type::kStream;
-    case storage::kSortedField:
-      return Type::kSortedSet;
-    default:
-      return Type::kNone;
-  }
 }
 
 absl::Status check_plain(const std::string& token, v1::Condition condition) {
@@ -143,14 +124,16 @@ bool Operations::is_command(const v1::UpdateRequest& request) {
 
 absl::StatusOr<Operations::Command> Operations::command_for(const v1::UpdateRequest& request) {
   const v1::Leaf& leaf = request.leaf();
-  const redis::Type type = leaf.path().empty() ? redis::Type::kNone : type_of(leaf.path(0));
-  const bool has_name = type != redis::Type::kString && type != redis::Type::kSet;
-  const bool has_field_ttl = type == redis::Type::kHash && leaf.path_size() == 3;
-  if (has_field_ttl && storage::expiry_ms(leaf.path(2)) == 0)
+  const KeyType type = leaf.path().empty() || leaf.path(0).size() != 1
+                           ? KeyType::kNone
+                           : KeyView::type_of_leaf(leaf.path(0));
+  const bool has_name = type != KeyType::kString && type != KeyType::kSet;
+  const bool has_field_ttl = type == KeyType::kHash && leaf.path_size() == 3;
+  if (has_field_ttl && layout::expiry_ms(leaf.path(2)) == 0)
     return absl::InvalidArgumentError(
         "what follows a hash field in a path is when it expires, in milliseconds since 1970; "
         "export field TTLs with a kv that is as new as the nodes");
-  if (type == redis::Type::kNone || (!has_field_ttl && leaf.path_size() != (has_name ? 2 : 1)))
+  if (type == KeyType::kNone || (!has_field_ttl && leaf.path_size() != (has_name ? 2 : 1)))
     return absl::InvalidArgumentError(
         "a path that no key of Redis clients has; kv export shows those that there are");
   if (request.expires_ms() != 0) {

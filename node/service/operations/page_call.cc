@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "node/base/limits.h"
+#include "node/coordinator/scan_visible.h"
+#include "node/runtime/shard/clock.h"
 #include "node/service/convert.h"
 
 namespace kv {
@@ -18,8 +20,6 @@ std::size_t value_bytes(const ClientReadReply& chunk) {
   return bytes;
 }
 
-}  // namespace
-
 Shard::OnTime timer_of(const Bill& bill) {
   if (bill == nullptr) return nullptr;
   return [bill](std::int64_t cpu_us) { bill->add_to_page(cpu_us); };
@@ -33,6 +33,35 @@ void charge_chunk(const Bill& bill, const ClientReadReply& chunk) {
       static_cast<std::int64_t>(us * std::max<std::size_t>(chunk.replicas.size(), 1)));
 }
 
+void submit_scan(Shard& shard, ClientScan scan, const Bill& bill, const Shard::OnRead& done) {
+  const auto charge = [bill, done](ClientReadReply chunk) {
+    charge_chunk(bill, chunk);
+    done(std::move(chunk));
+  };
+  if (shard.submit(std::move(scan), charge, timer_of(bill))) return;
+  ClientReadReply refused;
+  refused.code = queue_full().code();
+  refused.message = std::string(queue_full().message());
+  done(std::move(refused));
+}
+
+void continue_scan(Shard& shard, const std::shared_ptr<VisibleScan>& scan, const Bill& bill,
+                   const Shard::OnRead& done) {
+  submit_scan(shard, scan->request(), bill, [&shard, scan, bill, done](ClientReadReply reply) {
+    std::optional<ClientReadReply> visible = scan->on_reply(std::move(reply));
+    if (visible.has_value()) return done(*std::move(visible));
+    continue_scan(shard, scan, bill, done);
+  });
+}
+
+}  // namespace
+
+void read_chunk(Shard& shard, ClientScan scan, bool visible_only, const Bill& bill,
+                const Shard::OnRead& done) {
+  if (!visible_only) return submit_scan(shard, std::move(scan), bill, done);
+  continue_scan(shard, std::make_shared<VisibleScan>(std::move(scan), wall_now()), bill, done);
+}
+
 PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket& bucket,
                    ScanRange range, Level level, ScanPageLimits limits, Instant deadline,
                    PageDone done, std::shared_ptr<const BucketSnapshot> snapshot, Bill bill)
@@ -42,6 +71,7 @@ PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket
       level_(level),
       max_items_(std::min(limits.items, kMaxScanPageItems)),
       looked_at_(static_cast<std::uint32_t>(std::min(limits.looked_at, kMaxScanPageItems))),
+      visible_only_(limits.visible_only && bucket.policy == PolicyKind::kRedis),
       deadline_(deadline),
       done_(std::move(done)),
       snapshot_(std::move(snapshot)),
@@ -71,16 +101,11 @@ void PageCall::ask(std::size_t partitions) {
     const auto answer = [me = shared_from_this()](ClientReadReply chunk) {
       me->handle_answer(std::move(chunk));
     };
-    if (shards_.of(partition).submit(std::move(scan), answer, timer_of(bill_))) continue;
-    ClientReadReply refused;
-    refused.code = queue_full().code();
-    refused.message = std::string(queue_full().message());
-    handle_answer(std::move(refused));
+    read_chunk(shards_.of(partition), std::move(scan), visible_only_, bill_, answer);
   }
 }
 
 void PageCall::handle_answer(ClientReadReply chunk) {
-  charge_chunk(bill_, chunk);
   {
     const MutexLock lock(mutex_);
     if (chunk.code != absl::StatusCode::kOk) failure_ = to_failure(chunk);

@@ -16,10 +16,11 @@
 
 namespace kv {
 
-// What a ClientScan adds to the page on a bill: the time of this node's shard, and an estimate for
-// the other replicas, which report none.
-Shard::OnTime timer_of(const Bill& bill);
-void charge_chunk(const Bill& bill, const ClientReadReply& chunk);
+// Reads one partition's share of a page, and calls `done` once, on any thread. With `visible_only`,
+// which is for Redis databases, the reply has only what commands show. The cost is added to the
+// bill's current page: the time of this node's shard, and an estimate for the other replicas.
+void read_chunk(Shard& shard, ClientScan scan, bool visible_only, const Bill& bill,
+                const Shard::OnRead& done);
 
 class PageCall : public std::enable_shared_from_this<PageCall> {
  public:
@@ -43,6 +44,7 @@ class PageCall : public std::enable_shared_from_this<PageCall> {
   const Level level_;
   const std::size_t max_items_;
   const std::uint32_t looked_at_;
+  const bool visible_only_;
   const Instant deadline_;
   const PageDone done_;
   const std::shared_ptr<const BucketSnapshot> snapshot_;

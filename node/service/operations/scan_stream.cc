@@ -59,13 +59,14 @@ void ScanStream::find_range() {
         snapshot_ = *std::move(snapshot);
         bucket_ = bucket;
         range_ = range;
-        if (resumed_at_.empty()) return read_page();
+        const std::string& resumed_at = request_.cursor();
+        if (resumed_at.empty()) return read_page();
         // The permission covers only the range.
-        if (resumed_at_ < range.from || resumed_at_ > range.end)
+        if (resumed_at < range.from || resumed_at > range.end)
           return finish_page({}, not_applied(absl::InvalidArgumentError(
                                      "the cursor is not from this scan: keep bucket, prefix, start "
                                      "and end the same for all pages")));
-        range_.from = resumed_at_;
+        range_.from = resumed_at;
         read_page();
       });
 }
@@ -73,9 +74,10 @@ void ScanStream::find_range() {
 void ScanStream::read_page() {
   metered_.began = monotonic_now();
   operations_.scan_page(
-      bucket_, range_, request_.level(), {left_, looked_at_}, deadline_,
+      bucket_, range_, request_.level(), {left_, looked_at_, request_.visible_only()}, deadline_,
       [this](v1::ScanResponse page, std::string from, const v1::Failure& failure) {
         range_.from = std::move(from);
+        if (page.entries().empty()) page.set_cursor(range_.from);
         left_ -= static_cast<std::uint64_t>(page.entries_size());
         looked_at_ = std::min(looked_at_, kMaxScanPageItems) * kLookFurther;
         if (bill_ != nullptr) {

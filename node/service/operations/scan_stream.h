@@ -24,9 +24,8 @@ class ScanStream {
   ScanStream(const Admission& admission, const Operations& operations, v1::ScanRequest request,
              Deliver deliver);
 
-  // Before start(): continues an earlier scan of the same range at its cursor().
-  void resume_at(std::string cursor) { resumed_at_ = std::move(cursor); }
-  const std::string& cursor() const { return range_.from; }  // empty: the range has ended
+  // Returns the ScanRequest.cursor with which another scan continues. Empty if the range has ended.
+  const std::string& cursor() const { return range_.from; }
 
   void start(const ClientCall& call);
   bool has_next() const { return !range_.from.empty() && left_ > 0; }
@@ -51,7 +50,6 @@ class ScanStream {
   Instant paid_at_;  // the last page
   storage::Bucket bucket_;
   ScanRange range_;
-  std::string resumed_at_;
   std::shared_ptr<const BucketSnapshot> snapshot_;
 };
 

@@ -34,7 +34,8 @@ ExitCode drop_bucket(const std::string& name, bool is_sure, const Options& optio
                                    [&](const client::Bucket& each) { return each.name == name; });
   // One that was dropped while a node was disconnected is not listed, and only its name is left to be freed.
   if (bucket != buckets->end()) {
-    const client::ScanOptions all{.bucket = name, .level = own.level, .timeout = own.timeout};
+    const client::ScanOptions all{
+        .bucket = name, .level = own.level, .timeout = own.timeout, .include_expired = true};
     if (!is_sure) {
       const ExitCode sure =
           confirm_deletion("bucket " + name, all, holds(*bucket), client, options, console);

@@ -132,7 +132,8 @@ class Del : public ClientCommand {
     const client::ScanOptions range{.bucket = options.bucket,
                                     .level = options.level,
                                     .timeout = options.timeout,
-                                    .prefix = prefix_};
+                                    .prefix = prefix_,
+                                    .include_expired = true};
     if (!is_sure_) {
       const std::string what =
           absl::StrCat("what begins with \"", shown(prefix_, options.base64), "\"");

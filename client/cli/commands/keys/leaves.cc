@@ -81,8 +81,11 @@ ExitCode Leaves::change(const std::vector<Leaf>& leaves, const LeafChange& what,
   return printer.finish();
 }
 
-ExitCode Leaves::read(const std::vector<std::string>& path, std::vector<LeafEntry>& found) {
-  const auto read = client_.leaves(key_, path, read_options(options_), [&](LeafEntry&& entry) {
+ExitCode Leaves::read(const std::vector<std::string>& path, std::vector<LeafEntry>& found,
+                      bool include_expired) {
+  client::ReadOptions options = read_options(options_);
+  options.include_expired = include_expired;
+  const auto read = client_.leaves(key_, path, options, [&](LeafEntry&& entry) {
     found.push_back(std::move(entry));
     return true;
   });
@@ -91,7 +94,7 @@ ExitCode Leaves::read(const std::vector<std::string>& path, std::vector<LeafEntr
 
 ExitCode Leaves::remove_all(const std::vector<std::string>& path, const WriteFlags& write) {
   std::vector<LeafEntry> found;
-  if (const ExitCode code = read(path, found); code != kOk) return code;
+  if (const ExitCode code = read(path, found, /*include_expired=*/true); code != kOk) return code;
   std::vector<Leaf> leaves;
   leaves.reserve(found.size());
   for (LeafEntry& entry : found) leaves.push_back(std::move(entry.leaf));

@@ -22,7 +22,8 @@ class Leaves {
                   const WriteFlags& write);
 
   // Everything at or below `path`. Prints why it could not be read.
-  ExitCode read(const std::vector<std::string>& path, std::vector<client::LeafEntry>& found);
+  ExitCode read(const std::vector<std::string>& path, std::vector<client::LeafEntry>& found,
+                bool include_expired = false);
 
   // Removes what a read sees there.
   ExitCode remove_all(const std::vector<std::string>& path, const WriteFlags& write);

@@ -139,7 +139,10 @@ class Keys:
 
     def leaves(self, key: Data, *, path: Path = ()) -> Iterator[Leaf]:
         """What a set or map holds at or below `path`."""
-        request = _wire.LeavesRequest(bucket=self.name, key=to_bytes(key), level=self._level, path=to_path(path))
+        return self._leaves(key, path, visible_only=True)
+
+    def _leaves(self, key: Data, path: Path, *, visible_only: bool) -> Iterator[Leaf]:
+        request = _wire.LeavesRequest(bucket=self.name, key=to_bytes(key), level=self._level, path=to_path(path), visible_only=visible_only)
         while True:
             if self._session:
                 request.session = self._session.to_bytes()
@@ -156,6 +159,7 @@ class Keys:
         if limit is not None and limit < 0:
             raise ValueError(f"limit must be None or at least 0, not {limit}")
         request = _wire.ScanRequest(bucket=self.name, level=self._level, prefix=to_bytes(prefix), start=to_bytes(start), end=to_bytes(end))
+        request.visible_only = True
         return scan(self._nodes, request, limit, self._timeout)
 
     def watch(self, key: Data | None = None, *, prefix: Data = b"", token: bytes = b"", cluster: bool = True, patience: float = 60) -> Watch:
@@ -184,7 +188,8 @@ class Keys:
         return round(1000 * max(filter(None, read.expires_at)))
 
     def _leaf_names(self, key: Data, path: Path) -> list[_wire.Leaf]:
-        return [_wire.Leaf(path=leaf.path, policy=leaf.policy, element=leaf.element) for leaf in self.leaves(key, path=path)]
+        stored = self._leaves(key, path, visible_only=False)
+        return [_wire.Leaf(path=leaf.path, policy=leaf.policy, element=leaf.element) for leaf in stored]
 
     def _remove(self, key: Data, leaves: list[_wire.Leaf], request_id: Data) -> Written:
         def send_batch(batch: _wire.BatchRequest) -> _wire.BatchResponse:

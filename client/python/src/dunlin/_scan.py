@@ -23,17 +23,19 @@ def scan(nodes: Nodes, request: _wire.ScanRequest, limit: int | None, timeout: f
         """The next entries, and whether more may follow."""
         entries: list[_wire.ScanResponse.Entry] = []
         count = size = 0
+        began_at = request.cursor
         pages = channel.unary_stream("/kv.v1.KeyValue/Scan")(request.SerializeToString(), timeout=seconds, metadata=nodes.metadata)
         try:
             for page in pages:
-                received = _wire.ScanResponse.FromString(page).entries
+                response = _wire.ScanResponse.FromString(page)
+                received, request.cursor = response.entries, response.cursor
                 entries += (entry for entry in received if entry.key != last_key)
                 count += len(received)
                 size += len(page)
                 if entries and size >= _BATCH_BYTES:
                     return entries, True
         except grpc.RpcError:
-            if not entries:
+            if not entries and request.cursor in (b"", began_at):
                 raise
             return entries, True
         finally:
@@ -45,7 +47,7 @@ def scan(nodes: Nodes, request: _wire.ScanRequest, limit: int | None, timeout: f
         request.limit = min(limit or _BATCH_ENTRIES, _BATCH_ENTRIES) + (last_key is not None)
         batch, has_more = Attempts(nodes, fetch, timeout).run()
         if not batch:
-            return
+            continue
         yield from map(_entry_of, batch[:limit])
         if limit is not None:
             limit = max(0, limit - len(batch))

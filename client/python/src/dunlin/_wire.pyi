@@ -203,7 +203,7 @@ class Leaf(_message.Message):
     def __init__(self, path: _Optional[_Iterable[bytes]] = ..., policy: _Optional[str] = ..., element: _Optional[bytes] = ...) -> None: ...
 
 class LeavesRequest(_message.Message):
-    __slots__ = ["after", "bucket", "key", "level", "limit", "path", "session"]
+    __slots__ = ["after", "bucket", "key", "level", "limit", "path", "session", "visible_only"]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
@@ -211,6 +211,7 @@ class LeavesRequest(_message.Message):
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PATH_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
+    VISIBLE_ONLY_FIELD_NUMBER: _ClassVar[int]
     after: bytes
     bucket: str
     key: bytes
@@ -218,7 +219,8 @@ class LeavesRequest(_message.Message):
     limit: int
     path: _containers.RepeatedScalarFieldContainer[bytes]
     session: bytes
-    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., path: _Optional[_Iterable[bytes]] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., session: _Optional[bytes] = ...) -> None: ...
+    visible_only: bool
+    def __init__(self, bucket: _Optional[str] = ..., key: _Optional[bytes] = ..., level: _Optional[_Union[Level, str]] = ..., path: _Optional[_Iterable[bytes]] = ..., after: _Optional[bytes] = ..., limit: _Optional[int] = ..., session: _Optional[bytes] = ..., visible_only: bool = ...) -> None: ...
 
 class LeavesResponse(_message.Message):
     __slots__ = ["entries", "next", "session"]
@@ -312,27 +314,31 @@ class RpcStatus(_message.Message):
     def __init__(self, code: _Optional[int] = ..., message: _Optional[str] = ..., details: _Optional[_Iterable[_Union[_any_pb2.Any, _Mapping]]] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
-    __slots__ = ["after", "bucket", "end", "level", "limit", "prefix", "snapshot", "start"]
+    __slots__ = ["after", "bucket", "cursor", "end", "level", "limit", "prefix", "snapshot", "start", "visible_only"]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
     SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     START_FIELD_NUMBER: _ClassVar[int]
+    VISIBLE_ONLY_FIELD_NUMBER: _ClassVar[int]
     after: Leaf
     bucket: str
+    cursor: bytes
     end: bytes
     level: Level
     limit: int
     prefix: bytes
     snapshot: bytes
     start: bytes
-    def __init__(self, bucket: _Optional[str] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., prefix: _Optional[bytes] = ..., limit: _Optional[int] = ..., level: _Optional[_Union[Level, str]] = ..., after: _Optional[_Union[Leaf, _Mapping]] = ..., snapshot: _Optional[bytes] = ...) -> None: ...
+    visible_only: bool
+    def __init__(self, bucket: _Optional[str] = ..., start: _Optional[bytes] = ..., end: _Optional[bytes] = ..., prefix: _Optional[bytes] = ..., limit: _Optional[int] = ..., level: _Optional[_Union[Level, str]] = ..., after: _Optional[_Union[Leaf, _Mapping]] = ..., snapshot: _Optional[bytes] = ..., visible_only: bool = ..., cursor: _Optional[bytes] = ...) -> None: ...
 
 class ScanResponse(_message.Message):
-    __slots__ = ["entries", "of_snapshot"]
+    __slots__ = ["cursor", "entries", "of_snapshot"]
     class Entry(_message.Message):
         __slots__ = ["expires_ms", "key", "leaf", "token", "values"]
         EXPIRES_MS_FIELD_NUMBER: _ClassVar[int]
@@ -346,11 +352,13 @@ class ScanResponse(_message.Message):
         token: bytes
         values: _containers.RepeatedScalarFieldContainer[bytes]
         def __init__(self, key: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., token: _Optional[bytes] = ..., expires_ms: _Optional[_Iterable[int]] = ..., leaf: _Optional[_Union[Leaf, _Mapping]] = ...) -> None: ...
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     OF_SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
+    cursor: bytes
     entries: _containers.RepeatedCompositeFieldContainer[ScanResponse.Entry]
     of_snapshot: bool
-    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., of_snapshot: bool = ...) -> None: ...
+    def __init__(self, entries: _Optional[_Iterable[_Union[ScanResponse.Entry, _Mapping]]] = ..., of_snapshot: bool = ..., cursor: _Optional[bytes] = ...) -> None: ...
 
 class UpdateRequest(_message.Message):
     __slots__ = ["add", "bucket", "durability", "expires_ms", "first_attempt", "key", "leaf", "level", "present", "put", "remove", "request_id", "session", "ttl_ms"]

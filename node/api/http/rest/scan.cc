@@ -14,10 +14,7 @@ class ScanCall {
         stream_(call_->services.admission, call_->services.operations, std::move(request),
                 std::bind_front(&ScanCall::deliver, this)) {}
 
-  void start(std::string cursor) {
-    stream_.resume_at(std::move(cursor));
-    stream_.start(*call_);
-  }
+  void start() { stream_.start(*call_); }
 
  private:
   static constexpr int kMaxPages = 4;
@@ -70,8 +67,9 @@ void scan(const CallPtr& call) {
   request.set_end(in.key_part("end"));
   request.set_limit(in.limit());
   request.set_level(in.level());
-  std::string cursor = in.opaque("cursor", in.text("cursor"));
-  if (call->is_valid()) (new ScanCall(call, std::move(request)))->start(std::move(cursor));
+  request.set_visible_only(true);
+  request.set_cursor(in.opaque("cursor", in.text("cursor")));
+  if (call->is_valid()) (new ScanCall(call, std::move(request)))->start();
 }
 
 }  // namespace kv::rest

@@ -1,0 +1,100 @@
+// Scans of a Redis database that return only what commands show.
+//
+// Replicas answer with expired keys too, since another replica may know of a renewal. So expiry and
+// the winning type are judged here, by KeyView's rules, after the answers are joined
+// (docs/design/read-path.md#what-readers-see-of-a-redis-key). No I/O; not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/keyspace/key_view.h"
+#include "node/messages/request.h"
+#include "node/storage/collections.h"
+
+namespace kv {
+
+// The part of one Redis key that scans have read so far. It tells whether a leaf is visible, or
+// which other leaves must be read to know. All leaves are named by their storage keys.
+class ScannedKey {
+ public:
+  // `prefix`: what the storage keys of all its leaves begin with.
+  ScannedKey(std::string_view prefix, WallMs now) : prefix_(prefix), now_(now) {}
+
+  // Records that `items` are all the leaves that the key has in `range`.
+  void add(storage::KeyRange range, std::span<const ReadItem> items);
+
+  // The result counts only if missing() is empty afterwards. `leaf` must have been added.
+  bool is_visible(const std::string& leaf);
+  // Returns the storage key from which more must be read and added; empty if nothing is missing.
+  const std::string& missing() const { return missing_; }
+
+ private:
+  // Returns the first storage key at or after `from` that no added range covers.
+  std::string_view first_unread(std::string_view from) const;
+  // Returns whether all of the range has been read. If not, sets missing().
+  bool require(const storage::KeyRange& range);
+  // Like require(), but asks for nothing once the key has been read too often.
+  bool search(const storage::KeyRange& range);
+
+  bool has_expired(const std::string& expiry_leaf) const;
+  // Returns whether the hash field with this expiry leaf has a value that has not expired.
+  bool is_live_field(const std::string& expiry_leaf) const;
+  // Returns whether the key has a live leaf whose name begins with `field`.
+  bool has_live_leaf(char field);
+
+  const std::string prefix_;
+  const WallMs now_;
+  std::vector<storage::KeyRange> read_;  // Sorted by their starts; they may overlap.
+  // The leaves that have values. Expiry leaves map to their milliseconds since 1970, others to 0.
+  std::map<std::string, std::int64_t, std::less<>> leaves_;
+  std::optional<KeyType> type_;  // The winning type, once it is known.
+  bool has_given_up_ = false;    // A search() has ended early.
+  std::string missing_;
+};
+
+// Reads one chunk of one partition. The caller executes request() and passes the reply to
+// on_reply(), until that returns the chunk. One request suffices unless the chunk has only a part
+// of its first key.
+class VisibleScan {
+ public:
+  // `scan` covers a range within one Redis database. Expiry is judged at `now`.
+  VisibleScan(ClientScan scan, WallMs now);
+
+  const ClientScan& request() const { return request_; }
+  // Returns the visible leaves, or the first failed reply. A chunk may be empty although it has
+  // `more`, but its `last` is never before the start of the range, so a scan always advances.
+  std::optional<ClientReadReply> on_reply(ClientReadReply reply);
+
+ private:
+  // Judges the chunk's remaining leaves. Returns false if request() must be executed first.
+  bool filter();
+  void begin_key();
+  void look_up(const std::string& from);
+  ClientReadReply finish();
+
+  ClientScan request_;
+  const WallMs now_;
+  // The expiry leaf of a hash field whose value ended the previous page, or empty. It is returned
+  // even if the field has expired since, or a backup would restore the field without its TTL.
+  const std::string owed_expiry_;
+
+  ClientReadReply chunk_;         // The reply to the first request.
+  storage::KeyRange covered_;     // The range that it covers.
+  std::vector<bool> is_visible_;  // One entry for each of its items that has been judged.
+  // The key being judged. Its leaves are the items [key_begin_, key_end_) of the chunk.
+  std::optional<ScannedKey> key_;
+  std::size_t key_begin_ = 0;
+  std::size_t key_end_ = 0;
+  std::size_t lookup_items_ =
+      2;  // The limit of the last lookup; each reads more than the one before.
+};
+
+}  // namespace kv
