@@ -61,10 +61,10 @@ TEST_F(Damage, IsNewsAsIsAChange) {
   EXPECT_FALSE(replica.flush(batch));
   replica.renew_actor(rng_);
   EXPECT_THAT(news.changed, testing::ElementsAre(partition, partition));
-  EXPECT_FALSE(news.damaged);
+  EXPECT_FALSE(news.corrupt);
   engine.damage(storage::Family::kObjects, storage::object_key(partition, key));
   EXPECT_FALSE(replica.read(storage::View(engine, batch), key).ok());
-  EXPECT_TRUE(news.damaged);
+  EXPECT_TRUE(news.corrupt);
 }
 
 TEST_F(Damage, ARecordWithAWrongChecksumIsDamage) {

@@ -2,7 +2,7 @@
 // still holds it.
 //
 // A slow pass reads all objects of all partitions here, range by range: what the disk has damaged is thereby found (Replica,
-// damage.cc). Of each range a digest goes to the partition's other replicas. One whose clock is the same must hold the same;
+// node/replica/corruption.h). Of each range a digest goes to the partition's other replicas. One whose clock is the same must hold the same;
 // if it does not, it answers with what it holds, and key by key the majority of all replicas decides: this one takes what
 // they agree in, or waits for the other to find out by its own pass. Without a majority, as of two replicas, what one of them
 // holds is taken by all, for nothing else tells a loss from what should be gone; and if they hold two values under one dot, or in

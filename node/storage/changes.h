@@ -2,7 +2,7 @@
 //
 // It costs a commit next to nothing. The log that every engine writes before anything else holds the new state of each object
 // anyway; what is added are the *announcements* of the batch, a few bytes for each object that changed for those who look at
-// it: which of its dots are new. Upkeep, which changes how an object is stored and not what it says, announces nothing.
+// it: which of its dots are new. Garbage collection, which changes how an object is stored and not what it says, announces nothing.
 // Rejected: a family of records of its own, which would write each of them three times over (log, table, compaction) and hold
 // either every value twice or no state at all; and telling from dot-log entries, since a lone replica logs none, and since a
 // version also goes without a dot of its own, when a page shows that it is gone.
