@@ -1,4 +1,4 @@
-#include "node/replica/resident_key.h"
+#include "node/keyspace/cached_key.h"
 
 #include <algorithm>
 #include <cstring>
@@ -10,7 +10,7 @@
 namespace kv {
 namespace {
 
-// A page is searched from its start, so it is split when it has more.
+// A page is searched from its start, so it is split beyond this size.
 constexpr std::size_t kPageBytes = 1024;
 constexpr std::size_t kLargeBytes = 4 * kPageBytes;  // such a record has a page of its own
 constexpr std::size_t kPageOverhead = 128;           // in the tree, which is at least half full
@@ -21,13 +21,13 @@ struct Sizes {
   std::uint32_t record;
 };
 
-struct Entry {
+struct PageEntry {
   std::string_view leaf;
   std::string_view record;
   std::size_t end;  // in the page
 };
 
-Entry entry_at(const std::string& page, std::size_t at) {
+PageEntry entry_at(const std::string& page, std::size_t at) {
   Sizes sizes{};
   std::memcpy(&sizes, page.data() + at, sizeof sizes);
   const char* const leaf = page.data() + at + sizeof sizes;
@@ -53,11 +53,11 @@ bool is_before(std::string_view a, std::string_view b) {
   return static_cast<unsigned char>(a.front()) < static_cast<unsigned char>(b.front());
 }
 
-// Where the first entry is that does not come before the leaf.
+// Returns the offset of the first entry whose name is not less than `leaf`.
 std::size_t place_in(const std::string& page, std::string_view leaf) {
   std::size_t at = 0;
   while (at < page.size()) {
-    const Entry entry = entry_at(page, at);
+    const PageEntry entry = entry_at(page, at);
     if (!is_before(entry.leaf, leaf)) break;
     at = entry.end;
   }
@@ -72,13 +72,13 @@ std::size_t memory_of(const std::string& bytes) {
 
 }  // namespace
 
-void ResidentKey::Leaves::append(std::string_view leaf, std::string_view record) {
+void CachedKey::Leaves::append(std::string_view leaf, std::string_view record) {
   const std::size_t at = bytes_.size();
   bytes_.resize(at + entry_bytes(leaf, record));
   write_entry(bytes_.data() + at, leaf, record);
 }
 
-ResidentKey::Page& ResidentKey::page_of(std::string_view leaf) {
+CachedKey::Page& CachedKey::page_of(std::string_view leaf) {
   if (rest_ == nullptr) return first_;
   // Commands ask for the leaves before and behind the elements first.
   if (is_before(leaf, rest_->begin()->first)) return first_;
@@ -86,25 +86,25 @@ ResidentKey::Page& ResidentKey::page_of(std::string_view leaf) {
   return std::prev(rest_->upper_bound(as_key(leaf)))->second;
 }
 
-std::optional<std::string_view> ResidentKey::find(std::string_view leaf) {
+std::optional<std::string_view> CachedKey::find(std::string_view leaf) {
   Page& page = page_of(leaf);
   if (!page.is_known) return std::nullopt;
   page.is_used = true;
   const std::size_t at = place_in(page.leaves, leaf);
   if (at == page.leaves.size()) return std::string_view();
-  const Entry entry = entry_at(page.leaves, at);
+  const PageEntry entry = entry_at(page.leaves, at);
   return entry.leaf == leaf ? entry.record : std::string_view();
 }
 
-std::optional<std::string> ResidentKey::visit(std::string_view from, std::string_view end,
-                                              Visitor visit) {
+std::optional<std::string> CachedKey::visit(std::string_view from, std::string_view end,
+                                            Visitor visit) {
   std::optional<Pages::iterator> next;  // looked for once it is needed
   Page* page = &page_of(from);
   for (std::size_t at = place_in(page->leaves, from);; at = 0) {
     if (!page->is_known) return std::string(from);
     page->is_used = true;
     while (at < page->leaves.size()) {
-      const Entry entry = entry_at(page->leaves, at);
+      const PageEntry entry = entry_at(page->leaves, at);
       if ((!end.empty() && !is_before(entry.leaf, end)) || !visit(entry.leaf, entry.record))
         return std::nullopt;
       at = entry.end;
@@ -117,7 +117,7 @@ std::optional<std::string> ResidentKey::visit(std::string_view from, std::string
   }
 }
 
-void ResidentKey::put(std::string_view leaf, std::string_view record) {
+void CachedKey::put(std::string_view leaf, std::string_view record) {
   Page& page = page_of(leaf);
   if (!page.is_known) return;
   page.is_used = true;
@@ -125,7 +125,7 @@ void ResidentKey::put(std::string_view leaf, std::string_view record) {
   const std::size_t at = place_in(leaves, leaf);
   std::size_t had = 0;
   if (at < leaves.size())
-    if (const Entry entry = entry_at(leaves, at); entry.leaf == leaf) had = entry.end - at;
+    if (const PageEntry entry = entry_at(leaves, at); entry.leaf == leaf) had = entry.end - at;
   if (KV_PLANTED(kResidentKeepsDeleted) && record.empty()) return;
   const std::size_t has = record.empty() ? 0 : entry_bytes(leaf, record);
   if (has > 0 && leaves.size() > had && std::max(has, leaves.size()) > kLargeBytes) {
@@ -145,21 +145,21 @@ void ResidentKey::put(std::string_view leaf, std::string_view record) {
     merge_empty(leaf);
 }
 
-void ResidentKey::add_page(std::string_view from, Page page) {
+void CachedKey::add_page(std::string_view from, Page page) {
   if (rest_ == nullptr) rest_ = std::make_unique<Pages>();
   bytes_ += kPageOverhead + from.size() + memory_of(page.leaves);
   rest_->emplace(std::string(from), std::move(page));
 }
 
-void ResidentKey::set_leaves(Page& page, std::string leaves) {
+void CachedKey::set_leaves(Page& page, std::string leaves) {
   bytes_ -= memory_of(page.leaves);
   page.leaves.swap(leaves);
   bytes_ += memory_of(page.leaves);
 }
 
-// In the middle, but beside an entry that has just come at either end: lists and streams grow there,
+// Splits a page in the middle, or next to a new entry at either end. Lists and streams grow there,
 // and leave full pages behind.
-void ResidentKey::split(std::string_view leaf, std::size_t changed_at) {
+void CachedKey::split(std::string_view leaf, std::size_t changed_at) {
   Page& page = page_of(leaf);
   const std::string& leaves = page.leaves;
   std::size_t at = entry_at(leaves, 0).end;
@@ -178,7 +178,7 @@ void ResidentKey::split(std::string_view leaf, std::size_t changed_at) {
 
 // Gives the leaf a page of its own, so that no change of a neighbour moves a large record. Its entry
 // of `had` bytes is at `at`.
-void ResidentKey::set_apart(std::string_view leaf, std::size_t at, std::size_t had) {
+void CachedKey::set_apart(std::string_view leaf, std::size_t at, std::size_t had) {
   Page& page = page_of(leaf);
   Page own{page.leaves.substr(at, had), true, true};
   Page behind{"", true, true};
@@ -196,7 +196,7 @@ void ResidentKey::set_apart(std::string_view leaf, std::size_t at, std::size_t h
 }
 
 // An empty page goes into a neighbour that is known, so that elements which come and go leave nothing.
-void ResidentKey::merge_empty(std::string_view leaf) {
+void CachedKey::merge_empty(std::string_view leaf) {
   if (rest_ == nullptr) return;
   const auto next = rest_->upper_bound(as_key(leaf));
   auto gone = next;
@@ -213,19 +213,19 @@ void ResidentKey::merge_empty(std::string_view leaf) {
   if (rest_->empty()) rest_.reset();
 }
 
-std::string ResidentKey::end_of_unknown(std::string_view from) const {
+std::string CachedKey::end_of_unknown(std::string_view from) const {
   if (rest_ == nullptr) return "";
   const auto next = rest_->upper_bound(as_key(from));
   return next == rest_->end() ? "" : next->first;
 }
 
-void ResidentKey::learn(std::string_view from, std::string_view end, Leaves leaves) {
+void CachedKey::learn(std::string_view from, std::string_view end, Leaves leaves) {
   const auto begin_page = [&](std::string_view name) {
     if (!name.empty() && (rest_ == nullptr || !rest_->contains(as_key(name)))) add_page(name, {});
   };
   begin_page(end);
   begin_page(from);
-  std::string& all = leaves.bytes_;
+  std::string& all = leaves.encoded();
   for (std::size_t first = 0;;) {
     std::size_t last = first;
     while (last < all.size() && (last == first || entry_at(all, last).end - first <= kPageBytes))
@@ -241,7 +241,7 @@ void ResidentKey::learn(std::string_view from, std::string_view end, Leaves leav
   if (all.empty()) merge_empty(from);
 }
 
-void ResidentKey::forget_unused() {
+void CachedKey::forget_unused() {
   const auto sweep = [&](Page& page) {
     if (std::exchange(page.is_used, false)) return;
     set_leaves(page, {});

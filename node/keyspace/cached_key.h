@@ -1,8 +1,8 @@
-// What is in memory of one key: the records of its leaves as they are stored, in their order, and so
-// also which leaves are absent. A key outside databases is its own only leaf, named "".
+// The cached records of one key's leaves, in the order of their names. A key outside Redis databases
+// has a single leaf, named "".
 //
-// The names are divided into ranges, the *pages*. A page either knows every leaf in its range, or
-// nothing. A small key is one page, which is one piece of memory. Not thread-safe.
+// The names are divided into ranges, the *pages*. A page is either unknown or complete, so it also
+// tells which leaves are absent. A small key is one page in one allocation. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -17,44 +17,46 @@
 
 namespace kv {
 
-class ResidentKey {
+class CachedKey {
  public:
-  // Stands for a record that is too large to be kept. No record is as short.
+  // Stands for a record that is too large to cache. No real record is this short.
   static constexpr std::string_view kTooLarge = "?";
 
-  // Returns false to stop.
+  // Receives a leaf's name and record, and returns false to stop.
   using Visitor = absl::FunctionRef<bool(std::string_view leaf, std::string_view record)>;
 
-  // Leaves in their order, as a page holds them.
+  // Builds the contents of pages. Leaves must be appended in the order of their names.
   class Leaves {
    public:
     void append(std::string_view leaf, std::string_view record);
     std::size_t bytes() const { return bytes_.size(); }
+    std::string& encoded() { return bytes_; }
 
    private:
-    friend class ResidentKey;
     std::string bytes_;
   };
 
-  // None: not known. Empty: absent. Valid until the next change.
+  // Returns the leaf's record, an empty view if it is absent, or nullopt if its page is unknown.
+  // The result is valid until the next change.
   std::optional<std::string_view> find(std::string_view leaf);
 
-  // The leaves in [from, end); an empty `end` means all the rest. Returns the name from which on it
-  // does not know them, if it has come to one. `visit` may read, but not change.
+  // Calls `visit` for the leaves in [from, end); an empty `end` means no upper bound. If it reaches
+  // an unknown page, it returns the name at which to continue. `visit` must not change this key.
   std::optional<std::string> visit(std::string_view from, std::string_view end, Visitor visit);
 
-  // An empty record: the leaf is absent. In a page that knows nothing it is not kept.
+  // Sets a leaf's record, or erases the leaf if that is empty. It has no effect in an unknown page.
   void put(std::string_view leaf, std::string_view record);
 
-  // Where the range ends that is not known from this name on; empty: behind all.
+  // Returns the end of the unknown range that contains `from`, or "" if it has no end.
   std::string end_of_unknown(std::string_view from) const;
-  // These are all the leaves in [from, end). Precondition: none of that is known.
+  // Stores `leaves` as the complete contents of [from, end). Precondition: that range is unknown.
   void learn(std::string_view from, std::string_view end, Leaves leaves);
 
-  // Forgets the pages that have not been used since the last call.
+  // Evicts the pages that have not been used since the last call.
   void forget_unused();
 
-  std::size_t bytes() const { return bytes_; }  // of memory, beside the object itself
+  // Returns the heap memory in use.
+  std::size_t bytes() const { return bytes_; }
 
  private:
   struct Page {
@@ -62,7 +64,8 @@ class ResidentKey {
     bool is_known = false;
     bool is_used = false;
   };
-  using Pages = absl::btree_map<std::string, Page>;  // by the name at which each begins
+  // Maps the first name of each page's range to the page.
+  using Pages = absl::btree_map<std::string, Page>;
 
   Page& page_of(std::string_view leaf);
   void add_page(std::string_view from, Page page);
@@ -71,8 +74,8 @@ class ResidentKey {
   void set_apart(std::string_view leaf, std::size_t at, std::size_t had);
   void merge_empty(std::string_view leaf);
 
-  Page first_;                   // begins before all names
-  std::unique_ptr<Pages> rest_;  // null: there are no others
+  Page first_;                   // The page whose range starts before all names.
+  std::unique_ptr<Pages> rest_;  // Null if there is only one page.
   std::size_t bytes_ = 0;
 };
 

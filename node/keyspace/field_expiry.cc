@@ -1,141 +1,130 @@
-// Deletes the hash fields whose time is over. They wait in the same index as keys, and for the same
-// notice (expired_keys.cc).
+#include "node/keyspace/field_expiry.h"
+
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "node/base/simulation.h"
-#include "node/replica/replica.h"
-#include "node/storage/database.h"
-#include "node/storage/field_times.h"
+#include "node/keyspace/field_layout.h"
+#include "node/keyspace/key_layout.h"
+#include "node/keyspace/sweeper.h"
 
 namespace kv {
 namespace {
 
-constexpr std::size_t kFieldCosts = 12;  // its reads and deletes, in entries of the log
+// What the reads and deletes of one field take from the work budget.
+constexpr std::size_t kFieldCost = 3 * kLeafCost;
 
-// The leaf that has the field's whole name, if that is long.
-std::string whole_name_key(const std::string& time) {
-  std::string key = storage::field_value_beside(time, PolicyKind::kRegister);
-  key[storage::collection_prefix(time).size()] = storage::kNameField;
+// Returns the storage key of the leaf that holds the field's whole name, if that is long.
+std::string whole_name_key(const std::string& expiry_leaf) {
+  std::string key = layout::field_value_beside(expiry_leaf, PolicyKind::kRegister);
+  key[storage::collection_prefix(expiry_leaf).size()] = layout::kNameField;
   return key;
 }
 
 }  // namespace
 
-absl::StatusOr<Replica::TimedField> Replica::timed_field(const storage::View& view,
-                                                         const std::string& time) const {
-  auto times = read_shown(view, time);
-  if (!times.ok()) return times.status();
-  auto values = read_shown(view, storage::field_value_beside(time, PolicyKind::kRegister));
+absl::StatusOr<FieldExpiry::Field> FieldExpiry::read(const storage::View& view,
+                                                     const std::string& leaf) const {
+  auto expiries = lazy_deletes_.read_undeleted(view, leaf);
+  if (!expiries.ok()) return expiries.status();
+  auto values =
+      lazy_deletes_.read_undeleted(view, layout::field_value_beside(leaf, PolicyKind::kRegister));
   if (!values.ok()) return values.status();
-  TimedField field{*std::move(times), *std::move(values)};
-  if (const Version* counts = storage::field_time_of(field.times, field.values);
-      counts != nullptr) {
-    field.counts = counts->dot;
-    field.expires.ms = storage::field_expiry_ms(counts->value.value_or(""));
+  Field field{*std::move(expiries), *std::move(values)};
+  const Version* effective = layout::effective_field_expiry(field.expiries, field.values);
+  if (effective != nullptr) {
+    field.effective = effective->dot;
+    field.expires.ms = layout::field_expiry_ms(effective->value.value_or(""));
   }
   return field;
 }
 
-absl::Status Replica::bind_field_time(const storage::View& view, KeyWrite& write) const {
-  const auto field = timed_field(view, write.key);
+absl::Status FieldExpiry::bind(const storage::View& view, KeyWrite& write) const {
+  const auto field = read(view, write.key);
   if (!field.ok()) return field.status();
-  if (write.value.has_value()) write.value->append(storage::binding_to(field->values));
+  if (write.value.has_value()) write.value->append(layout::binding_to(field->values));
   Clock& replaced = write.token.emplace().context;
-  const Version* shown = latest_of(field->values.versions);
+  const Version* visible = latest_of(field->values.versions);
   const Clock stored = dots_of(field->values);
-  for (const Version& time : field->times.versions) {
-    // A value that has lost, or has yet to arrive, may be shown later. So it keeps its time.
-    const std::optional<Dot> value = storage::bound_value(time);
-    if (!value.has_value() || (shown != nullptr && shown->dot == *value) ||
-        (state_.clock.contains(*value) && !stored.contains(*value)))
-      replaced.add(time.dot);
+  for (const Version& expiry : field->expiries.versions) {
+    // A value that lost a conflict, or has yet to arrive, may become visible. So it keeps its expiry.
+    const std::optional<Dot> value = layout::bound_value(expiry);
+    if (!value.has_value() || (visible != nullptr && visible->dot == *value) ||
+        (replica_.clock().contains(*value) && !stored.contains(*value)))
+      replaced.add(expiry.dot);
   }
   return absl::OkStatus();
 }
 
-absl::Status Replica::show_field_times(const storage::View& view, std::vector<Item>& items) const {
-  for (Item& item : items) {
-    if (!storage::is_field_time(item.key)) continue;
-    const auto field = timed_field(view, item.key);
-    if (!field.ok()) return field.status();
-    std::erase_if(item.object.versions,
-                  [&](const Version& time) { return time.dot != field->counts; });
-    for (Version& time : item.object.versions) time.value = std::to_string(field->expires.ms);
+void FieldExpiry::on_due(Transaction& tx, const std::string& leaf, WallMs at) {
+  // A barrier that is written to the leaf schedules its expiry again. It is reported only once.
+  if (events_ != nullptr && events_->wants_expired && !queue_.may_be_queued(tx.view, leaf, at)) {
+    const auto field = read(tx.view, leaf);
+    if (field.ok() && queue_.scheduled_at({field->expires, field->effective.actor}) == at)
+      events_->expired.push_back({replica_.partition(), leaf, field->expires == at});
   }
-  return absl::OkStatus();
+  queue_.enqueue(tx.batch, leaf, at);
 }
 
-// `at`: as it was filed.
-void Replica::note_expired_field(const storage::View& view, const std::string& time,
-                                 WallMs at) const {
-  if (news_ == nullptr || !news_->wants_expired) return;
-  // The write that gives notice files it again.
-  const auto filed = view.get(storage::Family::kMeta, storage::expiry_key(partition_, at, time));
-  if (!filed.ok() || filed->has_value()) return;
-  const auto field = timed_field(view, time);
-  if (field.ok() && filed_at({field->expires, field->counts.actor}) == at)
-    news_->expired.push_back({partition_, time, field->expires == at});
+bool FieldExpiry::is_confirmed(const ExpiryPass& pass, const Field& field, WallMs expired) const {
+  if (KV_PLANTED(kExpiredUnheard)) return true;
+  if (replica_.peers().empty()) return true;
+  Clock dots = dots_of(field.expiries);
+  dots.join(dots_of(field.values));
+  if (replica_.pruned().covers(dots) && expired <= pass.confirmed_by_all) return true;
+  return pass.grace.has_value() && expired <= pass.confirmed_by_majority &&
+         queue_.is_settled_at_majority(*pass.grace, dots);
 }
 
-absl::Status Replica::delete_field(Transaction& tx, HlcClock& hlc, const Expiring& expiring,
-                                   const std::string& time, std::size_t& left) {
-  left -= std::min(left, kFieldCosts);
-  const auto wait = [&] {
-    delete_later(tx.batch, time, expiring.wall);
+absl::Status FieldExpiry::delete_if_expired(Transaction& tx, HlcClock& hlc, const ExpiryPass& pass,
+                                            const std::string& leaf, std::size_t& budget) {
+  spend_budget(budget, kFieldCost);
+  const auto retry_later = [&] {
+    queue_.enqueue(tx.batch, leaf, pass.now);
     return absl::OkStatus();
   };
-  const auto ended = end_of(tx.view, time);
-  if (!ended.ok()) return ended.status();
-  if (*ended != nullptr && (*ended)->is_provisional) return wait();  // hidden times may return
-  const auto field = timed_field(tx.view, time);
-  if (!field.ok()) return field.status();
-  Clock over;
-  WallMs last{};
-  for (const Version& each : field->times.versions) {
-    const WallMs at{storage::field_expiry_ms(each.value.value_or(""))};
-    if (at.ms == 0 || at > expiring.until) continue;
-    over.add(each.dot);
-    last = std::max(last, at);
-  }
-  if (over.empty()) return absl::OkStatus();  // it has been renewed
-
-  Clock deciding = dots_of(field->times);
-  deciding.join(dots_of(field->values));
-  bool is_known = peers_.empty() || (state_.pruned.covers(deciding) && last <= to_all_.heard);
-  if (!is_known && expiring.grace.has_value() && last <= to_majority_.heard)
-    is_known = is_settled_at_majority(*expiring.grace, deciding);
-  if (KV_PLANTED(kExpiredUnheard)) is_known = true;
-  if (!is_known) return wait();
   const auto remove = [&](const std::string& key, const Clock& dots) {
     if (dots.empty()) return absl::OkStatus();
-    return write(tx, hlc, {.key = key, .token = Token{dots, {}}}).status();
+    return replica_.write(tx, hlc, {.key = key, .token = Token{dots, {}}}).status();
   };
-  if (field->expires.ms == 0 || field->expires > expiring.until) return remove(time, over);
+  const auto hidden = lazy_deletes_.hidden_in_leaf(tx.view, leaf);
+  if (!hidden.ok()) return hidden.status();
+  // The expiries that a provisional delete hides may become visible again.
+  if (hidden->of_key != nullptr && hidden->of_key->is_provisional) return retry_later();
+  const auto field = read(tx.view, leaf);
+  if (!field.ok()) return field.status();
+  Clock past;
+  WallMs latest{};
+  for (const Version& expiry : field->expiries.versions) {
+    const WallMs at{layout::field_expiry_ms(expiry.value.value_or(""))};
+    if (at.ms == 0 || at > pass.until) continue;
+    past.add(expiry.dot);
+    latest = std::max(latest, at);
+  }
+  if (past.empty()) return absl::OkStatus();  // The field was renewed.
+  if (!is_confirmed(pass, *field, latest)) return retry_later();
+  if (field->expires.ms == 0 || field->expires > pass.until) return remove(leaf, past);
 
-  const std::string sum = storage::field_value_beside(time, PolicyKind::kCounter);
-  auto added = read_shown(tx.view, sum);
-  if (!added.ok()) return added.status();
-  std::erase_if(added->versions, is_reset);
-  // An HINCRBY of an expired field deletes the time first, and that delete may be in a gap.
-  const auto may_be_new = [&](const Version& version) {
-    return version.hlc.wall_ms() >= field->expires.ms &&
-           state_.clock.base(version.dot.actor) < version.dot.counter;
-  };
-  if (!peers_.empty() && !is_level() && std::ranges::any_of(added->versions, may_be_new))
-    return wait();
-  auto names = read_shown(tx.view, whole_name_key(time));
+  const std::string counter_leaf = layout::field_value_beside(leaf, PolicyKind::kCounter);
+  auto sums = lazy_deletes_.read_undeleted(tx.view, counter_leaf);
+  if (!sums.ok()) return sums.status();
+  std::erase_if(sums->versions, is_reset);
+  if (queue_.may_be_recreated(*sums, field->expires)) return retry_later();
+  const std::string name_leaf = whole_name_key(leaf);
+  auto names = lazy_deletes_.read_undeleted(tx.view, name_leaf);
   if (!names.ok()) return names.status();
-  // A name is written just before what has it, so a later one belongs to something else.
-  const Hlc written = std::max(greatest_hlc(*added), greatest_hlc(field->values));
+  // A name is written just before its value, so a later name belongs to another value.
+  const Hlc written = std::max(greatest_hlc(*sums), greatest_hlc(field->values));
   std::erase_if(names->versions, [&](const Version& name) { return name.hlc > written; });
 
-  absl::Status status = remove(sum, dots_of(*added));
+  absl::Status status = remove(counter_leaf, dots_of(*sums));
   if (status.ok())
     status =
-        remove(storage::field_value_beside(time, PolicyKind::kRegister), dots_of(field->values));
-  if (status.ok()) status = remove(whole_name_key(time), dots_of(*names));
-  // Last, for it hides the others.
-  return status.ok() ? remove(time, dots_of(field->times)) : status;
+        remove(layout::field_value_beside(leaf, PolicyKind::kRegister), dots_of(field->values));
+  if (status.ok()) status = remove(name_leaf, dots_of(*names));
+  // The expiry goes last, because it hides the other leaves.
+  return status.ok() ? remove(leaf, dots_of(field->expiries)) : status;
 }
 
 }  // namespace kv

@@ -1,9 +1,9 @@
-// The TTL of a hash field: the register h, field, t, which follows the field's other leaves
-// (database.h). From format 2 on.
+// How the expiry of a hash field is stored, from format 2 on: in the register `h, field, t`, which
+// follows the field's other leaves (key_layout.h).
 //
-// A version holds when the field expires, and the dot of the set value that its writer was shown. It
-// is for that alone, so it never undoes a concurrent HSET. Without a dot it is for a field that only
-// HINCRBY has made. Of several for the value that is shown, the latest counts.
+// A version holds the time, and a *binding*: the dot of the value that its writer saw. It applies to
+// that value alone, so it never undoes a concurrent HSET. Without a binding it applies to a field that
+// only HINCRBY has written.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +14,30 @@
 #include "node/resolution/object.h"
 #include "proto/shared/policies.h"
 
-namespace kv::storage {
+namespace kv::layout {
 
-constexpr char kFieldTime[] = "t";
+constexpr char kFieldExpiry[] = "t";  // The last field of the path.
 
-bool is_field_time(std::string_view storage_key);
-bool is_field_time_name(std::string_view leaf);  // by what follows collection_prefix()
+// True if the storage key, or the leaf name, is that of a field's expiry.
+bool is_field_expiry(std::string_view storage_key);
+bool is_field_expiry_name(std::string_view leaf);
 
-// From one leaf of a field to another, by their storage keys or their names.
-std::string field_time_beside(std::string_view value);
-std::string field_value_beside(std::string_view time, PolicyKind policy);
-std::string field_time_key(std::string_view storage_key);  // empty: it is no leaf of a hash field
+// Convert between a field's value leaf and its expiry leaf. Both accept storage keys and leaf
+// names. `policy` selects the leaf of the set value or that of the increments.
+std::string field_expiry_beside(std::string_view value);
+std::string field_value_beside(std::string_view expiry, PolicyKind policy);
+// Returns the storage key of the expiry for any leaf of a hash field, and "" for other storage
+// keys.
+std::string field_expiry_key(std::string_view storage_key);
 
-// What follows the milliseconds in a time for the one that is shown.
+// Returns the text that follows the time in an expiry for the latest of `values`.
 std::string binding_to(const Object& values);
-std::optional<Dot> bound_value(const Version& time);
-std::int64_t field_expiry_ms(std::string_view time);  // since 1970; 0: it cannot be read
+// Returns the dot of the value that an expiry is bound to, if it has a binding.
+std::optional<Dot> bound_value(const Version& expiry);
+// Parses an expiry's value. Returns milliseconds since 1970, or 0 if it is malformed.
+std::int64_t field_expiry_ms(std::string_view expiry);
 
-// The one that counts, or null.
-const Version* field_time_of(const Object& times, const Object& values);
+// Returns the latest of the expiries that apply to the latest of `values`, or null.
+const Version* effective_field_expiry(const Object& expiries, const Object& values);
 
-}  // namespace kv::storage
+}  // namespace kv::layout

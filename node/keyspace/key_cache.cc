@@ -1,4 +1,4 @@
-#include "node/replica/residents.h"
+#include "node/keyspace/key_cache.h"
 
 #include <algorithm>
 #include <bit>
@@ -8,7 +8,7 @@
 #include "node/base/hash.h"
 #include "node/base/sealed.h"
 #include "node/base/simulation.h"
-#include "node/storage/database.h"
+#include "node/keyspace/key_layout.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -17,30 +17,33 @@ using storage::Family;
 
 namespace {
 
-// What one seek loads: at first, and when a scan goes on and on.
+// How many leaves one seek loads: at first, and at most as a scan continues.
 constexpr std::size_t kFirstLeaves = 32;
 constexpr std::size_t kMostLeaves = 512;
 constexpr std::size_t kBytesPerLeaf = 512;
 
-// A single read costs less than loading its neighbours, so only one in so many does that. The leaves
-// that every command asks for have short names, and always do.
+// Reading one leaf is cheaper than loading a page, so only every eighth miss loads one. The leaves
+// that every command needs have short names, and always load their page.
 constexpr std::uint8_t kMissesPerLoad = 8;
 constexpr std::size_t kShortName = 8;
 
-constexpr std::size_t kLargestShare = 64;  // no record takes more than one in so many bytes
-constexpr std::size_t kRereadShare = 4;    // nor one that is read again and again
-constexpr std::size_t kFiltersShare = 8;   // nor do all filters
-constexpr std::size_t kOthersShare = 4;    // is left beside indexes that have to stay
+// These divide the budget. They give the most for one record, for a record that is read repeatedly
+// and for all filters, and the least that remains beside indexes that cannot be evicted.
+constexpr std::size_t kLargestShare = 64;
+constexpr std::size_t kRereadShare = 4;
+constexpr std::size_t kFiltersShare = 8;
+constexpr std::size_t kOthersShare = 4;
 
-// Commands wait while an index is read, so it stays for one more round each time that this doubles.
+// Commands wait while an index is rebuilt, so it survives one more pass for each doubling of this
+// size.
 constexpr std::size_t kIndexBytesPerRound = 4096;
 
-// One that was cut is small, but to read it anew walks all that is hidden. So it stays for long,
-// unless all of those take more than one in so many bytes.
+// A truncated index is small, but rebuilding it reads all hidden leaves. So it survives many
+// passes, unless such indexes together exceed their share of the budget.
 constexpr std::size_t kSpareRounds = 1024;
-constexpr std::size_t kCutShare = 8;
+constexpr std::size_t kTruncatedShare = 8;
 
-std::string object_key(const Residents::Name& key, std::string_view leaf) {
+std::string object_key(const KeyCache::Name& key, std::string_view leaf) {
   return storage::object_key(key.partition, key.prefix).append(leaf);
 }
 
@@ -50,44 +53,40 @@ absl::Status check(std::string_view record) {
                    : absl::DataLossError(absl::StrCat("object record: ", body.status().message()));
 }
 
-// As Residents::scan, from the engine.
-absl::Status scan_stored(const storage::View& view, const Residents::Name& key,
-                         std::string_view from, std::string_view end, ResidentKey::Visitor visit) {
+// Like KeyCache::scan(), but reads the engine.
+absl::Status scan_stored(const storage::View& view, const KeyCache::Name& key,
+                         std::string_view from, std::string_view end, CachedKey::Visitor visit) {
   const std::string all = object_key(key, "");
-  absl::Status damaged;
+  absl::Status corruption;
   const auto visit_checked = [&](std::string_view name, std::string_view record) {
-    damaged = check(record);
-    return damaged.ok() && visit(name.substr(all.size()), record);
+    corruption = check(record);
+    return corruption.ok() && visit(name.substr(all.size()), record);
   };
   const absl::Status scanned = view.scan(
       Family::kObjects, object_key(key, from),
       end.empty() ? storage::prefix_end(all) : object_key(key, end), std::cref(visit_checked));
-  return scanned.ok() ? damaged : scanned;
-}
-
-bool is_of_database(std::string_view storage_key) {
-  return PolicyKind{storage_key.front()} == PolicyKind::kRedis;
+  return scanned.ok() ? corruption : scanned;
 }
 
 std::string_view prefix_of(std::string_view storage_key) {
-  return is_of_database(storage_key) ? storage::collection_prefix(storage_key) : storage_key;
+  return layout::is_redis(storage_key) ? storage::collection_prefix(storage_key) : storage_key;
 }
 
-std::uint64_t hash_of(const Residents::Name& key) {
+std::uint64_t hash_of(const KeyCache::Name& key) {
   return stable_hash(key.prefix) + key.partition.value;
 }
 
 }  // namespace
 
-std::size_t Residents::bytes_of(const Resident& resident) {
+std::size_t KeyCache::bytes_of(const Entry& entry) {
   constexpr std::size_t kInTables = 48;
-  return sizeof resident + kInTables + resident.prefix.size() + resident.leaves.bytes();
+  return sizeof entry + kInTables + entry.prefix.size() + entry.leaves.bytes();
 }
 
-Residents::Resident* Residents::find(const Name& key) {
-  const auto is_it = [&](const Resident& resident) {
-    return resident.partition == key.partition &&
-           std::string_view(resident.prefix.data(), resident.prefix.size()) == key.prefix;
+KeyCache::Entry* KeyCache::find(const Name& key) {
+  const auto is_it = [&](const Entry& entry) {
+    return entry.partition == key.partition &&
+           std::string_view(entry.prefix.data(), entry.prefix.size()) == key.prefix;
   };
   if (last_ != nullptr && is_it(*last_)) return last_;
   const auto found = by_hash_.find(hash_of(key));
@@ -96,24 +95,25 @@ Residents::Resident* Residents::find(const Name& key) {
   return last_ = found->second;
 }
 
-Residents::Resident* Residents::find_or_add(const Name& key) {
-  if (bytes_ > most_bytes_) free_memory();
-  if (most_bytes_ == 0) return nullptr;
-  Resident* const found = find(key);
+KeyCache::Entry* KeyCache::find_or_add(const Name& key) {
+  if (bytes_ > budget_bytes_) free_memory();
+  if (budget_bytes_ == 0) return nullptr;
+  Entry* const found = find(key);
   if (found == nullptr) return scans_ > 0 ? nullptr : add(key);
-  if (found->indexes != nullptr) note_use_of_indexes(*found);  // not so by the writes of others
+  // Only reads count as a use of the indexes; replicated writes do not.
+  if (found->indexes != nullptr) note_use_of_indexes(*found);
   return found;
 }
 
-Residents::Resident* Residents::add(const Name& key) {
+KeyCache::Entry* KeyCache::add(const Name& key) {
   const std::uint64_t hash = hash_of(key);
   if (const auto other = by_hash_.find(hash); other != by_hash_.end()) {
     if (scans_ > 0) return nullptr;
     drop(*other->second);
   }
-  last_ = all_.emplace_back(std::make_unique<Resident>()).get();
+  last_ = entries_.emplace_back(std::make_unique<Entry>()).get();
   last_->hash = hash;
-  last_->place = static_cast<std::uint32_t>(all_.size() - 1);
+  last_->place = static_cast<std::uint32_t>(entries_.size() - 1);
   last_->partition = key.partition;
   last_->prefix.assign(key.prefix.begin(), key.prefix.end());
   by_hash_.emplace(hash, last_);
@@ -121,23 +121,23 @@ Residents::Resident* Residents::add(const Name& key) {
   return last_;
 }
 
-std::string_view Residents::to_keep(std::string_view record) const {
-  return record.size() > most_bytes_ / kLargestShare ? ResidentKey::kTooLarge : record;
+std::string_view KeyCache::to_keep(std::string_view record) const {
+  return record.size() > budget_bytes_ / kLargestShare ? CachedKey::kTooLarge : record;
 }
 
 template <typename Change>
-void Residents::change_filter(KeyFilter& filter, Change change) {
+void KeyCache::change_filter(KeyFilter& filter, Change change) {
   const std::size_t before = filter.bytes();
   change();
   filter_bytes_ += filter.bytes() - before;
   bytes_ += filter.bytes() - before;
 }
 
-absl::Status Residents::load(const storage::View& view, const Name& key, Resident& resident,
-                             std::string_view from, std::size_t most_leaves) {
-  ResidentKey::Leaves leaves;
-  std::string end = resident.leaves.end_of_unknown(from);
-  if (!is_of_database(key.prefix)) {
+absl::Status KeyCache::load(const storage::View& view, const Name& key, Entry& entry,
+                            std::string_view from, std::size_t most_leaves) {
+  CachedKey::Leaves leaves;
+  std::string end = entry.leaves.end_of_unknown(from);
+  if (!layout::is_redis(key.prefix)) {
     const auto record = get_stored(view, key, "");
     if (!record.ok()) return record.status();
     if (!record->empty()) leaves.append("", to_keep(*record));
@@ -154,86 +154,87 @@ absl::Status Residents::load(const storage::View& view, const Name& key, Residen
           return false;
         });
     if (!scanned.ok()) return scanned;
-    const std::size_t most_bytes = most_bytes_ / kFiltersShare - filter_bytes_;
+    const std::size_t most_bytes = budget_bytes_ / kFiltersShare - filter_bytes_;
     if (count == 0 && from.empty() && end.empty())
       change_filter(filter, [&] { filter.note_miss(view, key.leaves_in_partition, most_bytes); });
   }
-  bytes_ -= resident.leaves.bytes();
-  resident.leaves.learn(from, end, std::move(leaves));
-  bytes_ += resident.leaves.bytes();
+  bytes_ -= entry.leaves.bytes();
+  entry.leaves.learn(from, end, std::move(leaves));
+  bytes_ += entry.leaves.bytes();
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string_view> Residents::get_stored(const storage::View& view, const Name& key,
-                                                       std::string_view leaf) {
+absl::StatusOr<std::string_view> KeyCache::get_stored(const storage::View& view, const Name& key,
+                                                      std::string_view leaf) {
   std::string at = object_key(key, leaf);
-  if (at == stored_at_) return std::string_view(stored_);  // a command asks several times
+  // A command often asks for the same record several times.
+  if (at == stored_at_) return std::string_view(stored_);
   stored_at_.clear();
   auto record = view.get(Family::kObjects, at);
   if (!record.ok()) return record.status();
   if (!record->has_value()) return std::string_view();
   stored_ = **std::move(record);
   if (const absl::Status checked = check(stored_); !checked.ok()) return checked;
-  if (most_bytes_ > 0 && to_keep(stored_) == ResidentKey::kTooLarge) stored_at_ = std::move(at);
+  if (budget_bytes_ > 0 && to_keep(stored_) == CachedKey::kTooLarge) stored_at_ = std::move(at);
   return std::string_view(stored_);
 }
 
-absl::StatusOr<std::string_view> Residents::get(const storage::View& view, const Name& key,
-                                                std::string_view leaf) {
-  Resident* const resident = find_or_add(key);
-  if (resident == nullptr) return get_stored(view, key, leaf);
-  auto record = resident->leaves.find(leaf);
-  if (!record.has_value() && scans_ == 0 && !resident->leaves.find("").has_value()) {
-    const absl::Status loaded = load(view, key, *resident, "", kFirstLeaves);
+absl::StatusOr<std::string_view> KeyCache::get(const storage::View& view, const Name& key,
+                                               std::string_view leaf) {
+  Entry* const entry = find_or_add(key);
+  if (entry == nullptr) return get_stored(view, key, leaf);
+  auto record = entry->leaves.find(leaf);
+  if (!record.has_value() && scans_ == 0 && !entry->leaves.find("").has_value()) {
+    const absl::Status loaded = load(view, key, *entry, "", kFirstLeaves);
     if (!loaded.ok()) return loaded;
-    record = resident->leaves.find(leaf);
+    record = entry->leaves.find(leaf);
   }
   if (!record.has_value() && scans_ == 0 &&
-      (leaf.size() <= kShortName || ++resident->misses % kMissesPerLoad == 0)) {
-    const absl::Status loaded = load(view, key, *resident, leaf, kFirstLeaves);
+      (leaf.size() <= kShortName || ++entry->misses % kMissesPerLoad == 0)) {
+    const absl::Status loaded = load(view, key, *entry, leaf, kFirstLeaves);
     if (!loaded.ok()) return loaded;
-    record = resident->leaves.find(leaf);
+    record = entry->leaves.find(leaf);
   }
-  if (record.has_value() && *record != ResidentKey::kTooLarge) return *record;
+  if (record.has_value() && *record != CachedKey::kTooLarge) return *record;
   auto stored = get_stored(view, key, leaf);
-  // Commands about parts of a large string would read all of it each time.
-  if (record.has_value() && stored.ok() && scans_ == 0 && is_of_database(key.prefix) &&
-      stored->size() <= most_bytes_ / kRereadShare && ++resident->misses % kMissesPerLoad == 0) {
-    bytes_ -= resident->leaves.bytes();
-    resident->leaves.put(leaf, *stored);
-    bytes_ += resident->leaves.bytes();
+  // Otherwise each command on a part of a large string would read all of it from the engine.
+  if (record.has_value() && stored.ok() && scans_ == 0 && layout::is_redis(key.prefix) &&
+      stored->size() <= budget_bytes_ / kRereadShare && ++entry->misses % kMissesPerLoad == 0) {
+    bytes_ -= entry->leaves.bytes();
+    entry->leaves.put(leaf, *stored);
+    bytes_ += entry->leaves.bytes();
   }
   return stored;
 }
 
-absl::StatusOr<std::string_view> Residents::get(const storage::View& view, Partition partition,
-                                                std::string_view storage_key) {
+absl::StatusOr<std::string_view> KeyCache::get(const storage::View& view, Partition partition,
+                                               std::string_view storage_key) {
   const Name key{partition, prefix_of(storage_key)};
   const std::string_view leaf = storage_key.substr(key.prefix.size());
-  if (!is_of_database(storage_key)) return get(view, key, leaf);
-  Resident* const resident = find(key);
-  const auto record = resident == nullptr ? std::nullopt : resident->leaves.find(leaf);
-  if (record.has_value() && *record != ResidentKey::kTooLarge) return *record;
+  if (!layout::is_redis(storage_key)) return get(view, key, leaf);
+  Entry* const entry = find(key);
+  const auto record = entry == nullptr ? std::nullopt : entry->leaves.find(leaf);
+  if (record.has_value() && *record != CachedKey::kTooLarge) return *record;
   return get_stored(view, key, leaf);
 }
 
-absl::Status Residents::scan(const storage::View& view, const Name& key, std::string_view from,
-                             std::string_view end, ResidentKey::Visitor visit) {
+absl::Status KeyCache::scan(const storage::View& view, const Name& key, std::string_view from,
+                            std::string_view end, CachedKey::Visitor visit) {
   std::optional<std::string> unknown;
   absl::Status status;
   const auto visit_whole = [&](std::string_view leaf, std::string_view record) {
-    if (record != ResidentKey::kTooLarge) return visit(leaf, record);
+    if (record != CachedKey::kTooLarge) return visit(leaf, record);
     status = get_stored(view, key, leaf).status();
     stored_at_.clear();
     return status.ok() && visit(leaf, std::exchange(stored_, {}));
   };
   for (std::size_t leaves = kFirstLeaves;; leaves = std::min(2 * leaves, kMostLeaves)) {
-    Resident* const resident = find_or_add(key);
-    if (resident == nullptr) return scan_stored(view, key, from, end, visit);
-    if (unknown.has_value()) status = load(view, key, *resident, from, leaves);
+    Entry* const entry = find_or_add(key);
+    if (entry == nullptr) return scan_stored(view, key, from, end, visit);
+    if (unknown.has_value()) status = load(view, key, *entry, from, leaves);
     if (!status.ok()) return status;
     ++scans_;
-    unknown = resident->leaves.visit(from, end, visit_whole);
+    unknown = entry->leaves.visit(from, end, visit_whole);
     --scans_;
     if (!unknown.has_value()) return status;
     from = *unknown;
@@ -241,216 +242,217 @@ absl::Status Residents::scan(const storage::View& view, const Name& key, std::st
   }
 }
 
-void Residents::put(Partition partition, std::string_view storage_key, std::string_view record,
-                    bool is_shown) {
+void KeyCache::put(Partition partition, std::string_view storage_key, std::string_view record,
+                   bool is_visible) {
   stored_at_.clear();
-  if (all_.empty() && filters_.empty()) return;
+  if (entries_.empty() && filters_.empty()) return;
   const Name key{partition, prefix_of(storage_key)};
   const std::string_view leaf = storage_key.substr(key.prefix.size());
   if (const auto filter = filters_.find(partition);
-      filter != filters_.end() && !record.empty() && is_of_database(storage_key))
+      filter != filters_.end() && !record.empty() && layout::is_redis(storage_key))
     change_filter(filter->second, [&] { filter->second.add(key.prefix); });
-  Resident* const resident = find(key);
-  if (resident == nullptr) return;
-  if (resident->digest.has_value()) {
-    const auto before = resident->leaves.find(leaf);
-    if (before.has_value() && *before != ResidentKey::kTooLarge)
-      *resident->digest +=
-          storage::digest_of_leaf(leaf, record) - storage::digest_of_leaf(leaf, *before);
+  Entry* const entry = find(key);
+  if (entry == nullptr) return;
+  if (entry->digest.has_value()) {
+    const auto before = entry->leaves.find(leaf);
+    if (before.has_value() && *before != CachedKey::kTooLarge)
+      *entry->digest +=
+          layout::digest_of_leaf(leaf, record) - layout::digest_of_leaf(leaf, *before);
     else
-      resident->digest.reset();
+      entry->digest.reset();
   }
-  bytes_ -= resident->leaves.bytes();
-  if (to_keep(record) == ResidentKey::kTooLarge) resident->misses = 0;
-  resident->leaves.put(leaf, to_keep(record));
-  bytes_ += resident->leaves.bytes();
-  if (resident->indexes != nullptr && is_shown) {
-    resident->indexes->note(leaf);
-    recount_indexes(*resident);
+  bytes_ -= entry->leaves.bytes();
+  if (to_keep(record) == CachedKey::kTooLarge) entry->misses = 0;
+  entry->leaves.put(leaf, to_keep(record));
+  bytes_ += entry->leaves.bytes();
+  if (entry->indexes != nullptr && is_visible) {
+    entry->indexes->note(leaf);
+    recount_indexes(*entry);
   }
-  if (bytes_ > most_bytes_) free_memory();
+  if (bytes_ > budget_bytes_) free_memory();
 }
 
-absl::StatusOr<std::uint64_t> Residents::digest(const storage::View& view, const Name& key) {
-  if (const Resident* known = find(key); known != nullptr && known->digest.has_value())
+absl::StatusOr<std::uint64_t> KeyCache::digest(const storage::View& view, const Name& key) {
+  if (const Entry* known = find(key); known != nullptr && known->digest.has_value())
     return *known->digest;
   std::uint64_t sum = 0;
   const auto add = [&](std::string_view leaf, std::string_view record) {
-    sum += storage::digest_of_leaf(leaf, record);
+    sum += layout::digest_of_leaf(leaf, record);
     return true;
   };
-  for (const auto& [from, end] : storage::kWatchedLeaves)
+  for (const auto& [from, end] : layout::kWatchedLeaves)
     if (const absl::Status scanned = scan(view, key, from, end, add); !scanned.ok()) return scanned;
-  if (Resident* const resident = find(key); resident != nullptr) resident->digest = sum;
+  if (Entry* const entry = find(key); entry != nullptr) entry->digest = sum;
   return sum;
 }
 
 // ---- Indexes ------------------------------------------------------------------------------------
 
-std::shared_ptr<KeyIndexes> Residents::indexes(const Name& key) {
-  Resident* resident = find(key);
-  if (resident == nullptr) resident = add(key);
-  if (resident == nullptr) return std::make_shared<KeyIndexes>();
-  if (resident->indexes == nullptr) {
-    resident->indexes = std::make_shared<Indexes>();
-    resident->indexes->place = indexed_.size();
-    indexed_.push_back(resident);
+std::shared_ptr<KeyIndexes> KeyCache::indexes(const Name& key) {
+  Entry* entry = find(key);
+  if (entry == nullptr) entry = add(key);
+  if (entry == nullptr) return std::make_shared<KeyIndexes>();
+  if (entry->indexes == nullptr) {
+    entry->indexes = std::make_shared<Indexes>();
+    entry->indexes->place = indexed_.size();
+    indexed_.push_back(entry);
   }
-  note_use_of_indexes(*resident);
-  return resident->indexes;
+  note_use_of_indexes(*entry);
+  return entry->indexes;
 }
 
-void Residents::charge(const Name& key) {
-  Resident* const resident = find(key);
-  if (resident == nullptr || resident->indexes == nullptr) return;
-  recount_indexes(*resident);
-  if (resident->indexes != nullptr) note_use_of_indexes(*resident);
-  if (bytes_ > most_bytes_) free_memory();
+void KeyCache::charge(const Name& key) {
+  Entry* const entry = find(key);
+  if (entry == nullptr || entry->indexes == nullptr) return;
+  recount_indexes(*entry);
+  if (entry->indexes != nullptr) note_use_of_indexes(*entry);
+  if (bytes_ > budget_bytes_) free_memory();
 }
 
-const KeyIndexes* Residents::find_indexes(const Name& key) {
-  const Resident* const resident = find(key);
-  return resident == nullptr ? nullptr : resident->indexes.get();
+const KeyIndexes* KeyCache::find_indexes(const Name& key) {
+  const Entry* const entry = find(key);
+  return entry == nullptr ? nullptr : entry->indexes.get();
 }
 
-void Residents::cut_indexes(const Name& key, const std::vector<std::string_view>& left) {
-  lose_indexes(key);  // which frees what they hold
+void KeyCache::truncate_indexes(const Name& key, const std::vector<std::string_view>& survivors) {
+  // This frees their contents.
+  invalidate_indexes(key);
   const std::shared_ptr<KeyIndexes> held = indexes(key);
-  held->cut(left);
-  if (const Resident* const resident = find(key); resident != nullptr) {
-    Indexes& all = *resident->indexes;
-    if (!std::exchange(all.was_cut, true)) cut_bytes_ += all.charged;
+  held->truncate(survivors);
+  if (const Entry* const entry = find(key); entry != nullptr) {
+    Indexes& all = *entry->indexes;
+    if (!std::exchange(all.was_truncated, true)) truncated_bytes_ += all.charged;
     all.spare_rounds = kSpareRounds;
   }
   charge(key);
 }
 
-void Residents::lose_indexes(const Name& key, bool only_cut) {
-  Resident* const resident = find(key);
-  if (resident == nullptr || resident->indexes == nullptr) return;
-  resident->indexes->lose(only_cut);
-  recount_indexes(*resident);
+void KeyCache::invalidate_indexes(const Name& key, bool only_truncated) {
+  Entry* const entry = find(key);
+  if (entry == nullptr || entry->indexes == nullptr) return;
+  entry->indexes->invalidate(only_truncated);
+  recount_indexes(*entry);
 }
 
-void Residents::lose_indexes_under(const Name& keys) {
-  // Backwards, for the last takes the place of one that goes.
+void KeyCache::invalidate_indexes_under(const Name& keys) {
+  // The loop runs backwards, because the last entry replaces one that is removed.
   for (std::size_t place = indexed_.size(); place-- > 0;) {
-    Resident* const resident = indexed_[place];
-    const std::string_view prefix(resident->prefix.data(), resident->prefix.size());
-    if (resident->partition != keys.partition || !prefix.starts_with(keys.prefix)) continue;
-    resident->indexes->lose(false);
-    recount_indexes(*resident);
+    Entry* const entry = indexed_[place];
+    const std::string_view prefix(entry->prefix.data(), entry->prefix.size());
+    if (entry->partition != keys.partition || !prefix.starts_with(keys.prefix)) continue;
+    entry->indexes->invalidate(false);
+    recount_indexes(*entry);
   }
 }
 
-void Residents::recount_indexes(Resident& resident) {
-  Indexes& all = *resident.indexes;
-  if (resident.indexes.use_count() == 1) {
-    all.erase_lost();
-    if (all.empty()) return drop_indexes(resident);
+void KeyCache::recount_indexes(Entry& entry) {
+  Indexes& all = *entry.indexes;
+  if (entry.indexes.use_count() == 1) {
+    all.erase_invalid();
+    if (all.empty()) return drop_indexes(entry);
   }
   constexpr std::size_t kShared = 24;
   const std::size_t before = std::exchange(all.charged, sizeof all + kShared + all.bytes());
   bytes_ += all.charged - before;
-  if (all.was_cut) cut_bytes_ += all.charged - before;
+  if (all.was_truncated) truncated_bytes_ += all.charged - before;
 }
 
-void Residents::note_use_of_indexes(Resident& resident) {
-  Indexes& all = *resident.indexes;
+void KeyCache::note_use_of_indexes(Entry& entry) {
+  Indexes& all = *entry.indexes;
   all.rounds = 1 + static_cast<std::size_t>(std::bit_width(all.charged / kIndexBytesPerRound));
-  if (all.charged > most_bytes_ - most_bytes_ / kOthersShare) {
-    large_ = &resident;
+  if (all.charged > budget_bytes_ - budget_bytes_ / kOthersShare) {
+    large_ = &entry;
     ++uses_of_large_;
-  } else if (large_ == &resident) {
+  } else if (large_ == &entry) {
     large_ = nullptr;
   }
 }
 
-// As the hand passes.
-bool Residents::keeps_indexes(Resident& resident) {
-  if (resident.indexes == nullptr) return false;
-  if (resident.indexes.use_count() > 1) {
-    if (std::find(held_.begin(), held_.end(), &resident) == held_.end()) held_.push_back(&resident);
+bool KeyCache::keeps_indexes(Entry& entry) {
+  if (entry.indexes == nullptr) return false;
+  if (entry.indexes.use_count() > 1) {
+    if (std::find(held_.begin(), held_.end(), &entry) == held_.end()) held_.push_back(&entry);
     return true;
   }
-  Indexes& all = *resident.indexes;
-  const bool may_spare = all.rounds == 0 && cut_bytes_ <= most_bytes_ / kCutShare;
+  Indexes& all = *entry.indexes;
+  const bool may_spare = all.rounds == 0 && truncated_bytes_ <= budget_bytes_ / kTruncatedShare;
   if ((may_spare ? all.spare_rounds : all.rounds)-- > 0) return true;
-  drop_indexes(resident);
+  drop_indexes(entry);
   return false;
 }
 
-void Residents::drop_indexes(Resident& resident) {
-  if (resident.indexes == nullptr) return;
-  if (large_ == &resident) large_ = nullptr;
-  std::erase(held_, &resident);
-  bytes_ -= resident.indexes->charged;
-  if (resident.indexes->was_cut) cut_bytes_ -= resident.indexes->charged;
-  const std::size_t place = resident.indexes->place;
+void KeyCache::drop_indexes(Entry& entry) {
+  if (entry.indexes == nullptr) return;
+  if (large_ == &entry) large_ = nullptr;
+  std::erase(held_, &entry);
+  bytes_ -= entry.indexes->charged;
+  if (entry.indexes->was_truncated) truncated_bytes_ -= entry.indexes->charged;
+  const std::size_t place = entry.indexes->place;
   indexed_[place] = indexed_.back();
   indexed_[place]->indexes->place = place;
   indexed_.pop_back();
-  resident.indexes->lose(false);  // whoever holds them hears of no more changes
-  resident.indexes.reset();
+  // A caller that still holds the indexes would miss further changes.
+  entry.indexes->invalidate(false);
+  entry.indexes.reset();
 }
 
 // ---- The budget ---------------------------------------------------------------------------------
 
-std::size_t Residents::limit() const {
-  const auto without_records = [](const Resident& resident) {
-    return bytes_of(resident) - resident.leaves.bytes() + resident.indexes->charged;
+std::size_t KeyCache::limit() const {
+  const auto without_records = [](const Entry& entry) {
+    return bytes_of(entry) - entry.leaves.bytes() + entry.indexes->charged;
   };
   std::size_t staying = large_ == nullptr ? 0 : without_records(*large_);
-  for (const Resident* resident : held_)
-    if (resident != large_) staying += without_records(*resident);
-  return std::max(most_bytes_, staying + most_bytes_ / kOthersShare);
+  for (const Entry* entry : held_)
+    if (entry != large_) staying += without_records(*entry);
+  return std::max(budget_bytes_, staying + budget_bytes_ / kOthersShare);
 }
 
-void Residents::drop(Resident& resident) {
-  drop_indexes(resident);
-  if (last_ == &resident) last_ = nullptr;
-  bytes_ -= bytes_of(resident);
-  by_hash_.erase(resident.hash);
-  const std::uint32_t place = resident.place;
-  all_[place].swap(all_.back());
-  all_[place]->place = place;
-  all_.pop_back();
+void KeyCache::drop(Entry& entry) {
+  drop_indexes(entry);
+  if (last_ == &entry) last_ = nullptr;
+  bytes_ -= bytes_of(entry);
+  by_hash_.erase(entry.hash);
+  const std::uint32_t place = entry.place;
+  entries_[place].swap(entries_.back());
+  entries_[place]->place = place;
+  entries_.pop_back();
 }
 
-// What was used since the hand last passed stays for one more round: keys, and the pages of large keys.
-void Residents::free_memory() {
-  std::erase_if(held_, [](const Resident* each) { return each->indexes.use_count() == 1; });
+// Keys and pages that were used since the clock hand last passed survive one more pass.
+void KeyCache::free_memory() {
+  std::erase_if(held_, [](const Entry* each) { return each->indexes.use_count() == 1; });
   while (scans_ == 0 && bytes_ > limit()) {
     KV_MARK(kResidentEvicted);
-    if (++hand_ >= all_.size()) hand_ = 0;
-    Resident& resident = *all_[hand_];
-    const std::size_t before = resident.leaves.bytes();
-    const bool is_in_use = keeps_indexes(resident) || (&resident == last_ && before > 0);
-    if (!std::exchange(resident.is_used, false) && !is_in_use) {
-      drop(resident);
+    if (++hand_ >= entries_.size()) hand_ = 0;
+    Entry& entry = *entries_[hand_];
+    const std::size_t before = entry.leaves.bytes();
+    const bool is_in_use = keeps_indexes(entry) || (&entry == last_ && before > 0);
+    if (!std::exchange(entry.is_used, false) && !is_in_use) {
+      drop(entry);
       continue;
     }
-    resident.leaves.forget_unused();
-    bytes_ -= before - resident.leaves.bytes();
+    entry.leaves.forget_unused();
+    bytes_ -= before - entry.leaves.bytes();
   }
 }
 
-Residents::Excess Residents::excess() const {
-  Excess excess{.bytes = bytes_ - std::min(bytes_, most_bytes_), .uses = uses_of_large_};
+KeyCache::Excess KeyCache::excess() const {
+  Excess excess{.bytes = bytes_ - std::min(bytes_, budget_bytes_), .uses = uses_of_large_};
   if (large_ != nullptr) excess.prefix = {large_->prefix.data(), large_->prefix.size()};
   return excess;
 }
 
-void Residents::drop_excess() {
+void KeyCache::drop_excess() {
   if (large_ != nullptr && large_->indexes.use_count() == 1) drop(*large_);
-  if (bytes_ > most_bytes_) free_memory();
+  if (bytes_ > budget_bytes_) free_memory();
 }
 
-void Residents::clear() {
+void KeyCache::clear() {
   stored_at_.clear();
-  for (const auto& resident : all_) drop_indexes(*resident);
+  for (const auto& entry : entries_) drop_indexes(*entry);
   by_hash_.clear();
-  all_.clear();
+  entries_.clear();
   filters_.clear();
   filter_bytes_ = 0;
   last_ = nullptr;

@@ -1,18 +1,16 @@
-// The keys that the replicas of a shard have used lately (resident_key.h), within one budget.
+// The cache of recently used keys that all replicas of a shard share, within one memory budget.
 //
-// A command about a key of a database loads it with one seek: all of a small one, the beginning of a
-// large one, and the rest of that as it is asked for. From then on neither what is there nor what is
-// absent takes a read of the engine, so nobody walks the tombstones of deleted elements twice.
-// A key that does not exist mostly takes no seek at all (key_filter.h).
-// In other buckets each storage key is resident by itself.
+// A command loads a Redis key with one seek: all of a small key, or the start of a large one, whose
+// other pages follow on demand (cached_key.h). The cache also knows which leaves are absent, so the
+// engine's tombstones are skipped only once. A key that does not exist usually costs no seek at all
+// (key_filter.h). In other buckets, each storage key is cached by itself.
 //
-// The indexes of a key (key_indexes.h) are part of it. They outlast its records, for they are read
-// as a whole. Those that are held, and those of one key that are too large for the budget, take
-// what they need, and leave a quarter of the budget to the rest.
+// A key's indexes (key_indexes.h) count against the same budget. Eviction uses the CLOCK algorithm,
+// and keeps indexes longer than records, because they can only be rebuilt as a whole. Pinned indexes,
+// and those of one oversized key, may exceed the budget. A quarter of it then remains for the rest.
 //
-// It holds what the engine will have once the batch under construction is committed. After a commit
-// that fails, begin with an empty one. Records are checked when they are loaded: DATA_LOSS.
-// Not thread-safe: the shard owns it.
+// The cache reflects the batch under construction, so it must be cleared if a commit fails. It
+// verifies checksums when it loads records, and reports DATA_LOSS. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -27,124 +25,146 @@
 #include "absl/container/inlined_vector.h"
 #include "node/base/flat_map.h"
 #include "node/base/types.h"
-#include "node/replica/key_filter.h"
-#include "node/replica/key_indexes.h"
-#include "node/replica/resident_key.h"
+#include "node/keyspace/cached_key.h"
+#include "node/keyspace/key_filter.h"
+#include "node/keyspace/key_indexes.h"
 #include "node/storage/view.h"
 
 namespace kv {
 
-class Residents {
+class KeyCache {
  public:
-  // A key of a database: the storage key of each of its leaves is the prefix (storage::collection_prefix), and
-  // the name of the leaf.
+  // Identifies a Redis key. The storage key of each leaf is `prefix` followed by the leaf's name.
   struct Name {
     Partition partition;
     std::string_view prefix;
-    std::uint64_t leaves_in_partition = 0;
+    std::uint64_t leaves_in_partition = 0;  // Sizes the partition's KeyFilter.
   };
 
-  // `most_bytes`: of all that it takes, but for what was loaded last. With 0 no record is kept.
-  explicit Residents(std::size_t most_bytes) : most_bytes_(most_bytes) {}
+  // The last load may exceed `budget_bytes`. With a budget of 0, no record is kept.
+  explicit KeyCache(std::size_t budget_bytes) : budget_bytes_(budget_bytes) {}
 
-  // The record of a leaf; empty: it is absent. Valid until the next call.
+  // Returns the encoded object of the leaf with this name, or an empty view if there is none. The
+  // result is valid until the next call.
   absl::StatusOr<std::string_view> get(const storage::View& view, const Name& key,
                                        std::string_view leaf);
 
-  // The same by a storage key of any bucket. This loads no key of a database, for a replica that
-  // only joins a write needs one leaf.
+  // Like the other get(), for a storage key of any bucket. It does not load a Redis key into the
+  // cache, because a replica that only joins a write needs just one leaf.
   absl::StatusOr<std::string_view> get(const storage::View& view, Partition partition,
                                        std::string_view storage_key);
 
-  // The leaves in [from, end); an empty `end` means all the rest. `visit` may read, but not write.
+  // Calls `visit` for the leaves with names in [from, end), in order. An empty `end` means no upper
+  // bound. `visit` may read, but must not write.
   absl::Status scan(const storage::View& view, const Name& key, std::string_view from,
-                    std::string_view end, ResidentKey::Visitor visit);
+                    std::string_view end, CachedKey::Visitor visit);
 
-  // It is stored like this from now on. A key that is not resident stays so.
-  // `is_shown`: it was or is, so that the indexes are concerned.
+  // Records an object's new encoding, which is empty if it was erased. A key that is not cached
+  // stays so. If `is_visible` is false, the leaf was and remains hidden, and the indexes ignore the
+  // change.
   void put(Partition partition, std::string_view storage_key, std::string_view record,
-           bool is_shown = true);
+           bool is_visible = true);
 
-  // The sum of storage::digest_of_leaf. While the key is resident, writes keep it up to date.
+  // Returns the sum of layout::digest_of_leaf() over the key. While it is cached, put() maintains
+  // the sum.
   absl::StatusOr<std::uint64_t> digest(const storage::View& view, const Name& key);
 
-  // They are *held* as long as the pointer is kept: no content is freed. Whoever changes one calls
-  // charge().
+  // Returns the key's indexes. They are *pinned* against eviction as long as the pointer is kept.
   std::shared_ptr<KeyIndexes> indexes(const Name& key);
+  // Counts the memory of the key's indexes again. It must be called after changing them.
   void charge(const Name& key);
-  const KeyIndexes* find_indexes(const Name& key);  // or null; valid until the next call
-  // As KeyIndexes has them. A cut makes the key resident, so that nobody walks what has gone.
-  void cut_indexes(const Name& key, const std::vector<std::string_view>& left);
-  void lose_indexes(const Name& key, bool only_cut = false);
-  void lose_indexes_under(const Name& keys);  // of all whose prefixes begin with this one
+  // Returns the key's indexes without pinning them, or null. The result is valid until the next
+  // call.
+  const KeyIndexes* find_indexes(const Name& key);
+  // Calls KeyIndexes::truncate(). It adds the key to the cache, so that no command has to read the
+  // hidden leaves.
+  void truncate_indexes(const Name& key, const std::vector<std::string_view>& survivors);
+  // Call KeyIndexes::invalidate() for one key, and for all keys whose prefixes start with
+  // `keys.prefix`.
+  void invalidate_indexes(const Name& key, bool only_truncated = false);
+  void invalidate_indexes_under(const Name& keys);
 
   void clear();
+  // Returns the memory in use.
   std::size_t bytes() const { return bytes_; }
 
-  // What it takes beyond its budget, and the key that stays although it is too large for that.
+  // Describes how the cache exceeds its budget.
   struct Excess {
-    std::size_t bytes = 0;
-    std::string_view prefix{};  // empty: there is none. Valid until the next call
-    std::uint64_t uses = 0;     // of such keys, ever
+    std::size_t bytes = 0;  // The memory beyond the budget.
+    // The key with oversized indexes, or empty if there is none. It is valid until the next call.
+    std::string_view prefix{};
+    std::uint64_t uses = 0;  // How often oversized indexes have been used.
   };
   Excess excess() const;
-  void drop_excess();  // but for what is held
+  // Evicts the oversized key unless it is pinned, and whatever else exceeds the budget.
+  void drop_excess();
 
  private:
   struct Indexes : KeyIndexes {
-    std::size_t charged = 0;       // of bytes_
-    std::size_t rounds = 0;        // of the hand that they stay for, unless they are used again
-    std::size_t spare_rounds = 0;  // after those, if they were cut
-    std::size_t place = 0;         // in indexed_
-    bool was_cut = false;
+    std::size_t charged = 0;  // Their share of `bytes_`.
+    // How many more passes of the clock hand they survive unused.
+    std::size_t rounds = 0;
+    std::size_t spare_rounds = 0;  // Further passes, if they were truncated.
+    std::size_t place = 0;         // The position in `indexed_`.
+    bool was_truncated = false;
   };
-  struct Resident {
+  struct Entry {
     std::uint64_t hash = 0;
-    std::uint32_t place = 0;  // in all_
+    std::uint32_t place = 0;  // The position in `entries_`.
     Partition partition{};
-    bool is_used = false;     // again since it came, or since memory was freed
-    std::uint8_t misses = 0;  // of single leaves
+    bool is_used = false;     // The reference bit of the CLOCK algorithm.
+    std::uint8_t misses = 0;  // Counts the single leaves read from the engine.
     absl::InlinedVector<char, 40> prefix{};
-    ResidentKey leaves{};
+    CachedKey leaves{};
     std::optional<std::uint64_t> digest{};
-    std::shared_ptr<Indexes> indexes{};  // or null
+    std::shared_ptr<Indexes> indexes{};  // Null if the key has none.
   };
 
-  static std::size_t bytes_of(const Resident& resident);
-  Resident* find(const Name& key);
-  Resident* add(const Name& key);          // null: it would take the place of one that is scanned
-  Resident* find_or_add(const Name& key);  // null: nothing may be loaded now
-  absl::Status load(const storage::View& view, const Name& key, Resident& resident,
-                    std::string_view from, std::size_t most_leaves);
+  static std::size_t bytes_of(const Entry& entry);
+  Entry* find(const Name& key);
+  // Returns null if the key's hash collides with another entry's during a scan.
+  Entry* add(const Name& key);
+  // Returns null if the key cannot be cached now.
+  Entry* find_or_add(const Name& key);
+  // Loads up to `most_leaves` leaves from the engine, starting at the name `from`.
+  absl::Status load(const storage::View& view, const Name& key, Entry& entry, std::string_view from,
+                    std::size_t most_leaves);
+  // Reads one record from the engine into `stored_`.
   absl::StatusOr<std::string_view> get_stored(const storage::View& view, const Name& key,
                                               std::string_view leaf);
+  // Returns the record, or CachedKey::kTooLarge if it would take too much of the budget.
   std::string_view to_keep(std::string_view record) const;
+  // Calls `change`, and accounts for the filter's new size.
   template <typename Change>
   void change_filter(KeyFilter& filter, Change change);
-  void recount_indexes(Resident& resident);
-  void note_use_of_indexes(Resident& resident);
-  bool keeps_indexes(Resident& resident);
-  void drop_indexes(Resident& resident);
-  void drop(Resident& resident);
+  void recount_indexes(Entry& entry);
+  void note_use_of_indexes(Entry& entry);
+  // Ages the entry's indexes as the clock hand passes. Returns whether it still has any.
+  bool keeps_indexes(Entry& entry);
+  void drop_indexes(Entry& entry);
+  void drop(Entry& entry);
+  // Returns the budget in bytes, raised for the indexes that cannot be evicted.
   std::size_t limit() const;
   void free_memory();
 
-  const std::size_t most_bytes_;
+  const std::size_t budget_bytes_;
   std::size_t bytes_ = 0;
-  std::vector<std::unique_ptr<Resident>> all_;
-  std::vector<Resident*> indexed_;                         // those that have indexes
-  absl::flat_hash_map<std::uint64_t, Resident*> by_hash_;  // looked up, never walked
+  std::vector<std::unique_ptr<Entry>> entries_;
+  std::vector<Entry*> indexed_;  // The entries that have indexes.
+  // This map is never iterated, because its order is not deterministic.
+  absl::flat_hash_map<std::uint64_t, Entry*> by_hash_;
   FlatMap<Partition, KeyFilter> filters_;
-  std::size_t filter_bytes_ = 0;  // of bytes_
-  std::size_t cut_bytes_ = 0;     // likewise: of the indexes that were cut
-  Resident* last_ = nullptr;      // that was found: a command asks many times
-  Resident* large_ = nullptr;     // used last of those whose indexes are too large
+  std::size_t filter_bytes_ = 0;     // The filters' share of `bytes_`.
+  std::size_t truncated_bytes_ = 0;  // The truncated indexes' share of `bytes_`.
+  Entry* last_ = nullptr;            // The entry found last. A command asks for it many times.
+  Entry* large_ = nullptr;           // The last used entry with oversized indexes.
   std::uint64_t uses_of_large_ = 0;
-  std::vector<Resident*> held_;  // whose indexes the hand has found to be
-  std::size_t hand_ = 0;         // in all_: where to go on to free memory
-  int scans_ = 0;                // under way: nothing may move
-  std::string stored_;           // the last record that came from the engine
-  std::string stored_at_;  // its object key, if it is too large to be resident and has not changed
+  std::vector<Entry*> held_;  // The entries that the clock hand found pinned.
+  std::size_t hand_ = 0;      // The position of the clock hand in `entries_`.
+  int scans_ = 0;             // The number of running scans. Nothing may move during one.
+  std::string stored_;        // The record that was last read from the engine.
+  // The engine's key for `stored_`, if that is too large to cache and is still current.
+  std::string stored_at_;
 };
 
 }  // namespace kv

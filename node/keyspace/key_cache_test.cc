@@ -1,4 +1,4 @@
-#include "node/replica/residents.h"
+#include "node/keyspace/key_cache.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/rng.h"
-#include "node/storage/database.h"
+#include "node/keyspace/key_layout.h"
 #include "node/storage/memory_engine.h"
 #include "node/storage/record_codec.h"
 
@@ -31,12 +31,12 @@ class CountedEngine final : public storage::Readable {
   mutable std::size_t reads = 0;
 };
 
-// Hashes, as an engine and its resident keys hold them.
+// Hashes, as an engine and its key cache hold them.
 class Hashes {
  public:
   using Leaves = std::map<std::string, std::string>;
 
-  explicit Hashes(std::size_t most_bytes) : residents(most_bytes) {}
+  explicit Hashes(std::size_t most_bytes) : cache(most_bytes) {}
 
   static std::string prefix(std::uint64_t key) {
     return storage::prefix_of({PolicyKind::kRedis, "db"}, absl::StrCat(key));
@@ -56,14 +56,14 @@ class Hashes {
     size == 0 ? batch.erase(storage::Family::kObjects, at)
               : batch.put(storage::Family::kObjects, at, record);
     EXPECT_TRUE(disk.engine.commit(batch).ok());
-    residents.put(kPartition, prefix(key) + leaf(field), record);
+    cache.put(kPartition, prefix(key) + leaf(field), record);
     if (size == 0)
       model[key].erase(leaf(field));
     else
       model[key][leaf(field)] = record;
   }
   absl::StatusOr<std::string_view> get(std::uint64_t key, std::uint64_t field) {
-    return residents.get(view_, {kPartition, prefix(key)}, leaf(field));
+    return cache.get(view_, {kPartition, prefix(key)}, leaf(field));
   }
   // Reads another key meanwhile, as commands do.
   Leaves scan(std::uint64_t key, const std::string& from = "", const std::string& end = "") {
@@ -73,16 +73,16 @@ class Hashes {
       if (found.size() == 40) get(key + 1, 0).IgnoreError();
       return found.emplace(name, record).second;
     };
-    EXPECT_TRUE(residents.scan(view_, {kPartition, prefix(key)}, from, end, add).ok());
+    EXPECT_TRUE(cache.scan(view_, {kPartition, prefix(key)}, from, end, add).ok());
     return found;
   }
   std::uint64_t digest(std::uint64_t key) {
-    return residents.digest(view_, {kPartition, prefix(key)}).value();
+    return cache.digest(view_, {kPartition, prefix(key)}).value();
   }
 
   static constexpr Partition kPartition{3};
   CountedEngine disk;
-  Residents residents;
+  KeyCache cache;
   std::map<std::uint64_t, Leaves> model;
 
  private:
@@ -91,7 +91,7 @@ class Hashes {
   std::uint64_t writes_ = 0;
 };
 
-TEST(Residents, TellWhatTheEngineHolds) {
+TEST(KeyCache, TellWhatTheEngineHolds) {
   for (const std::size_t most_bytes : {0, 2'000, 30'000, 1'000'000}) {
     Rng rng(most_bytes);
     Hashes hashes(most_bytes);
@@ -115,16 +115,16 @@ TEST(Residents, TellWhatTheEngineHolds) {
                   Hashes::Leaves(all.lower_bound(from), all.lower_bound(end)));
       } else if (what < 99) {
         std::uint64_t sum = 0;
-        for (const auto& [name, record] : all) sum += storage::digest_of_leaf(name, record);
+        for (const auto& [name, record] : all) sum += layout::digest_of_leaf(name, record);
         ASSERT_EQ(hashes.digest(key), sum);
       } else if (rng.below(4) == 0) {
-        hashes.residents.clear();
+        hashes.cache.clear();
       }
     }
   }
 }
 
-TEST(Residents, ASmallKeyTakesOneRead) {
+TEST(KeyCache, ASmallKeyTakesOneRead) {
   Hashes hashes(1 << 20);
   for (std::uint64_t field = 0; field < 5; ++field) hashes.put(1, field, 10);
   EXPECT_EQ(hashes.get(1, 99).value(), "");
@@ -133,21 +133,21 @@ TEST(Residents, ASmallKeyTakesOneRead) {
   EXPECT_EQ(hashes.disk.reads, 1U);
 }
 
-TEST(Residents, ElementsThatComeAndGoLeaveNothing) {
+TEST(KeyCache, ElementsThatComeAndGoLeaveNothing) {
   Hashes hashes(1 << 20);
   hashes.scan(1);
   std::size_t at_first = 0;
   for (std::uint64_t field = 0; field < 3'000; ++field) {
     hashes.put(1, field + 30, 100);
     hashes.put(1, field, 0);
-    if (field == 100) at_first = hashes.residents.bytes();
+    if (field == 100) at_first = hashes.cache.bytes();
   }
   EXPECT_EQ(hashes.scan(1), hashes.model[1]);
   EXPECT_EQ(hashes.disk.reads, 1U);
-  EXPECT_LT(hashes.residents.bytes(), 2 * at_first);
+  EXPECT_LT(hashes.cache.bytes(), 2 * at_first);
 }
 
-TEST(Residents, StayWithinTheirBudgetAndKeepWhatIsUsed) {
+TEST(KeyCache, StayWithinTheirBudgetAndKeepWhatIsUsed) {
   constexpr std::size_t kMostBytes = 64 << 10;
   Hashes hashes(kMostBytes);
   hashes.put(0, 0, 100);
@@ -158,7 +158,7 @@ TEST(Residents, StayWithinTheirBudgetAndKeepWhatIsUsed) {
     hashes.put(1, i, 100);  // one key outgrows the budget alone
     hashes.scan(i);
     hashes.put(i, 0, 100);
-    ASSERT_LE(hashes.residents.bytes(), kMostBytes);
+    ASSERT_LE(hashes.cache.bytes(), kMostBytes);
     const std::size_t before = hashes.disk.reads;
     EXPECT_NE(hashes.get(0, 0).value(), "");
     reloads += hashes.disk.reads - before;
@@ -167,7 +167,7 @@ TEST(Residents, StayWithinTheirBudgetAndKeepWhatIsUsed) {
   EXPECT_EQ(hashes.scan(1), hashes.model[1]);
 }
 
-TEST(Residents, ANewKeyTakesNoReadAndNoKeyIsTakenForAbsent) {
+TEST(KeyCache, ANewKeyTakesNoReadAndNoKeyIsTakenForAbsent) {
   Hashes hashes(64 << 10);
   Rng rng(1);
   for (std::uint64_t key = 0; key < 3'000; key += 3) hashes.put(key, 0, 10);
@@ -189,58 +189,58 @@ TEST(Residents, ANewKeyTakesNoReadAndNoKeyIsTakenForAbsent) {
   }
 }
 
-TEST(Residents, AnIndexThatIsLostIsFreedOnceNobodyHoldsIt) {
+TEST(KeyCache, AnIndexThatIsLostIsFreedOnceNobodyHoldsIt) {
   Hashes hashes(1 << 20);
-  Residents& residents = hashes.residents;
+  KeyCache& cache = hashes.cache;
   const std::string ten = Hashes::prefix(10);
   const std::string twenty = Hashes::prefix(20);
   const std::string other = Hashes::prefix(21);
   for (const std::string* prefix : {&ten, &twenty, &other})
-    residents.cut_indexes({Hashes::kPartition, *prefix}, {});
-  const auto held = residents.indexes({Hashes::kPartition, twenty});
-  const std::size_t before = residents.bytes();
+    cache.truncate_indexes({Hashes::kPartition, *prefix}, {});
+  const auto held = cache.indexes({Hashes::kPartition, twenty});
+  const std::size_t before = cache.bytes();
   const auto common = std::mismatch(twenty.begin(), twenty.end(), other.begin()).first;
-  residents.lose_indexes_under({Hashes::kPartition, std::string(twenty.begin(), common)});
-  EXPECT_LT(residents.bytes(), before);
-  EXPECT_NE(residents.find_indexes({Hashes::kPartition, ten}), nullptr);
-  EXPECT_EQ(residents.find_indexes({Hashes::kPartition, other}), nullptr);
-  ASSERT_NE(held->find(storage::kHashField), nullptr);
-  EXPECT_EQ(held->find(storage::kHashField)->state(), KeyIndex::State::kLost);
+  cache.invalidate_indexes_under({Hashes::kPartition, std::string(twenty.begin(), common)});
+  EXPECT_LT(cache.bytes(), before);
+  EXPECT_NE(cache.find_indexes({Hashes::kPartition, ten}), nullptr);
+  EXPECT_EQ(cache.find_indexes({Hashes::kPartition, other}), nullptr);
+  ASSERT_NE(held->find(layout::kHashField), nullptr);
+  EXPECT_EQ(held->find(layout::kHashField)->state(), KeyIndex::State::kInvalid);
 }
 
-TEST(Residents, IndexesAreLostByTheirPrefixAfterOthersWereEvicted) {
+TEST(KeyCache, IndexesAreLostByTheirPrefixAfterOthersWereEvicted) {
   constexpr std::size_t kBudget = 256 << 10;
   Hashes hashes(kBudget);
-  Residents& residents = hashes.residents;
+  KeyCache& cache = hashes.cache;
   const auto kept = [&](std::uint64_t first) {
     std::size_t count = 0;
     for (std::uint64_t key = first; key < first + 1000; ++key)
-      if (residents.find_indexes({Hashes::kPartition, Hashes::prefix(key)}) != nullptr) ++count;
+      if (cache.find_indexes({Hashes::kPartition, Hashes::prefix(key)}) != nullptr) ++count;
     return count;
   };
   for (std::uint64_t key = 1000; key < 2000; ++key)
     for (const std::uint64_t each : {key, key + 1000})
-      residents.cut_indexes({Hashes::kPartition, Hashes::prefix(each)}, {});
-  EXPECT_LE(residents.bytes(), kBudget);
+      cache.truncate_indexes({Hashes::kPartition, Hashes::prefix(each)}, {});
+  EXPECT_LE(cache.bytes(), kBudget);
   ASSERT_GT(kept(1000), 10U);
   const std::size_t others = kept(2000);
   ASSERT_GT(others, 10U);
   const std::string one = Hashes::prefix(1000);
   const auto common = std::mismatch(one.begin(), one.end(), Hashes::prefix(1100).begin()).first;
-  residents.lose_indexes_under({Hashes::kPartition, std::string(one.begin(), common)});
+  cache.invalidate_indexes_under({Hashes::kPartition, std::string(one.begin(), common)});
   EXPECT_EQ(kept(1000), 0U);
   EXPECT_EQ(kept(2000), others);
 }
 
-TEST(Residents, AnIndexThatWasCutOutlastsManyOtherKeys) {
+TEST(KeyCache, AnIndexThatWasCutOutlastsManyOtherKeys) {
   Hashes hashes(256 << 10);
   const std::string cut = Hashes::prefix(0);
-  hashes.residents.cut_indexes({Hashes::kPartition, cut}, {});
+  hashes.cache.truncate_indexes({Hashes::kPartition, cut}, {});
   for (std::uint64_t key = 1; key < 20'000; ++key) ASSERT_EQ(hashes.get(key, 0).value(), "");
-  EXPECT_NE(hashes.residents.find_indexes({Hashes::kPartition, cut}), nullptr);
+  EXPECT_NE(hashes.cache.find_indexes({Hashes::kPartition, cut}), nullptr);
 }
 
-TEST(Residents, ARecordThatIsDamagedIsNotLoaded) {
+TEST(KeyCache, ARecordThatIsDamagedIsNotLoaded) {
   Hashes hashes(1 << 20);
   hashes.put(1, 0, 10);
   std::string record = hashes.model[1].begin()->second;

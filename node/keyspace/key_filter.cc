@@ -1,4 +1,4 @@
-#include "node/replica/key_filter.h"
+#include "node/keyspace/key_filter.h"
 
 #include <algorithm>
 #include <bit>
@@ -62,7 +62,7 @@ void KeyFilter::note_miss(const storage::View& view, std::uint64_t leaves, std::
   if (!words_.empty() && next_.has_value() && misses_ % kMissesPerStep == 0) fill_some(view);
 }
 
-// What cannot be read is left to those who need it.
+// A read error is not reported here. A command that needs the data will meet it.
 void KeyFilter::fill_some(const storage::View& view) {
   const std::string all = storage::object_key(partition_, next_->substr(0, 1));
   std::size_t left = kLeavesPerMiss * kMissesPerStep;

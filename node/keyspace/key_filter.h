@@ -1,9 +1,9 @@
-// A Bloom filter of the keys that the databases of one partition have, so that a command about a new
-// key reads nothing: even with RocksDB's own filters, a seek costs as much as the rest of a write.
+// A Bloom filter of the Redis keys in one partition. It lets a command on a new key skip the engine,
+// where a seek costs as much as the rest of a write, even with RocksDB's own filters.
 //
-// It is filled by the lookups that found nothing, a few leaves each, and only once there have been
-// enough of them to pay for that. Deleted keys stay in it; when it is full, it begins again.
-// Not thread-safe.
+// Lookups that find nothing fill the filter, a few leaves each, once there have been enough of them to
+// justify the cost. Deleted keys stay in it. When it is full, it starts again. Every `key` is a
+// storage::collection_prefix(). Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -22,11 +22,13 @@ class KeyFilter {
  public:
   explicit KeyFilter(Partition partition) : partition_(partition) {}
 
-  // Keys are named by storage::collection_prefix.
-  bool is_absent(std::string_view key) const;  // certainly
-  void add(std::string_view key);              // a leaf of it is written
+  // True only if the key certainly has no leaves.
+  bool is_absent(std::string_view key) const;
+  // Records that a leaf of the key is being written.
+  void add(std::string_view key);
 
-  // A lookup has found nothing. `leaves`: how many the partition has. `most_bytes`: that it may take.
+  // Records a lookup that found nothing, and may fill a part of the filter. `leaves` is the number
+  // of leaves in the partition, and `most_bytes` is the memory that a new filter may take.
   void note_miss(const storage::View& view, std::uint64_t leaves, std::size_t most_bytes);
 
   std::size_t bytes() const { return words_.size() * sizeof(std::uint64_t); }
@@ -36,11 +38,14 @@ class KeyFilter {
   void drop();
 
   Partition partition_;
-  std::vector<std::uint64_t> words_;  // empty: there is no filter
+  std::vector<std::uint64_t> words_;  // Empty while there is no filter.
   std::size_t keys_ = 0;
-  std::optional<std::string> next_;  // it knows the storage keys before this one; none: all
+  // The storage key at which filling resumes, or nullopt if the filter is complete.
+  std::optional<std::string> next_;
   std::uint64_t misses_ = 0;
-  unsigned failures_ = 0;  // to fill it, in a row; each doubles the wait for the next attempt
+  // The number of consecutive failures to fill the filter. Each doubles the wait for the next
+  // attempt.
+  unsigned failures_ = 0;
 };
 
 }  // namespace kv

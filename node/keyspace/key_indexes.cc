@@ -1,20 +1,23 @@
-#include "node/replica/key_indexes.h"
+#include "node/keyspace/key_indexes.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <utility>
 
-#include "node/storage/database.h"
+#include "node/keyspace/key_layout.h"
 
 namespace kv {
 namespace {
 
-// Distinct ones, which are counted whenever they may have doubled.
-constexpr std::size_t kFewChanges = 4096;     // are caught up with, however small the index is
-constexpr std::size_t kMostChanges = 65'536;  // for that takes one turn
+// An index tracks as many distinct changes as it has elements, within these bounds. The upper one
+// is what a command can apply in one turn.
+constexpr std::size_t kFewChanges = 4096;
+constexpr std::size_t kMostChanges = 65'536;
+// Duplicates are removed when the list has doubled and grown by this many entries.
 constexpr std::size_t kChangesUnsorted = 64;
-constexpr std::size_t kChangedBytesKept = 256;  // for the next command
+// The list keeps this much capacity for the next command.
+constexpr std::size_t kChangedBytesKept = 256;
 
 void visit_names(std::string_view names, absl::FunctionRef<void(std::string_view)> visit) {
   while (!names.empty()) {
@@ -27,11 +30,11 @@ void visit_names(std::string_view names, absl::FunctionRef<void(std::string_view
 
 }  // namespace
 
-KeyIndex::KeyIndex(char kind) : first_(storage::ordered_prefix("", kind)), kind_(kind) {}
+KeyIndex::KeyIndex(char kind) : first_(layout::ordered_prefix("", kind)), kind_(kind) {}
 
 void KeyIndex::begin(State state) {
   state_ = state;
-  was_cut_ |= state == State::kCut;
+  was_truncated_ |= state == State::kTruncated;
   changes_ = distinct_ = 0;
   changed_.clear();
   if (changed_.capacity() > kChangedBytesKept) changed_.shrink_to_fit();
@@ -59,27 +62,27 @@ void KeyIndex::remove_repeated() {
 }
 
 std::size_t KeyIndex::most_changes() const {
-  if (was_cut_) return kMostChanges;
+  if (was_truncated_) return kMostChanges;
   return std::clamp(content == nullptr ? 0 : content->elements(), kFewChanges, kMostChanges);
 }
 
 void KeyIndex::note(std::string_view leaf) {
-  if (state_ == State::kLost || !leaf.starts_with(first_)) return;
+  if (state_ == State::kInvalid || !leaf.starts_with(first_)) return;
   append(leaf);
   if (changes_ < kChangesUnsorted + 2 * distinct_) return;
   remove_repeated();
-  if (changes_ > most_changes()) begin(State::kLost);
+  if (changes_ > most_changes()) begin(State::kInvalid);
 }
 
 KeyIndex& KeyIndexes::of(char kind) {
   for (KeyIndex& index : all_)
-    if (index.kind_ == kind) return index;
+    if (index.kind() == kind) return index;
   return all_.emplace_front(kind);
 }
 
 const KeyIndex* KeyIndexes::find(char kind) const {
   for (const KeyIndex& index : all_)
-    if (index.kind_ == kind) return &index;
+    if (index.kind() == kind) return &index;
   return nullptr;
 }
 
@@ -87,26 +90,25 @@ void KeyIndexes::note(std::string_view leaf) {
   for (KeyIndex& index : all_) index.note(leaf);
 }
 
-void KeyIndexes::cut(const std::vector<std::string_view>& left) {
-  for (const char kind : storage::kOrdered) of(kind).begin(KeyIndex::State::kCut);
-  for (const std::string_view leaf : left) note(leaf);
+void KeyIndexes::truncate(const std::vector<std::string_view>& survivors) {
+  for (const char kind : layout::kOrdered) of(kind).begin(KeyIndex::State::kTruncated);
+  for (const std::string_view leaf : survivors) note(leaf);
 }
 
-void KeyIndexes::lose(bool only_cut) {
+void KeyIndexes::invalidate(bool only_truncated) {
   for (KeyIndex& index : all_)
-    if (!only_cut || index.state_ == KeyIndex::State::kCut) index.begin(KeyIndex::State::kLost);
+    if (!only_truncated || index.state() == KeyIndex::State::kTruncated)
+      index.begin(KeyIndex::State::kInvalid);
 }
 
-void KeyIndexes::erase_lost() {
-  all_.remove_if([](const KeyIndex& index) { return index.state_ == KeyIndex::State::kLost; });
+void KeyIndexes::erase_invalid() {
+  all_.remove_if([](const KeyIndex& index) { return index.state() == KeyIndex::State::kInvalid; });
 }
 
 std::size_t KeyIndexes::bytes() const {
   constexpr std::size_t kInList = 16;
   std::size_t bytes = 0;
-  for (const KeyIndex& index : all_)
-    bytes += sizeof index + kInList + index.changed_.capacity() +
-             (index.content == nullptr ? 0 : index.content->bytes());
+  for (const KeyIndex& index : all_) bytes += sizeof index + kInList + index.bytes();
   return bytes;
 }
 

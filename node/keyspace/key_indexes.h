@@ -1,6 +1,8 @@
-// What commands have worked out from the leaves of one resident key, such as the order of a list, and
-// which of those leaves have changed since. There is an index for each kind in storage::kOrdered
-// that was asked for. What it holds is opaque here. Not thread-safe.
+// The in-memory indexes of one cached key. An *index* is what commands have derived from the leaves of
+// one kind (layout::kOrdered), such as the order of a list.
+//
+// Commands build and update the content, which is opaque here. These classes record which leaves have
+// changed since, including by writes of other nodes. Every `leaf` is a leaf name. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -20,55 +22,69 @@ class KeyIndex {
    public:
     virtual ~Content() = default;
     virtual std::size_t elements() const = 0;
-    virtual std::size_t bytes() const = 0;  // of memory
+    // Returns the memory in use.
+    virtual std::size_t bytes() const = 0;
   };
   enum class State {
-    kLost,      // changes are not noted, so the content is to be read anew
-    kFollowed,  // the content is right, but for the changed leaves
-    kCut,       // all has gone at once, but perhaps for the changed leaves
+    kInvalid,    // Changes are not tracked, so the content must be rebuilt.
+    kTracked,    // The content is correct except for the changed leaves.
+    kTruncated,  // The content is obsolete: only changed leaves can be visible.
   };
 
   explicit KeyIndex(char kind);
 
+  char kind() const { return kind_; }
   State state() const { return state_; }
-  void begin(State state);  // with no changed leaves
+  // Enters `state` with an empty list of changed leaves.
+  void begin(State state);
 
+  // Records a change if the leaf is of this kind. The index becomes invalid once applying the
+  // changes would cost more than rebuilding it.
+  void note(std::string_view leaf);
+  // Count and visit the changed leaves. A leaf may occur more than once.
   std::size_t changes() const { return changes_; }
-  // By the names of the leaves; one may come twice.
   void visit_changed(absl::FunctionRef<void(std::string_view leaf)> visit) const;
 
-  std::unique_ptr<Content> content;  // or null
+  // Returns the heap memory in use.
+  std::size_t bytes() const {
+    return changed_.capacity() + (content == nullptr ? 0 : content->bytes());
+  }
+
+  std::unique_ptr<Content> content;  // Null until a command has built it.
 
  private:
-  friend class KeyIndexes;
-
-  void note(std::string_view leaf);
   void append(std::string_view leaf);
   void remove_repeated();
   std::size_t most_changes() const;
 
-  const std::string first_;  // what the names of its leaves begin with
-  std::string changed_;      // each name after its size
+  const std::string first_;  // The common prefix of the names of this kind.
+  std::string changed_;      // The changed names, each preceded by its length.
   std::size_t changes_ = 0;
-  std::size_t distinct_ = 0;  // of those, when they were last counted
-  State state_ = State::kLost;
+  std::size_t distinct_ = 0;  // `changes_` after duplicates were last removed.
+  State state_ = State::kInvalid;
   const char kind_;
-  bool was_cut_ = false;  // to read it anew may take long, however small it is
+  // If true, a rebuild may have to skip many hidden leaves, however small the index is.
+  bool was_truncated_ = false;
 };
 
 class KeyIndexes {
  public:
-  KeyIndex& of(char kind);  // it stays where it is; a new one is lost
+  // Returns the index of this kind, and creates an invalid one if necessary. Its address is stable.
+  KeyIndex& of(char kind);
+  // Returns the index of this kind, or null.
   const KeyIndex* find(char kind) const;
 
-  // An index is lost when catching up would cost more than reading it anew.
+  // Tells every index that a leaf has changed.
   void note(std::string_view leaf);
-  void cut(const std::vector<std::string_view>& left);  // everything has gone but for these leaves
-  void lose(bool only_cut);
+  // Records that a lazy delete has hidden all leaves of the key except `survivors`.
+  void truncate(const std::vector<std::string_view>& survivors);
+  // Makes all indexes invalid, or only the truncated ones.
+  void invalidate(bool only_truncated);
 
-  void erase_lost();
+  void erase_invalid();
   bool empty() const { return all_.empty(); }
-  std::size_t bytes() const;  // of memory, beside the object itself
+  // Returns the heap memory in use.
+  std::size_t bytes() const;
 
  private:
   std::forward_list<KeyIndex> all_;

@@ -1,34 +1,34 @@
-// Storage keys of a database, which Redis clients use: a bucket of policy redis. Each of its keys has a type and perhaps a time
-// at which it expires, and is made of leaves like those of a map (collections.h). The first field of a leaf's path says what it is:
+// How a Redis key is stored. A *database* is a bucket of policy redis. Each of its keys consists of
+// *leaves*, as a map does (node/storage/collections.h). A leaf's storage key is the key's *prefix*
+// followed by the leaf's *name*. The first field of the leaf's path says what it holds:
 //
-//   D           register            of a large key that was deleted as a whole: the writes that the delete had seen. They count no more,
-//                                   and are deleted one by one meanwhile. Likewise of a key that was written after it had expired
-//                                   (node/replica/ended.h)
-//   e           register            when the key expires, in milliseconds since 1970: a time (below)
-//   E           register            the string that the time is for, by the dot of its leaf v (to_string)
-//   v           register, counter   a string: what was set, and what was added to it
-//   w, dot, index register          a part of a large string that was changed in place (segments.h). It says nothing of the type
-//   h, field    register, counter   a field of a hash, likewise
-//   h, field, t register            when that field expires (field_times.h)
-//   l, position register            an element of a list (node/redis/key/position.h)
-//   s           set                 the members of a set
-//   x, name     register            a part of a stream: an entry, a group ... (node/redis/streams/stream.h)
-//   z, member   register, counter   the score of a member of a sorted set, like a string
-//   N, name     register            the whole of a field or member that is stored by a shorter name (node/redis/key/names.h)
+//   D              register           the key's lazy deletes (lazy_delete.h)
+//   E              register           the expiry's *binding*: the dot of the string that it is for
+//   N, name        register           the full name of a field or member that is stored abbreviated
+//   e              register           the key's expiry, in milliseconds since 1970
+//   h, field       register, counter  a hash field: the value that was set, and its increments
+//   h, field, t    register           the expiry of that field (field_layout.h)
+//   l, position    register           an element of a list
+//   s              set                the members of a set
+//   v              register, counter  a string: the value that was set, and its increments
+//   w, dot, index  register           a segment of a large string (segment_layout.h)
+//   x, name        register           a part of a stream, such as an entry or a consumer group
+//   z, member      register, counter  the score of a member of a sorted set, and its increments
 //
-// So concurrent writes merge as they do in a map. If a partition has left a key with leaves of several types, it is a string if it has a
-// value, else of the type whose letter is the first.
+// So concurrent writes merge as they do in a map. If they leave a key with leaves of several types, a
+// string wins, and otherwise the type whose letter comes first.
 //
-// A time belongs to the string that its writer gave it to, and not to another that was set without knowledge of it. From format 2 on,
-// SET k v EX 10 stores it in the version of v (Version::until). A time in leaf e overrides that. Which string it is for, the dot before
-// its own says, that is what the same command has written just before:
+// An expiry applies to the string that its writer saw, and not to one that was set concurrently. From
+// format 2 on, SET k v EX 10 stores it in the version of `v` (Version::until). An expiry in leaf `e`
+// overrides that one. The dot before its own, which the same command wrote, says what it applies to:
 //
-//   a version of v     that string: SET k v EX 10 in format 1
-//   a version of E     the string that this names: EXPIRE k 10
-//   neither            if the number begins with 0: a key without a string that was set, such as a hash, or a counter.
-//                      Else it is for whatever there is: up to a3f1ca0 all times were
+//   a version of v   that string, as after SET k v EX 10 in format 1
+//   a version of E   the string that the binding names, as after EXPIRE k 10
+//   neither          if the number starts with 0, a key without a set string, such as a hash or a
+//                    counter; otherwise any contents, which is what the earliest releases stored
 //
-// A negative number in leaf e cancels the time in v: PERSIST k. It yields to a concurrent EXPIRE, as the delete of a time does.
+// A negative number in leaf `e` cancels the expiry in `v`, as PERSIST does. It loses to a concurrent
+// EXPIRE, just as the delete of an expiry does.
 #pragma once
 
 #include <array>
@@ -41,11 +41,11 @@
 #include "absl/functional/function_ref.h"
 #include "node/storage/collections.h"
 
-namespace kv::storage {
+namespace kv::layout {
 
-// Before the others, as kNameField: they say nothing of the type.
-constexpr char kEndField = 'D';
-constexpr char kTimedField = 'E';
+// The first fields of the paths above. The capitals sort before all leaves that determine a type.
+constexpr char kLazyDeleteField = 'D';
+constexpr char kExpiryBindingField = 'E';
 constexpr char kExpiryField = 'e';
 constexpr char kStringField = 'v';
 constexpr char kSegmentField = 'w';
@@ -56,64 +56,70 @@ constexpr char kStreamField = 'x';
 constexpr char kSortedField = 'z';
 constexpr char kNameField = 'N';
 
-// Leaves whose names are kept in memory together, in their order: of a collection, by its field; of a stream, its entries and what
-// belongs to its groups. The names of these parts begin with the letter.
-constexpr char kStreamSummary[] = "#";  // the name of another part, which comes first
+// The name of a stream's first part, and the first letters of the names of its entries and groups.
+constexpr char kStreamSummary[] = "#";
 constexpr char kStreamEntries = 'i';
 constexpr char kStreamGroups = 'g';
+// The kinds of leaves for which a key can have an index (key_indexes.h).
 constexpr std::array<char, 6> kOrdered = {kHashField,   kListField,     kSetField,
                                           kSortedField, kStreamEntries, kStreamGroups};
-// What their storage keys begin with. `key`: what all leaves of the user key begin with.
+// Returns the common prefix of the leaves of one such kind. `key` is the key's prefix.
 std::string ordered_prefix(std::string_view key, char kind);
 
-// Whether the storage key names the leaf that says when its key expires.
+// True if the storage key belongs to a Redis database.
+inline bool is_redis(std::string_view storage_key) {
+  return PolicyKind{storage_key.front()} == PolicyKind::kRedis;
+}
+// True if the storage key is that of the register `e`, `E` or `v`, respectively.
 bool is_expiry(std::string_view storage_key);
-// Or which string that is for.
-bool is_timed(std::string_view storage_key);
-// Or the string that was set.
+bool is_expiry_binding(std::string_view storage_key);
 bool is_string(std::string_view storage_key);
 
-// Whether it is of a database that is spread over all partitions, as those are that released nodes serve, too.
-bool is_of_spread(std::string_view storage_key);
+// True if the storage key belongs to a database whose keys are spread over all partitions.
+bool is_in_sharded_database(std::string_view storage_key);
 
-// What the value of such a leaf says; 0: never, or nothing that can be read.
+// Parses a value of leaf `e`. Returns milliseconds since 1970, or 0 if it is cancelled or
+// malformed.
 std::int64_t expiry_ms(std::string_view value);
-// The same, but also of a time that is cancelled: when to look whether the leaf is still needed.
+// Like expiry_ms(), but also returns the time of a cancelled expiry.
 std::int64_t due_ms(std::string_view value);
-// The same of a version of any leaf.
+// Returns when garbage collection must check a version of any leaf for expiry, or 0 if never.
+// `value` and `until` are the version's.
 WallMs due_time(std::string_view storage_key, std::string_view value, WallMs until);
 
-// Whether it names the leaf that says what a delete of the whole key had seen.
-bool is_end(std::string_view storage_key);
-std::string end_key(const Bucket& database, std::string_view user_key);
+// True if the storage key is that of a leaf `D`. This includes flushes.
+bool is_lazy_delete(std::string_view storage_key);
+// Returns the storage key of a key's leaf `D`.
+std::string lazy_delete_key(const storage::Bucket& database, std::string_view user_key);
 
-// The same for all keys that a database has in one partition: a *flush*. It is the leaf D of a key in
-// a bucket that no client can name. `number`: any that puts it into that partition.
-std::string flush_key(const Bucket& database, std::uint32_t number);
+// Returns the storage key of a database's flush (flushes.h): the leaf `D` of a key in a bucket that
+// no client can name. The caller picks a `number` that hashes it to the right partition.
+std::string flush_key(const storage::Bucket& database, std::uint32_t number);
 bool is_flush(std::string_view storage_key);
-// What the storage keys that it hides begin with. Precondition: it is one.
+// Returns the common prefix of the storage keys that a flush hides. Precondition: is_flush().
 std::string flushed_prefix(std::string_view flush_key);
 
-// The register of this field beside another leaf of the same key.
+// Returns the storage key of the register `field` in the key that `storage_key` belongs to.
 std::string beside(std::string_view storage_key, char field);
 
-// All times of a key: the versions of its leaf e, and one like them for each string that has a time
-// itself, with that string's dot and `until`.
-Object times_of(Object expiry, const Object& strings);
+// Returns all expiries of a key, given its leaves `e` and `v`. These are the versions of `e`, and
+// one more for each string that has its own expiry, with that string's dot and `until`.
+Object all_expiries(Object expiry, const Object& strings);
 
-// The one of them that counts for what the key shows; or null. `timed`: reads the key's leaf E.
-const Version* time_of(const Object& times, const Object& strings,
-                       absl::FunctionRef<Object()> timed);
+// Returns the one of all_expiries() that applies to the key's visible contents, or null.
+// `read_bindings` returns the key's leaf `E`, and is called at most once.
+const Version* effective_expiry(const Object& expiries, const Object& strings,
+                                absl::FunctionRef<Object()> read_bindings);
 
-// The names [from, end) of the leaves that change whenever the key does (WATCH). Whatever changes the
-// entries of a stream changes a part before them.
+// The ranges [from, end) of leaf names that WATCH compares. They omit the entries of a stream,
+// because each change of those also changes an earlier part.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kWatchedLeaves = {
     {{"e", std::string_view("x\0\1i", 4)}, {"z", ""}}};
-// What a version adds to the digest of its key, and what a leaf with this record does.
+// Return what one version, and one encoded leaf, add to the digest that WATCH compares.
 std::uint64_t digest_of_version(Dot dot);
 std::uint64_t digest_of_leaf(std::string_view name, std::string_view record);
 
-// The storage keys of all leaves of the key that a leaf belongs to. Precondition: the leaf is one of a database or map.
-KeyRange siblings_of(std::string_view storage_key);
+// Returns the storage keys of all leaves of the Redis key or map that `storage_key` belongs to.
+storage::KeyRange siblings_of(std::string_view storage_key);
 
-}  // namespace kv::storage
+}  // namespace kv::layout

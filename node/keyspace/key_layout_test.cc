@@ -1,16 +1,17 @@
-#include "node/storage/database.h"
+#include "node/keyspace/key_layout.h"
 
 #include <gtest/gtest.h>
 
 #include "node/base/limits.h"
 
-namespace kv::storage {
+namespace kv::layout {
 namespace {
 
-const Bucket kDatabase{PolicyKind::kRedis, "redis0"};
+const storage::Bucket kDatabase{PolicyKind::kRedis, "redis0"};
 
-std::string leaf(const std::string& key, Path path, PolicyKind policy = PolicyKind::kRegister) {
-  return leaf_key(kDatabase, key, {std::move(path), policy, {}});
+std::string leaf(const std::string& key, storage::Path path,
+                 PolicyKind policy = PolicyKind::kRegister) {
+  return storage::leaf_key(kDatabase, key, {std::move(path), policy, {}});
 }
 
 TEST(Database, OnlyTheLeafWithTheTimeIsTheExpiry) {
@@ -19,8 +20,8 @@ TEST(Database, OnlyTheLeafWithTheTimeIsTheExpiry) {
   EXPECT_FALSE(is_expiry(leaf("k", {"v"})));
   EXPECT_FALSE(is_expiry(leaf("k", {"e"}, PolicyKind::kCounter)));
   EXPECT_FALSE(is_expiry(leaf("k", {"h", "e"})));
-  const Bucket map{PolicyKind::kMap, "m"};
-  EXPECT_FALSE(is_expiry(leaf_key(map, "k", {{"e"}, PolicyKind::kRegister, {}})));
+  const storage::Bucket map{PolicyKind::kMap, "m"};
+  EXPECT_FALSE(is_expiry(storage::leaf_key(map, "k", {{"e"}, PolicyKind::kRegister, {}})));
 }
 
 TEST(Database, AnExpiryIsANumberOfMilliseconds) {
@@ -30,7 +31,7 @@ TEST(Database, AnExpiryIsANumberOfMilliseconds) {
 }
 
 TEST(Database, TheLeavesOfAKeyAreOneRangeAndNoOthersAreInIt) {
-  const KeyRange range = siblings_of(leaf("k", {"e"}));
+  const storage::KeyRange range = siblings_of(leaf("k", {"e"}));
   const auto is_in = [&](const std::string& key) { return range.from <= key && key < range.end; };
   EXPECT_TRUE(is_in(leaf("k", {"v"})));
   EXPECT_TRUE(is_in(leaf("k", {"h", std::string(kMaxFieldBytes, '\xff')})));
@@ -40,4 +41,4 @@ TEST(Database, TheLeavesOfAKeyAreOneRangeAndNoOthersAreInIt) {
 }
 
 }  // namespace
-}  // namespace kv::storage
+}  // namespace kv::layout

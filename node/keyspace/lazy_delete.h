@@ -1,37 +1,81 @@
-// One write that ends a key of a database as a whole (node/storage/database.h), and what it hides. Plain data.
+// The lazy delete of one Redis key: the writes in its leaf `D`, and which versions they hide.
+//
+// A *lazy delete* is one write that stores the writer's replica clock. All versions of the key that
+// this clock covers are hidden at once, and garbage collection deletes them later, leaf by leaf.
+//
+// DEL of a large key writes a *final* lazy delete. A write to an expired key is preceded by a
+// *provisional* one, because another replica may have renewed the key concurrently. A provisional
+// delete *holds* while the expiry that caused it is stored, and no later expiry was set without
+// knowledge of the delete. Otherwise the key was alive, and its versions are visible again.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "node/resolution/object.h"
 #include "node/resolution/policy.h"
 
 namespace kv {
 
-// What is not shown of a key.
+// A set of hidden versions. Every `policy` is that of the leaf which holds the versions.
 struct Hidden {
-  Clock seen;        // by the write that ended it
-  WallMs expired{};  // if that is why
+  Clock seen;        // The dots that the delete's writer had processed.
+  WallMs expired{};  // When the key expired, or 0 if a client deleted it.
   bool operator==(const Hidden&) const = default;
 
   bool empty() const { return seen.empty(); }
+  // Adds the versions of `other` to this set.
   void join(const Hidden& other);
-  // `policy`: of the version's leaf.
+  // True if `seen` has the version, or if it continues a seen counter sum and was written before
+  // `expired`. A counter's reset is never hidden.
   bool has(const Policy& policy, const Version& version) const;
+  // Returns the dots of the object's hidden versions.
   Clock dots_in(const Policy& policy, const Object& object) const;
+  // Removes the hidden versions from the object.
   void erase_from(const Policy& policy, Object& object) const;
 };
 
-struct Ending {
+// One version of leaf `D`, decoded.
+struct LazyDeleteWrite {
   Hidden hidden;
-  // The write is *provisional*: it counts only while this version is the key's time.
-  std::optional<Dot> time{};
-  Dot dot{};  // of the write itself
+  // If set, the write is provisional, and this is the dot of the expiry that caused it.
+  std::optional<Dot> expiry{};
+  // The dot and the wall time of the write itself. They are not part of the encoded value.
+  Dot dot{};
   WallMs at{};
+
+  bool is_provisional() const { return expiry.has_value(); }
 };
 
-std::string encode_ending(const Ending& ending);
-Ending ending_in(const Version& version);  // one that cannot be read hides nothing
+// Returns the value to store in leaf `D`.
+std::string encode_lazy_delete(const LazyDeleteWrite& write);
+// Decodes a version of leaf `D`. A value that cannot be parsed hides nothing.
+LazyDeleteWrite decode_lazy_delete(const Version& version);
+
+// All versions of one leaf `D`, and their combined effect.
+struct LazyDelete {
+  std::string storage_key;  // The storage key of the leaf.
+  std::vector<LazyDeleteWrite> writes{};
+  Clock dots{};                 // The dots of `writes`.
+  WallMs at{};                  // The wall time of the latest write.
+  bool is_provisional = false;  // At least one write is provisional.
+
+  // The results of the last evaluate().
+  Hidden hidden{};
+  std::optional<LazyDeleteWrite> holding{};  // The provisional write that holds and expired last.
+  bool is_undecided = false;  // Writes that have yet to arrive decide whether some write holds.
+
+  // Decodes the leaf. The result hides nothing until it is evaluated.
+  static LazyDelete decode(std::string storage_key, const Object& object);
+
+  // Works out which writes hold. `expiries` is layout::all_expiries() of the key, including hidden
+  // ones, and is needed only if `is_provisional`. `clock` is the replica clock.
+  void evaluate(const Object& expiries, const Clock& clock);
+  // True if `actor` made one of the writes.
+  bool is_by(Actor actor) const;
+  // Returns what the final writes of `actor` hide.
+  Hidden final_by(Actor actor) const;
+};
 
 }  // namespace kv

@@ -1,28 +1,34 @@
+// The value of leaf `D` is a ClockRecord followed by an ExpiryRecord. Their field numbers differ, so
+// each of them can be parsed from the whole value.
 #include "kv/v1/record.pb.h"
-#include "node/replica/ending.h"
-#include "node/storage/record_codec.h"
+#include "node/causality/clock_codec.h"
+#include "node/keyspace/lazy_delete.h"
 
 namespace kv {
 
-std::string encode_ending(const Ending& ending) {
+std::string encode_lazy_delete(const LazyDeleteWrite& write) {
+  v1::ClockRecord seen;
+  encode_clock(write.hidden.seen, &seen);
   v1::ExpiryRecord record;
-  record.set_expired_ms(ending.hidden.expired.ms);
-  if (ending.time.has_value()) {
-    record.set_time_actor(ending.time->actor.id);
-    record.set_time_counter(ending.time->counter);
+  record.set_expired_ms(write.hidden.expired.ms);
+  if (write.expiry.has_value()) {
+    record.set_time_actor(write.expiry->actor.id);
+    record.set_time_counter(write.expiry->counter);
   }
-  return storage::end_value(ending.hidden.seen) + record.SerializeAsString();
+  return seen.SerializeAsString() + record.SerializeAsString();
 }
 
-Ending ending_in(const Version& version) {
+LazyDeleteWrite decode_lazy_delete(const Version& version) {
   const std::string value = version.value.value_or("");
-  Ending ending{{storage::ended_by(value)}, {}, version.dot, WallMs{version.hlc.wall_ms()}};
+  LazyDeleteWrite write{{}, {}, version.dot, WallMs{version.hlc.wall_ms()}};
+  if (v1::ClockRecord seen; seen.ParseFromString(value))
+    write.hidden.seen = decode_clock(seen).value_or(Clock{});
   v1::ExpiryRecord record;
-  if (!record.ParseFromString(value)) return ending;
-  ending.hidden.expired.ms = record.expired_ms();
+  if (!record.ParseFromString(value)) return write;
+  write.hidden.expired.ms = record.expired_ms();
   if (record.time_actor() != 0)
-    ending.time = Dot{Actor{record.time_actor()}, record.time_counter()};
-  return ending;
+    write.expiry = Dot{Actor{record.time_actor()}, record.time_counter()};
+  return write;
 }
 
 }  // namespace kv

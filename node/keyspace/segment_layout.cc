@@ -1,4 +1,4 @@
-#include "node/storage/segments.h"
+#include "node/keyspace/segment_layout.h"
 
 #include <algorithm>
 #include <charconv>
@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/storage/database.h"
+#include "node/keyspace/key_layout.h"
 
-namespace kv::storage {
+namespace kv::layout {
 namespace {
 
 // The path is: w; actor and counter of the base; the complement of the index. All in hex.
@@ -54,13 +54,11 @@ std::optional<Segment> segment_named(std::string_view leaf) {
 }
 
 std::optional<Segment> segment_in(std::string_view storage_key) {
-  if (storage_key.size() <= kSegmentNameBytes ||
-      PolicyKind{storage_key.front()} != PolicyKind::kRedis)
-    return std::nullopt;
+  if (storage_key.size() <= kSegmentNameBytes || !is_redis(storage_key)) return std::nullopt;
   const std::size_t at = storage_key.size() - kSegmentNameBytes;
   const auto segment = segment_named(storage_key.substr(at));
-  return segment.has_value() && collection_prefix(storage_key).size() == at ? segment
-                                                                            : std::nullopt;
+  return segment.has_value() && storage::collection_prefix(storage_key).size() == at ? segment
+                                                                                     : std::nullopt;
 }
 
 void lay_over(std::string& part, std::size_t from, std::size_t index, std::string_view bytes) {
@@ -75,4 +73,4 @@ void lay_over(std::string& whole, std::size_t index, std::string_view bytes) {
   lay_over(whole, 0, index, bytes);
 }
 
-}  // namespace kv::storage
+}  // namespace kv::layout

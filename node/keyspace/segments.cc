@@ -1,33 +1,30 @@
-// What a replica does about the segments of Redis strings: it folds them into what scans show, and
-// deletes orphans (orphans.h).
-#include "node/storage/segments.h"
+#include "node/keyspace/segments.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <cstdlib>
-#include <set>
+#include <utility>
 
+#include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/replica/replica.h"
-#include "node/storage/database.h"
+#include "node/keyspace/key_layout.h"
+#include "node/keyspace/segment_layout.h"
 
 namespace kv {
-
-using storage::Family;
-
 namespace {
 
-// The replica that replaced a string deletes its segments. Others check later, in case it is gone.
-constexpr std::int64_t kOthersCheckOrphansAfterMs = 10'000;
+// The replica that replaced a string deletes its segments. Other replicas check after this delay, in
+// case that node is gone.
+constexpr std::int64_t kPeersCheckOrphansAfterMs = 10'000;
 
-constexpr std::size_t kMostOrphanRanges = 10'000;  // that wait in memory for the other replicas
-constexpr std::size_t kOrphanCosts = 4;            // a seek or a delete, in entries of the log
+// The most orphaned runs that wait in memory for the other replicas.
+constexpr std::size_t kMaxOrphanRuns = 10'000;
 
-// The first key in [from, end), without the partition's prefix of `skipped` bytes.
-absl::StatusOr<std::optional<std::string>> first_key_in(const storage::View& view, Family family,
-                                                        const std::string& from,
-                                                        const std::string& end,
-                                                        std::size_t skipped) {
+// Returns the engine's first key in [from, end) without its first `skipped` bytes, or nullopt.
+absl::StatusOr<std::optional<std::string>> seek_first_key(const storage::View& view,
+                                                          storage::Family family,
+                                                          const std::string& from,
+                                                          const std::string& end,
+                                                          std::size_t skipped) {
   std::optional<std::string> first;
   const absl::Status scanned =
       view.scan(family, from, end, [&](std::string_view key, std::string_view) {
@@ -40,208 +37,149 @@ absl::StatusOr<std::optional<std::string>> first_key_in(const storage::View& vie
 
 }  // namespace
 
-// ---- What scans show ----------------------------------------------------------------------------
-
-absl::Status Replica::fold_segments(const storage::View& view, std::size_t max_bytes,
-                                    std::vector<Item>& items, bool& more) const {
-  std::size_t bytes = 0;
-  bool has_folded = false;
-  for (auto item = items.begin(); item != items.end(); ++item) {
-    if (has_folded && bytes >= max_bytes) {
-      items.erase(item, items.end());
-      more = true;
-      break;
-    }
-    if (storage::is_segment(item->key)) item->object.versions.clear();
-    for (Version& version : item->object.versions) {
-      if (storage::may_have_segments(version) && storage::is_string(item->key)) {
-        const absl::Status folded = fold_into(view, *item, version.dot, &*version.value);
-        if (!folded.ok()) return folded;
-        has_folded |= !item->dots.empty();
-      }
-      if (version.value.has_value()) bytes += version.value->size();
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Replica::fold_into(const storage::View& view, Item& item, Dot base,
-                                std::string* value) const {
-  const std::string_view prefix = storage::collection_prefix(item.key);
-  const std::string from = std::string(prefix) + storage::segments_of(base);
-  std::vector<Item> segments;
-  bool more = false;
-  absl::Status status =
-      read_range(view, from, storage::prefix_end(from), SIZE_MAX, SIZE_MAX, segments, more);
-  if (status.ok()) status = hide_ended(view, segments);
-  if (!status.ok()) return status;
-  for (const Item& each : segments) {
-    const auto segment = storage::segment_named(std::string_view(each.key).substr(prefix.size()));
-    const std::vector<Version>& all = each.object.versions;
-    const Version* shown = latest_of(all);
-    if (!segment.has_value() || shown == nullptr || !shown->value.has_value()) continue;
-    if (value != nullptr) storage::lay_over(*value, segment->index, *shown->value);
-    item.dots.add(base);
-    item.dots.add(shown->dot);
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Replica::name_early_segments(const storage::View& view, std::string_view from,
-                                          std::string_view end, std::vector<Item>& items,
-                                          bool more) const {
-  if (voted_format_ < 2) return absl::OkStatus();
-  std::set<std::string> strings;
-  for (const Item& item : items) {
-    // The page may end between a string and its segments.
-    const bool is_last =
-        &item == &items.back() && PolicyKind{item.key.front()} == PolicyKind::kRedis;
-    if (!is_last && !storage::is_segment(item.key)) continue;
-    std::string key = storage::beside(item.key, storage::kStringField);
-    if (from <= key && key <= item.key) strings.insert(std::move(key));
-  }
-  // A range of that leaf alone.
-  const std::string first = std::string(from) + static_cast<char>(PolicyKind::kRegister);
-  if (!more && first < end && storage::is_leaf_key(first) && storage::is_string(first))
-    strings.insert(first);
-
-  for (const std::string& key : strings) {
-    const auto at = std::ranges::lower_bound(items, key, {}, &Item::key);
-    const bool is_stored = at != items.end() && at->key == key;
-    Item absent{key, {}, {}};
-    const absl::Status named = name_early_segments_of(view, is_stored ? *at : absent);
-    if (!named.ok()) return named;
-    if (!absent.dots.empty()) items.insert(at, std::move(absent));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Replica::name_early_segments_of(const storage::View& view, Item& item) const {
-  const std::string all = storage::object_key(partition_, storage::collection_prefix(item.key));
-  const std::string end = all + std::string(storage::kSegmentsEnd);
-  for (std::string from(storage::kSegmentsFrom);;) {
-    const auto leaf = first_key_in(view, Family::kObjects, all + from, end, all.size());
-    if (!leaf.ok()) return noted(leaf.status());
-    if (!leaf->has_value()) return absl::OkStatus();
-    from = storage::next_key(**leaf);
-    const auto segment = storage::segment_named(**leaf);
+absl::StatusOr<std::optional<Segments::Run>> Segments::next_run(const storage::View& view,
+                                                                std::string_view prefix,
+                                                                std::string_view from) const {
+  const std::string key = storage::object_key(replica_.partition(), prefix);
+  const std::string end = key + std::string(layout::kSegmentsEnd);
+  for (std::string next(from.empty() ? layout::kSegmentsFrom : from.substr(prefix.size()));;) {
+    const auto name = seek_first_key(view, storage::Family::kObjects, key + next, end, key.size());
+    if (!name.ok()) return replica_.record_if_corrupt(name.status());
+    if (!name->has_value()) return std::nullopt;
+    next = storage::next_key(**name);
+    const auto segment = layout::segment_named(**name);
     if (!segment.has_value()) continue;
-    from = std::max(from, storage::prefix_end(storage::segments_of(segment->base)));
-    if (state_.clock.contains(segment->base)) continue;  // it is here, or superseded
-    const absl::Status named = fold_into(view, item, segment->base, nullptr);
-    if (!named.ok()) return named;
+    next = std::max(next, storage::prefix_end(layout::segments_of(segment->base)));
+    return Run{segment->base, {std::string(prefix) + **name, std::string(prefix) + next}};
   }
 }
 
-// ---- Orphans ------------------------------------------------------------------------------------
-
-bool Replica::file_orphans(Transaction& tx, const std::string& key, const Object& before,
-                           bool is_own) {
-  bool may_leave_some = !is_own && storage::is_segment(key);
-  if (std::any_of(before.versions.begin(), before.versions.end(), storage::may_have_segments) &&
-      storage::is_string(key)) {
-    const absl::Status read =
-        visit_records(tx.view, storage::collection_prefix(key), storage::kSegmentsFrom,
-                      storage::kSegmentsEnd, [&](std::string_view, std::string_view) {
-                        may_leave_some = true;
-                        return false;
-                      });
-    may_leave_some |= !read.ok();
+bool Segments::note_change(Transaction& tx, const ObjectChange& change) {
+  const bool is_own = change.cause == ChangeCause::kWrite;
+  const std::vector<Version>& before = change.before->versions;
+  bool may_leave_orphans = !is_own && layout::is_segment(change.key);
+  if (std::any_of(before.begin(), before.end(), layout::may_have_segments) &&
+      layout::is_string(change.key)) {
+    const absl::Status read = leaves_.visit_records(tx.view, storage::collection_prefix(change.key),
+                                                    layout::kSegmentsFrom, layout::kSegmentsEnd,
+                                                    [&](std::string_view, std::string_view) {
+                                                      may_leave_orphans = true;
+                                                      return false;
+                                                    });
+    may_leave_orphans |= !read.ok();
   }
-  if (!may_leave_some) return false;
-  tx.batch.put(Family::kMeta,
-               storage::orphans_prefix(partition_).append(storage::collection_prefix(key)), "");
-  orphans_.is_filed = true;
-  orphans_.is_own |= is_own;
+  if (!may_leave_orphans) return false;
+  tx.batch.put(
+      storage::Family::kMeta,
+      storage::orphans_prefix(replica_.partition()).append(storage::collection_prefix(change.key)),
+      "");
+  candidates_ = std::max(candidates_, is_own ? Candidates::kOwn : Candidates::kSome);
   return true;
 }
 
-absl::StatusOr<std::size_t> Replica::delete_orphans(Transaction& tx, HlcClock& hlc,
-                                                    std::size_t limit) {
+absl::StatusOr<std::size_t> Segments::delete_orphans(Transaction& tx, HlcClock& hlc,
+                                                     std::size_t limit) {
   if (KV_PLANTED(kOrphansKept)) return 0;
-  if (voted_format_ < 2 || !is_fit()) return 0;
-  if (!orphans_.after.has_value() && !orphans_.cursor.has_value()) {
-    if (!orphans_.is_filed) return 0;
-    if (!orphans_.since.has_value()) orphans_.since = tx.wall;
-    if (!orphans_.is_own && std::abs(tx.wall.ms - orphans_.since->ms) < kOthersCheckOrphansAfterMs)
-      return 0;
-    orphans_ = {.is_filed = false, .cursor = ""};
-  }
-  std::size_t left = limit;
+  if (replica_.voted_format() < 2 || !replica_.is_in_sync()) return 0;
+  if (!found_at_.has_value() && !cursor_.has_value() && !start_pass(tx.wall)) return 0;
+  std::size_t budget = limit;
   absl::Status status;
-  while (status.ok() && left > 0 && !orphans_.after.has_value() && orphans_.cursor.has_value()) {
-    status = check_next_filed(tx, left);
-    const bool is_complete =
-        !orphans_.cursor.has_value() || orphans_.found.size() >= kMostOrphanRanges;
-    if (is_complete && !orphans_.found.empty()) orphans_.after = state_.clock;
+  while (status.ok() && budget > 0 && !found_at_.has_value() && cursor_.has_value()) {
+    status = check_next_candidate(tx, budget);
+    const bool is_complete = !cursor_.has_value() || orphans_.size() >= kMaxOrphanRuns;
+    if (is_complete && !orphans_.empty()) found_at_ = replica_.clock();
   }
-  if (orphans_.after.has_value() && state_.pruned.minus(state_.cut).covers(*orphans_.after))
-    while (status.ok() && left > 0 && !orphans_.found.empty()) status = delete_found(tx, hlc, left);
-  if (orphans_.found.empty()) orphans_.after.reset();
+  if (found_at_.has_value() && replica_.stable().covers(*found_at_))
+    while (status.ok() && budget > 0 && !orphans_.empty())
+      status = delete_last_run(tx, hlc, budget);
+  if (orphans_.empty()) found_at_.reset();
   if (!status.ok()) return status;
-  return limit - left;
+  return limit - budget;
 }
 
-// A key leaves the index only when a check finds nothing to delete or to wait for.
-absl::Status Replica::check_next_filed(Transaction& tx, std::size_t& left) {
-  const std::string index = storage::orphans_prefix(partition_);
-  const auto filed = first_key_in(tx.view, Family::kMeta, index + *orphans_.cursor,
-                                  storage::prefix_end(index), index.size());
-  if (!filed.ok()) return noted(filed.status());
-  if (!filed->has_value()) {
-    orphans_.cursor.reset();
+std::uint64_t Segments::backlog() const {
+  return orphans_.size() + (candidates_ >= Candidates::kSome || cursor_.has_value() ? 1 : 0);
+}
+
+void Segments::clear() {
+  candidates_ = Candidates::kUnknown;
+  waits_since_.reset();
+  cursor_.reset();
+  orphans_.clear();
+  found_at_.reset();
+}
+
+bool Segments::start_pass(WallMs now) {
+  if (candidates_ == Candidates::kNone) return false;
+  if (!waits_since_.has_value()) waits_since_ = now;
+  if (candidates_ != Candidates::kOwn &&
+      std::abs(now.ms - waits_since_->ms) < kPeersCheckOrphansAfterMs)
+    return false;
+  candidates_ = Candidates::kNone;
+  waits_since_.reset();
+  cursor_.emplace();
+  return true;
+}
+
+// A key leaves the index only when a check finds nothing to delete and nothing to wait for.
+absl::Status Segments::check_next_candidate(Transaction& tx, std::size_t& budget) {
+  const std::string index = storage::orphans_prefix(replica_.partition());
+  const auto candidate = seek_first_key(tx.view, storage::Family::kMeta, index + *cursor_,
+                                        storage::prefix_end(index), index.size());
+  if (!candidate.ok()) return replica_.record_if_corrupt(candidate.status());
+  if (!candidate->has_value()) {
+    cursor_.reset();
     return absl::OkStatus();
   }
-  const std::string& prefix = **filed;
-  const std::string all = storage::object_key(partition_, prefix);
-  const std::string end = all + std::string(storage::kSegmentsEnd);
-  const auto strings = read(tx.view, storage::beside(prefix, storage::kStringField));
+  const std::string& prefix = **candidate;
+  const auto strings = replica_.read(tx.view, layout::beside(prefix, layout::kStringField));
   if (!strings.ok()) return strings.status();
   for (const Version& version : strings->versions)
     if (version.value.has_value())
-      left -= std::min(left, version.value->size() / storage::kLeastBaseBytes);
-  const Clock stored = dots_of(*strings);  // also those that are hidden, for they may return
+      spend_budget(budget, version.value->size() / layout::kLeastBaseBytes);
+  const Clock bases =
+      dots_of(*strings);  // Hidden ones count, because they may become visible again.
   bool stays = false;
-  for (std::string from(storage::kSegmentsFrom); orphans_.found.size() < kMostOrphanRanges;) {
-    left -= std::min(left, kOrphanCosts);
-    const auto leaf = first_key_in(tx.view, Family::kObjects, all + from, end, all.size());
-    if (!leaf.ok()) return noted(leaf.status());
-    if (!leaf->has_value()) break;
-    from = storage::next_key(**leaf);
-    const auto segment = storage::segment_named(**leaf);
-    if (!segment.has_value()) continue;
-    from = std::max(from, storage::prefix_end(storage::segments_of(segment->base)));
-    if (stored.contains(segment->base)) continue;
+  for (std::string from; orphans_.size() < kMaxOrphanRuns;) {
+    spend_budget(budget, kLeafCost);
+    const auto next = next_run(tx.view, prefix, from);
+    if (!next.ok()) return next.status();
+    if (!next->has_value()) break;
+    const Run& run = **next;
+    from = run.range.end;
+    if (bases.contains(run.base)) continue;
     stays = true;
-    // The base may yet arrive, unless no replica has it any more.
-    if (state_.clock.contains(segment->base) || peers_.empty() || is_level())
-      orphans_.found.push_back({prefix + **leaf, prefix + from});
+    // An unknown base may still arrive, unless no replica has it any more.
+    if (replica_.clock().contains(run.base) || replica_.peers().empty() || replica_.is_converged())
+      orphans_.push_back(run.range);
   }
-  orphans_.is_filed |= stays;
-  if (!stays) tx.batch.erase(Family::kMeta, index + prefix);
-  orphans_.cursor = storage::next_key(prefix);
+  if (stays)
+    candidates_ = std::max(candidates_, Candidates::kSome);
+  else
+    tx.batch.erase(storage::Family::kMeta, index + prefix);
+  cursor_ = storage::next_key(prefix);
   return absl::OkStatus();
 }
 
-absl::Status Replica::delete_found(Transaction& tx, HlcClock& hlc, std::size_t& left) {
-  Orphans::Range& range = orphans_.found.back();
+absl::Status Segments::delete_last_run(Transaction& tx, HlcClock& hlc, std::size_t& budget) {
+  storage::KeyRange& range = orphans_.back();
   std::vector<Item> items;
   bool more = false;
-  const absl::Status scanned = read_range(tx.view, range.from, range.end, left / kOrphanCosts + 1,
-                                          kMaxValueBytes, items, more);
+  const absl::Status scanned = replica_.read_range(
+      tx.view, range.from, range.end, budget / kLeafCost + 1, kMaxValueBytes, items, more);
   if (!scanned.ok()) return scanned;
-  left -= std::min(left, kOrphanCosts * (items.size() + 1));
+  spend_budget(budget, kLeafCost * (items.size() + 1));
   for (const Item& item : items) {
     if (item.object.versions.empty()) continue;
-    auto deleted = write(tx, hlc, {.key = item.key, .token = Token{dots_of(item.object), {}}});
-    if (!deleted.ok()) return deleted.status();
-    deletes_.push_back(*std::move(deleted));
+    const absl::Status deleted =
+        sweeper_.write(tx, hlc, {.key = item.key, .token = Token{dots_of(item.object), {}}});
+    if (!deleted.ok()) return deleted;
     KV_MARK(kOrphanDeleted);
   }
   if (more)
     range.from = storage::next_key(items.back().key);
   else
-    orphans_.found.pop_back();
+    orphans_.pop_back();
   return absl::OkStatus();
 }
 

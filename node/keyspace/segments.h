@@ -1,37 +1,82 @@
-// Segments (storage/segments.h) whose base has been superseded are *orphans*. They are never shown,
-// and garbage collection deletes them.
+// Finds and deletes one replica's *orphans*: the string segments (segment_layout.h) whose base has
+// been superseded. Orphans are never visible.
 //
-// An index names the keys that may have some. A replica files a key when it changes a leaf v that
-// has segments, and when it joins a segment. A write that it copies needs no check: the writer had
-// the same leaves, and offers no copy of a write that leaves orphans.
+// A stored index lists the *candidates*, the keys that may have orphans. A key enters it when a
+// string with segments changes, or when a segment is joined. A copied write needs no check, because
+// its writer had the same leaves and does not allow copying a write that leaves orphans.
 //
-// Orphans stay until every replica knows that their base is gone. Otherwise one could show the base
-// without them. Plain data: part of one replica.
+// Orphans stay until every replica knows that their base is gone. Otherwise a replica could show the
+// base without its segments. Not thread-safe.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "node/base/time.h"
-#include "node/causality/clock.h"
+#include "node/keyspace/leaf_reader.h"
+#include "node/keyspace/sweeper.h"
+#include "node/replica/replica.h"
+#include "node/storage/collections.h"
 
 namespace kv {
 
-struct Orphans {
-  // Of keys that are to be checked in the next pass through the index.
-  bool is_filed = true;
-  bool is_own = false;            // a write of this replica has filed one
-  std::optional<WallMs> since{};  // when garbage collection noticed them
+class Segments {
+ public:
+  Segments(const Replica& replica, const LeafReader& leaves, Sweeper& sweeper)
+      : replica_(replica), leaves_(leaves), sweeper_(sweeper) {}
 
-  std::optional<std::string> cursor{};  // where the pass goes on; none: there is no pass
-
-  struct Range {
-    std::string from;
-    std::string end;
+  // The stored segments of one base.
+  struct Run {
+    Dot base;
+    storage::KeyRange range;  // Their storage keys.
   };
-  std::vector<Range> found{};    // the storage keys of orphans
-  std::optional<Clock> after{};  // the clock when all of those were found; none: more may follow
+  // Returns the next run in the key with this prefix, or nullopt after the last. `from` is the end of
+  // the previous run's range, or empty for the first. Each call costs one seek in the engine.
+  absl::StatusOr<std::optional<Run>> next_run(const storage::View& view, std::string_view prefix,
+                                              std::string_view from) const;
+
+  // Follows a local write or a join, before it is stored. If it may leave orphans, makes its key a
+  // candidate and returns true.
+  bool note_change(Transaction& tx, const ObjectChange& change);
+
+  // Checks candidates, and deletes the orphans that no replica needs. Returns how much of the work
+  // budget `limit` it used. Less means that the rest has to wait.
+  absl::StatusOr<std::size_t> delete_orphans(Transaction& tx, HlcClock& hlc, std::size_t limit);
+  // Returns the number of orphaned runs that await deletion, plus 1 if candidates await a check.
+  std::uint64_t backlog() const;
+
+  // Forgets all progress, because the replica has discarded its data.
+  void clear();
+
+ private:
+  // Starts a pass through the index if one is due, and returns whether it did.
+  bool start_pass(WallMs now);
+  // Adds the orphans of the next candidate to `orphans_`, or ends the pass if there is none.
+  absl::Status check_next_candidate(Transaction& tx, std::size_t& budget);
+  // Deletes as much of the last range in `orphans_` as `budget` allows.
+  absl::Status delete_last_run(Transaction& tx, HlcClock& hlc, std::size_t& budget);
+
+  const Replica& replica_;
+  const LeafReader& leaves_;
+  Sweeper& sweeper_;
+
+  // What is known about the candidates for the next pass, in increasing order of urgency.
+  enum class Candidates : std::uint8_t {
+    kNone,
+    kUnknown,  // The index has not been read since the start.
+    kSome,
+    kOwn,  // A local write added one, so the pass starts without delay.
+  };
+  Candidates candidates_ = Candidates::kUnknown;
+  std::optional<WallMs> waits_since_;  // When the delay before the next pass began.
+  std::optional<std::string> cursor_;  // Where the pass resumes, or nullopt between passes.
+
+  std::vector<storage::KeyRange> orphans_;
+  // The replica clock when `orphans_` was complete. They are deleted once it is stable.
+  std::optional<Clock> found_at_;
 };
 
 }  // namespace kv
