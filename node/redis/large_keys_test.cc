@@ -49,7 +49,7 @@ TEST(LargeKeys, AreReadOverSeveralTurnsOnce) {
 
 constexpr std::size_t kBudget = 64 << 10;
 
-std::size_t bytes_in(Database& db) { return db.replica()->residents().bytes(); }
+std::size_t bytes_in(Database& db) { return db.keyspace().cache().bytes(); }
 
 // Each takes about 300 bytes in an order.
 Args add_members(const std::string& key, std::size_t first, std::size_t count) {
@@ -135,13 +135,13 @@ TEST(LargeKeys, AnOrderIsReadAnewIfThatIsCheaperThanCatchingUp) {
   EXPECT_EQ(db.run("ZCARD k"), "100");
   const auto note = [&](std::size_t distinct) {
     const std::string prefix = storage::prefix_of(db.bucket(), "k");
-    const auto indexes = db.replica()->residents().indexes({Partition{0}, prefix});
+    const auto indexes = db.keyspace().cache().indexes({Partition{0}, prefix});
     for (std::size_t i = 0; i < 10'000; ++i) {
       std::string leaf;
       storage::append_leaf(leaf, {"z", std::to_string(i % distinct)}, PolicyKind::kRegister);
       indexes->note(leaf);
     }
-    return indexes->of(storage::kSortedField).changes();
+    return indexes->of(layout::kSortedField).changes();
   };
   const std::size_t turns = db.turns();
   EXPECT_LT(note(10), 100U);

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/hash.h"
+#include "node/base/limits.h"
 #include "node/redis/glob.h"
 #include "node/redis/key/names.h"
 #include "node/redis/table/commands.h"
@@ -33,7 +34,7 @@ RedisReply each(const AllKeys& keys, const Visit& visit) {
   std::size_t count = 0;
   std::string after;
   do {
-    auto page = keys_after(keys.keyspace, after, kAtOnce);
+    auto page = keys_after(keys.database, after, kAtOnce);
     if (!page.ok()) return error_of(page.status());
     count += page->keys.size();
     if (count > keys.most_keys) return too_many_keys(keys);
@@ -58,7 +59,7 @@ absl::StatusOr<MatchingKeys> match_keys(const AllKeys& keys, const ScanWords& wo
   std::size_t count = 0;
   std::size_t bytes = 0;
   do {
-    auto page = keys_after(keys.keyspace, found.last, kAtOnce, prefix);
+    auto page = keys_after(keys.database, found.last, kAtOnce, prefix);
     if (!page.ok()) return page.status();
     for (KeyPage::Found& key : page->keys) {
       if (++count > most_keys || bytes > kMostBytesOfNames) return found;
@@ -117,7 +118,7 @@ absl::StatusOr<KeyCounts::Page> tally(const AllKeys& keys, std::size_t most_keys
   // Keys that have expired are read, too, but are not held against the limit.
   const auto enough = static_cast<std::int64_t>(picks ? 0 : most_keys);
   do {
-    auto page = keys.counts.count(keys.keyspace, all.next, picks ? &keys.rng : nullptr);
+    auto page = keys.counts.count(keys.database, all.next, picks ? &keys.rng : nullptr);
     if (!page.ok()) return page.status();
     all.tally.add(std::move(page->tally), keys.rng);
     all.next = std::move(page->next);
@@ -156,18 +157,31 @@ RedisReply flush(const AllKeys& keys) {
   return error.is_error() ? error : RedisReply::ok();
 }
 
+// Returns the database's first flush key that falls into the partition, or nullopt if none does.
+std::optional<std::string> flush_key_in(Partition partition, const storage::Bucket& database,
+                                        const KeyCounts::PartitionOf& partition_of) {
+  // So many tries miss a partition that keys can fall into with a probability below e^-64.
+  constexpr std::size_t kMostTries = 64 * kMaxPartitions;
+  for (std::uint32_t number = 0; number < kMostTries; ++number)
+    if (std::string key = layout::flush_key(database, number); partition_of(key) == partition)
+      return key;
+  return std::nullopt;
+}
+
 }  // namespace
 
-std::optional<RedisReply> flush_at_once(Replica& replica, Transaction& tx, HlcClock& hlc,
+std::optional<RedisReply> flush_at_once(Keyspace& keyspace, Transaction& tx, HlcClock& hlc,
                                         const storage::Bucket& database, const Orders& orders,
                                         const KeyCounts::PartitionOf& partition_of,
                                         std::vector<Delta>& deltas) {
-  const auto is_worth = replica.is_worth_flush(tx.view, database, orders.writes_at_once());
+  const auto is_worth =
+      keyspace.lazy_deletes().is_worth_flush(tx.view, database, orders.writes_at_once());
   if (!is_worth.ok()) return error_of(is_worth.status());
   if (!*is_worth) return std::nullopt;
-  std::uint32_t number = 0;
-  while (partition_of(storage::flush_key(database, number)) != replica.partition()) ++number;
-  auto delta = replica.end_database(tx, hlc, storage::flush_key(database, number));
+  const auto flush_key = flush_key_in(keyspace.replica().partition(), database, partition_of);
+  if (!flush_key.has_value())
+    return RedisReply::error("ERR this partition cannot hold the database. Nothing was changed");
+  auto delta = keyspace.lazy_deletes().flush_database(tx, hlc, *flush_key);
   if (!delta.ok()) return error_of(delta.status());
   deltas.push_back(*std::move(delta));
   return RedisReply::ok();
@@ -186,7 +200,7 @@ RedisReply run_about_all(const Args& args, const AllKeys& keys) {
   return name == "RANDOMKEY" ? any(keys) : flush(keys);
 }
 
-RedisReply list_keys(const Args& args, const Keyspace& keys) {
+RedisReply list_keys(const Args& args, const DatabaseView& keys) {
   const auto count = args.size() == 3 || args.size() == 4 ? to_number(args[2]) : std::nullopt;
   if (!count.has_value() || *count < 1) return syntax_error();
   auto page =
@@ -200,7 +214,7 @@ RedisReply list_keys(const Args& args, const Keyspace& keys) {
   return RedisReply::list(RedisReply::Kind::kArray, std::move(items));
 }
 
-RedisReply count_keys(const Args& args, const Keyspace& keys, KeyCounts& counts, Rng& rng) {
+RedisReply count_keys(const Args& args, const DatabaseView& keys, KeyCounts& counts, Rng& rng) {
   if (args.size() != 3) return syntax_error();
   const auto page = counts.count(keys, args[1], args[2] == "1" ? &rng : nullptr);
   if (!page.ok()) return error_of(page.status());

@@ -14,7 +14,7 @@
 namespace kv::redis {
 
 struct AllKeys {
-  Keyspace keyspace;
+  DatabaseView database;
   KeyCounts& counts;
   std::function<RedisReply(const Args& command)> run;  // one about one key
   Rng& rng;
@@ -24,9 +24,10 @@ struct AllKeys {
   std::function<std::optional<RedisReply>()> flush_at_once{};
 };
 
-// Flushes what the replica has of the database by one write, which it adds to `deltas`. None: its keys
-// are to be deleted one by one, for they are few, or some node may not know such a write.
-std::optional<RedisReply> flush_at_once(Replica& replica, Transaction& tx, HlcClock& hlc,
+// Deletes the replica's part of the database by one write, which it appends to `deltas`. Returns OK or
+// an error. Returns nullopt if the caller is to delete the keys one by one, because they are few or
+// because some node may not understand a flush.
+std::optional<RedisReply> flush_at_once(Keyspace& keyspace, Transaction& tx, HlcClock& hlc,
                                         const storage::Bucket& database, const Orders& orders,
                                         const KeyCounts::PartitionOf& partition_of,
                                         std::vector<Delta>& deltas);
@@ -37,7 +38,7 @@ bool is_about_all(const Args& args);
 RedisReply run_about_all(const Args& args, const AllKeys& keys);
 
 // kListKeys and kCountKeys, of which the same commands are made outside scripts.
-RedisReply list_keys(const Args& args, const Keyspace& keys);
-RedisReply count_keys(const Args& args, const Keyspace& keys, KeyCounts& counts, Rng& rng);
+RedisReply list_keys(const Args& args, const DatabaseView& keys);
+RedisReply count_keys(const Args& args, const DatabaseView& keys, KeyCounts& counts, Rng& rng);
 
 }  // namespace kv::redis

@@ -1,4 +1,4 @@
-// Databases that are flushed by one write (node/replica/flushes.cc).
+// Databases that are flushed by one write (node/keyspace/flushes.cc).
 #include <gtest/gtest.h>
 
 #include <string>
@@ -149,6 +149,21 @@ TEST(Flush, NoCommandAfterItReadsWhatIsHidden) {
   EXPECT_EQ(db.turns(), turns);
 }
 
+TEST(Flush, IsRejectedInAPartitionThatNoFlushKeyFallsInto) {
+  Database db;
+  for (int i = 0; i < 20; ++i) db.run("SET k" + std::to_string(i) + " v");
+  const Orders orders({.leaves_at_once = kLeavesAtOnce});
+  const auto elsewhere = [](std::string_view) { return Partition{1}; };
+  std::vector<Delta> deltas;
+  db.replica().change([&](Transaction& tx) {
+    const auto reply = flush_at_once(db.keyspace(), tx, db.replica().hlc(), db.bucket(), orders,
+                                     elsewhere, deltas);
+    EXPECT_TRUE(reply.has_value() && reply->is_error());
+  });
+  EXPECT_TRUE(deltas.empty());
+  EXPECT_EQ(db.run("DBSIZE"), "20");
+}
+
 TEST(Flush, NoCommandAtAnotherReplicaReadsWhatIsHidden) {
   for (const bool is_overtaken : {false, true}) {
     Database a(0, 2);
@@ -181,15 +196,15 @@ TEST(Flush, ItsSweepChangesNothingForAReplicaThatCopiesWrites) {
   ASSERT_EQ(b.run("LLEN queue"), "1");
   ASSERT_EQ(b.run("DBSIZE"), "1");
   const std::string queue = storage::prefix_of(b.bucket(), "queue");
-  LeafWatch& watch = b.replica().news().leaves;
+  LeafWatch& watch = b.replica().keyspace_events().leaves;
   watch.await(queue);
   a.keep_up();
-  follow(b, a.replica()->take_deletes());
+  follow(b, a.keyspace().take_gc_deltas());
   EXPECT_FALSE(watch.has_woken()) << "nor are keys counted again";
   ASSERT_LT(b.stored_objects(), 900U);
-  const KeyIndexes* const indexes = b.replica()->residents().find_indexes({Partition{0}, queue});
+  const KeyIndexes* const indexes = b.keyspace().cache().find_indexes({Partition{0}, queue});
   ASSERT_NE(indexes, nullptr);
-  EXPECT_EQ(indexes->find(storage::kListField)->changes(), 0U);
+  EXPECT_EQ(indexes->find(layout::kListField)->changes(), 0U);
   b.take_costs();
   EXPECT_EQ(b.run("DBSIZE"), "1");
   EXPECT_EQ(b.run("LLEN queue"), "1");
@@ -237,7 +252,7 @@ TEST(Flush, SmallKeysAreStillDeletedWithoutAnEndOfTheirOwn) {
     db.run(absl::StrCat("HSET ", key, " f v"));
     EXPECT_EQ(db.run(absl::StrCat("DEL ", key)), "1");
     ASSERT_EQ(db.deltas().size(), 1U);
-    EXPECT_FALSE(storage::is_end(db.deltas().front().key));
+    EXPECT_FALSE(layout::is_lazy_delete(db.deltas().front().key));
   }
 }
 
@@ -248,9 +263,12 @@ TEST(Flush, MoreNewKeysThanItRemembersAreAllShown) {
   EXPECT_EQ(db.run("DBSIZE"), "0");
   const std::string prefix(4000, 'n');
   add_strings(db, 300, prefix);
-  const auto remembers = [&](const Keyspace& keys) {
+  const auto remembers = [&](const DatabaseView& keys) {
     const std::string first = storage::prefix_of(keys.database, "k");
-    return keys.replica.flush_of(keys.view, first).value()->written.has_value();
+    return keys.keyspace.lazy_deletes()
+        .pending_flush(keys.view, first)
+        .value()
+        ->written.has_value();
   };
   EXPECT_FALSE(db.with_keys(remembers));
   EXPECT_EQ(db.run("DBSIZE"), "300");
@@ -314,8 +332,11 @@ TEST(Flush, CostsNothingOnceSweptThoughAReplicaIsAway) {
   add_strings(a, kManyKeys);
   a.run("FLUSHDB");
   live_on(a, b, 100, 10);
-  const auto hides = [](const Keyspace& keys) {
-    return !keys.replica.ended(keys.view, keys.database, "z").value().hidden.empty();
+  const auto hides = [](const DatabaseView& keys) {
+    return !keys.keyspace.lazy_deletes()
+                .hidden_in_key(keys.view, keys.database, "z")
+                .value()
+                .hidden.empty();
   };
   for (Database* db : {&a, &b}) {
     EXPECT_EQ(db->stored_objects(), 1U) << "the third replica has yet to hear of it";
@@ -374,7 +395,7 @@ TEST(Flush, ANumberInAKeyWithAProvisionalEndBeginsAgain) {
 TEST(Flush, WakesWhoWaitsForAKeyOfItsDatabase) {
   Database db;
   add_strings(db, kManyKeys);
-  LeafWatch& watch = db.replica().news().leaves;
+  LeafWatch& watch = db.replica().keyspace_events().leaves;
   const std::string awaited = storage::prefix_of(db.bucket(), "stream");
   watch.await(awaited);
   watch.await(storage::prefix_of({PolicyKind::kRedis, "redis1"}, "stream"));

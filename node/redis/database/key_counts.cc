@@ -4,36 +4,38 @@
 #include <utility>
 #include <vector>
 
+#include "node/keyspace/segment_layout.h"
 #include "node/redis/key/names.h"
-#include "node/storage/segments.h"
 
 namespace kv::redis {
 namespace {
 
-absl::Status count_key(const Keyspace& keys, const std::string& stored, KeyRanges::Count& count) {
+absl::Status count_key(const DatabaseView& keys, const std::string& stored,
+                       KeyRanges::Count& count) {
   const std::string name = shown_key(stored);
-  Key key(keys.replica, keys.view, keys.now, keys.database, name, keys.orders);
+  Key key(keys.keyspace, keys.view, keys.now, keys.database, name, keys.orders);
   ++count.names;
-  if (key.type() == Type::kNone) {
+  if (key.view().type() == KeyType::kNone) {
     count.since_ms = keys.now.ms;
   } else {
     ++count.keys;
-    if (key.may_end_ms() > 0) count.until_ms = std::min(count.until_ms, key.may_end_ms());
-    if (const std::int64_t expires_ms = key.expires_ms(); expires_ms > 0) {
+    if (key.view().exists_until_ms() > 0)
+      count.until_ms = std::min(count.until_ms, key.view().exists_until_ms());
+    if (const std::int64_t expires_ms = key.view().expires_ms(); expires_ms > 0) {
       constexpr std::int64_t kLatestS = std::int64_t{1} << 32;  // so that the sum fits
       ++count.expiring;
       count.expiry_sum_s += std::min(expires_ms / 1000, kLatestS);
     }
   }
-  if (!key.status().ok()) return key.status();
-  // What a provisional end hides may return without a change of the key (replica/ended.h).
-  const auto end = keys.replica.ended(keys.view, keys.database, stored);
+  if (!key.view().status().ok()) return key.view().status();
+  // What a provisional delete hides may return without a change of the key (keyspace/lazy_deletes.h).
+  const auto end = keys.keyspace.lazy_deletes().hidden_in_key(keys.view, keys.database, stored);
   if (end.ok() && end->is_provisional) count.until_ms = INT64_MIN;
   return end.status();
 }
 
 // The first key that exists, in a random order of the names: mostly only one is looked up.
-absl::StatusOr<std::optional<std::string>> pick_key(const Keyspace& keys,
+absl::StatusOr<std::optional<std::string>> pick_key(const DatabaseView& keys,
                                                     const storage::KeyRange& range, Rng& rng) {
   std::vector<std::string> names;
   const auto read = visit_names(keys, range, SIZE_MAX, [&](const std::string& stored) {
@@ -43,9 +45,9 @@ absl::StatusOr<std::optional<std::string>> pick_key(const Keyspace& keys,
   if (!read.ok()) return read.status();
   for (; !names.empty(); names.pop_back()) {
     names.back().swap(names[rng.below(names.size())]);
-    Key key(keys.replica, keys.view, keys.now, keys.database, names.back(), keys.orders);
-    if (key.type() != Type::kNone) return std::optional(names.back());
-    if (!key.status().ok()) return key.status();
+    Key key(keys.keyspace, keys.view, keys.now, keys.database, names.back(), keys.orders);
+    if (key.view().type() != KeyType::kNone) return std::optional(names.back());
+    if (!key.view().status().ok()) return key.view().status();
   }
   return std::optional<std::string>();
 }
@@ -68,11 +70,11 @@ KeyCounts::KeyCounts(LeafWatch& watch, PartitionOf partition_of, const Limits& l
 
 void KeyCounts::on_change(std::string_view storage_key) {
   if (databases_.empty() || PolicyKind{storage_key.front()} != PolicyKind::kRedis) return;
-  if (storage::is_segment(storage_key)) return;  // they make no key come or go
+  if (layout::is_segment(storage_key)) return;  // they make no key come or go
   const auto database = databases_.find(storage::bucket_of(storage_key));
   if (database == databases_.end()) return;
   auto& [is_single_partition, partitions] = database->second;
-  if (storage::is_of_spread(storage_key) == is_single_partition) return;
+  if (layout::is_in_sharded_database(storage_key) == is_single_partition) return;
   const auto found =
       is_single_partition ? partitions.begin() : partitions.find(partition_of_(storage_key));
   if (found == partitions.end()) return;
@@ -84,14 +86,14 @@ void KeyCounts::on_change(std::string_view storage_key) {
   if (partitions.empty()) databases_.erase(database);
 }
 
-KeyRanges& KeyCounts::ranges_of(const Keyspace& keys) {
+KeyRanges& KeyCounts::ranges_of(const DatabaseView& keys) {
   OfDatabase& database = databases_[keys.database.name];
   if (database.is_single_partition != keys.database.is_single_partition)
     database.partitions.clear();  // of a dropped database
   database.is_single_partition = keys.database.is_single_partition;
   const storage::KeyRange all = storage::keys_with_prefix(keys.database, "");
-  const Partition partition = keys.replica.partition();
-  const std::uint64_t generation = keys.replica.flush_generation(all.from);
+  const Partition partition = keys.keyspace.replica().partition();
+  const std::uint64_t generation = keys.keyspace.lazy_deletes().flushes().generation(all.from);
   if (const auto old = database.partitions.find(partition);
       old != database.partitions.end() && old->second.generation != generation)
     database.partitions.erase(old);
@@ -101,15 +103,15 @@ KeyRanges& KeyCounts::ranges_of(const Keyspace& keys) {
   return known.ranges;
 }
 
-absl::StatusOr<KeyCounts::Page> KeyCounts::count(const Keyspace& keys, const std::string& cursor,
-                                                 Rng* rng) {
+absl::StatusOr<KeyCounts::Page> KeyCounts::count(const DatabaseView& keys,
+                                                 const std::string& cursor, Rng* rng) {
   is_counting_ = true;
   auto page = count_in(ranges_of(keys), keys, cursor, rng);
   is_counting_ = false;
   return page;
 }
 
-absl::StatusOr<KeyCounts::Page> KeyCounts::count_in(KeyRanges& ranges, const Keyspace& keys,
+absl::StatusOr<KeyCounts::Page> KeyCounts::count_in(KeyRanges& ranges, const DatabaseView& keys,
                                                     const std::string& cursor, Rng* rng) {
   const storage::KeyRange& all = ranges.all();
   const std::string& from = cursor.empty() ? all.from : cursor;

@@ -15,9 +15,9 @@
 
 #include "absl/status/statusor.h"
 #include "node/base/rng.h"
+#include "node/keyspace/leaf_watch.h"
 #include "node/redis/database/key_listing.h"
 #include "node/redis/database/key_ranges.h"
-#include "node/replica/leaf_watch.h"
 
 namespace kv::redis {
 
@@ -54,7 +54,7 @@ class KeyCounts : private LeafWatch::Listener {
   };
   // The keys from a cursor on ("": all), as far as it gets by reading `keys_at_once` of them.
   // `rng`: picks one of them; or null.
-  absl::StatusOr<Page> count(const Keyspace& keys, const std::string& cursor, Rng* rng);
+  absl::StatusOr<Page> count(const DatabaseView& keys, const std::string& cursor, Rng* rng);
 
   std::size_t keys_at_once() const { return limits_.keys_at_once; }
   std::size_t bytes() const;
@@ -64,7 +64,7 @@ class KeyCounts : private LeafWatch::Listener {
     explicit OfPartition(const storage::KeyRange& all) : ranges(all) {}
     KeyRanges ranges;
     std::size_t changes = 0;       // since the last question
-    std::uint64_t generation = 0;  // see Replica::flush_generation()
+    std::uint64_t generation = 0;  // see Flushes::generation()
   };
   struct OfDatabase {
     bool is_single_partition = false;
@@ -73,9 +73,9 @@ class KeyCounts : private LeafWatch::Listener {
 
   void on_change(std::string_view storage_key) override;
   void on_change_of_all() override { databases_.clear(); }
-  KeyRanges& ranges_of(const Keyspace& keys);
-  absl::StatusOr<Page> count_in(KeyRanges& ranges, const Keyspace& keys, const std::string& cursor,
-                                Rng* rng);
+  KeyRanges& ranges_of(const DatabaseView& keys);
+  absl::StatusOr<Page> count_in(KeyRanges& ranges, const DatabaseView& keys,
+                                const std::string& cursor, Rng* rng);
   void fit_budget();
 
   LeafWatch& watch_;

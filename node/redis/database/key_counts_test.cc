@@ -23,7 +23,7 @@ void set_keys(Database& db, int count) {
 
 KeyCounts::Page page_of(Database& db, const std::string& cursor) {
   return db
-      .with_keys([&](const Keyspace& keys) { return db.counts().count(keys, cursor, nullptr); })
+      .with_keys([&](const DatabaseView& keys) { return db.counts().count(keys, cursor, nullptr); })
       .value();
 }
 
@@ -163,7 +163,7 @@ TEST(AllKeys, AScriptReadsOrFlushesOnlyFewEnough) {
   Rng rng(1);
   ScanCursors cursors;
   const auto run = [&](const Args& args) {
-    return say(db.with_keys([&](const Keyspace& keys) {
+    return say(db.with_keys([&](const DatabaseView& keys) {
       const auto run_one = [&](const Args& one) { return db.run(one); };
       return run_about_all(args, {keys, db.counts(), run_one, rng, cursors, 20});
     }));
@@ -187,7 +187,7 @@ TEST(AllKeys, AScriptScansFewKeysAtOnceAndMoreInPages) {
   Rng rng(1);
   ScanCursors cursors;
   const auto scan = [&](const std::string& cursor) {
-    return db.with_keys([&](const Keyspace& keys) {
+    return db.with_keys([&](const DatabaseView& keys) {
       return run_about_all({"SCAN", cursor, "COUNT", "1"},
                            {keys, db.counts(), nullptr, rng, cursors, 1100});
     });

@@ -12,7 +12,7 @@ namespace {
 using VisitName = absl::FunctionRef<absl::Status(const std::string& stored)>;
 
 // As visit_names(), by reading their leaves. Takes those that it visits off `count`.
-absl::StatusOr<std::string> visit_stored(const Keyspace& keys, const storage::KeyRange& range,
+absl::StatusOr<std::string> visit_stored(const DatabaseView& keys, const storage::KeyRange& range,
                                          std::size_t& count, VisitName visit) {
   constexpr std::size_t kMostLeaves = 64;
   constexpr std::size_t kMostBytes = 64 * 1024;
@@ -26,8 +26,8 @@ absl::StatusOr<std::string> visit_stored(const Keyspace& keys, const storage::Ke
     if (from >= range.end) return "";
     std::vector<Item> items;
     bool more = false;
-    const absl::Status read =
-        keys.replica.read_range(keys.view, from, range.end, leaves, kMostBytes, items, more);
+    const absl::Status read = keys.keyspace.replica().read_range(keys.view, from, range.end, leaves,
+                                                                 kMostBytes, items, more);
     if (!read.ok()) return read;
     const std::size_t before = count;
     for (const Item& item : items) {
@@ -37,7 +37,7 @@ absl::StatusOr<std::string> visit_stored(const Keyspace& keys, const storage::Ke
         from = others.end;
         continue;
       }
-      from = storage::siblings_of(item.key).end;
+      from = layout::siblings_of(item.key).end;
       --count;
       if (const absl::Status status = visit(storage::collection_of(item.key)); !status.ok())
         return status;
@@ -50,11 +50,11 @@ absl::StatusOr<std::string> visit_stored(const Keyspace& keys, const storage::Ke
 
 }  // namespace
 
-absl::StatusOr<std::string> visit_names(const Keyspace& keys, const storage::KeyRange& range,
+absl::StatusOr<std::string> visit_names(const DatabaseView& keys, const storage::KeyRange& range,
                                         std::size_t count, VisitName visit) {
-  const auto found = keys.replica.flush_of(keys.view, range.from);
+  const auto found = keys.keyspace.lazy_deletes().pending_flush(keys.view, range.from);
   if (!found.ok()) return found.status();
-  const Ended::Flush* const flush = *found;
+  const Flush* const flush = *found;
   if (flush == nullptr || !flush->written.has_value() || range.end <= flush->first)
     return visit_stored(keys, range, count, visit);
   // Ahead of the sweep, only keys that were written after the flush can exist.
@@ -64,7 +64,7 @@ absl::StatusOr<std::string> visit_names(const Keyspace& keys, const storage::Key
   }
   for (auto it = flush->written->lower_bound(range.from);
        it != flush->written->end() && *it < range.end; ++it) {
-    if (storage::is_of_spread(*it) == keys.database.is_single_partition) continue;
+    if (layout::is_in_sharded_database(*it) == keys.database.is_single_partition) continue;
     if (count == 0) return *it;
     --count;
     if (const absl::Status status = visit(storage::collection_of(*it)); !status.ok()) return status;
@@ -72,7 +72,7 @@ absl::StatusOr<std::string> visit_names(const Keyspace& keys, const storage::Key
   return "";
 }
 
-absl::StatusOr<KeyPage> keys_after(const Keyspace& keys, const std::string& after,
+absl::StatusOr<KeyPage> keys_after(const DatabaseView& keys, const std::string& after,
                                    std::size_t count, const std::string& prefix) {
   storage::KeyRange range = storage::keys_with_prefix(keys.database, prefix);
   if (!after.empty())
@@ -81,9 +81,10 @@ absl::StatusOr<KeyPage> keys_after(const Keyspace& keys, const std::string& afte
   const auto next = visit_names(keys, range, count, [&](const std::string& stored) {
     page.last = stored;
     const std::string name = shown_key(stored);
-    Key key(keys.replica, keys.view, keys.now, keys.database, name, keys.orders);
-    if (const Type type = key.type(); type != Type::kNone) page.keys.push_back({name, type});
-    return key.status();
+    Key key(keys.keyspace, keys.view, keys.now, keys.database, name, keys.orders);
+    if (const KeyType type = key.view().type(); type != KeyType::kNone)
+      page.keys.push_back({name, type});
+    return key.view().status();
   });
   if (!next.ok()) return next.status();
   if (next->empty()) page.last.clear();

@@ -7,7 +7,7 @@
 namespace kv::redis {
 namespace {
 
-TEST(Keyspace, KeysComeInPagesInTheirOrderWithTheirTypes) {
+TEST(DatabaseView, KeysComeInPagesInTheirOrderWithTheirTypes) {
   Database db;
   db.run("SET b 1");
   db.run("HSET a f 1 g 2 h 3");
@@ -17,7 +17,7 @@ TEST(Keyspace, KeysComeInPagesInTheirOrderWithTheirTypes) {
   EXPECT_EQ(db.keys_after("c", 2), "| ");
 }
 
-TEST(Keyspace, APrefixSelectsKeysAndEndsTheListing) {
+TEST(DatabaseView, APrefixSelectsKeysAndEndsTheListing) {
   Database db;
   for (const std::string& key : Args{"a", "b", "b1", "b2", {'b', '\0'}, "b\xff", "c"})
     db.run(Args{"SET", key, "v"});
@@ -31,7 +31,7 @@ TEST(Keyspace, APrefixSelectsKeysAndEndsTheListing) {
   EXPECT_EQ(db.keys_after("", 9, zero), zero + ":string | ");
 }
 
-TEST(Keyspace, WhatHasExpiredIsPassedOver) {
+TEST(DatabaseView, WhatHasExpiredIsPassedOver) {
   Database db;
   db.run("SET a 1 PX 5");
   db.run("SET b 1");
@@ -40,7 +40,7 @@ TEST(Keyspace, WhatHasExpiredIsPassedOver) {
   EXPECT_EQ(db.keys_after("a", 2), "b:string | ");
 }
 
-TEST(Keyspace, WhatADroppedDatabaseOfTheOtherKindHasLeftIsPassedOver) {
+TEST(DatabaseView, WhatADroppedDatabaseOfTheOtherKindHasLeftIsPassedOver) {
   Database db;
   db.run("SET a 1");
   db.run("SET |z 1");

@@ -50,10 +50,10 @@ std::uint64_t DatabaseSizes::share_of(const SizeLimit& limit) const {
                                             : limit.max_bytes / ring_.partitions();
 }
 
-SizeCount& DatabaseSizes::count_of(Database& database, const Replica& replica, WallMs now) {
-  std::optional<SizeCount>& count = database.shares[replica.partition()].count;
+SizeCount& DatabaseSizes::count_of(Database& database, const Keyspace& keyspace, WallMs now) {
+  std::optional<SizeCount>& count = database.shares[keyspace.replica().partition()].count;
   if (!count.has_value()) count.emplace(database.limit, share_of(database.limit), uses_);
-  count->catch_up(replica, now);
+  count->catch_up(keyspace, now);
   is_urgent_ |= count->is_urgent();
   return *count;
 }

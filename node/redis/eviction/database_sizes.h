@@ -47,7 +47,7 @@ class DatabaseSizes : private LeafWatch::Meter {
   bool is_in(const Database& database, Partition partition) const;
 
   // Begins to count, if it does not yet.
-  SizeCount& count_of(Database& database, const Replica& replica, WallMs now);
+  SizeCount& count_of(Database& database, const Keyspace& keyspace, WallMs now);
   void fit_memory();
   // Some count may have become urgent since the last call.
   bool take_urgent() { return std::exchange(is_urgent_, false); }

@@ -36,7 +36,7 @@ constexpr std::size_t kExpiredShare = 64;
 std::string cut_after(std::vector<Item>& items) {
   const std::string& last = items.back().key;
   std::string prefix(storage::collection_prefix(last));
-  if (storage::is_strict(last) || storage::is_string(last) || items.front().key.starts_with(prefix))
+  if (storage::is_strict(last) || layout::is_string(last) || items.front().key.starts_with(prefix))
     return storage::next_key(last);
   while (items.back().key.starts_with(prefix)) items.pop_back();
   return prefix;
@@ -69,8 +69,9 @@ void SizeCount::start_over() {
   widened_at_ = 0;
 }
 
-void SizeCount::catch_up(const Replica& replica, WallMs now) {
-  const std::uint64_t generation = replica.flush_generation(ranges_->all().from);
+void SizeCount::catch_up(const Keyspace& keyspace, WallMs now) {
+  const std::uint64_t generation =
+      keyspace.lazy_deletes().flushes().generation(ranges_->all().from);
   if (std::exchange(generation_, generation) != generation) start_over();
   now_ = now;
   ranges_->note_time(now.ms);
@@ -82,8 +83,8 @@ void SizeCount::catch_up(const Replica& replica, WallMs now) {
 void SizeCount::on_resize(std::string_view storage_key, const LeafWatch::Resize& resize) {
   if (!storage_key.starts_with(ranges_->all().from)) return;
   if (!storage::is_strict(storage_key)) {
-    if (storage::is_of_spread(storage_key) == database_.is_single_partition) return;
-    if (storage::is_end(storage_key))
+    if (layout::is_in_sharded_database(storage_key) == database_.is_single_partition) return;
+    if (layout::is_lazy_delete(storage_key))
       return on_change_of_key(storage::collection_prefix(storage_key), resize.after > 0);
   }
   std::int64_t rank = SizeRanges::kNoRank;
@@ -130,7 +131,7 @@ bool SizeCount::is_urgent() const {
 // ---- Counting -----------------------------------------------------------------------------------
 
 // `leaves`: some of one key.
-absl::Status SizeCount::add_key(const Keyspace& keys, std::span<const Item> leaves,
+absl::Status SizeCount::add_key(const DatabaseView& keys, std::span<const Item> leaves,
                                 Survey& survey) const {
   const Item& first = leaves.front();
   if (storage::is_strict(first.key)) {  // it counts until a majority has deleted it
@@ -139,31 +140,31 @@ absl::Status SizeCount::add_key(const Keyspace& keys, std::span<const Item> leav
     return absl::OkStatus();
   }
   // What a dropped database of the other kind has left behind.
-  if (storage::is_of_spread(first.key) == database_.is_single_partition) {
+  if (layout::is_in_sharded_database(first.key) == database_.is_single_partition) {
     for (const Item& leaf : leaves) survey.size.stored += bytes_of_leaf(leaf, {});
     return absl::OkStatus();
   }
   const std::string stored = storage::collection_of(first.key);
-  const auto end = keys.replica.ended(keys.view, database_, stored);
+  const auto end = keys.keyspace.lazy_deletes().hidden_in_key(keys.view, database_, stored);
   if (!end.ok()) return end.status();
   std::string name = shown_key(stored);
   const bool is_cut_off = survey.range.from.starts_with(storage::collection_prefix(first.key)) &&
                           survey.range.from != storage::collection_prefix(first.key);
   std::int64_t expires_ms = 0;
   // Most keys are plain strings, and need not become resident for this.
-  if (!is_cut_off && storage::is_string(first.key) && first.object.versions.size() == 1 &&
+  if (!is_cut_off && layout::is_string(first.key) && first.object.versions.size() == 1 &&
       end->hidden.empty()) {
     expires_ms = first.object.versions.front().until.ms;
-  } else if (is_cut_off || storage::is_end(first.key) || !end->hidden.empty() ||
+  } else if (is_cut_off || layout::is_lazy_delete(first.key) || !end->hidden.empty() ||
              std::ranges::any_of(leaves, [](const Item& leaf) {
-               return storage::is_expiry(leaf.key) || storage::is_timed(leaf.key) ||
-                      storage::is_string(leaf.key);
+               return layout::is_expiry(leaf.key) || layout::is_expiry_binding(leaf.key) ||
+                      layout::is_string(leaf.key);
              })) {
-    Key key(keys.replica, keys.view, keys.now, database_, name, nullptr);
-    expires_ms = key.stored_expiry_ms();
-    if (!key.status().ok()) return key.status();
+    Key key(keys.keyspace, keys.view, keys.now, database_, name, nullptr);
+    expires_ms = key.view().stored_expiry().ms;
+    if (!key.view().status().ok()) return key.view().status();
   }
-  const bool is_expired = expires_ms > 0 && expires_ms <= keys.now.ms;
+  const bool is_expired = KeyView::has_expired(expires_ms, keys.now);
   if (is_cut_off) survey.size.begins_expired = is_expired;
   survey.ends_expired = is_expired;
 
@@ -171,11 +172,11 @@ absl::Status SizeCount::add_key(const Keyspace& keys, std::span<const Item> leav
   std::int64_t written_ms = 0;
   bool has_time = false;  // only the range with the time has to look at it again
   for (const Item& leaf : leaves) {
-    if (storage::is_end(leaf.key)) continue;
+    if (layout::is_lazy_delete(leaf.key)) continue;
     survey.size.stored += bytes_of_leaf(leaf, {});
     if (!is_expired) live += bytes_of_leaf(leaf, end->hidden);
     written_ms = std::max(written_ms, greatest_hlc(leaf.object).wall_ms());
-    has_time |= storage::is_expiry(leaf.key) || storage::is_string(leaf.key);
+    has_time |= layout::is_expiry(leaf.key) || layout::is_string(leaf.key);
   }
   survey.size.live += live;
   if (live == 0) return absl::OkStatus();
@@ -192,12 +193,12 @@ absl::Status SizeCount::add_key(const Keyspace& keys, std::span<const Item> leav
 }
 
 // Of the range, or of its beginning.
-absl::StatusOr<SizeCount::Survey> SizeCount::survey(const Keyspace& keys,
+absl::StatusOr<SizeCount::Survey> SizeCount::survey(const DatabaseView& keys,
                                                     storage::KeyRange range) const {
   const std::size_t width = ranges_->width();
   std::vector<Item> items;
   bool more = false;
-  const absl::Status read = keys.replica.read_range(
+  const absl::Status read = keys.keyspace.replica().read_range(
       keys.view, range.from, range.end, width, 4 * width * SizeRanges::kBytesPerLeaf, items, more);
   if (!read.ok()) return read;
   if (more) range.end = cut_after(items);
@@ -235,7 +236,7 @@ void SizeCount::record(const Survey& survey, std::size_t& budget) {
     ranges_->note_change({end, storage::prefix_end(survey.last_key)}, survey.ends_expired);
 }
 
-absl::Status SizeCount::recount(const Keyspace& keys, std::size_t& budget) {
+absl::Status SizeCount::recount(const DatabaseView& keys, std::size_t& budget) {
   const auto found = survey(keys, ranges_->first_stale());
   if (!found.ok()) return found.status();
   record(*found, budget);
@@ -246,7 +247,7 @@ absl::Status SizeCount::recount(const Keyspace& keys, std::size_t& budget) {
 // ---- Evicting -----------------------------------------------------------------------------------
 
 // The rank of a range may be too low, since its keys were used or have gone. Reading it tells.
-absl::Status SizeCount::evict_some(const Keyspace& keys, std::size_t& budget,
+absl::Status SizeCount::evict_some(const DatabaseView& keys, std::size_t& budget,
                                    const Evictor& evictor) {
   auto found = survey(keys, ranges_->lowest_ranked());
   if (!found.ok()) return found.status();
@@ -278,7 +279,8 @@ absl::Status SizeCount::evict_some(const Keyspace& keys, std::size_t& budget,
   return absl::OkStatus();
 }
 
-absl::Status SizeCount::work(const Keyspace& keys, std::size_t& budget, const Evictor* evictor) {
+absl::Status SizeCount::work(const DatabaseView& keys, std::size_t& budget,
+                             const Evictor* evictor) {
   absl::Status status;
   if (budget > 0) is_evicting_ = false;
   for (std::size_t in_row = 0; budget > 0 && status.ok();) {

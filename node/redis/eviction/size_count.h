@@ -40,7 +40,7 @@ class SizeCount {
   void set_max_bytes(std::uint64_t max_bytes) { max_bytes_ = max_bytes; }
 
   // Comes before each of the next four.
-  void catch_up(const Replica& replica, WallMs now);
+  void catch_up(const Keyspace& keyspace, WallMs now);
   Room room_for(const Args& command) const;
   bool is_urgent() const;  // writers wait for work(), or soon will
   bool has_work() const { return ranges_->has_stale() || must_evict(); }
@@ -50,7 +50,7 @@ class SizeCount {
     absl::FunctionRef<bool(const std::string& key)> evict;    // false: nothing was deleted
   };
   // Counts and evicts, until it has spent `budget`, in leaves read. `evictor`: null to count only.
-  absl::Status work(const Keyspace& keys, std::size_t& budget, const Evictor* evictor);
+  absl::Status work(const DatabaseView& keys, std::size_t& budget, const Evictor* evictor);
   void fit_memory(std::size_t most_bytes);
 
   void on_resize(std::string_view storage_key, const LeafWatch::Resize& resize);
@@ -74,18 +74,19 @@ class SizeCount {
   };
 
   bool must_evict() const;
-  absl::StatusOr<Survey> survey(const Keyspace& keys, storage::KeyRange range) const;
-  absl::Status add_key(const Keyspace& keys, std::span<const Item> leaves, Survey& survey) const;
+  absl::StatusOr<Survey> survey(const DatabaseView& keys, storage::KeyRange range) const;
+  absl::Status add_key(const DatabaseView& keys, std::span<const Item> leaves,
+                       Survey& survey) const;
   void record(const Survey& survey, std::size_t& budget);
-  absl::Status recount(const Keyspace& keys, std::size_t& budget);
-  absl::Status evict_some(const Keyspace& keys, std::size_t& budget, const Evictor& evictor);
+  absl::Status recount(const DatabaseView& keys, std::size_t& budget);
+  absl::Status evict_some(const DatabaseView& keys, std::size_t& budget, const Evictor& evictor);
 
   const storage::Bucket database_;
   const Eviction eviction_;
   const UseTimes& uses_;
   std::uint64_t max_bytes_;
   std::optional<SizeRanges> ranges_;  // always there
-  std::uint64_t generation_ = 0;      // see Replica::flush_generation()
+  std::uint64_t generation_ = 0;      // see Flushes::generation()
   WallMs now_{};                      // as of catch_up()
   std::size_t first_leaves_ = 0;      // to be read before it admits a command
   std::size_t debt_ = 0;              // net growth since it went over the limit

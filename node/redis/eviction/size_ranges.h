@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
+#include "node/keyspace/leaf_watch.h"
 #include "node/redis/database/range_map.h"
-#include "node/replica/leaf_watch.h"
 
 namespace kv::redis {
 

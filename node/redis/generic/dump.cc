@@ -60,18 +60,19 @@ rdb::Value to_rdb(WholeHash hash) {
 
 rdb::Value dumped_value(Call& call) {
   Key& key = call.key;
-  const Type type = key.type();
-  if (type == Type::kStream) return to_rdb(whole_stream(key, key.fields(storage::kStreamField)));
-  if (type == Type::kHash) return to_rdb(whole_hash(key));
-  rdb::Value value{type == Type::kString ? rdb::Type::kString
-                   : type == Type::kList ? rdb::Type::kList
-                   : type == Type::kSet  ? rdb::Type::kSet
-                                         : rdb::Type::kSortedSet};
+  const KeyType type = key.view().type();
+  if (type == KeyType::kStream)
+    return to_rdb(whole_stream(key, key.elements().all(layout::kStreamField)));
+  if (type == KeyType::kHash) return to_rdb(whole_hash(key));
+  rdb::Value value{type == KeyType::kString ? rdb::Type::kString
+                   : type == KeyType::kList ? rdb::Type::kList
+                   : type == KeyType::kSet  ? rdb::Type::kSet
+                                            : rdb::Type::kSortedSet};
   RedisReply whole = find_command(kDump)->run(call);
   // Type and time come first. An element of a list follows its position, and a score its member.
-  const std::size_t width = type == Type::kList || type == Type::kSortedSet ? 2 : 1;
+  const std::size_t width = type == KeyType::kList || type == KeyType::kSortedSet ? 2 : 1;
   for (std::size_t i = 1 + width; i < whole.items.size(); i += width) {
-    const bool is_score = type == Type::kSortedSet;
+    const bool is_score = type == KeyType::kSortedSet;
     if (is_score) value.scores.push_back(to_score(whole.items[i].text).value_or(0));
     value.items.push_back(std::move(whole.items[is_score ? i - 1 : i].text));
   }
@@ -79,7 +80,7 @@ rdb::Value dumped_value(Call& call) {
 }
 
 RedisReply dump_payload(Call& call) {
-  if (call.key.type() == Type::kNone) return {};
+  if (call.key.view().type() == KeyType::kNone) return {};
   return RedisReply::of(rdb::to_payload(dumped_value(call)));
 }
 
@@ -130,13 +131,13 @@ void put_value(Call& call, rdb::Value value) {
   }
   std::string position;
   for (std::size_t i = 0; i < items.size(); ++i) {
-    if (value.type == rdb::Type::kString) key.set(string_place(), items[i]);
-    if (value.type == rdb::Type::kSet) key.add_member(items[i]);
+    if (value.type == rdb::Type::kString) key.string().set(items[i]);
+    if (value.type == rdb::Type::kSet) key.set().add(items[i]);
     if (value.type == rdb::Type::kSortedSet)
-      key.set(score_place(items[i]), from_score(value.scores[i]));
+      key.sorted_set().set(score_place(items[i]), from_score(value.scores[i]));
     if (value.type == rdb::Type::kList) {
       position = position_between(position, "", call.rng);
-      key.put_element(position, items[i]);
+      key.list().put(position, items[i]);
     }
   }
 }
@@ -146,7 +147,7 @@ RedisReply restore_payload(Call& call) {
   Key& key = call.key;
   RestoreWords words;
   if (RedisReply error = read_restore_words(args, words); error.is_error()) return error;
-  const bool is_there = key.type() != Type::kNone;
+  const bool is_there = key.view().type() != KeyType::kNone;
   if (is_there && !words.replaces)
     return RedisReply::error("BUSYKEY Target key name already exists.");
   const auto time = to_number(args[2]);
@@ -155,15 +156,15 @@ RedisReply restore_payload(Call& call) {
   rdb::Value value;
   if (std::string error = rdb::read_payload(args[3], kMostRestoredBytes, value); !error.empty())
     return RedisReply::error("ERR " + error);
-  const std::int64_t now = key.now().ms;
+  const std::int64_t now = key.view().now().ms;
   const std::int64_t at =
       *time == 0 ? 0 : expiry_at({1, words.is_absolute}, *time, now).value_or(kMaxExpiresMs);
-  if (is_there) key.clear();
-  const auto is_over = [&](std::int64_t ms) { return ms != 0 && key.is_past(ms); };
+  if (is_there) key.writes().clear_key();
+  const auto is_over = [&](std::int64_t ms) { return ms != 0 && key.view().is_past(ms); };
   const auto& fields = value.expires_ms;
   if (is_over(at) || (!fields.empty() && std::all_of(fields.begin(), fields.end(), is_over)))
     return RedisReply::ok();
-  key.set_expiry(at);
+  key.writes().set_expiry(at);
   put_value(call, std::move(value));
   return RedisReply::ok();
 }

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "node/redis/hashes/whole_hash.h"
+#include "node/redis/key/digest.h"
 #include "node/redis/key/position.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/streams/stream_group.h"
@@ -12,14 +13,18 @@ namespace kv::redis {
 namespace {
 
 RedisReply del(Call& call) {
-  if (call.key.type() == Type::kNone) return RedisReply::of(0);
-  call.key.clear();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::of(0);
+  call.key.writes().clear_key();
   return RedisReply::of(1);
 }
 
-RedisReply exists(Call& call) { return RedisReply::of(call.key.type() == Type::kNone ? 0 : 1); }
+RedisReply exists(Call& call) {
+  return RedisReply::of(call.key.view().type() == KeyType::kNone ? 0 : 1);
+}
 
-RedisReply type(Call& call) { return {RedisReply::Kind::kStatus, to_string(call.key.type())}; }
+RedisReply type(Call& call) {
+  return {RedisReply::Kind::kStatus, to_string(call.key.view().type())};
+}
 
 // ---- Whole keys -------------------------------------------------------------------------------------------------------
 
@@ -40,36 +45,38 @@ void dump_hash(Key& key, std::vector<RedisReply>& all) {
 
 RedisReply dump(Call& call) {
   Key& key = call.key;
-  std::vector<RedisReply> all{RedisReply::of(to_string(key.type())),
-                              RedisReply::of(std::to_string(key.expires_ms()))};
+  std::vector<RedisReply> all{RedisReply::of(to_string(key.view().type())),
+                              RedisReply::of(std::to_string(key.view().expires_ms()))};
   const auto add = [&](std::string text) { all.push_back(RedisReply::of(std::move(text))); };
-  switch (key.type()) {
-    case Type::kNone:
+  switch (key.view().type()) {
+    case KeyType::kNone:
       return {};
-    case Type::kString:
-      add(key.value(string_place()).value_or(""));
+    case KeyType::kString:
+      add(key.string().get().value_or(""));
       break;
-    case Type::kHash:
+    case KeyType::kHash:
       dump_hash(key, all);
       break;
-    case Type::kStream:
-      for (auto& [part, value] : key.fields(storage::kStreamField)) {
+    case KeyType::kStream:
+      for (auto& [part, value] : key.elements().all(layout::kStreamField)) {
         std::string joined = StreamGroup::joined(key, part, std::move(value));
         add(std::move(part));
         add(std::move(joined));
       }
       break;
-    case Type::kList:
-      for (auto& [position, element] : key.elements_in({0, key.positions().size()})) {
+    case KeyType::kList:
+      for (auto& [position, element] :
+           key.elements().in_span({0, key.list().positions().size()}, layout::kListField)) {
         add(std::move(position));
         add(std::move(element));
       }
       break;
-    case Type::kSet:
-      for (std::string& member : key.members()) add(std::move(member));
+    case KeyType::kSet:
+      for (std::string& member : key.set().members()) add(std::move(member));
       break;
-    case Type::kSortedSet:
-      for (Order::Element& each : key.named(key.scores().in({0, key.scores().size()}))) {
+    case KeyType::kSortedSet:
+      for (Order::Element& each : key.elements().with_full_names(
+               key.sorted_set().scores().in({0, key.sorted_set().scores().size()}))) {
         add(std::move(each.name));
         add(from_score(each.score));
       }
@@ -78,7 +85,7 @@ RedisReply dump(Call& call) {
   return RedisReply::list(RedisReply::Kind::kArray, std::move(all));
 }
 
-RedisReply digest(Call& call) { return RedisReply::of(std::to_string(call.key.digest())); }
+RedisReply digest(Call& call) { return RedisReply::of(std::to_string(watch_digest(call.key))); }
 
 RedisReply confirmed(Call& call) {
   Clock dots;
@@ -88,28 +95,31 @@ RedisReply confirmed(Call& call) {
     if (!actor.has_value() || last.value_or(0) < 1) return syntax_error();
     dots.add_run({Actor{static_cast<std::uint64_t>(*actor)}, 1, static_cast<std::uint64_t>(*last)});
   }
-  return RedisReply::of(static_cast<std::int64_t>(call.key.others_with(dots)));
+  std::int64_t peers = 0;
+  for (const auto& [node, clock] : call.key.view().keyspace().replica().peers())
+    if (clock.applied.covers(dots)) ++peers;
+  return RedisReply::of(peers);
 }
 
 // `name`: of a field, member or part, or the position of an element. A string has no name, and a member of a set no value.
 void put(Key& key, const std::string& type, const std::string& name, const std::string& value) {
-  if (type == to_string(Type::kString)) key.set(string_place(), value);
-  if (type == to_string(Type::kSet)) key.add_member(name);
-  if (type == to_string(Type::kHash)) key.set_field(field_place(name), value);
-  if (type == to_string(Type::kList)) key.put_element(name, value);
-  if (type == to_string(Type::kSortedSet)) key.set(score_place(name), value);
-  if (type == to_string(Type::kStream)) key.put_part(name, value);
+  if (type == to_string(KeyType::kString)) key.string().set(value);
+  if (type == to_string(KeyType::kSet)) key.set().add(name);
+  if (type == to_string(KeyType::kHash)) key.hash().set(field_place(name), value);
+  if (type == to_string(KeyType::kList)) key.list().put(name, value);
+  if (type == to_string(KeyType::kSortedSet)) key.sorted_set().set(score_place(name), value);
+  if (type == to_string(KeyType::kStream)) key.stream().put(name, value);
 }
 
 // Of a set or sorted set: those that are not among every `width`th of the arguments of kFill.
 void remove_others(Key& key, const Args& args, std::size_t width) {
-  const Order& order = width == 1 ? key.member_names() : key.scores();
-  if (key.is_being_read()) return;
+  const Order& order = width == 1 ? key.set().names() : key.sorted_set().scores();
+  if (key.orders().is_deferred()) return;
   std::set<std::string_view> kept;
   for (std::size_t i = 4; i < args.size(); i += width) kept.insert(args[i]);
-  for (const Order::Element& old : key.named(order.in({0, order.size()}))) {
+  for (const Order::Element& old : key.elements().with_full_names(order.in({0, order.size()}))) {
     if (kept.contains(old.name)) continue;
-    width == 1 ? key.remove_member(old.name) : key.remove(score_place(old.name));
+    width == 1 ? key.set().remove(old.name) : key.sorted_set().remove(score_place(old.name));
   }
 }
 
@@ -118,21 +128,22 @@ RedisReply fill(Call& call) {
   Key& key = call.key;
   const std::string& type = args[2];
   const std::size_t width =
-      type == to_string(Type::kString) || type == to_string(Type::kSet) ? 1 : 2;
+      type == to_string(KeyType::kString) || type == to_string(KeyType::kSet) ? 1 : 2;
   const bool is_source = args[3] == kFromItself;
   // Whichever of these writes a crash leaves, each member is as it was or as it is to be.
-  if (is_source && type == to_string(key.type()) && key.type() != Type::kList) {
+  if (is_source && type == to_string(key.view().type()) && key.view().type() != KeyType::kList) {
     remove_others(key, args, width);
   } else {
-    key.clear();
-    if (is_source && key.type() != Type::kNone) key.write_at_once();
+    key.writes().clear_key();
+    if (is_source && key.view().type() != KeyType::kNone) key.writes().forbid_splitting();
   }
-  if (key.is_being_read()) return {};
-  key.set_expiry(to_number(args[3]).value_or(0));  // first, or a part of it might stay for ever
+  if (key.orders().is_deferred()) return {};
+  key.writes().set_expiry(
+      to_number(args[3]).value_or(0));  // first, or a part of it might stay for ever
   if (type == kHashWithTtls) {
     WholeHash hash;
     for (std::size_t i = 4; i + 2 < args.size(); i += 3)
-      hash.push_back({args[i], args[i + 1], storage::expiry_ms(args[i + 2])});
+      hash.push_back({args[i], args[i + 1], layout::expiry_ms(args[i + 2])});
     put_whole_hash(key, std::move(hash));
     return RedisReply::ok();
   }
@@ -145,23 +156,24 @@ RedisReply restore(Call& call) {
   const Args& args = call.args;
   Key& key = call.key;
   const std::string& type = args[2];
-  if (type == to_string(Type::kList) && !is_position(args[3]))
+  if (type == to_string(KeyType::kList) && !is_position(args[3]))
     return RedisReply::error("ERR this is not a position in a list, as a backup names them");
-  if (type == to_string(Type::kSortedSet) && !to_score(args[4]).has_value())
+  if (type == to_string(KeyType::kSortedSet) && !to_score(args[4]).has_value())
     return RedisReply::error("ERR value is not a valid float");
-  const bool is_stream = type == to_string(Type::kStream);
+  const bool is_stream = type == to_string(KeyType::kStream);
   if (is_stream && !is_stream_part(args[3], args[4]))
     return RedisReply::error("ERR this is not a part of a stream, as a backup names them");
-  const std::int64_t field_ms = args.size() > 6 ? storage::expiry_ms(args[6]) : 0;  // of a hash
-  if (key.is_over(field_ms)) return RedisReply::ok();
-  const bool is_replaced = key.type() != Type::kNone && type != to_string(key.type());
-  if (is_replaced) key.clear();
+  const std::int64_t field_ms = args.size() > 6 ? layout::expiry_ms(args[6]) : 0;  // of a hash
+  if (key.view().has_expired(field_ms)) return RedisReply::ok();
+  const bool is_replaced =
+      key.view().type() != KeyType::kNone && type != to_string(key.view().type());
+  if (is_replaced) key.writes().clear_key();
   if (field_ms != 0)
-    key.set_field(field_place(args[3]), args[4], field_ms);
+    key.hash().set(field_place(args[3]), args[4], field_ms);
   else
     is_stream ? restore_part(key, args[3], args[4]) : put(key, type, args[3], args[4]);
   const std::int64_t expires_ms = to_number(args[5]).value_or(0);
-  if (is_replaced || key.expires_ms() != expires_ms) key.set_expiry(expires_ms);
+  if (is_replaced || key.view().expires_ms() != expires_ms) key.writes().set_expiry(expires_ms);
   return RedisReply::ok();
 }
 
@@ -207,14 +219,14 @@ RedisReply expire_at(Call& call, const ExpiryUnit& unit) {
   if (RedisReply error = read_expire_words(args, words); error.is_error()) return error;
   const auto number = to_number(args[2]);
   if (!number.has_value()) return not_a_number();
-  const auto at = expiry_at(unit, *number, call.key.now().ms);
+  const auto at = expiry_at(unit, *number, call.key.view().now().ms);
   if (!at.has_value()) return invalid_expire_time(args[0]);
-  if (call.key.type() == Type::kNone) return RedisReply::of(0);
-  if (!words.admit(call.key.expires_ms(), *at)) return RedisReply::of(0);
-  if (call.key.is_past(*at))
-    call.key.clear();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::of(0);
+  if (!words.admit(call.key.view().expires_ms(), *at)) return RedisReply::of(0);
+  if (call.key.view().is_past(*at))
+    call.key.writes().clear_key();
   else
-    call.key.set_expiry(*at);
+    call.key.writes().set_expiry(*at);
   return RedisReply::of(1);
 }
 
@@ -224,17 +236,18 @@ RedisReply expireat(Call& call) { return expire_at(call, {1000, true}); }
 RedisReply pexpireat(Call& call) { return expire_at(call, {1, true}); }
 
 RedisReply persist(Call& call) {
-  if (call.key.expires_ms() == 0) return RedisReply::of(0);
-  call.key.set_expiry(0);
+  if (call.key.view().expires_ms() == 0) return RedisReply::of(0);
+  call.key.writes().set_expiry(0);
   return RedisReply::of(1);
 }
 
 // -2: there is no key; -1: it does not expire.
 RedisReply time_left(Call& call, std::int64_t unit_ms, bool is_absolute) {
-  if (call.key.type() == Type::kNone) return RedisReply::of(-2);
-  const std::int64_t at = call.key.expires_ms();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::of(-2);
+  const std::int64_t at = call.key.view().expires_ms();
   if (at == 0) return RedisReply::of(-1);
-  const std::int64_t ms = is_absolute ? at : std::max<std::int64_t>(at - call.key.now().ms, 0);
+  const std::int64_t ms =
+      is_absolute ? at : std::max<std::int64_t>(at - call.key.view().now().ms, 0);
   return RedisReply::of((ms + unit_ms / 2) / unit_ms);
 }
 

@@ -25,7 +25,7 @@ std::uint64_t cursor_of_element(const std::string& name) {
 // The name of an element by its cursor; none: it is not there any more.
 std::optional<std::string> find(Call& call, char kind, std::uint64_t cursor) {
   if (auto known = call.cursors.use(cursor); known.has_value()) return known;
-  const Order& order = call.key.order(kind);
+  const Order& order = call.key.orders().of(kind);
   for (std::size_t i = 0; i < order.size(); ++i)
     if (const std::string& name = order.at(i).name; cursor_of_element(name) == cursor) return name;
   return std::nullopt;
@@ -97,14 +97,14 @@ RedisReply scanned(Call& call, char kind) {
     return error;
   std::string after;
   if (*cursor > 0) after = find(call, kind, static_cast<std::uint64_t>(*cursor)).value_or("");
-  auto page = call.key.elements_after(
+  auto page = call.key.elements().page_after(
       kind, after, static_cast<std::size_t>(std::clamp(words.count, kLeast, kMost)));
   std::vector<RedisReply> found;
   for (auto& [name, value] : page.elements) {
     if (words.pattern.has_value() && !matches(*words.pattern, name)) continue;
     found.push_back(RedisReply::of(std::move(name)));
-    if (kind == storage::kSortedField) value = from_score(to_score(value).value_or(0));
-    if (kind != storage::kSetField) found.push_back(RedisReply::of(std::move(value)));
+    if (kind == layout::kSortedField) value = from_score(to_score(value).value_or(0));
+    if (kind != layout::kSetField) found.push_back(RedisReply::of(std::move(value)));
   }
   const std::uint64_t next = page.has_more ? cursor_of_element(page.last) : 0;
   if (page.has_more) call.cursors.keep(next, std::move(page.last));

@@ -146,7 +146,7 @@ std::vector<std::string> chosen(std::vector<SortElement> elements, const Sorting
 void store_in_order(const Runner& runner, const Sorting& order, Values values, const Done& done) {
   const auto size = static_cast<std::int64_t>(values.size());
   const std::string& target = *order.target;
-  Args store = order.is_source ? filling(target, Type::kList, true) : Args{kReplaceList, target};
+  Args store = order.is_source ? filling(target, KeyType::kList, true) : Args{kReplaceList, target};
   Rng rng(0);
   std::string position;
   for (RedisReply& value : values) {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/rng.h"
+#include "node/keyspace/visible_range.h"
 #include "node/redis/testing/database.h"
 
 namespace kv::redis {
@@ -89,7 +90,7 @@ TEST(Times, OthersThanRedisClientsFindItInTheLeafOfTimes) {
   for (const std::size_t page : {1, 2, 1000}) {
     std::string shown;
     for (const Item& item : db.items_shown(page))
-      if (storage::is_expiry(item.key))
+      if (layout::is_expiry(item.key))
         for (const Version& time : item.object.versions)
           absl::StrAppend(&shown, storage::collection_of(item.key), time.value.value_or(""), " ");
     EXPECT_EQ(shown, "a1005000 c1008000 d1009000 ") << page;
@@ -102,8 +103,8 @@ TEST(Times, ARangeOfTheLeafOfTimesAloneHasIt) {
   const storage::KeyRange range = storage::leaves_under(db.bucket(), "k", {"e"});
   std::vector<Item> items;
   bool more = false;
-  ASSERT_TRUE(db.with_keys([&](const Keyspace& keys) {
-    return keys.replica.read_shown_range(keys.view, range.from, range.end, 9, 999, items, more)
+  ASSERT_TRUE(db.with_keys([&](const DatabaseView& keys) {
+    return read_visible_range(keys.keyspace, keys.view, range.from, range.end, 9, 999, items, more)
         .ok();
   }));
   ASSERT_EQ(items.size(), 1U);

@@ -10,38 +10,38 @@ namespace kv::redis {
 namespace {
 
 // A command that adds the part `i` to the key k.
-const std::map<Type, Args (*)(const std::string& i)> kAdd = {
-    {Type::kString,
+const std::map<KeyType, Args (*)(const std::string& i)> kAdd = {
+    {KeyType::kString,
      [](const std::string& i) {
        return Args{"APPEND", "k", i};
      }},
-    {Type::kHash,
+    {KeyType::kHash,
      [](const std::string& i) {
        return Args{"HSET", "k", i, "v" + i};
      }},
-    {Type::kList,
+    {KeyType::kList,
      [](const std::string& i) {
        return Args{"RPUSH", "k", i};
      }},
-    {Type::kSet,
+    {KeyType::kSet,
      [](const std::string& i) {
        return Args{"SADD", "k", i};
      }},
-    {Type::kSortedSet,
+    {KeyType::kSortedSet,
      [](const std::string& i) {
        return Args{"ZADD", "k", "7", i};
      }},
-    {Type::kStream,
+    {KeyType::kStream,
      [](const std::string& i) {
        return Args{"XADD", "k", "*", "f", i};
      }},
 };
 
-void fill(Database& db, Type type, int count) {
+void fill(Database& db, KeyType type, int count) {
   for (int i = 0; i < count; ++i) db.run(kAdd.at(type)(std::to_string(1000 + i)));
 }
 
-class EveryType : public testing::TestWithParam<Type> {};
+class EveryType : public testing::TestWithParam<KeyType> {};
 
 TEST_P(EveryType, IsNamed) {
   ASSERT_TRUE(kAdd.contains(GetParam()));
@@ -60,7 +60,7 @@ TEST_P(EveryType, IsCopiedAndComesBackFromABackup) {
   EXPECT_EQ(say(db.run(copy)), "OK");
   EXPECT_EQ(db.run(Args{kDump, "copy"}), whole);
 
-  const bool has_pairs = GetParam() != Type::kString && GetParam() != Type::kSet;
+  const bool has_pairs = GetParam() != KeyType::kString && GetParam() != KeyType::kSet;
   for (std::size_t i = 2; i < whole.items.size(); i += has_pairs ? 2 : 1)
     EXPECT_EQ(say(db.run({kRestore, "back", to_string(GetParam()), whole.items[i].text,
                           whole.items[i + (has_pairs ? 1 : 0)].text, "0"})),
@@ -130,8 +130,8 @@ TEST_P(EveryType, IsDeletedAsAWhole) {
   EXPECT_EQ(a.stored_objects(), 0U);
 }
 
-std::vector<Type> all_types() {
-  std::vector<Type> types{Type::kString};
+std::vector<KeyType> all_types() {
+  std::vector<KeyType> types{KeyType::kString};
   for (const auto& [kind, type] : kCollections) types.push_back(type);
   return types;
 }

@@ -31,18 +31,18 @@ class NamedFields {
   State& of(const std::string& name) {
     const auto [state, is_new] = states_.try_emplace(name);
     if (!is_new) return state->second;
-    if (const auto field = key_.field(field_place(name)); field.has_value())
+    if (const auto field = key_.hash().get(field_place(name)); field.has_value())
       state->second = {.existed = true, .exists = true, .expires_ms = field->expires_ms};
     return state->second;
   }
 
   RedisReply stored_value(const std::string& name) {
     if (!of(name).exists) return {};
-    return RedisReply::of(key_.value(field_place(name)).value_or(""));
+    return RedisReply::of(read_value(key_.view(), field_place(name)).value_or(""));
   }
 
   void expire(State& field, std::int64_t at) const {
-    field.exists &= !key_.is_past(at);
+    field.exists &= !key_.view().is_past(at);
     field.expires_ms = at;
     field.is_retimed = true;
   }
@@ -62,12 +62,12 @@ class NamedFields {
       if (!field.exists) {
         if (field.existed) gone.push_back(std::move(place));
       } else if (field.value != nullptr) {
-        key_.set_field(place, *field.value, field.expires_ms);
+        key_.hash().set(place, *field.value, field.expires_ms);
       } else if (field.is_retimed) {
-        key_.set_field_expiry(place, field.expires_ms);
+        key_.hash().set_expiry(place, field.expires_ms);
       }
     }
-    key_.remove_fields(gone);
+    key_.hash().remove(gone);
   }
 
  private:
@@ -78,7 +78,7 @@ class NamedFields {
 // Answers with what `each` returns for every field, unless reading the words has given an `error`.
 template <typename Each>
 RedisReply for_fields(Call& call, RedisReply error, const FieldWords& words, const Each& each) {
-  if (call.key.is_other_than(Type::kHash)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kHash)) return wrong_type();
   if (error.is_error()) return error;
   NamedFields fields(call.key);
   std::vector<RedisReply> replies;
@@ -100,7 +100,7 @@ template <std::int64_t kUnitMs, bool kIsAbsolute>
 RedisReply hexpire(Call& call) {
   FieldWords words;
   RedisReply error =
-      read_hexpire_words(call.args, {kUnitMs, kIsAbsolute}, call.key.now().ms, words);
+      read_hexpire_words(call.args, {kUnitMs, kIsAbsolute}, call.key.view().now().ms, words);
   const std::int64_t at = words.at.value_or(0);
   const auto each = [&](NamedFields& fields, const std::string& name) {
     NamedFields::State& field = fields.of(name);
@@ -114,7 +114,7 @@ RedisReply hexpire(Call& call) {
 
 template <std::int64_t kUnitMs, bool kIsAbsolute>
 RedisReply httl(Call& call) {
-  const std::int64_t since = kIsAbsolute ? 0 : call.key.now().ms;
+  const std::int64_t since = kIsAbsolute ? 0 : call.key.view().now().ms;
   const auto each = [&](NamedFields& fields, const std::string& name) {
     const NamedFields::State& field = fields.of(name);
     if (!field.exists) return RedisReply::of(kNoSuchField);
@@ -153,14 +153,15 @@ RedisReply hgetex(Call& call) {
     if (words.persists) NamedFields::persist(fields.of(name));
     return value;
   };
-  return for_fields(call, read_ex_words(call.args, call.key.now().ms, words), words, each);
+  return for_fields(call, read_ex_words(call.args, call.key.view().now().ms, words), words, each);
 }
 
 RedisReply hsetex(Call& call) {
   FieldWords words;
-  if (RedisReply error = read_ex_words(call.args, call.key.now().ms, words); error.is_error())
+  if (RedisReply error = read_ex_words(call.args, call.key.view().now().ms, words);
+      error.is_error())
     return error;
-  if (call.key.is_other_than(Type::kHash)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kHash)) return wrong_type();
   NamedFields fields(call.key);
   for (std::size_t i = 0; i < words.fields.size(); i += 2) {
     NamedFields::State& field = fields.of(words.fields[i]);

@@ -5,8 +5,9 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "node/keyspace/field_layout.h"
 #include "node/redis/testing/multi_key.h"
-#include "node/storage/field_times.h"
+#include "node/replica/anti_entropy.h"
 
 namespace kv::redis {
 namespace {
@@ -146,7 +147,7 @@ TEST(FieldTtls, ConcurrentWritesMergeAsTheManualSays) {
       std::string scanned;
       for (const Item& item : db->items_shown())
         for (const Version& version : item.object.versions)
-          if (storage::is_field_time(item.key)) scanned += version.value.value_or("");
+          if (layout::is_field_expiry(item.key)) scanned += version.value.value_or("");
       EXPECT_EQ(scanned, row.expiry == "1010" ? "1010000" : "");
     }
     for (int i = 0; i < 3; ++i) live_on(a, b, 60'000);
@@ -210,8 +211,9 @@ TEST(FieldTtls, ARepairOfOneWriteBringsTheWholeField) {
       if (request.only.empty() && !storage::policy_of(delta.key).adds())
         request.only.add(delta.version.dot);
     a.run(later);
-    const auto page = a.with_keys(
-        [&](const Keyspace& keys) { return keys.replica.answer(keys.view, request, {}); });
+    const auto page = a.with_keys([&](const DatabaseView& keys) {
+      return answer_sync(keys.keyspace.replica(), keys.view, request, {});
+    });
     b.replica().change(
         [&](Transaction& tx) { EXPECT_TRUE(b.replica()->apply_page(tx, page.value()).ok()); });
     pass(b, 5000);

@@ -7,8 +7,8 @@
 namespace kv::redis {
 
 WholeHash whole_hash(Key& key) {
-  Key::Expiries expiries;
-  auto fields = key.fields(storage::kHashField, &expiries);
+  FieldExpiries expiries;
+  auto fields = key.elements().all(layout::kHashField, &expiries);
   WholeHash hash;
   hash.reserve(fields.size());
   for (auto& [name, value] : fields) hash.push_back({std::move(name), std::move(value)});
@@ -18,8 +18,8 @@ WholeHash whole_hash(Key& key) {
 
 void put_whole_hash(Key& key, WholeHash fields) {
   for (HashField& field : fields)
-    if (!key.is_over(field.expires_ms))
-      key.set_field(field_place(std::move(field.name)), std::move(field.value), field.expires_ms);
+    if (!key.view().has_expired(field.expires_ms))
+      key.hash().set(field_place(std::move(field.name)), std::move(field.value), field.expires_ms);
 }
 
 }  // namespace kv::redis

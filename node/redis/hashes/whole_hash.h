@@ -17,10 +17,10 @@ struct HashField {
 };
 using WholeHash = std::vector<HashField>;
 
-// Without expired fields. A large one is read over several turns, as by Key::fields().
+// Without expired fields. A large one is read over several turns, as by ElementReader::all().
 WholeHash whole_hash(Key& key);
 
-// Skips expired fields. Until format 2 is voted, a TTL makes Key::apply() fail and change nothing.
+// Skips expired fields. Until format 2 is voted, a TTL makes KeyWriter::apply() fail and change nothing.
 // Precondition: the key is a hash, absent or cleared.
 void put_whole_hash(Key& key, WholeHash fields);
 

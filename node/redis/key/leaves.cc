@@ -14,51 +14,53 @@ namespace {
 Place named_place(char kind, std::string name) {
   Place place;
   place.path.reserve(2);
-  place.path.push_back(field_of(kind));
+  place.path.push_back(layout::field_of(kind));
   place.path.push_back(stored_name(name));
-  if (place.path.back() != name) place.whole = std::move(name);
+  if (place.path.back() != name) place.full_name = std::move(name);
   return place;
 }
 
 }  // namespace
 
-std::string field_of(char field) { return std::string(1, field); }
-
-storage::Leaf register_leaf(char field) { return {{field_of(field)}, PolicyKind::kRegister, ""}; }
+storage::Leaf register_leaf(char field) {
+  return {{layout::field_of(field)}, PolicyKind::kRegister, ""};
+}
 
 storage::Leaf member_leaf(const std::string& member) {
-  return {{field_of(storage::kSetField)}, PolicyKind::kSet, stored_name(member, kMaxKeyBytes)};
+  return {
+      {layout::field_of(layout::kSetField)}, PolicyKind::kSet, stored_name(member, kMaxKeyBytes)};
 }
 
 storage::Leaf name_leaf(const std::string& stored) {
-  return {{field_of(storage::kNameField), stored}, PolicyKind::kRegister, ""};
+  return {{layout::field_of(layout::kNameField), stored}, PolicyKind::kRegister, ""};
 }
 
-Place string_place() { return {{field_of(storage::kStringField)}}; }
-Place field_place(std::string field) { return named_place(storage::kHashField, std::move(field)); }
+Place string_place() { return {{layout::field_of(layout::kStringField)}}; }
+Place field_place(std::string field) { return named_place(layout::kHashField, std::move(field)); }
 Place score_place(std::string member) {
-  return named_place(storage::kSortedField, std::move(member));
+  return named_place(layout::kSortedField, std::move(member));
 }
 Place element_place(std::string position) {
-  return {{field_of(storage::kListField), std::move(position)}};
+  return {{layout::field_of(layout::kListField), std::move(position)}};
 }
 
-PolicyKind policy_named(std::string_view leaf) {
-  // Only a member follows the policy.
-  return leaf.front() == storage::kSetField ? storage::policy_of_name(leaf).value()
-                                            : PolicyKind{leaf.back()};
+std::string list_element_key(const KeyView& view, const std::string& position) {
+  return storage::leaf_key(view.database(), view.stored_name(),
+                           {element_place(position).path, PolicyKind::kRegister, ""});
 }
 
-std::optional<std::string> element_of(std::string_view leaf) {
-  // Mostly the kind, a separator, a name that needs no escapes, the end of the path and the policy.
-  constexpr std::size_t kBefore = 3;
-  constexpr std::size_t kAfter = 3;
-  if (leaf.size() > kBefore + kAfter && leaf[1] == '\0' && leaf[2] == '\1' &&
-      leaf.find('\0', kBefore) == leaf.size() - kAfter)
-    return std::string(leaf.substr(kBefore, leaf.size() - kBefore - kAfter));
-  auto named = storage::leaf_named(leaf);
-  if (!named.has_value() || named->path.size() != 2) return std::nullopt;
-  return std::move(named->path[1]);
+storage::KeyRange leaves_of_element(const KeyView& view, char kind, const std::string& name) {
+  if (kind != layout::kSetField) return view.leaves_under({layout::field_of(kind), name});
+  std::string leaf = storage::leaf_key(view.database(), view.stored_name(),
+                                       {{layout::field_of(kind)}, PolicyKind::kSet, name});
+  std::string end = storage::next_key(leaf);
+  return {std::move(leaf), std::move(end)};
+}
+
+std::optional<std::string> read_value(KeyView& view, const Place& place) {
+  if (view.is_expired()) return std::nullopt;
+  std::optional<std::string> assigned = view.value(view.leaf_at(place.path, PolicyKind::kRegister));
+  return joined(std::move(assigned), view.value(view.leaf_at(place.path, PolicyKind::kCounter)));
 }
 
 std::string merged_string(std::string latest, const std::vector<Version>& concurrent) {

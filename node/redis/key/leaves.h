@@ -1,20 +1,21 @@
-// Which leaves a key of a database is made of (node/storage/database.h).
+// Maps the values that commands name to leaves (node/keyspace/key_layout.h), and combines the leaves
+// of one value.
 #pragma once
 
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "node/storage/database.h"
+#include "node/keyspace/key_view.h"
 
 namespace kv::redis {
 
-// Where a value is: the string that a key holds, a field of a hash, the score of a member, an element of a list.
+// The location of one value: the key's string, a hash field, a member's score or a list element. It
+// has up to two leaves, a register for the assigned value and a counter for increments.
 struct Place {
   storage::Path path;
-  // The field or member, if the path has a shorter name for it (names.h).
-  std::optional<std::string> whole{};
+  // The full name of the field or member, if `path` holds a shortened one (names.h).
+  std::optional<std::string> full_name{};
   bool operator==(const Place&) const = default;
 };
 Place string_place();
@@ -22,26 +23,27 @@ Place field_place(std::string field);
 Place score_place(std::string member);
 Place element_place(std::string position);
 
-// A leaf of one key, by what follows the key's prefix in its storage key.
-struct LeafName {
-  std::string_view name;
-  PolicyKind policy;
-};
-PolicyKind policy_named(std::string_view leaf);  // precondition: it is stored
-
-storage::Leaf register_leaf(char field);  // of the key itself
+// Returns the top-level register of this kind, such as layout::kExpiryField.
+storage::Leaf register_leaf(char field);
+// Returns the leaf of a set's member.
 storage::Leaf member_leaf(const std::string& member);
-storage::Leaf name_leaf(const std::string& stored);  // of a name that is stored by a shorter one
-std::string field_of(char kind);                     // which the paths of such leaves begin with
+// Returns the leaf that holds the full name for a shortened one.
+storage::Leaf name_leaf(const std::string& stored);
 
-// The field, member, position or part that a leaf is about, by its name. None: it is about the
-// key itself, or a member of a set.
-std::optional<std::string> element_of(std::string_view leaf);
+// Returns the storage key of the list element at this position.
+std::string list_element_key(const KeyView& view, const std::string& position);
+// Returns the storage keys of all leaves of the element with this stored name.
+storage::KeyRange leaves_of_element(const KeyView& view, char kind, const std::string& name);
 
-// What is shown of strings that nodes have set concurrently: the latest, or the union of HyperLogLogs.
+// Returns the value of a hash field or a score, with its increments, or nullopt if it has none or the
+// key has expired. It ignores the expiry of a field.
+std::optional<std::string> read_value(KeyView& view, const Place& place);
+
+// Resolves concurrently assigned strings. Returns the union if they are HyperLogLogs, else `latest`.
 std::string merged_string(std::string latest, const std::vector<Version>& concurrent);
 
-// What was set and what was added since, as one value. A text takes no additions: they were made by who had not seen it.
+// Returns the assigned value `set` plus the increments `added`. If `set` is not a number, the
+// increments are ignored, since their writers had not seen it.
 std::optional<std::string> joined(std::optional<std::string> set,
                                   const std::optional<std::string>& added);
 

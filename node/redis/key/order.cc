@@ -89,13 +89,13 @@ void hold_once(std::vector<std::shared_ptr<KeyIndexes>>& all,
 
 const Order* Orders::current(const Source& source, std::shared_ptr<KeyIndexes>& held,
                              bool at_once) {
-  if (held == nullptr) held = source.residents.indexes(source.key);
+  if (held == nullptr) held = source.cache.indexes(source.key);
   KeyIndex& index = held->of(source.kind);
   if (index.content == nullptr) index.content = std::make_unique<Kept>();
   const Kept& kept = Kept::in(index);
-  if (index.state() != KeyIndex::State::kFollowed || index.changes() > 0 || kept.next.has_value()) {
+  if (index.state() != KeyIndex::State::kTracked || index.changes() > 0 || kept.next.has_value()) {
     const bool is_whole = read(source, held, at_once);
-    source.residents.charge(source.key);
+    source.cache.charge(source.key);
     if (!is_whole) return nullptr;
   }
   if (kept.is_large && attempted_.has_value()) hold_once(*attempted_, held);
@@ -106,18 +106,18 @@ const Order* Orders::current(const Source& source, std::shared_ptr<KeyIndexes>& 
 bool Orders::read(const Source& source, const std::shared_ptr<KeyIndexes>& indexes, bool at_once) {
   KeyIndex& index = indexes->of(source.kind);
   Kept& kept = Kept::in(index);
-  if (index.state() != KeyIndex::State::kFollowed) {
+  if (index.state() != KeyIndex::State::kTracked) {
     kept.order.clear();
     kept.next.reset();
   }
-  if (index.state() == KeyIndex::State::kLost) {
-    index.begin(KeyIndex::State::kFollowed);
+  if (index.state() == KeyIndex::State::kInvalid) {
+    index.begin(KeyIndex::State::kTracked);
     std::size_t left = limits_.leaves_at_once;  // most are small
     kept.next = source.read_some(kept.order, "", left);
     kept.is_large = kept.next.has_value();
   }
   while (kept.next.has_value() && at_once) {
-    source.residents.charge(source.key);
+    source.cache.charge(source.key);
     std::size_t left = limits_.leaves_at_once;
     kept.next = source.read_some(kept.order, *kept.next, left);
   }
@@ -131,9 +131,9 @@ bool Orders::read(const Source& source, const std::shared_ptr<KeyIndexes>& index
     kept.next = source.read_some(kept.order, *kept.next, left_);
     if (!kept.next.has_value()) end_reading();
   }
-  if (KV_PLANTED(kOrderStale) && index.changes() > 1) index.begin(KeyIndex::State::kFollowed);
+  if (KV_PLANTED(kOrderStale) && index.changes() > 1) index.begin(KeyIndex::State::kTracked);
   index.visit_changed([&](std::string_view leaf) { source.read_again(kept.order, leaf); });
-  index.begin(KeyIndex::State::kFollowed);
+  index.begin(KeyIndex::State::kTracked);
   return true;
 }
 
@@ -147,10 +147,10 @@ void Orders::begin_turn() {
   if (!std::exchange(is_wanted_, false)) end_reading();
 }
 
-bool Orders::has(Residents& residents, const Residents::Name& key, char kind) {
-  const KeyIndexes* const indexes = residents.find_indexes(key);
+bool Orders::has(KeyCache& cache, const KeyCache::Name& key, char kind) {
+  const KeyIndexes* const indexes = cache.find_indexes(key);
   const KeyIndex* const index = indexes == nullptr ? nullptr : indexes->find(kind);
-  return index != nullptr && index->state() != KeyIndex::State::kLost &&
+  return index != nullptr && index->state() != KeyIndex::State::kInvalid &&
          index->content != nullptr && !Kept::in(*index).next.has_value();
 }
 

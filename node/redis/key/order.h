@@ -17,7 +17,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "node/base/time.h"
-#include "node/replica/residents.h"
+#include "node/keyspace/key_cache.h"
 
 namespace kv::redis {
 
@@ -70,7 +70,7 @@ class Order {
 // From one place to another as a person counts them: both are part of it, and negative ones count from the end.
 Order::Span span_of(std::int64_t first, std::int64_t last, std::size_t size);
 
-// Brings the orders of keys up to date, which are the indexes of resident keys. A large one is read
+// Brings the orders of keys up to date, which are the indexes of cached keys. A large one is read
 // over several turns, so that others need not wait for it.
 class Orders {
  public:
@@ -80,9 +80,9 @@ class Orders {
   explicit Orders(const Limits& limits) : limits_(limits), left_(limits.leaves_at_once) {}
 
   struct Source {
-    Residents& residents;
-    Residents::Name key;
-    char kind;  // one of storage::kOrdered
+    KeyCache& cache;
+    KeyCache::Name key;
+    char kind;  // one of layout::kOrdered
     // Adds what the leaves from this storage key on make up ("": from the first), as many as are
     // left, which it counts; says where the next ones begin, or none: that was all.
     absl::FunctionRef<std::optional<std::string>(Order&, const std::string& from,
@@ -94,7 +94,7 @@ class Orders {
   // later turn; not if `at_once`. `held`: null, or from an earlier call about the key; the order
   // stays in memory as long as that is kept.
   const Order* current(const Source& source, std::shared_ptr<KeyIndexes>& held, bool at_once);
-  static bool has(Residents& residents, const Residents::Name& key, char kind);  // all of it
+  static bool has(KeyCache& cache, const KeyCache::Name& key, char kind);  // all of it
 
   // While it lives, commands are executed that begin again together if one is put off. The large
   // orders that they have used stay while the next is read, or they might never get through.

@@ -18,36 +18,37 @@ RedisReply length(std::size_t size) { return RedisReply::of(static_cast<std::int
 
 // A key exists as long as it holds something, and its time goes with it.
 void remove_positions(Key& key, const std::vector<std::string>& positions) {
-  if (key.is_cleared_when_empty() && positions.size() == key.positions().size()) return key.clear();
-  for (const std::string& position : positions) key.remove_element(position);
+  if (key.writes().must_clear_when_empty() && positions.size() == key.list().positions().size())
+    return key.writes().clear_key();
+  for (const std::string& position : positions) key.list().remove(position);
 }
 
 std::vector<std::string> positions_in(Key& key, Span span) {
   std::vector<std::string> positions;
-  for (Order::Element& element : key.positions().in(span))
+  for (Order::Element& element : key.list().positions().in(span))
     positions.push_back(std::move(element.name));
   return positions;
 }
 
 // The position at a place; none: there is no such place.
 std::optional<std::string> position_at(Key& key, std::int64_t place) {
-  const Span span = span_of(place, place, key.positions().size());
+  const Span span = span_of(place, place, key.list().positions().size());
   if (span.size() == 0) return std::nullopt;
-  return key.positions().at(span.first).name;
+  return key.list().positions().at(span.first).name;
 }
 
 // ---- At the ends ------------------------------------------------------------------------------------------------------
 
 RedisReply push(Call& call, bool at_end, bool only_present) {
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
-  const Order& order = call.key.positions();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
+  const Order& order = call.key.list().positions();
   const std::size_t size = order.size();
   if (size == 0 && only_present) return length(0);
   std::string next;
   if (size > 0) next = order.at(at_end ? size - 1 : 0).name;
   for (std::size_t i = 2; i < call.args.size(); ++i) {
     next = at_end ? position_between(next, "", call.rng) : position_between("", next, call.rng);
-    call.key.put_element(next, call.args[i]);
+    call.key.list().put(next, call.args[i]);
   }
   return length(size + call.args.size() - 2);
 }
@@ -57,11 +58,11 @@ RedisReply lpushx(Call& call) { return push(call, false, true); }
 RedisReply rpushx(Call& call) { return push(call, true, true); }
 
 RedisReply replace_list(Call& call) {
-  call.key.clear();
+  call.key.writes().clear_key();
   std::string next;
   for (std::size_t i = 2; i < call.args.size(); ++i) {
     next = position_between(next, "", call.rng);
-    call.key.put_element(next, call.args[i]);
+    call.key.list().put(next, call.args[i]);
   }
   return length(call.args.size() - 2);
 }
@@ -69,10 +70,10 @@ RedisReply replace_list(Call& call) {
 // Of the first elements, or of the last, backwards: without those that are being moved elsewhere.
 std::vector<std::string> free_positions(Key& key, bool at_end, std::size_t count) {
   std::vector<std::string> found;
-  const Order& order = key.positions();
+  const Order& order = key.list().positions();
   for (std::size_t i = 0; i < order.size() && found.size() < count; ++i) {
     const std::string& position = order.at(at_end ? order.size() - 1 - i : i).name;
-    if (!key.is_reserved(position)) found.push_back(position);
+    if (!key.list().is_reserved(position)) found.push_back(position);
   }
   return found;
 }
@@ -80,21 +81,21 @@ std::vector<std::string> free_positions(Key& key, bool at_end, std::size_t count
 // For moving an element to another list: there first, then away from here.
 RedisReply reserve(Call& call) {
   constexpr std::int64_t kReservedMs = 5000;
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
   const auto found = free_positions(call.key, is_word(call.args[2], "RIGHT"), 1);
   if (found.empty()) return {};
-  call.key.reserve(found.front(), kReservedMs);
+  call.key.list().reserve(found.front(), kReservedMs);
   return RedisReply::list(Kind::kArray, {RedisReply::of(found.front()),
-                                         RedisReply::of(call.key.element(found.front()))});
+                                         RedisReply::of(call.key.list().get(found.front()))});
 }
 RedisReply remove_reserved(Call& call) {
-  if (call.key.positions().score_of(call.args[2]).has_value())
+  if (call.key.list().positions().score_of(call.args[2]).has_value())
     remove_positions(call.key, {call.args[2]});
-  call.key.reserve(call.args[2], 0);
+  call.key.list().reserve(call.args[2], 0);
   return RedisReply::ok();
 }
 RedisReply free_reserved(Call& call) {
-  call.key.reserve(call.args[2], 0);
+  call.key.list().reserve(call.args[2], 0);
   return RedisReply::ok();
 }
 
@@ -104,14 +105,14 @@ RedisReply pop_ends(Call& call, bool at_end) {
   const auto count = is_one ? std::optional<std::int64_t>(1) : to_number(call.args[2]);
   if (!count.has_value() || *count < 0)
     return RedisReply::error("ERR value is out of range, must be positive");
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
   const std::vector<std::string> positions =
       free_positions(call.key, at_end, static_cast<std::size_t>(*count));
-  if (positions.empty() && (*count > 0 || call.key.type() == Type::kNone))
+  if (positions.empty() && (*count > 0 || call.key.view().type() == KeyType::kNone))
     return is_one ? RedisReply{} : no_array();
   std::vector<std::string> elements;
   elements.reserve(positions.size());
-  for (const std::string& position : positions) elements.push_back(call.key.element(position));
+  for (const std::string& position : positions) elements.push_back(call.key.list().get(position));
   if (!positions.empty()) remove_positions(call.key, positions);
   return is_one ? RedisReply::of(std::move(elements.front()))
                 : RedisReply::texts(Kind::kArray, std::move(elements));
@@ -122,25 +123,25 @@ RedisReply rpop(Call& call) { return pop_ends(call, true); }
 // ---- Reads ------------------------------------------------------------------------------------------------------------
 
 RedisReply llen(Call& call) {
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
-  return length(call.key.positions().size());
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
+  return length(call.key.list().positions().size());
 }
 
 RedisReply lrange(Call& call) {
   const auto first = to_number(call.args[2]);
   const auto last = to_number(call.args[3]);
   if (!first.has_value() || !last.has_value()) return not_a_number();
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
-  const Span span = span_of(*first, *last, call.key.positions().size());
-  return RedisReply::list(Kind::kArray, call.key.values_in(span));
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
+  const Span span = span_of(*first, *last, call.key.list().positions().size());
+  return RedisReply::list(Kind::kArray, call.key.list().values_in(span));
 }
 
 RedisReply lindex(Call& call) {
   const auto place = to_number(call.args[2]);
   if (!place.has_value()) return not_a_number();
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
   const auto position = position_at(call.key, *place);
-  return position.has_value() ? RedisReply::of(call.key.element(*position)) : RedisReply{};
+  return position.has_value() ? RedisReply::of(call.key.list().get(*position)) : RedisReply{};
 }
 
 struct PosWords {
@@ -177,16 +178,16 @@ RedisReply read_pos_words(const Args& args, PosWords& words) {
 // over several turns.
 void visit_elements(Key& key, bool from_end,
                     const std::function<bool(std::size_t place, const std::string& element)>& visit,
-                    std::size_t most = Key::kAll) {
+                    std::size_t most = kNoLimit) {
   constexpr std::size_t kNearby = 256;  // where most are found that are looked for
-  const std::size_t size = key.positions().size();
+  const std::size_t size = key.list().positions().size();
   const auto place = [&](std::size_t i) { return from_end ? size - 1 - i : i; };
   const std::size_t count = std::min(size, most);
   for (std::size_t i = 0; i < std::min(count, kNearby); ++i)
-    if (!visit(place(i), key.element(key.positions().at(place(i)).name))) return;
+    if (!visit(place(i), key.list().get(key.list().positions().at(place(i)).name))) return;
   if (count <= kNearby) return;
   const Span rest = from_end ? Span{size - count, size - kNearby} : Span{kNearby, count};
-  const auto elements = key.elements_in(rest);
+  const auto elements = key.elements().in_span(rest, layout::kListField);
   for (std::size_t i = kNearby; i < kNearby + elements.size(); ++i)
     if (!visit(place(i), elements[place(i) - rest.first].second)) return;
 }
@@ -194,7 +195,7 @@ void visit_elements(Key& key, bool from_end,
 RedisReply lpos(Call& call) {
   PosWords words;
   if (RedisReply error = read_pos_words(call.args, words); error.is_error()) return error;
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
   std::int64_t to_skip = std::abs(words.rank) - 1;
   std::vector<RedisReply> found;
   const auto compare = [&](std::size_t place, const std::string& element) {
@@ -204,7 +205,7 @@ RedisReply lpos(Call& call) {
     return !is_enough;
   };
   visit_elements(call.key, words.rank < 0, compare,
-                 words.most == 0 ? Key::kAll : static_cast<std::size_t>(words.most));
+                 words.most == 0 ? kNoLimit : static_cast<std::size_t>(words.most));
   if (words.count.has_value()) return RedisReply::list(Kind::kArray, std::move(found));
   return found.empty() ? RedisReply{} : std::move(found.front());
 }
@@ -214,19 +215,19 @@ RedisReply lpos(Call& call) {
 RedisReply lset(Call& call) {
   const auto place = to_number(call.args[2]);
   if (!place.has_value()) return not_a_number();
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
-  if (call.key.positions().size() == 0) return RedisReply::error("ERR no such key");
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
+  if (call.key.list().positions().size() == 0) return RedisReply::error("ERR no such key");
   const auto position = position_at(call.key, *place);
   if (!position.has_value()) return RedisReply::error("ERR index out of range");
-  call.key.put_element(*position, call.args[3]);
+  call.key.list().put(*position, call.args[3]);
   return RedisReply::ok();
 }
 
 RedisReply linsert(Call& call) {
   const bool after = is_word(call.args[2], "AFTER");
   if (!after && !is_word(call.args[2], "BEFORE")) return syntax_error();
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
-  const std::size_t size = call.key.positions().size();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
+  const std::size_t size = call.key.list().positions().size();
   if (size == 0) return length(0);
   std::optional<std::size_t> next;
   visit_elements(call.key, false, [&](std::size_t place, const std::string& element) {
@@ -234,10 +235,12 @@ RedisReply linsert(Call& call) {
     return !next.has_value();
   });
   if (!next.has_value()) return RedisReply::of(-1);
-  const auto position = [&](std::size_t place) { return call.key.positions().at(place).name; };
-  call.key.put_element(position_between(*next == 0 ? "" : position(*next - 1),
-                                        *next == size ? "" : position(*next), call.rng),
-                       call.args[4]);
+  const auto position = [&](std::size_t place) {
+    return call.key.list().positions().at(place).name;
+  };
+  call.key.list().put(position_between(*next == 0 ? "" : position(*next - 1),
+                                       *next == size ? "" : position(*next), call.rng),
+                      call.args[4]);
   return length(size + 1);
 }
 
@@ -245,10 +248,10 @@ RedisReply linsert(Call& call) {
 RedisReply lrem(Call& call) {
   const auto count = to_number(call.args[2]);
   if (!count.has_value()) return not_a_number();
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
   std::vector<std::string> equal;
   visit_elements(call.key, *count < 0, [&](std::size_t place, const std::string& element) {
-    if (element == call.args[3]) equal.push_back(call.key.positions().at(place).name);
+    if (element == call.args[3]) equal.push_back(call.key.list().positions().at(place).name);
     return *count == 0 || static_cast<std::int64_t>(equal.size()) < std::abs(*count);
   });
   if (!equal.empty()) remove_positions(call.key, equal);
@@ -259,8 +262,8 @@ RedisReply ltrim(Call& call) {
   const auto first = to_number(call.args[2]);
   const auto last = to_number(call.args[3]);
   if (!first.has_value() || !last.has_value()) return not_a_number();
-  if (call.key.is_other_than(Type::kList)) return wrong_type();
-  const std::size_t size = call.key.positions().size();
+  if (call.key.view().is_other_than(KeyType::kList)) return wrong_type();
+  const std::size_t size = call.key.list().positions().size();
   const Span kept = span_of(*first, *last, size);
   std::vector<std::string> gone = positions_in(call.key, {0, kept.first});
   for (std::string& position : positions_in(call.key, {kept.end, size}))

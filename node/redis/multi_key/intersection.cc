@@ -78,7 +78,7 @@ class Intersection : public std::enable_shared_from_this<Intersection> {
     }
     const Replies& items = replies_[smallest_].items;
     const bool has_scores =
-        takes_sorted_ && !items.empty() && items.front().text == to_string(Type::kSortedSet);
+        takes_sorted_ && !items.empty() && items.front().text == to_string(KeyType::kSortedSet);
     for (std::size_t i = takes_sorted_ ? 2 : 0; i < items.size(); i += has_scores ? 2 : 1)
       members_.push_back(items[i].text);
     probe();
@@ -86,7 +86,7 @@ class Intersection : public std::enable_shared_from_this<Intersection> {
 
   RedisReply nothing_of(const Source& source) const {
     if (!takes_sorted_) return RedisReply::list(RedisReply::Kind::kSet, {});
-    const Type type = source.is_sorted ? Type::kSortedSet : Type::kSet;
+    const KeyType type = source.is_sorted ? KeyType::kSortedSet : KeyType::kSet;
     return RedisReply::texts(RedisReply::Kind::kArray, {to_string(type), "0"});
   }
 

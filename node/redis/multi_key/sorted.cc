@@ -129,7 +129,7 @@ void store(const Runner& runner, const std::string& key, bool is_source, Args it
   const auto size = static_cast<std::int64_t>(items.size() / 2);
   Args command{"DEL", key};
   if (size > 0) {
-    command = filling(key, Type::kSortedSet, is_source);
+    command = filling(key, KeyType::kSortedSet, is_source);
     std::move(items.begin(), items.end(), std::back_inserter(command));
   }
   runner.run(std::move(command), [done, size](RedisReply stored) {

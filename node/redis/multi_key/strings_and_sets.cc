@@ -120,7 +120,7 @@ void store_sets(const Runner& runner, const Args& args, const Done& done) {
               const auto size = static_cast<std::int64_t>(members.size());
               // In place of what is there, in one step.
               Args command{"DEL", target};
-              if (size > 0) command = filling(target, Type::kSet, is_source);
+              if (size > 0) command = filling(target, KeyType::kSet, is_source);
               std::move(members.begin(), members.end(), std::back_inserter(command));
               runner.run(std::move(command), [done, size](RedisReply stored) {
                 done(stored.is_error() ? std::move(stored) : RedisReply::of(size));

@@ -166,7 +166,7 @@ RedisReply read_search(const Args& args, GeoSearch& search) {
 // ---- What is found ------------------------------------------------------------------------------------------------------
 
 std::optional<double> score_in(Key& key, const std::string& member) {
-  return to_score(key.value(score_place(member)).value_or(""));
+  return to_score(key.sorted_set().get(score_place(member)).value_or(""));
 }
 std::optional<GeoPoint> point_in(Key& key, const std::string& member) {
   const auto score = score_in(key, member);
@@ -224,18 +224,18 @@ RedisReply describe(const FoundPlace& place, const GeoSearch& search) {
 
 // What it answers, or members and scores for its target.
 RedisReply search_places(Key& key, const Args& args) {
-  if (key.is_other_than(Type::kSortedSet)) return wrong_type();
+  if (key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   GeoSearch search;
   if (RedisReply error = read_search(args, search); error.is_error()) return error;
   std::vector<RedisReply> items;
-  if (key.type() == Type::kNone) return RedisReply::list(Kind::kArray, {});
+  if (key.view().type() == KeyType::kNone) return RedisReply::list(Kind::kArray, {});
   if (search.member.has_value()) {
     const auto centre = point_in(key, *search.member);
     if (!centre.has_value()) return RedisReply::error("ERR could not decode requested zset member");
     search.shape.centre = *centre;
   }
-  for (FoundPlace& place : find_places(key.scores(), search)) {
-    place.element.name = key.whole_name(std::move(place.element.name));
+  for (FoundPlace& place : find_places(key.sorted_set().scores(), search)) {
+    place.element.name = key.elements().full_name(std::move(place.element.name));
     if (!search.target.has_value()) {
       items.push_back(describe(place, search));
       continue;
@@ -285,7 +285,7 @@ RedisReply geodist(Call& call) {
   if (args.size() > 5) return syntax_error();
   if (args.size() == 5)
     if (RedisReply error = read_unit(args[4], unit); error.is_error()) return error;
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   const auto from = point_in(call.key, args[2]);
   const auto to = point_in(call.key, args[3]);
   if (!from.has_value() || !to.has_value()) return {};
@@ -295,7 +295,7 @@ RedisReply geodist(Call& call) {
 // Of each member that is named; `none`: of one that is not there.
 template <typename Show>
 RedisReply show_points(Call& call, const RedisReply& none, const Show& show) {
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   std::vector<RedisReply> items;
   for (std::size_t i = 2; i < call.args.size(); ++i) {
     const auto point = point_in(call.key, call.args[i]);
@@ -324,7 +324,7 @@ void search_and_store(const Runner& runner, const Args& args, const Runner::Done
                if (found.is_error() || is_bad || !target.has_value()) return done(std::move(found));
                const auto size = static_cast<std::int64_t>(found.items.size() / 2);
                Args store{"DEL", *target};
-               if (size > 0) store = filling(*target, Type::kSortedSet, is_source);
+               if (size > 0) store = filling(*target, KeyType::kSortedSet, is_source);
                for (RedisReply& item : found.items) store.push_back(std::move(item.text));
                runner.run(std::move(store), [done, size](RedisReply stored) {
                  done(stored.is_error() ? std::move(stored) : RedisReply::of(size));

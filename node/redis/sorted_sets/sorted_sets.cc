@@ -31,8 +31,9 @@ RedisReply listed(std::vector<Element> elements, bool with_scores) {
 
 // A key exists as long as it holds something, and its time goes with it.
 void remove(Key& key, const std::vector<Element>& elements) {
-  if (key.is_cleared_when_empty() && elements.size() == key.scores().size()) return key.clear();
-  for (const Element& element : elements) key.remove(score_place(element.name));
+  if (key.writes().must_clear_when_empty() && elements.size() == key.sorted_set().scores().size())
+    return key.writes().clear_key();
+  for (const Element& element : elements) key.sorted_set().remove(score_place(element.name));
 }
 
 // ---- Ranges -----------------------------------------------------------------------------------------------------------
@@ -158,10 +159,11 @@ std::optional<std::vector<Element>> find(const Order& order, const Range& range,
 RedisReply show(Call& call, Range range, bool may_choose = false) {
   if (RedisReply error = read_words(call.args, 4, may_choose, range); error.is_error())
     return error;
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  auto found = find(call.key.scores(), range, call.args[2], call.args[3]);
-  return found.has_value() ? listed(call.key.named(*std::move(found)), range.with_scores)
-                           : not_a_limit(range.by);
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  auto found = find(call.key.sorted_set().scores(), range, call.args[2], call.args[3]);
+  return found.has_value()
+             ? listed(call.key.elements().with_full_names(*std::move(found)), range.with_scores)
+             : not_a_limit(range.by);
 }
 RedisReply zrange(Call& call) { return show(call, {}, true); }
 RedisReply zrevrange(Call& call) { return show(call, {By::kRank, true}); }
@@ -171,11 +173,12 @@ RedisReply zrangebylex(Call& call) { return show(call, {By::kName}); }
 RedisReply zrevrangebylex(Call& call) { return show(call, {By::kName, true}); }
 
 RedisReply count_or_remove(Call& call, By by, bool removes) {
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const Order& order = call.key.scores();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  const Order& order = call.key.sorted_set().scores();
   const std::optional<Span> found = places_of(order, {by}, call.args[2], call.args[3]);
   if (!found.has_value()) return not_a_limit(by);
-  if (removes && found->size() > 0) remove(call.key, call.key.named(order.in(*found)));
+  if (removes && found->size() > 0)
+    remove(call.key, call.key.elements().with_full_names(order.in(*found)));
   return RedisReply::of(static_cast<std::int64_t>(found->size()));
 }
 RedisReply zcount(Call& call) { return count_or_remove(call, By::kScore, false); }
@@ -187,22 +190,22 @@ RedisReply zremrangebylex(Call& call) { return count_or_remove(call, By::kName, 
 // ---- Members ----------------------------------------------------------------------------------------------------------
 
 RedisReply zcard(Call& call) {
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  return RedisReply::of(static_cast<std::int64_t>(call.key.scores().size()));
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  return RedisReply::of(static_cast<std::int64_t>(call.key.sorted_set().scores().size()));
 }
 
 RedisReply score_or_null(Key& key, const std::string& member) {
-  const auto score = to_score(key.value(score_place(member)).value_or(""));
+  const auto score = to_score(key.sorted_set().get(score_place(member)).value_or(""));
   return score.has_value() ? score_reply(*score) : RedisReply{};
 }
 
 RedisReply zscore(Call& call) {
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   return score_or_null(call.key, call.args[2]);
 }
 
 RedisReply zmscore(Call& call) {
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   std::vector<RedisReply> scores;
   for (std::size_t i = 2; i < call.args.size(); ++i)
     scores.push_back(score_or_null(call.key, call.args[i]));
@@ -212,8 +215,8 @@ RedisReply zmscore(Call& call) {
 RedisReply rank(Call& call, bool from_end) {
   const bool with_score = call.args.size() == 4 && is_word(call.args[3], "WITHSCORE");
   if (call.args.size() > 3 && !with_score) return syntax_error();
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const Order& order = call.key.scores();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  const Order& order = call.key.sorted_set().scores();
   const std::string member = stored_name(call.args[2]);
   const auto score = order.score_of(member);
   if (!score.has_value()) return {};
@@ -227,10 +230,11 @@ RedisReply zrank(Call& call) { return rank(call, false); }
 RedisReply zrevrank(Call& call) { return rank(call, true); }
 
 RedisReply zrem(Call& call) {
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   std::vector<Element> there;
   for (std::string& name : members_in(call.args))
-    if (call.key.value(score_place(name)).has_value()) there.push_back({0, std::move(name)});
+    if (call.key.sorted_set().get(score_place(name)).has_value())
+      there.push_back({0, std::move(name)});
   if (!there.empty()) remove(call.key, there);
   return RedisReply::of(static_cast<std::int64_t>(there.size()));
 }
@@ -243,17 +247,17 @@ RedisReply add_to(Key& key, const std::string& member, double before, double by)
   const double score = before + by;
   if (std::isnan(score)) return RedisReply::error("ERR resulting score is not a number (NaN)");
   if (std::isfinite(before) && std::trunc(by) == by && std::abs(by) < kMostExact)
-    key.add(score_place(member), static_cast<std::int64_t>(by));
+    key.sorted_set().increment(score_place(member), static_cast<std::int64_t>(by));
   else
-    key.set(score_place(member), from_score(score));
+    key.sorted_set().set(score_place(member), from_score(score));
   return score_reply(score);
 }
 
 RedisReply zincrby(Call& call) {
   const auto by = to_score(call.args[2]);
   if (!by.has_value()) return not_a_decimal();
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const auto before = to_score(call.key.value(score_place(call.args[3])).value_or("0"));
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  const auto before = to_score(call.key.sorted_set().get(score_place(call.args[3])).value_or("0"));
   return add_to(call.key, call.args[3], before.value_or(0), *by);
 }
 
@@ -310,8 +314,8 @@ RedisReply zadd(Call& call) {
   AddWords words;
   const std::size_t first = read_add_words(args, words);
   if (RedisReply error = check_add(args, words, first); error.is_error()) return error;
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const bool is_new = call.key.type() == Type::kNone;
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  const bool is_new = call.key.view().type() == KeyType::kNone;
   std::map<std::string_view, double> changed;  // by this command
   std::int64_t added = 0;
   std::int64_t moved = 0;
@@ -323,7 +327,7 @@ RedisReply zadd(Call& call) {
     if (const auto earlier = changed.find(member); earlier != changed.end())
       before = earlier->second;
     else if (!is_new)
-      before = to_score(call.key.value(place).value_or(""));
+      before = to_score(call.key.sorted_set().get(place).value_or(""));
     const double score = words.adds ? before.value_or(0) + given : given;
     if (!words.admits(before, score)) {
       if (words.adds) return {};
@@ -331,7 +335,8 @@ RedisReply zadd(Call& call) {
     }
     if (words.adds) return add_to(call.key, member, before.value_or(0), given);
     // Another region may have changed it already, and that must not undo this command.
-    if (before != score || call.key.region() != 0) call.key.set(place, from_score(score));
+    if (before != score || call.key.region() != 0)
+      call.key.sorted_set().set(place, from_score(score));
     if (before == score) continue;
     if (at + 2 < args.size()) changed[member] = score;
     before.has_value() ? ++moved : ++added;
@@ -347,9 +352,9 @@ RedisReply pop(Call& call, bool from_end) {
   if (call.args.size() > 3) return syntax_error();
   if (!count.has_value() || *count < 0)
     return RedisReply::error("ERR value is out of range, must be positive");
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  std::vector<Element> popped =
-      call.key.named(*find(call.key.scores(), {By::kRank, from_end, true, 0, *count}, "0", "-1"));
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  std::vector<Element> popped = call.key.elements().with_full_names(
+      *find(call.key.sorted_set().scores(), {By::kRank, from_end, true, 0, *count}, "0", "-1"));
   if (!popped.empty()) remove(call.key, popped);
   RedisReply reply = listed(std::move(popped), true);
   if (is_one) reply.kind = Kind::kArray;
@@ -361,11 +366,12 @@ RedisReply zpopmax(Call& call) { return pop(call, true); }
 RedisReply zrandmember(Call& call) {
   const bool with_scores = call.args.size() == 4 && is_word(call.args[3], "WITHSCORES");
   if (call.args.size() > 3 && !with_scores) return syntax_error();
-  if (call.key.is_other_than(Type::kSortedSet)) return wrong_type();
-  const Order& order = call.key.scores();
+  if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
+  const Order& order = call.key.sorted_set().scores();
   if (call.args.size() == 2) {
     if (order.size() == 0) return {};
-    return RedisReply::of(call.key.named({order.at(call.rng.below(order.size()))}).front().name);
+    return RedisReply::of(
+        call.key.elements().with_full_names({order.at(call.rng.below(order.size()))}).front().name);
   }
   const auto count = to_number(call.args[2]);
   if (!count.has_value()) return not_a_number();
@@ -373,12 +379,12 @@ RedisReply zrandmember(Call& call) {
   if (!places.has_value()) return out_of_range();
   std::vector<Element> picked;
   for (const std::size_t place : *places) picked.push_back(order.at(place));
-  return listed(call.key.named(std::move(picked)), with_scores);
+  return listed(call.key.elements().with_full_names(std::move(picked)), with_scores);
 }
 
 RedisReply zscan(Call& call) {
-  return call.key.is_other_than(Type::kSortedSet) ? wrong_type()
-                                                  : scanned(call, storage::kSortedField);
+  return call.key.view().is_other_than(KeyType::kSortedSet) ? wrong_type()
+                                                            : scanned(call, layout::kSortedField);
 }
 
 }  // namespace

@@ -18,14 +18,14 @@ constexpr std::size_t kMany = 10'000;  // then it is quicker to read all of them
 constexpr char kAfterAll = '\x7f';     // comes after whatever goes on after an id
 
 std::string first_name(const StreamId& id) {
-  return std::string(1, storage::kStreamEntries) + sorted_text(id);
+  return std::string(1, layout::kStreamEntries) + sorted_text(id);
 }
 std::string end_name(const StreamId& id) { return first_name(id) + kAfterAll; }
 
 std::string or_dash(std::string text) { return text.empty() ? "-" : text; }
 
-void append(std::vector<StreamEntry>& entries, Key::Parts parts) {
-  for (auto& [name, content] : parts.found)
+void append(std::vector<StreamEntry>& entries, ElementPage parts) {
+  for (auto& [name, content] : parts.elements)
     if (auto entry = StreamEntry::of(name, std::move(content)); entry.has_value())
       entries.push_back(*std::move(entry));
 }
@@ -119,7 +119,7 @@ void StreamSummary::join(const StreamSummary& other) {
 std::string StreamEntry::name() const { return first_name(id) + line; }
 
 std::optional<StreamEntry> StreamEntry::of(std::string_view name, std::string content) {
-  if (name.empty() || name.front() != storage::kStreamEntries) return std::nullopt;
+  if (name.empty() || name.front() != layout::kStreamEntries) return std::nullopt;
   name.remove_prefix(1);
   const auto id = take_sorted(name);
   if (!id.has_value()) return std::nullopt;
@@ -161,15 +161,15 @@ RedisReply reply_of(const std::vector<StreamEntry>& entries) {
 }
 
 std::string summary_prefix(std::string_view key) {
-  if (KV_PLANTED(kReaderNotWoken)) return storage::ordered_prefix(key, storage::kListField);
-  return storage::ordered_prefix(key, storage::kStreamField) + '\1' + storage::kStreamSummary;
+  if (KV_PLANTED(kReaderNotWoken)) return layout::ordered_prefix(key, layout::kListField);
+  return layout::ordered_prefix(key, layout::kStreamField) + '\1' + layout::kStreamSummary;
 }
 
 // ---- What there is ------------------------------------------------------------------------------------------------------
 
 Stream::Stream(Key& key) : key_(key) {
   bool is_known = false;
-  for (const std::string& text : key.values_of_part(storage::kStreamSummary)) {
+  for (const std::string& text : key.stream().concurrent_values(layout::kStreamSummary)) {
     auto summary = StreamSummary::of(text);
     if (!summary.has_value()) continue;
     if (is_known)
@@ -183,18 +183,18 @@ Stream::Stream(Key& key) : key_(key) {
                    summary_.first < end_name(summary_.merged);
   if (KV_PLANTED(kMergedLengthTrusted)) is_merged = false;
   if (is_merged) summary_.length.reset();
-  if (!is_known && key.type() == Type::kStream) count_anew();
+  if (!is_known && key.view().type() == KeyType::kStream) count_anew();
   // Who has added nothing that the summary names brings one of its own.
-  lacks_some_ = key.lacks_some(storage::kStreamSummary, [this](std::uint64_t writer) {
-    return summary_.lines.contains(line_of(writer));
-  });
+  lacks_some_ = key.stream().awaits_earlier_writes(
+      layout::kStreamSummary,
+      [this](std::uint64_t writer) { return summary_.lines.contains(line_of(writer)); });
   if (lacks_some_) summary_.length.reset();
   first_before_ = summary_.first;
 }
 
 // Somebody has deleted the stream while others went on with a part of it.
 void Stream::count_anew() {
-  const Order& entries = key_.order(storage::kStreamEntries);
+  const Order& entries = key_.orders().of(layout::kStreamEntries);
   summary_ = {};
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const auto entry = StreamEntry::of(entries.at(i).name, "");
@@ -211,7 +211,7 @@ void Stream::count_anew() {
 void Stream::look_for_first() {
   if (std::exchange(has_first_, true) || summary_.first.empty()) return;
   if (added_.has_value() && summary_.first == added_->name()) return;
-  if (summary_.length.has_value() && key_.part(summary_.first).has_value()) return;
+  if (summary_.length.has_value() && key_.stream().get(summary_.first).has_value()) return;
   const auto found = next(StreamId{}, 1, false);
   summary_.first = found.empty() ? "" : found.front().name();
   summary_.length = found.empty() ? std::optional<std::int64_t>(0) : std::nullopt;
@@ -222,7 +222,7 @@ std::int64_t Stream::length() {
   if (!summary_.length.has_value()) {
     // Entries before the first one were removed elsewhere, and their deletes have yet to arrive. No
     // command reaches them, so a trim that counted them would remove later entries in their place.
-    const Order& stored = key_.order(storage::kStreamEntries);
+    const Order& stored = key_.orders().of(layout::kStreamEntries);
     const std::size_t shown =
         summary_.first.empty() ? 0 : stored.size() - stored.count_before(0, summary_.first);
     summary_.length = static_cast<std::int64_t>(shown + (added_.has_value() ? 1 : 0));
@@ -255,8 +255,8 @@ std::optional<std::int64_t> Stream::place_of(const StreamId& id) {
 std::vector<StreamEntry> Stream::next(const StreamId& from, std::size_t count, bool with_content) {
   if (summary_.first.empty()) return {};
   std::vector<StreamEntry> entries;
-  append(entries, key_.parts(std::max(first_name(from), summary_.first), end_name(kLastId), count,
-                             with_content));
+  append(entries, key_.stream().range(std::max(first_name(from), summary_.first), end_name(kLastId),
+                                      count, with_content));
   if (added_.has_value() && added_->id >= from && entries.size() < count)
     entries.push_back(*added_);
   return entries;
@@ -264,20 +264,20 @@ std::vector<StreamEntry> Stream::next(const StreamId& from, std::size_t count, b
 
 std::optional<StreamEntry> Stream::find(const StreamId& id, const std::string& line) {
   StreamEntry entry{id, line, {}};
-  auto content = key_.part(entry.name());
+  auto content = key_.stream().get(entry.name());
   if (!content.has_value()) return std::nullopt;
   entry.content = *std::move(content);
   return entry;
 }
 
 bool Stream::lacks_some_before(const StreamEntry& entry) {
-  return lacks_some_ && key_.follows_gap(entry.name());
+  return lacks_some_ && key_.stream().follows_gap(entry.name());
 }
 
 std::vector<StreamEntry> Stream::before(const StreamId& end, std::size_t count) {
   std::vector<StreamEntry> entries;
   if (!summary_.first.empty())
-    append(entries, key_.parts(summary_.first, first_name(end), count, false));
+    append(entries, key_.stream().range(summary_.first, first_name(end), count, false));
   if (added_.has_value() && added_->id < end && entries.size() < count) entries.push_back(*added_);
   return entries;
 }
@@ -287,11 +287,11 @@ std::vector<StreamEntry> Stream::in(const StreamId& from, const StreamId& to, st
   if (from > to || count == 0 || summary_.first.empty()) return {};
   if (from_end && count < kMany) return last_in(from, to, count);
   std::vector<StreamEntry> entries;
-  append(entries, key_.parts(std::max(first_name(from), summary_.first), end_name(to),
-                             from_end ? Key::kAll : count));
+  append(entries, key_.stream().range(std::max(first_name(from), summary_.first), end_name(to),
+                                      from_end ? kNoLimit : count));
   if (entries.size() == count && summary_.lines.size() > 1)
-    append(entries,
-           key_.parts(entries.back().name() + '\1', end_name(entries.back().id), kFromEnd));
+    append(entries, key_.stream().range(entries.back().name() + '\1', end_name(entries.back().id),
+                                        kFromEnd));
   if (from_end) std::reverse(entries.begin(), entries.end());
   if (from_end && entries.size() > count) entries.resize(count);
   return entries;
@@ -313,22 +313,22 @@ std::vector<StreamEntry> Stream::last_in(StreamId from, StreamId to, std::size_t
     const bool is_all = end - to_wide(from) <= width;
     const StreamId begin = is_all ? from : of_wide(end - width);
     const std::size_t wanted = std::min(count - entries.size(), kFromEnd);
-    Key::Parts parts = key_.parts(first_name(begin), end_name(to), 2 * wanted + 32);
-    if (!key_.status().ok()) return {};
+    ElementPage parts = key_.stream().range(first_name(begin), end_name(to), 2 * wanted + 32);
+    if (!key_.view().status().ok()) return {};
     if (parts.has_more && begin < to) {
       too_wide = width;
       width = between(too_narrow, too_wide);
       continue;
     }
     const bool is_enough =
-        is_all || parts.found.size() >= wanted || (too_wide != 0 && !parts.found.empty());
+        is_all || parts.elements.size() >= wanted || (too_wide != 0 && !parts.elements.empty());
     if (!is_enough) {
       too_narrow = width;
       const Wide wider = width > ~Wide{0} / 16 ? ~Wide{0} : std::max(width * 16, kMillisecond);
       width = too_wide == 0 ? wider : between(too_narrow, too_wide);
       if (width > too_narrow) continue;
     }
-    for (auto it = parts.found.rbegin(); it != parts.found.rend(); ++it) {
+    for (auto it = parts.elements.rbegin(); it != parts.elements.rend(); ++it) {
       auto entry = StreamEntry::of(it->first, std::move(it->second));
       if (!entry.has_value()) continue;
       if (entries.size() >= count && entries.back().id != entry->id) break;
@@ -345,11 +345,11 @@ std::vector<StreamEntry> Stream::last_in(StreamId from, StreamId to, std::size_t
 // ---- Changes ------------------------------------------------------------------------------------------------------------
 
 void Stream::add(const StreamId& id, std::string content) {
-  if (!summary_.length.has_value() && key_.is_in_memory(storage::kStreamEntries)) length();
-  added_ = StreamEntry{id, line_of(key_.writer()), {}};
+  if (!summary_.length.has_value() && key_.orders().is_in_memory(layout::kStreamEntries)) length();
+  added_ = StreamEntry{id, line_of(key_.stream().writer()), {}};
   const StreamEntry& entry = *added_;
   const std::string name = entry.name();
-  key_.put_part(name, std::move(content));
+  key_.stream().put(name, std::move(content));
   if (summary_.length.has_value()) ++*summary_.length;
   if (summary_.first.empty()) summary_.first = name;
   ++summary_.added;
@@ -361,19 +361,19 @@ void Stream::add(const StreamId& id, std::string content) {
 
 void Stream::put_back(StreamEntry entry) {
   const std::string name = entry.name();
-  if (summary_.length.has_value() && !key_.part(name).has_value()) ++*summary_.length;
+  if (summary_.length.has_value() && !key_.stream().get(name).has_value()) ++*summary_.length;
   if (summary_.first.empty() || name < summary_.first) summary_.first = name;
   summary_.last = std::max(summary_.last, entry.id);
   summary_.added = std::max(summary_.added, summary_.length.value_or(0));
   join(summary_.lines, {{entry.line, entry.id}});
   StreamId& begin = summary_.begins.emplace(entry.line, entry.id).first->second;
   begin = std::min(begin, entry.id);
-  key_.put_part(name, std::move(entry.content));
+  key_.stream().put(name, std::move(entry.content));
 }
 
 void Stream::remove(const std::vector<StreamEntry>& entries) {
   look_for_first();
-  if (!summary_.length.has_value() && key_.is_in_memory(storage::kStreamEntries)) length();
+  if (!summary_.length.has_value() && key_.orders().is_in_memory(layout::kStreamEntries)) length();
   for (const StreamEntry& entry : entries) removed_.push_back(entry.name());
   if (summary_.length.has_value())
     *summary_.length -= std::min(*summary_.length, static_cast<std::int64_t>(entries.size()));
@@ -393,7 +393,7 @@ void Stream::save() {
     StreamSummary meanwhile = summary_;
     meanwhile.length.reset();
     meanwhile.first = first_before_;
-    key_.put_part(storage::kStreamSummary, meanwhile.to_text());
+    key_.stream().put(layout::kStreamSummary, meanwhile.to_text());
   }
   if (!removed_.empty()) {
     const std::set<std::string> removed(removed_.begin(), removed_.end());
@@ -402,13 +402,13 @@ void Stream::save() {
     if (removes_first_ && removed.contains(from)) from = *removed.rbegin();
     const std::size_t at_once = removes_first_ ? 1 : std::min<std::size_t>(removed.size() + 1, 64);
     while (removed.contains(from)) {
-      const Key::Parts parts = key_.parts(from + '\1', end_name(kLastId), at_once, false);
-      const auto left = std::find_if(parts.found.begin(), parts.found.end(), [&](const auto& part) {
-        return !removed.contains(part.first);
-      });
-      from = left != parts.found.end() ? left->first
-             : parts.has_more          ? parts.found.back().first
-                                       : "";
+      const ElementPage parts = key_.stream().range(from + '\1', end_name(kLastId), at_once, false);
+      const auto left =
+          std::find_if(parts.elements.begin(), parts.elements.end(),
+                       [&](const auto& part) { return !removed.contains(part.first); });
+      from = left != parts.elements.end() ? left->first
+             : parts.has_more             ? parts.elements.back().first
+                                          : "";
     }
     if (from.empty() && added_.has_value() && !removed.contains(added_->name()))
       from = added_->name();
@@ -419,23 +419,23 @@ void Stream::save() {
     if (!first_before_.empty() && (summary_.first.empty() || first_before_ < summary_.first))
       summary_.first = first_before_;
   }
-  if (!is_long) key_.put_part(storage::kStreamSummary, summary_.to_text());
-  for (const std::string& name : removed_) key_.remove_part(name);
-  if (is_long) key_.put_part(storage::kStreamSummary, summary_.to_text());
+  if (!is_long) key_.stream().put(layout::kStreamSummary, summary_.to_text());
+  for (const std::string& name : removed_) key_.stream().remove(name);
+  if (is_long) key_.stream().put(layout::kStreamSummary, summary_.to_text());
   removed_.clear();
 }
 
 // ---- Backups --------------------------------------------------------------------------------------------------------------
 
 bool is_stream_part(const std::string& name, const std::string& value) {
-  if (name == storage::kStreamSummary) return StreamSummary::of(value).has_value();
-  if (name.size() > 1 && name.front() == storage::kStreamGroups) return true;
+  if (name == layout::kStreamSummary) return StreamSummary::of(value).has_value();
+  if (name.size() > 1 && name.front() == layout::kStreamGroups) return true;
   return StreamEntry::of(name, "").has_value();
 }
 
 void restore_part(Key& key, const std::string& name, const std::string& value) {
-  if (name.front() == storage::kStreamGroups) {
-    if (key.type() == Type::kNone) Stream(key).save();
+  if (name.front() == layout::kStreamGroups) {
+    if (key.view().type() == KeyType::kNone) Stream(key).save();
     return StreamGroup::restore(key, name, value);
   }
   Stream stream(key);

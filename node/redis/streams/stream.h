@@ -1,4 +1,4 @@
-// A stream as a key holds it. It is made of parts, each a register with a name (node/storage/database.h):
+// A stream as a key holds it. It is made of parts, each a register with a name (node/keyspace/key_layout.h):
 //
 //   #                       what is known of all of it: StreamSummary
 //   i, id, line             an entry: its fields and values
@@ -88,7 +88,7 @@ class Stream {
 
   // With ids in [from, to], ascending or from the end; `count` of them, and whatever has the last one's id.
   std::vector<StreamEntry> in(const StreamId& from, const StreamId& to,
-                              std::size_t count = Key::kAll, bool from_end = false);
+                              std::size_t count = kNoLimit, bool from_end = false);
   // The next ones whose id is `from` or more, also what has just been added (without content).
   std::vector<StreamEntry> next(const StreamId& from, std::size_t count, bool with_content = true);
   std::vector<StreamEntry> before(const StreamId& end, std::size_t count);  // without content

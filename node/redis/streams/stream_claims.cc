@@ -78,15 +78,15 @@ RedisReply xpending(Call& call) {
   Listed listed;
   if (args.size() > 3)
     if (RedisReply error = read_listed(args, listed); error.is_error()) return error;
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   auto group = StreamGroup::find(call.key, args[2]);
   if (!group.has_value()) return no_group(args);
   if (args.size() == 3) return summed_up(*group);
   const bool takes_all = !listed.consumer.has_value() && listed.idle_ms <= 0;
   std::vector<RedisReply> items;
   for (const Pending& each :
-       group->pending(listed.from, listed.to, takes_all ? listed.count : Key::kAll)) {
-    const std::int64_t idle_ms = call.key.now().ms - each.given_ms;
+       group->pending(listed.from, listed.to, takes_all ? listed.count : kNoLimit)) {
+    const std::int64_t idle_ms = call.key.view().now().ms - each.given_ms;
     if (items.size() == listed.count) break;
     if (idle_ms < listed.idle_ms && listed.idle_ms > 0) continue;
     if (listed.consumer.has_value() && each.consumer != StreamGroup::stored(*listed.consumer))
@@ -179,10 +179,10 @@ RedisReply read_claim(const Args& args, std::int64_t now_ms, ClaimWords& words) 
 }  // namespace
 
 RedisReply xclaim(Call& call) {
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   auto group = StreamGroup::find(call.key, call.args[2]);
   if (!group.has_value()) return no_group(call.args);
-  const std::int64_t now_ms = call.key.now().ms;
+  const std::int64_t now_ms = call.key.view().now().ms;
   ClaimWords words;
   if (RedisReply error = read_claim(call.args, now_ms, words); error.is_error()) return error;
   Stream stream(call.key);
@@ -221,7 +221,7 @@ RedisReply xautoclaim(Call& call) {
     return RedisReply::error("ERR Invalid min-idle-time argument for XAUTOCLAIM");
   IdLimit from = to_first_id(args[5]);
   if (from.error.is_error()) return std::move(from.error);
-  Claim claim{*idle, call.key.now().ms, std::nullopt, false};
+  Claim claim{*idle, call.key.view().now().ms, std::nullopt, false};
   std::size_t left = 100;
   for (std::size_t at = 6; at < args.size(); ++at) {
     if (is_word(args[at], "COUNT") && at + 1 < args.size()) {
@@ -235,7 +235,7 @@ RedisReply xautoclaim(Call& call) {
       return syntax_error();
     }
   }
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   auto group = StreamGroup::find(call.key, args[2]);
   if (!group.has_value()) return no_group(args);
   Stream stream(call.key);

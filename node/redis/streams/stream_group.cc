@@ -11,7 +11,7 @@
 namespace kv::redis {
 namespace {
 
-constexpr char kGroups = storage::kStreamGroups;
+constexpr char kGroups = layout::kStreamGroups;
 constexpr std::size_t kMostPlain = 200;  // bytes of a name
 constexpr char kBeside = '\1';           // between what a name is made of; no plain one holds it
 constexpr char kByDigest = '\2';
@@ -58,7 +58,7 @@ std::string StreamGroup::stored(const std::string& name) {
 
 std::optional<StreamGroup> StreamGroup::find(Key& key, const std::string& name) {
   StreamGroup group(key, kGroups + stored(name), name);
-  const auto texts = key.values_of_part(group.part_);
+  const auto texts = key.stream().concurrent_values(group.part_);
   if (texts.empty()) return std::nullopt;
   group.read(texts);
   return group;
@@ -66,7 +66,7 @@ std::optional<StreamGroup> StreamGroup::find(Key& key, const std::string& name) 
 
 std::vector<StreamGroup> StreamGroup::all(Key& key) {
   std::vector<StreamGroup> groups;
-  const Order& order = key.order(kGroups);
+  const Order& order = key.orders().of(kGroups);
   std::vector<std::string> parts;
   for (std::size_t at = 0; at < order.size();) {
     std::string part = order.at(at).name;
@@ -75,7 +75,7 @@ std::vector<StreamGroup> StreamGroup::all(Key& key) {
     parts.push_back(std::move(part));
   }
   for (std::string& part : parts) {
-    const auto texts = key.values_of_part(part);
+    const auto texts = key.stream().concurrent_values(part);
     if (texts.empty()) continue;
     std::string name = name_in(texts.front(), std::string_view(part).substr(1));
     groups.push_back(StreamGroup(key, std::move(part), std::move(name)));
@@ -98,8 +98,8 @@ StreamGroup StreamGroup::of_reader(Key& key, std::string_view progress) {
 }
 
 void StreamGroup::remove() {
-  for (const Order::Element& each : key_->order(kGroups).in(span(part_, part_ + kByDigest)))
-    key_->remove_part(each.name);
+  for (const Order::Element& each : key_->orders().of(kGroups).in(span(part_, part_ + kByDigest)))
+    key_->stream().remove(each.name);
 }
 
 // Of concurrent ones, what either has been given counts as given.
@@ -132,19 +132,19 @@ std::string StreamGroup::progress() const {
 
 std::string StreamGroup::to_text() const { return with_name(progress(), name_); }
 
-void StreamGroup::save() { key_->put_part(part_, to_text()); }
+void StreamGroup::save() { key_->stream().put(part_, to_text()); }
 
 std::string StreamGroup::joined(Key& key, const std::string& part, std::string shown) {
-  if (part == storage::kStreamSummary) return Stream(key).summary().to_text();
+  if (part == layout::kStreamSummary) return Stream(key).summary().to_text();
   if (part.front() != kGroups || part.find(kBeside) != std::string::npos) return shown;
   StreamGroup group(key, part, name_in(shown, std::string_view(part).substr(1)));
-  group.read(key.values_of_part(part));
+  group.read(key.stream().concurrent_values(part));
   return group.to_text();
 }
 
 void StreamGroup::restore(Key& key, const std::string& part, const std::string& value) {
-  const auto texts = key.values_of_part(part);
-  if (texts.empty()) return key.put_part(part, value);
+  const auto texts = key.stream().concurrent_values(part);
+  if (texts.empty()) return key.stream().put(part, value);
   if (part.find(kBeside) != std::string::npos) return;
   StreamGroup group(key, part, name_in(value, std::string_view(part).substr(1)));
   group.read(texts);
@@ -190,11 +190,11 @@ void StreamGroup::put_whole(Key& key, const Whole& whole, const StreamSummary& s
   group.set(whole.last, whole.entries_read, summary);
   group.save();
   for (const Consumer& each : whole.consumers)
-    key.put_part(group.consumer_part(stored(each.name)),
-                 with_name(absl::StrCat(each.seen_ms), each.name));
+    key.stream().put(group.consumer_part(stored(each.name)),
+                     with_name(absl::StrCat(each.seen_ms), each.name));
   for (Pending each : whole.pending) {
     each.consumer = stored(each.consumer);
-    each.line = line_of(key.writer());
+    each.line = line_of(key.stream().writer());
     group.put(each);
   }
 }
@@ -298,25 +298,25 @@ std::string StreamGroup::consumer_part(const std::string& stored) const {
 
 std::string StreamGroup::shown(const std::string& stored_consumer) {
   if (!stored_consumer.starts_with(kByDigest)) return stored_consumer;
-  return name_in(key_->part(consumer_part(stored_consumer)).value_or(""), stored_consumer);
+  return name_in(key_->stream().get(consumer_part(stored_consumer)).value_or(""), stored_consumer);
 }
 
 bool StreamGroup::has_consumer(const std::string& name) {
-  return key_->part(consumer_part(stored(name))).has_value();
+  return key_->stream().get(consumer_part(stored(name))).has_value();
 }
 
 // When it was there is written ten times a second at most.
 bool StreamGroup::touch(const std::string& consumer) {
   constexpr std::int64_t kExactMs = 100;
   const std::string part = consumer_part(stored(consumer));
-  const auto known = key_->part(part);
-  if (known.has_value() && key_->now().ms < seen_in(*known) + kExactMs) return false;
-  key_->put_part(part, with_name(absl::StrCat(key_->now().ms), consumer));
+  const auto known = key_->stream().get(part);
+  if (known.has_value() && key_->view().now().ms < seen_in(*known) + kExactMs) return false;
+  key_->stream().put(part, with_name(absl::StrCat(key_->view().now().ms), consumer));
   return !known.has_value();
 }
 
 Order::Span StreamGroup::span(const std::string& from, const std::string& end) const {
-  const Order& order = key_->order(kGroups);
+  const Order& order = key_->orders().of(kGroups);
   const std::size_t first = order.count_before(0, from);
   return {first, std::max(first, order.count_before(0, end))};
 }
@@ -329,8 +329,8 @@ std::vector<StreamGroup::Consumer> StreamGroup::consumers() {
   const std::string before = beside(part_, kConsumer);
   std::vector<Consumer> consumers;
   for (const Order::Element& each :
-       key_->order(kGroups).in(span(before, beside(part_, kConsumer + 1)))) {
-    const std::string value = key_->part(each.name).value_or("");
+       key_->orders().of(kGroups).in(span(before, beside(part_, kConsumer + 1)))) {
+    const std::string value = key_->stream().get(each.name).value_or("");
     consumers.push_back(
         {name_in(value, std::string_view(each.name).substr(before.size())), seen_in(value)});
   }
@@ -338,7 +338,7 @@ std::vector<StreamGroup::Consumer> StreamGroup::consumers() {
 }
 
 void StreamGroup::remove_consumer(const std::string& consumer) {
-  key_->remove_part(consumer_part(stored(consumer)));
+  key_->stream().remove(consumer_part(stored(consumer)));
 }
 
 // ---- What has yet to be acknowledged ------------------------------------------------------------------------------------------
@@ -367,7 +367,7 @@ std::size_t StreamGroup::pending_count() {
 std::optional<std::pair<StreamId, StreamId>> StreamGroup::pending_ends() {
   const Order::Span all = span(beside(part_, kPending), beside(part_, kPending + 1));
   if (all.size() == 0) return std::nullopt;
-  const Order& order = key_->order(kGroups);
+  const Order& order = key_->orders().of(kGroups);
   return std::pair(to_pending(order.at(all.first).name, "").id,
                    to_pending(order.at(all.end - 1).name, "").id);
 }
@@ -378,11 +378,11 @@ std::vector<StreamGroup::Pending> StreamGroup::pending(const StreamId& from, con
   all.end = all.first + std::min(all.size(), count);
   std::vector<Pending> found;
   if (all.size() <= kFew) {
-    for (const Order::Element& each : key_->order(kGroups).in(all))
-      found.push_back(to_pending(each.name, key_->part(each.name).value_or("")));
+    for (const Order::Element& each : key_->orders().of(kGroups).in(all))
+      found.push_back(to_pending(each.name, key_->stream().get(each.name).value_or("")));
     return found;
   }
-  for (const auto& [part, value] : key_->elements_in(all, kGroups))
+  for (const auto& [part, value] : key_->elements().in_span(all, kGroups))
     found.push_back(to_pending(part, value));
   return found;
 }
@@ -391,7 +391,7 @@ std::vector<StreamGroup::Pending> StreamGroup::pending(const StreamId& from, con
 std::vector<StreamGroup::Pending> StreamGroup::pending_of(const std::string& consumer,
                                                           const StreamId& from, std::size_t count) {
   std::vector<Pending> found;
-  for (const std::size_t at_once : {kFew, Key::kAll}) {
+  for (const std::size_t at_once : {kFew, kNoLimit}) {
     found = pending(from, kLastId, at_once);
     const bool are_all = found.size() < at_once;
     std::erase_if(found, [&](const Pending& each) { return each.consumer != consumer; });
@@ -404,7 +404,7 @@ std::vector<StreamGroup::Pending> StreamGroup::pending_of(const std::string& con
 std::vector<StreamGroup::Pending> StreamGroup::pending_with_id(const StreamId& id) {
   std::vector<Pending> found;
   for (const auto& [part, value] :
-       key_->parts(pending_part(id), pending_part(id) + '\x7f', 16).found)
+       key_->stream().range(pending_part(id), pending_part(id) + '\x7f', 16).elements)
     found.push_back(to_pending(part, value));
   return found;
 }
@@ -416,12 +416,12 @@ StreamGroup::PendingCounts StreamGroup::pending_counts() {
 }
 
 void StreamGroup::put(const Pending& pending) {
-  key_->put_part(pending_part(pending.id) + pending.line,
-                 absl::StrCat(pending.given_ms, " ", pending.count, " ", pending.consumer));
+  key_->stream().put(pending_part(pending.id) + pending.line,
+                     absl::StrCat(pending.given_ms, " ", pending.count, " ", pending.consumer));
 }
 
 void StreamGroup::remove(const Pending& pending) {
-  key_->remove_part(pending_part(pending.id) + pending.line);
+  key_->stream().remove(pending_part(pending.id) + pending.line);
 }
 
 }  // namespace kv::redis

@@ -86,7 +86,7 @@ class StreamGroup {
   PendingCounts pending_counts();
   // The first ones with ids in [from, to], ascending.
   std::vector<Pending> pending(const StreamId& from = {}, const StreamId& to = kLastId,
-                               std::size_t count = Key::kAll);
+                               std::size_t count = kNoLimit);
   // Likewise those of a consumer, as stored.
   std::vector<Pending> pending_of(const std::string& consumer, const StreamId& from,
                                   std::size_t count);

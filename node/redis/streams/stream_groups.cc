@@ -30,7 +30,7 @@ RedisReply check_id(const std::string& id) {
 }
 
 RedisReply find_group(Call& call) {
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   if (!StreamGroup::find(call.key, call.args[2]).has_value()) return no_group_to_read(call.args);
   return check_id(call.args[3]);
 }
@@ -48,7 +48,7 @@ RedisReply read_again(Call& call, StreamGroup& group, const StreamId& id, std::s
       continue;
     }
     items.push_back(reply_of(*entry));
-    each.given_ms = call.key.now().ms;
+    each.given_ms = call.key.view().now().ms;
     ++each.count;
     group.put(each);
   }
@@ -66,7 +66,8 @@ RedisReply read_new(Call& call, StreamGroup& group, std::size_t count, bool ackn
   group.touch(call.args[3]);
   if (!acknowledges)
     for (const StreamEntry& entry : entries)
-      group.put({entry.id, entry.line, StreamGroup::stored(call.args[3]), call.key.now().ms, 1});
+      group.put(
+          {entry.id, entry.line, StreamGroup::stored(call.args[3]), call.key.view().now().ms, 1});
   group.save();
   return reply_of(entries);
 }
@@ -74,12 +75,12 @@ RedisReply read_new(Call& call, StreamGroup& group, std::size_t count, bool ackn
 // Null: there is nothing new.
 RedisReply read_group(Call& call) {
   const Args& args = call.args;
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   auto group = StreamGroup::find(call.key, args[2]);
   if (!group.has_value()) return no_group_to_read(args);
   if (RedisReply error = check_id(args[4]); error.is_error()) return error;
   const std::int64_t wanted = to_number(args[5]).value_or(0);
-  const std::size_t count = wanted == 0 ? Key::kAll : static_cast<std::size_t>(wanted);
+  const std::size_t count = wanted == 0 ? kNoLimit : static_cast<std::size_t>(wanted);
   const StreamId id = to_id(args[4]).value_or(kLastId);
   return id == kLastId ? read_new(call, *group, count, !args[6].empty())
                        : read_again(call, *group, id, count);
@@ -88,7 +89,7 @@ RedisReply read_group(Call& call) {
 // Of entries with the same id, which both sides of a partition may have added, the one that was given first: the other consumer will
 // acknowledge its own.
 RedisReply xack(Call& call) {
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   auto group = StreamGroup::find(call.key, call.args[2]);
   if (!group.has_value()) return RedisReply::of(0);
   const auto ids = to_ids(call.args, 3);
@@ -141,7 +142,7 @@ RedisReply create_or_set(Call& call, std::optional<StreamGroup> group, const Gro
   if (!id.has_value()) return not_an_id();
   if (creates && group.has_value())
     return RedisReply::error("BUSYGROUP Consumer Group name already exists");
-  if (call.key.type() == Type::kNone) stream.save();
+  if (call.key.view().type() == KeyType::kNone) stream.save();
   if (creates) group = StreamGroup::make(call.key, args[3]);
   group->set(*id, words.entries_read, stream.summary());
   group->save();
@@ -165,9 +166,9 @@ RedisReply change_group(Call& call) {
   const Args& args = call.args;
   GroupWords words;
   if (RedisReply error = read_words(args, words); error.is_error()) return error;
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   const std::string& what = args[2];
-  if (call.key.type() == Type::kNone && !words.makes_stream)
+  if (call.key.view().type() == KeyType::kNone && !words.makes_stream)
     return RedisReply::error(
         "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to "
         "use the MKSTREAM option to create an empty stream automatically.");
@@ -197,9 +198,9 @@ bool may_take_many(Key& key, const Args& args, std::size_t most) {
   const std::int64_t count =
       is_of_entries ? to_number(args[command == kReadGroup ? 5 : 3]).value_or(0) : 0;
   const bool is_limited = count > 0 && static_cast<std::size_t>(count) <= most;
-  if (is_limited || key.type() != Type::kStream) return false;
+  if (is_limited || key.view().type() != KeyType::kStream) return false;
   return is_of_entries ? Stream(key).length() > static_cast<std::int64_t>(most)
-                       : key.order(storage::kStreamGroups).size() > most;
+                       : key.orders().of(layout::kStreamGroups).size() > most;
 }
 
 std::vector<Command> stream_group_commands() {

@@ -74,7 +74,7 @@ RedisReply describe_consumers(Call& call) {
             .add("name", RedisReply::of(each.name))
             .add("pending", RedisReply::of(count == pending.end() ? 0 : count->second))
             .add("idle",
-                 RedisReply::of(std::max<std::int64_t>(call.key.now().ms - each.seen_ms, 0)))
+                 RedisReply::of(std::max<std::int64_t>(call.key.view().now().ms - each.seen_ms, 0)))
             .reply());
   }
   return list(std::move(consumers));
@@ -155,8 +155,8 @@ RedisReply unknown(const Args& args) {
 // args[2]: of what.
 RedisReply describe_stream(Call& call) {
   const Args& args = call.args;
-  if (call.key.type() == Type::kNone) return RedisReply::error("ERR no such key");
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::error("ERR no such key");
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   if (is_word(args[2], "GROUPS")) return describe_groups(call);
   if (is_word(args[2], "CONSUMERS")) return describe_consumers(call);
   if (args.size() == 3) return describe(call, std::nullopt);
@@ -164,8 +164,8 @@ RedisReply describe_stream(Call& call) {
   if (!is_word(args[3], "FULL") || (args.size() != 4 && !has_count)) return unknown(args);
   const auto count = has_count ? to_number(args[5]) : std::optional<std::int64_t>(10);
   if (!count.has_value()) return not_a_number();
-  call.key.gather_nothing();
-  if (*count == 0) return describe(call, Key::kAll);
+  call.key.elements().read_at_once();
+  if (*count == 0) return describe(call, kNoLimit);
   return describe(call, *count < 0 ? 10 : static_cast<std::size_t>(*count));
 }
 

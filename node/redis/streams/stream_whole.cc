@@ -24,7 +24,7 @@ WholeStream whole_stream(Key& key, std::vector<std::pair<std::string, std::strin
 
 // The summary comes last, for it names the others.
 void put_whole_stream(Key& key, WholeStream whole) {
-  const std::string line = line_of(key.writer());
+  const std::string line = line_of(key.stream().writer());
   StreamSummary summary{.length = static_cast<std::int64_t>(whole.entries.size()),
                         .last = whole.last,
                         .deleted = whole.deleted,
@@ -33,14 +33,14 @@ void put_whole_stream(Key& key, WholeStream whole) {
     entry.line = line;
     std::string name = entry.name();
     if (summary.first.empty()) summary.first = name;
-    key.put_part(name, std::move(entry.content));
+    key.stream().put(name, std::move(entry.content));
   }
   if (!whole.entries.empty()) {
     summary.lines[line] = whole.entries.back().id;
     summary.begins[line] = whole.entries.front().id;
   }
   for (const StreamGroup::Whole& group : whole.groups) StreamGroup::put_whole(key, group, summary);
-  key.put_part(storage::kStreamSummary, summary.to_text());
+  key.stream().put(layout::kStreamSummary, summary.to_text());
 }
 
 }  // namespace kv::redis

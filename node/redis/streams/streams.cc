@@ -94,7 +94,7 @@ std::size_t trim_to(Stream& stream, const Trim& trim) {
   constexpr std::int64_t kMostAtOnce = 10'000;
   if (trim.by == Trim::By::kNothing || is_about_short_enough(stream.summary(), trim)) return 0;
   const std::int64_t most = trim.most.value_or(trim.is_about ? kMostAtOnce : 0);
-  std::size_t count = most == 0 ? Key::kAll : static_cast<std::size_t>(most);
+  std::size_t count = most == 0 ? kNoLimit : static_cast<std::size_t>(most);
   if (trim.by == Trim::By::kLength) {
     const std::int64_t length = stream.length();
     if (length <= trim.length) return 0;
@@ -145,7 +145,7 @@ RedisReply read_addition(const Args& args, Addition& addition) {
 // Greater than all before it; none: there can be no such id.
 std::optional<StreamId> next_id(const Addition& addition, const StreamId& last, const Key& key) {
   if (!addition.id.has_value()) {
-    const std::uint64_t ms = std::max(static_cast<std::uint64_t>(key.now().ms), last.ms);
+    const std::uint64_t ms = std::max(static_cast<std::uint64_t>(key.view().now().ms), last.ms);
     const auto id = first_after(last, ms, key.region());
     return id.has_value() || ms == kMostNumber ? id : first_after(last, ms + 1, key.region());
   }
@@ -161,8 +161,8 @@ RedisReply xadd(Call& call) {
     return wrong_number_of_arguments(args[0]);
   if (addition.id.has_value() && addition.is_numbered && addition.id->is_zero())
     return RedisReply::error("ERR The ID specified in XADD must be greater than 0-0");
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
-  if (addition.only_present && call.key.type() == Type::kNone) return {};
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
+  if (addition.only_present && call.key.view().type() == KeyType::kNone) return {};
   Stream stream(call.key);
   if (stream.summary().last == kLastId)
     return RedisReply::error(
@@ -187,7 +187,7 @@ RedisReply xtrim(Call& call) {
   if (RedisReply error = check(trim); error.is_error()) return error;
   if (trim.by == Trim::By::kNothing)
     return RedisReply::error("ERR syntax error, XTRIM must be called with a trimming strategy");
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   Stream stream(call.key);
   const std::size_t gone = trim_to(stream, trim);
   if (gone > 0) stream.save();
@@ -195,8 +195,8 @@ RedisReply xtrim(Call& call) {
 }
 
 RedisReply xdel(Call& call) {
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
-  if (call.key.type() == Type::kNone) return RedisReply::of(0);
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::of(0);
   const auto ids = to_ids(call.args, 2);
   if (!ids.has_value()) return not_an_id();
   Stream stream(call.key);
@@ -233,8 +233,8 @@ RedisReply xsetid(Call& call) {
       return syntax_error();
     }
   }
-  if (call.key.type() == Type::kNone) return RedisReply::error("ERR no such key");
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::error("ERR no such key");
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   Stream stream(call.key);
   if (const std::int64_t length = stream.length(); length > 0) {
     const auto last = stream.in({}, kLastId, 1, true);
@@ -256,7 +256,7 @@ RedisReply xsetid(Call& call) {
 // ---- Reads ------------------------------------------------------------------------------------------------------------------
 
 RedisReply xlen(Call& call) {
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   return RedisReply::of(Stream(call.key).length());
 }
 
@@ -266,15 +266,15 @@ RedisReply range(Call& call, bool from_end) {
   if (first.error.is_error()) return std::move(first.error);
   IdLimit last = to_last_id(args[from_end ? 2 : 3]);
   if (last.error.is_error()) return std::move(last.error);
-  std::size_t count = Key::kAll;
+  std::size_t count = kNoLimit;
   for (std::size_t at = 4; at < args.size(); at += 2) {
     if (at + 1 == args.size() || !is_word(args[at], "COUNT")) return syntax_error();
     const auto number = to_number(args[at + 1]);
     if (!number.has_value()) return not_a_number();
     count = static_cast<std::size_t>(std::max<std::int64_t>(*number, 0));
   }
-  if (call.key.type() == Type::kNone) return RedisReply::list(Kind::kArray, {});
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::list(Kind::kArray, {});
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   if (count == 0) return no_array();
   return reply_of(Stream(call.key).in(first.id, last.id, count, from_end));
 }
@@ -295,22 +295,22 @@ RedisReply read_on(Key& key, const StreamId& id, std::string_view progress, std:
 
 // After an id; $ is the last one. Null: there is nothing.
 RedisReply read_stream(Call& call) {
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   const std::string_view given = call.args[2];
   const std::size_t end = given.find(kProgress);
   const auto id = given == "$" ? std::optional(kLastId) : to_id(given.substr(0, end));
   const std::int64_t wanted = to_number(call.args[3]).value_or(0);
-  const std::size_t count = wanted == 0 ? Key::kAll : static_cast<std::size_t>(wanted);
+  const std::size_t count = wanted == 0 ? kNoLimit : static_cast<std::size_t>(wanted);
   if (!id.has_value()) return not_an_id();
   if (end != std::string_view::npos) return read_on(call.key, *id, given.substr(end + 1), count);
   const auto from = after(*id);
-  if (!from.has_value() || call.key.type() == Type::kNone) return {};
+  if (!from.has_value() || call.key.view().type() == KeyType::kNone) return {};
   const auto entries = Stream(call.key).in(*from, kLastId, count);
   return entries.empty() ? RedisReply{} : reply_of(entries);
 }
 
 RedisReply last_id(Call& call) {
-  if (call.key.is_other_than(Type::kStream)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kStream)) return wrong_type();
   return reply_of(Stream(call.key).summary().last);
 }
 

@@ -61,7 +61,7 @@ std::string bytes_with(Text& text, std::int64_t first, std::int64_t last) {
 RedisReply getbit(Call& call) {
   const auto at = to_offset(call.args[2]);
   if (!at.has_value()) return not_an_offset();
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   Text text(call.key);
   return RedisReply::of(std::int64_t{bit_at(bytes_with(text, *at, *at), *at % 8)});
 }
@@ -72,7 +72,7 @@ RedisReply setbit(Call& call) {
   if (*at >= kMostBitsHere) return too_far();
   if (call.args[3] != "0" && call.args[3] != "1")
     return RedisReply::error("ERR bit is not an integer or out of range");
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   Text text(call.key);
   const std::string before = bytes_with(text, *at, *at);
   std::string byte = before;
@@ -150,8 +150,8 @@ void visit_pieces(Text& text, BitRange range, Visit visit) {
 
 RedisReply bitcount(Call& call) {
   const Args& args = call.args;
-  if (call.key.type() == Type::kNone) return RedisReply::of(0);
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::of(0);
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   Text text(call.key);
   std::int64_t first = 0;
   std::int64_t last = -1;
@@ -181,8 +181,8 @@ RedisReply bitpos(Call& call) {
   const auto bit = to_number(args[2]);
   if (!bit.has_value()) return not_a_number();
   if (*bit != 0 && *bit != 1) return RedisReply::error("ERR The bit argument must be 1 or 0.");
-  if (call.key.type() == Type::kNone) return RedisReply::of(*bit == 1 ? -1 : 0);
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().type() == KeyType::kNone) return RedisReply::of(*bit == 1 ? -1 : 0);
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   if (args.size() > 6) return syntax_error();
   const auto first = args.size() > 3 ? to_number(args[3]) : 0;
   const bool has_end = args.size() > 4;
@@ -324,7 +324,7 @@ RedisReply bitfield(Call& call) {
   const bool writes = std::any_of(fields.begin(), fields.end(), is_write);
   if (writes && call.args[0] == "BITFIELD_RO")
     return RedisReply::error("ERR BITFIELD_RO only supports the GET subcommand");
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   Text text(call.key);
   std::vector<RedisReply> answers;
   answers.reserve(fields.size());

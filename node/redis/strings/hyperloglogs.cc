@@ -19,10 +19,10 @@ struct Found {
 
 Found find_hyperloglog(Key& key) {
   Found found;
-  if (key.type() == Type::kNone) return found;
-  if (key.type() != Type::kString) return {.error = wrong_type()};
+  if (key.view().type() == KeyType::kNone) return found;
+  if (key.view().type() != KeyType::kString) return {.error = wrong_type()};
   bool is_sound = true;
-  const std::string text = key.value(string_place()).value_or("");
+  const std::string text = key.string().get().value_or("");
   found.all = HyperLogLog::of(text, is_sound);
   if (!is_sound) return {.error = RedisReply::error("INVALIDOBJ Corrupted HLL object detected")};
   if (!found.all.has_value())
@@ -37,7 +37,7 @@ RedisReply pfadd(Call& call) {
   bool has_changed = !found.all.has_value();
   if (has_changed) found.all.emplace();
   for (std::size_t i = 2; i < call.args.size(); ++i) has_changed |= found.all->add(call.args[i]);
-  if (has_changed) call.key.set(string_place(), found.all->to_text());
+  if (has_changed) call.key.string().set(found.all->to_text());
   return RedisReply::of(has_changed ? 1 : 0);
 }
 
@@ -62,7 +62,7 @@ RedisReply join_hyperloglog(Call& call) {
   if (!other.has_value()) return syntax_error();
   const bool is_new = !found.all.has_value();
   if (is_new) found.all.emplace();
-  if (found.all->join(*other) || is_new) call.key.set(string_place(), found.all->to_text());
+  if (found.all->join(*other) || is_new) call.key.string().set(found.all->to_text());
   return RedisReply::ok();
 }
 

@@ -16,14 +16,14 @@ RedisReply text_or_null(std::optional<std::string> value) {
 
 // In place of everything there is.
 void replace(Key& key, std::string value, std::int64_t expires_ms) {
-  if (key.type() != Type::kString) key.clear();
-  key.set(string_place(), std::move(value));
-  key.set_expiry(expires_ms);
+  if (key.view().type() != KeyType::kString) key.writes().clear_key();
+  key.string().set(std::move(value));
+  key.writes().set_expiry(expires_ms);
 }
 
 RedisReply get(Call& call) {
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
-  return text_or_null(call.key.value(string_place()));
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
+  return text_or_null(call.key.string().get());
 }
 
 // A strict database answers in its place (executor/strict_commands.cc).
@@ -69,20 +69,22 @@ RedisReply read_options(const Args& args, std::int64_t now_ms, SetOptions& optio
 
 RedisReply set(Call& call) {
   SetOptions options;
-  if (RedisReply error = read_options(call.args, call.key.now().ms, options); error.is_error())
+  if (RedisReply error = read_options(call.args, call.key.view().now().ms, options);
+      error.is_error())
     return error;
-  if (options.get && call.key.is_other_than(Type::kString)) return wrong_type();
+  if (options.get && call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   RedisReply before;
-  if (options.get) before = text_or_null(call.key.value(string_place()));
+  if (options.get) before = text_or_null(call.key.string().get());
   const bool is_there =
-      (options.only_new || options.only_present) && call.key.type() != Type::kNone;
+      (options.only_new || options.only_present) && call.key.view().type() != KeyType::kNone;
   if ((options.only_new && is_there) || (options.only_present && !is_there)) return before;
-  replace(call.key, call.args[2], options.keep_expiry ? call.key.expires_ms() : options.expires_ms);
+  replace(call.key, call.args[2],
+          options.keep_expiry ? call.key.view().expires_ms() : options.expires_ms);
   return options.get ? before : RedisReply::ok();
 }
 
 RedisReply setnx(Call& call) {
-  if (call.key.type() != Type::kNone) return RedisReply::of(0);
+  if (call.key.view().type() != KeyType::kNone) return RedisReply::of(0);
   replace(call.key, call.args[2], 0);
   return RedisReply::of(1);
 }
@@ -90,7 +92,7 @@ RedisReply setnx(Call& call) {
 RedisReply set_for(Call& call, const ExpiryUnit& unit) {
   const auto number = to_number(call.args[2]);
   if (!number.has_value()) return not_a_number();
-  const auto at = *number > 0 ? expiry_at(unit, *number, call.key.now().ms) : std::nullopt;
+  const auto at = *number > 0 ? expiry_at(unit, *number, call.key.view().now().ms) : std::nullopt;
   if (!at.has_value()) return invalid_expire_time(call.args[0]);
   replace(call.key, call.args[3], *at);
   return RedisReply::ok();
@@ -99,16 +101,16 @@ RedisReply setex(Call& call) { return set_for(call, {1000, false}); }
 RedisReply psetex(Call& call) { return set_for(call, {1, false}); }
 
 RedisReply getset(Call& call) {
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
-  RedisReply before = text_or_null(call.key.value(string_place()));
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
+  RedisReply before = text_or_null(call.key.string().get());
   replace(call.key, call.args[2], 0);
   return before;
 }
 
 RedisReply getdel(Call& call) {
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
-  RedisReply before = text_or_null(call.key.value(string_place()));
-  if (!before.is_null()) call.key.clear();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
+  RedisReply before = text_or_null(call.key.string().get());
+  if (!before.is_null()) call.key.writes().clear_key();
   return before;
 }
 
@@ -120,31 +122,32 @@ RedisReply getex(Call& call) {
   } else if (args.size() == 4 && expiry_unit(args[2]).has_value()) {
     const auto number = to_number(args[3]);
     if (!number.has_value()) return not_a_number();
-    at = *number > 0 ? expiry_at(*expiry_unit(args[2]), *number, call.key.now().ms) : std::nullopt;
+    at = *number > 0 ? expiry_at(*expiry_unit(args[2]), *number, call.key.view().now().ms)
+                     : std::nullopt;
     if (!at.has_value()) return invalid_expire_time(args[0]);
   } else if (args.size() > 2) {
     return syntax_error();
   }
   RedisReply value = get(call);
-  if (value.kind == RedisReply::Kind::kText && at.has_value()) call.key.set_expiry(*at);
+  if (value.kind == RedisReply::Kind::kText && at.has_value()) call.key.writes().set_expiry(*at);
   return value;
 }
 
 RedisReply strlen(Call& call) {
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   return RedisReply::of(static_cast<std::int64_t>(Text(call.key).size()));
 }
 
 // ---- Numbers --------------------------------------------------------------------------------------------------------
 
 RedisReply add(Call& call, std::int64_t by) {
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
-  const auto before = to_number(call.key.value(string_place()).value_or("0"));
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
+  const auto before = to_number(call.key.string().get().value_or("0"));
   if (!before.has_value()) return not_a_number();
   std::int64_t sum = 0;
   if (__builtin_add_overflow(*before, by, &sum))
     return RedisReply::error("ERR increment or decrement would overflow");
-  call.key.add(string_place(), by);
+  call.key.string().increment(by);
   return RedisReply::of(sum);
 }
 
@@ -162,22 +165,22 @@ RedisReply decrby(Call& call) {
 }
 
 RedisReply incrbyfloat(Call& call) {
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
-  const auto before = to_decimal(call.key.value(string_place()).value_or("0"));
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
+  const auto before = to_decimal(call.key.string().get().value_or("0"));
   const auto by = to_decimal(call.args[2]);
   if (is_infinite(call.args[2]) ||
       (before.has_value() && by.has_value() && !std::isfinite(*before + *by)))
     return RedisReply::error("ERR increment would produce NaN or Infinity");
   if (!before.has_value() || !by.has_value()) return not_a_decimal();
   std::string sum = from_decimal(*before + *by);
-  call.key.set(string_place(), sum);
+  call.key.string().set(sum);
   return RedisReply::of(std::move(sum));
 }
 
 // ---- Parts ----------------------------------------------------------------------------------------------------------
 
 RedisReply append(Call& call) {
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   Text text(call.key);
   text.write(text.size(), call.args[2]);
   text.save();
@@ -188,7 +191,7 @@ RedisReply getrange(Call& call) {
   const auto first = to_number(call.args[2]);
   const auto last = to_number(call.args[3]);
   if (!first.has_value() || !last.has_value()) return not_a_number();
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   Text text(call.key);
   const auto size = static_cast<std::int64_t>(text.size());
   // A negative place counts from the end.
@@ -206,7 +209,7 @@ RedisReply setrange(Call& call) {
   const auto offset = to_number(call.args[2]);
   if (!offset.has_value()) return not_a_number();
   if (*offset < 0) return RedisReply::error("ERR offset is out of range");
-  if (call.key.is_other_than(Type::kString)) return wrong_type();
+  if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
   Text text(call.key);
   const std::string& part = call.args[3];
   if (part.empty()) return RedisReply::of(static_cast<std::int64_t>(text.size()));

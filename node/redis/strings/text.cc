@@ -4,32 +4,36 @@
 #include <utility>
 
 #include "node/base/limits.h"
-#include "node/storage/segments.h"
+#include "node/keyspace/segment_layout.h"
 
 namespace kv::redis {
 namespace {
 
-using storage::kSegmentBytes;
+using layout::kSegmentBytes;
 
 // More writes would take longer than one of the whole string.
 constexpr std::size_t kMostChangedSegments = 256;
 
 }  // namespace
 
-Text::Text(Key& key) : key_(key), base_(key.segment_base()) {
-  if (!base_.has_value()) whole_ = key.value(string_place()).value_or("");
-  size_ = base_.has_value() ? key.string_size(*base_) : whole_.size();
+// Concurrent versions are normally replaced by a write of the whole string. Regions would do that
+// concurrently again and again, each time losing the changes of one. So they go on with the latest.
+Text::Text(Key& key)
+    : key_(key),
+      segmented_(SegmentedString::open(key.view(), /*may_choose_base=*/key.region() != 0)) {
+  if (!segmented_.has_value()) whole_ = key.string().get().value_or("");
+  size_ = segmented_.has_value() ? segmented_->size() : whole_.size();
 }
 
 std::string Text::read(std::size_t from, std::size_t count) {
   count = std::min(count, size_ - std::min(from, size_));
   if (count == 0) return "";
-  std::string part = base_.has_value() ? key_.string_part(*base_, from, count)
-                                       : whole_.substr(std::min(from, whole_.size()), count);
+  std::string part = segmented_.has_value() ? segmented_->read(from, count)
+                                            : whole_.substr(std::min(from, whole_.size()), count);
   part.resize(count, '\0');
   for (auto it = changed_.lower_bound(from / kSegmentBytes);
        it != changed_.end() && it->first * kSegmentBytes < from + count; ++it)
-    storage::lay_over(part, from, it->first, it->second);
+    layout::lay_over(part, from, it->first, it->second);
   return part;
 }
 
@@ -57,18 +61,22 @@ void Text::write(std::size_t from, std::string_view bytes) {
 
 void Text::save() {
   if (!is_written_) return;
-  if (!key_.may_write_segments() || size_ > kMaxValueBytes ||
+  if (key_.view().keyspace().replica().voted_format() < 2 || size_ > kMaxValueBytes ||
       changed_.size() > kMostChangedSegments)
-    return key_.set(string_place(), read(0, size_));
-  if (!base_.has_value()) {
+    return key_.string().set(read(0, size_));
+  std::optional<Dot> base;
+  if (segmented_.has_value()) {
+    base = segmented_->base();
+    key_.writes().set_losing_bases(segmented_->losing_bases());
+  } else {
     // A new base takes all but what lies behind a gap.
     std::size_t in_base =
-        (std::max(whole_.size(), storage::kLeastBaseBytes) + kSegmentBytes - 1) / kSegmentBytes;
+        (std::max(whole_.size(), layout::kLeastBaseBytes) + kSegmentBytes - 1) / kSegmentBytes;
     while (changed_.contains(in_base)) ++in_base;
-    key_.set(string_place(), read(0, in_base * kSegmentBytes));
+    key_.string().set(read(0, in_base * kSegmentBytes));
     changed_.erase(changed_.begin(), changed_.lower_bound(in_base));
   }
-  for (auto& [index, bytes] : changed_) key_.put_segment(base_, index, std::move(bytes));
+  for (auto& [index, bytes] : changed_) key_.writes().put_segment(base, index, std::move(bytes));
 }
 
 }  // namespace kv::redis

@@ -1,5 +1,5 @@
 // The string of a key, for commands that read or change parts of it. What they cost depends on the
-// size of those parts, and not on that of the string (node/storage/segments.h). Not thread-safe.
+// size of those parts, and not on that of the string (node/keyspace/segment_layout.h). Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "node/redis/key/key.h"
+#include "node/redis/strings/segmented_string.h"
 
 namespace kv::redis {
 
@@ -18,19 +19,19 @@ class Text {
   explicit Text(Key& key);
 
   std::size_t size() const { return size_; }
-  // With what has been written. Shorter where the string ends.
+  // Returns `count` bytes from offset `from`, or fewer at the end. It sees earlier calls of write().
   std::string read(std::size_t from, std::size_t count);
 
-  // The string grows if need be, with zeros up to `from`.
+  // Overwrites bytes at offset `from`. A shorter string is first padded with zeros.
   void write(std::size_t from, std::string_view bytes);
-  // Notes what has been written as changes of the key.
+  // Puts all that was written into the key's write buffer.
   void save();
 
  private:
   std::string& changed_segment(std::size_t index);
 
   Key& key_;
-  const std::optional<Dot> base_;  // none: the string is in `whole_`
+  std::optional<SegmentedString> segmented_;  // Nullopt if the stored string is in `whole_`.
   std::string whole_;
   std::size_t size_ = 0;
   bool is_written_ = false;

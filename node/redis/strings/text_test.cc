@@ -1,4 +1,4 @@
-// Large strings that are changed in place (node/storage/segments.h).
+// Large strings that are changed in place (node/keyspace/segment_layout.h).
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -7,9 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
+#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/visible_range.h"
 #include "node/redis/testing/database.h"
 #include "node/redis/testing/multi_key.h"
-#include "node/storage/segments.h"
 
 namespace kv::redis {
 namespace {
@@ -22,9 +23,9 @@ void set_text(Database& db, std::size_t bytes, char fill) {
 
 // A string of so many segments, all of them written.
 void set_segments(Database& db, std::size_t count) {
-  set_text(db, count * storage::kSegmentBytes, 'a');
+  set_text(db, count * layout::kSegmentBytes, 'a');
   for (std::size_t i = 0; i < count; ++i)
-    db.run(absl::StrCat("SETRANGE k ", i * storage::kSegmentBytes, " #"));
+    db.run(absl::StrCat("SETRANGE k ", i * layout::kSegmentBytes, " #"));
 }
 
 void overwrite(std::string& model, std::size_t from, const std::string& bytes) {
@@ -257,9 +258,8 @@ TEST(Segments, ScansShowTheWholeStringWithinTheirLimit) {
   const storage::WriteBatch none;
   std::vector<Item> items;
   bool more = false;
-  ASSERT_TRUE(db.replica()
-                  ->read_shown_range(storage::View(db.replica().engine(), none), "", "", 1000,
-                                     1 << 20, items, more)
+  ASSERT_TRUE(read_visible_range(db.keyspace(), storage::View(db.replica().engine(), none), "", "",
+                                 1000, 1 << 20, items, more)
                   .ok());
   EXPECT_EQ(items.size(), 1U);
   EXPECT_TRUE(more);

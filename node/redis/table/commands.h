@@ -1,7 +1,7 @@
 // The commands of Redis clients that are about one key: what each answers, and what it changes.
 //
 // A command is carried out at one replica of its key, in one step and one batch, so nothing comes between what it reads and what it
-// writes there. Writes made at other replicas meanwhile merge with it (node/storage/database.h).
+// writes there. Writes made at other replicas meanwhile merge with it (node/keyspace/key_layout.h).
 #pragma once
 
 #include <cstddef>
@@ -42,7 +42,7 @@ constexpr char kDigest[] = "digest";  // of all that: a text that changes with i
 constexpr char kFill[] = "fill";      // the same as arguments, in place of what there is
 // In place of its time, where older nodes read 0: they were computed from the key itself, so a crash must not leave it with less.
 constexpr char kFromItself[] = "from itself";
-inline Args filling(const std::string& key, Type type, bool is_from_itself) {
+inline Args filling(const std::string& key, KeyType type, bool is_from_itself) {
   return {kFill, key, to_string(type), is_from_itself ? kFromItself : "0"};
 }
 // What PFCOUNT and PFMERGE do with each of their keys.

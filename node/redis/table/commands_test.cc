@@ -278,7 +278,7 @@ TEST(Keys, EarlierVersionsReadTheTimesThatAreSet) {
     db.run(value);
     db.run("PEXPIRE k 5000");
     const storage::Leaf time{{"e"}, PolicyKind::kRegister, ""};
-    EXPECT_EQ(storage::expiry_ms(db.stored(time)), 1'005'000) << value;
+    EXPECT_EQ(layout::expiry_ms(db.stored(time)), 1'005'000) << value;
   }
 }
 
@@ -678,7 +678,7 @@ TEST_F(Concurrent, AKeyThatExpiresAgainAndAgainWhileTheOtherIsAwayDoesNotGrow) {
 TEST_F(Concurrent, WhatHasExpiredIsDeletedAtOnceBesideAReplicaThatKnowsNoProvisionalEnds) {
   both("HSET k a 1");
   both("PEXPIRE k 10");
-  a_.replica()->note_knows_provisional_ends(b_.replica().index(), false);
+  a_.keyspace().lazy_deletes().set_peer_supports_provisional(b_.replica().index(), false);
   a_.set_wall(a_.wall().ms + 20);
   a_.run("HSET k b 2");
   EXPECT_EQ(a_.stored_objects(), 1U);

@@ -12,30 +12,34 @@
 #include <vector>
 
 #include "node/base/check.h"
+#include "node/keyspace/testing/keyspace_on_disk.h"
+#include "node/keyspace/visible_range.h"
 #include "node/redis/database/all_keys.h"
 #include "node/redis/database/key_listing.h"
+#include "node/redis/key/key_writer.h"
 #include "node/redis/table/commands.h"
 #include "node/redis/testing/costs.h"
 #include "node/redis/testing/say.h"
-#include "node/replica/testing/replica_on_disk.h"
+#include "node/replica/garbage_collection.h"
 
 namespace kv::redis {
 
 // Of a database in which small keys count as large.
 constexpr std::size_t kLeavesAtOnce = 16;
 
-constexpr std::size_t kResidentBytes = 16 << 20;
+constexpr std::size_t kCacheBytes = 16 << 20;
 
 class Database {
  public:
   // `leaves_at_once`: larger keys are read over several turns, and deleted by one write.
   explicit Database(std::size_t number = 0, std::size_t replicas = 1,
                     std::size_t leaves_at_once = 2048, const KeyCounts::Limits& counts = {},
-                    std::size_t resident_bytes = kResidentBytes)
-      : replica_(number, replicas, resident_bytes),
+                    std::size_t cache_bytes = kCacheBytes)
+      : replica_(number, replicas, cache_bytes),
         orders_({.leaves_at_once = leaves_at_once}),
         counts_(
-            replica_.news().leaves, [](std::string_view) { return Partition{0}; }, counts) {
+            replica_.keyspace_events().leaves, [](std::string_view) { return Partition{0}; },
+            counts) {
     set_wall(1'000'000);
   }
 
@@ -46,11 +50,12 @@ class Database {
   void set_region(std::uint64_t number) { region_ = number; }
   WallMs wall() const { return wall_; }
   void restart() {
-    replica_.news().leaves.note_all();
+    replica_.keyspace_events().leaves.note_all();
     replica_.reopen();
   }
   void forget_cursors() { cursors_ = {}; }
-  sim::ReplicaOnDisk& replica() { return replica_; }
+  sim::KeyspaceOnDisk& replica() { return replica_; }
+  Keyspace& keyspace() { return replica_.keyspace(); }
   storage::Bucket& bucket() { return bucket_; }
 
   RedisReply run(const Args& args) {
@@ -59,9 +64,9 @@ class Database {
     KV_CHECK(command != nullptr && command->run != nullptr, "a command about one key");
     if (!fits(command->single_key_arity(), args.size()))
       return wrong_number_of_arguments(command->name);
-    Key::Gathered gathered;
+    PartialRead partial;
     while (true) {
-      const auto reply = try_to_run(*command, args, gathered);
+      const auto reply = try_to_run(*command, args, partial);
       if (reply.has_value()) return *reply;
       ++turns_;
       orders_.begin_turn();
@@ -76,8 +81,8 @@ class Database {
 
   // None: it has to wait for a later turn.
   std::optional<RedisReply> try_to_run(const Args& args) {
-    Key::Gathered gathered;
-    return try_to_run(*find_command(args.at(0)), args, gathered);
+    PartialRead partial;
+    return try_to_run(*find_command(args.at(0)), args, partial);
   }
   void begin_turn() { orders_.begin_turn(); }
   std::size_t turns() const { return turns_; }  // that commands have waited for
@@ -108,18 +113,18 @@ class Database {
   }
 
   template <typename Read>
-  std::invoke_result_t<Read, const Keyspace&> with_keys(const Read& read) {
+  std::invoke_result_t<Read, const DatabaseView&> with_keys(const Read& read) {
     const storage::WriteBatch none;
     const CountedReads counted(replica_.engine(), costs_);
     const storage::View view(counted, none);
-    return read(Keyspace{*replica_.operator->(), view, wall_, bucket_, &orders_});
+    return read(DatabaseView{keyspace(), view, wall_, bucket_, &orders_});
   }
 
   // Names and types of `count` keys after `after`, and the last one looked at.
   std::string keys_after(const std::string& after, std::size_t count,
                          const std::string& prefix = "") {
     const auto page = with_keys(
-        [&](const Keyspace& keys) { return redis::keys_after(keys, after, count, prefix); });
+        [&](const DatabaseView& keys) { return redis::keys_after(keys, after, count, prefix); });
     KV_CHECK(page.ok(), "a disk without faults");
     std::string text;
     for (const KeyPage::Found& found : page->keys)
@@ -130,12 +135,14 @@ class Database {
   void keep_up(std::size_t deletes = 1000) {
     replica_->note_durable(replica_->clock());
     replica_.change([&](Transaction& tx) {
-      KV_CHECK(replica_->prune_log(tx, wall_, 1000).ok(), "a disk without faults");
-      KV_CHECK(replica_->drop_due(tx, wall_, 1000).ok(), "a disk without faults");
-      KV_CHECK(replica_->delete_expired(tx, replica_.hlc(), wall_, deletes).ok(),
+      KV_CHECK(prune_log(*replica_, tx, wall_, 1000).ok(), "a disk without faults");
+      KV_CHECK(drop_due(*replica_, tx, wall_, 1000).ok(), "a disk without faults");
+      KV_CHECK(keyspace().delete_expired(tx, replica_.hlc(), wall_, deletes).ok(),
                "a disk without faults");
-      KV_CHECK(replica_->delete_orphans(tx, replica_.hlc(), 1000).ok(), "a disk without faults");
-      KV_CHECK(replica_->delete_ended(tx, replica_.hlc(), 1000).ok(), "a disk without faults");
+      KV_CHECK(keyspace().segments().delete_orphans(tx, replica_.hlc(), 1000).ok(),
+               "a disk without faults");
+      KV_CHECK(keyspace().lazy_deletes().collect_garbage(tx, replica_.hlc(), 1000).ok(),
+               "a disk without faults");
     });
   }
   // As a scan finds them, `page` at a time.
@@ -147,7 +154,7 @@ class Database {
       std::vector<Item> items;
       const std::string from = all.empty() ? "" : storage::next_key(all.back().key);
       more = false;
-      KV_CHECK(replica_->read_shown_range(view, from, "", page, 1 << 20, items, more).ok(),
+      KV_CHECK(read_visible_range(keyspace(), view, from, "", page, 1 << 20, items, more).ok(),
                "a disk without faults");
       more |= items.size() > page;
       if (items.size() > page) items.resize(page);
@@ -158,7 +165,7 @@ class Database {
   // The other one is away.
   void cut_log(std::uint64_t max_entries) {
     replica_.change([&](Transaction& tx) {
-      KV_CHECK(replica_->cut_log(tx, std::vector<bool>(2, false), max_entries, 1000).ok(),
+      KV_CHECK(kv::cut_log(*replica_, tx, std::vector<bool>(2, false), max_entries, 1000).ok(),
                "a disk without faults");
     });
   }
@@ -185,13 +192,13 @@ class Database {
       deltas_.clear();
       change_counted([&](Transaction& tx) {
         reply = flush_at_once(
-            *replica_.operator->(), tx, replica_.hlc(), bucket_, orders_,
+            keyspace(), tx, replica_.hlc(), bucket_, orders_,
             [](std::string_view) { return Partition{0}; }, deltas_);
       });
       return reply;
     };
-    return with_keys([&](const Keyspace& keys) {
-      return run_about_all(args, {.keyspace = keys,
+    return with_keys([&](const DatabaseView& keys) {
+      return run_about_all(args, {.database = keys,
                                   .counts = counts_,
                                   .run = run_one,
                                   .rng = rng_,
@@ -213,37 +220,37 @@ class Database {
 
   // None: its key is being read.
   std::optional<RedisReply> try_to_run(const Command& command, const Args& args,
-                                       Key::Gathered& gathered) {
+                                       PartialRead& partial) {
     std::optional<RedisReply> reply;
-    std::vector<Key::Change> rest;
+    std::vector<LeafWrite> rest;
     deltas_.clear();
     change_counted([&](Transaction& tx) {
-      Key key(*replica_.operator->(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
-      key.gather_in(gathered);
+      Key key(keyspace(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
+      key.elements().continue_from(partial);
       key.set_region(region_);
       Call call{args, key, rng_, cursors_};
       reply = command.run(call);
-      if (key.is_being_read()) reply.reset();
+      if (key.orders().is_deferred()) reply.reset();
       if (!reply.has_value() || reply->is_error()) return;
       const absl::Status applied =
-          key.apply(*replica_.operator->(), tx, replica_.hlc(), deltas_, true);
-      if (key.is_being_read()) return reply.reset();
+          KeyWriter(key, keyspace(), tx, replica_.hlc(), deltas_).apply(true);
+      if (key.orders().is_deferred()) return reply.reset();
       if (!applied.ok()) reply = RedisReply::error("ERR " + std::string(applied.message()));
-      if (applied.ok()) rest = key.take_rest();
+      if (applied.ok()) rest = key.writes().take_pending();
     });
     while (!rest.empty())
       change_counted([&](Transaction& tx) {
-        Key key(*replica_.operator->(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
+        Key key(keyspace(), tx.view, wall_, bucket_, args.at(1), &orders_, false);
         const absl::Status done =
-            key.resume(std::move(rest), *replica_.operator->(), tx, replica_.hlc(), deltas_);
+            KeyWriter(key, keyspace(), tx, replica_.hlc(), deltas_).resume(std::move(rest));
         KV_CHECK(done.ok(), "a disk without faults");
-        rest = key.take_rest();
+        rest = key.writes().take_pending();
         ++turns_;
       });
     return reply;
   }
 
-  sim::ReplicaOnDisk replica_;
+  sim::KeyspaceOnDisk replica_;
   Orders orders_;
   KeyCounts counts_;
   Costs costs_;

@@ -1,0 +1,166 @@
+#include "node/redis/key/write_buffer.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "node/base/limits.h"
+#include "node/base/simulation.h"
+#include "node/keyspace/field_layout.h"
+#include "node/keyspace/segment_layout.h"
+
+namespace kv::redis {
+namespace {
+
+absl::Status size_status(const char* what, std::size_t bytes, std::size_t limit) {
+  if (bytes <= limit) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(what, " of ", bytes, " bytes; it takes 0 to ", limit));
+}
+
+}  // namespace
+
+RedisReply check_string(const std::string& key, const std::string& value) {
+  absl::Status status = size_status("key", key.size(), kMaxKeyBytes);
+  if (status.ok()) status = size_status("value", value.size(), kMaxValueBytes);
+  return status.ok() ? RedisReply{}
+                     : RedisReply::error(absl::StrCat("ERR ", std::string(status.message())));
+}
+
+void WriteBuffer::clear_key() {
+  is_cleared_ = true;
+  writes_.clear();
+  unbound_segments_.clear();
+  new_expiry_.reset();
+}
+
+void WriteBuffer::set_expiry(std::int64_t ms) { new_expiry_ = std::min(ms, kMaxExpiresMs); }
+
+// ---- Values and leaves --------------------------------------------------------------------------
+
+void WriteBuffer::assign(const Place& place, std::string value) {
+  check_size("value", value.size(), kMaxValueBytes);
+  put_full_name(place);
+  if (!view_.status().ok()) return;
+  const layout::LeafName added = view_.leaf_at(place.path, PolicyKind::kCounter);
+  bool has_increments = !is_cleared_ && view_.may_have_value(added);
+  if (KV_PLANTED(kSetKeepsAdditions)) has_increments = false;
+  if (has_increments) put(added, std::nullopt);
+  put(view_.leaf_at(place.path, PolicyKind::kRegister), std::move(value));
+}
+
+void WriteBuffer::increment(const Place& place, std::int64_t by) {
+  put_full_name(place);
+  put(view_.leaf_at(place.path, PolicyKind::kCounter), absl::StrCat(by));
+}
+
+void WriteBuffer::remove(const Place& place) {
+  for (const PolicyKind policy : {PolicyKind::kCounter, PolicyKind::kRegister})
+    if (const layout::LeafName leaf = view_.leaf_at(place.path, policy); view_.may_have_value(leaf))
+      put(leaf, std::nullopt);
+  if (place.full_name.has_value()) put(view_.leaf_at(name_leaf(place.path.back())), std::nullopt);
+}
+
+void WriteBuffer::put(const layout::LeafName& leaf, std::optional<std::string> value) {
+  if (view_.status().ok()) writes_.push_back({view_.storage_key(leaf.name), std::move(value)});
+}
+
+void WriteBuffer::put_full_name(const Place& place) {
+  if (!place.full_name.has_value()) return;
+  check_size("name", place.full_name->size(), kMaxValueBytes);
+  put(view_.leaf_at(name_leaf(place.path.back())), place.full_name);
+}
+
+void WriteBuffer::check_size(const char* what, std::size_t bytes, std::size_t limit) {
+  if (bytes > limit && view_.status().ok()) view_.record_error(size_status(what, bytes, limit));
+}
+
+// ---- Segments -----------------------------------------------------------------------------------
+
+void WriteBuffer::put_segment(std::optional<Dot> base, std::size_t index, std::string bytes) {
+  KV_MARK(kSegmentWritten);
+  forbid_splitting();
+  if (!base.has_value()) {
+    unbound_segments_.emplace_back(index, std::move(bytes));
+    return;
+  }
+  put({layout::segment_name({*base, index}), PolicyKind::kRegister}, std::move(bytes));
+}
+
+void WriteBuffer::bind_segments(Dot base) {
+  for (auto& [index, bytes] : std::exchange(unbound_segments_, {}))
+    put_segment(base, index, std::move(bytes));
+}
+
+const Clock* WriteBuffer::bases_to_delete() const {
+  if (losing_bases_.empty() || !has_pending()) return nullptr;
+  return layout::is_segment(writes_[taken_].leaf) ? &losing_bases_ : nullptr;
+}
+
+// ---- Expiry, in the forms that node/keyspace/key_layout.h describes -------------------------------
+
+void WriteBuffer::finish() {
+  // An expiry in the past deletes the key. Storing it would only hide the key for a while, because
+  // garbage collection spares whatever was written after a key's expiry.
+  if (view_.has_expired(new_expiry_.value_or(0))) clear_key();
+  const bool assigns_string =
+      !writes_.empty() && std::string_view(writes_.back().leaf).substr(view_.prefix().size()) ==
+                              layout::kStringLeaf.name;
+  // An expiry applies to one version of a string, so the new version has to take it over.
+  if (!new_expiry_.has_value() && assigns_string && !is_cleared_) new_expiry_ = view_.expires_ms();
+  if (!new_expiry_.has_value()) return;
+  if (!assigns_string) return put_separate_expiry();
+  if (*new_expiry_ != 0 && view_.keyspace().replica().voted_format() < 2)
+    return put(layout::kExpiryLeaf, absl::StrCat(*new_expiry_));
+  if (writes_.back().value.has_value()) writes_.back().until = WallMs{*new_expiry_};
+  remove_expiry_leaves(/*first=*/false);
+}
+
+void WriteBuffer::put_separate_expiry() {
+  const bool is_string = !is_cleared_ && view_.type() == KeyType::kString;
+  const Object strings = is_string ? view_.string_metadata() : Object{};
+  const Version* string = latest_of(strings.versions);
+  const std::int64_t in_string_ms = string == nullptr ? 0 : string->until.ms;
+  if (*new_expiry_ == 0 && in_string_ms == 0) return remove_expiry_leaves(/*first=*/true);
+  if (*new_expiry_ == 0 && view_.expires_ms() == 0) return;
+  if (string == nullptr) {
+    // The expiry goes first. Otherwise a crash between two batches would leave a key without it.
+    put(layout::kExpiryLeaf, absl::StrCat("0", *new_expiry_));
+    if (view_.status().ok()) std::rotate(writes_.begin(), writes_.end() - 1, writes_.end());
+    return;
+  }
+  put(layout::kExpiryBindingLeaf, to_string(string->dot));
+  put(layout::kExpiryLeaf, absl::StrCat(*new_expiry_ == 0 ? -in_string_ms : *new_expiry_));
+  if (view_.status().ok() && in_string_ms != 0) writes_.back().after = string->hlc;
+}
+
+void WriteBuffer::remove_expiry_leaves(bool first) {
+  if (!view_.stored_expiry().has_leaf || is_cleared_ || view_.type() == KeyType::kNone) return;
+  const auto others = static_cast<std::ptrdiff_t>(writes_.size());
+  for (const layout::LeafName& leaf : {layout::kExpiryLeaf, layout::kExpiryBindingLeaf})
+    if (view_.has_value(leaf)) put(leaf, std::nullopt);
+  if (first) std::rotate(writes_.begin(), writes_.begin() + others, writes_.end());
+}
+
+// ---- Batches ------------------------------------------------------------------------------------
+
+std::span<LeafWrite> WriteBuffer::take_batch(std::size_t most) {
+  const std::span<LeafWrite> pending = std::span(writes_).subspan(taken_);
+  std::size_t count = std::min(pending.size(), most);
+  // The delete of a value's increments stays with the assignment that replaces them.
+  if (count < pending.size() && storage::policy_of(pending[count - 1].leaf).adds()) ++count;
+  // An expiry stays with the value that it applies to.
+  if (count < pending.size() && layout::is_field_expiry(pending[count].leaf)) ++count;
+  while (count < pending.size() && layout::is_expiry(pending[count].leaf)) ++count;
+  taken_ += count;
+  return pending.first(count);
+}
+
+std::vector<LeafWrite> WriteBuffer::take_pending() {
+  if (!has_pending()) return {};
+  writes_.erase(writes_.begin(), writes_.begin() + static_cast<std::ptrdiff_t>(taken_));
+  taken_ = 0;
+  return std::exchange(writes_, {});
+}
+
+}  // namespace kv::redis
