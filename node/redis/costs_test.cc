@@ -478,7 +478,7 @@ TEST(CommandCosts, AreThoseOfRedisManual) {
   expect_exactly(scan, {}, "scans for a warm key");
 }
 
-// Its base is larger than a resident record may be at first, and it has 1,250 segments.
+// Its base is larger than a cached record may be at first, and it has 1,250 segments.
 TEST(CommandCosts, OfPartsOfAStringDoNotGrowWithIt) {
   Database small;
   Database large;

@@ -151,7 +151,7 @@ absl::Status SizeCount::add_key(const DatabaseView& keys, std::span<const Item> 
   const bool is_cut_off = survey.range.from.starts_with(storage::collection_prefix(first.key)) &&
                           survey.range.from != storage::collection_prefix(first.key);
   std::int64_t expires_ms = 0;
-  // Most keys are plain strings, and need not become resident for this.
+  // Most keys are plain strings, and need not enter the key cache for this.
   if (!is_cut_off && layout::is_string(first.key) && first.object.versions.size() == 1 &&
       end->hidden.empty()) {
     expires_ms = first.object.versions.front().until.ms;
