@@ -79,7 +79,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   bool was_subscribed_ = false;  // at the last write
   // serve() creates these two. The callback of each command keeps the connection, and so them, alive.
   std::optional<RedisClient> client_;
-  std::optional<CommandDispatcher> dispatcher_;
+  std::optional<ClientDispatcher> dispatcher_;
   std::unique_ptr<tls::Stream> tls_stream_;  // none: it is plain
   bool has_spoken_ = false;
   const std::function<void()> on_end_;

@@ -182,7 +182,7 @@ class LargeIndex : public RedisServerTest {
  private:
   static Shard::Options options() {
     Shard::Options options;
-    options.core.resident_bytes = 64 << 10;
+    options.core.key_cache_bytes = 64 << 10;
     options.index_idle_ms = 200;
     return options;
   }

@@ -81,7 +81,7 @@ bool may_block(const Args& args) {
   return command != nullptr && command->has(redis::kBlocking);
 }
 
-bool CommandDispatcher::must_run_alone(const Args& args) {
+bool ClientDispatcher::must_run_alone(const Args& args) {
   const RedisAccess& access = client_.access();
   if (is_paused_ || access.client_list.is_paused()) return true;
   are_users_stale_ = access.authorizer != nullptr && !access.authorizer->is_ready();
@@ -94,7 +94,7 @@ bool CommandDispatcher::must_run_alone(const Args& args) {
   return client_.database().is_strict() || !client_.database().is_open();
 }
 
-void CommandDispatcher::execute(Args args, Instant now, Done done) {
+void ClientDispatcher::execute(Args args, Instant now, Done done) {
   if (defer_until_users_loaded(args, done) || defer_while_paused(args, done)) return;
   client_.reply_mode().apply_to(done);
   ++client_.access().commands;
@@ -141,13 +141,13 @@ void CommandDispatcher::execute(Args args, Instant now, Done done) {
   run_command(client_, std::move(args), std::move(done));
 }
 
-bool CommandDispatcher::defer_until_users_loaded(const Args& args, const Done& done) {
+bool ClientDispatcher::defer_until_users_loaded(const Args& args, const Done& done) {
   if (!std::exchange(are_users_stale_, false)) return false;
   return client_.access().authorizer->user_cache().after_reading(
       [this, args, done] { resume(args, done); });
 }
 
-bool CommandDispatcher::defer_while_paused(const Args& args, const Done& done) {
+bool ClientDispatcher::defer_while_paused(const Args& args, const Done& done) {
   is_paused_ = false;
   if (!client_.access().client_list.is_paused()) return false;
   Args command = args;
@@ -166,7 +166,7 @@ bool CommandDispatcher::defer_while_paused(const Args& args, const Done& done) {
   return true;
 }
 
-void CommandDispatcher::resume(const Args& args, const Done& done) {
+void ClientDispatcher::resume(const Args& args, const Done& done) {
   client_.has_ended() ? done({}) : execute(args, monotonic_now(), done);
 }
 

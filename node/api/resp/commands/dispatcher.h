@@ -1,4 +1,4 @@
-// CommandDispatcher: decides whether and when each command of one client runs.
+// ClientDispatcher: decides whether and when each command of one client runs.
 //
 // It checks login, arity, connection mode and rate limit. Then it queues the command if a
 // transaction is open, and otherwise passes it to run_command() (handlers.h). It defers commands
@@ -15,10 +15,10 @@
 
 namespace kv {
 
-class CommandDispatcher {
+class ClientDispatcher {
  public:
   // `client` must outlive the dispatcher.
-  explicit CommandDispatcher(RedisClient& client) : client_(client) {}
+  explicit ClientDispatcher(RedisClient& client) : client_(client) {}
 
   // Returns true if no other command of the client may be in flight together with this one.
   // Single-key commands can usually be pipelined, because their shard keeps them in order.
