@@ -24,7 +24,7 @@
 
 namespace kv {
 
-// What a write takes the place of, if it may be copied (node/replica/copy.cc).
+// What a write takes the place of, if it may be copied (Replica::copy).
 enum class Replaces : std::uint8_t { kUnknown = 0, kNothing = 1, kValue = 2 };
 
 // When a key of a database is to expire, and who has said so.

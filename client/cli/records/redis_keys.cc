@@ -15,7 +15,7 @@
 namespace kv::cli {
 namespace {
 
-// As a node shows it (node/redis/key/key.cc): a text takes no additions.
+// As a node shows it (node/redis/key/leaves.h): a text takes no additions.
 std::string added_up(const std::string& set, const std::string& added) {
   std::int64_t by = 0;
   std::int64_t number = 0;

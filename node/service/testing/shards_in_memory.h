@@ -75,7 +75,7 @@ class ShardsInMemory {
     shard.look([&](const Core& core) {
       bool some = false;
       for (std::uint32_t p = 0; p < ring_.all_partitions(); ++p)
-        some |= core.is_catching_up(Partition{static_cast<std::uint16_t>(p)});
+        some |= core.inspect().is_catching_up(Partition{static_cast<std::uint16_t>(p)});
       answer.set_value(some);
     });
     return answer.get_future().get();
