@@ -48,9 +48,9 @@ std::optional<NodeIndex> Election::of(Step& step, Partition partition, bool can_
     hand_over(step, partition, state);
   }
   std::optional<NodeIndex> primary;
-  if (state.primary.has_value() && neighbours_.is_up(*state.primary))
+  if (state.primary.has_value() && peer_states_.is_up(*state.primary))
     primary = state.primary;
-  else if (state.through.has_value() && neighbours_.is_up(*state.through) &&
+  else if (state.through.has_value() && peer_states_.is_up(*state.through) &&
            step.now.mono < state.through_until)
     primary = state.through;
   if (!primary.has_value()) {
@@ -65,15 +65,15 @@ std::optional<NodeIndex> Election::of(Step& step, Partition partition, bool can_
 }
 
 NearNodes Election::near_replicas(Partition partition) const {
-  return neighbours_.ring.near(neighbours_.ring.replicas(partition), self());
+  return peer_states_.ring.near(peer_states_.ring.replicas(partition), self());
 }
 
 bool Election::is_able(Now now, Partition partition, NodeIndex peer, bool may_be_low) const {
   const auto here = replicas_.find(partition);
-  const bool is_fit = here == replicas_.end() ||
-                      (here->second.peers().contains(peer) && here->second.peers().at(peer).is_fit);
-  return neighbours_.is_up(peer) && is_fit && !leaving_.contains(peer) &&
-         (!low_on_disk_.contains(peer) || may_be_low) && !neighbours_.clocks.seems_off(peer, now);
+  const bool is_fit = here == replicas_.end() || (here->second.peers().contains(peer) &&
+                                                  here->second.peers().at(peer).is_in_sync);
+  return peer_states_.is_up(peer) && is_fit && !leaving_.contains(peer) &&
+         (!low_on_disk_.contains(peer) || may_be_low) && !peer_states_.clocks.seems_off(peer, now);
 }
 
 // The first replica that can take commands.
@@ -103,7 +103,7 @@ std::optional<NodeIndex> Election::known(Partition partition) const {
   const auto it = states_.find(partition);
   if (it == states_.end()) return std::nullopt;
   const State& state = it->second;
-  return state.primary.has_value() && state.has_begun && neighbours_.is_up(*state.primary)
+  return state.primary.has_value() && state.has_begun && peer_states_.is_up(*state.primary)
              ? state.primary
              : std::nullopt;
 }
@@ -122,7 +122,7 @@ bool Election::lacks_some(Partition partition, State& state) const {
   if (state.needs.empty()) return false;
   const auto here = replicas_.find(partition);
   std::erase_if(state.needs, [&](const auto& need) {
-    return here == replicas_.end() || !neighbours_.is_up(need.first) ||
+    return here == replicas_.end() || !peer_states_.is_up(need.first) ||
            !here->second.peers().contains(need.first) || here->second.clock().covers(need.second);
   });
   return !state.needs.empty();
@@ -132,10 +132,10 @@ bool Election::lacks_some(Partition partition, State& state) const {
 
 std::optional<NodeIndex> Election::of_region(Now now, Partition partition,
                                              const std::string& region) const {
-  const Ring& ring = neighbours_.ring;
+  const Ring& ring = peer_states_.ring;
   if (const auto it = states_.find(partition); it != states_.end())
     for (const NodeIndex node : it->second.far)
-      if (ring.region_of(node) == region && neighbours_.is_up(node)) return node;
+      if (ring.region_of(node) == region && peer_states_.is_up(node)) return node;
   for (const bool may_be_low : {false, true})
     for (const NodeIndex node : ring.replicas(partition))
       if (ring.region_of(node) == region && is_able(now, partition, node, may_be_low)) return node;
@@ -143,9 +143,9 @@ std::optional<NodeIndex> Election::of_region(Now now, Partition partition,
 }
 
 std::optional<NodeIndex> Election::of_other_region(Now now, Partition partition) const {
-  for (const NodeIndex node : neighbours_.ring.replicas(partition)) {
-    if (neighbours_.is_near(node)) continue;
-    const auto primary = of_region(now, partition, neighbours_.ring.region_of(node));
+  for (const NodeIndex node : peer_states_.ring.replicas(partition)) {
+    if (peer_states_.is_near(node)) continue;
+    const auto primary = of_region(now, partition, peer_states_.ring.region_of(node));
     if (primary.has_value()) return primary;
   }
   return std::nullopt;
@@ -159,21 +159,22 @@ bool Election::is_known(Partition partition, NodeIndex node) const {
 bool Election::is_first(Partition partition) const {
   const auto it = states_.find(partition);
   return it == states_.end() || std::ranges::none_of(it->second.far, [&](NodeIndex node) {
-           return neighbours_.is_up(node) &&
-                  neighbours_.ring.region_of(node) < neighbours_.ring.region_of(self());
+           return peer_states_.is_up(node) &&
+                  peer_states_.ring.region_of(node) < peer_states_.ring.region_of(self());
          });
 }
 
 std::set<NodeIndex> Election::far_nodes() const {
   std::set<NodeIndex> far;
-  for (std::size_t i = 0; i < neighbours_.ring.nodes().size(); ++i)
-    if (const NodeIndex node{static_cast<std::uint16_t>(i)}; !neighbours_.is_near(node))
+  for (std::size_t i = 0; i < peer_states_.ring.nodes().size(); ++i)
+    if (const NodeIndex node{static_cast<std::uint16_t>(i)}; !peer_states_.is_near(node))
       far.insert(node);
   return far;
 }
 
 void Election::note_far(State& state, NodeIndex primary) const {
-  std::erase_if(state.far, [&](NodeIndex node) { return neighbours_.ring.is_near(node, primary); });
+  std::erase_if(state.far,
+                [&](NodeIndex node) { return peer_states_.ring.is_near(node, primary); });
   state.far.insert(primary);
 }
 
@@ -185,8 +186,8 @@ void Election::on_far_message(Step& step, NodeIndex from, Partition partition, S
   if (resigned == nullptr) return;
   note_reason(from, *resigned);
   state.far.erase(from);
-  const auto named = neighbours_.ring.find(resigned->successor);
-  if (!named.has_value() || neighbours_.is_near(*named) || !neighbours_.is_up(*named) ||
+  const auto named = peer_states_.ring.find(resigned->successor);
+  if (!named.has_value() || peer_states_.is_near(*named) || !peer_states_.is_up(*named) ||
       state.far.contains(*named))
     return;
   say(step, {*named}, partition, election::Check{});
@@ -198,7 +199,7 @@ bool Election::lacks_former(Partition partition, State& state) const {
   const auto [node, version] = *state.former;
   if (const auto here = replicas_.find(partition); here != replicas_.end()) {
     const auto peer = here->second.peers().find(node);
-    if (peer != here->second.peers().end() && neighbours_.is_up(node) && peer->second.is_fit &&
+    if (peer != here->second.peers().end() && peer_states_.is_up(node) && peer->second.is_in_sync &&
         peer->second.covered_since < version)
       return true;
   }
@@ -213,7 +214,7 @@ void Election::regroup(Step& step, Partition partition, State& state) {
   if (state.through.has_value() && far_.contains(*state.through)) state.through.reset();
   if (state.primary == self()) return ask(step, partition, state);
   if (!state.primary.has_value() || !far_.contains(*state.primary)) return;
-  state.former = {*state.primary, neighbours_.ring.version()};
+  state.former = {*state.primary, peer_states_.ring.version()};
   state.primary.reset();
 }
 
@@ -231,7 +232,7 @@ void Election::ask(Step& step, Partition partition, State& state, std::optional<
   state.agreed = 1;
   state.unanswered.clear();
   for (const NodeIndex node : near_replicas(partition))
-    if (node != self() && neighbours_.is_up(node) && !older_.contains(node) &&
+    if (node != self() && peer_states_.is_up(node) && !older_.contains(node) &&
         (!other.has_value() || node == *other))
       state.unanswered.insert(node);
   asking_.insert(partition);
@@ -252,12 +253,12 @@ void Election::repeat(Step& step, Partition partition, State& state) {
 bool Election::may_meet_more(Partition partition, Now now) const {
   if (meets_until_ <= now.mono) return false;
   return std::ranges::any_of(near_replicas(partition), [&](NodeIndex node) {
-    return node != self() && !neighbours_.is_up(node) && !met_.contains(node);
+    return node != self() && !peer_states_.is_up(node) && !met_.contains(node);
   });
 }
 
 bool Election::may_connect_soon(NodeIndex peer, Now now) const {
-  if (neighbours_.is_up(peer) || !neighbours_.ring.is_member(peer)) return false;
+  if (peer_states_.is_up(peer) || !peer_states_.ring.is_member(peer)) return false;
   const auto lost = back_by_.find(peer);
   return (now.mono < meets_until_ && !met_.contains(peer)) ||
          (lost != back_by_.end() && now.mono < lost->second);
@@ -270,7 +271,7 @@ std::optional<NodeIndex> Election::far_ahead(Partition partition, const State& s
   std::optional<NodeIndex> best;
   std::uint64_t most = here->second.clock().count() + kFarBehind;
   for (const auto& [node, has] : state.needs) {
-    if (!state.able.contains(node) || !neighbours_.is_up(node) || has.count() <= most) continue;
+    if (!state.able.contains(node) || !peer_states_.is_up(node) || has.count() <= most) continue;
     best = node;
     most = has.count();
   }
@@ -294,7 +295,7 @@ void Election::begin(Step& step, Partition partition, State& state) {
   state.is_asking = false;
   state.has_begun = true;
   state.unanswered.clear();
-  say(step, neighbours_.connected_peers(), partition, election::Announcement{state.term});
+  say(step, peer_states_.connected_peers(), partition, election::Announcement{state.term});
 }
 
 void Election::follow(Partition partition, State& state, NodeIndex primary, std::int64_t term,
@@ -315,19 +316,19 @@ void Election::hand_over(Step& step, Partition partition, State& state,
   state.through = to;
   state.through_until = after_ms(step.now.mono, kThroughMs);
   asking_.erase(partition);
-  say(step, neighbours_.connected_peers(), partition, resignation(to));
+  say(step, peer_states_.connected_peers(), partition, resignation(to));
 }
 
 election::Resignation Election::resignation(std::optional<NodeIndex> successor) const {
   return {has_left_         ? Reason::kStopping
           : is_low_on_disk_ ? Reason::kLowDisk
                             : Reason::kNone,
-          successor.has_value() ? neighbours_.ring.node_id(*successor) : ""};
+          successor.has_value() ? peer_states_.ring.node_id(*successor) : ""};
 }
 
 void Election::note_disk_space(Step& step, bool is_low) {
   if (std::exchange(is_low_on_disk_, is_low) == is_low || states_.empty()) return;
-  say(step, neighbours_.connected_peers(), states_.begin()->first, resignation());
+  say(step, peer_states_.connected_peers(), states_.begin()->first, resignation());
   if (is_low) hand_over_for_space(step);
 }
 
@@ -342,8 +343,8 @@ void Election::hand_over_for_space(Step& step) {
 // Those that seem to be connected may have given this node up, and connect again in a moment.
 void Election::ask_again(Step& step) {
   meets_until_ = after_ms(step.now.mono, kMeetMs);
-  for (std::size_t i = 0; i < neighbours_.up.size(); ++i)
-    if (!neighbours_.up[i]) met_.insert(NodeIndex{static_cast<std::uint16_t>(i)});
+  for (std::size_t i = 0; i < peer_states_.up.size(); ++i)
+    if (!peer_states_.up[i]) met_.insert(NodeIndex{static_cast<std::uint16_t>(i)});
   for (auto& [partition, state] : states_)
     if (state.primary == self()) ask(step, partition, state);
 }
@@ -364,14 +365,14 @@ std::vector<Partition> Election::leave(Step& step) {
 // Of two primaries: whether the one that is followed here gives way to the other.
 bool Election::gives_way(const State& state, NodeIndex other, std::int64_t term) const {
   if (state.primary != self()) return term >= state.term;
-  return term > state.term ||
-         (term == state.term && neighbours_.ring.node_id(other) < neighbours_.ring.node_id(self()));
+  return term > state.term || (term == state.term && peer_states_.ring.node_id(other) <
+                                                         peer_states_.ring.node_id(self()));
 }
 
 void Election::on_message(Step& step, NodeIndex from, Partition partition,
                           const ElectionMessage& message, Here here) {
   State& state = states_[partition];
-  if (!neighbours_.is_near(from) && !std::holds_alternative<election::Check>(message.body)) {
+  if (!peer_states_.is_near(from) && !std::holds_alternative<election::Check>(message.body)) {
     on_far_message(step, from, partition, state, message.body);
   } else if (const auto* announcement = std::get_if<election::Announcement>(&message.body)) {
     on_announcement(step, from, partition, state, announcement->term);
@@ -393,9 +394,9 @@ void Election::on_message(Step& step, NodeIndex from, Partition partition,
 
 void Election::on_objection(Step& step, NodeIndex from, Partition partition, State& state,
                             const election::Objection& objection) {
-  const auto primary = neighbours_.ring.find(objection.primary);
+  const auto primary = peer_states_.ring.find(objection.primary);
   if (!state.is_asking || objection.round != state.round || !primary.has_value() ||
-      *primary == self() || !neighbours_.is_near(*primary))
+      *primary == self() || !peer_states_.is_near(*primary))
     return;
   follow(partition, state, *primary, objection.term);
   state.through = from;
@@ -431,9 +432,9 @@ void Election::on_resignation(Step& step, NodeIndex from, Partition partition, S
   note_reason(from, resigned);
   if (state.primary == from) state.primary.reset();
   if (is_low_on_disk_ && resigned.reason == Reason::kNone) hand_over_for_space(step);
-  const auto named = neighbours_.ring.find(resigned.successor);
-  if (!named.has_value() || state.primary.has_value() || !neighbours_.is_up(*named) ||
-      !neighbours_.is_near(*named))
+  const auto named = peer_states_.ring.find(resigned.successor);
+  if (!named.has_value() || state.primary.has_value() || !peer_states_.is_up(*named) ||
+      !peer_states_.is_near(*named))
     return;
   if (*named != self()) {
     say(step, {*named}, partition, election::Check{});
@@ -448,7 +449,7 @@ void Election::on_resignation(Step& step, NodeIndex from, Partition partition, S
 void Election::on_announcement(Step& step, NodeIndex from, Partition partition, State& state,
                                std::int64_t term) {
   const std::optional<NodeIndex> before = state.primary;
-  const bool is_another = before.has_value() && before != from && neighbours_.is_up(*before) &&
+  const bool is_another = before.has_value() && before != from && peer_states_.is_up(*before) &&
                           !(before == self() && state.is_asking && !state.is_primary);
   if (is_another && !gives_way(state, from, term)) {
     // Two primaries have met. The other one has to say what it has before this one goes on.
@@ -465,14 +466,14 @@ void Election::on_candidacy(Step& step, NodeIndex from, Partition partition, Sta
                             const election::Candidacy& candidacy, Here here) {
   const auto [round, term, is_primary] = candidacy;
   bool agrees = !state.primary.has_value() || state.primary == from ||
-                !neighbours_.is_up(*state.primary) || leaving_.contains(*state.primary);
+                !peer_states_.is_up(*state.primary) || leaving_.contains(*state.primary);
   if (!agrees && state.primary == self() && state.is_asking && !state.is_primary)
-    agrees = is_primary || neighbours_.ring.node_id(from) < neighbours_.ring.node_id(self());
+    agrees = is_primary || peer_states_.ring.node_id(from) < peer_states_.ring.node_id(self());
   else if (!agrees && is_primary)
     agrees = gives_way(state, from, term);
   // Of two that ask at the same time everybody follows the same one.
   if (!agrees && !state.has_begun && state.primary != self())
-    agrees = neighbours_.ring.node_id(from) < neighbours_.ring.node_id(*state.primary);
+    agrees = peer_states_.ring.node_id(from) < peer_states_.ring.node_id(*state.primary);
   if (agrees) {
     follow(partition, state, from, std::max(state.term, term), is_primary);
     if (here.is_writing_parts) return;  // it asks again
@@ -480,7 +481,7 @@ void Election::on_candidacy(Step& step, NodeIndex from, Partition partition, Sta
     return say(step, {from}, partition, election::Consent{round, is_eligible});
   }
   say(step, {from}, partition,
-      election::Objection{round, state.term, neighbours_.ring.node_id(*state.primary)});
+      election::Objection{round, state.term, peer_states_.ring.node_id(*state.primary)});
   if (state.primary != self()) say(step, {*state.primary}, partition, election::Check{});
 }
 
@@ -511,7 +512,7 @@ void Election::on_peer_up(Step& step, NodeIndex peer) {
     if (state.primary != self()) continue;
     if (!state.is_asking) {
       say(step, {peer}, partition, election::Announcement{state.term});
-    } else if (neighbours_.ring.is_replica(partition, peer) && neighbours_.is_near(peer)) {
+    } else if (peer_states_.ring.is_replica(partition, peer) && peer_states_.is_near(peer)) {
       state.unanswered.insert(peer);
       repeat(step, partition, state);
     }
@@ -523,7 +524,7 @@ void Election::on_peer_up(Step& step, NodeIndex peer) {
 void Election::on_peer_down(Step& step, NodeIndex peer) {
   if (!leaving_.contains(peer)) {
     back_by_[peer] = after_ms(step.now.mono, kReconnectsMs);
-    if (neighbours_.is_near(peer)) alone_from_ = back_by_[peer];
+    if (peer_states_.is_near(peer)) alone_from_ = back_by_[peer];
     if (step.now.mono < meets_until_) met_.erase(peer);
   }
   for (auto& [partition, state] : states_) {
@@ -540,7 +541,7 @@ void Election::on_peer_down(Step& step, NodeIndex peer) {
 void Election::on_new_ring(Step& step) {
   const std::set<NodeIndex> before = std::exchange(far_, far_nodes());
   for (auto& [partition, state] : states_) {
-    if (state.primary == self() && !neighbours_.ring.is_replica(partition, self()))
+    if (state.primary == self() && !peer_states_.ring.is_replica(partition, self()))
       hand_over(step, partition, state);
     if (far_ != before) regroup(step, partition, state);
   }

@@ -23,7 +23,7 @@
 
 #include "node/base/time.h"
 #include "node/coordinator/router.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 
 namespace kv {
@@ -31,8 +31,8 @@ namespace kv {
 class Election {
  public:
   // All outlive it.
-  Election(const Neighbours& neighbours, const Replicas& replicas, Router& router)
-      : neighbours_(neighbours), replicas_(replicas), router_(router), far_(far_nodes()) {}
+  Election(const PeerStates& peer_states, const Replicas& replicas, Router& router)
+      : peer_states_(peer_states), replicas_(replicas), router_(router), far_(far_nodes()) {}
 
   // Who is to execute a command of the partition in this region, as far as this node knows. If
   // there is none, and this node is the next, it begins to ask the others. None: nobody can.
@@ -113,7 +113,7 @@ class Election {
     std::optional<std::pair<NodeIndex, std::uint64_t>> former{};
   };
 
-  NodeIndex self() const { return neighbours_.self; }
+  NodeIndex self() const { return peer_states_.self; }
   NearNodes near_replicas(Partition partition) const;
   std::set<NodeIndex> far_nodes() const;
   bool is_able(Now now, Partition partition, NodeIndex peer, bool may_be_low) const;
@@ -149,7 +149,7 @@ class Election {
                       const election::Resignation& resigned, Here here);
   void answer_for(Step& step, NodeIndex peer);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   const Replicas& replicas_;
   Router& router_;
   std::set<NodeIndex> far_;  // the nodes of other regions, by the last version that it has seen

@@ -51,14 +51,14 @@ bool follows_session(const KeyWrite& write, const Policy& policy) {
 }
 
 // The replicas that must describe the key before the write is made; 0 if none must.
-std::size_t required_states(const Neighbours& neighbours, const ClientWrite& write,
+std::size_t required_states(const PeerStates& peer_states, const ClientWrite& write,
                             const Policy& policy) {
   if (write.level == Level::kOne) return 0;
   bool is_required = depends_on_state(write, policy);
   if (KV_PLANTED(kDeleteUnasked) && !write.value.has_value()) is_required = false;
   if (KV_PLANTED(kPutUnasked) && write.value.has_value()) is_required = false;
   if (!is_required && write.condition == Condition::kAlways) return 0;
-  return neighbours.quorum(write.partition, write.level).needed();
+  return peer_states.quorum(write.partition, write.level).needed();
 }
 
 QueriedKey describe_key(const Replica& replica, Object object, const Policy& policy) {
@@ -66,7 +66,7 @@ QueriedKey describe_key(const Replica& replica, Object object, const Policy& pol
     for (Version& version : object.versions)
       if (version.value.has_value()) version.value.emplace();
   // The clock of a replica that is being rebuilt can have thousands of gaps.
-  if (!replica.is_fit()) return {{std::move(object.versions), {}}, {}, false};
+  if (!replica.is_in_sync()) return {{std::move(object.versions), {}}, {}, false};
   if (KV_PLANTED(kQueryHidesDeletes)) return {{std::move(object.versions), {}}, {}, true};
   return {std::move(object), replica.clock(), true};
 }
@@ -84,22 +84,22 @@ absl::StatusOr<WriteAnswer> answer_query(const Replica& replica, const storage::
   if (query.key.empty()) return answer;
   auto object = replica.read(view, query.key);
   if (!object.ok()) return object.status();
-  answer.after = std::max(replica.floor(), greatest_hlc(*object));
+  answer.after = std::max(replica.state().floor, greatest_hlc(*object));
   answer.versions = dots_of(*object);
   if (query.wants_state)
     answer.state = describe_key(replica, *std::move(object), storage::policy_of(query.key));
   return answer;
 }
 
-PreWriteQuery::PreWriteQuery(const Neighbours& neighbours, const Replica& here,
+PreWriteQuery::PreWriteQuery(const PeerStates& peer_states, const Replica& here,
                              const ClientWrite& write, Instant now)
-    : neighbours_(&neighbours), partition_(write.partition), level_(write.level) {
+    : peer_states_(&peer_states), partition_(write.partition), level_(write.level) {
   const Policy& policy = storage::policy_of(write.key);
-  required_ = required_states(neighbours, write, policy);
+  required_ = required_states(peer_states, write, policy);
   if (follows_session(write, policy) && needs_values(write, policy))
     required_dots_ = write.session.minus(here.clock());
   if (write.condition != Condition::kAlways) {
-    if (level_ == Level::kOne) wanted_ = neighbours.quorum(partition_, Level::kQuorum).needed();
+    if (level_ == Level::kOne) wanted_ = peer_states.quorum(partition_, Level::kQuorum).needed();
     wanted_dots_ = write.session;
     if (write.token.has_value()) wanted_dots_.join(write.token->context);
     if (KV_PLANTED(kConditionUnasked)) required_ = wanted_ = 0;
@@ -120,7 +120,7 @@ PreWriteQuery::PreWriteQuery(const Neighbours& neighbours, const Replica& here,
   if (!silent_.empty() && message_.id.has_value()) KV_MARK(kRequestAsked);
   if (!silent_.empty() && needs_floor) KV_MARK(kFloorAsked);
   const std::int64_t left_us = elapsed_us(now, write.deadline);
-  interval_us_ = query_time_us(left_us, !silent_.empty() && !neighbours.is_near(silent_.back()));
+  interval_us_ = query_time_us(left_us, !silent_.empty() && !peer_states.is_near(silent_.back()));
   proceed_at_ = after_us(now, std::min(interval_us_, left_us / kFarQueryShare));
   // Before the deadline, so that the client learns that nothing was written.
   reject_at_ = after_us(now, left_us - left_us / kQueryShare);
@@ -128,11 +128,11 @@ PreWriteQuery::PreWriteQuery(const Neighbours& neighbours, const Replica& here,
 
 // LOCAL asks only this region, unless the session's writes have to be found elsewhere.
 std::vector<NodeIndex> PreWriteQuery::peers_to_ask() const {
-  std::vector<NodeIndex> peers = neighbours_->reachable(partition_);
-  std::erase(peers, neighbours_->self);
+  std::vector<NodeIndex> peers = peer_states_->reachable(partition_);
+  std::erase(peers, peer_states_->self);
   Level reach = required_dots_.empty() ? level_ : Level::kAll;
   if (KV_PLANTED(kLocalQueriesFar)) reach = Level::kAll;
-  neighbours_->prefer_near(peers, reach);
+  peer_states_->prefer_near(peers, reach);
   return peers;
 }
 
@@ -162,12 +162,12 @@ void PreWriteQuery::on_answer(const Replica& here, NodeIndex from, const WriteAn
 }
 
 bool PreWriteQuery::has_states(const Replica& here, std::size_t count) const {
-  std::size_t in_sync = here.is_fit() ? 1 : 0;
+  std::size_t in_sync = here.is_in_sync() ? 1 : 0;
   for (const auto& [peer, state] : states_)
-    if (state.is_in_sync && (level_ != Level::kLocal || neighbours_->is_near(peer))) ++in_sync;
+    if (state.is_in_sync && (level_ != Level::kLocal || peer_states_->is_near(peer))) ++in_sync;
   // A replica that is being rebuilt may lack what it once acknowledged, so it does not count. But
   // once all replicas have answered, no other copy of the key exists.
-  return in_sync >= count || states_.size() + 1 == neighbours_->ring.replicas(partition_).size();
+  return in_sync >= count || states_.size() + 1 == peer_states_->ring.replicas(partition_).size();
 }
 
 bool PreWriteQuery::have_processed(const Replica& here, const Clock& dots) const {

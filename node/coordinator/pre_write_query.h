@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 
 namespace kv {
@@ -32,8 +32,8 @@ absl::StatusOr<WriteAnswer> answer_query(const Replica& replica, const storage::
 // In all methods, `here` is the coordinator's own replica of the write's partition.
 class PreWriteQuery {
  public:
-  // `neighbours` outlives the query.
-  PreWriteQuery(const Neighbours& neighbours, const Replica& here, const ClientWrite& write,
+  // `peer_states` outlives the query.
+  PreWriteQuery(const PeerStates& peer_states, const Replica& here, const ClientWrite& write,
                 Instant now);
 
   // Asks the reachable replicas that have not given a usable answer. Their answers carry `number`.
@@ -72,7 +72,7 @@ class PreWriteQuery {
   // Whether `here` and the replicas that answered have, together, processed all of `dots`.
   bool have_processed(const Replica& here, const Clock& dots) const;
 
-  const Neighbours* neighbours_;
+  const PeerStates* peer_states_;
   Partition partition_;
   Level level_;
   WriteQuery message_;

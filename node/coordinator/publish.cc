@@ -43,15 +43,15 @@ Published naming(Router& router, PublicationKind kind, std::uint64_t last) {
 }
 
 // Of the region of `far`. None: no node there is connected.
-std::optional<NodeIndex> relay_for(const Neighbours& neighbours, Router& router, NodeIndex far) {
-  const Ring& ring = neighbours.ring;
+std::optional<NodeIndex> relay_for(const PeerStates& peer_states, Router& router, NodeIndex far) {
+  const Ring& ring = peer_states.ring;
   auto& relays = router.last_published().relays;
-  std::erase_if(relays, [&](const auto& each) { return !neighbours.is_up(each.first); });
+  std::erase_if(relays, [&](const auto& each) { return !peer_states.is_up(each.first); });
   for (const auto& [relay, queue] : relays)
     if (ring.is_near(relay, far)) return relay;
-  const NearNodes there = ring.near(neighbours.connected_peers(), far);
+  const NearNodes there = ring.near(peer_states.connected_peers(), far);
   if (there.empty()) return std::nullopt;
-  return relays.try_emplace(there[neighbours.self.value % there.size()]).first->first;
+  return relays.try_emplace(there[peer_states.self.value % there.size()]).first->first;
 }
 
 void name_own(Step& step, Router& router, NodeIndex to) {
@@ -71,8 +71,8 @@ void release_to(Step& step, Router& router, NodeIndex relay, PublishQueue& queue
 }
 
 // Names take the way of the publications, or they would overtake some.
-void name_to_region(Step& step, const Neighbours& neighbours, Router& router, NodeIndex far) {
-  const auto relay = relay_for(neighbours, router, far);
+void name_to_region(Step& step, const PeerStates& peer_states, Router& router, NodeIndex far) {
+  const auto relay = relay_for(peer_states, router, far);
   if (!relay.has_value()) return;
   PublishQueue& queue = router.last_published().relays.at(*relay);
   queue.note_gap();
@@ -98,10 +98,10 @@ bool handle_receipt(Step& step, Router& router, NodeIndex from, Partition partit
   return true;
 }
 
-void pass_on(Step& step, const Neighbours& neighbours, NodeIndex origin, Partition partition,
+void pass_on(Step& step, const PeerStates& peer_states, NodeIndex origin, Partition partition,
              Published message) {
-  const NearNodes near = neighbours.ring.near(neighbours.connected_peers(), neighbours.self);
-  message.origin = neighbours.ring.node_id(origin);
+  const NearNodes near = peer_states.ring.near(peer_states.connected_peers(), peer_states.self);
+  message.origin = peer_states.ring.node_id(origin);
   if (!near.empty())
     step.effects.send({near.begin(), near.end()}, partition, std::move(message), true);
 }
@@ -117,18 +117,18 @@ void note_missed(Step& step, LastPublished& state, PublicationKind kind, bool is
 
 }  // namespace
 
-std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& router,
+std::size_t publish_to_peers(Step& step, const PeerStates& peer_states, Router& router,
                              Partition partition, Publication publication) {
   Published message{router.next_number(), std::move(publication)};
   const auto kind = kind_of(message.publication);
   if (kind.has_value())
     message.previous =
         std::exchange(router.last_published().sent[{partition, *kind}], message.request);
-  const std::vector<NodeIndex> peers = neighbours.connected_peers();
+  const std::vector<NodeIndex> peers = peer_states.connected_peers();
   Envelope::Recipients to;
   for (const NodeIndex peer : peers) {
-    const bool is_near = neighbours.is_near(peer);
-    if (!is_near && relay_for(neighbours, router, peer) != peer) continue;
+    const bool is_near = peer_states.is_near(peer);
+    if (!is_near && relay_for(peer_states, router, peer) != peer) continue;
     // Nobody would notice the loss of a message for nodes.
     if (is_near || !kind.has_value()) {
       to.push_back(peer);
@@ -142,25 +142,25 @@ std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& r
   return peers.size();
 }
 
-void publish(Step& step, const Neighbours& neighbours, Router& router, Partition partition,
+void publish(Step& step, const PeerStates& peer_states, Router& router, Partition partition,
              std::vector<Publication> publications) {
   for (Publication& publication : publications) {
-    publish_to_peers(step, neighbours, router, partition, publication);
+    publish_to_peers(step, peer_states, router, partition, publication);
     step.effects.published.push_back(std::move(publication));
   }
 }
 
-void on_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex from,
+void on_published(Step& step, const PeerStates& peer_states, Router& router, NodeIndex from,
                   Partition partition, Published message) {
   if (handle_receipt(step, router, from, partition, message)) return;
   const bool is_passed_on = !message.origin.empty();
-  const auto origin = is_passed_on ? neighbours.ring.find(message.origin) : from;
-  if (!origin.has_value() || *origin == neighbours.self) return;
+  const auto origin = is_passed_on ? peer_states.ring.find(message.origin) : from;
+  if (!origin.has_value() || *origin == peer_states.self) return;
   const auto named = kind_named_by(message.publication);
   // A relay numbers the names that it makes itself, and a repeated name changes nothing.
   if (!(is_passed_on && named.has_value()) && router.is_repeat(*origin, message.request)) return;
-  const bool is_far = !neighbours.is_near(*origin);
-  if (is_far && !is_passed_on) pass_on(step, neighbours, *origin, partition, message);
+  const bool is_far = !peer_states.is_near(*origin);
+  if (is_far && !is_passed_on) pass_on(step, peer_states, *origin, partition, message);
   if (const auto kind = named.has_value() ? named : kind_of(message.publication)) {
     std::uint64_t& last = router.last_published().received[{*origin, {partition, *kind}}];
     const std::uint64_t number = named.has_value() ? message.previous : message.request;
@@ -173,21 +173,22 @@ void on_published(Step& step, const Neighbours& neighbours, Router& router, Node
   if (!named.has_value()) step.effects.published.push_back(std::move(message.publication));
 }
 
-void name_last_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer) {
-  if (!neighbours.is_near(peer)) return name_to_region(step, neighbours, router, peer);
+void name_last_published(Step& step, const PeerStates& peer_states, Router& router,
+                         NodeIndex peer) {
+  if (!peer_states.is_near(peer)) return name_to_region(step, peer_states, router, peer);
   name_own(step, router, peer);
   for (const auto& [of, last] : router.last_published().received) {
     const auto& [origin, series] = of;
-    if (neighbours.is_near(origin)) continue;
+    if (peer_states.is_near(origin)) continue;
     Published name = naming(router, series.second, last);
-    name.origin = neighbours.ring.node_id(origin);
+    name.origin = peer_states.ring.node_id(origin);
     step.effects.send(peer, series.first, std::move(name));
   }
 }
 
-void replace_relay(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer) {
-  if (router.last_published().relays.erase(peer) > 0 && !neighbours.is_near(peer))
-    name_to_region(step, neighbours, router, peer);
+void replace_relay(Step& step, const PeerStates& peer_states, Router& router, NodeIndex peer) {
+  if (router.last_published().relays.erase(peer) > 0 && !peer_states.is_near(peer))
+    name_to_region(step, peer_states, router, peer);
 }
 
 void release_published(Step& step, Router& router) {

@@ -14,21 +14,21 @@
 namespace kv {
 
 // Returns the number of nodes that are to get it.
-std::size_t publish_to_peers(Step& step, const Neighbours& neighbours, Router& router,
+std::size_t publish_to_peers(Step& step, const PeerStates& peer_states, Router& router,
                              Partition partition, Publication publication);
 
 // To the subscribers of this node, too.
-void publish(Step& step, const Neighbours& neighbours, Router& router, Partition partition,
+void publish(Step& step, const PeerStates& peer_states, Router& router, Partition partition,
              std::vector<Publication> publications);
 
-void on_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex from,
+void on_published(Step& step, const PeerStates& peer_states, Router& router, NodeIndex from,
                   Partition partition, Published message);
 
 // To a peer that has just been connected: it may have missed the last ones, and no more may follow.
-void name_last_published(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer);
+void name_last_published(Step& step, const PeerStates& peer_states, Router& router, NodeIndex peer);
 
 // The connection to `peer` has broken. If it was a relay, the last ones may be lost with it.
-void replace_relay(Step& step, const Neighbours& neighbours, Router& router, NodeIndex peer);
+void replace_relay(Step& step, const PeerStates& peer_states, Router& router, NodeIndex peer);
 
 // Sends or drops what waits for other regions. To be called in every turn.
 void release_published(Step& step, Router& router);

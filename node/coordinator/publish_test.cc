@@ -19,10 +19,10 @@ class Relays : public testing::Test {
  protected:
   struct Node {
     Node(const Ring& ring, std::uint16_t index)
-        : neighbours(ring, NodeIndex{index}, 500), router(neighbours, 1000ULL * (index + 1U)) {
-      neighbours.up.assign(ring.nodes().size(), true);
+        : peer_states(ring, NodeIndex{index}, 500), router(peer_states, 1000ULL * (index + 1U)) {
+      peer_states.up.assign(ring.nodes().size(), true);
     }
-    Neighbours neighbours;
+    PeerStates peer_states;
     Router router;
     std::vector<std::string> heard;
     int disconnects = 0;
@@ -57,7 +57,7 @@ class Relays : public testing::Test {
   }
   void send(std::uint16_t from, const std::string& text) {
     at(from, [&](Step& step, Node& node) {
-      publish(step, node.neighbours, node.router, Partition{0}, {{"news", text}});
+      publish(step, node.peer_states, node.router, Partition{0}, {{"news", text}});
     });
   }
   // Delivers everything, and lets the time pass.
@@ -65,7 +65,7 @@ class Relays : public testing::Test {
     for (; !under_way_.empty(); under_way_.pop_front()) {
       const Sent sent = under_way_.front();
       at(sent.to, [&](Step& step, Node& node) {
-        on_published(step, node.neighbours, node.router, NodeIndex{sent.from}, Partition{0},
+        on_published(step, node.peer_states, node.router, NodeIndex{sent.from}, Partition{0},
                      sent.message);
       });
     }
@@ -80,8 +80,8 @@ class Relays : public testing::Test {
     for (const auto& ends : {std::pair(a, b), std::pair(b, a)})
       at(ends.first, [&](Step& step, Node& node) {
         const NodeIndex peer{ends.second};
-        node.neighbours.up[peer.value] = is_up;
-        (is_up ? name_last_published : replace_relay)(step, node.neighbours, node.router, peer);
+        node.peer_states.up[peer.value] = is_up;
+        (is_up ? name_last_published : replace_relay)(step, node.peer_states, node.router, peer);
       });
   }
   void connect_to_far(std::uint16_t node, bool is_up) {

@@ -114,12 +114,12 @@ bool Writes::is_in_order(Step& step, PendingReorder reorder) {
   // This node may have been paused, and the client may have written something else since.
   if (superseded.deadline <= step.now.mono) return false;
   const auto here = replicas_.find(reorder.partition);
-  if (here == replicas_.end() || here->second.is_damaged()) return false;
+  if (here == replicas_.end() || here->second.is_corrupt()) return false;
   const auto object = here->second.read(step.tx.view, superseded.again->key);
   const Version* const latest = object.ok() ? latest_of(object->versions) : nullptr;
   if (latest == nullptr || is_skewed_for(step.now, superseded.again->key)) return false;
-  const bool is_replaced =
-      !dots_of(*object).contains(lost.dot) && !here->second.has_lost_to(lost.dot, latest->dot);
+  const bool is_replaced = !dots_of(*object).contains(lost.dot) &&
+                           !here->second.conflicts().has_lost_to(lost.dot, latest->dot);
   if (is_replaced && reorder.replaced_by != latest->dot) {
     KV_MARK(kOrderWaits);
     reorder.replaced_by = latest->dot;

@@ -17,7 +17,7 @@ namespace kv {
 
 // Of a write that is complete but for it; none for "", which is no id. INVALID_ARGUMENT when it is
 // too long, or the amount cannot be taken back, because its negative is out of range
-// (node/replica/requests.cc).
+// (node/replica/duplicates.h).
 absl::StatusOr<std::optional<RequestId>> checked_request_id(std::string_view id,
                                                             const KeyWrite& write);
 

@@ -20,7 +20,7 @@ class RequestsAtAReplica : public testing::Test {
  protected:
   explicit RequestsAtAReplica(std::size_t nodes = 3, std::size_t place = 0)
       : node(nodes, place),
-        writes(node.neighbours(), node.replicas(), node.hlc(), router, 8,
+        writes(node.peer_states(), node.replicas(), node.hlc(), router, 8,
                RequestLimits{60'000, 3}) {}
 
   ClientWrite write(std::uint64_t id = 7, Level level = Level::kOne,
@@ -91,7 +91,7 @@ class RequestsAtAReplica : public testing::Test {
   std::uint64_t dots() { return node.replica().clock().count(); }
 
   NodeAlone node;
-  Router router{node.neighbours(), 100};
+  Router router{node.peer_states(), 100};
   Writes writes;
 };
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/messages/redis_failure.h"
 
 namespace kv {
 namespace {
@@ -17,14 +18,13 @@ constexpr std::int64_t kWallMayBeOffMs = 50;
 // ---- Sending ------------------------------------------------------------------------------------
 
 std::optional<NodeIndex> Router::choose(Route& route, const Candidates& candidates) const {
-  const std::uint64_t version = neighbours_.ring.version();
+  const std::uint64_t version = peer_states_.ring.version();
   if (std::exchange(route.ring_version, version) != version) route.rejected_by.clear();
   for (const NodeIndex node : candidates)
     if (std::ranges::count(route.rejected_by, node) == 0) return node;
   return std::nullopt;
 }
 
-// The client may have gone to another node, and have written more there.
 bool Router::is_over(Now now, Instant deadline) {
   if (KV_PLANTED(kWritesTooLate)) return false;
   return deadline <= now.mono;
@@ -34,7 +34,7 @@ RequestHeader Router::header_for(NodeIndex to, Instant deadline, Now now) {
   const std::int64_t left_ms = elapsed_us(now.mono, deadline) / 1000;
   return {next_number(),
           static_cast<std::uint32_t>(std::clamp<std::int64_t>(left_ms, 1, kMaxDeadlineMs)),
-          neighbours_.clocks.wall_at(to, deadline, now)};
+          peer_states_.clocks.wall_at(to, deadline, now)};
 }
 
 void Router::track(Now now, std::uint64_t request, std::unique_ptr<AnyTask> task) {
@@ -49,6 +49,26 @@ void Router::track(Now now, std::uint64_t request, std::unique_ptr<AnyTask> task
 }
 
 // ---- Answers ------------------------------------------------------------------------------------
+
+Router::Verdict Router::classify(const WriteResult& result) {
+  const bool may_retry =
+      result.outcome == Outcome::kNotApplied && result.code == absl::StatusCode::kUnavailable;
+  return may_retry ? Verdict::kRejected : Verdict::kFinal;
+}
+
+Router::Verdict Router::classify(const RedisReply& reply) {
+  if (!reply.is_error()) return Verdict::kFinal;
+  switch (failure_of(reply)) {
+    case RedisFailure::kRefused:
+      return Verdict::kRejected;
+    case RedisFailure::kLost:
+      return Verdict::kLost;
+    case RedisFailure::kLonger:
+      return Verdict::kInProgress;
+    default:
+      return Verdict::kFinal;
+  }
+}
 
 Router::AnyTask* Router::hear(Now now, NodeIndex from, std::uint64_t request, RouteKind kind) {
   heard_at_[from] = now.mono;
@@ -99,7 +119,7 @@ void Router::on_peer_down(Step& step, NodeIndex peer) {
   }
   for (const std::uint64_t request : lost) {
     on_unknown(step, request,
-               absl::StrCat("the connection to ", neighbours_.ring.node_id(peer), " broke"));
+               absl::StrCat("the connection to ", peer_states_.ring.node_id(peer), " broke"));
   }
 }
 
@@ -116,7 +136,7 @@ void Router::expire(Step& step) {
     const Instant heard_at = std::max({sent.sent_at, heard_at_[peer], resumed_at});
     if (sent.until <= now || (route.is_patient && after_ms(heard_at, kMuteMs) <= now)) {
       on_unknown(step, it->first,
-                 absl::StrCat(neighbours_.ring.node_id(peer), " did not answer in time"));
+                 absl::StrCat(peer_states_.ring.node_id(peer), " did not answer in time"));
       continue;
     }
     step.effects.send(peer, sent.task->partition(),

@@ -29,7 +29,7 @@
 #include "absl/container/inlined_vector.h"
 #include "node/base/deadline_map.h"
 #include "node/coordinator/last_published.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 
 namespace kv {
@@ -53,15 +53,22 @@ using Candidates = absl::InlinedVector<NodeIndex, 4>;  // the best first
 
 enum class RouteKind : std::uint8_t { kWrite, kStrict, kCommand };
 
-// What a kind of request supplies. Its Task has the members `partition`, `deadline` and `route`.
+// What a kind of request supplies so that the router can forward it. Its Task has the members
+// `partition`, `deadline` and `route`.
 template <typename Kind>
-concept Routable = requires(Kind kind, Step step, typename Kind::Task task, RequestHeader header) {
+concept Forwardable = requires(Kind kind, Step step, typename Kind::Task task,
+                               RequestHeader header) {
   { Kind::kKind } -> std::convertible_to<RouteKind>;
+  kind.message(task, header);                           // Builds the message for `route.at`.
+  kind.retry(step, std::move(task));                    // Routes the request again, now or later.
+  kind.fail(step, std::move(task), Outcome::kUnknown);  // Answers, with `route.why` if that is set.
+};
+
+// What it supplies in addition if the router also chooses the node.
+template <typename Kind>
+concept Routable = Forwardable<Kind> && requires(Kind kind, Step step, typename Kind::Task task) {
   { kind.candidates(step, task) } -> std::same_as<Candidates>;
-  kind.execute(step, std::move(task));                  // at this node
-  kind.message(task, header);                           // to execute it at `route.at`
-  kind.retry(step, std::move(task));                    // routes it again, when its turn comes
-  kind.fail(step, std::move(task), Outcome::kUnknown);  // answers with `route.why`, if there is one
+  kind.execute(step, std::move(task));  // Executes the request at this node.
 };
 
 class Router {
@@ -76,9 +83,9 @@ class Router {
   // `first_number`: random, so that a restarted node does not take an old answer for a new one.
   // `remembered`: how many requests of peers are recognised if they come again.
   // `pause_ms`: the time between two turns after which others may have given this node up.
-  Router(const Neighbours& neighbours, std::uint64_t first_number,
+  Router(const PeerStates& peer_states, std::uint64_t first_number,
          std::size_t remembered = kRemembered, std::int64_t pause_ms = kPauseMs)
-      : neighbours_(neighbours),
+      : peer_states_(peer_states),
         next_number_(first_number),
         max_remembered_(remembered),
         pause_ms_(pause_ms) {}
@@ -89,6 +96,10 @@ class Router {
   LastPublished& last_published() { return last_published_; }
 
   // ---- Sending ----
+
+  // Returns true if it is too late to forward or begin a request. Its client may have gone to
+  // another node and written more there, and a late write would replace that.
+  static bool is_over(Now now, Instant deadline);
 
   template <Routable Kind>
   void route(Step& step, Kind& kind, typename Kind::Task task) {
@@ -102,8 +113,14 @@ class Router {
   std::optional<NodeIndex> choose(Route& route, const Candidates& candidates) const;
   template <Routable Kind>
   void send(Step& step, Kind& kind, typename Kind::Task task, NodeIndex to) {
+    if (to != peer_states_.self) return forward(step, kind, std::move(task), to);
     task.route.at = to;
-    if (to == neighbours_.self) return kind.execute(step, std::move(task));
+    kind.execute(step, std::move(task));
+  }
+  // Sends the request to the peer `to`, and holds it until its outcome is decided.
+  template <Forwardable Kind>
+  void forward(Step& step, Kind& kind, typename Kind::Task&& task, NodeIndex to) {
+    task.route.at = to;
     const RequestHeader header = header_for(to, task.deadline, step.now);
     step.effects.send(to, task.partition, kind.message(task, header));
     track(step.now, header.request, std::make_unique<TaskOf<Kind>>(kind, std::move(task)));
@@ -111,15 +128,25 @@ class Router {
 
   // ---- Answers ----
 
+  // What a reply means for the routing of its request, and so what the caller does next.
+  enum class Verdict : std::uint8_t {
+    kFinal,       // The reply is the client's answer, even if it is an error: finish().
+    kRejected,    // Nothing was applied, and another attempt may succeed: on_rejected().
+    kLost,        // The peer cannot say what became of the request: on_unknown().
+    kInProgress,  // The peer needs longer, and another reply follows: extend().
+  };
+  static Verdict classify(const WriteResult& result);  // Returns kFinal or kRejected.
+  static Verdict classify(const RedisReply& reply);
+
   // The request that a reply is for; null if none is awaited from that node.
-  template <Routable Kind>
+  template <Forwardable Kind>
   typename Kind::Task* on_reply(Now now, NodeIndex from, std::uint64_t request) {
     AnyTask* const found = hear(now, from, request, Kind::kKind);
     return found == nullptr ? nullptr : &static_cast<TaskOf<Kind>*>(found)->task;
   }
 
   // Precondition of the next three: on_reply() has found the request.
-  template <Routable Kind>
+  template <Forwardable Kind>
   typename Kind::Task finish(std::uint64_t request) {
     return std::move(static_cast<TaskOf<Kind>&>(*pop(request)).task);
   }
@@ -133,7 +160,7 @@ class Router {
     kSuccessor,  // the only candidate has gone: after a backoff, for a limited time
   };
   // `route.at` has not applied the request, and another attempt may succeed.
-  template <Routable Kind>
+  template <Forwardable Kind>
   void on_rejected(Step& step, Kind& kind, typename Kind::Task task, std::string why,
                    Retry retry = Retry::kElsewhere) {
     task.route.why = std::move(why);
@@ -192,14 +219,13 @@ class Router {
     Instant deadline;  // that, or the next probe
   };
 
-  static bool is_over(Now now, Instant deadline);
   static bool plan_retry(Now now, Route& route, Instant deadline, Retry retry);
   RequestHeader header_for(NodeIndex to, Instant deadline, Now now);
   void track(Now now, std::uint64_t request, std::unique_ptr<AnyTask> task);
   AnyTask* hear(Now now, NodeIndex from, std::uint64_t request, RouteKind kind);
   std::unique_ptr<AnyTask> pop(std::uint64_t request);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   std::uint64_t next_number_;
   const std::size_t max_remembered_;
   const std::int64_t pause_ms_;

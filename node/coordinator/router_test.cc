@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "node/coordinator/testing/node_alone.h"
+#include "node/messages/redis_failure.h"
 
 namespace kv {
 namespace {
@@ -88,7 +89,7 @@ class RouterTest : public testing::Test {
   const NodeIndex self_ = node_.node(0);
   const NodeIndex a_ = node_.node(1);
   const NodeIndex b_ = node_.node(2);
-  Router router_{node_.neighbours(), 100, 2};
+  Router router_{node_.peer_states(), 100, 2};
   Recorder kind_{router_, {a_, b_}};
 };
 
@@ -177,6 +178,23 @@ TEST_F(RouterTest, APatientRequestIsAwaitedWhileItsPeerAnswersProbes) {
   run_ms(Router::kMuteMs);
   ASSERT_EQ(kind_.failures.size(), 1U);
   EXPECT_EQ(kind_.failures[0].first, Outcome::kUnknown);
+}
+
+TEST_F(RouterTest, OnlyWhatAnotherAttemptMayApplyIsClassifiedAsRejected) {
+  using Verdict = Router::Verdict;
+  const auto of_write = [](Outcome outcome, absl::StatusCode code) {
+    return Router::classify(WriteResult{outcome, code, "", {}, {}, 0});
+  };
+  EXPECT_EQ(of_write(Outcome::kNotApplied, absl::StatusCode::kUnavailable), Verdict::kRejected);
+  EXPECT_EQ(of_write(Outcome::kNotApplied, absl::StatusCode::kAborted), Verdict::kFinal);
+  EXPECT_EQ(of_write(Outcome::kUnknown, absl::StatusCode::kUnavailable), Verdict::kFinal);
+  EXPECT_EQ(Router::classify(unavailable("busy")), Verdict::kRejected);
+  EXPECT_EQ(Router::classify(failed(RedisFailure::kLost, "")), Verdict::kLost);
+  EXPECT_EQ(Router::classify(failed(RedisFailure::kLonger, "")), Verdict::kInProgress);
+  EXPECT_EQ(Router::classify(failed(RedisFailure::kTooFew, "")), Verdict::kFinal);
+  EXPECT_EQ(Router::classify(RedisReply::error("TRYAGAIN says a script")), Verdict::kFinal);
+  EXPECT_EQ(Router::classify(RedisReply::of(static_cast<std::int64_t>(RedisFailure::kRefused))),
+            Verdict::kFinal);
 }
 
 TEST_F(RouterTest, ARepeatIsDroppedAndWhatWaitedOutAPauseIsStale) {

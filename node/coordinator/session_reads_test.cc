@@ -52,7 +52,7 @@ class ReadsOfASession : public testing::Test {
 
   static constexpr std::uint64_t kFirst = 100;
   NodeAlone node_;
-  Reads reads_{node_.neighbours(), node_.replicas(), 10, 50, kFirst};
+  Reads reads_{node_.peer_states(), node_.replicas(), 10, 50, kFirst};
 };
 
 TEST_F(ReadsOfASession, AReplicaThatCoversItAnswersAlone) {

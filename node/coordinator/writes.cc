@@ -43,9 +43,9 @@ WriteAnswer with_state(WriteAnswer answer, const KeyWrite& write) {
 
 }  // namespace
 
-Writes::Writes(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc, Router& router,
+Writes::Writes(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc, Router& router,
                std::size_t max_pending, RequestLimits requests)
-    : neighbours_(neighbours),
+    : peer_states_(peer_states),
       replicas_(replicas),
       hlc_(hlc),
       max_pending_(max_pending),
@@ -54,19 +54,20 @@ Writes::Writes(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc, 
 
 void Writes::start(Step& step, ClientWrite asked) {
   Task write{std::move(asked)};
-  write.level = neighbours_.effective(write.level);
+  write.level = peer_states_.effective(write.level);
   // Two replicas that have not heard of each other's writes would admit one each. At ONE nobody
   // else is asked.
   bool must_be_first = write.value.has_value() && write.level != Level::kOne &&
                        storage::policy_of(write.key).first_wins();
   if (KV_PLANTED(kFirstAnywhere)) must_be_first = false;
   if (must_be_first && write.condition == Condition::kAlways) write.condition = Condition::kAbsent;
-  if (is_over(step, write) || !has_capacity(step, write) || answer_known(step, write)) return;
+  if (reject_if_late(step, write) || !has_capacity(step, write) || answer_known(step, write))
+    return;
   if (reaches_enough(step, write)) router_.route(step, *this, std::move(write));
 }
 
 bool Writes::is_skewed_for(Now now, const std::string& key) const {
-  return storage::policy_of(key).is_ordered() && neighbours_.clocks.is_off(now);
+  return storage::policy_of(key).is_ordered() && peer_states_.clocks.is_off(now);
 }
 
 // Who can be asked to, the best first: this node, for nobody is nearer, unless all nodes must
@@ -76,8 +77,8 @@ bool Writes::is_skewed_for(Now now, const std::string& key) const {
 Candidates Writes::candidates(const Step& step, const Task& write) const {
   const Now now = step.now;
   const Partition partition = write.partition;
-  if (write.known_at.has_value() && neighbours_.ring.is_replica(partition, *write.known_at) &&
-      neighbours_.is_up(*write.known_at))
+  if (write.known_at.has_value() && peer_states_.ring.is_replica(partition, *write.known_at) &&
+      peer_states_.is_up(*write.known_at))
     return {*write.known_at};
   const std::string& key = write.key;
   bool decides = write.condition != Condition::kAlways;
@@ -86,21 +87,21 @@ Candidates Writes::candidates(const Step& step, const Task& write) const {
   const Replica* const own = coordinator_here(partition);
   const bool catching_up = own != nullptr && own->is_catching_up();
   const bool skewed = is_skewed_for(now, key);
-  const bool damaged = is_damaged_here(partition);
-  if (own != nullptr && !catching_up && !skewed && !damaged && !decides) return {neighbours_.self};
-  std::vector<NodeIndex> nodes = neighbours_.reachable(partition);
+  const bool corrupt = is_corrupt_here(partition);
+  if (own != nullptr && !catching_up && !skewed && !corrupt && !decides) return {peer_states_.self};
+  std::vector<NodeIndex> nodes = peer_states_.reachable(partition);
   if (decides) {
-    nodes = neighbours_.ring.replicas(partition);
-    std::erase_if(nodes, [&](NodeIndex node) { return !neighbours_.is_up(node); });
+    nodes = peer_states_.ring.replicas(partition);
+    std::erase_if(nodes, [&](NodeIndex node) { return !peer_states_.is_up(node); });
   }
-  if (!decides || write.level == Level::kLocal) neighbours_.prefer_near(nodes, write.level);
+  if (!decides || write.level == Level::kLocal) peer_states_.prefer_near(nodes, write.level);
   const bool ordered = storage::policy_of(key).is_ordered();
-  if (skewed || damaged) std::erase(nodes, neighbours_.self);
-  if (damaged && !nodes.empty()) KV_MARK(kForwardedDamaged);
+  if (skewed || corrupt) std::erase(nodes, peer_states_.self);
+  if (corrupt && !nodes.empty()) KV_MARK(kForwardedDamaged);
   const auto cost = [&](NodeIndex node) {
-    if (node == neighbours_.self) return decides && !catching_up ? 0 : 1;
-    if (decides && here != replicas_.end() && !here->second.peers().at(node).is_fit) return 1;
-    return ordered && neighbours_.clocks.seems_off(node, now) ? 2 : 0;
+    if (node == peer_states_.self) return decides && !catching_up ? 0 : 1;
+    if (decides && here != replicas_.end() && !here->second.peers().at(node).is_in_sync) return 1;
+    return ordered && peer_states_.clocks.seems_off(node, now) ? 2 : 0;
   };
   std::stable_sort(nodes.begin(), nodes.end(),
                    [&](NodeIndex a, NodeIndex b) { return cost(a) < cost(b); });
@@ -114,25 +115,25 @@ Candidates Writes::candidates(const Step& step, const Task& write) const {
 const Replica* Writes::coordinator_here(Partition partition) const {
   const auto here = replicas_.find(partition);
   const bool is_one =
-      here != replicas_.end() && neighbours_.ring.is_replica(partition, neighbours_.self);
+      here != replicas_.end() && peer_states_.ring.is_replica(partition, peer_states_.self);
   return is_one ? &here->second : nullptr;
 }
 
-bool Writes::is_damaged_here(Partition partition) const {
+bool Writes::is_corrupt_here(Partition partition) const {
   const Replica* const here = coordinator_here(partition);
-  return here != nullptr && here->is_damaged();
+  return here != nullptr && here->is_corrupt();
 }
 
-void Writes::reject_damaged(Step& step, const Task& write) {
+void Writes::reject_corrupt(Step& step, const Task& write) {
   reject(step, write, absl::StatusCode::kUnavailable,
-         absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
+         absl::StrCat("the replica at ", peer_states_.ring.node_id(peer_states_.self),
                       " is corrupt and serves no requests, and too few others are reachable"));
 }
 
 void Writes::reject_skewed(Step& step, const Task& write) {
   KV_MARK(kSkewRefused);
   reject(step, write, absl::StatusCode::kUnavailable,
-         absl::StrCat(neighbours_.clock_off(step.now),
+         absl::StrCat(peer_states_.clock_off(step.now),
                       ", so it orders no writes in buckets of policy ",
                       std::string(storage::policy_of(write.key).name()),
                       "; set its clock, or write through another node"));
@@ -140,7 +141,7 @@ void Writes::reject_skewed(Step& step, const Task& write) {
 
 bool Writes::has_capacity(Step& step, const Task& write) {
   if (!low_disk_.empty() && write.value.has_value() && replicas_.contains(write.partition) &&
-      write.partition != neighbours_.ring.catalog()) {
+      write.partition != peer_states_.ring.catalog()) {
     // Another replica may have disk space.
     const bool forwarded = write.route.from.has_value();
     reject(step, write,
@@ -151,30 +152,29 @@ bool Writes::has_capacity(Step& step, const Task& write) {
   if (KV_PLANTED(kPendingUnbounded)) return true;
   if (pending() < max_pending_) return true;
   KV_MARK(kOverloaded);
-  reject(step, write, absl::StatusCode::kResourceExhausted,
-         absl::StrCat(max_pending_, " writes are in progress at ",
-                      neighbours_.ring.node_id(neighbours_.self), ", the limit; try again later"));
+  reject(
+      step, write, absl::StatusCode::kResourceExhausted,
+      absl::StrCat(max_pending_, " writes are in progress at ",
+                   peer_states_.ring.node_id(peer_states_.self), ", the limit; try again later"));
   return false;
 }
 
 bool Writes::reaches_enough(Step& step, const Task& write) {
   const Partition partition = write.partition;
   const Level level = write.level;
-  // One that is damaged confirms nothing.
-  if (neighbours_.reaches_enough(level, partition, !is_damaged_here(partition))) return true;
-  if (neighbours_.reaches_enough(level, partition)) {
-    reject_damaged(step, write);
+  // A corrupt replica confirms nothing.
+  if (peer_states_.reaches_enough(level, partition, !is_corrupt_here(partition))) return true;
+  if (peer_states_.reaches_enough(level, partition)) {
+    reject_corrupt(step, write);
     return false;
   }
   KV_MARK(kWriteRefused);
-  reject(step, write, absl::StatusCode::kUnavailable, neighbours_.too_few(partition, level));
+  reject(step, write, absl::StatusCode::kUnavailable, peer_states_.too_few(partition, level));
   return false;
 }
 
-// Its client has given it up, and may have written more since, elsewhere: made now it would be the
-// latest.
-bool Writes::is_over(Step& step, const Task& write) {
-  if (KV_PLANTED(kWritesTooLate) || step.now.mono < write.deadline) return false;
+bool Writes::reject_if_late(Step& step, const Task& write) {
+  if (!Router::is_over(step.now, write.deadline)) return false;
   KV_MARK(kWriteTooLate);
   // By a clock that was set since the sender looked, it may only seem so: then another replica
   // takes it.
@@ -182,7 +182,7 @@ bool Writes::is_over(Step& step, const Task& write) {
   reject(step, write,
          forwarded ? absl::StatusCode::kUnavailable : absl::StatusCode::kDeadlineExceeded,
          absl::StrCat("the request's deadline passed before ",
-                      neighbours_.ring.node_id(neighbours_.self), " could write"));
+                      peer_states_.ring.node_id(peer_states_.self), " could write"));
   return true;
 }
 
@@ -192,7 +192,7 @@ bool Writes::answer_known(Step& step, const Task& write) {
   if (KV_PLANTED(kRequestIgnored)) return false;
   if (!write.request.has_value()) return false;
   const auto here = replicas_.find(write.partition);
-  if (here == replicas_.end() || here->second.is_damaged()) return false;
+  if (here == replicas_.end() || here->second.is_corrupt()) return false;
   const auto made = here->second.find_request(step.tx.view, *write.request);
   if (!made.ok()) {
     step.effects.warnings.push_back(absl::StrCat("request: ", made.status().ToString()));
@@ -220,15 +220,15 @@ bool Writes::answer_known(Step& step, const Task& write) {
 void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
   const Replica& here = replicas_.at(write.partition);
   const bool disk = write.durability == Durability::kDisk;
-  Quorum quorum = neighbours_.quorum(write.partition, write.level, write.durability);
+  Quorum quorum = peer_states_.quorum(write.partition, write.level, write.durability);
   // The request may have come before what it has written.
   if ((disk ? here.durable() : here.clock()).contains(made.dot))
-    quorum.acknowledge(neighbours_.self, write.durability);
+    quorum.acknowledge(peer_states_.self, write.durability);
   for (const auto& [peer, clock] : here.peers())
     if ((disk ? clock.durable : clock.applied).contains(made.dot))
       quorum.acknowledge(peer, write.durability);
   if (!quorum.suffices()) {
-    step.outbox.wants_sync |= !quorum.has(neighbours_.self);
+    step.outbox.wants_sync |= !quorum.has(peer_states_.self);
     const bool lacks_it = !here.clock().contains(made.dot);
     for (const auto& [peer, clock] : here.peers())
       if (!quorum.has(peer) && (lacks_it || quorum.is_counted(peer)))
@@ -242,16 +242,16 @@ void Writes::execute(Step& step, Task write) {
   const Replica& here = replicas_.at(write.partition);
   // A sole replica bootstraps only during a move. If it started from a backup, that move may have
   // ended long ago, and no other replica takes part in the write that could tell it so.
-  if (!here.is_fit() && !here.is_damaged() &&
-      neighbours_.ring.replicas(write.partition).size() == 1)
-    return reject(step, write, absl::StatusCode::kUnavailable, neighbours_.being_rebuilt());
+  if (!here.is_in_sync() && !here.is_corrupt() &&
+      peer_states_.ring.replicas(write.partition).size() == 1)
+    return reject(step, write, absl::StatusCode::kUnavailable, peer_states_.being_rebuilt());
   if (write.condition != Condition::kAlways) {
-    if (const auto deciding = neighbours_.still_deciding(here); deciding.has_value()) {
+    if (const auto deciding = peer_states_.still_deciding(here); deciding.has_value()) {
       KV_MARK(kDecisionHandedOver);
       return catch_up(step, std::move(write), *deciding);
     }
   }
-  PreWriteQuery query(neighbours_, here, write, step.now.mono);
+  PreWriteQuery query(peer_states_, here, write, step.now.mono);
   if (query.verdict(here, step.now.mono) != PreWriteQuery::Verdict::kWait)
     return act_on_verdict(step, std::move(write), query);
   const std::uint64_t number = router_.next_number();
@@ -262,7 +262,7 @@ void Writes::execute(Step& step, Task write) {
 void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
                             const WriteQuery& query) {
   const auto here = replicas_.find(partition);
-  if (here == replicas_.end() || here->second.is_damaged()) return;
+  if (here == replicas_.end() || here->second.is_corrupt()) return;
   auto reply = answer_query(here->second, step.tx.view, query);
   // No answer after a read error: the coordinator must not take corruption for absence.
   if (reply.ok())
@@ -294,7 +294,7 @@ bool Writes::try_finish_query(Step& step, PreWriteAt it) {
   const Task& write = it->second.write;
   const bool is_retry = write.request.has_value() && !write.is_first_attempt;
   if (verdict == PreWriteQuery::Verdict::kWait &&
-      (is_retry || neighbours_.reaches_enough(write.level, partition)))
+      (is_retry || peer_states_.reaches_enough(write.level, partition)))
     return false;
   PreWrite done = pre_writes_.pop(it);
   if (can_still_write(step, done.write)) act_on_verdict(step, std::move(done.write), *done.query);
@@ -318,7 +318,7 @@ void Writes::act_on_verdict(Step& step, Task write, const PreWriteQuery& query) 
       return reject(
           step, write, absl::StatusCode::kUnavailable,
           absl::StrCat("stale: the session has seen writes that no replica asked from ",
-                       neighbours_.ring.node_id(neighbours_.self),
+                       peer_states_.ring.node_id(peer_states_.self),
                        " has, and this write depends on them; try another node, or begin a new "
                        "session if they were lost with a disk"));
     case PreWriteQuery::Verdict::kWait:
@@ -334,8 +334,8 @@ void Writes::catch_up(Step& step, Task write, NodeIndex peer) {
   const Instant again = after_us(step.now.mono, kCatchUpUs);
   if (write.deadline <= again)
     return reject(step, write, absl::StatusCode::kUnavailable,
-                  absl::StrCat("the replica at ", neighbours_.ring.node_id(neighbours_.self),
-                               " lacks a write of the key that ", neighbours_.ring.node_id(peer),
+                  absl::StrCat("the replica at ", peer_states_.ring.node_id(peer_states_.self),
+                               " lacks a write of the key that ", peer_states_.ring.node_id(peer),
                                " has, and did not get it in time; try again"));
   step.outbox.exchanges.emplace_back(write.partition, peer);
   pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
@@ -344,19 +344,19 @@ void Writes::catch_up(Step& step, Task write, NodeIndex peer) {
 void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   const auto it = replicas_.find(write.partition);
   KV_CHECK(it != replicas_.end(), "only a replica of the partition writes here");
-  if (is_over(step, write)) return;
-  if (it->second.is_damaged()) return reject_damaged(step, write);
-  bool can_decide = write.condition == Condition::kAlways || it->second.is_fit();
+  if (reject_if_late(step, write)) return;
+  if (it->second.is_corrupt()) return reject_corrupt(step, write);
+  bool can_decide = write.condition == Condition::kAlways || it->second.is_in_sync();
   if (KV_PLANTED(kUnfitServes)) can_decide = true;
   if (!can_decide)
     return reject(step, write, absl::StatusCode::kUnavailable,
-                  absl::StrCat("the replica at ", neighbours_.being_rebuilt(),
+                  absl::StrCat("the replica at ", peer_states_.being_rebuilt(),
                                ", so it cannot tell whether the condition holds"));
-  if (write.request.has_value() && it->second.requests() >= request_limits_.most) {
+  if (write.request.has_value() && it->second.requests().size() >= request_limits_.most) {
     KV_MARK(kRequestsFull);
     return reject(
         step, write, absl::StatusCode::kResourceExhausted,
-        absl::StrCat("the key's partition remembers ", it->second.requests(),
+        absl::StrCat("the key's partition remembers ", it->second.requests().size(),
                      " writes with a request id, the limit; try again later, or without"));
   }
   std::optional<ClientWrite> again;
@@ -413,9 +413,9 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write, const Obse
 // Effects are executed in order: by the time anybody hears of what was written here, the commit has
 // been made.
 Quorum Writes::own_quorum(const ClientWrite& write) const {
-  Quorum quorum = neighbours_.quorum(write.partition, write.level, write.durability);
-  if (KV_PLANTED(kDurableAtOnce)) quorum.acknowledge(neighbours_.self, Durability::kDisk);
-  quorum.acknowledge(neighbours_.self);
+  Quorum quorum = peer_states_.quorum(write.partition, write.level, write.durability);
+  if (KV_PLANTED(kDurableAtOnce)) quorum.acknowledge(peer_states_.self, Durability::kDisk);
+  quorum.acknowledge(peer_states_.self);
   return quorum;
 }
 
@@ -446,13 +446,13 @@ Writes::PendingAt Writes::settle(Step& step, PendingAt it) {
 
 void Writes::retract(Step& step, Partition partition, Retraction retraction) {
   const auto here = replicas_.find(partition);
-  if (here == replicas_.end() || here->second.is_damaged()) return;
+  if (here == replicas_.end() || here->second.is_corrupt()) return;
   const absl::Status status = here->second.retract_conflicts(step.tx, retraction);
   if (!status.ok())
     step.effects.warnings.push_back(absl::StrCat("conflict journal: ", status.ToString()));
   Envelope::Recipients peers;
   for (const auto& [peer, clock] : here->second.peers())
-    if (neighbours_.is_up(peer)) peers.push_back(peer);
+    if (peer_states_.is_up(peer)) peers.push_back(peer);
   if (!peers.empty()) step.effects.send(std::move(peers), partition, std::move(retraction), true);
 }
 
@@ -471,14 +471,14 @@ void Writes::on_forward_request(Step& step, NodeIndex from, Partition partition,
   Task write{
       {std::move(request.write), request.request, partition, arrival->deadline, request.asked},
       {from}};
-  const std::string& self = neighbours_.ring.node_id(neighbours_.self);
+  const std::string& self = peer_states_.ring.node_id(peer_states_.self);
   if (coordinator_here(partition) == nullptr) {  // any more: the sender is about to hear of it
     KV_MARK(kForwardedPast);
     return reject(step, write, absl::StatusCode::kUnavailable,
                   absl::StrCat("the key has left ", self));
   }
   // A new topology has separated the two. The replicas here are not those that its client reads.
-  if (write.level == Level::kLocal && !neighbours_.is_near(from))
+  if (write.level == Level::kLocal && !peer_states_.is_near(from))
     return reject(step, write, absl::StatusCode::kUnavailable,
                   absl::StrCat(self, " is in another region"));
   if (arrival->is_stale)
@@ -486,7 +486,7 @@ void Writes::on_forward_request(Step& step, NodeIndex from, Partition partition,
   if (!has_capacity(step, write) || answer_known(step, write) || !reaches_enough(step, write))
     return;
   if (is_skewed_for(step.now, write.key)) return reject_skewed(step, write);
-  if (!is_over(step, write)) execute(step, std::move(write));
+  if (!reject_if_late(step, write)) execute(step, std::move(write));
 }
 
 void Writes::on_forward_reply(Step& step, NodeIndex from, const ForwardReply& reply) {
@@ -499,7 +499,7 @@ void Writes::on_forward_reply(Step& step, NodeIndex from, const ForwardReply& re
     return answer(step, Asker(*sent), result, false);
   }
   Task write = router_.finish<Writes>(reply.request);
-  if (result.outcome == Outcome::kNotApplied && result.code == absl::StatusCode::kUnavailable)
+  if (Router::classify(result) == Router::Verdict::kRejected)
     return router_.on_rejected(step, *this, std::move(write), result.message);
   answer(step, Asker(write), result, true, from);
 }
@@ -521,9 +521,9 @@ void Writes::fail(Step& step, const Task& write, Outcome outcome) {
   if (!route.why.empty())
     return answer(step, Asker(write),
                   {outcome, absl::StatusCode::kUnavailable, route.why, {}, {}, 0}, true, route.at);
-  if (is_over(step, write)) return;
+  if (reject_if_late(step, write)) return;
   if (write.level == Level::kLocal && !reaches_enough(step, write)) return;
-  if (is_damaged_here(write.partition)) return reject_damaged(step, write);
+  if (is_corrupt_here(write.partition)) return reject_corrupt(step, write);
   reject_skewed(step, write);
 }
 
@@ -589,7 +589,7 @@ void Writes::answer(Step& step, const Asker& asker, const WriteResult& result, b
     step.effects.send(*asker.peer, asker.partition, ForwardReply{asker.id, final, result});
   else if (final)
     step.effects.replies.push_back(
-        ClientWriteReply{asker.id, coordinator.value_or(neighbours_.self), result});
+        ClientWriteReply{asker.id, coordinator.value_or(peer_states_.self), result});
 }
 
 void Writes::reject(Step& step, const Task& write, absl::StatusCode code, const std::string& why) {

@@ -22,7 +22,7 @@
 #include "node/base/hlc.h"
 #include "node/coordinator/pre_write_query.h"
 #include "node/coordinator/router.h"
-#include "node/replica/neighbours.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 #include "node/ring/quorum.h"
 
@@ -38,7 +38,7 @@ class Writes {
   };
 
   // All but the limits outlive it.
-  Writes(const Neighbours& neighbours, Replicas& replicas, HlcClock& hlc, Router& router,
+  Writes(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc, Router& router,
          std::size_t max_pending, RequestLimits requests = {});
 
   void start(Step& step, ClientWrite write);
@@ -133,7 +133,7 @@ class Writes {
   // If these four say that the write cannot go on, they have answered it.
   bool has_capacity(Step& step, const Task& write);
   bool reaches_enough(Step& step, const Task& write);
-  bool is_over(Step& step, const Task& write);
+  bool reject_if_late(Step& step, const Task& write);
   bool can_still_write(Step& step, const Task& write);  // after it has waited
   void write_here(Step& step, Task write, const PreWriteQuery& query);
   // Issues the next dot for the write, whose value it takes, and has it pushed. Not ok: nothing has
@@ -164,14 +164,14 @@ class Writes {
   void retract(Step& step, Partition partition, Retraction retraction);
 
   bool is_skewed_for(Now now, const std::string& key) const;
-  bool is_damaged_here(Partition partition) const;
-  void reject_damaged(Step& step, const Task& write);
+  bool is_corrupt_here(Partition partition) const;
+  void reject_corrupt(Step& step, const Task& write);
   void reject_skewed(Step& step, const Task& write);
   void reject(Step& step, const Task& write, absl::StatusCode code, const std::string& why);
   void answer(Step& step, const Asker& asker, const WriteResult& result, bool final,
               std::optional<NodeIndex> coordinator = {}) const;
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   Replicas& replicas_;
   HlcClock& hlc_;
   const std::size_t max_pending_;

@@ -26,7 +26,7 @@ class Bench {
  public:
   explicit Bench(std::size_t nodes, std::size_t place)
       : node(nodes, place),
-        writes(node.neighbours(), node.replicas(), node.hlc(), router, kMaxPending) {}
+        writes(node.peer_states(), node.replicas(), node.hlc(), router, kMaxPending) {}
 
   Effects start(ClientWrite write) {
     return node.step([&](Step& step) { writes.start(step, std::move(write)); });
@@ -58,7 +58,7 @@ class Bench {
   }
 
   NodeAlone node;
-  Router router{node.neighbours(), 100};
+  Router router{node.peer_states(), 100};
   Writes writes;
 };
 

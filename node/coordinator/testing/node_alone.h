@@ -5,13 +5,15 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "node/base/check.h"
-#include "node/replica/neighbours.h"
+#include "node/keyspace/keyspace.h"
+#include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"
@@ -35,12 +37,13 @@ class NodeAlone {
   // A ring of `nodes` nodes and one partition with 3 replicas. This node is the `place`th of them:
   // from 3 on it holds no replica.
   explicit NodeAlone(std::size_t nodes = 3, std::size_t place = 0)
-      : ring_(make_ring(nodes)), order_(order_of(ring_)), neighbours_(ring_, order_[place], 500) {
-    for (const NodeIndex node : order_) neighbours_.up[node.value] = true;
-    if (!ring_.is_replica(Partition{0}, neighbours_.self)) return;
+      : ring_(make_ring(nodes)), order_(order_of(ring_)), peer_states_(ring_, order_[place], 500) {
+    for (const NodeIndex node : order_) peer_states_.up[node.value] = true;
+    if (!ring_.is_replica(Partition{0}, peer_states_.self)) return;
     std::vector<NodeIndex> others = ring_.replicas(Partition{0});
-    std::erase(others, neighbours_.self);
+    std::erase(others, peer_states_.self);
     replicas_.emplace(Partition{0}, Replica(Partition{0}, {Actor{0xa}, {}, {}, 0}, others));
+    keyspace_.emplace(replica());
   }
 
   // Runs `what`(step), commits, and returns the effects.
@@ -74,18 +77,18 @@ class NodeAlone {
   // The `place`th node, and its id.
   NodeIndex node(std::size_t place) const { return order_[place]; }
   std::string id(std::size_t place) const { return ring_.node_id(node(place)); }
-  void set_up(std::size_t place, bool up) { neighbours_.up[node(place).value] = up; }
+  void set_up(std::size_t place, bool up) { peer_states_.up[node(place).value] = up; }
 
   // Its wall clock is that far ahead, as those of the nodes at these places tell, whose own agree.
   void hear_ahead(std::int64_t ms, const std::vector<std::size_t>& places) {
     const WallBounds wall{(1'000'000 - ms) * 1000, (1'000'000 - ms) * 1000};
     for (const std::size_t place : places)
-      neighbours_.clocks.hear(node(place), wall, {now_, wall_now()});
+      peer_states_.clocks.hear(node(place), wall, {now_, wall_now()});
   }
 
   Replica& replica() { return replicas_.at(Partition{0}); }
   Replicas& replicas() { return replicas_; }
-  const Neighbours& neighbours() const { return neighbours_; }
+  const PeerStates& peer_states() const { return peer_states_; }
   HlcClock& hlc() { return hlc_; }
   storage::MemoryEngine& engine() { return engine_; }
 
@@ -115,8 +118,9 @@ class NodeAlone {
 
   Ring ring_;
   const std::vector<NodeIndex> order_;
-  Neighbours neighbours_;
+  PeerStates peer_states_;
   Replicas replicas_;
+  std::optional<Keyspace> keyspace_;  // Empty if this node holds no replica.
   HlcClock hlc_{500};
   storage::MemoryEngine engine_;
   Instant now_;
