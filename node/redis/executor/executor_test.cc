@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 
 #include "node/coordinator/testing/node_alone.h"
+#include "node/keyspace/keyspace.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
+#include "node/redis/executor/scratch_replica.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
 #include "node/redis/table/grant.h"
@@ -20,13 +22,14 @@ class CommandsTest : public testing::Test {
  protected:
   // This node is the second of three, each of which has every partition.
   CommandsTest() {
-    for (std::uint16_t i = 0; i < 3; ++i) neighbours_.up[i] = true;
+    for (std::uint16_t i = 0; i < 3; ++i) peer_states_.up[i] = true;
     for (std::uint32_t p = 0; p < ring_.partitions(); ++p) {
       const Partition partition{static_cast<std::uint16_t>(p)};
       storage::ReplicaState state;
       state.actor = Actor{p + 1};
-      replicas_.emplace(partition, Replica(partition, std::move(state),
-                                           {NodeIndex{0}, NodeIndex{2}}, &news_, &residents_));
+      replicas_.emplace(
+          partition, Replica(partition, std::move(state), {NodeIndex{0}, NodeIndex{2}}, &events_));
+      keyspaces_.try_emplace(partition, replicas_.at(partition), &keyspace_events_, &cache_);
     }
     for (const std::uint16_t other : {0, 2})
       with_step([&](Step& step) { commands_.on_peer_up(step, NodeIndex{other}); });
@@ -130,16 +133,18 @@ class CommandsTest : public testing::Test {
   std::string database_ = "redis0";
   bool is_single_partition_ = false;
   const Ring ring_ = Ring::make({{"n1", ""}, {"n2", ""}, {"n3", ""}}, 8, 3).value();
-  Neighbours neighbours_{ring_, NodeIndex{1}, 500};
+  PeerStates peer_states_{ring_, NodeIndex{1}, 500};
   storage::MemoryEngine engine_;
   Replicas replicas_;
   HlcClock hlc_{500};
   Now now_{Instant{1000}, WallMs{1'000'000}};
   Effects effects_;
   Outbox left_;  // by all steps
-  ReplicaNews news_;
-  Residents residents_{64 << 10};
-  LeafWatch& leaves_ = news_.leaves;
+  ReplicaEvents events_;
+  KeyspaceEvents keyspace_events_;
+  KeyCache cache_{64 << 10};
+  Keyspaces keyspaces_;
+  LeafWatch& leaves_ = keyspace_events_.leaves;
   std::uint64_t messages_ = 1000;
   // A script is the name of a command, which is called with the script's arguments.
   const redis::RunScript run_script_ = [](const std::string& source, const redis::Args&,
@@ -149,11 +154,11 @@ class CommandsTest : public testing::Test {
     command.insert(command.end(), arguments.begin(), arguments.end());
     return call(command);
   };
-  Router router_{neighbours_, 1, 10};
+  Router router_{peer_states_, 1, 10};
   std::int64_t cpu_us_ = 0;
   TimeDebts debts_{[this] { return cpu_us_ += 31'000; }};  // each reading is so much later
-  CommandExecutor commands_{neighbours_, replicas_, hlc_,   leaves_,     router_,
-                            debts_,      10,        Rng(1), run_script_, {.leaves_at_once = 8}};
+  CommandExecutor commands_{peer_states_, replicas_, hlc_,   leaves_,     router_,
+                            debts_,       10,        Rng(1), run_script_, {.leaves_at_once = 8}};
 };
 
 TEST_F(CommandsTest, AForwardedCommandNamesItsPayerAndBringsItsTimeBack) {
@@ -216,6 +221,24 @@ TEST_F(CommandsTest, NothingIsLeftOfAKeyThatWasAwaitedInVain) {
   EXPECT_EQ(leaves_.awaited(), 0U);
 }
 
+TEST_F(CommandsTest, BlockedClientsTimeOutOneByOneAndAWriteWakesTheRest) {
+  const auto block = [&](std::uint64_t id, std::int64_t us) {
+    const ClientControl control{
+        id, partition_of("k"), after_us(now_.mono, us),
+        ClientControl::AwaitKey{{PolicyKind::kRedis, database_}, "k", false}};
+    return with_step([&](Step& step) { commands_.start(step, control); });
+  };
+  ASSERT_EQ(block(11, 9000), "");
+  ASSERT_EQ(block(12, 100), "");
+  ASSERT_EQ(block(13, 5000), "");
+  EXPECT_EQ(turns(1), std::vector<std::string>{"0"});
+  ASSERT_EQ(start({"SET", "k", "v"}), "OK");
+  EXPECT_EQ(with_step([&](Step& step) { commands_.blocked_clients().wake(step); }), "1");
+  ASSERT_EQ(effects_.replies.size(), 2U);
+  EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies[0]).id, 13U);
+  EXPECT_EQ(commands_.blocked_clients().next_deadline(), kNever);
+}
+
 TEST_F(CommandsTest, WhatDecidesIsCarriedOutByTheFirstReplicaThatIsAlive) {
   const std::string key = key_decided_by(0);
   EXPECT_EQ(start({"INCR", key}), "");
@@ -225,7 +248,7 @@ TEST_F(CommandsTest, WhatDecidesIsCarriedOutByTheFirstReplicaThatIsAlive) {
               commands_.on_reply(step, NodeIndex{0}, {request, RedisReply::of(7)});
             }),
             "7");
-  neighbours_.up[0] = false;
+  peer_states_.up[0] = false;
   const NodeIndex next = ring_.replicas(partition_of(key)).at(1);
   EXPECT_EQ(start({"INCR", key}), next == NodeIndex{1} ? "1" : "");
   EXPECT_EQ(start({"INCR", key_decided_by(1)}), "1");
@@ -242,7 +265,7 @@ TEST_F(CommandsTest, AWriteWhoseNodeIsLostMayHaveBeenMadeAndAReadIsAskedAnew) {
             "TIMEOUT n1 did not answer in time; the command may have been executed");
   EXPECT_EQ(commands_.pending(), 0U);
   start({redis::kDigest, key});  // what WATCH sends
-  neighbours_.up[0] = false;
+  peer_states_.up[0] = false;
   const std::string digest = with_step([&](Step& step) { peer_down(step, NodeIndex{0}); });
   EXPECT_EQ(digest.find("TIMEOUT"), std::string::npos) << digest;
   EXPECT_EQ(commands_.pending(), digest.empty() ? 1U : 0U);
@@ -293,7 +316,7 @@ TEST_F(CommandsTest, ACommandOfAScriptHasAsManyArgumentsAsItTakes) {
 
 TEST_F(CommandsTest, AScriptReadsNoMoreAtOnceThanItHasMemoryFor) {
   is_single_partition_ = true;
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   EXPECT_EQ(start({"SET", "a", std::string(4'000'000, 'x')}), "OK");
   std::vector<std::string> many{redis::kEval, "a", "MGET", "0"};
   many.resize(many.size() + 40, "a");
@@ -343,12 +366,12 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
   const auto start_queried = [&](Step& step) {
     ClientReadReply known;
     known.id = commands_.start(step, set).value().id;
-    commands_.on_query_reply(step, std::move(known));
+    commands_.dispatcher().on_query_reply(step, std::move(known));
   };
   EXPECT_EQ(with_step(start_queried), "");
   const Dot dot = left_.pushes.at(0).second.version.dot;
   EXPECT_EQ(with_step([&](Step& step) {
-              commands_.on_confirmed(step, NodeIndex{2}, partition, Clock{dot});
+              commands_.acknowledgements().on_confirmed(step, NodeIndex{2}, partition, Clock{dot});
             }),
             "OK");
   with_step(start_queried);
@@ -379,14 +402,15 @@ TEST_F(CommandsTest, AtQuorumAReplicaCountsOnceItHasTheBaseOfASegmentToo) {
     with_step([&](Step& step) {
       ClientReadReply known;
       known.id = commands_.start(step, command).value().id;
-      commands_.on_query_reply(step, std::move(known));
+      commands_.dispatcher().on_query_reply(step, std::move(known));
     });
     return left_.pushes.back().second.version.dot;
   };
   const auto confirm = [&](std::uint16_t node, Dot dot) {
     replica.note_acknowledged(NodeIndex{node}, Clock{dot}, false);
-    return with_step(
-        [&](Step& step) { commands_.on_confirmed(step, NodeIndex{node}, partition, Clock{dot}); });
+    return with_step([&](Step& step) {
+      commands_.acknowledgements().on_confirmed(step, NodeIndex{node}, partition, Clock{dot});
+    });
   };
   EXPECT_EQ(confirm(2, append()), "");
   EXPECT_EQ(left_.exchanges.size(), 2U);
@@ -421,7 +445,7 @@ TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
                   {1, partition, "redis0", {name, key}, after_ms(now_.mono, 100), Level::kQuorum})
               .value()
               .id;
-      commands_.on_query_reply(step, std::move(known));
+      commands_.dispatcher().on_query_reply(step, std::move(known));
     }));
   };
   EXPECT_EQ(at_quorum("RPOP"), "nil") << "an empty queue is polled without waiting";
@@ -431,9 +455,10 @@ TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
 
   EXPECT_EQ(at_quorum("DEL"), "");
   const Clock all = replicas_.at(partition).clock();
-  EXPECT_EQ(
-      with_step([&](Step& step) { commands_.on_confirmed(step, NodeIndex{2}, partition, all); }),
-      "0");
+  EXPECT_EQ(with_step([&](Step& step) {
+              commands_.acknowledgements().on_confirmed(step, NodeIndex{2}, partition, all);
+            }),
+            "0");
   EXPECT_EQ(std::get<ClientCommandReply>(effects_.replies.at(0)).acks, 2U);
 }
 
@@ -474,6 +499,16 @@ TEST_F(CommandsTest, AfterTheVoteAFlushIsOneWriteInThePartitionOfItsKeys) {
     EXPECT_EQ(ring_.partition_of(storage::placement_of(key), 0), partition);
   }
   for (int i = 0; i < 200; ++i) ASSERT_EQ(start({"GET", "k" + std::to_string(i)}), "nil");
+}
+
+TEST_F(CommandsTest, AFlushOfTheCatalogIsRejected) {
+  ScratchReplica catalog(ring_.catalog(), engine_, now_, 2);
+  CommandRunner runner(peer_states_, catalog.replicas(), hlc_, catalog.leaves(), Rng(1), nullptr,
+                       {}, nullptr);
+  CommandRunner::Progress progress;
+  const auto reply = runner.run(catalog.step(), ring_.catalog(), {PolicyKind::kRedis, database_},
+                                {redis::kFlush, ""}, progress);
+  EXPECT_EQ(redis::say(reply.value()), "ERR this partition holds no Redis keys");
 }
 
 TEST_F(CommandsTest, AScriptFlushesByOneWrite) {
@@ -523,7 +558,7 @@ TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAske
   EXPECT_EQ(with_step([&](Step& step) {
               ClientReadReply known;
               known.id = commands_.start(step, set).value().id;
-              commands_.on_query_reply(step, std::move(known));
+              commands_.dispatcher().on_query_reply(step, std::move(known));
             }),
             "");
   ASSERT_GE(left_.pushes.size(), 2U);
@@ -531,8 +566,9 @@ TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAske
   for (const auto& push : left_.pushes) all.add(push.second.version.dot);
   const Clock first{left_.pushes.front().second.version.dot};
   const auto confirm = [&](std::uint16_t node, Partition of, const Clock& dots, bool durable) {
-    return with_step(
-        [&](Step& step) { commands_.on_confirmed(step, NodeIndex{node}, of, dots, durable); });
+    return with_step([&](Step& step) {
+      commands_.acknowledgements().on_confirmed(step, NodeIndex{node}, of, dots, durable);
+    });
   };
   const Partition other{static_cast<std::uint16_t>(partition.value == 0 ? 1 : 0)};
   EXPECT_EQ(confirm(0, partition, all, false), "");
@@ -560,7 +596,7 @@ TEST_F(CommandsTest, WhatTakesLongLetsOthersGoOnAndKeepsItsKeyInOrder) {
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(turns(30), (std::vector<std::string>{"40", "40"}));
 
-  residents_.clear();  // nothing of it is in memory any more
+  cache_.clear();  // nothing of it is in memory any more
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(start({"GET", "other"}), "\"v\"");
   EXPECT_EQ(start({"SREM", "large", "m1"}), "");
@@ -574,7 +610,7 @@ TEST_F(CommandsTest, ATransactionSeesNoPartsAndIsNotKeptWaitingByLaterOnes) {
       redis::encode({{}, {{"SCARD", "{a}1"}, {"SCARD", "{a}2"}}});
   const auto decided = [&](const char* key) { return partition_of(key); };
   ASSERT_EQ(decided("{a}1"), decided("{a}2"));
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   EXPECT_EQ(start(many_members("{a}1")), "");
   EXPECT_EQ(start(transaction), "");
   EXPECT_EQ(start(many_members("{a}2")), "40");
@@ -583,7 +619,7 @@ TEST_F(CommandsTest, ATransactionSeesNoPartsAndIsNotKeptWaitingByLaterOnes) {
 
 TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
   is_single_partition_ = true;
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   EXPECT_EQ(start({"MSET", "a", "1", "b", "2"}), "OK");
   EXPECT_EQ(start({"RENAME", "a", "c"}), "OK");
   EXPECT_EQ(start({"MGET", "a", "b", "c"}), "[nil \"2\" \"1\"]");
@@ -595,14 +631,14 @@ TEST_F(CommandsTest, NothingComesBetweenThePartsOfACommandAboutSeveralKeys) {
   EXPECT_EQ(start({"SADD", "c", "target"}), "");
   EXPECT_EQ(turns(90), (std::vector<std::string>{"40", "1", "1"}));
   EXPECT_EQ(start({"SMISMEMBER", "c", "source", "target", "m7"}), "[0 1 1]");
-  residents_.clear();  // nothing of it is in memory any more
+  cache_.clear();  // nothing of it is in memory any more
   EXPECT_EQ(start(redis::encode({{}, {{"RENAME", "large", "c"}, {"SCARD", "c"}}})), "");
   EXPECT_EQ(turns(60), std::vector<std::string>{"[OK 40]"});
 }
 
 TEST_F(CommandsTest, ATransactionGetsThroughKeysThatDoNotFitInMemoryTogether) {
   is_single_partition_ = true;
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   for (const char* key : {"a", "b", "c"}) {
     redis::Args add{"SADD", key};
     for (int i = 0; i < 200; ++i) add.push_back(std::to_string(i) + std::string(200, 'm'));
@@ -612,12 +648,12 @@ TEST_F(CommandsTest, ATransactionGetsThroughKeysThatDoNotFitInMemoryTogether) {
   EXPECT_EQ(start(redis::encode({{}, {{"SCARD", "a"}, {"SCARD", "b"}, {"SCARD", "c"}}})), "");
   EXPECT_EQ(turns(150), std::vector<std::string>{"[200 200 200]"});
   EXPECT_EQ(start({"GET", "other"}), "nil");
-  EXPECT_LT(residents_.bytes(), 100U << 10) << "one of them stays at most";
+  EXPECT_LT(cache_.bytes(), 100U << 10) << "one of them stays at most";
 }
 
 TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
   is_single_partition_ = true;
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   for (const char* id : {"1", "2"}) start({"XADD", "s", id, "f", "v"});
   EXPECT_EQ(start({"XREAD", "STREAMS", "s", "1"}), "[[\"s\" [[\"2-0\" [\"f\" \"v\"]]]]]");
   for (int i = 3; i < 20; ++i) start({"XADD", "s", std::to_string(i), "f", "v"});
@@ -632,7 +668,7 @@ TEST_F(CommandsTest, ALargeStreamIsReadInPieces) {
 
 TEST_F(CommandsTest, AScriptReadsStreamsButDoesNotWait) {
   is_single_partition_ = true;
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   start({"XADD", "s", "1", "f", "v"});
   EXPECT_EQ(start({redis::kEval, "s", "XREAD", "0", "STREAMS", "s", "0"}),
             "[[\"s\" [[\"1-0\" [\"f\" \"v\"]]]]]");
@@ -645,7 +681,7 @@ TEST_F(CommandsTest, AWriteWaitsForItsPrimaryAndIsNotMadeElsewhereOnceItWasSent)
   EXPECT_EQ(start({"SET", "k", "v"}), "");
   EXPECT_EQ(sent().args, (std::vector<std::string>{"SET", "k", "v"}));
   EXPECT_EQ(turns(20'000), std::vector<std::string>{});
-  neighbours_.up[0] = false;
+  peer_states_.up[0] = false;
   EXPECT_EQ(with_step([&](Step& step) { peer_down(step, NodeIndex{0}); }),
             "TIMEOUT the connection to n1 broke; the command may have been executed");
   EXPECT_EQ(commands_.pending(), 0U);
@@ -654,7 +690,7 @@ TEST_F(CommandsTest, AWriteWaitsForItsPrimaryAndIsNotMadeElsewhereOnceItWasSent)
 
 TEST_F(CommandsTest, NothingIsWrittenLateForAClientThatHasGone) {
   is_single_partition_ = true;
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   const std::function<bool()> is_there = [] { return false; };
   ClientCommand set{1, partition_of("k"), database_, {"SET", "k", "v"}, after_ms(now_.mono, 5000)};
   set.is_single_partition = true;
@@ -674,7 +710,7 @@ TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughThePrimary
   const Partition partition = partition_of("s");
   with_step([&](Step& step) { commands_.on_request(step, NodeIndex{2}, partition, request); });
   EXPECT_EQ(sent().args, request.args);
-  neighbours_.up[0] = false;
+  peer_states_.up[0] = false;
   EXPECT_EQ(with_step([&](Step& step) { peer_down(step, NodeIndex{0}); }), "");
   EXPECT_EQ(turns(20'000), std::vector<std::string>{});
   EXPECT_EQ(commands_.pending(), 0U);
@@ -682,7 +718,7 @@ TEST_F(CommandsTest, WhatAnotherNodeHasAskedForIsAnsweredThereAlthoughThePrimary
 
 TEST_F(CommandsTest, NothingIsLostWhileALargeKeyGetsAnotherName) {
   is_single_partition_ = true;
-  neighbours_.up[0] = neighbours_.up[2] = false;  // this node decides
+  peer_states_.up[0] = peer_states_.up[2] = false;  // this node decides
   start(many_members("large"));
   turns(60);
   EXPECT_EQ(start({"RENAME", "large", "c"}), "");
@@ -703,7 +739,7 @@ TEST_F(CommandsTest, WhatHasBegunIsFinishedAlthoughItsTimeIsOver) {
   EXPECT_EQ(start({"SCARD", "large"}), "");
   EXPECT_EQ(turns(10), std::vector<std::string>{"40"});
 
-  residents_.clear();
+  cache_.clear();
   EXPECT_EQ(start({"SCARD", "large"}), "");
   now_.mono = after_ms(now_.mono, 20'000);
   const std::vector<std::string> answers = turns(1);

@@ -23,32 +23,42 @@ class CommandLanes {
   // Where the commands of a lane are that have left it.
   struct Way {
     enum class Kind : std::uint8_t {
-      kFree,     // none has
-      kTo,       // at `node`, which executes another one after `request`
-      kInGroup,  // in a group of reads that still takes others
-      kBusy,     // nothing may follow them
+      kFree,     // No command is away.
+      kTo,       // They are at `node`, where a further command may follow `request`.
+      kInGroup,  // They are in a group of replica reads that is still open.
+      kBusy,     // No command may follow them until they are done.
     };
     Kind kind = Kind::kFree;
     NodeIndex node{};
     std::uint64_t request = 0;
   };
+  // The connection, the partition and, only if there is no connection, the command's number.
   using Key = std::tuple<std::uint64_t, Partition, std::uint64_t>;
   static Key key_of(const CommandTask& task);
 
-  // Of a command that has just come: kBusy if others wait.
+  // Returns the way of a new command's lane, or kBusy if other commands wait in it. Unless they do,
+  // adds the lane's earlier writes to `task.after`.
   Way way_of_new(CommandTask& task) const;
 
-  void wait(CommandTask task);  // also if it comes back
+  // Puts a new or a returning command into its place in its lane.
+  void wait(CommandTask task);
+  // Records that the command has left its lane by `way`.
   void leave(CommandTask& task, Way way);
-  void hold_back(const CommandTask& task);  // it is away: no other is to follow it any more
-  bool is_behind_waiting(const CommandTask& task) const;  // an earlier one has come back
+  // Lets no further command follow this one, which is away.
+  void hold_back(const CommandTask& task);
+  // Returns true if an earlier command of the same lane has come back and waits.
+  bool is_behind_waiting(const CommandTask& task) const;
 
   enum class End : std::uint8_t { kNoEffect, kExecuted, kLost };
-  // `wrote`: at another node; later commands have to see it.
+  // Records that the command will not come back. `wrote` is its last write at another node, which
+  // the lane's later commands must see.
   void end(CommandTask& task, End how, Dot wrote = {});
 
-  CommandTask* find(const Key& key, std::uint64_t number);  // among those that wait; or null
+  // Returns the waiting command that has this number, or null.
+  CommandTask* find(const Key& key, std::uint64_t number);
+  // Makes the next advance() visit this lane.
   void look_at(const Key& key) { ready_.insert(key); }
+  // Makes the next advance() visit all lanes, and ends their backoffs.
   void look_at_all();
 
   // Offers the first command of each lane in which something has changed, or whose time has come.
@@ -67,10 +77,10 @@ class CommandLanes {
     std::size_t away = 0;
     Way way;
     std::uint64_t passed = 0;           // the latest command that has taken effect, or may have
-    std::uint64_t offered = 0;          // the latest that has been the first
+    std::uint64_t offered = 0;          // the latest command that has been first in the lane
     bool is_broken = false;             // the outcome of one is unknown, so its connection ends
-    bool is_used = true;                // since the last sweep
-    std::map<std::string, Clock> seen;  // by database: their primaries may be far apart
+    bool is_used = true;                // the lane was used since the last sweep
+    std::map<std::string, Clock> seen;  // the lane's writes at other nodes, by database
   };
   static void add_seen(const Lane& lane, CommandTask& task);
   static void come_back(Lane& lane, CommandTask& task);

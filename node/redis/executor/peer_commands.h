@@ -20,7 +20,7 @@ namespace kv {
 class PeerCommands {
  public:
   enum class Turn : std::uint8_t { kNow, kLater, kMissed };
-  // Of a command that follows this request; 0: none.
+  // Returns whether a command that follows `request` may run. 0 stands for no request.
   Turn turn_after(NodeIndex from, std::uint64_t request) const;
 
   void open(NodeIndex from, std::uint64_t request) { open_.emplace(Id{from, request}, false); }

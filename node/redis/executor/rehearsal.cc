@@ -7,6 +7,7 @@
 
 #include "node/redis/exec.h"
 #include "node/redis/executor/runner.h"
+#include "node/redis/executor/scratch_replica.h"
 #include "node/redis/table/disk_space.h"
 
 namespace kv {
@@ -36,16 +37,11 @@ bool contains_script(const redis::Args& args) {
   return exec.has_value() && std::ranges::any_of(exec->commands, contains_script);
 }
 
-// Like a replica after a restart, it loads everything else from the storage when it needs it.
-Replica scratch_copy_of(const Replica& real, ReplicaNews& news) {
-  std::vector<NodeIndex> others;
-  others.reserve(real.peers().size());
-  for (const auto& peer : real.peers()) others.push_back(peer.first);
-  Replica copy(real.partition(),
-               {real.actor(), real.clock(), real.pruned(), real.live_keys(), real.markers()},
-               others, &news);
-  copy.use_format(1, real.voted_format());
-  return copy;
+std::vector<NodeIndex> peer_nodes_of(const Replica& replica) {
+  std::vector<NodeIndex> nodes;
+  nodes.reserve(replica.peers().size());
+  for (const auto& peer : replica.peers()) nodes.push_back(peer.first);
+  return nodes;
 }
 
 }  // namespace
@@ -76,16 +72,17 @@ std::optional<RedisReply> CommandRunner::run_on_low_disk(Step& step, Partition p
 
 bool CommandRunner::needs_space_in_rehearsal(const Step& step, Partition partition,
                                              const storage::Bucket& database, const Args& args) {
-  ReplicaNews news;
-  Replicas replicas;
-  replicas.emplace(partition, scratch_copy_of(replicas_.at(partition), news));
-  HlcClock hlc = hlc_;
+  const Replica& real = replicas_.at(partition);
   const ReadableView stored(step.tx.view);
-  Effects effects;
-  Step scratch{
-      step.now, {storage::View(stored, effects.batch), effects.batch, step.now.wall}, effects};
+  // Like a replica after a restart, the copy loads all other state from storage when it needs it.
+  ScratchReplica scratch(
+      partition, stored, step.now, real.voted_format(),
+      {real.actor(), real.clock(), real.pruned(), real.live_keys(), real.state().markers},
+      peer_nodes_of(real));
+  HlcClock hlc = hlc_;
   // With a copy of the random generator, SPOP picks the same members as in the real run.
-  CommandRunner rehearsal(neighbours_, replicas, hlc, news.leaves, rng_, run_script_, {}, nullptr);
+  CommandRunner rehearsal(peer_states_, scratch.replicas(), hlc, scratch.leaves(), rng_,
+                          run_script_, {}, nullptr);
   rehearsal.set_grant(grant_);
   bool needs_space = false;
   rehearsal.intercept([&](const Args& command) -> std::optional<RedisReply> {
@@ -94,7 +91,7 @@ bool CommandRunner::needs_space_in_rehearsal(const Step& step, Partition partiti
     return redis::out_of_disk_space(command, low_disk_);
   });
   Progress progress;
-  rehearsal.run(scratch, partition, database, args, progress, true);
+  rehearsal.run(scratch.step(), partition, database, args, progress, true);
   return needs_space;
 }
 

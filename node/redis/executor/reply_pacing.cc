@@ -10,7 +10,8 @@ void ReplyPacing::note(const CommandTask& task, const RedisReply& reply, Instant
   constexpr std::size_t kLargeReplyBytes = 16 * 1024;
   const std::size_t bytes = bytes_of(reply);
   if (bytes < kLargeReplyBytes || is_full_ == nullptr) return;
-  unsent_ += bytes;
+  unsent_.acquire(bytes);
+  unsent_.release_after_turn(bytes);
   Instant& until = until_[{task.database, task.args.front()}];
   until = std::max(until, after_us(now, slow_transfer_us(bytes)));
 }
@@ -18,7 +19,8 @@ void ReplyPacing::note(const CommandTask& task, const RedisReply& reply, Instant
 bool ReplyPacing::is_delayed(Step& step, const CommandTask& task) {
   constexpr std::int64_t kWarnEveryMs = 60'000;
   const bool is_for_peer = task.route.from.has_value();
-  if (!is_full_(is_for_peer, unsent_) || !until_.contains({task.database, task.args.front()}))
+  if (!is_full_(is_for_peer, unsent_.used()) ||
+      !until_.contains({task.database, task.args.front()}))
     return false;
   if (warn_from_ <= step.now.mono && is_full_(is_for_peer, 0)) {
     warn_from_ = after_ms(step.now.mono, kWarnEveryMs);
@@ -31,7 +33,7 @@ bool ReplyPacing::is_delayed(Step& step, const CommandTask& task) {
 }
 
 void ReplyPacing::end_turn(Instant now) {
-  unsent_ = 0;
+  unsent_.end_turn();
   std::erase_if(until_, [now](const auto& each) { return each.second <= now; });
 }
 

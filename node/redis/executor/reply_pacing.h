@@ -11,30 +11,33 @@
 #include <string>
 #include <utility>
 
-#include "node/coordinator/read_window.h"
+#include "node/base/byte_budget.h"
 #include "node/redis/executor/task.h"
 
 namespace kv {
 
 class ReplyPacing {
  public:
-  using IsFull = ReadWindow::IsFull;
+  // If `is_full` is null, no command is ever delayed.
+  explicit ReplyPacing(BuffersAreFull is_full) : is_full_(std::move(is_full)) {}
 
-  explicit ReplyPacing(IsFull is_full) : is_full_(std::move(is_full)) {}  // none: never
-
+  // Records the size of a reply that has just been built.
   void note(const CommandTask& task, const RedisReply& reply, Instant now);
+  // Returns true if the command must not run yet. Logs a warning at most once a minute.
   bool must_wait(Step& step, const CommandTask& task) {
     return !until_.empty() && is_delayed(step, task);
   }
-  void end_turn(Instant now);  // its replies go to the buffers
+  // Call this when the turn's replies are handed to the transports' buffers.
+  void end_turn(Instant now);
 
  private:
   bool is_delayed(Step& step, const CommandTask& task);
 
-  const IsFull is_full_;
-  std::size_t unsent_ = 0;
-  std::map<std::pair<std::string, std::string>, Instant> until_;  // by database and command
-  Instant warn_from_{};
+  const BuffersAreFull is_full_;
+  ByteBudget unsent_;  // The large replies of this turn.
+  // For each database and command name, the time until which such commands may be delayed.
+  std::map<std::pair<std::string, std::string>, Instant> until_;
+  Instant warn_from_{};  // The earliest time of the next warning.
 };
 
 }  // namespace kv

@@ -6,13 +6,16 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
+#include "node/keyspace/field_layout.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/channels.h"
 #include "node/redis/database/all_keys.h"
 #include "node/redis/database/key_listing.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/may_call.h"
+#include "node/redis/executor/scratch_replica.h"
 #include "node/redis/executor/traits.h"
+#include "node/redis/key/key_writer.h"
 #include "node/redis/key/names.h"
 #include "node/redis/key_events.h"
 #include "node/redis/parts.h"
@@ -20,7 +23,6 @@
 #include "node/redis/table/commands.h"
 #include "node/redis/table/disk_space.h"
 #include "node/redis/table/grant.h"
-#include "node/storage/field_times.h"
 #include "node/storage/memory_engine.h"
 
 namespace kv {
@@ -76,12 +78,12 @@ class CommandRunner::Together {
  private:
   bool reads_very_much(const Args& args) {
     const std::size_t most = runner_.orders_.leaves_at_once();
-    redis::Key key(runner_.replicas_.at(at.partition), at.step.tx.view, at.step.now.wall,
+    redis::Key key(runner_.keyspace_at(at.partition), at.step.tx.view, at.step.now.wall,
                    at.database, args.at(1), &runner_.orders_, false);
     if (!redis::has_flag(args, redis::kReadsWholeKey))
-      return redis::may_take_many(key, args, most) || key.is_being_read();
-    read_ += key.size();
-    return read_ > most || key.is_being_read();
+      return redis::may_take_many(key, args, most) || key.orders().is_deferred();
+    read_ += key.orders().element_count();
+    return read_ > most || key.orders().is_deferred();
   }
 
   CommandRunner& runner_;
@@ -107,9 +109,10 @@ std::optional<RedisReply> CommandRunner::run(Step& step, Partition partition,
     return redis::out_of_disk_space(args, low_disk_);
   if (progress.steps != nullptr) return take_steps(step, partition, database, progress);
   if (progress.has_begun()) return resume(step, partition, database, args, progress);
-  if (args.front() == kListKeys) return redis::list_keys(args, keyspace(step, partition, database));
+  if (args.front() == kListKeys)
+    return redis::list_keys(args, database_view(step, partition, database));
   if (args.front() == kCountKeys)
-    return redis::count_keys(args, keyspace(step, partition, database), key_counts_, rng_);
+    return redis::count_keys(args, database_view(step, partition, database), key_counts_, rng_);
   if (!redis::is_multi_key(args, database.is_single_partition)) {
     if (at_once && !progress.has_part()) return run_one(step, partition, database, args, true);
     return run_one(step, partition, database, args, false, &progress);
@@ -144,8 +147,12 @@ std::optional<RedisReply> CommandRunner::run_together(Step& step, Partition part
 std::optional<RedisReply> CommandRunner::flush_at_once(Step& step, Partition partition,
                                                        const storage::Bucket& database) {
   if (RedisReply error = redis::check_grant(grant_, "", true); error.is_error()) return error;
+  // A flush is stored under a key that hashes to its partition. No Redis key hashes to the catalog
+  // or to the partitions after it, so the search for such a key could not succeed there.
+  if (partition.value >= peer_states_.ring.partitions())
+    return RedisReply::error("ERR this partition holds no Redis keys");
   std::optional<RedisReply> reply = redis::flush_at_once(
-      replicas_.at(partition), step.tx, hlc_, database, orders_,
+      keyspace_at(partition), step.tx, hlc_, database, orders_,
       [this](std::string_view key) { return partition_of(key); }, deltas_);
   if (reply.has_value() && !reply->is_error() && wants_key_events() == KeyEvents::kEverything)
     published_.push_back(
@@ -158,21 +165,17 @@ std::pair<RedisReply, Dot> CommandRunner::try_in_empty(Now now, const std::strin
                                                        const Args& args) {
   storage::Bucket database{PolicyKind::kRedis, name};
   database.is_single_partition = true;
-  const Partition partition = neighbours_.ring.partition_of(
+  const Partition partition = peer_states_.ring.partition_of(
       storage::placement_of(storage::leaves_under(database, "any", {}).from), 0);
-  ReplicaNews news;
-  Replicas replicas;
-  replicas.emplace(partition, Replica(partition, {Actor{1}, {}, {}}, {}, &news));
-  replicas.at(partition).use_format(1, neighbours_.ring.format());
-  HlcClock hlc(0);
   const storage::MemoryEngine empty;
-  Effects effects;
-  Step step{now, {storage::View(empty, effects.batch), effects.batch, now.wall}, effects};
-  CommandRunner there(neighbours_, replicas, hlc, news.leaves, Rng(rng_.next()), run_script_, {},
-                      nullptr);
+  ScratchReplica scratch(partition, empty, now, peer_states_.ring.format());
+  HlcClock hlc(0);
+  CommandRunner there(peer_states_, scratch.replicas(), hlc, scratch.leaves(), Rng(rng_.next()),
+                      run_script_, {}, nullptr);
   there.set_grant(grant_);
   for (Progress progress;; there.begin_turn()) {
-    std::optional<RedisReply> reply = there.run(step, partition, database, args, progress);
+    std::optional<RedisReply> reply =
+        there.run(scratch.step(), partition, database, args, progress);
     if (!there.deltas_.empty()) return {{}, there.deltas_.front().version.dot};
     if (!reply.has_value()) continue;
     published_ = there.take_published();
@@ -198,62 +201,66 @@ std::optional<RedisReply> CommandRunner::run_one(Step& step, Partition partition
     return RedisReply::error("ERR a key of a sharded database cannot begin with {\\x01}");
 
   const std::size_t written = deltas_.size();
-  Replica& replica = replicas_.at(partition);
-  redis::Key key(replica, step.tx.view, step.now.wall, database, args.at(1), &orders_, at_once);
-  if (const Ring& ring = neighbours_.ring; ring.has_regions())
-    key.set_region(redis::region_number(ring.regions(), ring.region_of(neighbours_.self)));
-  if (progress != nullptr) key.gather_in(progress->gathered);
+  Keyspace& keyspace = keyspace_at(partition);
+  redis::Key key(keyspace, step.tx.view, step.now.wall, database, args.at(1), &orders_, at_once);
+  if (const Ring& ring = peer_states_.ring; ring.has_regions())
+    key.set_region(redis::region_number(ring.regions(), ring.region_of(peer_states_.self)));
+  if (progress != nullptr) key.elements().continue_from(progress->gathered);
   redis::Call call{args, key, rng_, cursors_};
   RedisReply reply = command->run(call);
-  if (key.is_being_read()) return std::nullopt;
+  if (key.orders().is_deferred()) return std::nullopt;
   if (reply.is_error()) return reply;
   // What takes its place hides that it has expired.
   const KeyEvents wanted = wants_key_events();
-  const std::string expired = wanted == KeyEvents::kNothing ? "" : key.newly_expired();
-  const absl::Status applied = key.apply(replica, step.tx, hlc_, deltas_, progress != nullptr);
-  if (key.is_being_read()) return std::nullopt;
+  const std::string expired = wanted == KeyEvents::kNothing ? "" : key.view().newly_expired();
+  const absl::Status applied =
+      redis::KeyWriter(key, keyspace, step.tx, hlc_, deltas_).apply(progress != nullptr);
+  if (key.orders().is_deferred()) return std::nullopt;
   if (!applied.ok()) return not_applied(step, applied);
   // A string that was set has the time of its use in its version.
   if (sizes_ != nullptr && !command->has(redis::kNoTouch | redis::kDeletesKey) &&
-      (deltas_.size() == written || !storage::is_string(deltas_.back().key)) &&
-      key.type() != redis::Type::kNone)
+      (deltas_.size() == written || !layout::is_string(deltas_.back().key)) &&
+      key.view().type() != KeyType::kNone)
     sizes_->note_use(partition, database.name, args.at(1), step.now.wall);
-  if (deltas_.size() > written && !expired.empty()) tell_expired(expired);
-  std::vector<redis::Key::Change> rest = key.take_rest();
+  if (deltas_.size() > written && !expired.empty()) add_expired_event(expired);
+  std::vector<redis::LeafWrite> rest = key.writes().take_pending();
   if (rest.empty()) {
-    if (deltas_.size() > written) tell(step, partition, database, args, reply, wanted);
+    if (deltas_.size() > written) add_key_events(step, partition, database, args, reply, wanted);
     return reply;
   }
   progress->rest = std::move(rest);
   progress->reply = std::move(reply);
   progress->expires_ms =
-      redis::Key(replica, step.tx.view, step.now.wall, database, args.at(1), &orders_).expires_ms();
+      redis::Key(keyspace, step.tx.view, step.now.wall, database, args.at(1), &orders_)
+          .view()
+          .expires_ms();
   return std::nullopt;
 }
 
 std::optional<RedisReply> CommandRunner::resume(Step& step, Partition partition,
                                                 const storage::Bucket& database, const Args& args,
                                                 Progress& progress) {
-  Replica& replica = replicas_.at(partition);
-  redis::Key key(replica, step.tx.view, step.now.wall, database, args.at(1), &orders_);
+  Keyspace& keyspace = keyspace_at(partition);
+  redis::Key key(keyspace, step.tx.view, step.now.wall, database, args.at(1), &orders_);
   progress.is_done = true;
   // The rest goes with the key, unless that has a later time by now.
   const bool was_to_expire = progress.expires_ms > 0 && progress.expires_ms <= step.now.wall.ms;
-  if (was_to_expire && key.expires_ms() <= step.now.wall.ms) return std::move(progress.reply);
+  if (was_to_expire && key.view().expires_ms() <= step.now.wall.ms)
+    return std::move(progress.reply);
   const absl::Status applied =
-      key.resume(std::move(progress.rest), replica, step.tx, hlc_, deltas_);
+      redis::KeyWriter(key, keyspace, step.tx, hlc_, deltas_).resume(std::move(progress.rest));
   if (!applied.ok())
     return failed(RedisFailure::kUnknown,
                   absl::StrCat("PARTIAL a part of the command was executed, and no more: ",
                                not_applied(step, applied).text));
-  progress.rest = key.take_rest();
+  progress.rest = key.writes().take_pending();
   if (progress.has_begun()) return std::nullopt;
-  tell(step, partition, database, args, progress.reply, wants_key_events());
+  add_key_events(step, partition, database, args, progress.reply, wants_key_events());
   return std::move(progress.reply);
 }
 
-void CommandRunner::tell(Step& step, Partition partition, const storage::Bucket& database,
-                         const Args& args, const RedisReply& reply, KeyEvents wanted) {
+void CommandRunner::add_key_events(Step& step, Partition partition, const storage::Bucket& database,
+                                   const Args& args, const RedisReply& reply, KeyEvents wanted) {
   if (wanted == KeyEvents::kNothing) return;
   const std::string& key = args.at(1);
   const bool is_there = exists(step, partition, database, key);
@@ -266,10 +273,10 @@ void CommandRunner::tell(Step& step, Partition partition, const storage::Bucket&
   }
 }
 
-void CommandRunner::tell_expired(const std::string& expiry) {
+void CommandRunner::add_expired_event(const std::string& expiry) {
   const std::string key = redis::shown_key(std::string(storage::collection_of(expiry)));
   const char* const name =
-      storage::is_field_time(expiry) ? "hexpired" : redis::key_events::kExpired;
+      layout::is_field_expiry(expiry) ? "hexpired" : redis::key_events::kExpired;
   published_.push_back(
       {redis::key_events::kChannel,
        redis::key_events::encode({std::string(storage::bucket_of(expiry)), name, key})});
@@ -283,8 +290,8 @@ RedisReply CommandRunner::not_applied(Step& step, const absl::Status& status) {
 
 bool CommandRunner::exists(Step& step, Partition partition, const storage::Bucket& database,
                            const std::string& key) {
-  redis::Key found(replicas_.at(partition), step.tx.view, step.now.wall, database, key, &orders_);
-  return found.type() != redis::Type::kNone;
+  redis::Key found(keyspace_at(partition), step.tx.view, step.now.wall, database, key, &orders_);
+  return found.view().type() != KeyType::kNone;
 }
 
 RedisReply CommandRunner::call(Together& together, const Args& command) {
@@ -388,7 +395,7 @@ RedisReply CommandRunner::call_from_script(Together& together, Args command) {
       return flush_at_once(together.at.step, together.at.partition, database);
     };
     return redis::run_about_all(command,
-                                {.keyspace = keyspace(step, together.at.partition, database),
+                                {.database = database_view(step, together.at.partition, database),
                                  .counts = key_counts_,
                                  .run = [&](const Args& one) { return together.run(one); },
                                  .rng = rng_,

@@ -1,5 +1,5 @@
 // A multi-key command that is too large for one step: the commands that it is made of are executed
-// one after another, over several turns. Its keys are held meanwhile (commands.h), so that nothing
+// one after another, over several turns. Its keys are held meanwhile (key_locks.h), so that nothing
 // comes in between.
 #include <algorithm>
 #include <deque>
@@ -24,7 +24,7 @@ std::uint64_t writes_of_others(const Replica& replica) {
 
 // Where to go on, empty at the end, and some names from the storage key `from` on. Whether such a
 // key exists is left to its DEL, so that it is looked up once.
-RedisReply names_to_flush(const redis::Keyspace& keys, const std::string& from) {
+RedisReply names_to_flush(const redis::DatabaseView& keys, const std::string& from) {
   constexpr std::size_t kAtOnce = 256;
   storage::KeyRange range = storage::keys_with_prefix(keys.database, "");
   range.from = std::max(range.from, from);
@@ -123,8 +123,8 @@ void CommandRunner::begin_steps(const Args& args, Progress& progress) {
                         [steps](RedisReply reply) { steps->reply = std::move(reply); });
 }
 
-// Upkeep here spares what was alive when the command began (Commands::oldest_time). That of another
-// node does not.
+// This node's garbage collection spares the keys that were alive when the command began
+// (KeyLocks::oldest_time), but that of other nodes does not.
 bool CommandRunner::may_have_lost_keys(Step& step, Partition partition,
                                        const storage::Bucket& database, Progress& progress) {
   Steps& steps = *progress.steps;
@@ -132,9 +132,10 @@ bool CommandRunner::may_have_lost_keys(Step& step, Partition partition,
   if (steps.has_written || args.front() == redis::kFlush || !redis::may_take_long(args))
     return false;
   const Replica& replica = replicas_.at(partition);
-  redis::Key key(replica, step.tx.view, *progress.wall, database, args.at(1), &orders_, false);
-  if (key.expires_ms() > 0)
-    steps.first_expiry = std::min(steps.first_expiry, WallMs{key.expires_ms()});
+  redis::Key key(keyspace_of(replica), step.tx.view, *progress.wall, database, args.at(1), &orders_,
+                 false);
+  if (key.view().expires_ms() > 0)
+    steps.first_expiry = std::min(steps.first_expiry, WallMs{key.view().expires_ms()});
   return steps.first_expiry <= step.now.wall && writes_of_others(replica) != steps.of_others;
 }
 
@@ -163,7 +164,7 @@ std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partit
     } else {
       const WallMs wall = std::exchange(step.now.wall, *progress.wall);
       reply = args.front() == redis::kFlush
-                  ? names_to_flush(keyspace(step, partition, database), args.at(1))
+                  ? names_to_flush(database_view(step, partition, database), args.at(1))
                   : run_one(step, partition, database, args, false, &steps.first);
       step.now.wall = wall;
     }

@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/redis/database/all_keys.h"
+#include "node/redis/executor/scratch_replica.h"
+#include "node/redis/executor/size_limiter.h"
 #include "node/redis/key/names.h"
 #include "node/redis/table/commands.h"
 
@@ -18,12 +20,12 @@ StrictResult answered(RedisReply reply) {
 }
 
 redis::Args copy_of(const strict::Draft& draft, const std::string& name) {
-  return {redis::kFill, name, to_string(redis::Type::kString), std::to_string(draft.expires().ms),
+  return {redis::kFill, name, to_string(KeyType::kString), std::to_string(draft.expires().ms),
           *draft.value()};
 }
 
 std::optional<std::string> string_in(redis::Key& key) {
-  return key.type() == redis::Type::kString ? key.value(redis::string_place()) : std::nullopt;
+  return key.view().type() == KeyType::kString ? key.string().get() : std::nullopt;
 }
 
 // FENCE key value. As text, because Lua and JavaScript would round the number. `has_written`: the
@@ -85,27 +87,23 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
   storage::Bucket database{PolicyKind::kRedis,
                            std::string(storage::bucket_of(operation.write.key))};
   database.is_single_partition = true;
-  const Partition partition = neighbours_.ring.partition_of(
+  const Partition partition = peer_states_.ring.partition_of(
       storage::placement_of(storage::leaves_under(database, redis::stored_key(name), {}).from));
-  ReplicaNews news;
-  Replicas replicas;
-  replicas.emplace(partition, Replica(partition, {Actor{1}, {}, {}}, {}, &news));
-  replicas.at(partition).use_format(1, neighbours_.ring.format());
   Now now;
   now.mono = mono;
   now.wall = draft.now().latest;
-  replicas.at(partition).set_doubt_ms(now.wall.ms - draft.now().earliest.ms);
+  ScratchReplica scratch(partition, empty_, now, peer_states_.ring.format());
+  scratch.keyspace().set_clock_uncertainty_ms(now.wall.ms - draft.now().earliest.ms);
+  Step& step = scratch.step();
   HlcClock hlc(0);
-  Effects effects;
-  Step step{now, {storage::View(empty_, effects.batch), effects.batch, now.wall}, effects};
-  CommandRunner runner(neighbours_, replicas, hlc, news.leaves, Rng(rng_.next()), run_script_, {},
-                       wants_key_events_);
+  CommandRunner runner(peer_states_, scratch.replicas(), hlc, scratch.leaves(), Rng(rng_.next()),
+                       run_script_, {}, wants_key_events_);
   const auto run_there = [&](const redis::Args& args) {
     CommandRunner::Progress progress;
     return runner.run(step, partition, database, args, progress, true).value_or(one_key_only());
   };
   const auto key_there = [&] {
-    return redis::Key(replicas.at(partition), step.tx.view, now.wall, database, name, nullptr);
+    return redis::Key(scratch.keyspace(), step.tx.view, now.wall, database, name, nullptr);
   };
   if (draft.value().has_value()) run_there(copy_of(draft, name));
   runner.take_deltas();
@@ -120,21 +118,21 @@ StrictResult StrictCommands::run_on_copy(Instant mono, const StrictOperation& op
     if (args.front() != "FENCE") return std::nullopt;
     return fence_if_held(key_there(), args.at(2), draft, runner.has_deltas());
   });
-  const Partition of_key = neighbours_.ring.partition_of(operation.write.key);
-  runner.set_full(limits_.is_full(database.name, of_key));
+  const Partition of_key = peer_states_.ring.partition_of(operation.write.key);
+  runner.set_full(size_limiter_.is_strict_full(database.name, of_key));
   RedisReply reply = run_there(operation.args);
-  if (runner.take_rejected()) limits_.note_rejected(database.name, of_key);
+  if (runner.take_rejected()) size_limiter_.note_rejected(database.name, of_key);
   if (uses_others) return answered(one_key_only());
   if (bytes_of(reply) > kMaxSentBytes)
     return answered(RedisReply::error(
         "ERR the answer is too large to be sent between nodes; nothing was changed"));
   if (!runner.take_deltas().empty()) {
     redis::Key key = key_there();
-    if (key.is_other_than(redis::Type::kString))
+    if (key.view().is_other_than(KeyType::kString))
       return answered(
           RedisReply::error("ERR a strict database holds only strings; keep other types in another "
                             "database. Nothing was changed"));
-    draft.change(string_in(key), WallMs{key.expires_ms()});
+    draft.change(string_in(key), WallMs{key.view().expires_ms()});
   }
   published = runner.take_published();
   return answered(std::move(reply));

@@ -5,9 +5,7 @@
 // Not thread-safe: one shard owns it.
 #pragma once
 
-#include <functional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "node/redis/executor/runner.h"
@@ -17,27 +15,23 @@
 
 namespace kv {
 
-// The reply to what is not executed because it needs more than one key.
+class SizeLimiter;
+
+// Returns the error for a command, script or transaction that uses more than one strict key.
 RedisReply one_key_only();
 
 class StrictCommands final : public strict::Commands {
  public:
-  // About the size limit of a database, in one partition.
-  struct Limits {
-    std::function<bool(std::string_view database, Partition)> is_full;
-    std::function<void(std::string_view database, Partition)> note_rejected;
-  };
-
-  // What is given by reference outlives it.
-  StrictCommands(const Neighbours& neighbours, TimeDebts& debts, Rng rng,
+  // All arguments that are passed by reference must outlive this object.
+  StrictCommands(const PeerStates& peer_states, TimeDebts& debts, Rng rng,
                  redis::RunScript run_script, const redis::WantsKeyEvents& wants_key_events,
-                 Limits limits)
-      : neighbours_(neighbours),
+                 SizeLimiter& size_limiter)
+      : peer_states_(peer_states),
         debts_(debts),
         rng_(rng),
         run_script_(debts.limited(std::move(run_script))),
         wants_key_events_(wants_key_events),
-        limits_(std::move(limits)) {}
+        size_limiter_(size_limiter) {}
 
   absl::StatusOr<StrictOperation> operation_of(ClientCommand command) const override;
   bool writes(const redis::Args& args) const override { return is_write(args); }
@@ -56,12 +50,12 @@ class StrictCommands final : public strict::Commands {
   StrictResult run_on_copy(Instant mono, const StrictOperation& operation, strict::Draft& draft,
                            strict::Publications& published);
 
-  const Neighbours& neighbours_;
+  const PeerStates& peer_states_;
   TimeDebts& debts_;
   Rng rng_;
   const redis::RunScript run_script_;
   const redis::WantsKeyEvents& wants_key_events_;
-  const Limits limits_;
+  SizeLimiter& size_limiter_;
   const storage::MemoryEngine empty_;
 };
 

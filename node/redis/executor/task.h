@@ -1,4 +1,5 @@
-// A command of a Redis client while it is under way at one node.
+// CommandTask is a Redis command with the state that it has while it is in progress at one node. It
+// is moved between the parts of the executor, and belongs to one of them at a time.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@
 
 namespace kv {
 
-// Its id is its client's, or the request of the node that has forwarded it.
+// The inherited `id` is the client's request id or, for a forwarded command, the sender's.
 struct CommandTask : ClientCommand {
   explicit CommandTask(ClientCommand command, std::optional<NodeIndex> sender = {})
       : ClientCommand(std::move(command)),
@@ -25,32 +26,34 @@ struct CommandTask : ClientCommand {
   bool writes;
   bool needs_primary;
 
-  // Of one that a client has sent here (lanes.h).
-  std::uint64_t number = 0;  // ascending, as they came
+  // ---- For a command that a client has sent to this node (lanes.h) ----
+
+  std::uint64_t number = 0;  // Ascends in the order of arrival.
   Instant came_at{};
-  bool is_away = false;      // from its lane, and not executed yet
-  bool is_querying = false;  // its level wants to know first what other replicas have
-  bool must_be_sent =
-      false;  // a read that this replica could not serve, or has left to the primary once
-  std::uint64_t sent_after = 0;  // the request that it follows at the node where it went
-  // If it is too large for one message: how much has been sent, and the request of the last piece
-  // that was taken.
-  std::size_t sent_args = 0;
-  std::uint64_t last_piece = 0;
+  bool is_away = false;      // The command has left its lane, and has not been executed yet.
+  bool is_querying = false;  // The command waits for its query (dispatcher.h).
+  // The read has been redirected once, so it joins no group of replica reads any more.
+  bool must_be_sent = false;
+  std::uint64_t sent_after = 0;  // The request that the target must execute first, or 0.
+  bool needs_pieces = false;     // The command is too large for one message (pieces.h).
+  std::size_t sent_args = 0;     // The number of arguments that have been sent in pieces.
+  std::uint64_t last_piece = 0;  // The request of the last piece that the target accepted, or 0.
 
-  // Of one that another node has forwarded (peer_commands.h).
-  std::uint64_t follows = 0;
-  bool is_passed_on = false;  // by a node that was not the primary: not once more
+  // ---- For a command that a peer has forwarded (peer_commands.h) ----
 
-  // Of its execution, which may take several turns.
+  std::uint64_t follows = 0;         // The peer's request that must be executed first, or 0.
+  bool is_passed_on = false;         // The command must not be forwarded once more.
+  bool has_announced_delay = false;  // The peer has been told that the command takes longer.
+
+  // ---- Execution, which may take several turns ----
+
   CommandRunner::Progress progress{};
-  Clock dots{};           // of what it has written
-  Dot wrote{};            // the latest
-  Clock bases{};          // of the segments among them, unless every replica has these
-  bool is_tried = false;  // in time
-  bool has_told = false;  // the node that has forwarded it that it takes longer
+  Clock dots{};           // The writes that must be acknowledged before the reply.
+  Dot wrote{};            // The command's latest write.
+  Clock bases{};          // The bases of the segments that it wrote, unless every replica has them.
+  bool is_tried = false;  // The command has passed the checks before its first turn.
   bool is_answered = false;
-  std::uint32_t busy_us = 0;
+  std::uint32_t busy_us = 0;  // The CPU time used so far, if the command has a payer.
 };
 
 }  // namespace kv

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "node/redis/exec.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
@@ -56,6 +57,11 @@ bool is_abandoned(const ClientCommand& command, Instant now) {
 }
 
 RedisReply abandoned() { return failed(RedisFailure::kLost, "TIMEOUT the client has gone"); }
+
+RedisReply too_few_know(const ClientReadReply& reply) {
+  return failed(RedisFailure::kTooFew,
+                absl::StrCat("NOREPLICAS ", reply.message, "; the command was not executed"));
+}
 
 Clock own_writes(const Replica& replica) {
   Clock own;

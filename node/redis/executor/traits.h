@@ -1,4 +1,5 @@
-// What a command is about, as far as it tells where and when it may be executed. Pure.
+// Functions that tell where and when a Redis command may be executed, and the limits and error
+// replies that several parts of the executor share.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +23,7 @@ using redis::kReadClock;
 
 constexpr char kTooMany[] = "too many commands are in progress at this node";
 
-// What nodes send each other has 32 MiB at most.
+// The largest command or reply that is sent in one message. A message may have 32 MiB.
 constexpr std::size_t kMaxSentBytes = 24 << 20;
 inline std::size_t bytes_of_word(const std::string& word) { return word.size() + 8; }
 std::size_t bytes_of(const std::vector<std::string>& args);
@@ -31,37 +32,42 @@ storage::Bucket database_of(const ClientCommand& command);
 
 bool is_write(const std::vector<std::string>& args);
 
-// Whether the primary executes it for all, as long as that can be reached.
+// Returns true if the command must be executed by the primary, as long as there can be one.
 bool goes_to_primary(const ClientCommand& command);
 
-// Its level counts the replicas of all regions.
+// Returns true if the command's level counts the replicas of all regions.
 inline bool spans_regions(const ClientCommand& command) {
   return command.level == Level::kQuorum || command.level == Level::kAll;
 }
 
-// In place of the key of kConfirmed and kCountOnDisk: the replicas of other regions are asked, too.
+// As the key of kConfirmed or kCountOnDisk, this has the replicas of other regions asked too.
 constexpr char kAskAllRegions[] = "all regions";
 
 bool is_script_or_exec(const ClientCommand& command);
-// With keys that nobody can tell before.
+// Returns true if the command may use keys that it does not declare.
 bool is_about_any(const ClientCommand& command);
 bool is_multi_key(const ClientCommand& command);
-// While it takes several turns.
+// Returns the keys that the command holds while it takes several turns.
 std::set<std::string> keys_held_by(const ClientCommand& command);
+// Returns true if an argument of the command that may be a key is among `keys`.
 bool may_name(const ClientCommand& command, const std::set<std::string>& keys);
 
-// It has waited long, and its client has gone meanwhile: that may have sent it again elsewhere, and
-// more since.
+// Returns true if the command has waited long and its client has gone. The client may have sent it
+// to another node by now, followed by other commands.
 bool is_abandoned(const ClientCommand& command, Instant now);
-RedisReply abandoned();  // nothing more of its connection is executed
+// Returns the error for such a command. No later command of its connection is executed.
+RedisReply abandoned();
 
-// All that this replica has written itself.
+// Returns the error for a command whose query of other replicas has failed with `reply`.
+RedisReply too_few_know(const ClientReadReply& reply);
+
+// Returns the dots of all writes that the replica's current actor has made.
 Clock own_writes(const Replica& replica);
 
-// If whoever has sent it can execute each part by itself.
+// Returns kInPieces if the sender can split the command by its keys, and `otherwise` if not.
 RedisFailure in_pieces_or(const ClientCommand& command, RedisFailure otherwise);
 
-// A command that takes long because its key is large may do so.
+// Returns the command's deadline, extended if a large key can make the command take long.
 Instant end_of_work(const ClientCommand& command);
 
 }  // namespace kv
