@@ -99,18 +99,23 @@ class FieldTtls(unittest.TestCase):
             self.assertEqual(reply(client, "EXPIRETIME c"), LATER + 2)
 
     def test_an_expired_field_is_announced_and_leaves_every_replica(self):
-        client = self.database(4)
+        def stored_subkeys():
+            """Returns the count of each node, which includes expired fields."""
+            nodes.settle()
+            return [node["keys"] for node in json.loads(nodes.kv("status", "-o", "json").stdout)["nodes"]]
+
+        nodes = self.enterContext(Nodes(settings="partitions = 4"))  # the keys of other tests would change the counts
+        client = nodes.redis("n2", db=4, client_name="test@all")
         events = self.enterContext(client.pubsub(ignore_subscribe_messages=True))
         events.subscribe("__keyspace@4__:k")
         eventually(lambda: client.hset("k", "stays", 1) >= 0 and events.get_message(timeout=1), "the first event")
+        before = stored_subkeys()
         self.assertEqual(reply(client, "HSETEX k PX 50 FIELDS 1 goes 2"), 1)
         while events.get_message(timeout=PATIENCE)["data"] != "hexpire":
             pass
         self.assertEqual(events.get_message(timeout=PATIENCE)["data"], "hexpired")
         self.assertEqual(client.hkeys("k"), ["stays"])
-        for node in self.nodes.ids:
-            # An export shows expired fields for as long as they are stored.
-            eventually(lambda at=node: "goes" not in self.nodes.kv("--bucket", "redis4", "export", "--level", "one", at=at).stdout, "the delete")
+        eventually(lambda: stored_subkeys() == before, "the delete")
 
     def test_a_strict_database_says_why_it_has_none(self):
         self.nodes.kv("bucket", "create", "redis5", "--policy", "strict")
