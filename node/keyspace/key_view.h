@@ -266,6 +266,8 @@ class KeyView {
   std::optional<KeyType> type_;
   std::optional<bool> has_many_leaves_;
 
+  bool has_string_ = false;  // The string leaf has a value. load_expiry() sets this.
+
   // find_type() sets these two.
   std::int64_t live_field_ms_ = 0;  // The expiry of the field that proved the key to be a hash.
   bool has_expired_fields_ = false;
