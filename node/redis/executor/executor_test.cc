@@ -501,14 +501,20 @@ TEST_F(CommandsTest, AfterTheVoteAFlushIsOneWriteInThePartitionOfItsKeys) {
   for (int i = 0; i < 200; ++i) ASSERT_EQ(start({"GET", "k" + std::to_string(i)}), "nil");
 }
 
-TEST_F(CommandsTest, AFlushOfTheCatalogIsRejected) {
+TEST_F(CommandsTest, AFlushIsRejectedInAPartitionToWhichNoKeyHashes) {
   ScratchReplica catalog(ring_.catalog(), engine_, now_, 2);
+  catalog.keyspace().replica().use_format(2, 2);
   CommandRunner runner(peer_states_, catalog.replicas(), hlc_, catalog.leaves(), Rng(1), nullptr,
-                       {}, nullptr);
-  CommandRunner::Progress progress;
-  const auto reply = runner.run(catalog.step(), ring_.catalog(), {PolicyKind::kRedis, database_},
-                                {redis::kFlush, ""}, progress);
-  EXPECT_EQ(redis::say(reply.value()), "ERR this partition holds no Redis keys");
+                       {.leaves_at_once = 8}, nullptr);
+  const auto run = [&](const redis::Args& args) {
+    CommandRunner::Progress progress;
+    const auto reply = runner.run(catalog.step(), ring_.catalog(), {PolicyKind::kRedis, database_},
+                                  args, progress, true);
+    return redis::say(reply.value());
+  };
+  for (int i = 0; i < 50; ++i) ASSERT_EQ(run({"SET", "k" + std::to_string(i), "v"}), "OK");
+  EXPECT_EQ(run({redis::kFlush, ""}),
+            "ERR this partition cannot hold the database. Nothing was changed");
 }
 
 TEST_F(CommandsTest, AScriptFlushesByOneWrite) {

@@ -147,10 +147,6 @@ std::optional<RedisReply> CommandRunner::run_together(Step& step, Partition part
 std::optional<RedisReply> CommandRunner::flush_at_once(Step& step, Partition partition,
                                                        const storage::Bucket& database) {
   if (RedisReply error = redis::check_grant(grant_, "", true); error.is_error()) return error;
-  // A flush is stored under a key that hashes to its partition. No Redis key hashes to the catalog
-  // or to the partitions after it, so the search for such a key could not succeed there.
-  if (partition.value >= peer_states_.ring.partitions())
-    return RedisReply::error("ERR this partition holds no Redis keys");
   std::optional<RedisReply> reply = redis::flush_at_once(
       keyspace_at(partition), step.tx, hlc_, database, orders_,
       [this](std::string_view key) { return partition_of(key); }, deltas_);
