@@ -2,7 +2,7 @@
 //
 // A key is stored as many leaves (key_layout.h). Four rules say which of them a client may see:
 //
-//   1. A version that a lazy delete or a flush has seen is hidden.
+//   1. A version is hidden if its dot is in the causal context of a lazy delete or a flush.
 //   2. A key whose expiry has passed is absent.
 //   3. A hash field whose expiry has passed is absent, and so is a hash without other fields.
 //   4. If concurrent writes have left leaves of several types, only one type wins.
@@ -133,8 +133,9 @@ class KeyView {
     std::int64_t ms = 0;        // The effective expiry.
     Dot dot{};                  // The version that holds it.
     bool is_in_string = false;  // That version is in the string leaf, not in the expiry leaf.
-    bool has_any =
-        false;  // Some expiry is stored, though perhaps for a string that is not visible.
+    // Some expiry is stored. It may have no effect, because it belongs to a string that was replaced,
+    // has lost against a concurrent one, or has yet to arrive.
+    bool has_any = false;
     bool has_leaf = false;  // The expiry leaf has a version.
   };
   // Returns the key's expiry, even if it has passed or nothing else is left of the key.
@@ -202,7 +203,8 @@ class KeyView {
   // it returns false.
   void visit_values(const storage::KeyRange& range, CachedKey::Visitor visit);
 
-  // The leaves of one hash field, sorted-set member or stream part. It has at least one of the values.
+  // The leaves of one hash field, sorted-set member or stream part. At least one of `assigned` and
+  // `increment` is set.
   struct Element {
     std::string name;
     std::optional<std::string> assigned{};

@@ -100,7 +100,7 @@ ElementPage ElementReader::page_after(char kind, const std::string& after, std::
     });
   else
     view_.visit_elements(range, [&](KeyView::Element& each) {
-      return add(std::move(each.name), *joined(std::move(each.assigned), each.increment),
+      return add(std::move(each.name), *with_increments(std::move(each.assigned), each.increment),
                  each.expires_ms);
     });
   return page;

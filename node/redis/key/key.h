@@ -1,8 +1,8 @@
 // One Redis key while a command works on it. This class only assembles the parts that do the work:
 //
 //   view()       what is visible of the key: its type, expiry and leaves
-//   orders()     the in-memory order of its elements
-//   elements()   reads of many elements, which may take several turns of the shard
+//   orders()     sorted in-memory indexes of its elements (order.h)
+//   elements()   reads of many elements, which may take several *turns* (group commits) of the shard
 //   writes()     the changes that the command has asked for
 //   string(), hash(), list(), set(), sorted_set(), stream()   the operations of each data type
 //

@@ -88,7 +88,7 @@ std::optional<std::string> KeyOrders::read_some(char kind, Order& order, const s
     if (policy == PolicyKind::kCounter)
       added = {*name, *whole};
     else if (added.first == *name)
-      whole = joined(std::move(whole), added.second);
+      whole = with_increments(std::move(whole), added.second);
     if (const auto score = to_score(whole.value_or("")); score.has_value())
       order.put(*name, *score);
     return true;

@@ -1,8 +1,8 @@
 // Stores the buffered changes of one key (write_buffer.h) in its replica.
 //
 // It adds the writes that keep deleted or expired data from coming back: it deletes a cleared key,
-// hides what is left of an expired one, and spares the expiries of values that have yet to arrive.
-// A writer is made for one call. Not thread-safe.
+// and hides what is left of an expired one. A new expiry does not supersede an expiry whose value
+// this replica has not received yet. A writer is made for one call. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -50,7 +50,8 @@ class KeyWriter {
   absl::Status delete_key();
   // Disposes of what is still stored of an absent key, before the key is written again.
   absl::Status hide_leftovers();
-  // Deletes the hidden sums of a counter leaf, which the next increment would otherwise continue.
+  // A counter leaf stores a running total for each actor. Deletes the totals that a lazy delete or a
+  // flush hides, so that the next increment starts from 0.
   absl::Status delete_hidden_sums(const std::string& leaf);
 
   // These decide which stored versions a write of a key's expiry, or of a field's, supersedes.

@@ -60,7 +60,8 @@ storage::KeyRange leaves_of_element(const KeyView& view, char kind, const std::s
 std::optional<std::string> read_value(KeyView& view, const Place& place) {
   if (view.is_expired()) return std::nullopt;
   std::optional<std::string> assigned = view.value(view.leaf_at(place.path, PolicyKind::kRegister));
-  return joined(std::move(assigned), view.value(view.leaf_at(place.path, PolicyKind::kCounter)));
+  return with_increments(std::move(assigned),
+                         view.value(view.leaf_at(place.path, PolicyKind::kCounter)));
 }
 
 std::string merged_string(std::string latest, const std::vector<Version>& concurrent) {
@@ -73,8 +74,8 @@ std::string merged_string(std::string latest, const std::vector<Version>& concur
   return all->to_text();
 }
 
-std::optional<std::string> joined(std::optional<std::string> set,
-                                  const std::optional<std::string>& added) {
+std::optional<std::string> with_increments(std::optional<std::string> set,
+                                           const std::optional<std::string>& added) {
   if (!added.has_value()) return set;
   if (!set.has_value()) return added;
   const std::int64_t by = to_number(*added).value_or(0);

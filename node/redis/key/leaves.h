@@ -44,7 +44,7 @@ std::string merged_string(std::string latest, const std::vector<Version>& concur
 
 // Returns the assigned value `set` plus the increments `added`. If `set` is not a number, the
 // increments are ignored, since their writers had not seen it.
-std::optional<std::string> joined(std::optional<std::string> set,
-                                  const std::optional<std::string>& added);
+std::optional<std::string> with_increments(std::optional<std::string> set,
+                                           const std::optional<std::string>& added);
 
 }  // namespace kv::redis

@@ -93,14 +93,14 @@ class WriteBuffer {
  private:
   // Buffers the writes for `new_expiry_` when the command does not end by assigning the string.
   void put_separate_expiry();
-  // Deletes the two expiry leaves. If `first` is true, that precedes the other writes, so that the
-  // key cannot expire between two batches.
+  // Deletes layout::kExpiryLeaf and layout::kExpiryBindingLeaf. If `first` is true, that precedes the
+  // other writes, so that the key cannot expire between two batches.
   void remove_expiry_leaves(bool first);
 
   KeyView& view_;
   std::vector<LeafWrite> writes_;
-  std::size_t taken_ =
-      0;  // How many of `writes_` take_batch() has returned. The others are pending.
+  // How many of `writes_` take_batch() has returned. The others are pending.
+  std::size_t taken_ = 0;
   std::optional<std::int64_t> new_expiry_;  // Nullopt if the command leaves the expiry alone.
   bool is_cleared_ = false;
   bool may_split_ = true;

@@ -10,7 +10,7 @@ namespace kv::redis {
 std::optional<std::string> StringAccessor::get() {
   if (view_.is_expired()) return std::nullopt;
   std::optional<std::string> value = assigned();
-  return joined(std::move(value), view_.value(layout::kIncrementLeaf));
+  return with_increments(std::move(value), view_.value(layout::kIncrementLeaf));
 }
 
 std::optional<std::string> StringAccessor::assigned() {
