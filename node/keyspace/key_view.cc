@@ -64,20 +64,16 @@ KeyType KeyView::scan_for_type(char from) {
   std::string first_field;
   KeyType type = KeyType::kNone;
   std::string buffer;
-  bool has_segments = false;  // Many orphaned segments may await deletion, so the scan skips them.
-  const auto look = [&](std::string_view leaf, std::string_view record) {
-    has_segments = leaf.front() == layout::kSegmentField;
+  visit_records_except_segments({&from, 1}, [&](std::string_view leaf, std::string_view record) {
     const KeyType of_leaf = type_of_leaf(leaf);
     if (of_leaf != KeyType::kNone && of_leaf != KeyType::kString &&
         value_in(layout::policy_named(leaf), record, buffer).has_value())
       type = of_leaf;
     if (type == KeyType::kHash) first_field = leaf;
-    return type == KeyType::kNone && !has_segments;
-  };
-  visit_records({&from, 1}, "", look);
+    return type == KeyType::kNone;
+  });
   if (type == KeyType::kHash && !has_live_field(first_field))
     return scan_for_type(layout::kHashField + 1);
-  if (has_segments) visit_records(layout::kSegmentsEnd, "", look);
   return type;
 }
 
@@ -287,6 +283,15 @@ void KeyView::visit_records(const storage::KeyRange& range, CachedKey::Visitor v
   const std::string_view end = range.end;
   visit_records(std::string_view(range.from).substr(prefix_.size()),
                 end.starts_with(prefix_) ? end.substr(prefix_.size()) : "", visit);
+}
+
+void KeyView::visit_records_except_segments(std::string_view from, CachedKey::Visitor visit) {
+  bool has_segments = false;
+  visit_records(from, "", [&](std::string_view leaf, std::string_view record) {
+    has_segments = leaf.front() == layout::kSegmentField;
+    return !has_segments && visit(leaf, record);
+  });
+  if (has_segments) visit_records(layout::kSegmentsEnd, "", visit);
 }
 
 std::optional<std::string_view> KeyView::value_in(PolicyKind policy, std::string_view record,

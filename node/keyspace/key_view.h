@@ -224,6 +224,9 @@ class KeyView {
   // [from, end) of names, until it returns false. An empty `end` means no upper bound.
   void visit_records(const storage::KeyRange& range, CachedKey::Visitor visit);
   void visit_records(std::string_view from, std::string_view end, CachedKey::Visitor visit);
+  // Like visit_records() from the name `from` to the key's end, but skips all segments with one seek.
+  // Many of them may be waiting for garbage collection.
+  void visit_records_except_segments(std::string_view from, CachedKey::Visitor visit);
   // Returns the record's value as value() does. The result points into `record` or `buffer`.
   std::optional<std::string_view> value_in(PolicyKind policy, std::string_view record,
                                            std::string& buffer);
