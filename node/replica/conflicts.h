@@ -1,25 +1,25 @@
-// The journal of conflicts: versions that a policy discarded although no write had seen them, so that nobody need learn of it from
-// a customer.
+// The conflict journal of one replica: versions that a policy discarded although no write had seen
+// them. Operators read it to find lost writes.
 //
-// In a bucket of an ordered policy two writes that have not seen each other end with one of them gone, by their times alone. The
-// replica that finds them together notes the one that lost, in the same batch. Others need not: who hears of both by a page or a
-// read that already shows the outcome, hears it from somebody who has noted it. So a loser is noted by those replicas that judged
-// it, one or several, each once; whoever asks all of them unites the entries by their dots.
+// Under an ordered policy, timestamps alone decide between concurrent writes. A replica that holds
+// both records the loser, once and in the same batch. A replica that receives only the outcome
+// records nothing. So a reader asks all replicas, and merges their entries by the loser's dot.
 //
-// Noted is: a version that is left when everything has been removed that the other side has seen, and that the policy then drops;
-// a version here that a client's token does not cover, and that its write is ordered after; and where readers are shown one of
-// several values, those that they were not shown when a write supersedes all of them. Not noted: what says the
-// same as the winner, and what has expired.
+// A version is recorded, unless it has expired or has the winner's value, if:
+//   - it survives a join, and the policy then drops it;
+//   - a write is ordered after it, although the client's token does not cover it; or
+//   - readers saw another of several concurrent values, and a write supersedes it.
 //
-// A replica may meet the latest of three writes before the second, whose writer had seen the first: it then notes the first, and
-// takes that back when the second comes. If the second never comes by itself, for it has been overwritten and anti-entropy sends
-// only what is left, the entry stays although nothing was lost: it is rather shown once too often than not at all.
+// A replica may get the last of three writes before the second, which had seen the first. It then
+// records the first, and erases that entry when the second arrives. If the second never arrives as a
+// delta, because it was overwritten, the entry stays: a false report is better than a missing one.
 //
 // A write without a token has seen only what its coordinator held, and the coordinator may lag. So an ordinary overwrite can look
 // like a conflict. The coordinator sends a Retraction when it finds out that the write came later: its session had seen the loser,
 // or a replica that counted towards its level held the loser before the client was answered.
 //
-// Bounded by number, bytes and age (node/base/limits.h): `trim`, the oldest first. A value that is large is noted by its size.
+// trim() bounds the journal by number, bytes and age (node/base/limits.h), dropping the oldest entries
+// first. Of a large value only the size is recorded.
 // Not thread-safe: part of one replica.
 #pragma once
 
@@ -41,15 +41,15 @@ class Conflicts {
  public:
   explicit Conflicts(Partition partition) : partition_(partition) {}
 
-  // Reads what is noted, the first time; comes before everything else, so that nothing fails half-way.
+  // Loads the journal on the first call. Call it before any change, so that none fails halfway.
   absl::Status ready(const storage::View& view);
 
-  // Each of `versions` that says something else than `winner` and has not expired. Those noted before stay as they are.
+  // Records the unexpired `versions` whose value differs from the winner's. Existing entries stay.
   void note(Transaction& tx, const std::string& key, const std::vector<Version>& versions,
             const Version& winner);
 
-  // A write has come by itself: what it had seen was not lost, if it is not later than the winner. A later one proves nothing,
-  // for its client may have read the outcome.
+  // Erases the entries of versions that an arriving delta had seen, unless the delta is later than
+  // their winner. A later one proves nothing, because its client may have read the outcome.
   absl::Status take_back_seen(Transaction& tx, const Delta& write);
 
   // Erases the entries that the retraction names, and omits them if their versions meet here later.
@@ -62,7 +62,7 @@ class Conflicts {
   // The versions that have lost to `winner` since the process started.
   Clock lost_to(Dot winner) const;
 
-  // Whether it was this version that outdid the other, since the process started.
+  // True if `lost` has lost to `winner` since the process started.
   bool has_lost_to(Dot lost, Dot winner) const {
     const auto noted = noted_.find(lost);
     return noted != noted_.end() && noted->second.winner == winner;
@@ -70,7 +70,7 @@ class Conflicts {
 
   bool empty() const { return noted_.empty(); }
 
-  // Nothing is noted any more, for the whole partition has been erased.
+  // Forgets all entries, for use after the partition has been erased.
   void clear() { *this = Conflicts(partition_); }
 
   // Drops what is beyond the bounds, up to `limit` entries.
@@ -82,8 +82,8 @@ class Conflicts {
  private:
   struct Noted {
     WallMs at;
-    std::size_t bytes = 0;  // of the record
-    Dot winner{};           // not of what was read from the disk
+    std::size_t bytes = 0;  // The size of the stored record.
+    Dot winner{};           // Unset for entries that were loaded from disk.
     // Known once the record has been read. It spares writes of other keys from reading it again.
     std::optional<std::uint64_t> key_hash{};
   };
@@ -95,7 +95,7 @@ class Conflicts {
 
   Partition partition_;
   bool is_ready_ = false;
-  std::map<Dot, Noted> noted_;  // on disk, or in the batch
+  std::map<Dot, Noted> noted_;  // All entries on disk or in the batch, by the loser's dot.
   std::set<std::pair<WallMs, Dot>> by_time_;
   std::set<std::pair<Dot, Dot>> by_winner_;  // winner, loser
   std::size_t bytes_ = 0;
@@ -103,13 +103,13 @@ class Conflicts {
   std::size_t retraction_bytes_ = 0;
 };
 
-// A note, and when it was made.
+// A journal entry, and when it was recorded.
 struct NotedConflict {
   WallMs at;
   storage::Conflict conflict;
 };
 
-// What the journal of a partition holds, the latest first.
+// Returns the entries of a partition's journal, the latest first.
 absl::StatusOr<std::vector<NotedConflict>> read_conflicts(const storage::View& view,
                                                           Partition partition);
 

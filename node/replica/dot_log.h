@@ -1,8 +1,8 @@
-// The dot log of one replica: which key each dot was a write to, as long as another replica may lack it.
+// The dot log of one replica: maps each dot to the key that it wrote, while a peer may lack the dot.
 //
-// Dots that follow each other in one batch share a value (storage/log_codec.h), if the format of the
-// directory allows it. Whoever reads or forgets entries need not know that. Reads see what has been
-// added, and fail as the engine does. Not thread-safe: part of one replica.
+// Consecutive dots of one batch share a stored value (storage/log_codec.h) if the directory's format
+// allows it. Reads see entries that are not flushed yet, and return the engine's errors.
+// Not thread-safe: part of one replica.
 #pragma once
 
 #include <string>
@@ -19,29 +19,30 @@ class DotLog {
  public:
   explicit DotLog(Partition partition) : partition_(partition) {}
 
+  // Lets entries share a stored value from now on.
   void allow_groups() { has_groups_ = true; }
 
-  // It is in the batch after flush() at the latest.
+  // add() may buffer its entry. flush() moves the buffer into the batch, and drop_unflushed() clears it.
   void add(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry);
   void flush(storage::WriteBatch& batch);
   void drop_unflushed() { open_.clear(); }
 
-  // The entries of the run, ascending, until `visit` returns false.
+  // Visits the run's entries in ascending order, until `visit` returns false.
   absl::Status visit(const storage::View& view, const Clock::Run& run,
                      storage::LogVisitor visit) const;
-  // The same of a damaged log, without what cannot be read. Returns a failure;
-  // DATA_LOSS only if there was no other.
+  // Like visit(), but skips unreadable entries of a corrupt log. If reads failed, returns one of their
+  // errors, preferring any other to DATA_LOSS.
   absl::Status visit_readable(const storage::View& view, const Clock::Run& run,
                               storage::LogVisitor visit) const;
 
-  // The values that name dots of a run, each with the dot under which it is stored.
+  // Returns the stored values that name dots of the run, each with the dot under which it is stored.
   using Values = std::vector<std::pair<Dot, std::string>>;
   absl::StatusOr<Values> read(storage::WriteBatch& batch, const storage::View& view,
                               const Clock::Run& run);
   // Erases the entries of `dots` from those values. Each of `kept` stays as a value of its own.
   void forget(storage::WriteBatch& batch, const Values& values, const Clock& dots,
               const Clock& kept = {});
-  // Of an entry that was kept so.
+  // Erases an entry that forget() has kept.
   void forget_kept(storage::WriteBatch& batch, Dot dot) const;
 
  private:
@@ -51,7 +52,7 @@ class DotLog {
 
   Partition partition_;
   bool has_groups_ = false;
-  storage::LogGroup open_;  // not in the batch yet
+  storage::LogGroup open_;  // The entries that are not in the batch yet.
 };
 
 }  // namespace kv

@@ -20,7 +20,8 @@ namespace kv {
 
 class DueIndex {
  public:
-  // Entries before this time are never due. They can be used to list objects permanently.
+  // Entries before this time are never due. The replica's owner uses them to list objects that it must
+  // find again after a restart.
   static constexpr WallMs kFirstTime{2};
 
   // `prefix` is storage::due_prefix() or storage::expiry_prefix() of a partition.

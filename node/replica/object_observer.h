@@ -42,7 +42,10 @@ struct ObjectChange {
 // What the observers of other replicas need in order to follow a write without its old object.
 struct CopyHint {
   bool allows_copy = true;  // False if they cannot, so those replicas must read and join.
-  KeyTime replaced_time{};  // Reaches them as GroupWrite::replaced_time.
+  // Identifies the due-index entry that the observer had made for the old object, or is 0. It travels
+  // as GroupWrite::replaced_time, so that a copying replica's observer can erase its own entry. The
+  // replica interprets neither this nor Version::until.
+  KeyTime replaced_time{};
 };
 
 class ObjectObserver {

@@ -234,7 +234,7 @@ Replica::Replica(Partition partition, storage::ReplicaState state,
       object_key_(storage::partition_prefix(partition)) {
   if (state_.live_keys == 0 && state_.markers == 0) state_.perishables = 0;
   for (const NodeIndex other : others) peers_[other];
-  if (state_.rebuilding) unheard_.insert(others.begin(), others.end());
+  if (state_.rebuilding) awaited_peers_.insert(others.begin(), others.end());
 }
 
 // ---- Reads --------------------------------------------------------------------------------------
@@ -419,7 +419,7 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
 
   // A new actor may not know the peers' floors, but those are not ahead of the peers' wall clocks.
   const Hlc floor =
-      unheard_.empty() ? state_.floor : std::max(state_.floor, hlc.latest_elsewhere(wall));
+      awaited_peers_.empty() ? state_.floor : std::max(state_.floor, hlc.latest_elsewhere(wall));
   const Hlc seen = latest_seen(*object, write, floor);
   std::vector<storage::RequestRecord> requests;
   if (write.request.has_value())
@@ -790,7 +790,7 @@ void Replica::set_others(const std::vector<NodeIndex>& others) {
     if (std::find(others.begin(), others.end(), peer) == others.end()) gone.push_back(peer);
   for (const NodeIndex peer : gone) {
     peers_.erase(peer);
-    unheard_.erase(peer);
+    awaited_peers_.erase(peer);
     if (owner_ != nullptr) owner_->on_peer_removed(peer);
   }
   for (const NodeIndex peer : others) peers_[peer];
@@ -833,7 +833,7 @@ void Replica::note_peer_health(NodeIndex peer, bool is_in_sync, Instant now, boo
 
 void Replica::note_caught_up(NodeIndex peer, bool is_in_sync, bool has_lost_data) {
   // Of two empty replicas, one of which has lost its data, neither knows that there is nothing.
-  if (is_in_sync || (!has_lost_data && !lost_data())) unheard_.erase(peer);
+  if (is_in_sync || (!has_lost_data && !lost_data())) awaited_peers_.erase(peer);
   has_caught_up_ |= is_in_sync;
   if (KV_PLANTED(kCaughtUpWithAnyone)) has_caught_up_ = true;
   end_rebuilding();
@@ -900,7 +900,7 @@ void Replica::renew_actor(Rng& rng) {
   if (owner_ != nullptr) owner_->on_new_actor();
   has_caught_up_ = false;
   mark_dirty();
-  for (const auto& [peer, clock] : peers_) unheard_.insert(peer);
+  for (const auto& [peer, clock] : peers_) awaited_peers_.insert(peer);
 }
 
 void Replica::discard(storage::WriteBatch& batch, Rng& rng) {
@@ -944,10 +944,10 @@ void Replica::note_durable(const Clock& clock) {
   for (auto& [peer, known] : peers_) advance_covered(known, durable_);
 }
 
-void Replica::use_format(std::uint32_t of_directory, std::uint32_t voted) {
-  if (of_directory >= 2) log_.allow_groups();
+void Replica::use_format(std::uint32_t directory_format, std::uint32_t voted) {
+  if (directory_format >= 2) log_.allow_groups();
   voted_format_ = voted;
-  expects_format_vote_ = voted < of_directory;
+  expects_format_vote_ = voted < directory_format;
 }
 
 void Replica::mark_dirty() {

@@ -115,6 +115,7 @@ class Replica {
   // its condition or policy refuses changes nothing. Both judge `observed` if it is given, else the
   // stored object. Expired versions count as absent and are superseded. The write's request id, if
   // any, is recorded, and must not be known here yet.
+  // `observed` is the key as several replicas know it together, from the pre-write query.
   absl::StatusOr<Delta> write(Transaction& tx, HlcClock& hlc, KeyWrite write,
                               const ObservedKey* observed = nullptr);
 
@@ -179,8 +180,8 @@ class Replica {
   DueIndex& due_index() { return due_; }
   const DueIndex& due_index() const { return due_; }
 
-  // Records that the log no longer names `dots`. They become stable, unless `is_cut` says that some
-  // replica may still lack them.
+  // Records that the log no longer names `dots`. They become stable, unless `is_cut` says that they
+  // were removed only to bound the log (cut_log), so some replica may still lack them.
   void mark_pruned(const Clock& dots, bool is_cut);
   // Orders all future local writes after `hlc`, the timestamp of a dropped version.
   void raise_floor(Hlc hlc);
@@ -194,8 +195,8 @@ class Replica {
   // Replaces the list of the partition's other replicas.
   void set_others(const std::vector<NodeIndex>& others);
 
-  // Records a peer's report of its whole clocks. They replace the known ones, since the peer may have
-  // lost its disk. `is_in_sync`, the topology `version` and `has_lost_data` are part of the report.
+  // Records a peer's report of its clock() and durable(). They replace the known ones, since the peer
+  // may have lost its disk. The report also has its is_in_sync(), topology version and lost_data().
   void note_peer(NodeIndex peer, const Clock& applied, const Clock& durable, bool is_in_sync = true,
                  std::uint64_t version = 1, bool has_lost_data = false);
   // Records the health that a peer reported at `now`. If both flags are false, it is corrupt.
@@ -226,7 +227,7 @@ class Replica {
   // True from renew_actor() until this replica has caught up with one in-sync peer, or with all peers
   // if none is in sync, as in a new cluster. Meanwhile it may lack its own earlier writes and the
   // timestamps of dropped tombstones, so another replica is the better coordinator.
-  bool is_catching_up() const { return !unheard_.empty() && !has_caught_up_; }
+  bool is_catching_up() const { return !awaited_peers_.empty() && !has_caught_up_; }
 
   // Records that the node had to set its data aside. An empty peer then no longer proves that the
   // partition is empty; only an in-sync peer does. lost_data() is true until the rebuild ends.
@@ -258,8 +259,9 @@ class Replica {
   // it has. Must be called before the batch is committed.
   bool flush(storage::WriteBatch& batch);
 
-  // Allows the replica to store records in the directory's format, and to send the voted format.
-  void use_format(std::uint32_t of_directory, std::uint32_t voted);
+  // Allows the replica to store records in the directory's format, and to send peers records in the
+  // format that the cluster has voted for.
+  void use_format(std::uint32_t directory_format, std::uint32_t voted);
   // Returns the newest format that every member of the cluster can read.
   std::uint32_t voted_format() const { return voted_format_; }
   // True if the directory's format is newer than the voted one, as in a cluster that is just forming.
@@ -268,6 +270,7 @@ class Replica {
  private:
   // The only function that changes an object. It updates the counts and indexes, notifies the
   // observer, and puts the record into the batch. Returns the observer's hint.
+  // Only erase_partition(), which drops all objects at once, bypasses it.
   CopyHint commit(Transaction& tx, const ObjectChange& change);
   // Strips the context of `after`, encodes the object, and commits it.
   CopyHint encode_and_commit(Transaction& tx, ChangeCause cause, std::string_view key,
@@ -319,7 +322,7 @@ class Replica {
   bool expects_format_vote_ = false;
 
   FlatMap<NodeIndex, PeerClock> peers_;  // A peer's clocks are empty until it has reported.
-  std::set<NodeIndex> unheard_;          // The peers that a new actor has not caught up with.
+  std::set<NodeIndex> awaited_peers_;    // The peers that a new actor has not caught up with.
   bool has_caught_up_ = false;           // The new actor has caught up with an in-sync peer.
   bool has_lost_data_ = false;
 

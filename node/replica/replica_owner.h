@@ -28,7 +28,8 @@ class ReplicaOwner : public ObjectObserver {
   virtual absl::StatusOr<std::string_view> read_record(const storage::View& view,
                                                        std::string_view key) = 0;
 
-  // Returns the rules for a write that is about to replace `stored`. `write.key` is not valid.
+  // Returns the rules for a write that is about to replace `stored`. `write.key` has been moved from,
+  // so use `key`.
   virtual WriteRules rules_for(std::string_view key, const KeyWrite& write,
                                const Object& stored) = 0;
 
@@ -43,7 +44,8 @@ class ReplicaOwner : public ObjectObserver {
   // collection drops. The answer must be the same on all replicas.
   virtual bool may_hold_garbage(std::string_view key, const Policy& policy) = 0;
 
-  // Adds an object to an anti-entropy page, and returns whether the page now contains it.
+  // Adds an object to an anti-entropy page, and returns whether the page now contains it. An object
+  // that does not exist is added, as an empty one, only if `even_if_absent`.
   using AddToPage = absl::FunctionRef<bool(const std::string& key, bool even_if_absent)>;
   // Calls `add` for the objects that a peer must receive in the same page as `key`.
   virtual void add_related(std::string_view key, AddToPage add) = 0;

@@ -125,7 +125,7 @@ absl::StatusOr<std::size_t> RequestIndex::drop_old(Transaction& tx, WallMs wall,
 
 std::uint64_t RequestIndex::backlog(const storage::View& view, WallMs wall,
                                     const RequestLimits& limits, std::size_t most) const {
-  if (size_ == 0) return 0;
+  if (size_ == 0 || most == 0) return 0;
   const auto old = ages_until(view, WallMs{wall.ms - limits.window_ms}, most);
   return old.ok() ? old->size() : 0;
 }

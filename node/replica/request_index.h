@@ -1,6 +1,7 @@
 // The request ids that a replica knows, each with the write that it made. A client may send a request
 // again, and this index keeps it from being applied twice (docs/design/request-ids.md).
 //
+// A RequestId has a *name*, which identifies the request, and a *digest* of what it asks for.
 // Records are stored by name and dot, with a second index by age. Failed reads are returned as they
 // are; the caller marks the replica corrupt. Not thread-safe: part of one replica.
 #pragma once

@@ -1,4 +1,4 @@
-// What one step of the core works with.
+// The inputs and outputs that all parts of the core share while it handles one group of events.
 #pragma once
 
 #include <utility>
@@ -10,21 +10,21 @@
 
 namespace kv {
 
-// What is read and written: reads see the engine as it will be once the batch is committed.
+// A batch under construction. Reads through `view` see the engine as it will be once the batch is committed.
 struct Transaction {
   storage::View view;
   storage::WriteBatch& batch;
-  WallMs wall{};  // when it happens
+  WallMs wall{};  // The wall clock time of the changes.
 };
 
-// What a step leaves to other parts of the core, in this order.
+// Work that one part of the core leaves to others. The core handles it in the order of the members.
 struct Outbox {
-  std::vector<std::pair<Partition, Delta>> pushes;    // to the partition's other replicas
-  std::vector<Envelope> messages;                     // that are to come after those
-  std::vector<std::pair<Partition, Repair>> repairs;  // versions that the replica here lacks
-  // What the other's replica has, and this one's, is to be found out at once.
+  std::vector<std::pair<Partition, Delta>> pushes;    // Writes for the other replicas.
+  std::vector<Envelope> messages;                     // Sent after the pushes.
+  std::vector<std::pair<Partition, Repair>> repairs;  // Versions that the local replica lacks.
+  // The peers with which anti-entropy should compare clocks at once.
   std::vector<std::pair<Partition, NodeIndex>> exchanges;
-  bool wants_sync = false;  // somebody waits for this node's disk
+  bool wants_sync = false;  // A request waits for this node's disk to be synced.
 };
 
 struct Step {
