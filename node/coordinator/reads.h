@@ -19,6 +19,9 @@
 // A read that meets a large value drops what it has, waits for its turn (read_window.h), and begins
 // anew.
 //
+// A scan with ClientScan::from_one_replica uses one answer whose clock covers those of the first
+// round. If the answers differ and none does, it starts anti-entropy and begins anew.
+//
 // A scan that takes a snapshot asks in the same way, for no keys, and goes on in snapshot_reads.h.
 // Every request gets exactly one reply. Not thread-safe: one shard owns it.
 #pragma once
@@ -100,9 +103,9 @@ class Reads {
     kNeedsNone,  // as far as is known
     kAwaited,
     kTaken,
-    kGivenUp  // while no replica has the writes that the read needs
+    kGivenUp  // The read will begin anew, because no replica has the writes that it needs.
   };
-  // What a read asks for. It stays the same when the read begins anew.
+  // What a read asks for. It is kept when the read begins anew.
   struct Query {
     std::uint64_t client = 0;
     Partition partition;
@@ -123,7 +126,7 @@ class Reads {
   // One attempt to answer a query.
   struct Pending : Query {
     Quorum quorum;
-    // When to ask a spare, or those again that have not answered; the deadline at the latest.
+    // When to ask a spare replica, or repeat unanswered requests. Never after the deadline.
     Instant wake_at;
     std::int64_t patience_ms = 0;         // The time from one wake-up to the next.
     std::vector<NodeIndex> candidates{};  // Replicas not yet asked, best first.
@@ -135,16 +138,15 @@ class Reads {
   };
   using Iterator = std::map<std::uint64_t, Pending>::iterator;
 
-  // The partition's replicas that can be asked, the best first. That of this node only while it is
-  // fit: others do not answer otherwise.
+  // Returns the reachable replicas, best first. The local one is included only if it is in sync.
   std::vector<NodeIndex> askable(Partition partition, Level level, Instant now) const;
-  // That of this node, if it answers reads when it is fit; or null.
+  // Returns the local replica if this node serves the partition, and otherwise null.
   const Replica* replica_here(Partition partition) const;
   // The replica of this node will serve once it has caught up with another.
   bool may_serve_later(Partition partition) const;
-  // Whether too few replicas have answered, will, or may.
+  // Returns true if the level cannot be met even if every awaited replica answers.
   bool lacks_replicas(const Pending& pending) const;
-  // `turn_bytes`: the size of its values if the window has room for them, or 0.
+  // Starts an attempt. If the read's turn has come, `turn_bytes` is the size of its values, else 0.
   void begin(Step& step, Query query, std::size_t turn_bytes = 0);
   void begin_anew(Step& step, Iterator it, std::size_t turn_bytes = 0);
   bool takes_turns(const Pending& pending) const;
@@ -174,6 +176,7 @@ class Reads {
   void take_snapshot(Step& step, Iterator it);
   // Fills in the reply of a scan. Returns false if it must wait for a replica to catch up instead.
   bool join_chunks(Pending& pending, WallMs now, ClientReadReply& reply) const;
+  // Starts anti-entropy with the replicas that answered, and schedules another attempt.
   void await_catch_up(Step& step, Iterator it);
   void finish(Step& step, Iterator it);
   void fail(Step& step, Iterator it, absl::StatusCode code, std::string why);

@@ -13,6 +13,9 @@ namespace {
 
 // Bounds the time for one chunk. So many reads pass up to 100,000 dead leaves of a key.
 constexpr std::size_t kMostReadsOfKey = 16;
+// Two small lookups mostly suffice: for the expiry, and for a string. Further ones grow.
+constexpr std::size_t kSmallLookups = 2;
+constexpr std::size_t kSmallLookupItems = 4;
 constexpr std::size_t kLookupGrowth = 4;
 constexpr std::size_t kLookupBytesPerItem = 512;
 
@@ -45,8 +48,9 @@ void ScannedKey::add(storage::KeyRange range, std::span<const ReadItem> items) {
       ms = layout::expiry_ms(item.versions.front().value.value_or(""));
     if (is_of_field && KeyView::has_expired(ms, now_)) expired_fields.push_back(&item.key);
   }
-  const auto place = std::ranges::upper_bound(read_, range.from, {}, &storage::KeyRange::from);
-  read_.insert(place, std::move(range));
+  const auto place =
+      std::ranges::upper_bound(already_read_, range.from, {}, &storage::KeyRange::from);
+  already_read_.insert(place, std::move(range));
   missing_.clear();
   // Expired fields are forgotten, so a search through many of them needs little memory.
   for (const std::string* expiry : expired_fields)
@@ -55,7 +59,7 @@ void ScannedKey::add(storage::KeyRange range, std::span<const ReadItem> items) {
 }
 
 std::string_view ScannedKey::first_unread(std::string_view from) const {
-  for (const storage::KeyRange& range : read_)
+  for (const storage::KeyRange& range : already_read_)
     if (range.from <= from && from < range.end) from = range.end;
   return from;
 }
@@ -68,7 +72,7 @@ bool ScannedKey::require(const storage::KeyRange& range) {
 }
 
 bool ScannedKey::search(const storage::KeyRange& range) {
-  if (read_.size() < kMostReadsOfKey) return require(range);
+  if (already_read_.size() < kMostReadsOfKey) return require(range);
   const bool is_read = first_unread(range.from) >= range.end;
   has_given_up_ |= !is_read;
   return is_read;
@@ -146,6 +150,10 @@ bool VisibleScan::filter() {
     const bool is_visible = leaf == owed_expiry_ || key_->is_visible(leaf);
     if (key_->missing().empty()) {
       is_visible_.push_back(is_visible);
+    } else if (key_begin_ == 0 && begins_cut_field(is_visible_.size())) {
+      chunk_.last =
+          chunk_.items[is_visible_.size() - 1].key;  // The next chunk has all of the field.
+      break;
     } else if (key_begin_ == 0) {
       look_up(key_->missing());
       return false;
@@ -160,6 +168,12 @@ bool VisibleScan::filter() {
   return true;
 }
 
+bool VisibleScan::begins_cut_field(std::size_t item) const {
+  const std::string expiry = layout::field_expiry_key(chunk_.items[item].key);
+  return item > 0 && chunk_.more && chunk_.last < expiry &&
+         layout::field_expiry_key(chunk_.items[item - 1].key) != expiry;
+}
+
 void VisibleScan::begin_key() {
   const std::span<const ReadItem> items = chunk_.items;
   key_begin_ = key_end_;
@@ -170,12 +184,15 @@ void VisibleScan::begin_key() {
 
 // It reads on towards the end of the key, which mostly answers the next questions too.
 void VisibleScan::look_up(const std::string& from) {
-  lookup_items_ = std::min<std::size_t>(lookup_items_ * kLookupGrowth, kMaxScanPageItems);
+  const std::size_t items =
+      ++lookups_ <= kSmallLookups
+          ? kSmallLookupItems
+          : std::min<std::size_t>(request_.max_items * kLookupGrowth, kMaxScanPageItems);
   request_.from = from;
   request_.end = layout::siblings_of(from).end;
-  request_.max_items = static_cast<std::uint32_t>(lookup_items_);
+  request_.max_items = static_cast<std::uint32_t>(items);
   request_.max_bytes =
-      static_cast<std::uint32_t>(std::min(lookup_items_ * kLookupBytesPerItem, kMaxScanPageBytes));
+      static_cast<std::uint32_t>(std::min(items * kLookupBytesPerItem, kMaxScanPageBytes));
 }
 
 ClientReadReply VisibleScan::finish() {

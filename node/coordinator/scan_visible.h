@@ -31,7 +31,8 @@ class ScannedKey {
   // Records that `items` are all the leaves that the key has in `range`.
   void add(storage::KeyRange range, std::span<const ReadItem> items);
 
-  // The result counts only if missing() is empty afterwards. `leaf` must have been added.
+  // Returns whether commands show this leaf, which must have been added. The result counts only if
+  // missing() is empty afterwards.
   bool is_visible(const std::string& leaf);
   // Returns the storage key from which more must be read and added; empty if nothing is missing.
   const std::string& missing() const { return missing_; }
@@ -41,7 +42,7 @@ class ScannedKey {
   std::string_view first_unread(std::string_view from) const;
   // Returns whether all of the range has been read. If not, sets missing().
   bool require(const storage::KeyRange& range);
-  // Like require(), but asks for nothing once the key has been read too often.
+  // Like require(), but after 16 added ranges it returns false without setting missing().
   bool search(const storage::KeyRange& range);
 
   bool has_expired(const std::string& expiry_leaf) const;
@@ -52,7 +53,7 @@ class ScannedKey {
 
   const std::string prefix_;
   const WallMs now_;
-  std::vector<storage::KeyRange> read_;  // Sorted by their starts; they may overlap.
+  std::vector<storage::KeyRange> already_read_;  // Sorted by their starts; they may overlap.
   // The leaves that have values. Expiry leaves map to their milliseconds since 1970, others to 0.
   std::map<std::string, std::int64_t, std::less<>> leaves_;
   std::optional<KeyType> type_;  // The winning type, once it is known.
@@ -77,6 +78,9 @@ class VisibleScan {
   // Judges the chunk's remaining leaves. Returns false if request() must be executed first.
   bool filter();
   void begin_key();
+  // Returns whether the chunk ends within the hash field that begins at this item, after others.
+  bool begins_cut_field(std::size_t item) const;
+  // Makes request() read the current key from this storage key on.
   void look_up(const std::string& from);
   ClientReadReply finish();
 
@@ -93,8 +97,7 @@ class VisibleScan {
   std::optional<ScannedKey> key_;
   std::size_t key_begin_ = 0;
   std::size_t key_end_ = 0;
-  std::size_t lookup_items_ =
-      2;  // The limit of the last lookup; each reads more than the one before.
+  std::size_t lookups_ = 0;  // The number of requests after the first.
 };
 
 }  // namespace kv

@@ -339,6 +339,15 @@ TEST(VisibleScans, SmallKeysCostNoFurtherRequests) {
   EXPECT_EQ(cluster.requests(), 2U);
 }
 
+TEST(VisibleScans, AChunkInsideALargeHashCostsTwoLookups) {
+  std::string hash = "HSET k";
+  for (int i = 100; i < 200; ++i) absl::StrAppend(&hash, " ", i, " v");
+  ReadersCluster cluster({hash});
+  const storage::KeyRange rest{ReadersCluster::path({"h", "150"}).from, ReadersCluster::all().end};
+  EXPECT_EQ(cluster.chunk(rest, 10).items.size(), 9U) << "the last field may have an expiry";
+  EXPECT_EQ(cluster.requests(), 3U);
+}
+
 TEST(VisibleScans, ReplicasThatCannotCatchUpFailOnlyTheRangesInWhichTheyDiffer) {
   ReadersCluster cluster({"HSET k f 1", "cut", "2:SET b 1"});
   cluster.never_exchange();

@@ -22,7 +22,7 @@ struct Cursor {
   std::uint32_t node = 0;  // a hash of its id, to ask it first
   Actor actor{};           // none: the watch has not begun
   FeedPosition next{};
-  Clock unverified{};  // dots that its log must still name, or it has a gap
+  Clock unverified{};  // Dots expected later in the source's log. If one is absent, it has a gap.
 
   // What any other replica needs to take over.
   Clock delivered{};        // Dots whose effects the watcher has received.

@@ -64,6 +64,7 @@ std::optional<Record> RedisKeys::add(Record piece) {
     return std::nullopt;
   }
   // A partition may have left a key with pieces of several types. It is a string if it has a value, else of the first type.
+  // Only nodes before version 0.4.0 send the losing types.
   if (!kind_.empty() && kind != kind_ && kind != "v" && !may_have_expired()) return std::nullopt;
   kind_ = kind;
   piece.expires_ms = expires_ms_;

@@ -29,8 +29,12 @@ class Readers(unittest.TestCase):
         self.nodes.flags["n1"] += ["--http-address", self.http]
         self.enterContext(self.nodes)
         self.redis = self.nodes.redis("n1")
-        self.redis.set("text", "." * 5000, ex=3600)
+        self.redis.sadd("flushed", *range(LARGE))
         self.nodes.stop("n3")
+        self.redis.flushdb()
+        self.redis.sadd("deleted", *range(LARGE))
+        self.redis.delete("deleted")
+        self.redis.set("text", "." * 5000, ex=3600)
         self.redis.setrange("text", 2, "xy")
         self.redis.hset("fields", mapping={"stays": 1, "goes": 2})
         self.redis.hset("gone:fields", "goes", 1)

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "node/base/limits.h"
+#include "node/keyspace/field_layout.h"
 #include "node/keyspace/key_layout.h"
 #include "node/keyspace/key_view.h"
 #include "node/keyspace/keyspace.h"
@@ -37,9 +38,13 @@ class StoredRedisKeys {
     const std::string_view prefix = storage::collection_prefix(leaf);
     if (prefix == judged_ || KeyView::type_of_leaf(leaf.substr(prefix.size())) == KeyType::kNone)
       return false;
-    // KeyView would walk through all leaves of a deleted key, however small the sample is.
+    // KeyView would walk through all deleted leaves and expired fields, however small the sample is.
     const auto hidden = keyspace_.lazy_deletes().hidden_in_leaf(view_, leaf);
     if (!hidden.ok() || hidden->hides_all(leaf, object)) return false;
+    if (const std::string expiry = layout::field_expiry_key(leaf); !expiry.empty()) {
+      const auto field = keyspace_.field_expiry().read(view_, expiry);
+      if (!field.ok() || KeyView::has_expired(field->expires.ms, now)) return false;
+    }
     judged_ = prefix;
     storage::Bucket database{PolicyKind::kRedis, std::string(storage::bucket_of(leaf))};
     database.is_single_partition = !layout::is_in_sharded_database(leaf);
