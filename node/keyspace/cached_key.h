@@ -70,8 +70,11 @@ class CachedKey {
   Page& page_of(std::string_view leaf);
   void add_page(std::string_view from, Page page);
   void set_leaves(Page& page, std::string leaves);
+  // Splits the leaf's page in two. `changed_at` is the byte offset of the entry that just changed.
   void split(std::string_view leaf, std::size_t changed_at);
+  // Gives the leaf a page of its own. Its entry starts at byte `at` of its page and has `had` bytes.
   void set_apart(std::string_view leaf, std::size_t at, std::size_t had);
+  // Merges the leaf's empty page into a complete neighbour, if it has one.
   void merge_empty(std::string_view leaf);
 
   Page first_;                   // The page whose range starts before all names.

@@ -90,7 +90,7 @@ class ExpiryQueue {
 
  private:
   struct Barrier {
-    std::optional<Dot> pending{};  // The write that awaits confirmation. It may not be made yet.
+    std::optional<Dot> pending{};  // The past or future write that awaits confirmation.
     WallMs pending_time{};         // All clocks had passed this time before that write.
     WallMs confirmed{};            // The `pending_time` of the last confirmed barrier.
 

@@ -8,6 +8,7 @@
 // A key's indexes (key_indexes.h) count against the same budget. Eviction uses the CLOCK algorithm,
 // and keeps indexes longer than records, because they can only be rebuilt as a whole. Pinned indexes,
 // and those of one oversized key, may exceed the budget. A quarter of it then remains for the rest.
+// A key is *oversized* if its indexes take more than three quarters of the budget.
 //
 // The cache reflects the batch under construction, so it must be cleared if a commit fails. It
 // verifies checksums when it loads records, and reports DATA_LOSS. Not thread-safe.
@@ -124,7 +125,7 @@ class KeyCache {
   Entry* find(const Name& key);
   // Returns null if the key's hash collides with another entry's during a scan.
   Entry* add(const Name& key);
-  // Returns null if the key cannot be cached now.
+  // Returns null if the budget is 0, or if the key is not cached and a scan is running.
   Entry* find_or_add(const Name& key);
   // Loads up to `most_leaves` leaves from the engine, starting at the name `from`.
   absl::Status load(const storage::View& view, const Name& key, Entry& entry, std::string_view from,

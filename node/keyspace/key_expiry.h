@@ -36,7 +36,7 @@ class KeyExpiry {
     std::optional<Version> effective;  // See layout::effective_expiry().
 
     // True if the effective expiry is due by `time`, even if it was cancelled. Without an effective
-    // one, true if there are others and all of them are due.
+    // one, true if there are others and all of them are due. Garbage collection then examines the key.
     bool are_due(WallMs time) const;
   };
   // Returns the expiries of the key that `leaf` belongs to.

@@ -20,11 +20,12 @@
 //
 // An expiry applies to the string that its writer saw, and not to one that was set concurrently. From
 // format 2 on, SET k v EX 10 stores it in the version of `v` (Version::until). An expiry in leaf `e`
-// overrides that one. The dot before its own, which the same command wrote, says what it applies to:
+// overrides that one. A command writes leaf `e` directly after another leaf. So the version whose dot
+// precedes that of the expiry tells what the expiry applies to:
 //
 //   a version of v   that string, as after SET k v EX 10 in format 1
 //   a version of E   the string that the binding names, as after EXPIRE k 10
-//   neither          if the number starts with 0, a key without a set string, such as a hash or a
+//   neither          if the value has a leading zero, a key without a set string, such as a hash or a
 //                    counter; otherwise any contents, which is what the earliest releases stored
 //
 // A negative number in leaf `e` cancels the expiry in `v`, as PERSIST does. It loses to a concurrent

@@ -173,21 +173,25 @@ TEST_F(KeyspaceTest, AFieldExpiryDeletesOnlyTheValueThatItIsBoundTo) {
 
 TEST_F(KeyspaceTest, OnlyTheSegmentsOfAReplacedBaseAreDeleted) {
   Segments& segments = alone_.keyspace().segments();
+  const storage::WriteBatch none;
+  const auto backlog = [&] {
+    return segments.backlog(storage::View(alone_.engine(), none), kWork);
+  };
   const auto put_base_and_segment = [&] {
     const Delta base = put(alone_, leaf({"v"}), std::string(layout::kLeastBaseBytes, 'x'));
     return put(alone_, prefix() + layout::segment_name({base.version.dot, 0}), "y").key;
   };
   const std::string orphan = put_base_and_segment();
-  EXPECT_EQ(segments.backlog(), 0U);
+  EXPECT_EQ(backlog(), 0U);
   const std::string current = put_base_and_segment();
-  EXPECT_EQ(segments.backlog(), 1U);
+  EXPECT_EQ(backlog(), 1U);
   for (const std::int64_t ms : {1000, 2000, 20'000}) {
     alone_.set_wall_ms(ms);
     run(alone_, [&](Transaction& tx) { return segments.delete_orphans(tx, alone_.hlc(), kWork); });
   }
   EXPECT_FALSE(is_stored(alone_, orphan));
   EXPECT_TRUE(is_stored(alone_, current));
-  EXPECT_EQ(segments.backlog(), 0U);
+  EXPECT_EQ(backlog(), 0U);
 }
 
 }  // namespace

@@ -85,8 +85,9 @@ class LazyDeletes {
   absl::StatusOr<Delta> delete_key(Transaction& tx, HlcClock& hlc, const storage::Bucket& database,
                                    const std::string& name);
 
-  // True if the replica has peers, all of them understand provisional deletes, and there is room for
-  // another. Precondition: hidden_in_key() was called for the key.
+  // True if the replica has peers, all of them understand provisional deletes, and neither the key
+  // nor the partition has reached its limit of lazy deletes.
+  // Precondition: hidden_in_key() was called for the key.
   bool may_delete_provisionally(const storage::Bucket& database, const std::string& name) const;
   // Hides all known versions of a key that expired at `expired`, by the version with dot `expiry`.
   absl::StatusOr<Delta> delete_provisionally(Transaction& tx, HlcClock& hlc,

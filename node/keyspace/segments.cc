@@ -97,12 +97,18 @@ absl::StatusOr<std::size_t> Segments::delete_orphans(Transaction& tx, HlcClock& 
   return limit - budget;
 }
 
-std::uint64_t Segments::backlog() const {
-  return orphans_.size() + (candidates_ >= Candidates::kSome || cursor_.has_value() ? 1 : 0);
+std::uint64_t Segments::backlog(const storage::View& view, std::uint64_t most) const {
+  const bool is_idle = candidates_ == Candidates::kNone && !cursor_.has_value();
+  if (is_idle || replica_.voted_format() < 2) return 0;
+  const std::string index = storage::orphans_prefix(replica_.partition());
+  std::uint64_t count = 0;
+  const auto add = [&](std::string_view, std::string_view) { return ++count < most; };
+  view.scan(storage::Family::kMeta, index, storage::prefix_end(index), add).IgnoreError();
+  return std::min(count, most);
 }
 
 void Segments::clear() {
-  candidates_ = Candidates::kUnknown;
+  candidates_ = Candidates::kSome;
   waits_since_.reset();
   cursor_.reset();
   orphans_.clear();

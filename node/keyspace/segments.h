@@ -45,8 +45,8 @@ class Segments {
   // Checks candidates, and deletes the orphans that no replica needs. Returns how much of the work
   // budget `limit` it used. Less means that the rest has to wait.
   absl::StatusOr<std::size_t> delete_orphans(Transaction& tx, HlcClock& hlc, std::size_t limit);
-  // Returns the number of orphaned runs that await deletion, plus 1 if candidates await a check.
-  std::uint64_t backlog() const;
+  // Returns the number of candidates, counting at most `most`. A failed read ends the count.
+  std::uint64_t backlog(const storage::View& view, std::uint64_t most) const;
 
   // Forgets all progress, because the replica has discarded its data.
   void clear();
@@ -66,11 +66,10 @@ class Segments {
   // What is known about the candidates for the next pass, in increasing order of urgency.
   enum class Candidates : std::uint8_t {
     kNone,
-    kUnknown,  // The index has not been read since the start.
-    kSome,
-    kOwn,  // A local write added one, so the pass starts without delay.
+    kSome,  // There may be some, as after a restart.
+    kOwn,   // A local write added one, so the pass starts without delay.
   };
-  Candidates candidates_ = Candidates::kUnknown;
+  Candidates candidates_ = Candidates::kSome;
   std::optional<WallMs> waits_since_;  // When the delay before the next pass began.
   std::optional<std::string> cursor_;  // Where the pass resumes, or nullopt between passes.
 
