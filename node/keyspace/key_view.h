@@ -9,7 +9,9 @@
 //
 // type() applies all four. The functions that read leaves apply only the first, so their callers
 // check type() or is_expired() beforehand. A coordinator that joins the answers of several replicas
-// applies the last three through the static functions.
+// applies the last three through the static functions, after each replica has applied the first to
+// its answer (visible_range.h). Which expiry and which segments belong to a value is part of the
+// layout (key_layout.h, field_layout.h, segment_layout.h).
 //
 // A view reads lazily and remembers the key's type and expiry, so it serves a single command. Errors
 // are sticky: after a failed read all leaves appear absent, and status() returns the error. All times
@@ -94,7 +96,8 @@ class KeyView {
         name_(std::move(stored_name)),
         prefix_(storage::prefix_of(database, name_)) {}
 
-  // Makes type() faster for large keys. The index must stay alive while the view is used.
+  // Without an index, type() may have to read every hidden leaf and every expired field. The index
+  // must stay alive while the view is used.
   void use_index(ElementIndex& index) { index_ = &index; }
 
   const Keyspace& keyspace() const { return keyspace_; }
