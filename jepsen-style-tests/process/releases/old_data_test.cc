@@ -1,7 +1,8 @@
 // Data directories that earlier releases left open with today's node, and everything is there.
 //
 // old_data/VERSION.tar.gz holds two of node n1 of a cluster of one, both with tables, logs and an archive: "killed", and
-// "stopped", of the same node after one more start, one more write and an orderly stop. old_data/make writes it.
+// "stopped", of the same node after one more start, one more write and an orderly stop. From 0.3.0 on it also holds "unfinished",
+// of a node that was killed right after it had deleted large keys and flushed a database. old_data/make writes the archives.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -30,7 +31,8 @@ std::string name_of(const testing::TestParamInfo<Directory>& each) { return each
 
 const auto kOf010 = directories_of("0.1.0", 1'797'560'100);
 const auto kOf020 = directories_of("0.2.0", 1'798'283'395);  // commit 5a5086d
-const auto kOf030 = directories_of("0.3.0", 1'798'519'008);  // commit 71b360c
+constexpr std::time_t kTimeOf030 = 1'798'519'008;            // commit 71b360c
+const auto kOf030 = directories_of("0.3.0", kTimeOf030);
 
 class OldData : public testing::TestWithParam<Directory> {
  protected:
@@ -46,9 +48,13 @@ class OldData : public testing::TestWithParam<Directory> {
     std::filesystem::rename(folder + "/" + GetParam().folder, folder + "/data");
   }
 
-  void start_days_later(int days) {
+  void set_clock_days_later(int days) {
     cluster_.set_clock(
         "n1", static_cast<int>(GetParam().written_at - std::time(nullptr)) + days * 24 * 3600);
+  }
+
+  void start_days_later(int days) {
+    set_clock_days_later(days);
     cluster_.start("n1");
   }
 
@@ -75,12 +81,32 @@ class OldDataSince020 : public OldData {};
 // In disk format 2.
 class OldDataSince030 : public OldData {};
 
+// Database 0 has three lazily deleted keys, and database 1 a flush. Each hides 1,000 subkeys.
+class UnfinishedOldData : public OldData {
+ protected:
+  // Includes hidden subkeys, and the records that hide them.
+  int stored_subkeys() const { return cluster_.status_of("n1").at("keys").get<int>(); }
+
+  void expect_deleted_data_hidden() {
+    EXPECT_EQ(redis(0, "DBSIZE\nGET kept\nEXISTS deleted\nHEXISTS deleted 1"), "3 text 0 0 ");
+    EXPECT_EQ(redis(0, "SCARD reused\nSMISMEMBER reused 1 7 new"), "2 0 1 1 ");
+    EXPECT_EQ(redis(0, "LRANGE expired 0 -1\nTTL expired"), "new -1 ");
+    EXPECT_EQ(redis(1, "DBSIZE\nGET 1\nEXISTS 3 999\nHGETALL reused"), "2 new 0 new 1 ");
+    EXPECT_EQ(cluster_.kv()({"--bucket", "redis0", "scan", "--keys"}).out,
+              "expired\nkept\nreused\n");
+    EXPECT_EQ(cluster_.kv()({"--bucket", "redis1", "scan", "--keys"}).out, "1\nreused\n");
+    EXPECT_EQ(cluster_.kv()({"--bucket", "redis1", "get", "3"}).code, 1);
+  }
+};
+
 INSTANTIATE_TEST_SUITE_P(Of010, OldData, kOf010, name_of);
 INSTANTIATE_TEST_SUITE_P(Of020, OldData, kOf020, name_of);
 INSTANTIATE_TEST_SUITE_P(Of020, OldDataSince020, kOf020, name_of);
 INSTANTIATE_TEST_SUITE_P(Of030, OldData, kOf030, name_of);
 INSTANTIATE_TEST_SUITE_P(Of030, OldDataSince020, kOf030, name_of);
 INSTANTIATE_TEST_SUITE_P(Of030, OldDataSince030, kOf030, name_of);
+INSTANTIATE_TEST_SUITE_P(Of030, UnfinishedOldData,
+                         testing::Values(Directory{"0.3.0", "unfinished", kTimeOf030}), name_of);
 
 TEST_P(OldData, IsAllThere) {
   start_days_later(0);
@@ -190,6 +216,23 @@ TEST_P(OldDataSince030, HasTheFormsOfDiskFormat2) {
   EXPECT_EQ(redis(3, "HEXPIRETIME fields FIELDS 4 lasting timed expired flushed"),
             "-1 4000000001 -2 -2 ");
   EXPECT_EQ(redis(3, "SETBIT large 2000000 1\nBITCOUNT large\nSTRLEN large"), "0 3 500001 ");
+}
+
+// An unpacked directory is a copy, so the node writes as a new actor. It leaves the deletes of the old
+// actor alone until they have stalled for a while, by its wall clock.
+TEST_P(UnfinishedOldData, StaysHiddenAndIsDeletedInTheEnd) {
+  start_days_later(0);
+  EXPECT_GT(stored_subkeys(), 4000);
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 2);
+  expect_deleted_data_hidden();
+
+  constexpr int kVisibleSubkeys = 6;
+  int days = 0;
+  EXPECT_TRUE(eventually([&] {
+    set_clock_days_later(++days);
+    return stored_subkeys() == kVisibleSubkeys;
+  })) << stored_subkeys();
+  expect_deleted_data_hidden();
 }
 
 }  // namespace
