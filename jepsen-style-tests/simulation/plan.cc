@@ -349,7 +349,7 @@ void add_requests(Plan& plan) {
 void add_strict(Plan& plan) {
   Rng rng = stream(plan.seed, "strict");
   plan.strict_keys = static_cast<std::uint32_t>(1 + rng.below(3));
-  plan.cluster.core.recalls = true;
+  plan.cluster.core.recovers_votes = true;
   plan.cluster.core.requests.window_ms = rng.below(2) == 0 ? 10'000 : rng.between(200, 2'000);
   const auto any_node = [&] {
     return static_cast<std::uint32_t>(rng.below(plan.cluster.shards.size()));

@@ -24,7 +24,7 @@ void Run::check_bounds() {
   const CoreOptions& core = plan_.cluster.core;
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     if (!cluster_.is_up(node)) continue;
-    const Held held = cluster_.held(node);
+    const ResourceUse held = cluster_.resource_use(node);
     check_bound(node, "writes under way", held.writes, core.max_pending);
     check_bound(node, "strict operations under way", held.strict, core.max_pending);
     check_bound(node, "reads under way", held.reads, core.max_pending);

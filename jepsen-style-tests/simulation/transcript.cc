@@ -147,7 +147,7 @@ void Scene::make_cluster(const Words& words) {
     if (option == "groups") options.core.replication.has_groups = value != 0;
     if (option == "format") options.voted_format = options.core.format = value;
     if (option == "whole") options.redis_is_single_partition = true;
-    if (option == "strict") options.core.recalls = true;
+    if (option == "strict") options.core.recovers_votes = true;
     if (option == "window") options.core.requests.window_ms = value;
     if (option == "upkeep") options.core.maintenance_interval_ms = value;
     if (option == "grace") options.core.expiry_grace_ms = value;
@@ -161,7 +161,7 @@ void Scene::make_cluster(const Words& words) {
   actors_of_.assign(cluster_->size(), 0);
   token_.reset();
   session_ = {};
-  fence_ = options.core.recalls ? std::optional(Hlc{}) : std::nullopt;
+  fence_ = options.core.recovers_votes ? std::optional(Hlc{}) : std::nullopt;
   redis_seen_ = {};
   warnings_shown_ = 0;
   round_trip_us_ = 2 * options.region_delay_us;

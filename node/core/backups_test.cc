@@ -16,7 +16,7 @@ class Backups : public ::testing::Test {
     ClusterOptions options;
     options.shards = {1, 1, 1, 1};
     options.partitions = 1;
-    options.core.recalls = true;
+    options.core.recovers_votes = true;
     options.redis_is_single_partition = true;
     options.core.orders.leaves_at_once = 16;
     return options;

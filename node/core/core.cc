@@ -594,7 +594,7 @@ MaintenanceBacklog Core::maintenance_backlog(Now now) const {
   return maintenance_.backlog(storage::View(engine_, none), now.wall);
 }
 
-Held Core::held() const {
+ResourceUse Core::resource_use() const {
   return {writes_.pending(),
           reads_.pending(),
           strict_.pending_for_clients(),

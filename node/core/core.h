@@ -41,7 +41,7 @@
 namespace kv {
 
 // The current use of the resources that CoreOptions limits. The simulator checks the limits with it.
-struct Held {
+struct ResourceUse {
   // The requests in progress. `max_pending` limits each kind.
   std::size_t writes = 0;
   std::size_t reads = 0;
@@ -101,7 +101,7 @@ class Core {
   CoreStatus status(Now now) const;
   // Returns the backlog of each maintenance task. It may read a bounded number of index entries.
   MaintenanceBacklog maintenance_backlog(Now now) const;
-  Held held() const;
+  ResourceUse resource_use() const;
   ReadCounters reads() const { return reads_.counters(); }
   // Returns the bytes that large reads in progress hold.
   std::size_t large_read_bytes() const { return reads_.held_bytes(); }
@@ -144,6 +144,7 @@ class Core {
   // Applies a read repair to the local replica.
   void on_repair(Step& step, Partition partition, const Repair& repair);
   // Counts the peer's known clocks as acknowledgements, in case a delta or its Ack was lost.
+  // `stated` holds the dots that the peer has just reported as applied.
   void confirm_known(Step& step, NodeIndex peer, const Replica& replica, const Clock& stated);
 
   // ---- Work that one component leaves to another ----

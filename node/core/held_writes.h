@@ -1,6 +1,7 @@
-// Writes of other nodes that one command has made there: they are taken in one step, so that nobody reads a part of them.
+// Buffers the writes of a peer's command until the last one arrives. The core then applies them in
+// one step, so that nobody reads half of the command.
 //
-// Only while nothing goes wrong on the way. What does not come is not waited for long.
+// If the rest is lost or more than 50 ms late, the core applies the part that has arrived.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -16,14 +17,16 @@ namespace kv {
 
 class HeldWrites {
  public:
-  // True: more is to follow, and `message` was taken.
+  // Takes `message` and returns true if more writes of the same command are to follow.
   bool hold(NodeIndex from, Message& message, Instant now);
 
-  // What came from there, in its order: of one partition, or of all.
+  // Removes and returns the peer's messages in order: those for `partition`, or else all.
   std::vector<Message> take(NodeIndex from, std::optional<Partition> partition = {});
-  std::vector<NodeIndex> late(Instant now) const;  // whose rest does not come
+  // Returns the peers whose incomplete command has waited too long.
+  std::vector<NodeIndex> late(Instant now) const;
 
   bool empty() const { return held_.empty(); }
+  // Returns when the next peer becomes late, or kNever.
   Instant next_deadline() const;
 
  private:

@@ -27,7 +27,7 @@ class LocalLevel : public ::testing::Test {
     options.n = n;
     options.regions = regions;
     options.region_delay_us = round_trip_ms * 1000 / 2;
-    options.core.recalls = true;
+    options.core.recovers_votes = true;
     return options;
   }
   static ClusterOptions two_regions(std::int64_t round_trip_ms = 150) {

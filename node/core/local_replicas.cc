@@ -178,7 +178,7 @@ void LocalReplicas::guard_actor(Step& step, Replica& replica, const Clock& claim
 }
 
 void LocalReplicas::forget_votes(Replica& replica) const {
-  if (options_.recalls && replica.partition() != ring_.catalog()) replica.set_forgot(true);
+  if (options_.recovers_votes && replica.partition() != ring_.catalog()) replica.set_forgot(true);
 }
 
 std::vector<NodeIndex> LocalReplicas::other_holders(Partition partition) const {

@@ -25,7 +25,7 @@ class LostRegion : public testing::TestWithParam<int> {
     options.region_delay_us = 50'000;
     options.partitions = 2;
     options.voted_format = options.core.format = 2;
-    options.core.votes = options.core.recalls = true;
+    options.core.votes = options.core.recovers_votes = true;
     return options;
   }
 

@@ -31,12 +31,14 @@ class LowDiskFilter {
 
  private:
   bool accepts_while_low(const Message& message, Instant now);
+  // Returns true for a delete, a lazy delete, or the new summary of a Redis stream that was trimmed.
   bool is_part_of_removal(const Delta& delta);
 
   const Ring& ring_;
   bool is_low_ = false;
   Instant full_until_{};
-  Dot after_skipped_entry_{};  // The dot that follows the last stream entry that was dropped.
+  // The dot after the last dropped entry of a Redis stream. A summary with this dot is XADD's.
+  Dot after_skipped_entry_{};
 };
 
 }  // namespace kv

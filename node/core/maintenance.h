@@ -50,7 +50,8 @@ class MaintenanceTask {
   // remaining work may wait until the replica is scheduled again.
   virtual absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) = 0;
 
-  // Returns how many items of the replica await this task, or 0 if it is idle. Changes nothing.
+  // Returns a lower bound on the replica's items that await this task, in the task's own unit, such
+  // as log entries or keys. Changes nothing.
   virtual std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const = 0;
 };
 

@@ -180,8 +180,8 @@ class OrphanSegmentsTask final : public MaintenanceTask {
     return done;
   }
 
-  std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
-    return keyspace_of(replica).segments().backlog();
+  std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
+    return keyspace_of(replica).segments().backlog(query.view, query.max_scanned);
   }
 
  private:

@@ -37,10 +37,11 @@ struct CoreOptions {
   std::uint64_t max_log_entries = 250'000;
   // The partitions that may hold a whole Redis database. The dot log of each may be as long as
   // those of all partitions together.
-  std::set<Partition> of_databases{};
+  std::set<Partition> database_partitions{};
   RequestLimits requests;
   // How many forwarded requests the router remembers in order to recognize repetitions.
   std::size_t max_remembered = Router::kRemembered;
+  // After a gap this long between two groups, the node assumes that peers may have given it up.
   std::int64_t process_pause_ms = Router::kPauseMs;
   // The size of the key cache, including the indexes of its keys.
   std::size_t key_cache_bytes = 0;
@@ -50,13 +51,15 @@ struct CoreOptions {
   redis::RunScript run_script;             // If null, scripts are rejected.
   redis::WantsKeyEvents wants_key_events;  // If null, no keyspace events are published.
   TimeDebts::CpuClock cpu_clock{};         // If null, users are not charged for processor time.
+  // Tells large replies to wait for room in the send buffers. If null, there is always room.
   BuffersAreFull are_replies_full{};
+  // The bytes that large reads in progress may hold together.
   std::size_t read_window_bytes = kReadWindowBytes;
   // If true, shard 0 votes on the topology. Otherwise the topology never changes.
   bool votes = false;
   // If true, a replica that starts empty asks its peers before it votes on strict keys
   // (node/strict/acceptor_recovery.h). Otherwise strict keys must not be used.
-  bool recalls = false;
+  bool recovers_votes = false;
   // Version 1 of the topology according to this node's configuration, which may list more nodes
   // than it did at first. May be null.
   std::shared_ptr<const Topology> configured;
@@ -69,7 +72,8 @@ struct CoreOptions {
 // Returns the number of entries beyond which the dot log of `partition` is cut.
 inline std::uint64_t dot_log_limit(const CoreOptions& options, const Ring& ring,
                                    Partition partition) {
-  const std::uint64_t shares = options.of_databases.contains(partition) ? ring.partitions() : 1;
+  const std::uint64_t shares =
+      options.database_partitions.contains(partition) ? ring.partitions() : 1;
   return shares * options.max_log_entries;
 }
 

@@ -22,16 +22,16 @@ namespace kv {
 #define KV_PEER_COUNTERS(X) X(debt_dots) X(transfers_owed)
 KV_COUNTERS(PeerCounters, KV_PEER_COUNTERS);
 struct PeerStatus : PeerCounters {
-  std::int64_t debt_age_ms = 0;  // to one maintenance interval
+  std::int64_t debt_age_ms = 0;  // It is sampled once per maintenance interval.
   bool up = false;
 };
 
 // Another region. StatusResponse.Region explains the numbers.
 struct RegionStatus {
   std::int64_t lag_ms = 0;
-  std::optional<std::int64_t> full_transfer_in_ms{};  // none: nothing is written
+  std::optional<std::int64_t> full_transfer_in_ms{};  // Unset while nothing is being written.
 
-  void join(const RegionStatus& other);  // takes the worse of each
+  void join(const RegionStatus& other);  // Keeps the worse value of each field.
 };
 
 // clang-format off
@@ -41,17 +41,18 @@ struct RegionStatus {
   X(pending_requests) X(queued_requests) X(queued_bytes) X(redis_homes)                \
   X(strict_waiting) X(membership_waiting) X(key_cache_bytes) X(max_key_cache_bytes)
 // clang-format on
-KV_COUNTERS(CoreCounters, KV_CORE_COUNTERS);  // what is queued is counted by whoever has the queue
+// The core's caller owns the queue, and fills in queued_requests and queued_bytes.
+KV_COUNTERS(CoreCounters, KV_CORE_COUNTERS);
 struct CoreStatus : CoreCounters {
   bool skewed = false;
   std::int64_t clock_skew_ms = 0;
-  std::vector<PeerStatus> peers;                // by NodeIndex
-  std::map<std::string, RegionStatus> regions;  // the others, by name
+  std::vector<PeerStatus> peers;                // Indexed by NodeIndex.
+  std::map<std::string, RegionStatus> regions;  // The other regions, by name.
   AntiEntropyCounters anti_entropy;
   ReadCounters reads;
   ScrubCounters scrub;
   StrictCounters strict;
-  std::map<std::string, redis::DatabaseStatus> databases;  // that have a size limit, by name
+  std::map<std::string, redis::DatabaseStatus> databases;  // Those with a size limit, by name.
   MaintenanceBacklog maintenance_backlog;
 };
 

@@ -22,7 +22,7 @@ class StrictTest : public ::testing::Test {
   static ClusterOptions options() {
     ClusterOptions options;
     options.partitions = 1;
-    options.core.recalls = true;
+    options.core.recovers_votes = true;
     options.core.requests.window_ms = 5'000;
     return options;
   }
@@ -147,7 +147,7 @@ class StrictFollowUps : public ::testing::Test, private Observer {
   static ClusterOptions options() {
     ClusterOptions options;
     options.partitions = 1;
-    options.core.recalls = true;
+    options.core.recovers_votes = true;
     options.core.requests.window_ms = kWindowMs;
     return options;
   }

@@ -92,9 +92,9 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.max_queued_requests = config.limits.max_pending_requests;
   options.max_queued_bytes = memory.max_pending_bytes;
   options.seed = random_bits();
-  options.core.of_databases = partitions_of_databases(ring);
+  options.core.database_partitions = partitions_of_databases(ring);
   options.core.votes = true;
-  options.core.recalls = true;
+  options.core.recovers_votes = true;
   options.core.put_aside = storage::put_aside(node.data_dir);
   if (shard == 0 && node.names_members()) options.core.configured = topology_in(config);
   return options;

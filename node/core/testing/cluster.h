@@ -279,8 +279,8 @@ class Cluster {
   bool is_up(std::size_t node) const { return nodes_[node].up; }
   storage::MemoryEngine& engine(std::size_t node) { return *nodes_[node].engine; }
   const storage::MemoryEngine& engine(std::size_t node) const { return *nodes_[node].engine; }
-  CoreStatus status(std::size_t node) const;  // the sum of its shards
-  Held held(std::size_t node) const;          // of each kind, by the shard that holds most
+  CoreStatus status(std::size_t node) const;         // the sum of its shards
+  ResourceUse resource_use(std::size_t node) const;  // of each kind, by the shard that holds most
   MaintenanceBacklog maintenance_backlog(std::size_t node) const;
   ReadCounters reads(std::size_t node) const;
   bool has_owner(std::size_t node) const;     // its disk says whose it is

@@ -102,10 +102,10 @@ bool Cluster::is_catching_up(std::size_t node, Partition partition) const {
   return shards[partition.value % shards.size()].core->inspect().is_catching_up(partition);
 }
 
-Held Cluster::held(std::size_t node) const {
-  Held most;
+ResourceUse Cluster::resource_use(std::size_t node) const {
+  ResourceUse most;
   for (const Shard& shard : nodes_[node].shards) {
-    const Held held = shard.core->held();
+    const ResourceUse held = shard.core->resource_use();
     most.writes = std::max(most.writes, held.writes);
     most.strict = std::max(most.strict, held.strict);
     most.reads = std::max(most.reads, held.reads);
@@ -319,7 +319,7 @@ bool Cluster::is_quiet() const {
     if (now.pending_requests > 0 || now.dot_log_entries > 0 || now.replicas_unfit > 0) return false;
     if (now.markers > 0 || has_log(node) || contexts(node) > 0 || expired(node) > 0) return false;
     if (forgettable(node) > 0 || now.strict_waiting > 0) return false;
-    const Held still = held(node);
+    const ResourceUse still = resource_use(node);
     if (still.window_bytes > 0 || still.exchanges > 0) return false;
     if (overdue_conflicts(node) > 0) return false;
     for (const PeerStatus& peer : now.peers)
