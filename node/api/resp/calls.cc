@@ -313,7 +313,7 @@ void RedisCalls::list_strict(const storage::Bucket& database, const ClientComman
       command.deadline};
   if (scan.from >= all.end) return done(RedisReply::texts(RedisReply::Kind::kArray, Args(1)));
   const auto answer = [done](const ClientReadReply& reply) {
-    if (reply.code != absl::StatusCode::kOk) return done(too_few_know(reply));
+    if (reply.code != absl::StatusCode::kOk) return done(query_failed_error(reply));
     Args found{reply.more ? std::string(storage::user_key_of(reply.last)) : ""};
     for (const ReadItem& item : reply.items)
       if (std::any_of(item.versions.begin(), item.versions.end(), is_value))

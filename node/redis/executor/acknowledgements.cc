@@ -27,7 +27,7 @@ void CommandAcknowledgements::await_quorum(Step& step, CommandTask task, RedisRe
   const Partition partition = task.partition;
   const Replica& here = replicas_.at(partition);
   const bool needs_disk = task.durability == Durability::kDisk;
-  const bool was_long = task.progress.is_done;
+  const bool was_long = task.progress.wrote_in_parts;
   const std::int64_t at_least_ms = task.is_patient ? kRedisPatienceMs : kDefaultDeadlineMs;
   Instant until = task.deadline;
   if (was_long) until = std::max(until, after_ms(step.now.mono, at_least_ms));

@@ -68,8 +68,8 @@ void CommandDispatcher::on_query_reply(Step& step, ClientReadReply reply) {
   if (reply.code == absl::StatusCode::kOk)
     task->after = std::move(reply.session);
   else
-    replies_.answer(step, *task, too_few_know(reply));
-  lanes_.look_at(key);
+    replies_.answer(step, *task, query_failed_error(reply));
+  lanes_.mark_ready(key);
   advance_lanes(step);
 }
 

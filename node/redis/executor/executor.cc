@@ -145,7 +145,7 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
   election_.on_message(
       step, from, partition, message,
       {placement_.may_write_here(step, partition), key_locks_.is_writing_parts(partition)});
-  lanes_.look_at_all();
+  lanes_.mark_all_ready();
   resume(step, false);
 }
 
@@ -154,7 +154,7 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
 void CommandExecutor::on_peer_up(Step& step, NodeIndex peer) {
   notice_pause(step);
   election_.on_peer_up(step, peer);
-  lanes_.look_at_all();
+  lanes_.mark_all_ready();
   resume(step, false);
 }
 
@@ -166,7 +166,7 @@ void CommandExecutor::on_peer_down(Step& step, NodeIndex peer) {
   scheduler_.reject_deferred(
       step, peer, absl::StrCat("the connection to ", peer_states_.ring.node_id(peer), " broke"));
   acknowledgements_.shorten_unreachable(step.now.mono);
-  lanes_.look_at_all();
+  lanes_.mark_all_ready();
   resume(step, false);
 }
 
@@ -175,7 +175,7 @@ void CommandExecutor::on_new_ring(Step& step) {
   election_.on_new_ring(step);
   placement_.forget_removed_pins();
   acknowledgements_.on_new_ring(step);
-  lanes_.look_at_all();
+  lanes_.mark_all_ready();
   resume(step, false);
 }
 

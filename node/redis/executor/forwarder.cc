@@ -136,7 +136,7 @@ void CommandForwarder::on_result(Step& step, NodeIndex from, CommandTask task, C
     task.after.join(reply.has);
     task.may_be_stale = true;
     task.needs_primary = false;
-    task.must_be_sent = true;
+    task.skips_replica_reads = true;
     lanes_.wait(std::move(task));
   } else {
     lanes_.end(task, CommandLanes::End::kExecuted, reply.wrote);

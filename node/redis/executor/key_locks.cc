@@ -23,8 +23,8 @@ bool KeyLocks::blocks(const CommandTask& task, bool is_long) const {
     if (&other == &task || other.partition != task.partition || other.database != task.database)
       return false;
     const bool has_part = other.progress.has_part();
-    if (is_about_any(task)) return has_part;
-    if (has_part && is_about_any(other)) return true;
+    if (may_use_undeclared_keys(task)) return has_part;
+    if (has_part && may_use_undeclared_keys(other)) return true;
     return (has_part || !is_long) && may_name(task, *holder.keys);
   });
 }
@@ -34,7 +34,8 @@ bool KeyLocks::is_locked(Partition partition, const std::string& database,
   return std::ranges::any_of(holders_, [&](const Holder& holder) {
     const CommandTask& task = *holder.task;
     return task.partition == partition && task.database == database &&
-           (holder.keys->contains(key) || (is_about_any(task) && task.progress.has_part()));
+           (holder.keys->contains(key) ||
+            (may_use_undeclared_keys(task) && task.progress.has_part()));
   });
 }
 

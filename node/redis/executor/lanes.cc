@@ -92,7 +92,7 @@ CommandTask* CommandLanes::find(const Key& key, std::uint64_t number) {
   return it == lane->second.waiting.end() ? nullptr : &it->second;
 }
 
-void CommandLanes::look_at_all() {
+void CommandLanes::mark_all_ready() {
   if (waiting_ == 0) return;
   for (auto& [key, lane] : lanes_) {
     if (lane.waiting.empty()) continue;

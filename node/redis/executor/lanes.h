@@ -1,8 +1,8 @@
 // Keeps the commands of each client connection in their order, at the node where they come in.
 //
-// A lane is the commands of one connection about one partition. A command waits in its lane until
-// it can leave without overtaking an earlier one: when none is away any more, or when it goes the
-// same way as those that are. One that is rejected elsewhere comes back to its place. A command
+// A lane holds the commands of one connection about one partition. A command is *away* from when it
+// leaves its lane until it is executed or returns. The next command may leave when no earlier one is
+// away, or when it has the same destination. A rejected command returns to its place. A command
 // without a connection has a lane of its own.
 // Not thread-safe: one shard owns it.
 #pragma once
@@ -20,7 +20,7 @@ namespace kv {
 
 class CommandLanes {
  public:
-  // Where the commands of a lane are that have left it.
+  // The destination of a lane's commands that are away.
   struct Way {
     enum class Kind : std::uint8_t {
       kFree,     // No command is away.
@@ -57,11 +57,11 @@ class CommandLanes {
   // Returns the waiting command that has this number, or null.
   CommandTask* find(const Key& key, std::uint64_t number);
   // Makes the next advance() visit this lane.
-  void look_at(const Key& key) { ready_.insert(key); }
+  void mark_ready(const Key& key) { ready_.insert(key); }
   // Makes the next advance() visit all lanes, and ends their backoffs.
-  void look_at_all();
+  void mark_all_ready();
 
-  // Offers the first command of each lane in which something has changed, or whose time has come.
+  // Offers the first command of each lane that has changed, or whose backoff has ended.
   // `start` takes it and returns true, or leaves it waiting. `drop` gets those that can no longer
   // be executed in their order.
   template <typename Start, typename Drop>
@@ -78,7 +78,7 @@ class CommandLanes {
     Way way;
     std::uint64_t passed = 0;           // the latest command that has taken effect, or may have
     std::uint64_t offered = 0;          // the latest command that has been first in the lane
-    bool is_broken = false;             // the outcome of one is unknown, so its connection ends
+    bool is_broken = false;             // an outcome is unknown, so the connection will close
     bool is_used = true;                // the lane was used since the last sweep
     std::map<std::string, Clock> seen;  // the lane's writes at other nodes, by database
   };
@@ -86,8 +86,8 @@ class CommandLanes {
   static void come_back(Lane& lane, CommandTask& task);
   static void offer(Lane& lane, CommandTask& task, Instant now);
 
-  // An idle lane stays for a moment: its connection may have handed over a command before it had
-  // the answer to the one before.
+  // Idle lanes are kept briefly, because a pipelined command may arrive without the dots of its
+  // predecessor's write.
   std::map<Key, Lane> lanes_;
   std::set<Key> ready_;
   std::set<std::pair<Instant, Key>> due_;

@@ -52,7 +52,8 @@ class CommandPlacement {
   // Returns true if a replica that could be the command's primary may be about to connect.
   bool may_find_primary_soon(Now now, const CommandTask& task) const;
   // Returns true while `here` may lack writes of a primary that a pin or a move of the partition
-  // has replaced. Once a pin's wait is over, stores that fact, unless `is_low_on_disk`.
+  // has replaced. Once the replica has all writes from before a pin, this is stored, so that a
+  // restart does not wait again. Nothing is stored if `is_low_on_disk`.
   bool lacks_earlier_decisions(const Step& step, const Replica& here, const std::string& database,
                                bool is_low_on_disk);
   // Returns true if a connected replica that could be the next primary has `dots`, or if there is

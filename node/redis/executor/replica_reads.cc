@@ -38,7 +38,7 @@ bool lacks_only_own(const Clock& here, const Clock& primary, Actor actor) {
 bool ReplicaReads::may_join_group(const Step& step, const CommandTask& task,
                                   NodeIndex primary) const {
   const Partition partition = task.partition;
-  if (task.writes || task.must_be_sent || !task.is_single_partition ||
+  if (task.writes || task.skips_replica_reads || !task.is_single_partition ||
       redis::has_flag(task.args, redis::kOnPrimary) || placement_.pin_of(task.database) != nullptr)
     return false;
   if (redis::scans_elements(task.args)) return false;  // The primary keeps all cursors.
@@ -155,7 +155,7 @@ bool ReplicaReads::serve(Step& step, ReadGroup& group) {
         execution_.run_turn(step, task, false))
       continue;
     task.progress = {};
-    task.must_be_sent = true;
+    task.skips_replica_reads = true;
     lanes_.wait(std::move(task));
   }
   step.now.wall = wall;

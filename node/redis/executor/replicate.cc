@@ -23,7 +23,7 @@ void push_deltas(Step& step, const Replicas& replicas, CommandTask& task, std::v
     // Otherwise the delta is urgent: the reply, or the client's next command, waits for it.
     delta.answered = needs_no_acks && !task.route.from.has_value();
     delta.wants_durable = task.durability == Durability::kDisk;
-    delta.is_bulk = task.progress.has_begun() || task.progress.is_done;
+    delta.is_bulk = task.progress.has_begun() || task.progress.wrote_in_parts;
     delta.goes_to_all = spans_regions(task);
     delta.has_next = i + 1 < deltas.size();
     if (KV_PLANTED(kHalfOfACommand)) delta.has_next = false;

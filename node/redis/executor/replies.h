@@ -26,7 +26,8 @@ class CommandReplies {
       : peer_states_(peer_states), lanes_(lanes) {}
 
   // Answers the command, unless it has been answered before, and frees its lane. `acks` is the
-  // number of replicas known to have its writes. `has` is sent to a peer as CommandReply::has.
+  // number of replicas known to have its writes. A peer also gets `has`: the replica clock for a
+  // read that needs it, or CommandTask::bases for a write.
   void answer(Step& step, CommandTask& task, RedisReply reply, std::uint32_t acks = 0,
               Clock has = {});
   // Shortly before a forwarded command's deadline, tells its sender once that the command takes

@@ -238,9 +238,9 @@ std::optional<RedisReply> CommandRunner::resume(Step& step, Partition partition,
                                                 Progress& progress) {
   Keyspace& keyspace = keyspace_at(partition);
   redis::Key key(keyspace, step.tx.view, step.now.wall, database, args.at(1), &orders_);
-  progress.is_done = true;
+  progress.wrote_in_parts = true;
   // The rest goes with the key, unless that has a later time by now.
-  const bool was_to_expire = progress.expires_ms > 0 && progress.expires_ms <= step.now.wall.ms;
+  const bool was_to_expire = KeyView::has_expired(progress.expires_ms, step.now.wall);
   if (was_to_expire && key.view().expires_ms() <= step.now.wall.ms)
     return std::move(progress.reply);
   const absl::Status applied =

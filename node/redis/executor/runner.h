@@ -53,7 +53,7 @@ class CommandRunner {
     std::vector<redis::LeafWrite> rest;  // The writes that remain after the first part.
     RedisReply reply;                    // The reply to send once `rest` is written.
     std::int64_t expires_ms = 0;         // The key's expiry time after the first part, or 0.
-    bool is_done = false;                // The command has written in more than one turn.
+    bool wrote_in_parts = false;         // The command has written in more than one turn.
     std::shared_ptr<Steps> steps{};      // The single-key commands of a multi-key command.
     std::optional<WallMs> wall{};        // All steps judge expiry at this time.
     bool must_end = false;               // A step has written, so the others must follow.
@@ -110,7 +110,7 @@ class CommandRunner {
   void add_expired_event(const std::string& expiry);
 
  private:
-  class Together;
+  class Together;  // The single-key commands that make up one atomic command.
 
   std::optional<RedisReply> intercepted(const Args& args) const {
     return intercept_ ? intercept_(args) : std::nullopt;
@@ -130,6 +130,7 @@ class CommandRunner {
                                             bool at_once);
   bool needs_space_in_rehearsal(const Step& step, Partition partition,
                                 const storage::Bucket& database, const Args& args);
+  // Writes the next part of `progress.rest`. Returns the reply after the last part.
   std::optional<RedisReply> resume(Step& step, Partition partition, const storage::Bucket& database,
                                    const Args& args, Progress& progress);
   // Adds the keyspace events of a command that has changed a key.
@@ -138,9 +139,11 @@ class CommandRunner {
   // Flushes the database with one write. Returns nothing if its keys must be deleted one by one.
   std::optional<RedisReply> flush_at_once(Step& step, Partition partition,
                                           const storage::Bucket& database);
+  // Returns the error for a failed write, and logs it unless it is an ordinary rejection.
   RedisReply not_applied(Step& step, const absl::Status& status);
   // Commands about several keys that are too large for one step (steps.cc).
   static void begin_steps(const Args& args, Progress& progress);
+  // Returns true if a peer may have deleted an expired key that the command has partly read.
   bool may_have_lost_keys(Step& step, Partition partition, const storage::Bucket& database,
                           Progress& progress);
   std::optional<RedisReply> take_steps(Step& step, Partition partition,
@@ -148,6 +151,7 @@ class CommandRunner {
   // Runs a multi-key command, which fails if it reads more than `most_bytes` of its keys.
   RedisReply run_multi_key(Together& together, const redis::Command& command, const Args& args,
                            std::size_t most_bytes = SIZE_MAX);
+  // These run a transaction, a script, any one command, and a redis.call() of a script.
   RedisReply execute(Together& together, const Args& args);
   RedisReply evaluate(Together& together, const Args& args);
   RedisReply call(Together& together, const Args& command);

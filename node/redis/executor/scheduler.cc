@@ -64,7 +64,7 @@ void CommandScheduler::register_locks(const Deferred& deferred) {
   if (deferred.is_long) key_locks_.lock(deferred.task, deferred.keys);
   // A command must not hold others back before it is the next of its connection, because the
   // command that it waits for may be among them.
-  if (is_about_any(deferred.task) && turn_of(deferred) == PeerCommands::Turn::kNow)
+  if (may_use_undeclared_keys(deferred.task) && turn_of(deferred) == PeerCommands::Turn::kNow)
     key_locks_.add_database_waiter(deferred.task);
 }
 
@@ -106,7 +106,7 @@ bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool
       return true;
     }
     if (turn == PeerCommands::Turn::kLater || task.is_querying)
-      return wait_on(step, deferred, Wait::kForTurn);
+      return wait_on(step, deferred, Wait::kForPredecessor);
     if ((task.route.from.has_value() || !is_new) && !keep_or_redirect(step, task, is_new))
       return true;
     if (const Wait wait = why_wait(step, deferred); wait != Wait::kNo)
@@ -115,9 +115,9 @@ bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool
   if (is_new_turn || !deferred.is_long) {
     const bool is_overdue = after_ms(deferred.since, kPutOffMs) <= step.now.mono ||
                             command.deadline <= after_ms(step.now.mono, kPutOffMs);
-    const bool at_once = is_script_or_exec(command)
-                             ? is_overdue
-                             : key_locks_.has_database_waiter(command) && !is_about_any(command);
+    const bool at_once = is_script_or_exec(command) ? is_overdue
+                                                    : key_locks_.has_database_waiter(command) &&
+                                                          !may_use_undeclared_keys(command);
     if (execution_.run_turn(step, task, at_once)) return true;
     if (!std::exchange(deferred.is_long, true)) deferred.keys = keys_held_by(command);
   }
@@ -185,7 +185,7 @@ void CommandScheduler::on_query_reply(Step& step, NodeIndex sender, std::uint64_
   if (reply.code == absl::StatusCode::kOk) {
     it->task.after.join(reply.session);
   } else {
-    replies_.answer(step, it->task, too_few_know(reply));
+    replies_.answer(step, it->task, query_failed_error(reply));
     deferred_.erase(it);
   }
 }
@@ -232,11 +232,11 @@ bool CommandScheduler::cancel_wait(Step& step, Deferred& deferred, Wait wait) {
     }
   }
   if (wait != Wait::kForWrites || step.now.mono < deferred.fetch_at || !task.is_patient ||
-      task.needs_primary || task.must_be_sent)
+      task.needs_primary || task.skips_replica_reads)
     return false;
   task.may_be_stale = false;
   task.needs_primary = true;
-  task.must_be_sent = true;
+  task.skips_replica_reads = true;
   reject(step, task, "this replica lacks a write of the client");
   return true;
 }

@@ -81,15 +81,15 @@ class CommandScheduler {
     std::set<std::string> keys{};  // The keys that a long command holds.
   };
   enum class Wait : std::uint8_t {
-    kNo,          // Nothing blocks the command.
-    kForTurn,     // Its query, or an earlier command of its connection, is unfinished.
-    kForKey,      // A long command holds one of its keys.
-    kForPrimary,  // This node is becoming the primary, and may lack earlier writes.
-    kForWrites,   // The replica lacks a write that the client has seen.
-    kForCopy,     // Another replica must get the command's earlier parts first.
-    kForRoom,     // Eviction must make room in the database.
-    kForMemory,   // Large replies fill the buffers.
-    kForFormat,   // The cluster is about to vote for the disk format that the command needs.
+    kNo,              // Nothing blocks the command.
+    kForPredecessor,  // Its query, or an earlier command of its connection, is unfinished.
+    kForKey,          // A long command holds one of its keys.
+    kForPrimary,      // This node is becoming the primary, and may lack earlier writes.
+    kForWrites,       // The replica lacks a write that the client has seen.
+    kForCopy,         // Another replica must get the command's earlier parts first.
+    kForRoom,         // Eviction must make room in the database.
+    kForMemory,       // Large replies fill the buffers.
+    kForFormat,       // The cluster is about to vote for the disk format that the command needs.
   };
 
   // Takes a command as far as it can go now. Returns true if it has left the scheduler. `is_new`

@@ -92,7 +92,8 @@ class SizeLimiter {
   // Starts counting the partitions whose limits are enforced here, and stops counting the others.
   void select_partitions(Step& step);
   // Works on one partition, and subtracts the leaves that it reads from `budget`. Returns how soon
-  // the partition needs more work, in microseconds.
+  // the partition needs more work, in microseconds. Unless the regular check `is_due`, it does only
+  // urgent work.
   std::int64_t enforce_limit(Step& step, Database& database, Partition partition, bool is_due,
                              std::size_t& budget);
 

@@ -147,7 +147,7 @@ std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partit
     progress.wall = step.now.wall;
     steps.of_others = writes_of_others(replicas_.at(partition));
   }
-  progress.is_done = progress.must_end;
+  progress.wrote_in_parts = progress.must_end;
   const std::size_t most = orders_.leaves_at_once() / 4 + 1;  // commands, and writes
   const std::size_t written = deltas_.size();
   for (std::size_t i = 0; !steps.reply.has_value(); ++i) {

@@ -33,7 +33,7 @@ struct CommandTask : ClientCommand {
   bool is_away = false;      // The command has left its lane, and has not been executed yet.
   bool is_querying = false;  // The command waits for its query (dispatcher.h).
   // The read has been redirected once, so it joins no group of replica reads any more.
-  bool must_be_sent = false;
+  bool skips_replica_reads = false;
   std::uint64_t sent_after = 0;  // The request that the target must execute first, or 0.
   bool needs_pieces = false;     // The command is too large for one message (pieces.h).
   std::size_t sent_args = 0;     // The number of arguments that have been sent in pieces.
@@ -48,12 +48,13 @@ struct CommandTask : ClientCommand {
   // ---- Execution, which may take several turns ----
 
   CommandRunner::Progress progress{};
-  Clock dots{};           // The writes that must be acknowledged before the reply.
-  Dot wrote{};            // The command's latest write.
-  Clock bases{};          // The bases of the segments that it wrote, unless every replica has them.
+  Clock dots{};  // The writes that must be acknowledged before the reply.
+  Dot wrote{};   // The command's latest write.
+  // The dots of the strings whose segments the command wrote, if some replica may lack them.
+  Clock bases{};
   bool is_tried = false;  // The command has passed the checks before its first turn.
   bool is_answered = false;
-  std::uint32_t busy_us = 0;  // The CPU time used so far, if the command has a payer.
+  std::uint32_t busy_us = 0;  // The CPU time used so far, if the user has a rate limit.
 };
 
 }  // namespace kv

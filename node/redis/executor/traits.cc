@@ -32,7 +32,7 @@ bool is_script_or_exec(const ClientCommand& command) {
   return command.args.front() == redis::kExec || command.args.front() == redis::kEval;
 }
 
-bool is_about_any(const ClientCommand& command) {
+bool may_use_undeclared_keys(const ClientCommand& command) {
   return redis::has_flag(command.args, redis::kUndeclaredKeys);
 }
 
@@ -58,7 +58,7 @@ bool is_abandoned(const ClientCommand& command, Instant now) {
 
 RedisReply abandoned() { return failed(RedisFailure::kLost, "TIMEOUT the client has gone"); }
 
-RedisReply too_few_know(const ClientReadReply& reply) {
+RedisReply query_failed_error(const ClientReadReply& reply) {
   return failed(RedisFailure::kTooFew,
                 absl::StrCat("NOREPLICAS ", reply.message, "; the command was not executed"));
 }

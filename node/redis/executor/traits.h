@@ -40,12 +40,13 @@ inline bool spans_regions(const ClientCommand& command) {
   return command.level == Level::kQuorum || command.level == Level::kAll;
 }
 
-// As the key of kConfirmed or kCountOnDisk, this has the replicas of other regions asked too.
+// Passed as the key argument of kConfirmed or kCountOnDisk, this makes the command count the
+// replicas of all regions.
 constexpr char kAskAllRegions[] = "all regions";
 
 bool is_script_or_exec(const ClientCommand& command);
 // Returns true if the command may use keys that it does not declare.
-bool is_about_any(const ClientCommand& command);
+bool may_use_undeclared_keys(const ClientCommand& command);
 bool is_multi_key(const ClientCommand& command);
 // Returns the keys that the command holds while it takes several turns.
 std::set<std::string> keys_held_by(const ClientCommand& command);
@@ -59,7 +60,7 @@ bool is_abandoned(const ClientCommand& command, Instant now);
 RedisReply abandoned();
 
 // Returns the error for a command whose query of other replicas has failed with `reply`.
-RedisReply too_few_know(const ClientReadReply& reply);
+RedisReply query_failed_error(const ClientReadReply& reply);
 
 // Returns the dots of all writes that the replica's current actor has made.
 Clock own_writes(const Replica& replica);

@@ -27,10 +27,11 @@ namespace kv {
 struct TrackingMode {
   std::optional<std::uint64_t> redirect{};  // The id of the client that gets the invalidations.
   std::set<std::string> prefixes{};
-  bool broadcasts = false;   // BCAST: track all keys with one of the prefixes, read or not.
-  bool opts_in = false;      // OPTIN: track only the reads that follow CLIENT CACHING YES.
-  bool opts_out = false;     // OPTOUT: track all reads but those that follow CLIENT CACHING NO.
-  bool has_no_loop = false;  // NOLOOP: do not announce the client's own writes early.
+  bool broadcasts = false;  // BCAST: track all keys with one of the prefixes, read or not.
+  bool opts_in = false;     // OPTIN: track only the reads that follow CLIENT CACHING YES.
+  bool opts_out = false;    // OPTOUT: track all reads but those that follow CLIENT CACHING NO.
+  // NOLOOP: the client's own writes are invalidated only afterwards, like those of other clients.
+  bool has_no_loop = false;
 };
 
 class ClientTracking {
