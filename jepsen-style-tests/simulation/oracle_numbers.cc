@@ -8,7 +8,7 @@
 #include "jepsen-style-tests/simulation/oracle.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
-#include "node/keyspace/key_layout.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/storage/keys.h"
 
 namespace kv::sim {

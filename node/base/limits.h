@@ -17,7 +17,7 @@ constexpr std::size_t kMaxBatchOperations = 1000;
 constexpr std::size_t kMaxBatchBytes = 4 * 1024 * 1024;
 constexpr std::size_t kMaxScanPageBytes = 1024 * 1024;
 constexpr std::uint64_t kMaxScanPageItems = 10'000;
-// Of one replica (node/coordinator/snapshots.h): how many it holds, for how long without a read, and for how long at all.
+// Of one replica (node/coordinator/scans/snapshots.h): how many it holds, for how long without a read, and for how long at all.
 constexpr std::size_t kMaxSnapshots = 16;
 constexpr std::int64_t kMaxSnapshotIdleMs = 10LL * 60 * 1000;
 constexpr std::int64_t kMaxSnapshotAgeMs = 24LL * 3600 * 1000;

@@ -29,7 +29,7 @@ struct RequestId {
   auto operator<=>(const RequestId&) const = default;
 };
 
-// Of a proposal in a vote (node/core/voting.h): the greater one wins.
+// Of a proposal in a vote (node/core/topology/voting.h): the greater one wins.
 struct Ballot {
   std::uint64_t round = 0;
   std::uint64_t by = 0;  // random, so that no two are equal

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/scan.h"
+#include "node/coordinator/scans/scan.h"
 #include "node/coordinator/session.h"
 #include "node/keyspace/visible_range.h"
 #include "node/storage/keys.h"

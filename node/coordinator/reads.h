@@ -38,7 +38,7 @@
 #include "node/coordinator/latency.h"
 #include "node/coordinator/read_repair.h"
 #include "node/coordinator/read_window.h"
-#include "node/coordinator/snapshot_reads.h"
+#include "node/coordinator/scans/snapshot_reads.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 #include "node/ring/quorum.h"

@@ -28,7 +28,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/deadline_map.h"
-#include "node/coordinator/last_published.h"
+#include "node/coordinator/pubsub/last_published.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 

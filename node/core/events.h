@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "node/core/membership.h"
+#include "node/core/topology/membership.h"
 #include "node/membership/peer_wall.h"
 #include "node/messages/effects.h"
 #include "node/messages/message.h"

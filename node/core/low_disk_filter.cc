@@ -3,7 +3,7 @@
 #include <string_view>
 #include <variant>
 
-#include "node/keyspace/key_layout.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/redis/streams/stream.h"
 #include "node/storage/collections.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "node/base/simulation.h"
-#include "node/keyspace/key_layout.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/storage/keys.h"
 
 namespace kv {

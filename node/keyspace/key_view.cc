@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "node/base/simulation.h"
-#include "node/keyspace/field_layout.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/field_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 
 namespace kv {
 

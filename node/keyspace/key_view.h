@@ -29,7 +29,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "node/keyspace/keyspace.h"
-#include "node/keyspace/leaf_name.h"
+#include "node/keyspace/layout/leaf_name.h"
 #include "node/storage/plain_record.h"
 
 namespace kv {

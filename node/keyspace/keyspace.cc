@@ -4,8 +4,8 @@
 
 #include "absl/container/inlined_vector.h"
 #include "node/base/simulation.h"
-#include "node/keyspace/field_layout.h"
-#include "node/keyspace/key_layout.h"
+#include "node/keyspace/layout/field_layout.h"
+#include "node/keyspace/layout/key_layout.h"
 
 namespace kv {
 namespace {

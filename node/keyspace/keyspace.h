@@ -17,15 +17,15 @@
 #include <vector>
 
 #include "node/base/check.h"
-#include "node/keyspace/expiry_queue.h"
-#include "node/keyspace/field_expiry.h"
-#include "node/keyspace/key_cache.h"
-#include "node/keyspace/key_expiry.h"
+#include "node/keyspace/cache/key_cache.h"
+#include "node/keyspace/deletes/lazy_deletes.h"
+#include "node/keyspace/deletes/sweeper.h"
+#include "node/keyspace/expiry/expiry_queue.h"
+#include "node/keyspace/expiry/field_expiry.h"
+#include "node/keyspace/expiry/key_expiry.h"
 #include "node/keyspace/keyspace_events.h"
-#include "node/keyspace/lazy_deletes.h"
 #include "node/keyspace/leaf_reader.h"
 #include "node/keyspace/segments.h"
-#include "node/keyspace/sweeper.h"
 #include "node/replica/replica.h"
 
 namespace kv {

@@ -3,9 +3,9 @@
 
 #include <gtest/gtest.h>
 
-#include "node/keyspace/field_layout.h"
-#include "node/keyspace/key_layout.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/field_layout.h"
+#include "node/keyspace/layout/key_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 #include "node/keyspace/testing/keyspace_on_disk.h"
 #include "node/replica/garbage_collection.h"
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "node/keyspace/key_layout.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/storage/plain_record.h"
 
 namespace kv {

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "node/keyspace/key_cache.h"
+#include "node/keyspace/cache/key_cache.h"
 #include "node/replica/replica.h"
 
 namespace kv {

@@ -6,8 +6,8 @@
 
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/keyspace/key_layout.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/key_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 
 namespace kv {
 namespace {

@@ -16,8 +16,8 @@
 #include <string_view>
 #include <vector>
 
+#include "node/keyspace/deletes/sweeper.h"
 #include "node/keyspace/leaf_reader.h"
-#include "node/keyspace/sweeper.h"
 #include "node/replica/replica.h"
 #include "node/storage/collections.h"
 

@@ -6,9 +6,9 @@
 #include <set>
 #include <utility>
 
-#include "node/keyspace/field_layout.h"
-#include "node/keyspace/key_layout.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/field_layout.h"
+#include "node/keyspace/layout/key_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 
 namespace kv {
 namespace {

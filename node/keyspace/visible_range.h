@@ -5,7 +5,7 @@
 //   - An expiry leaf holds only the expiry that applies, even if that is stored with the string.
 //   - The leaves `D` and `E` have no versions.
 // So no replica may store these items. Expired keys and fields are included, because another replica
-// may know of a renewal. The coordinator drops them (node/coordinator/scan_visible.h).
+// may know of a renewal. The coordinator drops them (node/coordinator/scans/scan_visible.h).
 #pragma once
 
 #include <cstddef>

@@ -216,7 +216,7 @@ struct WriteAnswer {
   bool operator==(const WriteAnswer&) const = default;
 };
 
-// What a scan has to do with a snapshot (node/coordinator/snapshot_reads.h).
+// What a scan has to do with a snapshot (node/coordinator/scans/snapshot_reads.h).
 enum class SnapshotUse : std::uint8_t {
   kNone = 0,
   kPrepare = 1,  // between nodes only: "what must a snapshot have?"
@@ -267,7 +267,7 @@ struct Probe {
   std::uint64_t durable = 0;           // digest of its durable part
   bool unfit = false;                  // the sender's replica is damaged, or is being rebuilt
   bool lost_data = false;              // and its node had data that it had to put aside
-  bool knows_provisional_ends = true;  // node/keyspace/lazy_deletes.h
+  bool knows_provisional_ends = true;  // node/keyspace/deletes/lazy_deletes.h
   bool takes_groups = false;
   // From a region's gateway to its other replicas (node/replication/far_repair.cc).
   bool is_fetching = false;             // from another region: the receiver need not
@@ -415,7 +415,7 @@ struct CommandReply {
   bool operator==(const CommandReply&) const = default;
 };
 
-// A proposal in the vote about a version of the topology (node/core/voting.h): asks for a promise,
+// A proposal in the vote about a version of the topology (node/core/topology/voting.h): asks for a promise,
 // or for a vote for the document.
 struct VoteRequest {
   std::uint64_t version = 0;

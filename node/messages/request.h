@@ -36,7 +36,7 @@ struct ClientGet {
   std::optional<Clock> session{};
 };
 
-// The keys of one partition in [from, end); node/coordinator/scan.h makes an ordered scan of all of
+// The keys of one partition in [from, end); node/coordinator/scans/scan.h makes an ordered scan of all of
 // them from these.
 struct ClientScan {
   std::uint64_t id = 0;
@@ -123,7 +123,8 @@ struct ClientCommandReply {
   bool is_elsewhere =
       false;  // not the node that was asked: the client's next commands must come after that write
   std::uint32_t acks = 0;  // replicas known to have its writes; 0: an older node does not say
-  Clock bases{};  // earlier writes without which its own show nothing (keyspace/segment_layout.h)
+  Clock
+      bases{};  // earlier writes without which its own show nothing (keyspace/layout/segment_layout.h)
   std::uint32_t busy_us = 0;  // CPU time of the shard that executed it, if it has a payer
 };
 

@@ -13,14 +13,14 @@ kv_library(kv_redis
                 strings/text.cc table/arguments.cc table/command_table.cc table/disk_space.cc table/grant.cc
            DEPS kv_keyspace PRIVATE_DEPS absl::str_format absl::strings kv_rdb)
 kv_library(kv_redis_executor
-           SRCS executor/acknowledgements.cc executor/blocked_clients.cc executor/dispatcher.cc executor/executor.cc
-                executor/forwarder.cc executor/hand_over.cc executor/key_locks.cc executor/lanes.cc
-                executor/local_execution.cc executor/may_call.cc executor/peer_commands.cc executor/pieces.cc
-                executor/placement.cc executor/rehearsal.cc executor/replica_reads.cc executor/replicate.cc
-                executor/replies.cc executor/reply_pacing.cc executor/runner.cc executor/scheduler.cc executor/size_limiter.cc
-                executor/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
+           SRCS executor/acknowledgements.cc executor/blocked_clients.cc executor/routing/dispatcher.cc executor/executor.cc
+                executor/routing/forwarder.cc executor/hand_over.cc executor/key_locks.cc executor/routing/lanes.cc
+                executor/local_execution.cc executor/runner/may_call.cc executor/routing/peer_commands.cc executor/routing/pieces.cc
+                executor/routing/placement.cc executor/runner/rehearsal.cc executor/routing/replica_reads.cc executor/replicate.cc
+                executor/replies.cc executor/reply_pacing.cc executor/runner/runner.cc executor/scheduler.cc executor/size_limiter.cc
+                executor/runner/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
            DEPS kv_coordinator kv_redis kv_strict)
-kv_test(executor_test SRCS executor/executor_test.cc executor/key_locks_test.cc executor/pieces_test.cc DEPS kv_redis_executor)
+kv_test(executor_test SRCS executor/executor_test.cc executor/key_locks_test.cc executor/routing/pieces_test.cc DEPS kv_redis_executor)
 kv_test(redis_test SRCS strings/bitmaps_test.cc strings/text_test.cc table/command_table_test.cc table/commands_test.cc costs_test.cc eviction/size_ranges_test.cc database/flush_test.cc sorted_sets/geo_test.cc glob_test.cc strings/hyperloglogs_test.cc interleavings_test.cc database/key_counts_test.cc key_events_test.cc database/key_listing_test.cc large_keys_test.cc lists/lists_test.cc key/key_test.cc key/names_test.cc generic/sort_test.cc generic/times_test.cc sorted_sets/sorted_sets_test.cc
         TIMEOUT 150 DEPS kv_redis)
 kv_test(dump_test SRCS generic/dump_test.cc DEPS kv_rdb kv_redis rapidcheck rapidcheck_gtest)

@@ -22,7 +22,7 @@ struct Version {
   WallMs expires{};
   SharedLineage lineage{};  // of a strict key
   // Of a Redis string: the time that it was set with. Other leaves may override that, so it drops
-  // nothing by itself (node/keyspace/key_layout.h).
+  // nothing by itself (node/keyspace/layout/key_layout.h).
   WallMs until{};
   bool operator==(const Version&) const = default;
 };

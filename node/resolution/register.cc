@@ -53,7 +53,7 @@ const Policy& map_policy() {
   return policy;
 }
 
-// Of databases (node/keyspace/key_layout.h), whose keys are made of leaves like those of maps.
+// Of databases (node/keyspace/layout/key_layout.h), whose keys are made of leaves like those of maps.
 const Policy& redis_policy() {
   static const Register policy(PolicyKind::kRedis);
   return policy;

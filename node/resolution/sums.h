@@ -1,7 +1,7 @@
 // What the versions of a counter say (counter.cc).
 //
 // Each actor keeps a sum of what it has added, in one version, which its next addition supersedes. (It begins another one beside a sum that
-// is hidden: node/keyspace/lazy_deletes.h.) A delete takes what it has seen of
+// is hidden: node/keyspace/deletes/lazy_deletes.h.) A delete takes what it has seen of
 // them; but an actor that has not heard of it goes on with its sum, and that holds what was deleted. So a delete leaves a version of
 // its own, a *reset*, which says for each actor how far its sum had come. That much of it does not count any more, unless the sum was
 // begun later. A reset goes once every replica has it and no sum is left that it speaks of.

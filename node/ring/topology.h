@@ -1,6 +1,6 @@
 // The document that all nodes agree on: who is a member, and which of them hold each partition.
 //
-// Its versions follow each other, and each is decided by a vote among the members of the one before (node/core/voting.h). A
+// Its versions follow each other, and each is decided by a vote among the members of the one before (node/core/topology/voting.h). A
 // partition that goes to other nodes does so in steps, each of which is a version: see docs/design/membership.md. Plain data; the
 // functions that make one version from another are in node/ring/plan.h.
 #pragma once

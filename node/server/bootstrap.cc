@@ -14,7 +14,7 @@
 #include "node/api/peer/address.h"
 #include "node/api/peer/introduction.h"
 #include "node/core/identity.h"
-#include "node/core/membership.h"
+#include "node/core/topology/membership.h"
 #include "node/ring/plan.h"
 #include "node/ring/recovery.h"
 #include "node/ring/topology_codec.h"

@@ -7,7 +7,7 @@
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
 #include "node/coordinator/join_answers.h"
-#include "node/coordinator/publish.h"
+#include "node/coordinator/pubsub/publish.h"
 #include "node/replica/garbage_collection.h"
 #include "node/strict/fence_floor.h"
 

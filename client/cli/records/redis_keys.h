@@ -1,6 +1,6 @@
 // The keys of Redis clients, as a backup has them.
 //
-// A node stores such a key in pieces (node/keyspace/key_layout.h): one says when the key expires, others are the whole names of fields
+// A node stores such a key in pieces (node/keyspace/layout/key_layout.h): one says when the key expires, others are the whole names of fields
 // and members that have a shorter name elsewhere, and what INCR has added to a number lies beside what SET has stored. Here each record
 // is complete: it has the name and the value that a Redis client is shown, and says when the key expires. So the lines of a backup can
 // be imported in any order, and some without the others. The path of a hash field with a TTL ends in when that expires.

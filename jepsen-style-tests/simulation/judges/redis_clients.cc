@@ -7,8 +7,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "node/keyspace/key_layout.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/key_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/executor.h"
 

@@ -2,7 +2,7 @@
 
 #include "jepsen-style-tests/checkers/sequential/plain_server.h"
 #include "node/base/check.h"
-#include "node/coordinator/scan.h"
+#include "node/coordinator/scans/scan.h"
 #include "node/coordinator/session.h"
 #include "node/coordinator/validate.h"
 

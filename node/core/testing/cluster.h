@@ -149,7 +149,7 @@ class Cluster {
                      std::int64_t timeout_ms);
   std::uint64_t scan(std::size_t node, ClientScan scan);  // its id is set here
 
-  // What an operator asks for: as node/core/membership.h says.
+  // What an operator asks for: as node/core/topology/membership.h says.
   std::uint64_t change(std::size_t node, ClientChange change);
 
   // A command of a Redis client, in capital letters, on its key in the database redis0. `after`: what the client has seen.

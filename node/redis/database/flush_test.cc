@@ -1,4 +1,4 @@
-// Databases that are flushed by one write (node/keyspace/flushes.cc).
+// Databases that are flushed by one write (node/keyspace/deletes/flushes.cc).
 #include <gtest/gtest.h>
 
 #include <string>

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 #include "node/redis/key/names.h"
 
 namespace kv::redis {
@@ -28,7 +28,7 @@ absl::Status count_key(const DatabaseView& keys, const std::string& stored,
     }
   }
   if (!key.view().status().ok()) return key.view().status();
-  // What a provisional delete hides may return without a change of the key (keyspace/lazy_deletes.h).
+  // What a provisional delete hides may return without a change of the key (keyspace/deletes/lazy_deletes.h).
   const auto end = keys.keyspace.lazy_deletes().hidden_in_key(keys.view, keys.database, stored);
   if (end.ok() && end->is_provisional) count.until_ms = INT64_MIN;
   return end.status();

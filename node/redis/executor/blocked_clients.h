@@ -12,7 +12,7 @@
 
 #include "node/base/deadline_map.h"
 #include "node/keyspace/leaf_watch.h"
-#include "node/redis/executor/runner.h"
+#include "node/redis/executor/runner/runner.h"
 
 namespace kv {
 

@@ -7,7 +7,7 @@
 #include "node/keyspace/keyspace.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
-#include "node/redis/executor/scratch_replica.h"
+#include "node/redis/executor/runner/scratch_replica.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/scripts.h"
 #include "node/redis/table/grant.h"

@@ -9,7 +9,7 @@
 #include "node/coordinator/election.h"
 #include "node/redis/executor/acknowledgements.h"
 #include "node/redis/executor/key_locks.h"
-#include "node/redis/executor/placement.h"
+#include "node/redis/executor/routing/placement.h"
 
 namespace kv {
 

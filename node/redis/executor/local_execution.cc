@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
-#include "node/coordinator/publish.h"
+#include "node/coordinator/pubsub/publish.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/replicate.h"
 #include "node/redis/executor/traits.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/base/simulation.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 #include "node/redis/executor/traits.h"
 
 namespace kv {

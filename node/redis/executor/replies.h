@@ -5,8 +5,8 @@
 
 #include <cstdint>
 
-#include "node/redis/executor/lanes.h"
-#include "node/redis/executor/peer_commands.h"
+#include "node/redis/executor/routing/lanes.h"
+#include "node/redis/executor/routing/peer_commands.h"
 #include "node/redis/executor/task.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"

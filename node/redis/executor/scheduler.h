@@ -17,12 +17,12 @@
 #include <utility>
 
 #include "node/coordinator/election.h"
-#include "node/redis/executor/forwarder.h"
 #include "node/redis/executor/key_locks.h"
-#include "node/redis/executor/lanes.h"
 #include "node/redis/executor/local_execution.h"
-#include "node/redis/executor/placement.h"
 #include "node/redis/executor/replies.h"
+#include "node/redis/executor/routing/forwarder.h"
+#include "node/redis/executor/routing/lanes.h"
+#include "node/redis/executor/routing/placement.h"
 #include "node/redis/executor/size_limiter.h"
 #include "node/redis/executor/task.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/coordinator/publish.h"
+#include "node/coordinator/pubsub/publish.h"
 #include "node/keyspace/keyspace.h"
 #include "node/redis/executor/replicate.h"
 #include "node/redis/executor/traits.h"

@@ -19,8 +19,8 @@
 #include "node/keyspace/leaf_watch.h"
 #include "node/redis/eviction/database_sizes.h"
 #include "node/redis/executor/key_locks.h"
-#include "node/redis/executor/placement.h"
-#include "node/redis/executor/runner.h"
+#include "node/redis/executor/routing/placement.h"
+#include "node/redis/executor/runner/runner.h"
 #include "node/redis/executor/task.h"
 
 namespace kv {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/redis/database/all_keys.h"
-#include "node/redis/executor/scratch_replica.h"
+#include "node/redis/executor/runner/scratch_replica.h"
 #include "node/redis/executor/size_limiter.h"
 #include "node/redis/key/names.h"
 #include "node/redis/table/commands.h"

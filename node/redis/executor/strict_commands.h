@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "node/redis/executor/runner.h"
+#include "node/redis/executor/runner/runner.h"
 #include "node/redis/executor/time_debts.h"
 #include "node/storage/memory_engine.h"
 #include "node/strict/commands.h"

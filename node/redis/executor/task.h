@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "node/coordinator/router.h"
-#include "node/redis/executor/runner.h"
+#include "node/redis/executor/runner/runner.h"
 #include "node/redis/executor/traits.h"
 
 namespace kv {

@@ -57,7 +57,7 @@ inline bool scans_elements(const Args& args) {
   return args.front().size() == 5 && args.front().ends_with("SCAN");
 }
 
-// `kind`: of the leaves (node/keyspace/key_layout.h). Precondition: the key is of that type, or there is none.
+// `kind`: of the leaves (node/keyspace/layout/key_layout.h). Precondition: the key is of that type, or there is none.
 RedisReply scanned(Call& call, char kind);
 
 RedisReply scan_reply(std::uint64_t next, std::vector<RedisReply> found);

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "node/keyspace/field_layout.h"
+#include "node/keyspace/layout/field_layout.h"
 #include "node/redis/testing/multi_key.h"
 #include "node/replica/anti_entropy.h"
 

@@ -1,4 +1,4 @@
-// Reads and changes the fields of a hash, with their expiries (node/keyspace/field_layout.h).
+// Reads and changes the fields of a hash, with their expiries (node/keyspace/layout/field_layout.h).
 //
 // Every `place` is a field_place(). An expiry is in milliseconds since 1970, and 0 means "never".
 // Reads do not see the command's own changes. Not thread-safe.

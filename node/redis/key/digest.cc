@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 
 namespace kv::redis {
 namespace {

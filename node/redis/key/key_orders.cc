@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/keyspace/field_layout.h"
+#include "node/keyspace/layout/field_layout.h"
 #include "node/redis/key/leaves.h"
 #include "node/redis/table/arguments.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "node/base/limits.h"
-#include "node/keyspace/field_layout.h"
+#include "node/keyspace/layout/field_layout.h"
 #include "node/redis/testing/database.h"
 
 namespace kv::redis {

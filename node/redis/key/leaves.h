@@ -1,4 +1,4 @@
-// Maps the values that commands name to leaves (node/keyspace/key_layout.h), and combines the leaves
+// Maps the values that commands name to leaves (node/keyspace/layout/key_layout.h), and combines the leaves
 // of one value.
 #pragma once
 

@@ -17,7 +17,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "node/base/time.h"
-#include "node/keyspace/key_cache.h"
+#include "node/keyspace/cache/key_cache.h"
 
 namespace kv::redis {
 

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
-#include "node/keyspace/field_layout.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/field_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 
 namespace kv::redis {
 namespace {
@@ -97,7 +97,7 @@ const Clock* WriteBuffer::bases_to_delete() const {
   return layout::is_segment(writes_[taken_].leaf) ? &losing_bases_ : nullptr;
 }
 
-// ---- Expiry, in the forms that node/keyspace/key_layout.h describes -------------------------------
+// ---- Expiry, in the forms that node/keyspace/layout/key_layout.h describes -------------------------------
 
 void WriteBuffer::finish() {
   // An expiry in the past deletes the key. Storing it would only hide the key for a while, because

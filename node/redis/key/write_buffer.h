@@ -62,7 +62,7 @@ class WriteBuffer {
   // Fails the command if `bytes` exceeds `limit`. `what` names the argument in the error message.
   void check_size(const char* what, std::size_t bytes, std::size_t limit);
 
-  // Writes a segment (node/keyspace/segment_layout.h) of the string with the dot `base`. Without a
+  // Writes a segment (node/keyspace/layout/segment_layout.h) of the string with the dot `base`. Without a
   // base, it belongs to the string that this command assigns, and waits for bind_segments().
   void put_segment(std::optional<Dot> base, std::size_t index, std::string bytes);
   // Names concurrent versions of the string that are to be deleted if segments are written.

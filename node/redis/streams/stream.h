@@ -1,4 +1,4 @@
-// A stream as a key holds it. It is made of parts, each a register with a name (node/keyspace/key_layout.h):
+// A stream as a key holds it. It is made of parts, each a register with a name (node/keyspace/layout/key_layout.h):
 //
 //   #                       what is known of all of it: StreamSummary
 //   i, id, line             an entry: its fields and values

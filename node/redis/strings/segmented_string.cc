@@ -4,7 +4,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "node/base/simulation.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 #include "node/redis/strings/hyperloglog.h"
 
 namespace kv::redis {

@@ -1,7 +1,7 @@
 // Reads parts of a large string without assembling all of it.
 //
 // Such a string consists of a *base*, which is the version that was assigned, and of segments that
-// overwrite or extend it (node/keyspace/segment_layout.h). Not thread-safe.
+// overwrite or extend it (node/keyspace/layout/segment_layout.h). Not thread-safe.
 #pragma once
 
 #include <cstddef>

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "node/base/limits.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 
 namespace kv::redis {
 namespace {

@@ -1,5 +1,5 @@
 // The string of a key, for commands that read or change parts of it. What they cost depends on the
-// size of those parts, and not on that of the string (node/keyspace/segment_layout.h). Not thread-safe.
+// size of those parts, and not on that of the string (node/keyspace/layout/segment_layout.h). Not thread-safe.
 #pragma once
 
 #include <cstddef>

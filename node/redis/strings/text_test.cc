@@ -1,4 +1,4 @@
-// Large strings that are changed in place (node/keyspace/segment_layout.h).
+// Large strings that are changed in place (node/keyspace/layout/segment_layout.h).
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
-#include "node/keyspace/segment_layout.h"
+#include "node/keyspace/layout/segment_layout.h"
 #include "node/keyspace/visible_range.h"
 #include "node/redis/testing/database.h"
 #include "node/redis/testing/multi_key.h"

@@ -1,7 +1,7 @@
 // The commands of Redis clients that are about one key: what each answers, and what it changes.
 //
 // A command is carried out at one replica of its key, in one step and one batch, so nothing comes between what it reads and what it
-// writes there. Writes made at other replicas meanwhile merge with it (node/keyspace/key_layout.h).
+// writes there. Writes made at other replicas meanwhile merge with it (node/keyspace/layout/key_layout.h).
 #pragma once
 
 #include <cstddef>

@@ -11,7 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "kv/v1/record.pb.h"
 #include "node/causality/clock_codec.h"
-#include "node/core/membership.h"
+#include "node/core/topology/membership.h"
 #include "node/ring/plan.h"
 #include "node/ring/quorum.h"
 #include "node/ring/recovery.h"

@@ -1,4 +1,4 @@
-// What operators see and change of the cluster's members. The changes themselves: node/core/membership.h. Thread-safe.
+// What operators see and change of the cluster's members. The changes themselves: node/core/topology/membership.h. Thread-safe.
 #pragma once
 
 #include <cstdint>

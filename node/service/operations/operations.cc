@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/coordinator/request_id.h"
-#include "node/coordinator/scan.h"
+#include "node/coordinator/scans/scan.h"
 #include "node/coordinator/session.h"
 #include "node/coordinator/validate.h"
 #include "node/runtime/shard/clock.h"

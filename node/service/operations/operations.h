@@ -14,7 +14,7 @@
 
 #include "kv/v1/kv.pb.h"
 #include "node/causality/session_codec.h"
-#include "node/coordinator/scan.h"
+#include "node/coordinator/scans/scan.h"
 #include "node/ring/ring.h"
 #include "node/runtime/shard/shard.h"
 #include "node/service/admission/time_bill.h"

@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/coordinator/session.h"
-#include "node/keyspace/key_layout.h"
 #include "node/keyspace/key_view.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/key/names.h"
 #include "node/redis/table/commands.h"

@@ -1,4 +1,4 @@
-// Where the snapshots of a bucket's partitions are held (node/coordinator/snapshot_reads.h). The client keeps this, as bytes, so its scan can
+// Where the snapshots of a bucket's partitions are held (node/coordinator/scans/snapshot_reads.h). The client keeps this, as bytes, so its scan can
 // go on at any node. Pure.
 #pragma once
 

@@ -7,10 +7,10 @@
 #include <optional>
 
 #include "node/base/limits.h"
-#include "node/keyspace/field_layout.h"
-#include "node/keyspace/key_layout.h"
 #include "node/keyspace/key_view.h"
 #include "node/keyspace/keyspace.h"
+#include "node/keyspace/layout/field_layout.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/resolution/object.h"
 #include "node/runtime/shard/clock.h"
 #include "node/storage/collections.h"

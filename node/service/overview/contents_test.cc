@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "node/keyspace/key_layout.h"
 #include "node/keyspace/keyspace.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/storage/collections.h"
 #include "node/storage/keys.h"
 #include "node/storage/memory_engine.h"

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "node/api/resp/calls.h"
-#include "node/keyspace/key_layout.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/redis/key/names.h"
 #include "node/storage/collections.h"
 

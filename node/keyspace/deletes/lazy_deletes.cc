@@ -1,0 +1,423 @@
+#include "node/keyspace/deletes/lazy_deletes.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "node/base/limits.h"
+#include "node/base/simulation.h"
+#include "node/keyspace/layout/key_layout.h"
+#include "node/storage/keys.h"
+
+namespace kv {
+namespace {
+
+// The due index lists all leaves `D` under this time, which never becomes due.
+constexpr WallMs kLazyDeletesAt{1};
+static_assert(kLazyDeletesAt.ms < DueIndex::kFirstTime.ms);
+
+// The writer of a provisional delete decides it. Other replicas do so after this delay, in case that
+// node is gone.
+constexpr std::int64_t kPeersDecideAfterMs = 30'000;
+
+// Provisional deletes take memory and keep old versions until every replica has them. Beyond these
+// limits, for a partition and for one key, a write deletes an expired key for good.
+constexpr std::size_t kMaxLazyDeletes = 50'000;
+constexpr std::size_t kMaxLazyDeletesPerKey = 8;
+
+}  // namespace
+
+void HiddenInLeaf::erase_from(std::string_view leaf, Object& object) const {
+  if (of_key != nullptr) of_key->hidden.erase_from(storage::policy_of(leaf), object);
+  if (flush != nullptr) flush->lazy_delete.hidden.erase_from(storage::policy_of(leaf), object);
+}
+
+bool HiddenInLeaf::hides_all(std::string_view leaf, const Object& object) const {
+  const auto has_all = [&](const Hidden& hidden) {
+    return !hidden.empty() &&
+           std::none_of(object.versions.begin(), object.versions.end(), [&](const Version& each) {
+             return is_value(each) && !hidden.has(storage::policy_of(leaf), each);
+           });
+  };
+  return (flush != nullptr && has_all(flush->lazy_delete.hidden)) ||
+         (of_key != nullptr && has_all(of_key->hidden));
+}
+
+LazyDeletes::LazyDeletes(Replica& replica, KeyCache& cache, KeyspaceEvents* events,
+                         Sweeper& sweeper)
+    : replica_(replica),
+      cache_(cache),
+      events_(events),
+      sweeper_(sweeper),
+      flushes_(replica, cache, events, sweeper),
+      overtaken_(replica, sweeper) {}
+
+// ---- The copy in memory -------------------------------------------------------------------------
+
+absl::Status LazyDeletes::load(const storage::View& view) const {
+  std::vector<std::pair<std::string, Object>> stored;
+  const auto list = [&](std::string_view entry, std::string_view) {
+    const std::string_view leaf = storage::due_of_key(entry).storage_key;
+    if (layout::is_lazy_delete(leaf)) stored.emplace_back(leaf, Object{});
+    return true;
+  };
+  const Partition partition = replica_.partition();
+  const absl::Status scanned =
+      view.scan(storage::Family::kMeta, storage::due_key(partition, kLazyDeletesAt, ""),
+                storage::due_key(partition, WallMs{kLazyDeletesAt.ms + 1}, ""), list);
+  if (!scanned.ok()) return replica_.record_if_corrupt(scanned);
+  for (auto& [leaf, object] : stored) {
+    auto read = replica_.read_uncached(view, leaf);
+    if (!read.ok()) return read.status();
+    object = *std::move(read);
+  }
+  for (const auto& [leaf, object] : stored) add(leaf, object);
+  is_loaded_ = true;
+  return absl::OkStatus();
+}
+
+void LazyDeletes::add(std::string_view leaf, const Object& object) const {
+  if (object.versions.empty()) return;
+  LazyDelete lazy_delete = LazyDelete::decode(std::string(leaf), object);
+  if (layout::is_flush(leaf)) return flushes_.add(std::move(lazy_delete));
+  Entry& entry = by_prefix_[std::string(storage::collection_prefix(leaf))];
+  // What was hidden stays so until the next evaluation.
+  lazy_delete.hidden = std::move(entry.lazy_delete.hidden);
+  entry = {std::move(lazy_delete)};
+}
+
+void LazyDeletes::erase(std::string_view leaf) {
+  if (layout::is_flush(leaf)) return flushes_.erase(leaf);
+  const std::string prefix(storage::collection_prefix(leaf));
+  const auto erased = by_prefix_.extract(prefix);
+  // The delete of an expired key may have been withdrawn, and then its leaves are visible again.
+  if (!erased.empty() && erased.mapped().lazy_delete.hidden.expired.ms != 0)
+    return invalidate_key(prefix);
+  cache_.invalidate_indexes({replica_.partition(), prefix}, /*only_truncated=*/true);
+}
+
+LazyDelete* LazyDeletes::find(std::string_view prefix) const {
+  const auto it = by_prefix_.find(prefix);
+  return it == by_prefix_.end() ? nullptr : &it->second.lazy_delete;
+}
+
+void LazyDeletes::note_change(storage::WriteBatch& batch, const ObjectChange& change) {
+  const std::string_view leaf = change.key;
+  if (change.cause == ChangeCause::kJoin && may_hide() && storage::policy_of(leaf).adds()) {
+    const HiddenInLeaf hidden = last_hidden_in_leaf(leaf);
+    Hidden own;
+    if (hidden.of_key != nullptr) own = hidden.of_key->final_by(replica_.actor());
+    if (hidden.flush != nullptr) own.join(hidden.flush->lazy_delete.final_by(replica_.actor()));
+    if (KV_PLANTED(kDeletedSumReturns)) own = {};
+    overtaken_.note(leaf, *change.before, *change.after, own.seen);
+  }
+  if (change.cause != ChangeCause::kCopy && layout::is_lazy_delete(leaf)) {
+    const std::string entry = storage::due_key(replica_.partition(), kLazyDeletesAt, leaf);
+    if (change.after->versions.empty()) {
+      batch.erase(storage::Family::kMeta, entry);
+      erase(leaf);
+    } else {
+      batch.put(storage::Family::kMeta, entry, "");
+      if (is_loaded_) add(leaf, *change.after);
+    }
+  }
+  if (flushes_.has_pending() && !change.record.empty()) flushes_.note_stored(leaf);
+}
+
+void LazyDeletes::clear() {
+  is_loaded_ = false;
+  by_prefix_.clear();
+  flushes_.clear();
+  overtaken_.clear();
+}
+
+// ---- Reads --------------------------------------------------------------------------------------
+
+absl::StatusOr<HiddenInLeaf> LazyDeletes::hidden_in_leaf(const storage::View& view,
+                                                         std::string_view leaf) const {
+  if (const absl::Status status = ensure_loaded(view); !status.ok()) return status;
+  if (flushes_.has_pending() && layout::is_flush(leaf)) flushes_.announce(view, leaf);
+  LazyDelete* const of_key = by_prefix_.empty() ? nullptr : find(storage::collection_prefix(leaf));
+  if (of_key != nullptr)
+    if (const absl::Status status = evaluate(view, *of_key); !status.ok()) return status;
+  return HiddenInLeaf{of_key, flushes_.covering(leaf)};
+}
+
+HiddenInLeaf LazyDeletes::last_hidden_in_leaf(std::string_view leaf) const {
+  return {find(storage::collection_prefix(leaf)), flushes_.covering(leaf)};
+}
+
+absl::StatusOr<HiddenInKey> LazyDeletes::hidden_in_key(const storage::View& view,
+                                                       const storage::Bucket& database,
+                                                       const std::string& name) const {
+  if (const absl::Status status = ensure_loaded(view); !status.ok()) return status;
+  if (!may_hide()) return HiddenInKey{};
+  const std::string leaf = layout::lazy_delete_key(database, name);
+  const auto found = hidden_in_leaf(view, leaf);
+  if (!found.ok()) return found.status();
+  const auto [of_key, flush] = *found;
+  HiddenInKey result;
+  if (of_key != nullptr) result = {of_key->hidden, of_key->holding.has_value()};
+  result.is_of_key = !result.hidden.empty();
+  if (flush != nullptr) {
+    result.flushed = &flush->lazy_delete.hidden;
+    result.hidden.join(*result.flushed);
+    result.is_everything =
+        flush->written.has_value() && !flush->written->contains(storage::collection_prefix(leaf));
+  }
+  return result;
+}
+
+absl::StatusOr<Object> LazyDeletes::read_undeleted(const storage::View& view,
+                                                   std::string_view leaf) const {
+  const auto hidden = hidden_in_leaf(view, leaf);
+  if (!hidden.ok()) return hidden.status();
+  auto object = replica_.read(view, leaf);
+  if (object.ok()) hidden->erase_from(leaf, *object);
+  return object;
+}
+
+absl::StatusOr<const Flush*> LazyDeletes::pending_flush(const storage::View& view,
+                                                        std::string_view storage_key) const {
+  if (const absl::Status status = ensure_loaded(view); !status.ok()) return status;
+  return flushes_.pending(storage_key);
+}
+
+absl::Status LazyDeletes::evaluate(const storage::View& view, LazyDelete& lazy_delete) const {
+  const std::string& leaf = lazy_delete.storage_key;
+  Object expiries;
+  if (lazy_delete.is_provisional) {
+    auto expiry = replica_.read(view, layout::beside(leaf, layout::kExpiryField));
+    if (!expiry.ok()) return expiry.status();
+    // Leaf `v` matters even in format 1: a peer that learned of the vote first may have stored an
+    // expiry there.
+    const auto strings = LeafReader(replica_, cache_).read_string_metadata(view, leaf);
+    if (!strings.ok()) return strings.status();
+    // An expiry that has yet to arrive may be in either leaf, so both must know it to be superseded.
+    if (replica_.voted_format() >= 2) expiry->context = expiry->context.intersect(strings->context);
+    expiries = layout::all_expiries(*std::move(expiry), *strings);
+  }
+  const Hidden before = lazy_delete.hidden;
+  lazy_delete.evaluate(expiries, replica_.clock());
+  if (lazy_delete.hidden == before) return absl::OkStatus();
+  if (!lazy_delete.hidden.empty() && lazy_delete.hidden.seen.covers(before.seen))
+    truncate_indexes(view, lazy_delete);
+  else
+    invalidate_key(storage::collection_prefix(leaf));
+  return absl::OkStatus();
+}
+
+void LazyDeletes::truncate_indexes(const storage::View& view, const LazyDelete& lazy_delete) const {
+  if (events_ == nullptr) return;
+  const std::string_view prefix = storage::collection_prefix(lazy_delete.storage_key);
+  const auto survivors = surviving_leaves(replica_, view, lazy_delete, prefix);
+  if (!survivors.has_value()) return invalidate_key(prefix);
+  std::vector<std::string_view> names;
+  names.reserve(survivors->size());
+  for (const std::string_view leaf : *survivors) names.push_back(leaf.substr(prefix.size()));
+  cache_.truncate_indexes({replica_.partition(), prefix}, names);
+}
+
+void LazyDeletes::invalidate_key(std::string_view prefix) const {
+  if (events_ == nullptr) return;
+  cache_.invalidate_indexes({replica_.partition(), prefix});
+  LeafWatch& watch = events_->leaves;
+  for (const char kind : layout::kOrdered) watch.note(layout::ordered_prefix(prefix, kind));
+  if (watch.meter() != nullptr) watch.meter()->on_change_of_key(replica_.partition(), prefix);
+}
+
+// ---- Writes -------------------------------------------------------------------------------------
+
+absl::StatusOr<Delta> LazyDeletes::delete_key(Transaction& tx, HlcClock& hlc,
+                                              const storage::Bucket& database,
+                                              const std::string& name) {
+  auto known = hidden_in_key(tx.view, database, name);
+  if (!known.ok()) return known.status();
+  known->hidden.seen.join(replica_.clock());
+  return replica_.write(tx, hlc,
+                        {.key = layout::lazy_delete_key(database, name),
+                         .value = encode_lazy_delete({known->hidden})});
+}
+
+bool LazyDeletes::may_delete_provisionally(const storage::Bucket& database,
+                                           const std::string& name) const {
+  if (KV_PLANTED(kExpiryCertain)) return false;
+  // A release without provisional deletes would apply the hidden expiry to the new key.
+  if (replica_.peers().empty() || !peers_without_provisional_.empty()) return false;
+  const LazyDelete* const known = find(storage::leaves_under(database, name, {}).from);
+  if (known == nullptr) return by_prefix_.size() < kMaxLazyDeletes;
+  std::set<std::pair<Actor, std::optional<Dot>>> distinct;
+  for (const LazyDeleteWrite& write : known->writes)
+    distinct.emplace(write.dot.actor, write.expiry);
+  return distinct.size() < kMaxLazyDeletesPerKey;
+}
+
+absl::StatusOr<Delta> LazyDeletes::delete_provisionally(Transaction& tx, HlcClock& hlc,
+                                                        const storage::Bucket& database,
+                                                        const std::string& name, Dot expiry,
+                                                        WallMs expired) {
+  return replica_.write(tx, hlc,
+                        {.key = layout::lazy_delete_key(database, name),
+                         .value = encode_lazy_delete({{replica_.clock(), expired}, expiry}),
+                         .token = Token{}});
+}
+
+// New writes overtake those that anti-entropy has yet to deliver. A replica that got the new expiry
+// without the delete would consider the key renewed, and its own next expiry would revive the old
+// contents for good. So the delete is repeated until every replica is known to have it.
+absl::Status LazyDeletes::repeat_provisional_delete(Transaction& tx, HlcClock& hlc,
+                                                    const storage::Bucket& database,
+                                                    const std::string& name,
+                                                    std::vector<Delta>& deltas) {
+  const LazyDelete* const known = find(storage::leaves_under(database, name, {}).from);
+  if (known == nullptr || !known->holding.has_value()) return absl::OkStatus();
+  const LazyDeleteWrite& holding = *known->holding;
+  const Dot command_start = deltas.empty() ? Dot{} : deltas.front().version.dot;
+  std::optional<Dot> first;
+  Clock repeats;
+  for (const LazyDeleteWrite& write : known->writes) {
+    if (write.dot.actor != replica_.actor() || write.at < holding.hidden.expired) continue;
+    const bool is_of_command =
+        command_start.actor == replica_.actor() && command_start.counter <= write.dot.counter;
+    if (is_of_command) return absl::OkStatus();
+    if (!first.has_value())
+      first = write.dot;
+    else if (write.expiry == holding.expiry && write.hidden == holding.hidden)
+      repeats.add(write.dot);
+  }
+  const auto has_first = [&](const auto& peer) { return peer.second.applied.contains(*first); };
+  if (first.has_value() && std::all_of(replica_.peers().begin(), replica_.peers().end(), has_first))
+    return absl::OkStatus();
+  auto delta = replica_.write(tx, hlc,
+                              {.key = known->storage_key,
+                               .value = encode_lazy_delete(holding),
+                               .token = Token{repeats, {}},
+                               .after = hlc_from_wall(holding.hidden.expired)});
+  if (!delta.ok()) return delta.status();
+  deltas.push_back(*std::move(delta));
+  return absl::OkStatus();
+}
+
+void LazyDeletes::set_peer_supports_provisional(NodeIndex peer, bool supports) {
+  if (supports)
+    peers_without_provisional_.erase(peer);
+  else
+    peers_without_provisional_.insert(peer);
+}
+
+// Deleting an element also deletes its hidden versions, so that it stays deleted if the key turns out
+// to be alive. Deleting an expiry affects only the visible one.
+Clock LazyDeletes::spared_by(std::string_view leaf, const KeyWrite& write,
+                             const Object& stored) const {
+  if (by_prefix_.empty() || write.token.has_value() || stored.versions.empty()) return {};
+  const LazyDelete* const known = find(storage::collection_prefix(leaf));
+  if (known == nullptr || !known->holding.has_value() || leaf == known->storage_key) return {};
+  const bool is_expiry = layout::is_expiry(leaf) || layout::is_expiry_binding(leaf);
+  Clock spared;
+  for (const Version& version : stored.versions)
+    if ((write.value.has_value() || is_expiry || version.until.ms != 0) &&
+        known->hidden.has(storage::policy_of(leaf), version))
+      spared.add(version.dot);
+  return spared;
+}
+
+absl::StatusOr<bool> LazyDeletes::is_worth_flush(const storage::View& view,
+                                                 const storage::Bucket& database,
+                                                 std::size_t few) const {
+  if (replica_.voted_format() < 2) return false;
+  const storage::KeyRange all = storage::keys_with_prefix(database, "");
+  const auto flush = pending_flush(view, all.from);
+  if (!flush.ok()) return flush.status();
+  // To count the leaves, the engine would have to skip all those that the sweep has deleted.
+  if (*flush != nullptr && !(*flush)->progress.next.empty()) return true;
+  std::vector<Item> items;
+  bool more = false;
+  const absl::Status read =
+      replica_.read_range(view, all.from, all.end, few, kMaxValueBytes, items, more);
+  if (!read.ok()) return read;
+  return more;
+}
+
+absl::StatusOr<Delta> LazyDeletes::flush_database(Transaction& tx, HlcClock& hlc,
+                                                  const std::string& flush_key) {
+  const auto earlier = replica_.read(tx.view, flush_key);
+  if (!earlier.ok()) return earlier.status();
+  Hidden hidden{replica_.clock()};
+  for (const Version& version : earlier->versions) hidden.join(decode_lazy_delete(version).hidden);
+  KV_MARK(kDatabaseFlushed);
+  return replica_.write(tx, hlc, {.key = flush_key, .value = encode_lazy_delete({hidden})});
+}
+
+// ---- Garbage collection -------------------------------------------------------------------------
+
+absl::StatusOr<std::size_t> LazyDeletes::collect_garbage(Transaction& tx, HlcClock& hlc,
+                                                         std::size_t limit) {
+  std::size_t budget = limit;
+  absl::Status status = ensure_loaded(tx.view);
+  if (status.ok()) status = overtaken_.write_resets(tx, hlc, budget);
+  if (!status.ok()) return status;
+  if (by_prefix_.empty() && flushes_.size() == 0) return limit - budget;
+
+  const Clock stable = replica_.stable();
+  // Writing a leaf `D` changes the maps, so those writes wait until the maps have been traversed.
+  std::vector<std::string> to_decide;
+  std::vector<std::string> finished;
+  for (auto& [prefix, entry] : by_prefix_) {
+    if (budget == 0 || !status.ok()) break;
+    LazyDelete& lazy_delete = entry.lazy_delete;
+    const std::int64_t delay_ms =
+        lazy_delete.is_provisional ? kPeersDecideAfterMs : kPeersCleanUpAfterMs;
+    if (!lazy_delete.is_by(replica_.actor()) && tx.wall.ms < lazy_delete.at.ms + delay_ms) continue;
+    if (lazy_delete.is_provisional && !stable.covers(lazy_delete.dots)) {
+      status = sweep_final(tx, hlc, entry, prefix, budget);
+      continue;
+    }
+    if (!entry.progress.final_clock.has_value()) {
+      status = evaluate(tx.view, lazy_delete);
+      if (!status.ok() || sweeper_.awaits_writes(lazy_delete)) continue;
+      if (lazy_delete.is_provisional) {
+        spend_budget(budget, kLeafCost);
+        to_decide.push_back(lazy_delete.storage_key);
+        continue;
+      }
+      status = sweeper_.sweep(tx, hlc, lazy_delete.hidden, prefix, entry.progress, budget);
+    }
+    // Every replica must have deleted the leaves before any learns that they are no longer hidden.
+    if (entry.progress.is_stable(stable)) finished.push_back(lazy_delete.storage_key);
+  }
+  if (status.ok()) status = flushes_.sweep_all(tx, hlc, stable, budget, finished);
+  for (const std::string& leaf : to_decide)
+    if (status.ok()) status = decide(tx, hlc, leaf);
+  for (const std::string& leaf : finished)
+    if (status.ok()) status = sweeper_.write(tx, hlc, {.key = leaf});
+  if (!status.ok()) return status;
+  return limit - budget;
+}
+
+// A key that expires faster than its deletes become stable always has a provisional one. Without this
+// sweep, its old contents would pile up.
+absl::Status LazyDeletes::sweep_final(Transaction& tx, HlcClock& hlc, Entry& entry,
+                                      const std::string& prefix, std::size_t& budget) {
+  if (entry.has_swept_final) return absl::OkStatus();
+  const Hidden hidden = entry.lazy_delete.final_by(replica_.actor());
+  if (!hidden.empty()) {
+    const absl::Status status = sweeper_.sweep(tx, hlc, hidden, prefix, entry.progress, budget);
+    if (!status.ok() || !entry.progress.final_clock.has_value()) return status;
+  }
+  entry.has_swept_final = true;
+  entry.progress = {};
+  return absl::OkStatus();
+}
+
+// A delete that is still undecided will stay so. It is withdrawn, and the key's expiries alone apply.
+absl::Status LazyDeletes::decide(Transaction& tx, HlcClock& hlc, const std::string& leaf) {
+  const LazyDelete& lazy_delete = *find(storage::collection_prefix(leaf));
+  Hidden deleted = lazy_delete.is_undecided ? Hidden{} : lazy_delete.hidden;
+  for (const LazyDeleteWrite& write : lazy_delete.writes)
+    if (!write.is_provisional()) deleted.join(write.hidden);
+  KeyWrite decision{.key = leaf};
+  if (!deleted.empty()) decision.value = encode_lazy_delete({deleted});
+  return sweeper_.write(tx, hlc, std::move(decision));
+}
+
+}  // namespace kv
