@@ -57,7 +57,7 @@ TEST_F(LargeReads, OnlyAWindowOfValuesIsOnItsWayAlsoToANodeWithoutAReplica) {
     const Ids ids = read_many(node, Level::kQuorum);
     cluster_->run_for(30);
     EXPECT_EQ(std::ranges::max(values), 2) << node;
-    EXPECT_EQ(cluster_->held(node).reads, 20U);
+    EXPECT_EQ(cluster_->resource_use(node).reads, 20U);
     for (std::size_t from = 0; from < 4; ++from) cluster_->unclog(from, node);
     cluster_->run_for(100);
     EXPECT_EQ(ended(ids), 20) << node;
