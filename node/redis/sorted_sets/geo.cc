@@ -111,8 +111,8 @@ bool is_geo_point(const GeoPoint& point) {
 std::uint64_t geo_score(const GeoPoint& point) { return bits_of(square_of(point, kMostSteps)); }
 
 std::optional<GeoPoint> geo_point(double score) {
-  constexpr double kMost = 1ULL << 62;
-  if (!(score >= 0 && score < kMost)) return std::nullopt;
+  constexpr double kScoreLimit = 1ULL << 62;
+  if (!(score >= 0 && score < kScoreLimit)) return std::nullopt;
   const auto bits = static_cast<std::uint64_t>(score);
   const auto middle = [](std::uint32_t place, const Degrees& all) {
     const Degrees degrees = degrees_of(place, all, kMostSteps);
