@@ -48,7 +48,8 @@ KeyType KeyView::winning_type(absl::FunctionRef<bool(char kind)> has_visible) {
 KeyType KeyView::find_type() {
   type_ = KeyType::kNone;
   if (is_expired()) return *type_;
-  if (has_value(layout::kStringLeaf) || has_value(layout::kIncrementLeaf))
+  if (!status_.ok()) return *type_;
+  if (has_string_ || has_value(layout::kIncrementLeaf))
     type_ = KeyType::kString;
   else if (may_hide_many() && index_ != nullptr)
     type_ = winning_type(
@@ -124,6 +125,7 @@ void KeyView::load_expiry() {
     const std::string_view stored = record(layout::kStringLeaf);
     if (stored.empty()) return;
     if (const auto plain = storage::read_plain(stored); plain.has_value()) {
+      has_string_ = plain->value.has_value();
       expiry.ms = plain->until.ms;
       expiry.dot = plain->dot;
       expiry.has_any = expiry.is_in_string = plain->until.ms != 0;
@@ -131,6 +133,7 @@ void KeyView::load_expiry() {
     }
   }
   const Object strings = string_metadata();
+  has_string_ = std::any_of(strings.versions.begin(), strings.versions.end(), is_value);
   const Object all = layout::all_expiries(std::move(leaf), strings);
   expiry.has_any = !all.versions.empty();
   const Version* effective =

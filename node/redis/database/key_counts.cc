@@ -29,9 +29,8 @@ absl::Status count_key(const DatabaseView& keys, const std::string& stored,
   }
   if (!key.view().status().ok()) return key.view().status();
   // What a provisional delete hides may return without a change of the key (keyspace/deletes/lazy_deletes.h).
-  const auto end = keys.keyspace.lazy_deletes().hidden_in_key(keys.view, keys.database, stored);
-  if (end.ok() && end->is_provisional) count.until_ms = INT64_MIN;
-  return end.status();
+  if (key.view().deletes().is_provisional) count.until_ms = INT64_MIN;
+  return absl::OkStatus();
 }
 
 // The first key that exists, in a random order of the names: mostly only one is looked up.

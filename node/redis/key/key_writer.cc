@@ -9,7 +9,6 @@
 #include "absl/strings/numbers.h"
 #include "node/base/simulation.h"
 #include "node/keyspace/layout/field_layout.h"
-#include "node/keyspace/layout/segment_layout.h"
 
 namespace kv::redis {
 namespace {
@@ -96,18 +95,16 @@ absl::Status KeyWriter::write_unbound_segments() {
 absl::Status KeyWriter::delete_key() {
   std::vector<std::string> leaves;
   bool is_large = view_.may_hide_many();
-  // Segments are left to garbage collection: some may belong to a string that has yet to arrive.
-  bool has_segments = false;
-  const auto collect = [&](std::string_view leaf, std::string_view) {
-    has_segments = leaf.front() == layout::kSegmentField;
-    if (has_segments) return false;
+  std::string buffer;
+  const auto collect = [&](std::string_view leaf, std::string_view record) {
+    if (!view_.value_in(layout::policy_named(leaf), record, buffer).has_value())
+      return view_.status().ok();
     is_large = leaves.size() == batch_size_;
     if (!is_large) leaves.push_back(view_.storage_key(leaf));
     return !is_large;
   };
-  const storage::KeyRange all = view_.leaves_under({});
-  if (!is_large) view_.visit_values(all, collect);
-  if (has_segments) view_.visit_values({view_.storage_key(layout::kSegmentsEnd), all.end}, collect);
+  // Segments are left to garbage collection: some may belong to a string that has yet to arrive.
+  if (!is_large) view_.visit_records_except_segments("", collect);
   if (is_large) {
     leaves.clear();
     for (const layout::LeafName& leaf : {layout::kExpiryLeaf, layout::kExpiryBindingLeaf,
