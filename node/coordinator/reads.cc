@@ -649,6 +649,12 @@ void Reads::await_catch_up(Step& step, Iterator it) {
   for (const Answer& answer : pending.answers)
     if (answer.node != peer_states_.self)
       step.outbox.exchanges.emplace_back(pending.partition, answer.node);
+  // These replicas may be unable to catch up, for example with full disks, while another has all
+  // their writes. As long as one is awaited, the read's wake-ups ask all of them again.
+  if (pending.catch_up_ms > 0) {
+    while (!pending.candidates.empty()) ask_next(step, it->first, pending);
+    if (!pending.waiting.empty()) return;
+  }
   pending.catch_up_ms = std::clamp(2 * pending.catch_up_ms, kFirstWaitMs, kLongestWaitMs);
   retry_at(it, after_ms(step.now.mono, pending.catch_up_ms));
 }

@@ -132,6 +132,12 @@ class ReadersCluster {
     return leaves.size();
   }
 
+  // Lets the writes of node 2 reach only this one of the other two nodes.
+  void replicate_only_to(std::size_t node) {
+    cluster_.hold(node, 1 - node, is_data);
+    cluster_.unclog(kReader, node);
+    cluster_.run_for(10'000);
+  }
   void never_exchange() { may_exchange_ = false; }
   std::size_t scanned_keys() const { return scanned_keys_.size(); }
   std::size_t requests() const { return requests_; }
@@ -353,6 +359,15 @@ TEST(VisibleScans, ReplicasThatCannotCatchUpFailOnlyTheRangesInWhichTheyDiffer) 
   cluster.never_exchange();
   EXPECT_EQ(cluster.scan(ReadersCluster::path({}), 9), SeenLeaves{"h/f=1"});
   EXPECT_EQ(cluster.chunk(ReadersCluster::all(), 9).code, absl::StatusCode::kDeadlineExceeded);
+}
+
+TEST(VisibleScans, AReplicaOutsideTheQuorumAnswersIfOnlyItHasAllWrites) {
+  for (const std::size_t complete : {0U, 1U}) {
+    ReadersCluster cluster({"cut", "HSET k f 1", "2:HSET k g 2"});
+    cluster.never_exchange();
+    cluster.replicate_only_to(complete);
+    EXPECT_EQ(cluster.scan(ReadersCluster::all(), 9), (SeenLeaves{"h/f=1", "h/g=2"})) << complete;
+  }
 }
 
 TEST(VisibleScans, TheSearchThroughDeadLeavesIsBounded) {
