@@ -129,8 +129,12 @@ class MaintenanceTasks : public testing::Test {
   void run(const std::vector<std::string>& args) {
     ASSERT_FALSE(cluster_.command_now(0, args).is_error());
   }
+  // Either of the connected nodes may be the primary, which is the first to expire its keys.
   std::uint64_t backlog(const std::string& task) const {
-    return cluster_.maintenance_backlog(0).at(task);
+    return std::max(backlog_at(0, task), backlog_at(1, task));
+  }
+  std::uint64_t backlog_at(std::size_t node, const std::string& task) const {
+    return cluster_.maintenance_backlog(node).at(task);
   }
 
   sim::Cluster cluster_{options()};
@@ -161,12 +165,12 @@ TEST_F(MaintenanceTasks, WorkPilesUpWhileTheDiskIsFull) {
   cluster_.write_now(0, "k", "v", with_id);
   run({"SET", "a", "v", "PX", "1000"});
   cluster_.run_for(100);
-  cluster_.set_low_disk(0, "full", 30'000);
+  for (const std::size_t node : {0, 1}) cluster_.set_low_disk(node, "full", 30'000);
   cluster_.heal_all();
   cluster_.run_for(20'000);
   EXPECT_EQ(backlog("due_versions"), 1U);
   EXPECT_EQ(backlog("request_ids"), 1U);
-  cluster_.set_low_disk(0, "");
+  for (const std::size_t node : {0, 1}) cluster_.set_low_disk(node, "");
   expect_idle_soon();
 }
 
@@ -175,10 +179,12 @@ TEST_F(MaintenanceTasks, ALongLogIsPrunedInSeveralTurns) {
   cluster_.run_for(5000);
   for (int i = 0; i < 5000; ++i) run({"SET", absl::StrCat(i % 10), "v"});
   cluster_.heal_all();
-  ASSERT_TRUE(cluster_.run_until([&] { return backlog("prune_log") > 4000; }, 30'000));
-  const std::uint64_t before = backlog("prune_log");
-  ASSERT_TRUE(cluster_.run_until([&] { return backlog("prune_log") < before; }, 1000));
-  EXPECT_EQ(backlog("prune_log"), before - MaintenanceScheduler::kMinBudget);
+  // The first turn finds the entries stable, and already prunes its share of them.
+  ASSERT_TRUE(cluster_.run_until(
+      [&] { return backlog_at(0, "prune_log") > MaintenanceScheduler::kMinBudget; }, 30'000));
+  const std::uint64_t before = backlog_at(0, "prune_log");
+  ASSERT_TRUE(cluster_.run_until([&] { return backlog_at(0, "prune_log") < before; }, 1000));
+  EXPECT_EQ(backlog_at(0, "prune_log"), before - MaintenanceScheduler::kMinBudget);
   expect_idle_soon();
 }
 

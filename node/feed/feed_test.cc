@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/feed/checkpoints.h"
+#include "node/replica/garbage_collection.h"
 #include "node/replica/testing/replica_on_disk.h"
 
 namespace kv {
@@ -173,7 +174,7 @@ TEST_F(FeedTest, UpkeepIsNoEvent) {
   disk_->note_durable(disk_->clock());
   disk_.set_wall_ms(1'000'000);
   disk_.change(
-      [&](Transaction& tx) { ASSERT_TRUE(disk_->prune_log(tx, WallMs{1'000'000}, 100).ok()); });
+      [&](Transaction& tx) { ASSERT_TRUE(prune_log(*disk_, tx, WallMs{1'000'000}, 100).ok()); });
   ASSERT_TRUE(disk_.object("a").versions.empty()) << "the marker is still there";
   EXPECT_EQ(events_of(feed, watch), Told{});
 }
@@ -263,7 +264,7 @@ TEST_F(FeedTest, AWatcherIsEndedWhenItsNodeDiscardsWhatItHolds) {
   Watch watch = opened(feed, all_keys());
   disk_.put("a", "1");
   Rng rng(1);
-  disk_.change([&](Transaction& tx) { disk_->start_anew(tx.batch, rng); });
+  disk_.change([&](Transaction& tx) { disk_->discard(tx.batch, rng); });
   ASSERT_TRUE(feed.advance().ok());
   const auto page = feed.read(watch, WallMs{1000});
   ASSERT_TRUE(page.ok());
