@@ -21,9 +21,10 @@ import signal
 import socket
 import sys
 import threading
+import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 Address = tuple[str, int]
@@ -50,6 +51,7 @@ class Connection:
     client: socket.socket
     source_port: int
     caller: str | None = None  # the node that opened it, once that is known
+    accepted_at: float = field(default_factory=time.monotonic)
 
 
 class Proxy:
@@ -101,19 +103,44 @@ class Proxy:
         shut(source, sink)
 
 
-def find_caller(pids: Mapping[str, int], source_port: int, target_port: int) -> str | None:
-    """The node whose process holds the connection between these two ports, if any."""
-    source, target = f":{source_port:04X}", f":{target_port:04X}"
-    rows = [row.split() for table in Path("/proc/net").glob("tcp*") for row in table.read_text().splitlines() if source in row]
-    sockets = {f"socket:[{row[9]}]" for row in rows if row[1].endswith(source) and row[2].endswith(target)}
+def read_socket_owners(pids: Mapping[str, int]) -> dict[tuple[int, int], str]:
+    """Maps the local and remote port of each TCP connection of these processes to the node that holds it."""
+    nodes = {}
     for node, pid in pids.items():
         # The process may end, or close a descriptor, at any moment.
         with suppress(OSError):
             for descriptor in os.listdir(f"/proc/{pid}/fd"):
                 with suppress(OSError):
-                    if os.readlink(f"/proc/{pid}/fd/{descriptor}") in sockets:
-                        return node
-    return None
+                    nodes[os.readlink(f"/proc/{pid}/fd/{descriptor}")] = node
+    rows = (row.split() for table in Path("/proc/net").glob("tcp*") for row in table.read_text().splitlines()[1:])
+    return {(int(row[1][-4:], 16), int(row[2][-4:], 16)): owner for row in rows if (owner := nodes.get(f"socket:[{row[9]}]"))}
+
+
+class Callers:
+    """Finds the node that opened a connection. Threads that ask at the same time share one reading of the kernel's socket tables.
+
+    A reading is slow. With one for each connection, nodes on a busy machine would time out and reconnect faster than they are identified.
+    """
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.owners: dict[tuple[int, int], str] = {}
+        self.read_at = 0.0  # when the last reading began
+        self.pids: Mapping[str, int] = {}
+
+    def find(self, pids: Mapping[str, int], connection: Connection, target_port: int) -> str | None:
+        ports = (connection.source_port, target_port)
+        asked_at = time.monotonic()
+        with self.lock:
+            # Ports are reused, so an entry counts only if it was read after the connection was accepted.
+            fresh_after = connection.accepted_at if ports in self.owners else asked_at
+            if self.read_at <= fresh_after or pids != self.pids:
+                began = time.monotonic()
+                self.owners, self.read_at, self.pids = read_socket_owners(pids), began, dict(pids)
+            return self.owners.get(ports)
+
+
+CALLERS = Callers()
 
 
 class PeerProxy(Proxy):
@@ -142,7 +169,7 @@ class PeerProxy(Proxy):
         cuts = self.cuts()
         if not cuts:
             return False
-        caller = connection.caller or find_caller(self.pids(), connection.source_port, self.port)
+        caller = connection.caller or CALLERS.find(self.pids(), connection, self.port)
         if caller is None:
             return True  # An unknown process could carry data from one side to the other.
         connection.caller = caller
