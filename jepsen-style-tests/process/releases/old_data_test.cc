@@ -31,7 +31,7 @@ std::string name_of(const testing::TestParamInfo<Directory>& each) { return each
 
 const auto kOf010 = directories_of("0.1.0", 1'797'560'100);
 const auto kOf020 = directories_of("0.2.0", 1'798'283'395);  // commit 5a5086d
-constexpr std::time_t kTimeOf030 = 1'798'519'008;            // commit 71b360c
+constexpr std::time_t kTimeOf030 = 1'798'561'267;            // commit 71b360c
 const auto kOf030 = directories_of("0.3.0", kTimeOf030);
 
 class OldData : public testing::TestWithParam<Directory> {
