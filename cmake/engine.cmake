@@ -12,6 +12,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE
              "${PROJECT_SOURCE_DIR}/cmake/engine_build.cmake")
 set(KV_ENGINE "${engine}" CACHE INTERNAL "For scripts/build, which configures again when the engine is another")
 find_library(KV_LZ4_ARCHIVE NAMES liblz4.a lz4 REQUIRED)
+# Debian 13 builds LZ4 without its own copy of xxHash.
+find_library(KV_XXHASH_ARCHIVE NAMES libxxhash.a xxhash REQUIRED)
 
 if(engine STREQUAL "system")
   add_library(kv_rocksdb INTERFACE)
@@ -34,7 +36,7 @@ if(KV_SANITIZE)
 else()
   add_library(kv_rocksdb STATIC IMPORTED)
   set_target_properties(kv_rocksdb PROPERTIES IMPORTED_LOCATION "${engine}/librocksdb.a")
-  target_link_libraries(kv_rocksdb INTERFACE "${KV_LZ4_ARCHIVE}" Threads::Threads)
+  target_link_libraries(kv_rocksdb INTERFACE "${KV_LZ4_ARCHIVE}" "${KV_XXHASH_ARCHIVE}" Threads::Threads)
 endif()
 target_include_directories(kv_rocksdb INTERFACE "${engine}/include")
 # Make, unlike Ninja, does not find the rule for a file in another folder.

@@ -10,11 +10,11 @@
 // As in JSON, 1 and 1.0 are one number. Integers are exact: those that do not fit 64 bits are refused. Thread-safe.
 #pragma once
 
-#include <lua5.4/lua.hpp>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
+#include "node/service/merge/lua_api.h"
 
 namespace kv::lua {
 

@@ -8,7 +8,7 @@
 //   json     decode encode array null (json.h)
 #pragma once
 
-#include <lua5.4/lua.hpp>
+#include "node/service/merge/lua_api.h"
 
 namespace kv::lua {
 

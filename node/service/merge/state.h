@@ -5,7 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <lua5.4/lua.hpp>
+#include "node/service/merge/lua_api.h"
 
 #include "node/runtime/memory/heap_charge.h"
 
