@@ -3,6 +3,9 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include <algorithm>
+#include <functional>
+#include <optional>
 #include <set>
 #include <sstream>
 
@@ -238,6 +241,58 @@ TEST(Faults, DamageOnTheDiskIsAnErrorAndNeverAbsence) {
   EXPECT_GT(errors, 0) << "the damage is where nobody looks";
 }
 
+// Runs a node with a damaged table as a supervisor would. A background compaction may meet the damage
+// at any time, for example if the last run has left a table of deletes. The node then marks its
+// directory and ends, and its next start puts the directory aside. Any other end fails the test.
+class SupervisedNode {
+ public:
+  SupervisedNode(const DirectCluster& cluster, const std::string& id)
+      : command_(cluster.command(id)), kv_(cluster.at(id)), data_(cluster.folder(id) + "/data") {
+    process_.emplace(command_);
+  }
+
+  bool is_put_aside() const { return std::filesystem::exists(data_ + ".damaged"); }
+
+  // Like eventually(), but restarts the node if it has ended.
+  bool await(const std::function<bool()>& condition) {
+    return eventually([&] {
+      if (!process_->is_running()) {
+        EXPECT_TRUE(is_marked()) << "the node has ended for another reason";
+        process_.emplace(command_);
+      }
+      return condition();
+    });
+  }
+
+  // Runs kv at the node once `is_ready` holds. Repeats it only if the damage has ended the node.
+  Result run_when(const std::function<bool()>& is_ready, const Arguments& arguments) {
+    Result result;
+    EXPECT_TRUE(await([&] {
+      if (!is_ready()) return false;
+      result = kv_(arguments);
+      return result.code == 0 || !is_marked();
+    }));
+    return result;
+  }
+
+ private:
+  bool is_marked() const { return std::filesystem::exists(data_ + "/DAMAGED"); }
+
+  const Command command_;
+  const Kv kv_;
+  const std::string data_;
+  std::optional<Process> process_;
+};
+
+bool are_connected(const Cluster& cluster) {
+  const auto is_alive = [](const Json& peer) { return peer.at("alive") == true; };
+  return std::ranges::all_of(cluster.nodes(), [&](const Node& node) {
+    const Json status = cluster.status_of(node.id);
+    return !status.is_null() &&
+           std::all_of(status.at("peers").begin(), status.at("peers").end(), is_alive);
+  });
+}
+
 TEST(Faults, DamagedTablesAreRebuiltFromTheOtherReplicas) {
   DirectCluster cluster;
   Records records = make_records("key-", 2000, 100);
@@ -246,23 +301,28 @@ TEST(Faults, DamagedTablesAreRebuiltFromTheOtherReplicas) {
   records.erase("key-00007");
   cluster.await_same_everywhere();
   damage(objects_of_stopped(cluster, "n2"));
-  cluster.start("n2");
-  cluster.await_connected();
-  EXPECT_EQ(difference(records, cluster.held_by("n2")), "") << "others answer for what it lost";
-  // Should RocksDB have met the damage while the node was starting, all of its directory was put aside.
-  ASSERT_TRUE(eventually([&] {
-    // As a supervisor does: RocksDB may meet the damage when it writes tables, and then the node ends.
-    if (!cluster.process("n2").is_running()) cluster.start("n2");
+  SupervisedNode n2(cluster, "n2");
+  const auto is_rebuilt = [&] {
     const Json status = cluster.status_of("n2");
-    if (status.is_null()) return false;
-    const bool is_found = status.at("replicas_discarded") > 0 ||
-                          cluster.log("n2").find("It has been moved") != std::string::npos;
-    return is_found && status.at("replicas_unfit") == 0;
-  })) << cluster.log("n2");
+    return !status.is_null() && (status.at("replicas_discarded") > 0 || n2.is_put_aside()) &&
+           status.at("replicas_unfit") == 0 && are_connected(cluster) &&
+           cluster.kv()({"converged"}).code == 0;
+  };
+  // ONE does not wait for a node that has begun empty to be filled.
+  const auto is_serving = [&] {
+    return are_connected(cluster) && (!n2.is_put_aside() || is_rebuilt());
+  };
+
+  const Result damaged = n2.run_when(is_serving, {"export", "--level", "one"});
+  ASSERT_EQ(damaged.code, 0) << damaged.err << cluster.log("n2");
+  EXPECT_EQ(difference(records, parse_json_lines(damaged.out)), "")
+      << "others answer for what it lost";
+
+  const Result rebuilt = n2.run_when(is_rebuilt, {"export", "--level", "one"});
+  ASSERT_EQ(rebuilt.code, 0) << rebuilt.err << cluster.log("n2");
+  EXPECT_EQ(difference(records, parse_json_lines(rebuilt.out)), "");
   EXPECT_THAT(cluster.log("n2"), HasSubstr("DAMAGE"));
-  ASSERT_EQ(cluster.kv()({"converged", "--wait"}).code, 0);
-  EXPECT_EQ(difference(records, cluster.held_by("n2")), "");
-  ASSERT_EQ(cluster.at("n2")({"put", "after", "the damage", "--level", "all"}).code, 0);
+  ASSERT_EQ(n2.run_when(is_rebuilt, {"put", "after", "the damage", "--level", "all"}).code, 0);
   EXPECT_EQ(cluster.at("n1").get("after", "one"), "the damage");
 }
 
@@ -296,12 +356,11 @@ TEST(Faults, ATableWhoseIndexIsDamagedHidesNoRecordAndTheNodeIsFilledAnew) {
   ASSERT_EQ(cluster.kv()({"import", "-"}, to_tsv(records)).code, 0);
   cluster.await_same_everywhere();
   damage_index(objects_of_stopped(cluster, "n2"));
-  cluster.start("n2");
-  ASSERT_TRUE(eventually([&] {
-    if (!cluster.process("n2").is_running()) cluster.start("n2");  // as a supervisor does
+  SupervisedNode n2(cluster, "n2");
+  ASSERT_TRUE(n2.await([&] {
     const Result exported = cluster.at("n2")({"export", "--level", "one"});
     // From then on the node is an empty one that is being filled, which ONE does not wait for.
-    const bool is_put_aside = std::filesystem::exists(cluster.folder("n2") + "/data.damaged");
+    const bool is_put_aside = n2.is_put_aside();
     if (exported.code == 0 && !is_put_aside) {
       EXPECT_EQ(difference(records, parse_json_lines(exported.out)), "") << "said to be all";
     }
