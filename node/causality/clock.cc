@@ -52,6 +52,29 @@ Clock::Runs::iterator put(Clock::Runs& runs, Clock::Runs::iterator at, const Run
   return close_up(runs, at);
 }
 
+// The union of two ascending lists of runs, built in one pass.
+[[gnu::noinline]] Clock::Runs merged(const Clock::Runs& ours, const Clock::Runs& theirs) {
+  Clock::Runs out;
+  out.reserve(ours.size() + theirs.size());
+  auto a = ours.begin();
+  auto b = theirs.begin();
+  while (a != ours.end() || b != theirs.end()) {
+    const bool takes_ours =
+        b == theirs.end() || (a != ours.end() && Dot{a->actor, a->first} < Dot{b->actor, b->first});
+    const Run& next = takes_ours ? *a++ : *b++;
+    if (!out.empty() && touches(next, out.back()))
+      out.back().last = std::max(out.back().last, next.last);
+    else
+      out.push_back(next);
+  }
+  if (out.size() < out.capacity() / 2) out.shrink_to_fit();
+  return out;
+}
+
+// Inserting or removing a run moves all later runs. A join does that at most this often, and then
+// builds a new list instead. So it takes linear time, and the usual small join allocates nothing.
+constexpr int kMostShiftsOfJoin = 4;
+
 }  // namespace
 
 Clock::Clock(std::initializer_list<Dot> dots) {
@@ -95,9 +118,17 @@ void Clock::join(const Clock& other) {
     return;
   }
   auto at = runs_.begin();
+  int shifts = 0;
   for (const Run& theirs : other.runs_) {
     at = skip(at, runs_.end(), {theirs.actor, theirs.first - 1});
-    if (at == runs_.end() || !includes(*at, theirs)) at = put(runs_, at, theirs);
+    if (at != runs_.end() && includes(*at, theirs)) continue;
+    if (shifts == kMostShiftsOfJoin) {
+      runs_ = merged(runs_, other.runs_);
+      return;
+    }
+    const std::size_t size_before = runs_.size();
+    at = put(runs_, at, theirs);
+    if (runs_.size() != size_before) ++shifts;
   }
 }
 

@@ -168,6 +168,33 @@ TEST(Clock, MillionsOfDotsAreOneRun) {
   EXPECT_EQ(clock.minus(hole).base(Actor{1}), 76U);
 }
 
+RC_GTEST_PROP(Clock, JoinOfFragmentedClocksIsUnion, ()) {
+  Modelled a, b;
+  for (Modelled* each : {&a, &b})
+    for (int runs = *rc::gen::inRange(0, 80); runs > 0; --runs) {
+      const auto first = *rc::gen::inRange<std::uint64_t>(1, 150);
+      each->add_run({Actor{*rc::gen::inRange<std::uint64_t>(1, kActors + 1)}, first,
+                     first + *rc::gen::inRange<std::uint64_t>(0, 6)});
+    }
+  a.clock.join(b.clock);
+  RC_ASSERT(is_canonical(a.clock));
+  RC_ASSERT(a.clock == clock_of(combine(a, b, [](auto... args) { std::set_union(args...); })));
+}
+
+// A join that inserted or removed one run at a time would move terabytes here.
+TEST(Clock, JoinsHalfAMillionInterleavedRuns) {
+  constexpr std::uint64_t kRuns = 500'000;
+  Clock all;
+  for (const std::uint64_t offset : {1, 3, 2, 4}) {
+    Clock every_fourth;
+    for (std::uint64_t i = 0; i < kRuns; ++i)
+      every_fourth.append({Actor{1}, 4 * i + offset, 4 * i + offset});
+    all.join(every_fourth);
+  }
+  EXPECT_EQ(to_string(all), "{1:1-2000000}");
+  EXPECT_EQ(all.runs().capacity(), 1U);
+}
+
 TEST(Clock, JoinsWithItself) {
   Clock clock{{Actor{1}, 1}, {Actor{1}, 3}, {Actor{2}, 2}};
   const Clock before = clock;
