@@ -469,10 +469,10 @@ Topology advanced(const Topology& now, const std::set<std::uint16_t>& ready, std
   return next;
 }
 
-Topology upgraded(const Topology& now) {
+Topology upgraded(const Topology& now, std::uint32_t format) {
   Topology next = now;
   ++next.version;
-  next.format = kLatestFormat;
+  next.format = format;
   return next;
 }
 

@@ -65,8 +65,8 @@ absl::StatusOr<Topology> aborted(const Topology& now, std::int64_t wall_ms);
 // These partitions, which move, have gone as far as their phase wants.
 Topology advanced(const Topology& now, const std::set<std::uint16_t>& ready, std::int64_t wall_ms);
 
-// With kLatestFormat, and nothing else changed: a plan stays as it is.
-Topology upgraded(const Topology& now);
+// Returns the next version, which has the disk format `format`. A plan stays as it is.
+Topology upgraded(const Topology& now, std::uint32_t format = kLatestFormat);
 
 // Members and replicas are as the configuration made them: only format and pins may have changed.
 bool has_first_members(const Topology& topology);

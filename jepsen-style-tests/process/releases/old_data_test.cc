@@ -58,6 +58,11 @@ class OldData : public testing::TestWithParam<Directory> {
     cluster_.start("n1");
   }
 
+  void upgrade_format() {
+    cluster_.await_votes("n1");
+    EXPECT_EQ(cluster_.kv().json({"cluster", "upgrade"})["voted_format"], 3);
+  }
+
   std::string in(const std::string& bucket, const std::string& key) {
     return cluster_.kv()({"--bucket", bucket, "get", key}).out;
   }
@@ -96,6 +101,16 @@ class UnfinishedOldData : public OldData {
               "expired\nkept\nreused\n");
     EXPECT_EQ(cluster_.kv()({"--bucket", "redis1", "scan", "--keys"}).out, "1\nreused\n");
     EXPECT_EQ(cluster_.kv()({"--bucket", "redis1", "get", "3"}).code, 1);
+  }
+
+  void expect_hidden_data_to_be_deleted() {
+    constexpr int kVisibleSubkeys = 6;
+    int days = 0;
+    EXPECT_TRUE(eventually([&] {
+      set_clock_days_later(++days);
+      return stored_subkeys() == kVisibleSubkeys;
+    })) << stored_subkeys();
+    expect_deleted_data_hidden();
   }
 };
 
@@ -181,6 +196,37 @@ TEST_P(OldDataSince020, HasRedisKeysOfEveryType) {
       EXPECT_EQ(redis(database, commands), expected) << commands << " in database " << database;
 }
 
+TEST_P(OldData, KeepsItsFormatUntilTheOperatorUpgradesIt) {
+  cluster_.start("n1");
+  cluster_.await_votes("n1");
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], GetParam().version == "0.3.0" ? 2 : 1);
+  const Records before = cluster_.held_by("n1");
+  upgrade_format();
+  cluster_.stop("n1");
+  cluster_.start("n1");
+  EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 3);
+  EXPECT_EQ(difference(before, cluster_.held_by("n1")), "");
+  EXPECT_EQ(cluster_.kv()({"--bucket", "counter", "incr", "visits", "4"}).code, 0);
+  EXPECT_EQ(in("counter", "visits"), "10");
+}
+
+TEST_P(OldDataSince020, RedisKeysCanBeChangedAfterTheUpgradeToFormat3) {
+  cluster_.start("n1");
+  upgrade_format();
+  for (const int database : {0, 1})  // the second is sharded
+    EXPECT_EQ(redis(database,
+                    "INCR number\nLMOVE list other LEFT LEFT\nHDEL hash a\nDEL long-list\n"
+                    "APPEND string s\nXACK stream group 1-1"),
+              "43 b 1 1 5 1 ");
+  cluster_.stop("n1");
+  cluster_.start("n1");
+  for (const int database : {0, 1})
+    EXPECT_EQ(redis(database,
+                    "INCR number\nLRANGE list 0 -1\nLRANGE other 0 -1\nHGETALL hash\n"
+                    "EXISTS long-list\nGET string\nXACK stream group 1-1"),
+              "44 c b c 3 0 texts 0 ");
+}
+
 TEST_P(OldDataSince020, HasStrictKeys) {
   start_days_later(0);
   const Kv kv = cluster_.kv();
@@ -225,14 +271,15 @@ TEST_P(UnfinishedOldData, StaysHiddenAndIsDeletedInTheEnd) {
   EXPECT_GT(stored_subkeys(), 4000);
   EXPECT_EQ(cluster_.status_of("n1")["disk_format"], 2);
   expect_deleted_data_hidden();
+  expect_hidden_data_to_be_deleted();
+}
 
-  constexpr int kVisibleSubkeys = 6;
-  int days = 0;
-  EXPECT_TRUE(eventually([&] {
-    set_clock_days_later(++days);
-    return stored_subkeys() == kVisibleSubkeys;
-  })) << stored_subkeys();
+TEST_P(UnfinishedOldData, IsAlsoDeletedAfterTheUpgradeToFormat3) {
+  start_days_later(0);
+  upgrade_format();
+  EXPECT_GT(stored_subkeys(), 4000);
   expect_deleted_data_hidden();
+  expect_hidden_data_to_be_deleted();
 }
 
 }  // namespace

@@ -62,8 +62,10 @@ bool Membership::handle(Step& step, NodeIndex from, const Message& message) {
   } else if (const auto* report = std::get_if<MoveReport>(&message.body)) {
     for (const MoveReport::Entry& entry : report->entries)
       reports_[{entry.partition.value, from}] = entry;
-  } else if (std::holds_alternative<FormatReport>(message.body)) {
-    if (message.version == ring().version() && want_format_.insert(from).second) go_on(step);
+  } else if (const auto* directory = std::get_if<FormatReport>(&message.body)) {
+    if (message.version == ring().version() &&
+        reported_formats_.try_emplace(from, directory->format).second)
+      go_on(step);
   } else {
     return false;
   }
@@ -89,7 +91,7 @@ void Membership::on_vote_reply(Step& step, NodeIndex from, VoteReply reply) {
 }
 
 void Membership::on_peer_up(Step& step, NodeIndex peer) {
-  want_format_.erase(peer);  // it may have another directory or release now
+  reported_formats_.erase(peer);  // it may have another directory or release now
   voting_.on_peer_up(peer, step.now);
 }
 
@@ -133,7 +135,7 @@ void Membership::on_taken(Step& step) {
   is_stored_ = true;
   if (heard_.has_value() && heard_->version <= ring().version()) heard_.reset();
   voting_.begin(ring().version() + 1, peer_states_.self, ring().voters());
-  want_format_.clear();
+  reported_formats_.clear();
   std::erase_if(reports_, [&](const auto& entry) {
     const Partition partition{entry.first.first};
     return partition.value >= ring().all_partitions() || ring().move_of(partition) == nullptr;
@@ -348,32 +350,32 @@ void Membership::propose_configured(Step& step) {
 
 // ---- The format of a new cluster ----------------------------------------------------------------
 
-static_assert(kLatestFormat == 2, "a report must name its format once there is a third");
-
 // Not while this voter recovers: a vote would make it begin again. Nor while a plan waits, which
 // its operator commits by the version, and which may add a node of an older release.
 bool Membership::wants_format() const {
-  return format_ == kLatestFormat && ring().format() < kLatestFormat && !voting_.is_new() &&
-         ring().is_member(peer_states_.self) &&
+  return ring().format() < format_ && !voting_.is_new() && ring().is_member(peer_states_.self) &&
          ring().topology().plan.state != Plan::State::kPlanned;
 }
 
 void Membership::report_format(Step& step) const {
   const NodeIndex first = ring().voters().front();
   if (wants_format() && first != peer_states_.self && peer_states_.is_up(first))
-    step.effects.send(first, Partition{0}, FormatReport{});
+    step.effects.send(first, Partition{0}, FormatReport{format_});
 }
 
 // Without addresses, so that those of the configuration still count.
 void Membership::propose_format(Step& step) {
   const Topology& now = ring().topology();
-  if (!wants_format() || want_format_.size() + 1 < now.members.size()) return;
+  if (!wants_format() || reported_formats_.size() + 1 < now.members.size()) return;
+  std::uint32_t oldest = format_;
   for (const Member& member : now.members) {
     const NodeIndex node = *ring().find(member.id);
-    if (node != peer_states_.self && !(peer_states_.is_up(node) && want_format_.contains(node)))
-      return;
+    if (node == peer_states_.self) continue;
+    const auto reported = reported_formats_.find(node);
+    if (!peer_states_.is_up(node) || reported == reported_formats_.end()) return;
+    oldest = std::min(oldest, reported->second);
   }
-  voting_.propose(encode_topology(upgraded(now)), step.now);
+  if (oldest > now.format) voting_.propose(encode_topology(upgraded(now, oldest)), step.now);
 }
 
 // ---- Moving on ------------------------------------------------------------------------------------------------------

@@ -7,8 +7,9 @@
 // Which node drives does not matter for what is decided, only for how soon: it is the first voter that can be reached. Those who
 // hold what moves report to it (MoveReport).
 //
-// A cluster whose directories all have the latest disk format has no way back to lose, so the first
-// voter proposes the format without an operator. Each such member tells it so, by a FormatReport.
+// If all data directories have a newer disk format than the voted one, as in a new cluster, a vote
+// prevents no downgrade that was possible before. So each such member sends a FormatReport to the
+// first voter, which proposes the oldest reported format without an operator.
 //
 // Giving up a region without a majority is in membership_recovery.cc.
 // Not thread-safe: one shard owns it.
@@ -141,7 +142,8 @@ class Membership {
   bool is_stored_ = false;  // the version that the ring shows
   std::deque<Asked> asked_;
   std::map<std::pair<std::uint16_t, NodeIndex>, MoveReport::Entry> reports_;
-  std::set<NodeIndex> want_format_;  // they have said so at this version, and since they connected
+  // The directory formats that peers have reported at this version, and since they last connected.
+  std::map<NodeIndex, std::uint32_t> reported_formats_;
   Instant taken_at_;
   Instant forced_at_;  // when a forced proposal last came by
 

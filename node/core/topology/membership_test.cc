@@ -290,6 +290,32 @@ TEST(Membership, OneOlderDirectoryLeavesTheFormatToTheOperator) {
   }
 }
 
+TEST(Membership, ANewClusterVotesOnTheOldestFormatOfItsDirectories) {
+  for (const std::size_t older : {0U, 2U}) {
+    Cluster cluster(with_new_directories());
+    cluster.crash(older, Disk::kWiped);
+    cluster.set_format(older, 2);
+    ASSERT_TRUE(cluster.start(older));
+    cluster.run_for(10'000);
+    EXPECT_EQ(cluster.ring().format(), 2U) << older;
+    EXPECT_EQ(cluster.ring().version(), 2U) << older;
+    EXPECT_EQ(cluster.format(older), 2U) << "this node can still be downgraded";
+  }
+}
+
+TEST(Membership, AClusterOfFormat2WaitsForTheOperatorAndForEveryMember) {
+  ClusterOptions options = three_of_four();
+  options.voted_format = options.core.format = 2;
+  Cluster cluster(options);
+  cluster.run_for(10'000);
+  EXPECT_EQ(upgrade_at_n1(cluster, {{"n2", kLatestFormat}, {"n3", 2}}).code,
+            absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(cluster.ring().format(), 2U);
+  EXPECT_EQ(upgrade_at_n1(cluster, {{"n2", kLatestFormat}, {"n3", kLatestFormat}}).code,
+            absl::StatusCode::kOk);
+  for (const std::size_t node : {0U, 1U, 2U}) EXPECT_EQ(cluster.format(node), kLatestFormat);
+}
+
 // n2 is heard last. By then n3 has said that it is ready, and has been replaced.
 TEST(Membership, WhatAMemberSaidOfAnEarlierDirectoryDoesNotCount) {
   Cluster cluster(with_new_directories());
