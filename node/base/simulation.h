@@ -4,7 +4,8 @@
 // KV_PLANTED(kName) is true while that defect is switched on. It begins a statement of its own, `if (KV_PLANTED(kName)) ...;`,
 // which is wrong on purpose and proves that some check can see it. To read what the node does, skip such statements.
 // Both exist only where KV_SIMULATION is defined, which the node's own build never does: there a mark is nothing and a planted
-// bug is the constant false. KV_ISSUED(delta) tells a simulation of a write, likewise.
+// bug is the constant false. KV_ISSUED(delta) tells a simulation of a write, likewise, and KV_ROLLED_BACK(dots) of writes that a
+// replica is about to roll back.
 //
 // Neither stands in a header, nor does anything else that differs between the two builds: so whatever is around the core is
 // compiled once, and may be linked with either (kvnode_planted is: jepsen-style-tests/process).
@@ -25,8 +26,9 @@
 #include "node/base/simulation_lists.h"
 
 namespace kv {
+class Clock;
 struct Delta;
-}
+}  // namespace kv
 
 namespace kv::simulation {
 
@@ -54,6 +56,8 @@ inline Bug planted = Bug::kCount;  // at most one at a time
 
 // Whoever wants to hear of each write that a replica issues, before it is committed.
 inline std::function<void(const Delta&)> on_issued;
+// Called with the dots of a rollback, before its first batch is committed.
+inline std::function<void(const Clock&)> on_rolled_back;
 
 // No cheaper for a plain integer: not one atomic addition, but a load and a store.
 inline void reach(Mark mark) {
@@ -76,11 +80,16 @@ inline std::uint64_t reached(Mark mark) { return marks_reached[static_cast<std::
   do {                                                                   \
     if (::kv::simulation::on_issued) ::kv::simulation::on_issued(delta); \
   } while (false)
+#define KV_ROLLED_BACK(dots)                                                      \
+  do {                                                                            \
+    if (::kv::simulation::on_rolled_back) ::kv::simulation::on_rolled_back(dots); \
+  } while (false)
 
 #else
 
 #define KV_MARK(name) static_cast<void>(0)
 #define KV_PLANTED(name) false
 #define KV_ISSUED(delta) static_cast<void>(0)
+#define KV_ROLLED_BACK(dots) static_cast<void>(0)
 
 #endif
