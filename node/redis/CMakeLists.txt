@@ -1,7 +1,7 @@
 kv_library(kv_redis
            SRCS database/all_keys.cc database/key_counts.cc database/key_listing.cc database/key_ranges.cc eviction/database_sizes.cc
                 eviction/size_count.cc eviction/size_limit.cc eviction/size_ranges.cc eviction/use_times.cc exec.cc generic/dump.cc
-                generic/keys.cc generic/pick.cc generic/scan.cc generic/sort.cc glob.cc hashes/field_ttls.cc hashes/field_words.cc
+                generic/key_info.cc generic/keys.cc generic/pick.cc generic/scan.cc generic/sort.cc glob.cc hashes/field_ttls.cc hashes/field_words.cc
                 hashes/hash_accessor.cc hashes/hashes.cc hashes/whole_hash.cc key/digest.cc key/element_reader.cc key/key.cc
                 key/key_orders.cc key/key_writer.cc key/leaves.cc key/names.cc key/order.cc key/position.cc key/write_buffer.cc
                 key_events.cc lists/list_accessor.cc lists/lists.cc multi_key/intersection.cc multi_key/moves.cc multi_key/multi_key.cc
@@ -16,7 +16,7 @@ kv_library(kv_redis_executor
            SRCS executor/acknowledgements.cc executor/blocked_clients.cc executor/routing/dispatcher.cc executor/executor.cc
                 executor/routing/forwarder.cc executor/hand_over.cc executor/key_locks.cc executor/routing/lanes.cc
                 executor/local_execution.cc executor/runner/may_call.cc executor/routing/peer_commands.cc executor/routing/pieces.cc
-                executor/routing/placement.cc executor/runner/rehearsal.cc executor/routing/replica_reads.cc executor/replicate.cc
+                executor/routing/placement.cc executor/runner/atomic_command.cc executor/runner/key_runner.cc executor/routing/replica_reads.cc executor/replicate.cc
                 executor/replies.cc executor/reply_pacing.cc executor/runner/runner.cc executor/scheduler.cc executor/size_limiter.cc
                 executor/runner/steps.cc executor/strict_commands.cc executor/time_debts.cc executor/traits.cc
            DEPS kv_coordinator kv_redis kv_strict)

@@ -9,6 +9,6 @@ kv_library(kv_redis_server
                 pubsub/client_subscriptions.cc pubsub/mailbox.cc pubsub/publisher.cc pubsub/pubsub.cc pubsub/pubsub_commands.cc pubsub/subscribers.cc
                 scripting/function_commands.cc scripting/function_store.cc scripting/script_cache.cc scripting/script_calls.cc scripting/script_commands.cc
                 tracking/client_tracking.cc tracking/tracking.cc tracking/tracking_commands.cc
-                transactions/client_transaction.cc transactions/space_check.cc transactions/transaction_commands.cc
+                transactions/client_transaction.cc transactions/space_check.cc transactions/transaction_commands.cc transactions/transaction_plan.cc
            DEPS kv_access kv_memory kv_shards kv_service PRIVATE_DEPS kv_rdb kv_redis kv_scripts kv_sha1 kv_peers kv_log kv_asio absl::str_format absl::strings)
-kv_test(redis_server_test SRCS blocking/blocking_test.cc calls_test.cc client_state_test.cc ends_test.cc database/limits_test.cc memory_test.cc database/new_database_test.cc parts_test.cc auth/password_file_test.cc resp_test.cc auth/rights_test.cc server_test.cc pubsub/subscribers_test.cc time_charges_test.cc DEPS kv_redis_server kv_redis kv_scripts kv_sha1 kv_asio kv_log)
+kv_test(redis_server_test SRCS blocking/blocking_test.cc calls_test.cc client_state_test.cc ends_test.cc database/limits_test.cc memory_test.cc database/new_database_test.cc parts_test.cc auth/password_file_test.cc resp_test.cc auth/rights_test.cc server_test.cc pubsub/subscribers_test.cc time_charges_test.cc transactions/transactions_test.cc DEPS kv_redis_server kv_redis kv_scripts kv_sha1 kv_asio kv_log)

@@ -547,6 +547,12 @@ Task<RedisReply> RedisCalls::ask_partition(const storage::Bucket& database, std:
   });
 }
 
+void RedisCalls::KeyPage::add(RedisReply reply) {
+  for (std::size_t i = 1; i + 1 < reply.items.size(); i += 2)
+    keys.push_back({std::move(reply.items[i].text), std::move(reply.items[i + 1].text)});
+  next.after = std::move(reply.items.at(0).text);
+}
+
 Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursors::Position from,
                                                 std::size_t count, std::string prefix) const {
   KeyPage page{.next = std::move(from)};
@@ -559,9 +565,7 @@ Task<RedisCalls::KeyPage> RedisCalls::list_keys(storage::Bucket database, Cursor
       reply = co_await ask_partition(database, page.next.partition, args);
     }
     if (reply.is_error()) co_return KeyPage{.error = std::move(reply)};
-    for (std::size_t i = 1; i + 1 < reply.items.size(); i += 2)
-      page.keys.push_back({std::move(reply.items[i].text), std::move(reply.items[i + 1].text)});
-    page.next.after = std::move(reply.items.at(0).text);
+    page.add(std::move(reply));
     if (!page.next.after.empty()) break;  // the partition has more
     page.has_more = ++page.next.partition < partitions(database);
   } while (page.has_more && page.keys.size() < count);

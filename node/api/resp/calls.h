@@ -140,6 +140,9 @@ class RedisCalls {
     bool has_more = true;
     Cursors::Position next{};
     RedisReply error{};  // or null
+
+    // Appends the keys of a reply to kListKeys, and advances `next.after`.
+    void add(RedisReply reply);
   };
 
   // Keys from a position on, of one partition after another, until `count` have been looked at.

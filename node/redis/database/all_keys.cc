@@ -9,6 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/hash.h"
 #include "node/base/limits.h"
+#include "node/messages/redis_failure.h"
+#include "node/redis/exec.h"
 #include "node/redis/glob.h"
 #include "node/redis/key/names.h"
 #include "node/redis/table/commands.h"
@@ -187,6 +189,11 @@ std::optional<RedisReply> flush_at_once(Keyspace& keyspace, Transaction& tx, Hlc
   return RedisReply::ok();
 }
 
+bool has_valid_flush_mode(const Args& args) {
+  return args.size() == 1 ||
+         (args.size() == 2 && (is_word(args[1], "SYNC") || is_word(args[1], "ASYNC")));
+}
+
 bool is_about_all(const Args& args) {
   const Command* command = find_command(args.front());
   return command != nullptr && command->has(kAllKeys) && fits(command->arity, args.size());
@@ -198,6 +205,22 @@ RedisReply run_about_all(const Args& args, const AllKeys& keys) {
   if (name == "SCAN") return scan(args, keys);
   if (name == "DBSIZE") return size(keys);
   return name == "RANDOMKEY" ? any(keys) : flush(keys);
+}
+
+RedisReply check_fits_one_step(const Args& args, const AllKeys& keys) {
+  const bool lists = args.front() == "KEYS" && args.size() == 2;
+  const bool deletes_each =
+      args.front() == "FLUSHDB" && keys.database.keyspace.replica().voted_format() < 2;
+  if (!lists && !deletes_each) return {};
+  const auto next = visit_names(
+      keys.database,
+      storage::keys_with_prefix(keys.database.database, lists ? literal_prefix(args[1]) : ""),
+      keys.most_keys, [](const std::string&) { return absl::OkStatus(); });
+  if (!next.ok()) return error_of(next.status());
+  if (next->empty()) return {};
+  return failed(RedisFailure::kInPieces,
+                absl::StrCat(kDiscardedBecause, args.front(), " would have to visit more than ",
+                             keys.most_keys, " keys. Send it outside the transaction"));
 }
 
 RedisReply list_keys(const Args& args, const DatabaseView& keys) {

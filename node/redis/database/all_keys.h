@@ -1,4 +1,5 @@
-// The commands about all keys of a database, for scripts, which run where they all are: KEYS, SCAN, DBSIZE, RANDOMKEY and FLUSHDB.
+// The commands about all keys of a database, for scripts and transactions, which run where they all are:
+// KEYS, SCAN, DBSIZE, RANDOMKEY and FLUSHDB.
 #pragma once
 
 #include <functional>
@@ -13,13 +14,16 @@
 
 namespace kv::redis {
 
+// Other clients wait while a script or transaction reads keys, so their number is limited.
+constexpr std::size_t kMostKeysInOneStep = 100'000;
+
 struct AllKeys {
   DatabaseView database;
   KeyCounts& counts;
   std::function<RedisReply(const Args& command)> run;  // one about one key
   Rng& rng;
   ScanCursors& cursors;
-  std::size_t most_keys = 100'000;  // it is one step: other clients wait
+  std::size_t most_keys = kMostKeysInOneStep;
   // The answer, if it has flushed the database by one write, or has failed.
   std::function<std::optional<RedisReply>()> flush_at_once{};
 };
@@ -32,10 +36,17 @@ std::optional<RedisReply> flush_at_once(Keyspace& keyspace, Transaction& tx, Hlc
                                         const KeyCounts::PartitionOf& partition_of,
                                         std::vector<Delta>& deltas);
 
+// FLUSHDB and FLUSHALL accept SYNC or ASYNC, and treat both alike.
+bool has_valid_flush_mode(const Args& args);
+
 bool is_about_all(const Args& args);
 
 // Precondition: it is. SCAN shows up to `most_keys` at once, whatever its COUNT, and more in pages.
 RedisReply run_about_all(const Args& args, const AllKeys& keys);
+
+// Returns the error that rejects a transaction if its command `args` would have to visit more than
+// `most_keys` keys. Otherwise returns a null reply.
+RedisReply check_fits_one_step(const Args& args, const AllKeys& keys);
 
 // kListKeys and kCountKeys, of which the same commands are made outside scripts.
 RedisReply list_keys(const Args& args, const DatabaseView& keys);

@@ -70,6 +70,12 @@ RedisReply with_key_apart(std::string key, RedisReply reply) {
                                          RedisReply::list(Kind::kArray, std::move(items))});
 }
 
+// Appends the texts of a reply to `out`, however deeply they are nested.
+void append_texts(const RedisReply& reply, Args& out) {
+  if (reply.items.empty()) out.push_back(reply.text);
+  for (const RedisReply& item : reply.items) append_texts(item, out);
+}
+
 // Of LMPOP and ZMPOP from their numkeys on; an error, or null.
 RedisReply read_pop_any(const Args& args, Waiting& waiting) {
   const bool is_list = args[0] == "LMPOP";
@@ -290,6 +296,22 @@ void take_any(const Runner& runner, const Waiting& waiting, const std::function<
         put_back(runner, undoing(take, taken), done);
       },
       is_last);
+}
+
+void take_any_atomically(const Runner& runner, const Args& args, const Waiting& waiting,
+                         const std::function<bool()>& is_wanted, const Done& done) {
+  runner.run(args,
+             [runner, pop = waiting.takes.front().front(), is_wanted, done](RedisReply reply) {
+               if (reply.is_error() || reply.is_null() || is_wanted())
+                 return done(std::move(reply));
+               Args taken;
+               for (std::size_t i = 1; i < reply.items.size(); ++i)
+                 append_texts(reply.items[i], taken);
+               put_back(runner,
+                        undoing({pop, reply.items.at(0).text},
+                                RedisReply::texts(Kind::kArray, std::move(taken))),
+                        done);
+             });
 }
 
 std::vector<Command> move_commands() {

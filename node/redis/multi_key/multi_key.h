@@ -78,6 +78,11 @@ void name_last_ids(const Runner& runner, const Waiting& waiting,
 void take_any(const Runner& runner, const Waiting& waiting, const std::function<bool()>& is_wanted,
               const Runner::Done& done);
 
+// Like take_any(), but sends the blocking command `args` itself, so that one replica looks at all keys
+// in one step. The database must be in a single partition.
+void take_any_atomically(const Runner& runner, const Args& args, const Waiting& waiting,
+                         const std::function<bool()>& is_wanted, const Runner::Done& done);
+
 RedisReply read_waiting_read(const Args& args,
                              Waiting& waiting);  // the part of read_waiting() for XREAD
 

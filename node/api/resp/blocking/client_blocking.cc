@@ -39,8 +39,10 @@ void ClientBlocking::run(const redis::Args& args, const RedisCalls::Done& done) 
           wait_to_read(blocked_on(waiting.keys, until, read), waiting, again != waiting.again,
                        answer);
         });
-  const auto attempt = [this, waiting](std::optional<std::size_t> key,
-                                       const RedisCalls::Done& tried) { pop(waiting, key, tried); };
+  const auto attempt = [this, args, waiting](std::optional<std::size_t> key,
+                                             const RedisCalls::Done& tried) {
+    pop(args, waiting, key, tried);
+  };
   wait_to_pop(blocked_on(waiting.keys, until, attempt), args[0].starts_with("BZ"),
               !waiting.move.empty(), answer);
 }
@@ -53,10 +55,12 @@ void ClientBlocking::read_streams(const redis::Args& args, const RedisCalls::Don
       [this, done](RedisReply reply) { done(stream_reader_.take(std::move(reply))); });
 }
 
-void ClientBlocking::pop(const redis::Waiting& waiting, std::optional<std::size_t> key,
-                         const RedisCalls::Done& done) const {
+void ClientBlocking::pop(const redis::Args& args, const redis::Waiting& waiting,
+                         std::optional<std::size_t> key, const RedisCalls::Done& done) const {
   if (!waiting.move.empty()) return run_multi_key_command(calls_, database_, waiting.move, done);
   const redis::Runner runner = calls_.runner(database_.bucket());
+  if (!key.has_value() && waiting.takes.size() > 1 && database_.is_single_partition())
+    return redis::take_any_atomically(runner, args, waiting, is_connected_, done);
   if (!key.has_value()) return redis::take_any(runner, waiting, is_connected_, done);
   const redis::Waiting one{.keys = {}, .takes = {waiting.takes[*key]}, .show = waiting.show};
   redis::take_any(runner, one, is_connected_, done);

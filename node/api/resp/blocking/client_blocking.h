@@ -36,7 +36,7 @@ class ClientBlocking {
   // Makes one attempt of XREAD or XREADGROUP, without waiting.
   void read_streams(const redis::Args& args, const RedisCalls::Done& done);
   // Makes one attempt to pop from the key with this index in `waiting`, or else from any of its keys.
-  void pop(const redis::Waiting& waiting, std::optional<std::size_t> key,
+  void pop(const redis::Args& args, const redis::Waiting& waiting, std::optional<std::size_t> key,
            const RedisCalls::Done& done) const;
   // Describes a wait for `keys`. The database is looked up again before each attempt, because it may
   // be created as another kind while the client waits.

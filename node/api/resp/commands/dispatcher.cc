@@ -1,7 +1,5 @@
 #include "node/api/resp/commands/dispatcher.h"
 
-#include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <utility>
@@ -152,11 +150,7 @@ bool ClientDispatcher::defer_while_paused(const Args& args, const Done& done) {
   if (!client_.access().client_list.is_paused()) return false;
   Args command = args;
   command[0] = absl::AsciiStrToUpper(args[0]);
-  const auto is_subcommand = [&](const char* word) { return redis::is_word(command[1], word); };
-  const bool writes =
-      redis::has_flag(command, redis::kWrite) ||
-      (command[0] == "FUNCTION" && command.size() > 1 &&
-       std::ranges::any_of(std::array{"LOAD", "DELETE", "FLUSH", "RESTORE"}, is_subcommand));
+  const bool writes = redis::has_flag(command, redis::kWrite) || changes_functions(command);
   if (command[0] == "CLIENT" || client_.has_ended() || client_.access().is_stopping ||
       (client_.access().client_list.pauses_only_writes() && !writes))
     return false;

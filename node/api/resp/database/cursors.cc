@@ -24,6 +24,15 @@ std::uint64_t cursor_at(std::uint32_t partition, const std::string& after,
   return (1 + stable_hash(after) % hashes) * partitions + partition;
 }
 
+std::string prefix_of_scan(const Cursors::Scan& scan) {
+  return redis::literal_prefix(scan.words.pattern.value_or(""));
+}
+
+std::size_t page_size_of(const Cursors::Scan& scan) {
+  constexpr std::int64_t kMost = 10'000;
+  return static_cast<std::size_t>(std::min(scan.words.count, kMost));
+}
+
 // The shared cache is in the memory of one partition's primary. This bucket stores nothing.
 Task<RedisReply> ask_shared_cursors(const RedisCalls& calls, const Shards& shards,
                                     const Cursors::Scan& scan, const redis::Args& next) {
@@ -91,37 +100,70 @@ void Cursors::keep(std::uint64_t cursor, const std::string& key) {
   keys_.keep(cursor, key);
 }
 
-Task<RedisReply> Cursors::next_page(const RedisCalls& calls, const Shards& shards, Scan scan) {
-  const std::uint32_t partitions = calls.partitions(scan.database);
-  const std::string prefix = redis::literal_prefix(scan.words.pattern.value_or(""));
-  std::optional<std::string> after = scan.cursor < partitions ? std::string() : use(scan.cursor);
-  bool has_searched = false;
-  if (!after.has_value()) {
-    const redis::Args no_next;
-    RedisReply key = co_await ask_shared_cursors(calls, shards, scan, no_next);
-    has_searched = key.kind != RedisReply::Kind::kText;
-    if (has_searched) key = co_await search_cursor(calls, scan, prefix);
-    if (key.is_error()) co_return key;
-    after = std::move(key.text);
+RedisReply Cursors::parse(const redis::Args& args, Scan& scan) {
+  const auto cursor = redis::to_number(args[1]);
+  if (!cursor.has_value() || *cursor < 0) return RedisReply::error("ERR invalid cursor");
+  scan.cursor = static_cast<std::uint64_t>(*cursor);
+  return redis::read_scan_words(args, 2, true, scan.words);
+}
+
+Task<Cursors::Start> Cursors::find_start(const RedisCalls& calls, const Shards& shards, Scan scan) {
+  Start start;
+  if (scan.cursor < calls.partitions(scan.database)) co_return start;
+  if (std::optional<std::string> known = use(scan.cursor); known.has_value()) {
+    start.after = *std::move(known);
+    co_return start;
   }
+  const redis::Args no_next;
+  const std::string prefix = prefix_of_scan(scan);
+  RedisReply key = co_await ask_shared_cursors(calls, shards, scan, no_next);
+  start.has_searched = key.kind != RedisReply::Kind::kText;
+  if (start.has_searched) key = co_await search_cursor(calls, scan, prefix);
+  if (key.is_error())
+    start.error = std::move(key);
+  else
+    start.after = std::move(key.text);
+  co_return start;
+}
 
-  constexpr std::int64_t kMost = 10'000;
-  const Position from{static_cast<std::uint32_t>(scan.cursor % partitions), *std::move(after)};
-  const auto count = static_cast<std::size_t>(std::min(scan.words.count, kMost));
-  KeyPage page = co_await calls.list_keys(scan.database, from, count, prefix);
-  // The next cursor may need a search too, and the scan has to get on.
-  while (!end_at_live_key(calls, scan.database, page) && has_searched)
-    page = co_await calls.page_after(scan.database, page, prefix);
-  if (page.error.is_error()) co_return page.error;
-
-  const std::uint64_t next =
-      page.has_more ? cursor_at(page.next.partition, page.next.after, partitions) : 0;
-  if (next >= partitions) {
-    keep(next, page.next.after);
-    const redis::Args shared{std::to_string(next), page.next.after};
+std::uint64_t Cursors::issue(const RedisCalls& calls, const Shards& shards, const Scan& scan,
+                             const Position& next) {
+  const std::uint32_t partitions = calls.partitions(scan.database);
+  const std::uint64_t cursor = cursor_at(next.partition, next.after, partitions);
+  if (cursor >= partitions) {
+    keep(cursor, next.after);
+    const redis::Args shared{std::to_string(cursor), next.after};
     ask_shared_cursors(calls, shards, scan, shared).start([](const RedisReply&) {});
   }
+  return cursor;
+}
+
+Task<RedisReply> Cursors::next_page(const RedisCalls& calls, const Shards& shards, Scan scan) {
+  const Start start = co_await find_start(calls, shards, scan);
+  if (start.error.is_error()) co_return start.error;
+  const std::string prefix = prefix_of_scan(scan);
+  const Position from{static_cast<std::uint32_t>(scan.cursor % calls.partitions(scan.database)),
+                      start.after};
+  KeyPage page = co_await calls.list_keys(scan.database, from, page_size_of(scan), prefix);
+  // The next cursor may need a search too, and the scan has to get on.
+  while (!end_at_live_key(calls, scan.database, page) && start.has_searched)
+    page = co_await calls.page_after(scan.database, page, prefix);
+  if (page.error.is_error()) co_return page.error;
+  const std::uint64_t next = page.has_more ? issue(calls, shards, scan, page.next) : 0;
   co_return reply_to_scan(next, page, scan.words);
+}
+
+redis::Args Cursors::page_command(const Scan& scan, const Start& start) {
+  return {redis::kListKeys, start.after, std::to_string(page_size_of(scan)), prefix_of_scan(scan)};
+}
+
+RedisReply Cursors::reply_from_page(const RedisCalls& calls, const Shards& shards, const Scan& scan,
+                                    RedisReply listed) {
+  if (listed.is_error()) return listed;
+  KeyPage page;
+  page.add(std::move(listed));
+  end_at_live_key(calls, scan.database, page);
+  return reply_to_scan(issue(calls, shards, scan, page.next), page, scan.words);
 }
 
 }  // namespace kv

@@ -32,7 +32,26 @@ class Cursors {
   // The reply to SCAN. `calls` and `shards` outlive the task.
   Task<RedisReply> next_page(const RedisCalls& calls, const Shards& shards, Scan scan);
 
+  // A transaction in a single-partition database reads the page itself, between these two calls.
+  // The first finds where the scan continues.
+  struct Start {
+    RedisReply error{};   // Null if the position was found.
+    std::string after{};  // The stored name of the last key that the scan has passed, or empty.
+    bool has_searched = false;  // No cache had the cursor.
+  };
+  Task<Start> find_start(const RedisCalls& calls, const Shards& shards, Scan scan);
+  // Turns the reply to page_command() into the reply to SCAN.
+  RedisReply reply_from_page(const RedisCalls& calls, const Shards& shards, const Scan& scan,
+                             RedisReply listed);
+  static redis::Args page_command(const Scan& scan, const Start& start);
+
+  // Reads the cursor and the options of a SCAN command into `scan`. Returns an error or a null reply.
+  static RedisReply parse(const redis::Args& args, Scan& scan);
+
  private:
+  // Returns the cursor for a position, and puts it into both caches.
+  std::uint64_t issue(const RedisCalls& calls, const Shards& shards, const Scan& scan,
+                      const Position& next);
   std::optional<std::string> use(std::uint64_t cursor);
   void keep(std::uint64_t cursor, const std::string& key);
 

@@ -9,6 +9,7 @@
 #include "node/api/resp/client.h"
 #include "node/api/resp/commands/handlers.h"
 #include "node/api/resp/database/cursors.h"
+#include "node/redis/database/all_keys.h"
 #include "node/redis/generic/pick.h"
 #include "node/redis/glob.h"
 #include "node/redis/table/arguments.h"
@@ -36,22 +37,12 @@ Task<RedisReply> matching_keys(const RedisCalls& calls, storage::Bucket database
   co_return RedisReply::list(Kind::kArray, std::move(names));
 }
 
-// FLUSHDB and FLUSHALL accept SYNC or ASYNC, and treat both alike.
-bool has_valid_flush_mode(const Args& args) {
-  return args.size() == 1 || (args.size() == 2 && (redis::is_word(args[1], "SYNC") ||
-                                                   redis::is_word(args[1], "ASYNC")));
-}
-
 }  // namespace
 
 void handle_scan(RedisClient& client, const Args& args, const Done& done) {
-  redis::ScanWords words;
-  const auto cursor = redis::to_number(args[1]);
-  if (!cursor.has_value() || *cursor < 0) return done(RedisReply::error("ERR invalid cursor"));
-  if (RedisReply error = redis::read_scan_words(args, 2, true, words); error.is_error())
+  Cursors::Scan asked{client.database().bucket()};
+  if (RedisReply error = Cursors::parse(args, asked); error.is_error())
     return done(std::move(error));
-  Cursors::Scan asked{client.database().bucket(), static_cast<std::uint64_t>(*cursor),
-                      std::move(words)};
   client.access()
       .cursors.next_page(client.calls(), client.access().nodes.shards, std::move(asked))
       .start(done);
@@ -72,12 +63,12 @@ void handle_dbsize(RedisClient& client, const Args&, const Done& done) {
 }
 
 void handle_flushdb(RedisClient& client, const Args& args, const Done& done) {
-  if (!has_valid_flush_mode(args)) return done(redis::syntax_error());
+  if (!redis::has_valid_flush_mode(args)) return done(redis::syntax_error());
   client.calls().clear(client.database().bucket()).start(done);
 }
 
 void handle_flushall(RedisClient& client, const Args& args, const Done& done) {
-  if (!has_valid_flush_mode(args)) return done(redis::syntax_error());
+  if (!redis::has_valid_flush_mode(args)) return done(redis::syntax_error());
   client.calls().clear_all().start(done);
 }
 

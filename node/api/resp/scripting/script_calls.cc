@@ -70,6 +70,12 @@ std::string cache_script_on_trial(ScriptCache& cache, const Args& args) {
   return has_source ? cache.add_on_trial(args[1]) : std::string();
 }
 
+bool changes_functions(const Args& args) {
+  if (args[0] != "FUNCTION" || args.size() < 2) return false;
+  const auto is = [&](const char* subcommand) { return redis::is_word(args[1], subcommand); };
+  return is("LOAD") || is("DELETE") || is("FLUSH") || is("RESTORE");
+}
+
 bool is_permission_denied(const RedisReply& reply) {
   const auto says_so = [](const RedisReply& one) {
     return one.is_error() && one.text.starts_with("NOPERM");

@@ -35,4 +35,7 @@ void fetch_missing_script(RedisClient& client, const redis::Args& args,
 // Returns what FunctionStore needs to act for `client`. The result refers to the client.
 FunctionStore::Client as_function_client(RedisClient& client);
 
+// Returns true for a FUNCTION command that may change the libraries.
+bool changes_functions(const redis::Args& args);
+
 }  // namespace kv

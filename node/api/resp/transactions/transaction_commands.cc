@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "node/api/resp/scripting/script_calls.h"
 #include "node/api/resp/transactions/client_transaction.h"
 #include "node/api/resp/transactions/space_check.h"
+#include "node/api/resp/transactions/transaction_plan.h"
 #include "node/redis/exec.h"
 #include "node/redis/executor/strict_commands.h"
 #include "node/redis/multi_key/multi_key.h"
@@ -31,84 +31,24 @@ using Args = redis::Args;
 using Done = RedisCalls::Done;
 using Kind = RedisReply::Kind;
 
-// A transaction in the form in which a single replica executes it.
-struct AtomicTransaction {
-  Args command;  // One internal command that contains all queued commands with keys.
-  // The positions of the other queued commands, which the connection runs afterwards.
-  std::vector<std::size_t> rest{};
-};
-
 // Returns true if a key was watched in a database that has since been created as another kind.
 bool is_replaced(const storage::Bucket& watched, const storage::Bucket& now) {
   return watched.name == now.name &&
          (watched.policy != now.policy || watched.is_single_partition != now.is_single_partition);
 }
 
-// Reads the function libraries if the transaction calls a function. A FUNCTION command in it may
-// change them, so in that case there is no snapshot, and the commands run one by one.
-Task<FunctionStore::Read> functions_for(RedisClient& client, const std::vector<Args>& queued) {
-  const auto has = [&](std::string_view name) {
-    return std::ranges::any_of(queued,
-                               [name](const Args& each) { return each[0].starts_with(name); });
-  };
-  if (has("FCALL") && !has("FUNCTION"))
-    return client.access().functions.read(as_function_client(client));
-  return Task<FunctionStore::Read>([](const Task<FunctionStore::Read>::Done& done) { done({}); });
-}
-
-// Returns a queued command in the form that a replica executes, or nothing if the connection has to
-// run it.
-std::optional<Args> as_part(RedisClient& client, const Args& queued,
-                            const FunctionStore::Snapshot* functions) {
-  const redis::Command& row = command_row(queued[0]);
-  if (row.is_single_key(queued.size())) return queued;
-  if (handler_of(row) == &handle_eval) {
-    Args command;
-    return translate_eval(client.access().scripts, queued, command).is_error()
-               ? std::nullopt
-               : std::optional(command);
+// Returns true if the transaction calls a function, and changes no library before any such call.
+// Libraries are stored apart from the database, so no replica can do both in one step.
+bool calls_only_stored_functions(const std::vector<Args>& queued) {
+  bool calls = false;
+  bool has_changed = false;
+  for (const Args& args : queued) {
+    has_changed |= changes_functions(args);
+    if (!args[0].starts_with("FCALL")) continue;
+    if (has_changed) return false;
+    calls = true;
   }
-  if (handler_of(row) == &handle_fcall) {
-    Args command;
-    if (functions == nullptr || translate_fcall(*functions, queued, command).is_error())
-      return std::nullopt;
-    return command;
-  }
-  const bool is_known = client.database().is_single_partition() &&
-                        redis::find_multi_key(queued) != nullptr && !may_name_database(queued);
-  return is_known ? std::optional(queued) : std::nullopt;
-}
-
-// Returns nothing unless the transaction has keys, and all of them are in one partition.
-std::optional<AtomicTransaction> as_atomic(RedisClient& client, const std::vector<Args>& queued,
-                                           const std::vector<WatchedKey>& watched_keys,
-                                           const FunctionStore::Snapshot* functions) {
-  const storage::Bucket database = client.database().bucket();
-  redis::Exec exec;
-  std::vector<std::size_t> rest;
-  for (std::size_t i = 0; i < queued.size(); ++i) {
-    const redis::Command& row = command_row(queued[i][0]);
-    const bool is_script = handler_of(row) == &handle_eval ||
-                           (handler_of(row) == &handle_fcall && functions != nullptr);
-    if (std::optional<Args> part = as_part(client, queued[i], functions); part.has_value())
-      exec.commands.push_back(*std::move(part));
-    else if (handler_of(row) == &handle_select || (row.has(redis::kUsesDatabase) && !is_script))
-      return std::nullopt;
-    else
-      rest.push_back(i);
-  }
-  if (exec.commands.empty()) return std::nullopt;
-  const Partition partition = client.calls().partition_of(database, exec.commands.front()[1]);
-  const auto is_elsewhere = [&](const std::string& key) {
-    return client.calls().partition_of(database, key) != partition;
-  };
-  for (const Args& command : exec.commands)
-    if (is_elsewhere(command[1])) return std::nullopt;
-  for (const WatchedKey& watched : watched_keys) {
-    if (watched.database != database || is_elsewhere(watched.key)) return std::nullopt;
-    exec.watched.emplace_back(watched.key, watched.digest);
-  }
-  return AtomicTransaction{redis::encode(exec), std::move(rest)};
+  return calls;
 }
 
 // A transaction that uses strict keys is never executed command by command.
@@ -147,28 +87,33 @@ Task<RedisReply> current_digest(RedisClient& client, WatchedKey watched) {
   });
 }
 
-// Runs the transaction atomically at one replica if possible. Otherwise it runs the commands one by
-// one, without isolation.
-Task<RedisReply> run_transaction(RedisClient& client, std::vector<Args> queued,
-                                 std::vector<WatchedKey> watched) {
-  for (const WatchedKey& each : watched)
-    if (is_replaced(each.database, client.database().bucket())) co_return redis::no_array();
-  const FunctionStore::Read functions = co_await functions_for(client, queued);
-  if (functions.error.is_error()) co_return functions.error;
-  std::optional<AtomicTransaction> together =
-      as_atomic(client, queued, watched, functions.snapshot.get());
-  if (!together.has_value() && uses_strict_keys(client, queued, watched)) co_return one_key_only();
-  if (together.has_value()) {
-    RedisReply all =
-        co_await client.calls().reply_to(client.database().bucket(), std::move(together->command));
-    if (all.is_null()) co_return redis::no_array();
-    if (!all.is_error())
-      for (const std::size_t i : together->rest) {
-        RedisReply reply = co_await run_queued(client, std::move(queued[i]));
-        all.items.insert(all.items.begin() + static_cast<std::ptrdiff_t>(i), std::move(reply));
-      }
-    if (!must_be_split(all)) co_return all;
-  }
+// Looks up the database `number`, and stores it in `found`. The result is an error or a null reply.
+Task<RedisReply> open_database(RedisClient& client, int number, storage::Bucket& found) {
+  return Task<RedisReply>([&client, number, &found](const Done& done) {
+    client.calls().open(redis_database(number),
+                        [&found, done](const storage::Bucket& database, bool, RedisReply error) {
+                          found = database;
+                          done(std::move(error));
+                        });
+  });
+}
+
+// Returns true if the replica has executed nothing, and the commands are to run one by one instead.
+// That is so for a primary of an older version, and for a transaction that is too large. Where
+// commands are guaranteed to be whole, a transaction that writes is rejected instead.
+bool falls_back(RedisClient& client, const storage::Bucket& database, const redis::Exec& exec,
+                const RedisReply& error) {
+  if (client.access().nodes.ring.format() < kOrderFormat)
+    return must_be_split(error) || (exec.is_extended && error.text == redis::syntax_error().text);
+  const auto writes = [](const Args& command) { return redis::has_flag(command, redis::kWrite); };
+  return must_be_split(error) &&
+         !(database.is_single_partition && std::ranges::any_of(exec.commands, writes));
+}
+
+// Runs the commands without isolation.
+Task<RedisReply> run_one_by_one(RedisClient& client, std::vector<Args>& queued,
+                                const std::vector<WatchedKey>& watched) {
+  if (uses_strict_keys(client, queued, watched)) co_return one_key_only();
   const RedisReply no_space =
       co_await check_transaction_space(client.calls(), client.database().number(), queued);
   if (no_space.is_error()) co_return no_space;
@@ -184,6 +129,57 @@ Task<RedisReply> run_transaction(RedisClient& client, std::vector<Args> queued,
     replies.push_back(std::move(reply));
   }
   co_return RedisReply::list(Kind::kArray, std::move(replies));
+}
+
+// Runs the transaction atomically at one replica if possible, and otherwise command by command.
+Task<RedisReply> run_transaction(RedisClient& client, std::vector<Args> queued,
+                                 std::vector<WatchedKey> watched) {
+  storage::Bucket database = client.database().bucket();
+  const std::optional<int> number = only_database_of(queued, client.database().number());
+  if (number.has_value() && *number != client.database().number()) {
+    const RedisReply error = co_await open_database(client, *number, database);
+    if (error.is_error()) co_return error;
+  }
+  bool spans_databases = number != client.database().number();
+  for (const WatchedKey& each : watched) {
+    if (is_replaced(each.database, database)) co_return redis::no_array();
+    spans_databases |= each.database != database;
+  }
+  FunctionStore::Read functions;
+  if (calls_only_stored_functions(queued))
+    functions = co_await client.access().functions.read(as_function_client(client));
+  if (functions.error.is_error()) co_return functions.error;
+
+  TransactionPlan plan(client, database, functions.snapshot.get());
+  if (!number.has_value() || (spans_databases && uses_strict_keys(client, queued, watched)) ||
+      !plan.build(queued, watched))
+    co_return co_await run_one_by_one(client, queued, watched);
+  if (plan.has_scans()) {
+    const RedisReply error = co_await plan.resolve_cursors();
+    if (error.is_error()) co_return error;
+  }
+  // The keys of other databases can only be checked beforehand.
+  for (const WatchedKey& each : watched) {
+    if (each.database == database) continue;
+    const RedisReply digest = co_await current_digest(client, each);
+    if (digest.is_error()) co_return digest;
+    if (digest.text != each.digest) co_return redis::no_array();
+  }
+
+  Args command = redis::encode(plan.exec());
+  RedisReply all = co_await client.calls().reply_to(database, std::move(command));
+  if (all.is_null()) co_return redis::no_array();
+  if (all.is_error()) {
+    if (!falls_back(client, database, plan.exec(), all)) co_return all;
+    co_return co_await run_one_by_one(client, queued, watched);
+  }
+  plan.complete(all.items);
+  for (const TransactionPlan::Local& local : plan.local_commands()) {
+    if (local.error.is_error()) continue;
+    RedisReply reply = co_await run_queued(client, std::move(queued[local.position]));
+    all.items[local.position] = std::move(reply);
+  }
+  co_return all;
 }
 
 // Runs the transaction, and caches the scripts of its EVALs unless a permission was denied.

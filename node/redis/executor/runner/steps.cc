@@ -1,14 +1,14 @@
-// A multi-key command that is too large for one step: the commands that it is made of are executed
-// one after another, over several turns. Its keys are held meanwhile (key_locks.h), so that nothing
-// comes in between.
+#include "node/redis/executor/runner/steps.h"
+
 #include <algorithm>
-#include <deque>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/redis/executor/runner/runner.h"
+#include "node/redis/executor/traits.h"
 #include "node/redis/key/names.h"
 #include "node/redis/parts.h"
+#include "node/ring/topology.h"
 
 namespace kv {
 
@@ -41,153 +41,131 @@ RedisReply names_to_flush(const redis::DatabaseView& keys, const std::string& fr
 
 }  // namespace
 
-struct CommandRunner::Steps {
-  struct One {
-    Args args;
-    redis::Runner::Done done;
-  };
-  std::deque<One> left;
-  Progress first;  // of left.front()
-  std::optional<RedisReply> reply;
-  bool writes = false;
-  bool has_written = false;
-  std::uint64_t of_others = 0;     // writes that the replica had when it began
-  WallMs first_expiry{INT64_MAX};  // of the collections that it has come to
-
-  // It must not outlive this.
-  redis::Runner runner() {
-    return {.run =
-                [this](Args args, redis::Runner::Done done) {
-                  left.push_back({std::move(args), std::move(done)});
-                },
-            .run_all =
-                [this](std::vector<Args> all, redis::Runner::AllDone done) {
-                  add_all(std::move(all), std::move(done));
-                }};
-  }
-
-  void add_all(std::vector<Args> all, redis::Runner::AllDone done) {
-    if (all.empty()) return done({});
-    struct Replies {
-      std::size_t wanted;
-      redis::Runner::AllDone done;
-      std::vector<RedisReply> given{};
-    };
-    const auto replies = std::make_shared<Replies>(Replies{all.size(), std::move(done)});
-    for (Args& args : all)
-      left.push_back({std::move(args), [replies](RedisReply one) {
-                        replies->given.push_back(std::move(one));
-                        if (replies->given.size() == replies->wanted)
-                          replies->done(std::move(replies->given));
-                      }});
-  }
-
-  // The keys from that storage key on. `has_deleted`: some before it.
-  void flush(const std::string& from, bool has_deleted) {
-    const auto fail = [this, has_deleted](RedisReply error) {
-      reply = has_deleted
-                  ? redis::error_after("some keys were deleted, and others are still there", error)
-                  : std::move(error);
-    };
-    left.push_back(
-        {{redis::kFlush, from}, [this, fail, has_deleted](RedisReply page) {
-           if (page.is_error()) return fail(std::move(page));
-           std::vector<Args> deletes;
-           for (std::size_t i = 1; i < page.items.size(); ++i)
-             deletes.push_back({"DEL", std::move(page.items[i].text)});
-           add_all(std::move(deletes), [this, fail, has_deleted, last = page.items.at(0).text](
-                                           const std::vector<RedisReply>& deleted) {
-             if (RedisReply error = redis::error_of_parts(deleted); error.is_error())
-               return fail(std::move(error));
-             const auto was_there = [](const RedisReply& each) { return each.number > 0; };
-             if (!last.empty())
-               return flush(last, has_deleted || std::ranges::any_of(deleted, was_there));
-             reply = RedisReply::ok();
-           });
-         }});
-  }
-};
-
-void CommandRunner::begin_steps(const Args& args, Progress& progress) {
-  progress = {};
-  progress.steps = std::make_shared<Steps>();
-  Steps* const steps = progress.steps.get();
-  steps->writes = is_write(args);
-  if (args.front() == redis::kFlush) return steps->flush("", false);
-  const redis::Command& command = *redis::find_multi_key(args);
-  if (!redis::fits(command.arity, args.size())) {
-    steps->reply = redis::wrong_number_of_arguments(args.front());
+CommandSteps::CommandSteps(const Args& args) : writes_(is_write(args)) {
+  if (args.front() == redis::kFlush) {
+    flush("", false);
     return;
   }
-  command.run_multi_key(steps->runner(), args,
-                        [steps](RedisReply reply) { steps->reply = std::move(reply); });
+  const redis::Command& command = *redis::find_multi_key(args);
+  if (redis::fits(command.arity, args.size()))
+    command.run_multi_key(runner(), args, [this](RedisReply reply) { reply_ = std::move(reply); });
+  else
+    reply_ = redis::wrong_number_of_arguments(args.front());
+}
+
+redis::Runner CommandSteps::runner() {
+  return {
+      .run =
+          [this](Args args, redis::Runner::Done done) {
+            left_.push_back({std::move(args), std::move(done)});
+          },
+      .run_all = [this](std::vector<Args> all,
+                        redis::Runner::AllDone done) { add_all(std::move(all), std::move(done)); }};
+}
+
+void CommandSteps::add_all(std::vector<Args> all, redis::Runner::AllDone done) {
+  if (all.empty()) return done({});
+  struct Replies {
+    std::size_t wanted;
+    redis::Runner::AllDone done;
+    std::vector<RedisReply> given{};
+  };
+  const auto replies = std::make_shared<Replies>(Replies{all.size(), std::move(done)});
+  for (Args& args : all)
+    left_.push_back({std::move(args), [replies](RedisReply one) {
+                       replies->given.push_back(std::move(one));
+                       if (replies->given.size() == replies->wanted)
+                         replies->done(std::move(replies->given));
+                     }});
+}
+
+void CommandSteps::flush(const std::string& from, bool has_deleted) {
+  const auto fail = [this, has_deleted](RedisReply error) {
+    reply_ = has_deleted
+                 ? redis::error_after("some keys were deleted, and others are still there", error)
+                 : std::move(error);
+  };
+  left_.push_back(
+      {{redis::kFlush, from}, [this, fail, has_deleted](RedisReply page) {
+         if (page.is_error()) return fail(std::move(page));
+         std::vector<Args> deletes;
+         for (std::size_t i = 1; i < page.items.size(); ++i)
+           deletes.push_back({"DEL", std::move(page.items[i].text)});
+         add_all(std::move(deletes), [this, fail, has_deleted, last = page.items.at(0).text](
+                                         const std::vector<RedisReply>& deleted) {
+           if (RedisReply error = redis::error_of_parts(deleted); error.is_error())
+             return fail(std::move(error));
+           const auto was_there = [](const RedisReply& each) { return each.number > 0; };
+           if (!last.empty())
+             return flush(last, has_deleted || std::ranges::any_of(deleted, was_there));
+           reply_ = RedisReply::ok();
+         });
+       }});
 }
 
 // This node's garbage collection spares the keys that were alive when the command began
 // (KeyLocks::oldest_time), but that of other nodes does not.
-bool CommandRunner::may_have_lost_keys(Step& step, Partition partition,
-                                       const storage::Bucket& database, Progress& progress) {
-  Steps& steps = *progress.steps;
-  const Args& args = steps.left.front().args;
-  if (steps.has_written || args.front() == redis::kFlush || !redis::may_take_long(args))
-    return false;
-  const Replica& replica = replicas_.at(partition);
-  redis::Key key(keyspace_of(replica), step.tx.view, *progress.wall, database, args.at(1), &orders_,
-                 false);
+bool CommandSteps::may_have_lost_keys(KeyRunner& keys, const CommandSite& at, WallMs began) {
+  const Args& args = left_.front().args;
+  if (has_written_ || args.front() == redis::kFlush || !redis::may_take_long(args)) return false;
+  const Replica& replica = keys.keyspace_at(at.partition).replica();
+  redis::Key key(keyspace_of(replica), at.step.tx.view, began, at.database, args.at(1),
+                 &keys.orders(), false);
   if (key.view().expires_ms() > 0)
-    steps.first_expiry = std::min(steps.first_expiry, WallMs{key.view().expires_ms()});
-  return steps.first_expiry <= step.now.wall && writes_of_others(replica) != steps.of_others;
+    first_expiry_ = std::min(first_expiry_, WallMs{key.view().expires_ms()});
+  return first_expiry_ <= at.step.now.wall && writes_of_others(replica) != of_others_;
 }
 
-std::optional<RedisReply> CommandRunner::take_steps(Step& step, Partition partition,
-                                                    const storage::Bucket& database,
-                                                    Progress& progress) {
-  Steps& steps = *progress.steps;
+std::optional<RedisReply> CommandSteps::take(KeyRunner& keys, const CommandSite& at,
+                                             CommandProgress& progress) {
+  const Replica& replica = keys.keyspace_at(at.partition).replica();
   if (!progress.wall.has_value()) {
-    progress.wall = step.now.wall;
-    steps.of_others = writes_of_others(replicas_.at(partition));
+    progress.wall = at.step.now.wall;
+    of_others_ = writes_of_others(replica);
   }
   progress.wrote_in_parts = progress.must_end;
-  const std::size_t most = orders_.leaves_at_once() / 4 + 1;  // commands, and writes
-  const std::size_t written = deltas_.size();
-  for (std::size_t i = 0; !steps.reply.has_value(); ++i) {
-    if (i == most || deltas_.size() - written >= most) return std::nullopt;
-    if (may_have_lost_keys(step, partition, database, progress)) {
-      begin_steps(*client_command_, progress);
+  const std::size_t most = keys.orders().leaves_at_once() / 4 + 1;  // commands, and writes
+  const std::size_t written = keys.delta_count();
+  for (std::size_t i = 0; !reply_.has_value(); ++i) {
+    if (i == most || keys.delta_count() - written >= most) return std::nullopt;
+    if (may_have_lost_keys(keys, at, *progress.wall)) {
+      must_restart_ = true;
       return std::nullopt;
     }
-    const Args& args = steps.left.front().args;
+    const Args& args = left_.front().args;
     std::optional<RedisReply> reply;
-    if (steps.first.has_begun()) {
+    if (first_.has_begun()) {
       // By the real time: what is added to a key that has expired might stay for ever.
-      reply = resume(step, partition, database, args, steps.first);
+      reply = keys.resume(at, args, first_);
     } else {
-      const WallMs wall = std::exchange(step.now.wall, *progress.wall);
-      reply = args.front() == redis::kFlush
-                  ? names_to_flush(database_view(step, partition, database), args.at(1))
-                  : run_one(step, partition, database, args, false, &steps.first);
-      step.now.wall = wall;
+      // After the first change no step waits for an index. Otherwise the two halves of a small move
+      // would be committed and replicated separately.
+      const WallMs wall = std::exchange(at.step.now.wall, *progress.wall);
+      reply = args.front() == redis::kFlush ? names_to_flush(keys.database_view(at), args.at(1))
+                                            : keys.run(at, args, has_changed_keys_, &first_);
+      at.step.now.wall = wall;
     }
     // An element that is reserved is as good as changed.
-    const bool has_run = reply.has_value() || steps.first.has_begun();
-    progress.must_end |= steps.writes && has_run;
-    steps.has_written |= has_run && is_write(args);
+    const bool has_run = reply.has_value() || first_.has_begun();
+    progress.must_end |= writes_ && has_run;
+    has_changed_keys_ |= keys.delta_count() > written;
+    has_written_ |= has_run && is_write(args);
     if (!reply.has_value()) return std::nullopt;
     const bool has_filled = args.front() == redis::kFill;
-    const redis::Runner::Done done = std::move(steps.left.front().done);
-    steps.left.pop_front();
-    steps.first = {};
+    const redis::Runner::Done done = std::move(left_.front().done);
+    left_.pop_front();
+    first_ = {};
     done(*std::move(reply));
-    // RENAME deletes its source next. That one write could reach the next primary without the many
-    // before it.
-    if (has_filled && !steps.reply.has_value()) {
-      progress.to_be_copied = own_writes(replicas_.at(partition));
-      progress.copy_until = after_ms(step.now.mono, kCopyWaitMs);
+    // RENAME deletes its source next. Unless commands are replicated in order, that one write could
+    // reach the next primary without the many before it.
+    if (has_filled && replica.voted_format() < kOrderFormat && !reply_.has_value()) {
+      progress.to_be_copied = own_writes(replica);
+      progress.copy_until = after_ms(at.step.now.mono, kCopyWaitMs);
       return std::nullopt;
     }
   }
   progress.must_end = false;
-  return std::move(steps.reply);
+  return std::move(reply_);
 }
 
 }  // namespace kv
