@@ -79,6 +79,7 @@ class Certificate {
 
 class Versions : public testing::TestWithParam<const char*> {
  protected:
+  static int released_format() { return GetParam() == std::string(kWithFormat2) ? 2 : 1; }
   static bool knows_redis() { return GetParam() != std::string(kFirst); }
   static bool knows_strict_keys() { return knows_redis() && GetParam() != std::string(kWithRedis); }
 
@@ -200,7 +201,9 @@ class Versions : public testing::TestWithParam<const char*> {
     const Result started = run(cluster.command(id));
     cluster.replace_program(id, kvnode_binary());
     EXPECT_EQ(started.code, 1) << started;
-    EXPECT_THAT(started.err + cluster.log(id), HasSubstr("not a data directory of this release"));
+    EXPECT_THAT(started.err + cluster.log(id),
+                HasSubstr(released_format() == 2 ? "has disk format 3"
+                                                 : "not a data directory of this release"));
     EXPECT_TRUE(files_in(cluster.folder(id) + "/data") == before) << "it has been changed";
   }
 
@@ -299,12 +302,12 @@ TEST_P(VersionsBeforeFormat2, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
 
   for (const std::string id : {"n1", "n2"}) {
     const Json upgraded = cluster.at(id).json({"cluster", "upgrade"});
-    EXPECT_EQ(upgraded["format"], 2) << upgraded;
-    EXPECT_EQ(upgraded["voted_format"], 2);
+    EXPECT_EQ(upgraded["format"], 3) << upgraded;
+    EXPECT_EQ(upgraded["voted_format"], 3);
     EXPECT_EQ(upgraded["version"], 2) << "only the first changes anything";
   }
   cluster.await_votes();
-  for (const Node& node : cluster.nodes()) EXPECT_EQ(cluster.status_of(node.id)["disk_format"], 2);
+  for (const Node& node : cluster.nodes()) EXPECT_EQ(cluster.status_of(node.id)["disk_format"], 3);
   expect_directory_is_rejected(cluster, "n3");
 
   // With an empty directory it starts, but stays outside until it is upgraded.
@@ -314,32 +317,32 @@ TEST_P(VersionsBeforeFormat2, AClusterCanGoBackUntilItsDiskFormatIsUpgraded) {
   EXPECT_TRUE(eventually([&] {
     return cluster.log("n1").find(
                "rejected a peer: n3 runs a release that does not know the cluster's disk format "
-               "2") != std::string::npos;
+               "3") != std::string::npos;
   }));
   EXPECT_EQ(cluster.at("n1")({"put", "k", "v", "--level", "all", "--timeout", "2s"}).code, 5);
   restart_as(cluster, "n3", kvnode_binary());
   cluster.await_votes();
   expect_equal(cluster);
-  EXPECT_EQ(cluster.status_of("n3")["disk_format"], 2);
+  EXPECT_EQ(cluster.status_of("n3")["disk_format"], 3);
 }
 
-TEST_P(VersionsBeforeFormat2, ANewClusterVotesOnTheLatestDiskFormatByItself) {
+TEST_P(Versions, ANewClusterVotesOnTheLatestDiskFormatByItself) {
   for (const std::size_t nodes : {1U, 3U}) {
     DirectCluster cluster({.nodes = nodes});
     const Json state = cluster.kv().json({"cluster", "status"});
-    EXPECT_EQ(state["voted_format"], 2);
+    EXPECT_EQ(state["voted_format"], 3);
     EXPECT_EQ(state["version"], nodes == 1 ? 1 : 2);
     expect_directory_is_rejected(cluster, "n1");
   }
 }
 
 // The others start first, so their directories get the latest format.
-TEST_P(VersionsBeforeFormat2, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
+TEST_P(Versions, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
   DirectCluster cluster({.settings = kPatient, .program = released_});
   for (const Node& node : cluster.nodes()) cluster.wipe(node.id);
   for (const std::string id : {"n1", "n2"}) cluster.replace_program(id, kvnode_binary());
   for (const Node& node : cluster.nodes()) cluster.start(node.id);
-  EXPECT_EQ(cluster.status_of("n1")["disk_format"], 2);
+  EXPECT_EQ(cluster.status_of("n1")["disk_format"], 3);
   expected_ = make_records("mixed-", 100);
   ASSERT_TRUE(eventually([&] {
     return cluster.at("n3")({"import", "-", "--level", "all"}, to_tsv(expected_)).code == 0;
@@ -349,14 +352,53 @@ TEST_P(VersionsBeforeFormat2, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
   restart_as(cluster, "n3", kvnode_binary());
   cluster.await_votes();
   expect_equal(cluster);
-  EXPECT_EQ(cluster.at("n1").json({"cluster", "status"})["voted_format"], 1);
+  EXPECT_TRUE(eventually([&] {
+    return cluster.at("n1").json({"cluster", "status"})["voted_format"] == released_format();
+  }));
   restart_as(cluster, "n3", released_);
   expect_equal(cluster);
 }
 
-// This checkout stores nothing that these releases cannot read, so every node can go back.
-TEST_P(VersionsWithFormat2, ANewClusterGoesBackNodeByNode) {
-  DirectCluster cluster({.settings = kPatient, .with_redis = true});
+TEST_P(VersionsWithFormat2, Format3NeedsEveryNodeAndThenKeepsThisReleaseOut) {
+  DirectCluster cluster({.settings = kPatient, .with_redis = true, .program = released_});
+  cluster.await_format();
+  serve_redis_clients(cluster, "before");
+  // An older primary cannot execute DBSIZE within a transaction, which must still run exactly once.
+  int stage = 0;
+  const auto run_transactions = [&] {
+    const std::string key = "stage-" + std::to_string(++stage);
+    int count = 0;
+    for (const Node& node : cluster.nodes())
+      EXPECT_THAT(run({.argv = {"redis-cli", "-p", node.redis.substr(node.redis.rfind(':') + 1)},
+                       .input = "MULTI\nINCR " + key + "\nDBSIZE\nEXEC\n"})
+                      .out,
+                  testing::EndsWith("QUEUED\n" + std::to_string(++count) + "\n" +
+                                    std::to_string(3 + stage) + "\n"));
+  };
+  for (const std::string id : {"n1", "n2"}) {
+    restart_as(cluster, id, kvnode_binary());
+    run_transactions();
+  }
+  EXPECT_THAT(cluster.at("n1")({"cluster", "upgrade"}).err, HasSubstr("run an older release: n3"));
+  EXPECT_THAT(cluster.at("n3")({"cluster", "upgrade"}).err, HasSubstr("formats only up to 2"));
+
+  restart_as(cluster, "n3", kvnode_binary());
+  cluster.await_votes();
+  EXPECT_EQ(cluster.at("n3").json({"cluster", "status"})["voted_format"], 2);
+  ASSERT_EQ(cluster.at("n3").json({"cluster", "upgrade"})["voted_format"], 3);
+  cluster.await_votes();
+  run_transactions();
+  serve_redis_clients(cluster, "after");
+  EXPECT_EQ(redis_cli(cluster.node("n2"), {"INCR", "before:n"}), "16\n");
+  expect_equal(cluster);
+  expect_directory_is_rejected(cluster, "n2");
+}
+
+// Before the vote, this checkout stores nothing that these releases cannot read.
+TEST_P(VersionsWithFormat2, AClusterGoesBackNodeByNodeBeforeTheVote) {
+  DirectCluster cluster({.settings = kPatient, .with_redis = true, .program = released_});
+  cluster.await_format();
+  restart_all_as(cluster, kvnode_binary());
   ASSERT_EQ(cluster.kv().json({"cluster", "status"})["voted_format"], 2);
   ASSERT_EQ(redis_cli(cluster.node("n1"),
                       {"HSETEX", "hash", "EXAT", "4000000000", "FIELDS", "1", "f", "v"}),
@@ -399,7 +441,7 @@ TEST_P(VersionsWithSecurityBeforeFormat2, RedisDataStaysTheSameAcrossTheVoteAndC
   restart_all_as(cluster, kvnode_binary());
   const std::string field_ttl = "HSETEX hash EXAT 4000000000 FIELDS 1 f v";
   EXPECT_NE(replies("n1", field_ttl).find("kv cluster upgrade"), std::string::npos);
-  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 2);
+  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 3);
   cluster.await_votes();
   EXPECT_EQ(replies("n1", "EXISTS hash\n" + field_ttl), "0 1 ");
   expect_everywhere("HEXPIRETIME hash FIELDS 1 f", "4000000000 ");
@@ -518,7 +560,7 @@ TEST_P(VersionsWithSecurityBeforeFormat2, ChannelsAreRejectedUntilNoNodeCanIgnor
   EXPECT_THAT(cluster.at("n1")({"user", "ls"}).out, testing::Not(HasSubstr("ada")));
   restart_as(cluster, "n2", kvnode_binary());
   cluster.await_votes();
-  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 2);
+  ASSERT_EQ(cluster.at("n1").json({"cluster", "upgrade"})["voted_format"], 3);
   EXPECT_THAT(cluster.at("n1")(add).err, HasSubstr("ok ada: read *, channel a:*"));
 }
 

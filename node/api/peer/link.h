@@ -27,7 +27,7 @@ class Setup;
 }
 
 // What this node speaks with peers, as it announces it. Nodes that announce nothing speak gRPC (node/api/grpc/legacy/).
-constexpr std::uint32_t kPeerProtocol = 6;
+constexpr std::uint32_t kPeerProtocol = 7;
 // From this one on nodes know that the cluster can change.
 constexpr std::uint32_t kTopologyProtocol = 3;
 // Likewise that all keys of a database may be in one partition (storage::Bucket::is_single_partition).
@@ -39,7 +39,9 @@ constexpr std::uint32_t kStrictProtocol = 5;
 constexpr std::uint32_t kLimitsProtocol = 6;
 
 // The latest disk format that a node of this protocol knows.
-constexpr std::uint32_t format_known_by(std::uint32_t protocol) { return protocol >= 6 ? 2 : 1; }
+constexpr std::uint32_t format_known_by(std::uint32_t protocol) {
+  return protocol >= 7 ? 3 : protocol == 6 ? 2 : 1;
+}
 
 struct PeerIdentity {
   std::string cluster;
