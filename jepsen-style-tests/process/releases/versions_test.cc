@@ -50,6 +50,13 @@ void restart_all_as(DirectCluster& cluster, const std::string& program) {
   cluster.await_votes();
 }
 
+void await_format_2(const DirectCluster& cluster) {
+  for (const Node& node : cluster.nodes())
+    EXPECT_TRUE(eventually([&] {
+      return cluster.at(node.id).json({"cluster", "status"})["voted_format"] == 2;
+    }));
+}
+
 // The files of a data directory, but for RocksDB's text logs.
 std::map<std::string, std::string> files_in(const std::string& directory) {
   std::map<std::string, std::string> files;
@@ -361,7 +368,7 @@ TEST_P(Versions, ANewClusterWithAnOlderMemberWaitsForTheOperator) {
 
 TEST_P(VersionsWithFormat2, Format3NeedsEveryNodeAndThenKeepsThisReleaseOut) {
   DirectCluster cluster({.settings = kPatient, .with_redis = true, .program = released_});
-  cluster.await_format();
+  await_format_2(cluster);
   serve_redis_clients(cluster, "before");
   // An older primary cannot execute DBSIZE within a transaction, which must still run exactly once.
   int stage = 0;
@@ -397,7 +404,7 @@ TEST_P(VersionsWithFormat2, Format3NeedsEveryNodeAndThenKeepsThisReleaseOut) {
 // Before the vote, this checkout stores nothing that these releases cannot read.
 TEST_P(VersionsWithFormat2, AClusterGoesBackNodeByNodeBeforeTheVote) {
   DirectCluster cluster({.settings = kPatient, .with_redis = true, .program = released_});
-  cluster.await_format();
+  await_format_2(cluster);
   restart_all_as(cluster, kvnode_binary());
   ASSERT_EQ(cluster.kv().json({"cluster", "status"})["voted_format"], 2);
   ASSERT_EQ(redis_cli(cluster.node("n1"),
