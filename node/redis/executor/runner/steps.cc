@@ -126,8 +126,11 @@ std::optional<RedisReply> CommandSteps::take(KeyRunner& keys, const CommandSite&
   progress.wrote_in_parts = progress.must_end;
   const std::size_t most = keys.orders().leaves_at_once() / 4 + 1;  // commands, and writes
   const std::size_t written = keys.delta_count();
+  bool must_continue = false;
   for (std::size_t i = 0; !reply_.has_value(); ++i) {
-    if (i == most || keys.delta_count() - written >= most) return std::nullopt;
+    // The delete of a RENAME stays in the turn of its copy.
+    const bool is_over = i >= most || keys.delta_count() - written >= most;
+    if (is_over && !must_continue) return std::nullopt;
     if (may_have_lost_keys(keys, at, *progress.wall)) {
       must_restart_ = true;
       return std::nullopt;
@@ -151,14 +154,16 @@ std::optional<RedisReply> CommandSteps::take(KeyRunner& keys, const CommandSite&
     has_changed_keys_ |= keys.delta_count() > written;
     has_written_ |= has_run && is_write(args);
     if (!reply.has_value()) return std::nullopt;
-    const bool has_filled = args.front() == redis::kFill;
+    must_continue = args.front() == redis::kFill;
+    const bool awaits_copy = args.front() == redis::kFill &&
+                             (first_.wrote_in_parts || replica.voted_format() < kOrderFormat);
     const redis::Runner::Done done = std::move(left_.front().done);
     left_.pop_front();
     first_ = {};
     done(*std::move(reply));
-    // RENAME deletes its source next. Unless commands are replicated in order, that one write could
-    // reach the next primary without the many before it.
-    if (has_filled && replica.voted_format() < kOrderFormat && !reply_.has_value()) {
+    // RENAME deletes its source next. That one write could reach the next primary without the parts
+    // before it, for example if its disk is full. A small copy travels with the delete instead.
+    if (awaits_copy && !reply_.has_value()) {
       progress.to_be_copied = own_writes(replica);
       progress.copy_until = after_ms(at.step.now.mono, kCopyWaitMs);
       return std::nullopt;
