@@ -6,6 +6,7 @@
   X(kActorGuarded, "a peer knew more of this replica's writes than itself: new actor")           \
   X(kWriteCopied, "a replica in step stored a write without reading")                            \
   X(kGroupJoined, "a write of a group was joined, for the replica was not in step")              \
+  X(kCommandAwaitedPredecessors, "a pushed command had to wait for its predecessors")            \
   X(kLogGrouped, "dots shared a value of the log")                                               \
   X(kLogGroupSplit, "some dots of a value of the log were forgotten")                            \
   X(kKeysFiltered, "the filter of the keys of a partition was filled")                           \
@@ -13,7 +14,7 @@
   X(kResidentEvicted, "resident keys had outgrown their budget")                                 \
   X(kDeltaRepeated, "a delta arrived that had been processed")                                   \
   X(kDeltaLost, "a delta lost against a version that was here")                                  \
-  X(kDeltaRacedSession, "a delta arrived while its key's partition was being caught up")         \
+  X(kDeltaRacedSession, "a delta arrived during a full transfer of its key's partition")         \
   X(kContextOutlivedPage, "an object kept a context, ahead of its replica clock")                \
   X(kPushPaused, "pushing paused: the window to a peer was full")                                \
   X(kPushResumed, "pushing resumed after a pause")                                               \
@@ -25,6 +26,10 @@
   X(kPageUnexpected, "a page arrived that nobody asked for any more")                            \
   X(kPageTimedOut, "a page did not come in time, and was asked for again")                       \
   X(kFullTransferAsked, "the log no longer named what was missing: full transfer")               \
+  X(kSnapshotStaged, "a repair from a snapshot took more than one page")                         \
+  X(kSnapshotResumed, "the transfer of a snapshot went on after a reconnect")                    \
+  X(kSnapshotDropped, "staged pages were dropped without being installed")                       \
+  X(kInstalledInBatches, "the installation of a snapshot took several batches")                  \
   X(kFullTransferPages, "a full transfer took more than one page")                               \
   X(kLogPruned, "log entries were pruned")                                                       \
   X(kLogCut, "a log outgrew its bound and was cut")                                              \
@@ -126,6 +131,8 @@
   X(kReadSentToPrimary, "a replica that was not in that state left reads to the primary")        \
   X(kCommandConfirmed, "a command waited for other replicas to have its writes")                 \
   X(kPrimaryBegins, "a node became the primary of a partition")                                  \
+  X(kEpochOpened, "a majority promised an epoch, and its primary had their writes")              \
+  X(kCommandFenced, "a command was not acknowledged, because its epoch had ended")               \
   X(kPrimaryHandsOver, "a primary handed over")                                                  \
   X(kPrimariesMet, "of two primaries one gave way")                                              \
   X(kMessageEarly, "a message waited for the version of the topology that its sender knew")      \
@@ -160,6 +167,7 @@
   X(kVersionUnnamed, "a version that came along with another's dot stays out of the clock")     \
   X(kDotWithoutObject, "a delta's dot enters the clock without its object")                     \
   X(kPagedMarkerIgnored, "a marker that comes in a page leaves the value where it is")          \
+  X(kRepairedPageByPage, "a database is repaired page by page, without a snapshot")             \
   X(kTransferJoinedEarly, "the sender's clock is joined after the first page of a transfer")    \
   X(kPruneOnApplied, "the log is pruned on what peers applied, durable or not")                 \
   X(kPruneWithoutAbsent, "the log is pruned although a peer that is away lacks the entry")      \
@@ -232,6 +240,9 @@
   X(kGraceWithoutMajority, "an expired key is deleted after the grace, whoever has heard")      \
   X(kExpiredUnheard, "a key that has expired is deleted though others may have given it time")  \
   X(kHalfOfACommand, "what one command has written is taken elsewhere one after the other")     \
+  X(kLowDiskSplitsCommand, "a low disk takes the deletes of a command without its values")      \
+  X(kPredecessorsIgnored, "a pushed command is applied without its predecessors")               \
+  X(kOwnPredecessorsOnly, "a command names only its own writer's earlier commands")             \
   X(kTimeOfAnyValue, "a time counts for a value that was set without knowledge of it")          \
   X(kFieldTimeOfAnyValue, "the TTL of a hash field also ends a value that it had not seen")     \
   X(kSetTimeNotOverridden, "the time that a string was set with counts despite EXPIRE")         \
@@ -356,6 +367,7 @@
   X(kStrictFenceByClock, "a fence is the time of the coordinator's clock")                      \
   X(kStrictFollowsOthers, "a coordinator follows up on another one's ballot")                   \
   X(kStrictFenceAgain, "a follow-up uses the fences of its ballot again")                       \
+  X(kDeposedPrimaryGrants, "acknowledgements count whatever epoch their senders have promised") \
   X(kPrimaryAsksNobody, "a node becomes the primary of a partition without asking the others")  \
   X(kPrimaryLacksNews, "a primary begins before it has what the one before had")                \
   X(kPinIgnored, "each region executes the commands of a pinned database")                      \

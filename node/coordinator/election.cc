@@ -89,6 +89,19 @@ std::optional<NodeIndex> Election::next(Step& step, Partition partition, bool ca
   return std::nullopt;
 }
 
+bool Election::reaches_majority(Partition partition, NodeIndex member) const {
+  return RegionalMajority(peer_states_.ring, partition, member).is_met([&](NodeIndex node) {
+    return peer_states_.is_up(node);
+  });
+}
+
+bool Election::majority_has_space(Partition partition) const {
+  return RegionalMajority(peer_states_.ring, partition, self()).is_met([&](NodeIndex node) {
+    return peer_states_.is_up(node) &&
+           !(node == self() ? is_low_on_disk_ : low_on_disk_.contains(node));
+  });
+}
+
 bool Election::is_here(Partition partition) const {
   const auto it = states_.find(partition);
   return it != states_.end() && it->second.primary == self();
@@ -142,9 +155,11 @@ std::optional<NodeIndex> Election::of_region(Now now, Partition partition,
   return std::nullopt;
 }
 
-std::optional<NodeIndex> Election::of_other_region(Now now, Partition partition) const {
+std::optional<NodeIndex> Election::of_other_region(Now now, Partition partition,
+                                                   bool needs_majority) const {
   for (const NodeIndex node : peer_states_.ring.replicas(partition)) {
-    if (peer_states_.is_near(node)) continue;
+    if (peer_states_.is_near(node) || (needs_majority && !reaches_majority(partition, node)))
+      continue;
     const auto primary = of_region(now, partition, peer_states_.ring.region_of(node));
     if (primary.has_value()) return primary;
   }
@@ -349,6 +364,39 @@ void Election::ask_again(Step& step) {
     if (state.primary == self()) ask(step, partition, state);
 }
 
+void Election::stand_again(Step& step, Partition partition) {
+  State& state = states_[partition];
+  if (state.primary != self() || state.is_asking) return;
+  hand_over(step, partition, state);
+  ask(step, partition, state);
+}
+
+// The stand-in must have more than this replica, or two of them could name each other.
+std::optional<NodeIndex> Election::stand_in(Now now, Partition partition) const {
+  const auto it = replicas_.find(partition);
+  if (it == replicas_.end()) return std::nullopt;
+  const Replica& here = it->second;
+  if (!here.is_installing() && !here.is_incomplete()) return std::nullopt;
+  Clock wanted = here.skipped();
+  if (here.is_installing()) {
+    wanted.join(here.state().installation->clock);
+    wanted.join(here.clock());  // It could not fetch anything from here before the end.
+  }
+  for (const NodeIndex node : near_replicas(partition)) {
+    if (node == self() || !is_able(now, partition, node, is_low_on_disk_)) continue;
+    const Clock& has = here.peers().at(node).applied;
+    if (has.covers(wanted) && has.count() > here.clock().count()) return node;
+  }
+  return std::nullopt;
+}
+
+bool Election::yield_to_stand_in(Step& step, Partition partition) {
+  const auto node = stand_in(step.now, partition);
+  if (!node.has_value() || !is_here(partition)) return false;
+  hand_over(step, partition, states_.at(partition), node);
+  return true;
+}
+
 std::vector<Partition> Election::leave(Step& step) {
   has_left_ = true;
   std::vector<Partition> left;
@@ -476,7 +524,7 @@ void Election::on_candidacy(Step& step, NodeIndex from, Partition partition, Sta
     agrees = peer_states_.ring.node_id(from) < peer_states_.ring.node_id(*state.primary);
   if (agrees) {
     follow(partition, state, from, std::max(state.term, term), is_primary);
-    if (here.is_writing_parts) return;  // it asks again
+    if (here.is_finishing) return;  // it asks again
     const bool is_eligible = here.takes_writes && !has_left_ && !is_low_on_disk_;
     return say(step, {from}, partition, election::Consent{round, is_eligible});
   }

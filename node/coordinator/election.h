@@ -8,7 +8,8 @@
 // names the replica that has most instead. So a node that returns takes nothing away.
 //
 // If the network splits, each side has a primary. When two meet, the one that most replicas had
-// agreed to continues, and the other hands over.
+// agreed to continues, and the other hands over. Epochs (epochs.h) ensure that only one of them
+// acknowledges commands above level ONE.
 //
 // Each region has an election of its own, among its replicas. What nodes of other regions announce
 // only tells where to send a command that has to go there. Not thread-safe: one shard owns it.
@@ -42,8 +43,14 @@ class Election {
                               std::optional<NodeIndex> sender = {});
   // The same for another region. A replica that is not its primary passes the command on.
   std::optional<NodeIndex> of_region(Now now, Partition partition, const std::string& region) const;
-  // For a region in which nobody can: all its nodes choose the same other region.
-  std::optional<NodeIndex> of_other_region(Now now, Partition partition) const;
+  // For a region in which nobody can: all its nodes choose the same other region. With
+  // `needs_majority`, only regions in which a majority of the replicas is reachable are considered.
+  std::optional<NodeIndex> of_other_region(Now now, Partition partition, bool needs_majority) const;
+
+  // Returns true if this node reaches a majority of the partition's replicas in `member`'s region.
+  bool reaches_majority(Partition partition, NodeIndex member) const;
+  // Returns true if it reaches such a majority in its own region without replicas that are low on disk.
+  bool majority_has_space(Partition partition) const;
 
   // This node is the primary, or about to be: then commands have to wait.
   bool is_here(Partition partition) const;
@@ -66,10 +73,18 @@ class Election {
   // This node was paused: before it goes on as a primary, the others say whether they have another
   // one by now.
   void ask_again(Step& step);
+  // Turns this node from the primary into a candidate, because most replicas follow another primary.
+  void stand_again(Step& step, Partition partition);
 
   // This node has hardly any disk space, or has some again. Until then it is a primary only if no
   // other node has more.
   void note_disk_space(Step& step, bool is_low);
+
+  // While the replica here installs a repair or is incomplete, returns a replica of this region that
+  // already has the missing writes and can take commands, if there is one.
+  std::optional<NodeIndex> stand_in(Now now, Partition partition) const;
+  // Hands over to that replica if this node is the primary, and returns whether it did.
+  bool yield_to_stand_in(Step& step, Partition partition);
 
   // Hands over everything, and says what that was: the node is about to stop.
   std::vector<Partition> leave(Step& step);
@@ -77,7 +92,7 @@ class Election {
 
   struct Here {  // this node's replica
     bool takes_writes = false;
-    bool is_writing_parts = false;  // of a command: no other primary may begin before the last
+    bool is_finishing = false;  // It has commands to finish before another primary may begin.
   };
   void on_message(Step& step, NodeIndex from, Partition partition, const ElectionMessage& message,
                   Here here);

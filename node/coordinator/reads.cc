@@ -8,6 +8,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/scans/scan.h"
 #include "node/coordinator/session.h"
+#include "node/keyspace/layout/key_layout.h"
 #include "node/keyspace/visible_range.h"
 #include "node/storage/keys.h"
 
@@ -24,6 +25,11 @@ constexpr std::int64_t kSessionKeepsTurnMs = 1000;
 bool serves(const Replica& replica) {
   if (KV_PLANTED(kUnfitServes)) return true;
   return replica.is_in_sync();
+}
+
+// `from` is the key of a get, or the start of a scan.
+bool is_paused_from(const Replica& replica, std::string_view from) {
+  return replica.is_installing() && !from.empty() && layout::is_redis(from);
 }
 
 std::size_t bytes_of_values(const std::vector<Item>& items) {
@@ -102,6 +108,24 @@ std::vector<NodeIndex> Reads::askable(Partition partition, Level level, Instant 
   return nodes;
 }
 
+void Reads::avoid_partial_state(Pending& pending) const {
+  if (pending.key.empty() || !layout::is_redis(pending.key)) return;
+  const Replica* const here = replica_here(pending.partition);
+  if (here == nullptr || !here->is_in_sync()) return;
+  if (here->is_installing()) {
+    std::erase_if(pending.candidates, [&](NodeIndex node) {
+      return node == peer_states_.self ||
+             (pending.level == Level::kOne && !peer_states_.is_near(node));
+    });
+  } else if (here->is_incomplete()) {
+    std::stable_partition(pending.candidates.begin(), pending.candidates.end(),
+                          [&](NodeIndex node) {
+                            return node != peer_states_.self && peer_states_.is_near(node) &&
+                                   here->peers().at(node).applied.covers(here->skipped());
+                          });
+  }
+}
+
 const Replica* Reads::replica_here(Partition partition) const {
   const auto here = replicas_.find(partition);
   const bool is_one =
@@ -111,7 +135,7 @@ const Replica* Reads::replica_here(Partition partition) const {
 
 bool Reads::may_serve_later(Partition partition) const {
   const Replica* const here = replica_here(partition);
-  return here != nullptr && !here->is_in_sync() && !here->is_corrupt();
+  return here != nullptr && (!here->is_in_sync() || here->is_installing()) && !here->is_corrupt();
 }
 
 void Reads::on_new_ring(Step& step, const std::set<Partition>& changed) {
@@ -197,6 +221,7 @@ void Reads::begin(Step& step, Query query, std::size_t turn_bytes) {
   const Instant deadline = query.deadline;
   Pending pending{std::move(query), std::move(quorum), deadline, spare_after_ms_};
   pending.candidates = askable(pending.partition, pending.level, step.now.mono);
+  avoid_partial_state(pending);
   const std::size_t wanted = pending.quorum.needed();
   const std::uint64_t request = next_request_++;
   const auto it = pending_.emplace(request, std::move(pending)).first;
@@ -373,6 +398,7 @@ void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeI
 
 void Reads::ask_here(Step& step, Pending& pending) {
   const Replica& replica = replicas_.at(pending.partition);
+  if (is_paused_from(replica, pending.key)) return;
   Answer answer{peer_states_.self,       {}, false, replica.clock(), replica.state().floor,
                 replica.state().reserved};
   absl::Status status;
@@ -413,7 +439,7 @@ void Reads::ask_again(Step& step, std::uint64_t request, Pending& pending) {
 void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
                             const ReadRequest& request) const {
   const auto it = replicas_.find(partition);
-  if (it == replicas_.end()) return;
+  if (it == replicas_.end() || is_paused_from(it->second, request.key)) return;
   if (!serves(it->second)) {
     KV_MARK(kUnfitAsked);
     return;  // the coordinator asks another replica
@@ -439,7 +465,7 @@ void Reads::on_scan_request(Step& step, NodeIndex from, Partition partition,
     return snapshots_.on_request(step, from, partition, request);
   const auto it = replicas_.find(partition);
   if (it == replicas_.end() || request.max_items == 0) return;
-  if (!serves(it->second)) return;
+  if (!serves(it->second) || is_paused_from(it->second, request.from)) return;
   ScanChunkReply reply{request.request, {}, it->second.clock(), false, it->second.state().floor};
   if (request.use == SnapshotUse::kPrepare) {
     reply.state = SnapshotState::kReady;
@@ -581,7 +607,8 @@ void Reads::give_up(Step& step, Iterator it) {
     return fail(step, it, absl::StatusCode::kDeadlineExceeded,
                 absl::StrCat("only ", pending.answers.size(), " of the ", pending.quorum.needed(),
                              " replicas that ", to_string(pending.level), " needs answered in time",
-                             may_serve_later(pending.partition)
+                             may_serve_later(pending.partition) &&
+                                     !replica_here(pending.partition)->is_in_sync()
                                  ? absl::StrCat("; the one at ", peer_states_.being_rebuilt())
                                  : ""));
   if (pending.required.has_value())

@@ -140,6 +140,8 @@ class Reads {
 
   // Returns the reachable replicas, best first. The local one is included only if it is in sync.
   std::vector<NodeIndex> askable(Partition partition, Level level, Instant now) const;
+  // Adjusts the candidates of a read of Redis keys while the replica here shows no whole state.
+  void avoid_partial_state(Pending& pending) const;
   // Returns the local replica if this node serves the partition, and otherwise null.
   const Replica* replica_here(Partition partition) const;
   // The replica of this node will serve once it has caught up with another.

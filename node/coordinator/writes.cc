@@ -240,6 +240,7 @@ void Writes::resume(Step& step, const Task& write, const storage::RequestRecord&
 // Precondition: this node holds a replica, and may write.
 void Writes::execute(Step& step, Task write) {
   const Replica& here = replicas_.at(write.partition);
+  if (here.is_paused(write.key)) return await_installation(step, std::move(write));
   // A sole replica bootstraps only during a move. If it started from a backup, that move may have
   // ended long ago, and no other replica takes part in the write that could tell it so.
   if (!here.is_in_sync() && !here.is_corrupt() &&
@@ -263,6 +264,7 @@ void Writes::on_write_query(Step& step, NodeIndex from, Partition partition,
                             const WriteQuery& query) {
   const auto here = replicas_.find(partition);
   if (here == replicas_.end() || here->second.is_corrupt()) return;
+  if (!query.key.empty() && here->second.is_paused(query.key)) return;  // It will be asked again.
   auto reply = answer_query(here->second, step.tx.view, query);
   // No answer after a read error: the coordinator must not take corruption for absence.
   if (reply.ok())
@@ -341,11 +343,22 @@ void Writes::catch_up(Step& step, Task write, NodeIndex peer) {
   pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
 }
 
+void Writes::await_installation(Step& step, Task write) {
+  const Instant again = after_us(step.now.mono, kCatchUpUs);
+  if (write.deadline <= again)
+    return reject(step, write, absl::StatusCode::kUnavailable,
+                  absl::StrCat(peer_states_.ring.node_id(peer_states_.self),
+                               " is installing the writes that it had missed; try again, with a "
+                               "longer timeout or at another node"));
+  pre_writes_.add(router_.next_number(), {std::move(write), std::nullopt, again});
+}
+
 void Writes::write_here(Step& step, Task write, const PreWriteQuery& query) {
   const auto it = replicas_.find(write.partition);
   KV_CHECK(it != replicas_.end(), "only a replica of the partition writes here");
   if (reject_if_late(step, write)) return;
   if (it->second.is_corrupt()) return reject_corrupt(step, write);
+  if (it->second.is_paused(write.key)) return await_installation(step, std::move(write));
   bool can_decide = write.condition == Condition::kAlways || it->second.is_in_sync();
   if (KV_PLANTED(kUnfitServes)) can_decide = true;
   if (!can_decide)

@@ -160,6 +160,8 @@ class Writes {
   void act_on_verdict(Step& step, Task write, const PreWriteQuery& query);
   // Fetches the writes of `peer`, and executes the write again after a short time.
   void catch_up(Step& step, Task write, NodeIndex peer);
+  // Executes the write again after a short time, because a repair has paused its key.
+  void await_installation(Step& step, Task write);
   // Applies the retraction to the journal here, and sends it to the other replicas.
   void retract(Step& step, Partition partition, Retraction retraction);
 

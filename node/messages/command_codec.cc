@@ -1,5 +1,6 @@
 #include "node/messages/command_codec.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -25,6 +26,8 @@ constexpr char kConsent[] = "home: yes";
 constexpr char kObjection[] = "home: no";
 constexpr char kResignation[] = "home: no more";
 constexpr char kCheck[] = "home: are you";
+constexpr char kClaim[] = "home: claim";
+constexpr char kPromise[] = "home: promise";
 constexpr char kPublished[] = "publish";
 constexpr char kProgressQuery[] = "is it under way";
 
@@ -54,6 +57,17 @@ Words words_of(const election::Resignation& said) {
   return words;
 }
 Words words_of(const election::Check&) { return {kCheck}; }
+Words words_of(const election::Claim& said) {
+  return {kClaim, std::to_string(said.epoch), said.wants_durable ? "1" : "0"};
+}
+Words words_of(const election::Promise& said) {
+  return {kPromise,
+          std::to_string(said.claimed),
+          std::to_string(said.promised),
+          std::to_string(static_cast<int>(said.verdict)),
+          said.is_in_sync ? "1" : "0",
+          said.is_durable ? "1" : "0"};
+}
 
 // Older nodes leave out the fields that they do not know.
 std::optional<election::Body> election_in(const Words& words) {
@@ -69,6 +83,17 @@ std::optional<election::Body> election_in(const Words& words) {
   if (name == kConsent) return election::Consent{round(), number(2) == 1};
   if (name == kObjection) return election::Objection{round(), number(2), text(3)};
   if (name == kCheck) return election::Check{};
+  const auto epoch = [&](std::size_t at) {
+    return static_cast<Epoch>(std::max<std::int64_t>(number(at), 0));
+  };
+  if (name == kClaim) return election::Claim{epoch(1), number(2) == 1};
+  if (name == kPromise) {
+    using Verdict = election::Promise::Verdict;
+    const bool is_verdict = number(3) >= 0 && number(3) <= static_cast<int>(Verdict::kOtherPrimary);
+    return election::Promise{epoch(1), epoch(2),
+                             is_verdict ? static_cast<Verdict>(number(3)) : Verdict::kUnable,
+                             number(4) == 1, number(5) == 1};
+  }
   if (name != kResignation) return std::nullopt;
   const bool is_known = number(1) == 1 || number(1) == 2;
   return election::Resignation{is_known ? static_cast<Why>(number(1)) : Why::kNone, text(2)};

@@ -1,4 +1,5 @@
-// The messages with which replicas elect the primary of a partition (node/coordinator/election.h).
+// The messages with which replicas elect the primary of a partition (node/coordinator/election.h),
+// and with which it gets an epoch (node/coordinator/epochs.h).
 #pragma once
 
 #include <cstdint>
@@ -8,6 +9,10 @@
 #include "node/causality/clock.h"
 
 namespace kv {
+
+// Numbers the tenures of a partition's primaries in one region. 0 stands for none.
+using Epoch = std::uint64_t;
+
 namespace election {
 
 // The sender is the primary.
@@ -51,7 +56,31 @@ struct Check {
   bool operator==(const Check&) const = default;
 };
 
-using Body = std::variant<Announcement, Candidacy, Consent, Objection, Resignation, Check>;
+// Asks the receiver to promise an epoch to the sender. It is repeated to learn the receiver's clock.
+struct Claim {
+  Epoch epoch = 0;
+  bool wants_durable = false;  // A second answer is to report the durable clock.
+  bool operator==(const Claim&) const = default;
+};
+
+// Answers a Claim.
+struct Promise {
+  enum class Verdict : std::uint8_t {
+    kUnable = 0,        // The sender's disk is full.
+    kGranted = 1,       // The promise is on the sender's disk.
+    kTooLow = 2,        // It has promised a higher epoch, or this one to another node.
+    kOtherPrimary = 3,  // It reaches another primary.
+  };
+  Epoch claimed = 0;
+  Epoch promised = 0;  // The highest epoch that the sender has promised to any node.
+  Verdict verdict = Verdict::kUnable;
+  bool is_in_sync = true;   // The sender's replica is neither corrupt nor being rebuilt.
+  bool is_durable = false;  // ElectionMessage::has is the durable part of the replica clock.
+  bool operator==(const Promise&) const = default;
+};
+
+using Body =
+    std::variant<Announcement, Candidacy, Consent, Objection, Resignation, Check, Claim, Promise>;
 
 }  // namespace election
 

@@ -1,5 +1,7 @@
 #include "node/ring/quorum.h"
 
+#include <iterator>
+
 #include "node/base/check.h"
 #include "node/base/simulation.h"
 
@@ -82,6 +84,29 @@ std::uint32_t Quorum::acks_of(const NodeSet& nodes) const {
   if (move != nullptr && move->phase != Phase::kCopying)
     acks = std::min(acks, nodes.count_of(ring_->targets(partition_)));
   return static_cast<std::uint32_t>(acks);
+}
+
+RegionalMajority::RegionalMajority(const Ring& ring, Partition partition, NodeIndex member)
+    : old_(ring.near(ring.sources(partition), member)) {
+  if (const Move* move = ring.move_of(partition); move != nullptr && move->phase != Phase::kCopying)
+    new_ = ring.near(ring.targets(partition), member);
+  std::sort(old_.begin(), old_.end());
+  std::sort(new_.begin(), new_.end());
+  if (new_ == old_) new_.clear();
+}
+
+bool RegionalMajority::is_met(absl::FunctionRef<bool(NodeIndex)> counts) const {
+  const auto has_most_of = [&](const NearNodes& nodes) {
+    return nodes.empty() ||
+           2 * std::count_if(nodes.begin(), nodes.end(), counts) > std::ssize(nodes);
+  };
+  return !(old_.empty() && new_.empty()) && has_most_of(old_) && has_most_of(new_);
+}
+
+NearNodes RegionalMajority::voters() const {
+  NearNodes all;
+  std::set_union(old_.begin(), old_.end(), new_.begin(), new_.end(), std::back_inserter(all));
+  return all;
 }
 
 }  // namespace kv

@@ -77,4 +77,23 @@ class Quorum {
   NodeSet nodes_;
 };
 
+// A majority of a partition's replicas in one region, according to one version of the topology. While
+// writes need both the old and the new replicas of a move, it is a majority of each.
+class RegionalMajority {
+ public:
+  // The region is that of `member`.
+  RegionalMajority(const Ring& ring, Partition partition, NodeIndex member);
+  bool operator==(const RegionalMajority&) const = default;
+
+  // Returns true if the nodes that `counts` accepts are a majority. A region without replicas has none.
+  bool is_met(absl::FunctionRef<bool(NodeIndex)> counts) const;
+  // Returns all nodes that can be part of the majority.
+  NearNodes voters() const;
+
+ private:
+  // Both are sorted. An empty one is ignored, so that a region can get its first replica.
+  NearNodes old_;
+  NearNodes new_;
+};
+
 }  // namespace kv

@@ -21,8 +21,25 @@ Quorum CommandAcknowledgements::own_quorum(const ClientCommand& command) const {
   return quorum;
 }
 
+// A replica applies a command only after all that the command has seen, so a write names only its
+// own dots. Replicas that are low on disk refuse earlier writes, so nothing waits for them to get those.
+std::optional<Epochs::Result> CommandAcknowledgements::to_confirm(const CommandTask& task,
+                                                                  const RedisReply& reply) const {
+  if (task.epoch == 0) return std::nullopt;
+  Epochs::Result result{task.partition, task.epoch, task.dots,
+                        task.writes ? task.durability : Durability::kOs};
+  if (!task.writes || task.wrote.counter == 0) {
+    if (outcome_of(reply) != Outcome::kApplied || !election_.majority_has_space(task.partition))
+      return std::nullopt;
+    result.dots = replicas_.at(task.partition).clock();
+  }
+  if (epochs_.judge(result) == Epochs::Verdict::kConfirmed) return std::nullopt;
+  return result;
+}
+
 void CommandAcknowledgements::await_quorum(Step& step, CommandTask task, RedisReply reply,
-                                           bool awaits_earlier_writes) {
+                                           bool awaits_earlier_writes,
+                                           std::optional<Epochs::Result> result) {
   KV_MARK(kCommandConfirmed);
   const Partition partition = task.partition;
   const Replica& here = replicas_.at(partition);
@@ -31,7 +48,7 @@ void CommandAcknowledgements::await_quorum(Step& step, CommandTask task, RedisRe
   const std::int64_t at_least_ms = task.is_patient ? kRedisPatienceMs : kDefaultDeadlineMs;
   Instant until = task.deadline;
   if (was_long) until = std::max(until, after_ms(step.now.mono, at_least_ms));
-  if (awaits_earlier_writes && !needs_disk)
+  if (awaits_earlier_writes && !needs_disk && !result.has_value())
     until = std::min(until, after_ms(step.now.mono, kDefaultDeadlineMs));
   Quorum quorum = own_quorum(task);
   std::vector<std::pair<NodeIndex, Clock>> lacking;
@@ -54,9 +71,14 @@ void CommandAcknowledgements::await_quorum(Step& step, CommandTask task, RedisRe
   if (!bases.empty() && !quorum.would_suffice(with_bases))
     request_exchanges(step, peer_states_, here, all_regions);
   task.args.clear();
+  const bool has_written = task.writes && task.wrote.counter > 0;
+  const bool is_deposed = result.has_value() && epochs_.judge(*result) == Epochs::Verdict::kDeposed;
+  if (result.has_value() && !is_deposed) epochs_.await(step.now.mono, *result, has_written);
+  reply_bytes_ += bytes_of(reply);
   const UnconfirmedKey key{partition, next_unconfirmed_++};
   unconfirmed_.add(key, Unconfirmed{std::move(task), std::move(reply), std::move(quorum),
-                                    std::move(lacking), until, awaits_earlier_writes});
+                                    std::move(lacking), until, has_written, std::move(result)});
+  if (is_deposed) return answer_if_confirmed(step, unconfirmed_.find(key));
   if (!was_long && !awaits_earlier_writes) return;
   // Replicas may have acknowledged these writes before the command waited for that.
   acknowledge(step, key, peer_states_.self, here.durable(), Durability::kDisk);
@@ -94,12 +116,48 @@ void CommandAcknowledgements::acknowledge(Step& step, UnconfirmedKey first, Node
 }
 
 void CommandAcknowledgements::answer_if_confirmed(Step& step, UnconfirmedIterator it) {
-  if (!it->second.quorum.suffices()) return;
-  Unconfirmed done = unconfirmed_.pop(it);
+  Unconfirmed& waiting = it->second;
+  if (waiting.result.has_value()) {
+    const Epochs::Verdict verdict = epochs_.judge(*waiting.result);
+    if (verdict == Epochs::Verdict::kPending) return;
+    if (verdict == Epochs::Verdict::kDeposed) {
+      KV_MARK(kCommandFenced);
+      return fail(
+          step, it,
+          absl::StrCat(peer_states_.ring.node_id(peer_states_.self),
+                       " lost its majority as the primary before the result was confirmed"));
+    }
+    epochs_.release(step.now.mono, *waiting.result);
+    waiting.result.reset();
+  }
+  if (!waiting.task.dots.empty() && !waiting.quorum.suffices()) return;
+  Unconfirmed done = take(step.now.mono, it);
   replies_.answer(step, done.task, std::move(done.reply), done.quorum.acks());
 }
 
-void CommandAcknowledgements::on_new_ring(Step& step) {
+CommandAcknowledgements::Unconfirmed CommandAcknowledgements::take(Instant now,
+                                                                   UnconfirmedIterator it) {
+  Unconfirmed taken = unconfirmed_.pop(it);
+  if (taken.result.has_value()) epochs_.release(now, *taken.result);
+  reply_bytes_ -= bytes_of(taken.reply);
+  return taken;
+}
+
+// A read is not routed again, because later commands of its connection may have run by now.
+void CommandAcknowledgements::fail(Step& step, UnconfirmedIterator it, const std::string& why) {
+  Unconfirmed ended = take(step.now.mono, it);
+  ended.task.wrote = {};
+  const char* const did = ended.task.writes ? "found nothing to change" : "read its keys";
+  replies_.answer(
+      step, ended.task,
+      ended.has_written
+          ? failed(RedisFailure::kUnknown, absl::StrCat("TIMEOUT the command was executed, but ",
+                                                        why, "; it may still take effect"))
+          : failed(RedisFailure::kTooFew, absl::StrCat("NOREPLICAS the command ", did, ", but ",
+                                                       why, "; nothing was changed")));
+}
+
+void CommandAcknowledgements::review(Step& step) {
   for (auto it = unconfirmed_.begin(); it != unconfirmed_.end();) answer_if_confirmed(step, it++);
 }
 
@@ -108,26 +166,21 @@ void CommandAcknowledgements::shorten_unreachable(Instant now) {
   const Instant until = after_ms(now, kDefaultDeadlineMs);
   for (auto it = unconfirmed_.begin(); it != unconfirmed_.end(); ++it) {
     const Quorum& quorum = it->second.quorum;
+    const bool lacks_voters = it->second.result.has_value() &&
+                              !election_.reaches_majority(quorum.partition(), peer_states_.self);
     if (until < it->second.deadline &&
-        !peer_states_.reaches_enough(quorum.level(), quorum.partition()))
+        (lacks_voters || !peer_states_.reaches_enough(quorum.level(), quorum.partition())))
       unconfirmed_.set_deadline(it, until);
   }
 }
 
 void CommandAcknowledgements::expire(Step& step) {
   while (unconfirmed_.next_deadline() <= step.now.mono) {
-    Unconfirmed ended = unconfirmed_.pop(unconfirmed_.first_due(step.now.mono));
-    const std::string few =
-        absl::StrCat("fewer replicas than ", to_string(ended.quorum.level()), " needs confirmed ");
-    replies_.answer(
-        step, ended.task,
-        ended.awaits_earlier_writes
-            ? failed(RedisFailure::kTooFew,
-                     absl::StrCat("NOREPLICAS the command found nothing to change, but ", few,
-                                  "the earlier writes in time; nothing was changed"))
-            : failed(RedisFailure::kUnknown,
-                     absl::StrCat("TIMEOUT the command was executed, but ", few,
-                                  "it in time; it may still take effect")));
+    const auto it = unconfirmed_.first_due(step.now.mono);
+    fail(step, it,
+         absl::StrCat("fewer replicas than ", to_string(it->second.quorum.level()),
+                      " needs confirmed ", it->second.has_written ? "it" : "the earlier writes",
+                      " in time"));
   }
 }
 

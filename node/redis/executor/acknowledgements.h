@@ -1,14 +1,21 @@
 // CommandAcknowledgements holds back the replies of executed Redis commands until enough replicas
 // have acknowledged their writes. If the deadline comes first, the reply is an error.
+//
+// A fenced command (CommandTask::epoch) also needs its result confirmed in its epoch. If it has
+// written nothing, that applies to the writes that it may have read.
 // Not thread-safe: one shard owns it.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "node/base/deadline_map.h"
+#include "node/coordinator/election.h"
+#include "node/coordinator/epochs.h"
 #include "node/redis/executor/replies.h"
 #include "node/redis/executor/task.h"
 #include "node/ring/quorum.h"
@@ -19,20 +26,27 @@ class CommandAcknowledgements {
  public:
   // All arguments must outlive this object.
   CommandAcknowledgements(const PeerStates& peer_states, const Replicas& replicas,
-                          CommandReplies& replies)
-      : peer_states_(peer_states), replicas_(replicas), replies_(replies) {}
+                          const Election& election, Epochs& epochs, CommandReplies& replies)
+      : peer_states_(peer_states),
+        replicas_(replicas),
+        election_(election),
+        epochs_(epochs),
+        replies_(replies) {}
 
   // Returns the quorum that the command needs, with this node's commit already counted.
   Quorum own_quorum(const ClientCommand& command) const;
-  // Sends `reply` once a quorum has `task.dots`. `awaits_earlier_writes` says that the command
-  // wrote nothing, and that these are the dots of earlier writes.
-  void await_quorum(Step& step, CommandTask task, RedisReply reply, bool awaits_earlier_writes);
+  // Returns what has yet to be confirmed in the epoch of a command that has just been executed.
+  std::optional<Epochs::Result> to_confirm(const CommandTask& task, const RedisReply& reply) const;
+  // Sends `reply` once a quorum has `task.dots`, and `result` is confirmed. `awaits_earlier_writes`
+  // says that the command wrote nothing, and that these are the dots of earlier writes.
+  void await_quorum(Step& step, CommandTask task, RedisReply reply, bool awaits_earlier_writes,
+                    std::optional<Epochs::Result> result);
 
   // Records that `node` has `dots`, on its disk if `durable`, and sends the replies that are ready.
   void on_confirmed(Step& step, NodeIndex node, Partition partition, const Clock& dots,
                     bool durable = false);
-  // Sends the replies whose quorum suffices under the new topology.
-  void on_new_ring(Step& step);
+  // Sends the replies that a change of the topology or of an epoch has decided.
+  void review(Step& step);
   // Limits the wait to the default deadline for commands whose quorum can no longer be reached.
   void shorten_unreachable(Instant now);
 
@@ -41,16 +55,20 @@ class CommandAcknowledgements {
   Instant next_deadline() const { return unconfirmed_.next_deadline(); }
   // Returns the number of replies that are held back.
   std::size_t size() const { return unconfirmed_.size(); }
+  // Returns true if those replies take so much memory that no further fenced command should begin.
+  bool is_full() const { return reply_bytes_ > kMaxReplyBytes; }
 
  private:
+  static constexpr std::size_t kMaxReplyBytes = 8 << 20;
+
   struct Unconfirmed {
     CommandTask task;  // Its arguments have been freed.
     RedisReply reply;
     Quorum quorum;
     std::vector<std::pair<NodeIndex, Clock>> lacking;  // The dots that each replica may lack.
     Instant deadline;
-    // The command wrote nothing; its reply waits until earlier writes are acknowledged.
-    bool awaits_earlier_writes = false;
+    bool has_written = false;                // Otherwise the reply waits for earlier writes.
+    std::optional<Epochs::Result> result{};  // It is reset once it is confirmed.
   };
   using UnconfirmedKey = std::pair<Partition, std::uint64_t>;  // The number ascends with time.
   using UnconfirmedIterator = DeadlineMap<UnconfirmedKey, Unconfirmed>::Iterator;
@@ -59,12 +77,18 @@ class CommandAcknowledgements {
   void acknowledge(Step& step, UnconfirmedKey first, NodeIndex node, const Clock& dots,
                    Durability reached);
   void answer_if_confirmed(Step& step, UnconfirmedIterator it);
+  Unconfirmed take(Instant now, UnconfirmedIterator it);
+  // Answers with an error. `why` completes the sentence "the command was executed, but".
+  void fail(Step& step, UnconfirmedIterator it, const std::string& why);
 
   const PeerStates& peer_states_;
   const Replicas& replicas_;
+  const Election& election_;
+  Epochs& epochs_;
   CommandReplies& replies_;
   DeadlineMap<UnconfirmedKey, Unconfirmed> unconfirmed_;
   std::uint64_t next_unconfirmed_ = 0;
+  std::size_t reply_bytes_ = 0;
 };
 
 }  // namespace kv

@@ -23,22 +23,27 @@ CommandExecutor::CommandExecutor(const PeerStates& peer_states, Replicas& replic
       router_(router),
       max_pending_(max_pending),
       election_(peer_states, replicas, router),
+      promises_(peer_states, replicas, router),
+      epochs_(peer_states, replicas, router, election_, promises_),
       runner_(peer_states, replicas, hlc, leaves, rng, debts.limited(std::move(run_script)), orders,
               std::move(wants_key_events)),
+      pacing_(std::move(are_replies_full)),
       placement_(peer_states, replicas, election_),
-      replies_(peer_states, lanes_),
-      acknowledgements_(peer_states, replicas, replies_),
+      replies_(peer_states, lanes_, peer_commands_),
+      acknowledgements_(peer_states, replicas, election_, epochs_, replies_),
       size_limiter_(peer_states, replicas, leaves, router, election_, placement_, key_locks_,
                     runner_),
       execution_(peer_states, replicas, router, debts, runner_, key_locks_, size_limiter_, lanes_,
-                 replies_, acknowledgements_, std::move(are_replies_full)),
-      replica_reads_(peer_states, replicas, router, election_, placement_, lanes_, execution_),
-      forwarder_(peer_states, replicas, router, election_, placement_, lanes_, replies_),
-      scheduler_(peer_states, replicas, election_, placement_, key_locks_, size_limiter_, lanes_,
-                 replies_, execution_, forwarder_,
+                 peer_commands_, replies_, acknowledgements_, pacing_),
+      replica_reads_(peer_states, replicas, router, election_, placement_, lanes_, pacing_,
+                     execution_),
+      forwarder_(peer_states, replicas, router, election_, placement_, lanes_, peer_commands_,
+                 replies_),
+      scheduler_(peer_states, replicas, election_, epochs_, placement_, key_locks_, size_limiter_,
+                 lanes_, pacing_, peer_commands_, replies_, execution_, forwarder_,
                  [this](const CommandTask& task) { return is_overloaded(task); }),
-      dispatcher_(peer_states, router, election_, placement_, lanes_, replies_, scheduler_,
-                  forwarder_, replica_reads_),
+      dispatcher_(peer_states, router, election_, placement_, lanes_, peer_commands_, replies_,
+                  scheduler_, forwarder_, replica_reads_),
       blocked_clients_(replicas, leaves, runner_, max_pending),
       hand_over_(replicas, election_, placement_, key_locks_, acknowledgements_) {}
 
@@ -74,6 +79,11 @@ void CommandExecutor::start(Step& step, ClientControl control) {
   } else {
     blocked_clients_.await(step, control);
   }
+}
+
+void CommandExecutor::on_query_reply(Step& step, ClientReadReply reply) {
+  notice_pause(step);
+  dispatcher_.on_query_reply(step, std::move(reply));
 }
 
 // A connection applies backpressure while this node is busy, so its commands need not be rejected.
@@ -142,11 +152,26 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
                                   const ElectionMessage& message) {
   if (router_.is_repeat(from, message.request)) return;
   notice_pause(step);
-  election_.on_message(
-      step, from, partition, message,
-      {placement_.may_write_here(step, partition), key_locks_.is_writing_parts(partition)});
+  if (const auto* claim = std::get_if<election::Claim>(&message.body)) {
+    epochs_.on_claim(step, from, partition, *claim);
+    return acknowledgements_.review(step);
+  }
+  if (const auto* promise = std::get_if<election::Promise>(&message.body)) {
+    epochs_.on_promise(step, from, partition, *promise, message.has);
+    return acknowledgements_.review(step);
+  }
+  const bool is_finishing =
+      key_locks_.is_writing_parts(partition) || epochs_.is_finishing(step.now.mono, partition);
+  election_.on_message(step, from, partition, message,
+                       {placement_.may_write_here(step, partition), is_finishing});
   lanes_.mark_all_ready();
   resume(step, false);
+}
+
+void CommandExecutor::on_acknowledged(Step& step, NodeIndex from, Partition partition,
+                                      const Ack& ack) {
+  epochs_.on_acknowledged(step.now.mono, from, partition, ack);
+  acknowledgements_.on_confirmed(step, from, partition, ack.dots, ack.durable);
 }
 
 // ---- Changes of the cluster and of this node ----------------------------------------------------
@@ -154,6 +179,7 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
 void CommandExecutor::on_peer_up(Step& step, NodeIndex peer) {
   notice_pause(step);
   election_.on_peer_up(step, peer);
+  epochs_.on_peer_up(step, peer);
   lanes_.mark_all_ready();
   resume(step, false);
 }
@@ -165,6 +191,8 @@ void CommandExecutor::on_peer_down(Step& step, NodeIndex peer) {
   replica_reads_.on_peer_down(peer);
   scheduler_.reject_deferred(
       step, peer, absl::StrCat("the connection to ", peer_states_.ring.node_id(peer), " broke"));
+  epochs_.on_peer_down();
+  acknowledgements_.review(step);
   acknowledgements_.shorten_unreachable(step.now.mono);
   lanes_.mark_all_ready();
   resume(step, false);
@@ -174,13 +202,15 @@ void CommandExecutor::on_new_ring(Step& step) {
   notice_pause(step);
   election_.on_new_ring(step);
   placement_.forget_removed_pins();
-  acknowledgements_.on_new_ring(step);
+  epochs_.on_new_ring(step.now.mono);
+  acknowledgements_.review(step);
   lanes_.mark_all_ready();
   resume(step, false);
 }
 
 void CommandExecutor::set_low_disk(std::string why, Instant full_until) {
   runner_.set_low_disk(std::move(why));
+  promises_.set_disk_full_until(full_until);
   size_limiter_.set_disk_full_until(full_until);
 }
 
@@ -224,9 +254,10 @@ void CommandExecutor::expire(Step& step) {
   release_published(step, router_);
   report_missed(step, router_);
   acknowledgements_.expire(step);
+  epochs_.tick(step);
   hand_over_.answer_when_done(step);
   size_limiter_.end_turn(step);
-  execution_.pacing().end_turn(now);
+  pacing_.end_turn(now);
 }
 
 Instant CommandExecutor::next_deadline() const {
@@ -234,7 +265,7 @@ Instant CommandExecutor::next_deadline() const {
                    lanes_.next_deadline(), acknowledgements_.next_deadline(),
                    scheduler_.next_deadline(), size_limiter_.next_deadline(),
                    router_.last_published().next_report(), replica_reads_.next_deadline(),
-                   hand_over_.next_deadline()});
+                   hand_over_.next_deadline(), epochs_.next_deadline()});
 }
 
 std::size_t CommandExecutor::pending() const {

@@ -12,9 +12,9 @@
 //   CommandAcknowledgements  holds its reply until enough replicas have its writes
 //   CommandReplies           delivers its reply
 //
-// They consult CommandPlacement (which node may execute it), KeyLocks (which keys are in use by
-// long commands) and SizeLimiter (eviction). BlockedClients and PrimaryHandOver serve requests that
-// are not commands.
+// They consult CommandPlacement (which node may execute it), Epochs (whether a majority backs this
+// primary), KeyLocks (which keys are in use by long commands) and SizeLimiter (eviction).
+// BlockedClients and PrimaryHandOver serve requests that are not commands.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -25,6 +25,8 @@
 
 #include "node/base/byte_budget.h"
 #include "node/coordinator/election.h"
+#include "node/coordinator/epochs.h"
+#include "node/coordinator/promises.h"
 #include "node/coordinator/router.h"
 #include "node/keyspace/keyspace_events.h"
 #include "node/redis/executor/acknowledgements.h"
@@ -33,9 +35,11 @@
 #include "node/redis/executor/key_locks.h"
 #include "node/redis/executor/local_execution.h"
 #include "node/redis/executor/replies.h"
+#include "node/redis/executor/reply_pacing.h"
 #include "node/redis/executor/routing/dispatcher.h"
 #include "node/redis/executor/routing/forwarder.h"
 #include "node/redis/executor/routing/lanes.h"
+#include "node/redis/executor/routing/peer_commands.h"
 #include "node/redis/executor/routing/pieces.h"
 #include "node/redis/executor/routing/placement.h"
 #include "node/redis/executor/routing/replica_reads.h"
@@ -63,9 +67,11 @@ class CommandExecutor {
   // ---- Requests of clients ----
 
   // Starts a command. If its level needs a query of other replicas first, returns that query. The
-  // caller runs it as a read, and passes the reply to CommandDispatcher::on_query_reply().
+  // caller runs it as a read, and passes the reply to on_query_reply().
   std::optional<ClientGet> start(Step& step, ClientCommand command);
   void start(Step& step, ClientControl control);
+  // Continues the command that waits for this reply. dispatcher().is_queried(reply.id) must hold.
+  void on_query_reply(Step& step, ClientReadReply reply);
 
   // ---- Messages of other nodes ----
 
@@ -76,6 +82,7 @@ class CommandExecutor {
   void on_progress_query(Step& step, NodeIndex from, Partition partition,
                          const ProgressQuery& query);
   void on_election(Step& step, NodeIndex from, Partition partition, const ElectionMessage& message);
+  void on_acknowledged(Step& step, NodeIndex from, Partition partition, const Ack& ack);
 
   // ---- Changes of the cluster and of this node ----
 
@@ -122,7 +129,9 @@ class CommandExecutor {
 
   // ---- Parts that the shard uses directly ----
 
-  CommandDispatcher& dispatcher() { return dispatcher_; }
+  Promises& promises() { return promises_; }
+  const Epochs& epochs() const { return epochs_; }
+  const CommandDispatcher& dispatcher() const { return dispatcher_; }
   CommandAcknowledgements& acknowledgements() { return acknowledgements_; }
   ReplicaReads& replica_reads() { return replica_reads_; }
   BlockedClients& blocked_clients() { return blocked_clients_; }
@@ -146,8 +155,12 @@ class CommandExecutor {
   Instant resumed_at_{};  // The end of the last pause that notice_pause() has handled.
 
   Election election_;
+  Promises promises_;
+  Epochs epochs_;
   CommandRunner runner_;
   CommandLanes lanes_;
+  PeerCommands peer_commands_;
+  ReplyPacing pacing_;
   KeyLocks key_locks_;
   PieceAssembler pieces_;
   CommandPlacement placement_;

@@ -366,7 +366,7 @@ TEST_F(CommandsTest, AtQuorumAWriteIsAnsweredWhenAnotherReplicaHasIt) {
   const auto start_queried = [&](Step& step) {
     ClientReadReply known;
     known.id = commands_.start(step, set).value().id;
-    commands_.dispatcher().on_query_reply(step, std::move(known));
+    commands_.on_query_reply(step, std::move(known));
   };
   EXPECT_EQ(with_step(start_queried), "");
   const Dot dot = left_.pushes.at(0).second.version.dot;
@@ -402,7 +402,7 @@ TEST_F(CommandsTest, AtQuorumAReplicaCountsOnceItHasTheBaseOfASegmentToo) {
     with_step([&](Step& step) {
       ClientReadReply known;
       known.id = commands_.start(step, command).value().id;
-      commands_.dispatcher().on_query_reply(step, std::move(known));
+      commands_.on_query_reply(step, std::move(known));
     });
     return left_.pushes.back().second.version.dot;
   };
@@ -445,7 +445,7 @@ TEST_F(CommandsTest, AtQuorumADeleteThatFindsNothingWaitsForTheEarlierOne) {
                   {1, partition, "redis0", {name, key}, after_ms(now_.mono, 100), Level::kQuorum})
               .value()
               .id;
-      commands_.dispatcher().on_query_reply(step, std::move(known));
+      commands_.on_query_reply(step, std::move(known));
     }));
   };
   EXPECT_EQ(at_quorum("RPOP"), "nil") << "an empty queue is polled without waiting";
@@ -564,7 +564,7 @@ TEST_F(CommandsTest, AReplicaCountsOnceItHasAllThatACommandWroteWhereThatWasAske
   EXPECT_EQ(with_step([&](Step& step) {
               ClientReadReply known;
               known.id = commands_.start(step, set).value().id;
-              commands_.dispatcher().on_query_reply(step, std::move(known));
+              commands_.on_query_reply(step, std::move(known));
             }),
             "");
   ASSERT_GE(left_.pushes.size(), 2U);

@@ -89,7 +89,7 @@ void LocalExecution::finish(Step& step, CommandTask& task, RedisReply reply, boo
   if (command.args.front() == redis::kDigest) task.wrote = latest;
   if (task.route.from.has_value() && !task.is_answered) {
     const std::size_t bytes = bytes_of(reply);
-    replies_.peer_commands().executed(*task.route.from, command.id, task.follows, bytes);
+    peer_commands_.executed(*task.route.from, command.id, task.follows, bytes);
     if (bytes > kMaxSentBytes) {
       const bool has_written = task.writes && task.wrote.counter > 0;
       RedisReply error = failed(
@@ -111,17 +111,20 @@ void LocalExecution::finish(Step& step, CommandTask& task, RedisReply reply, boo
                                redis::has_flag(command.args, redis::kDeletesKey);
   const bool awaits_earlier_writes =
       removes_nothing || (is_no_op && command.durability == Durability::kDisk);
+  std::optional<Epochs::Result> unconfirmed = acknowledgements_.to_confirm(task, reply);
   if (removes_nothing)
     task.dots = replica.clock();
   else if (awaits_earlier_writes && latest.counter > 0)
     task.dots.add(latest);
-  bool is_confirmed = needs_no_acks || task.dots.empty() || task.is_answered;
+  if (needs_no_acks) task.dots = {};
+  bool is_confirmed = (task.dots.empty() && !unconfirmed.has_value()) || task.is_answered;
   if (KV_PLANTED(kCommandUnconfirmed)) is_confirmed = true;
   // If nothing has ever been written, no replica lacks anything.
   const auto acks = static_cast<std::uint32_t>(
       removes_nothing ? acknowledgements_.own_quorum(command).needed() : 1);
   if (is_confirmed) return replies_.answer(step, task, std::move(reply), acks);
-  acknowledgements_.await_quorum(step, std::move(task), std::move(reply), awaits_earlier_writes);
+  acknowledgements_.await_quorum(step, std::move(task), std::move(reply), awaits_earlier_writes,
+                                 std::move(unconfirmed));
 }
 
 void LocalExecution::try_in_empty(Step& step, const ClientCommand& command) {

@@ -1,19 +1,17 @@
 // LocalExecution runs one turn of a Redis command at this node's replica. The CommandRunner reads
 // and writes the keys. This class does what surrounds that: the last checks before a command begins,
 // charging its time, replicating its writes, publishing its events, and deciding whether its reply
-// must wait for acknowledgements. It also remembers which commands had large replies.
+// must wait for acknowledgements.
 // Not thread-safe: one shard owns it.
 #pragma once
 
-#include <utility>
-
-#include "node/base/byte_budget.h"
 #include "node/coordinator/router.h"
 #include "node/redis/executor/acknowledgements.h"
 #include "node/redis/executor/key_locks.h"
 #include "node/redis/executor/replies.h"
 #include "node/redis/executor/reply_pacing.h"
 #include "node/redis/executor/routing/lanes.h"
+#include "node/redis/executor/routing/peer_commands.h"
 #include "node/redis/executor/runner/runner.h"
 #include "node/redis/executor/size_limiter.h"
 #include "node/redis/executor/task.h"
@@ -26,8 +24,9 @@ class LocalExecution {
   // All arguments that are passed by reference must outlive this object.
   LocalExecution(const PeerStates& peer_states, const Replicas& replicas, Router& router,
                  TimeDebts& debts, CommandRunner& runner, const KeyLocks& key_locks,
-                 SizeLimiter& size_limiter, CommandLanes& lanes, CommandReplies& replies,
-                 CommandAcknowledgements& acknowledgements, BuffersAreFull are_replies_full)
+                 SizeLimiter& size_limiter, CommandLanes& lanes, PeerCommands& peer_commands,
+                 CommandReplies& replies, CommandAcknowledgements& acknowledgements,
+                 ReplyPacing& pacing)
       : peer_states_(peer_states),
         replicas_(replicas),
         router_(router),
@@ -36,9 +35,10 @@ class LocalExecution {
         key_locks_(key_locks),
         size_limiter_(size_limiter),
         lanes_(lanes),
+        peer_commands_(peer_commands),
         replies_(replies),
         acknowledgements_(acknowledgements),
-        pacing_(std::move(are_replies_full)) {}
+        pacing_(pacing) {}
 
   // Returns true if the command is finished or rejected; `task` may then have been moved from.
   // Returns false if it needs another turn. `at_once` is passed to CommandRunner::run(). This node
@@ -50,8 +50,8 @@ class LocalExecution {
   void try_in_empty(Step& step, const ClientCommand& command);
 
   bool is_low_on_disk() const { return runner_.is_low_on_disk(); }
-  // Callers ask the pacing before run_turn() whether there is memory for the command's reply.
-  ReplyPacing& pacing() { return pacing_; }
+  // Returns true if the replies that wait for acknowledgements have reached their memory limit.
+  bool holds_too_many_replies() const { return acknowledgements_.is_full(); }
 
  private:
   // Returns an error if the command must not begin, and a null reply otherwise.
@@ -72,9 +72,10 @@ class LocalExecution {
   const KeyLocks& key_locks_;
   SizeLimiter& size_limiter_;
   CommandLanes& lanes_;
+  PeerCommands& peer_commands_;
   CommandReplies& replies_;
   CommandAcknowledgements& acknowledgements_;
-  ReplyPacing pacing_;
+  ReplyPacing& pacing_;
 };
 
 }  // namespace kv

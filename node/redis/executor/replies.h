@@ -1,5 +1,5 @@
 // CommandReplies delivers the one reply of each Redis command, either to its client or to the node
-// that forwarded it. It keeps track of the replies that this node still owes to its peers.
+// that forwarded it.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -21,9 +21,9 @@ void answer_control(Step& step, std::uint64_t id, RedisReply reply);
 
 class CommandReplies {
  public:
-  // Both arguments must outlive this object.
-  CommandReplies(const PeerStates& peer_states, CommandLanes& lanes)
-      : peer_states_(peer_states), lanes_(lanes) {}
+  // All arguments must outlive this object.
+  CommandReplies(const PeerStates& peer_states, CommandLanes& lanes, PeerCommands& peer_commands)
+      : peer_states_(peer_states), lanes_(lanes), peer_commands_(peer_commands) {}
 
   // Answers the command, unless it has been answered before, and frees its lane. `acks` is the
   // number of replicas known to have its writes. A peer also gets `has`: the replica clock for a
@@ -37,12 +37,10 @@ class CommandReplies {
   void on_progress_query(Step& step, NodeIndex from, Partition partition,
                          const ProgressQuery& query) const;
 
-  PeerCommands& peer_commands() { return peer_commands_; }
-
  private:
   const PeerStates& peer_states_;
   CommandLanes& lanes_;
-  PeerCommands peer_commands_;
+  PeerCommands& peer_commands_;
 };
 
 }  // namespace kv

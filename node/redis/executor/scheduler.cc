@@ -10,6 +10,7 @@
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/replicate.h"
 #include "node/redis/executor/traits.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/redis/table/commands.h"
 
 namespace kv {
@@ -24,6 +25,12 @@ constexpr std::int64_t kBetweenPartsUs = 100;
 constexpr std::int64_t kCheckMemoryUs = 1000;
 // For this long a script or transaction yields to other commands while its large keys are loaded.
 constexpr std::int64_t kPutOffMs = 1000;
+
+// Of a sharded database, an installation pauses only the record of its flushes.
+bool awaits_installation(const Replica& here, const ClientCommand& command) {
+  return here.is_installing() &&
+         (command.is_single_partition || command.args.front() == redis::kFlush);
+}
 
 }  // namespace
 
@@ -76,12 +83,26 @@ void CommandScheduler::rebuild_locks() {
 PeerCommands::Turn CommandScheduler::turn_of(const Deferred& deferred) const {
   const CommandTask& task = deferred.task;
   if (!task.route.from.has_value() || deferred.is_long) return PeerCommands::Turn::kNow;
-  return replies_.peer_commands().turn_after(*task.route.from, task.follows);
+  return peer_commands_.turn_after(*task.route.from, task.follows);
+}
+
+// The sender of a command that is not patient gives it up at the original deadline.
+void CommandScheduler::extend_deadline_during_repair(Instant now, Deferred& deferred) const {
+  CommandTask& task = deferred.task;
+  if (!task.is_patient && task.route.from.has_value()) return;
+  if (const Instant since = std::exchange(deferred.repair_seen_at, kNever); since != kNever) {
+    task.deadline = after_us(task.deadline, elapsed_us(since, now));
+    deferred.lacks_since = kNever;
+  }
+  const auto here = replicas_.find(task.partition);
+  if (here != replicas_.end() && (here->second.is_installing() || here->second.is_staging_nearby()))
+    deferred.repair_seen_at = now;
 }
 
 bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool is_new_turn) {
   CommandTask& task = deferred.task;
   const ClientCommand& command = task;
+  if (!is_new) extend_deadline_during_repair(step.now.mono, deferred);
   if (task.progress.has_begun()) {
     const auto here = replicas_.find(command.partition);
     if (here == replicas_.end() || !here->second.is_in_sync()) {
@@ -91,6 +112,8 @@ bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool
                  "PARTIAL a part of the command was executed, and then the key left this node"));
       return true;
     }
+    if (awaits_installation(here->second, command))
+      return wait_on(step, deferred, Wait::kForRepair);
     if (placement_.is_pinned_elsewhere(command.database)) {
       // The remaining writes must be made before this node sends anything at the pin's version.
       execution_.run_to_end(step, task);
@@ -107,8 +130,18 @@ bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool
     }
     if (turn == PeerCommands::Turn::kLater || task.is_querying)
       return wait_on(step, deferred, Wait::kForPredecessor);
+    const bool has_yielded = task.needs_primary && task.is_single_partition &&
+                             !key_locks_.is_writing_parts(task.partition) &&
+                             election_.yield_to_stand_in(step, task.partition);
+    if (has_yielded && is_new && !task.route.from.has_value())
+      return wait_on(step, deferred, Wait::kForPrimary);  // The next attempt redirects it.
     if ((task.route.from.has_value() || !is_new) && !keep_or_redirect(step, task, is_new))
       return true;
+    if (placement_.is_fenced(task) &&
+        !election_.reaches_majority(task.partition, peer_states_.self)) {
+      replies_.answer(step, task, placement_.majority_unreachable(task));
+      return true;
+    }
     if (const Wait wait = why_wait(step, deferred); wait != Wait::kNo)
       return wait_on(step, deferred, wait);
   }
@@ -200,20 +233,47 @@ bool CommandScheduler::awaits_format(const ClientCommand& command, Instant now) 
   return now < format_awaited_until_ && after_us(now, 3 * kAskAgainUs) < command.deadline;
 }
 
-CommandScheduler::Wait CommandScheduler::why_wait(Step& step, const Deferred& deferred) {
+// Full disks may keep an epoch from opening, and must not stop reads.
+bool CommandScheduler::enter_epoch(Step& step, CommandTask& task) {
+  task.epoch = 0;
+  if (!placement_.is_fenced(task)) return true;
+  if (!task.writes && !election_.majority_has_space(task.partition)) return true;
+  task.epoch = epochs_.open(step, task.partition, key_locks_.is_writing_parts(task.partition));
+  return task.epoch != 0;
+}
+
+bool CommandScheduler::can_fetch_nearby(const CommandTask& task) const {
+  if (execution_.is_low_on_disk()) return false;
+  const Replica& here = replicas_.at(task.partition);
+  Clock missing = task.after.minus(here.clock());
+  for (const auto& [peer, known] : here.peers())
+    if (peer_states_.is_up(peer) && peer_states_.is_near(peer))
+      missing = missing.minus(known.applied);
+  return missing.empty();
+}
+
+CommandScheduler::Wait CommandScheduler::why_wait(Step& step, Deferred& deferred) {
   const ClientCommand& command = deferred.task;
   const Replica& here = replicas_.at(command.partition);
+  if (awaits_installation(here, command)) {
+    deferred.task.progress = {};  // What it has read so far is about to change.
+    return Wait::kForRepair;
+  }
   if (deferred.task.needs_primary &&
       (placement_.lacks_earlier_decisions(step, here, command.database,
                                           execution_.is_low_on_disk()) ||
        election_.must_wait(command.partition)))
     return Wait::kForPrimary;
+  if (!enter_epoch(step, deferred.task)) return Wait::kForEpoch;
   bool lacks = !here.clock().covers(command.after);
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
   if (lacks) return Wait::kForWrites;
   if (key_locks_.blocks(deferred.task, deferred.is_long)) return Wait::kForKey;
-  if (here.expects_format_vote() && awaits_format(command, step.now.mono)) return Wait::kForFormat;
-  if (execution_.pacing().must_wait(step, deferred.task)) return Wait::kForMemory;
+  if (here.expects_format_vote() && here.voted_format() < 2 &&
+      awaits_format(command, step.now.mono))
+    return Wait::kForFormat;
+  if (pacing_.must_wait(step, deferred.task)) return Wait::kForMemory;
+  if (deferred.task.epoch != 0 && execution_.holds_too_many_replies()) return Wait::kForMemory;
   // A long command never waits for room: it holds keys, for which eviction may be waiting.
   if (size_limiter_.has_limits() && !deferred.is_long &&
       size_limiter_.waits_for_room(step, deferred.task))
@@ -254,6 +314,8 @@ bool CommandScheduler::wait_on(Step& step, Deferred& deferred, Wait wait) {
                   : takes_long                    ? end_of_work(command)
                                                   : command.deadline;
   deferred.lacks_since = wait == Wait::kForWrites ? std::min(deferred.lacks_since, now) : kNever;
+  if (after_ms(deferred.lacks_since, kDefaultDeadlineMs) <= now && can_fetch_nearby(task))
+    deferred.lacks_since = now;
   // The missing write may have been lost with the last primary, so even a patient wait is limited.
   if (command.is_patient)
     until = std::min(until, after_ms(deferred.lacks_since, kDefaultDeadlineMs));
@@ -264,9 +326,9 @@ bool CommandScheduler::wait_on(Step& step, Deferred& deferred, Wait wait) {
   }
   Instant next = after_us(now, wait == Wait::kNo          ? kBetweenPartsUs
                                : wait == Wait::kForMemory ? kCheckMemoryUs
-                               : wait == Wait::kForCopy   ? kInFlightUs
-                                                          : kAskAgainUs);
-  if (wait == Wait::kForWrites || wait == Wait::kForPrimary) {
+                               : wait == Wait::kForCopy || wait == Wait::kForRepair ? kInFlightUs
+                                                                                    : kAskAgainUs);
+  if (wait == Wait::kForWrites || wait == Wait::kForPrimary || wait == Wait::kForEpoch) {
     if (deferred.fetch_at == kNever) deferred.fetch_at = after_us(now, kInFlightUs);
     if (deferred.fetch_at <= now) {
       // The first attempt stays in this region, where some replica usually has the write.
@@ -289,6 +351,11 @@ RedisReply CommandScheduler::timeout_error(const Deferred& deferred, Wait wait) 
   if (wait == Wait::kForPrimary)
     return unavailable(absl::StrCat(
         self, " is to be the primary, and has yet to hear what the other replicas have"));
+  if (wait == Wait::kForEpoch)
+    return unavailable(
+        absl::StrCat("a majority of the replicas has yet to confirm ", self, " as the primary"));
+  if (wait == Wait::kForRepair)
+    return unavailable(absl::StrCat(self, " is installing the writes that it had missed"));
   if (wait == Wait::kForRoom)
     return unavailable(absl::StrCat("the database is over its size limit, and ", self,
                                     " has not made room in time"));

@@ -17,11 +17,14 @@
 #include <utility>
 
 #include "node/coordinator/election.h"
+#include "node/coordinator/epochs.h"
 #include "node/redis/executor/key_locks.h"
 #include "node/redis/executor/local_execution.h"
 #include "node/redis/executor/replies.h"
+#include "node/redis/executor/reply_pacing.h"
 #include "node/redis/executor/routing/forwarder.h"
 #include "node/redis/executor/routing/lanes.h"
+#include "node/redis/executor/routing/peer_commands.h"
 #include "node/redis/executor/routing/placement.h"
 #include "node/redis/executor/size_limiter.h"
 #include "node/redis/executor/task.h"
@@ -36,16 +39,20 @@ class CommandScheduler {
 
   // All arguments that are passed by reference must outlive this object.
   CommandScheduler(const PeerStates& peer_states, const Replicas& replicas, Election& election,
-                   CommandPlacement& placement, KeyLocks& key_locks, SizeLimiter& size_limiter,
-                   CommandLanes& lanes, CommandReplies& replies, LocalExecution& execution,
+                   Epochs& epochs, CommandPlacement& placement, KeyLocks& key_locks,
+                   SizeLimiter& size_limiter, CommandLanes& lanes, ReplyPacing& pacing,
+                   PeerCommands& peer_commands, CommandReplies& replies, LocalExecution& execution,
                    CommandForwarder& forwarder, IsOverloaded is_overloaded)
       : peer_states_(peer_states),
         replicas_(replicas),
         election_(election),
+        epochs_(epochs),
         placement_(placement),
         key_locks_(key_locks),
         size_limiter_(size_limiter),
         lanes_(lanes),
+        pacing_(pacing),
+        peer_commands_(peer_commands),
         replies_(replies),
         execution_(execution),
         forwarder_(forwarder),
@@ -75,6 +82,7 @@ class CommandScheduler {
     Instant since{};               // When the command came to the scheduler.
     Instant lacks_since = kNever;  // Since when the replica lacks a write that the client has seen.
     Instant fetch_at = kNever;     // When peers are next asked for missing writes.
+    Instant repair_seen_at = kNever;  // The last attempt, if it found a repair in progress.
     bool has_fetched = false;
     Instant check_client_at{};     // When to check next whether the client has gone.
     bool is_long = false;          // The command has had a turn, and needs more.
@@ -85,6 +93,8 @@ class CommandScheduler {
     kForPredecessor,  // Its query, or an earlier command of its connection, is unfinished.
     kForKey,          // A long command holds one of its keys.
     kForPrimary,      // This node is becoming the primary, and may lack earlier writes.
+    kForEpoch,        // The command is fenced, and this primary has no open epoch.
+    kForRepair,       // The replica is installing a repair.
     kForWrites,       // The replica lacks a write that the client has seen.
     kForCopy,         // Another replica must get the command's earlier parts first.
     kForRoom,         // Eviction must make room in the database.
@@ -95,6 +105,8 @@ class CommandScheduler {
   // Takes a command as far as it can go now. Returns true if it has left the scheduler. `is_new`
   // is true for the first attempt.
   bool advance(Step& step, Deferred& deferred, bool is_new, bool is_new_turn);
+  // Keeps the time in which the replica is being repaired from counting against a command.
+  void extend_deadline_during_repair(Instant now, Deferred& deferred) const;
   // Returns true if this node is the one to execute the command. Otherwise passes the command on or
   // rejects it.
   bool keep_or_redirect(Step& step, CommandTask& task, bool is_new);
@@ -102,7 +114,12 @@ class CommandScheduler {
   void reject(Step& step, CommandTask& task, const std::string& why);
   // Returns whether the earlier commands of the connection let this one run.
   PeerCommands::Turn turn_of(const Deferred& deferred) const;
-  Wait why_wait(Step& step, const Deferred& deferred);
+  Wait why_wait(Step& step, Deferred& deferred);
+  // Sets the command's epoch if it needs one. Returns false if it must wait for that.
+  bool enter_epoch(Step& step, CommandTask& task);
+  // Returns true if connected replicas of this region are known to have all writes in `task.after`
+  // that this replica lacks.
+  bool can_fetch_nearby(const CommandTask& task) const;
   bool awaits_format(const ClientCommand& command, Instant now);
   // Ends the wait, and returns true, if the client has gone or if the primary should serve a read
   // for which this replica lacks the client's writes.
@@ -118,10 +135,13 @@ class CommandScheduler {
   const PeerStates& peer_states_;
   const Replicas& replicas_;
   Election& election_;
+  Epochs& epochs_;
   CommandPlacement& placement_;
   KeyLocks& key_locks_;
   SizeLimiter& size_limiter_;
   CommandLanes& lanes_;
+  ReplyPacing& pacing_;
+  PeerCommands& peer_commands_;
   CommandReplies& replies_;
   LocalExecution& execution_;
   CommandForwarder& forwarder_;

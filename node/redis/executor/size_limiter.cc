@@ -174,7 +174,9 @@ void SizeLimiter::select_partitions(Step& step) {
 std::int64_t SizeLimiter::enforce_limit(Step& step, Database& database, Partition partition,
                                         bool is_due, std::size_t& budget) {
   DatabaseSizes::Share& share = database.shares.at(partition);
-  if (!share.count.has_value() || !placement_.may_read_here(partition)) return kIdleCheckUs;
+  if (!share.count.has_value() || !placement_.may_read_here(partition) ||
+      placement_.is_installing(partition))
+    return kIdleCheckUs;
   const Keyspace& here = keyspace_of(replicas_.at(partition));
   redis::SizeCount& count = *share.count;
   count.catch_up(here, step.now.wall);

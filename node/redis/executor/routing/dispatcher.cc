@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/traits.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 namespace {
@@ -14,10 +15,10 @@ namespace {
 // The ids of the queries for peers begin here, above the ids of all client requests.
 constexpr std::uint64_t kFirstFarQuery = std::uint64_t{1} << 63;
 
-// The query reads a key that nobody can write, so its reply carries only the replicas' clocks.
+// The query reads a key that nobody can write, so its reply carries only the replicas' clocks. It
+// is no Redis key, because those cannot be read while a repair is installed.
 ClientGet query_before(const ClientCommand& command) {
-  const storage::Leaf nothing{{"?"}, PolicyKind::kCounter, ""};
-  return {command.id,    command.partition, storage::leaf_key(database_of(command), "?", nothing),
+  return {command.id,    command.partition, storage::storage_key({PolicyKind::kCounter, "?"}, "?"),
           command.level, command.deadline,  command.after};
 }
 
@@ -53,7 +54,7 @@ std::optional<ClientGet> CommandDispatcher::submit_from_peer(Step& step, Command
     query->id = kFirstFarQuery + ++last_number_;
     far_queries_.emplace(query->id, std::pair(from, task.id));
   }
-  replies_.peer_commands().open(from, task.id);
+  peer_commands_.open(from, task.id);
   scheduler_.execute(step, std::move(task));
   return query;
 }
@@ -100,8 +101,8 @@ bool CommandDispatcher::dispatch(Step& step, CommandTask& task, const Way& way) 
 
 bool CommandDispatcher::dispatch_to_primary(Step& step, CommandTask& task, const Way& way) {
   const Partition partition = task.partition;
-  const std::optional<NodeIndex> primary =
-      placement_.primary_for(step, partition, task.database, task.level != Level::kLocal);
+  const std::optional<NodeIndex> primary = placement_.primary_for(
+      step, partition, task.database, task.level != Level::kLocal, placement_.is_fenced(task));
   if (primary.has_value()) {
     if (*primary == peer_states_.self || !replica_reads_.may_join_group(step, task, *primary) ||
         way.kind == Way::Kind::kTo)

@@ -17,6 +17,7 @@
 #include "node/redis/executor/replies.h"
 #include "node/redis/executor/routing/forwarder.h"
 #include "node/redis/executor/routing/lanes.h"
+#include "node/redis/executor/routing/peer_commands.h"
 #include "node/redis/executor/routing/placement.h"
 #include "node/redis/executor/routing/replica_reads.h"
 #include "node/redis/executor/scheduler.h"
@@ -28,14 +29,15 @@ class CommandDispatcher {
  public:
   // All arguments must outlive this object.
   CommandDispatcher(const PeerStates& peer_states, const Router& router, const Election& election,
-                    CommandPlacement& placement, CommandLanes& lanes, CommandReplies& replies,
-                    CommandScheduler& scheduler, CommandForwarder& forwarder,
-                    ReplicaReads& replica_reads)
+                    CommandPlacement& placement, CommandLanes& lanes, PeerCommands& peer_commands,
+                    CommandReplies& replies, CommandScheduler& scheduler,
+                    CommandForwarder& forwarder, ReplicaReads& replica_reads)
       : peer_states_(peer_states),
         router_(router),
         election_(election),
         placement_(placement),
         lanes_(lanes),
+        peer_commands_(peer_commands),
         replies_(replies),
         scheduler_(scheduler),
         forwarder_(forwarder),
@@ -71,6 +73,7 @@ class CommandDispatcher {
   const Election& election_;
   CommandPlacement& placement_;
   CommandLanes& lanes_;
+  PeerCommands& peer_commands_;
   CommandReplies& replies_;
   CommandScheduler& scheduler_;
   CommandForwarder& forwarder_;

@@ -124,8 +124,7 @@ void CommandForwarder::on_result(Step& step, NodeIndex from, CommandTask task, C
   task.wrote = reply.wrote;
   task.busy_us += reply.busy_us;
   if (task.route.from.has_value()) {
-    replies_.peer_commands().executed(*task.route.from, task.id, task.follows,
-                                      bytes_of(reply.reply));
+    peer_commands_.executed(*task.route.from, task.id, task.follows, bytes_of(reply.reply));
     replies_.answer(step, task, std::move(reply.reply), reply.acks, std::move(reply.has));
   } else if (!reply.reply.is_error() && task.sent_args > 0 && task.sent_args < task.args.size()) {
     task.last_piece = reply.request;

@@ -12,6 +12,7 @@
 #include "node/coordinator/router.h"
 #include "node/redis/executor/replies.h"
 #include "node/redis/executor/routing/lanes.h"
+#include "node/redis/executor/routing/peer_commands.h"
 #include "node/redis/executor/routing/placement.h"
 #include "node/redis/executor/task.h"
 
@@ -22,13 +23,14 @@ class CommandForwarder {
   // All arguments must outlive this object.
   CommandForwarder(const PeerStates& peer_states, const Replicas& replicas, Router& router,
                    const Election& election, const CommandPlacement& placement, CommandLanes& lanes,
-                   CommandReplies& replies)
+                   PeerCommands& peer_commands, CommandReplies& replies)
       : peer_states_(peer_states),
         replicas_(replicas),
         router_(router),
         election_(election),
         placement_(placement),
         lanes_(lanes),
+        peer_commands_(peer_commands),
         replies_(replies) {}
 
   // Sends the command to the peer `target`, or answers it with an error if it cannot be sent.
@@ -58,6 +60,7 @@ class CommandForwarder {
   const Election& election_;
   const CommandPlacement& placement_;
   CommandLanes& lanes_;
+  PeerCommands& peer_commands_;
   CommandReplies& replies_;
 };
 

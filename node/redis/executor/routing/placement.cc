@@ -24,6 +24,11 @@ bool CommandPlacement::may_write_here(const Step& step, Partition partition) con
          !peer_states_.clocks.is_off(step.now);
 }
 
+bool CommandPlacement::is_installing(Partition partition) const {
+  const auto here = replicas_.find(partition);
+  return here != replicas_.end() && here->second.is_installing();
+}
+
 bool CommandPlacement::may_run_here(const Step& step, const CommandTask& task) const {
   const Partition partition = task.partition;
   return task.writes ? may_write_here(step, partition) : may_read_here(partition);
@@ -42,7 +47,12 @@ std::string CommandPlacement::why_not_here(const Step& step, Partition partition
 // A replica that is not in sync may lack keys, so it is left out. A node whose clock is skewed
 // rejects writes, so it comes last for them.
 Candidates CommandPlacement::candidates(const Step& step, const CommandTask& task) const {
-  if (may_run_here(step, task)) return {peer_states_.self};
+  if (may_run_here(step, task)) {
+    const auto stand_in =
+        task.is_single_partition ? election_.stand_in(step.now, task.partition) : std::nullopt;
+    if (stand_in.has_value()) return {*stand_in, peer_states_.self};
+    return {peer_states_.self};
+  }
   std::vector<NodeIndex> nodes = peer_states_.reachable(task.partition);
   const auto here = replicas_.find(task.partition);
   std::erase_if(nodes, [&](NodeIndex node) {
@@ -64,17 +74,35 @@ Candidates CommandPlacement::candidates(const Step& step, const CommandTask& tas
 // ---- Primaries ----------------------------------------------------------------------------------
 
 std::optional<NodeIndex> CommandPlacement::primary_for(Step& step, Partition partition,
-                                                       std::string_view database, bool may_be_far) {
+                                                       std::string_view database, bool may_be_far,
+                                                       bool needs_majority) {
   const Pin* const pin = pin_of(database);
   if (pin != nullptr && is_pinned_elsewhere(database))
     return election_.of_region(step.now, partition, pin->region);
   const auto primary = election_.of(step, partition, may_write_here(step, partition));
-  if (primary.has_value() || pin != nullptr || !may_be_far || !peer_states_.ring.has_regions())
+  if (pin != nullptr || !may_be_far || !peer_states_.ring.has_regions()) return primary;
+  if (primary.has_value() &&
+      (!needs_majority || election_.reaches_majority(partition, peer_states_.self)))
     return primary;
   for (const NodeIndex node : peer_states_.ring.replicas(partition))
     if (peer_states_.is_near(node) && election_.may_connect_soon(node, step.now))
       return std::nullopt;
-  return election_.of_other_region(step.now, partition);
+  const auto far = election_.of_other_region(step.now, partition, needs_majority);
+  return far.has_value() ? far : primary;
+}
+
+RedisReply CommandPlacement::majority_unreachable(const CommandTask& task) const {
+  const Ring& ring = peer_states_.ring;
+  std::string why = peer_states_.too_few(task.partition, task.level);
+  if (peer_states_.reaches_enough(task.level, task.partition))
+    why = absl::StrCat(to_string(task.level),
+                       " needs a majority of the replicas in the primary's region ",
+                       ring.region_of(peer_states_.self), ", and ", ring.node_id(peer_states_.self),
+                       " reaches too few of them: ",
+                       pin_of(task.database) != nullptr
+                           ? "wait, use level ONE, or move the pin with `kv cluster pin`"
+                           : "try again");
+  return failed(RedisFailure::kTooFew, absl::StrCat("NOREPLICAS ", why, "; nothing was changed"));
 }
 
 bool CommandPlacement::may_find_primary_soon(Now now, const CommandTask& task) const {

@@ -36,6 +36,8 @@ class CommandPlacement {
   bool may_read_here(Partition partition) const;
   // Returns true if, in addition, the replica is not catching up and the wall clock is not skewed.
   bool may_write_here(const Step& step, Partition partition) const;
+  // Returns true while the replica installs a repair. Its keys must not be read or written then.
+  bool is_installing(Partition partition) const;
   // Returns may_write_here() for a write, and may_read_here() for a read.
   bool may_run_here(const Step& step, const CommandTask& task) const;
   // Returns the reason why this node takes no commands of the partition, for an error reply.
@@ -46,9 +48,17 @@ class CommandPlacement {
   // ---- Primaries ----
 
   // Returns the primary for the database's commands, or nothing if none can be reached. May start
-  // an election. With `may_be_far`, another region stands in if this one can have no primary.
+  // an election. With `may_be_far`, another region stands in if this one can have no primary, or if
+  // the command `needs_majority` and most replicas of this region cannot be reached.
   std::optional<NodeIndex> primary_for(Step& step, Partition partition, std::string_view database,
-                                       bool may_be_far);
+                                       bool may_be_far, bool needs_majority = false);
+  // Returns true if the command must run in an epoch (node/coordinator/epochs.h).
+  bool is_fenced(const CommandTask& task) const {
+    return task.level != Level::kOne && task.needs_primary && task.is_single_partition &&
+           peer_states_.ring.format() >= kOrderFormat;
+  }
+  // Returns the error for such a command if this node reaches no majority in its region.
+  RedisReply majority_unreachable(const CommandTask& task) const;
   // Returns true if a replica that could be the command's primary may be about to connect.
   bool may_find_primary_soon(Now now, const CommandTask& task) const;
   // Returns true while `here` may lack writes of a primary that a pin or a move of the partition

@@ -41,6 +41,8 @@ bool ReplicaReads::may_join_group(const Step& step, const CommandTask& task,
   if (task.writes || task.skips_replica_reads || !task.is_single_partition ||
       redis::has_flag(task.args, redis::kOnPrimary) || placement_.pin_of(task.database) != nullptr)
     return false;
+  // Only the primary knows which of its writes are confirmed.
+  if (placement_.is_fenced(task) || placement_.is_installing(partition)) return false;
   if (redis::scans_elements(task.args)) return false;  // The primary keeps all cursors.
   const auto lags = lags_until_.find(partition);
   return (lags == lags_until_.end() || lags->second <= step.now.mono) &&
@@ -121,6 +123,7 @@ bool ReplicaReads::serve(Step& step, ReadGroup& group) {
   if (!group.clock.has_value() && !is_late && !group.is_invalid) return false;
   bool can_serve = group.clock.has_value() && !group.is_invalid &&
                    placement_.may_read_here(group.partition) &&
+                   !placement_.is_installing(group.partition) &&
                    election_.known(group.partition) == group.primary;
   if (can_serve) {
     const Clock& here = replicas_.at(group.partition).clock();
@@ -143,14 +146,14 @@ bool ReplicaReads::serve(Step& step, ReadGroup& group) {
   const WallMs wall = std::exchange(step.now.wall, group.wall);
   for (CommandTask& task : group.tasks) {
     // The read joins a later group. A reply from the primary would fill the same buffers.
-    if (execution_.pacing().must_wait(step, task) && step.now.mono < task.deadline) {
+    if (pacing_.must_wait(step, task) && step.now.mono < task.deadline) {
       task.route.not_before = after_us(step.now.mono, kInStepUs);
       lanes_.wait(std::move(task));
       continue;
     }
     // A read that takes several turns would see writes between them, so it goes to the primary.
     if (!lanes_.is_behind_waiting(task) && placement_.pin_of(task.database) == nullptr &&
-        !execution_.pacing().must_wait(step, task) &&
+        !pacing_.must_wait(step, task) &&
         replicas_.at(group.partition).clock().covers(task.after) &&
         execution_.run_turn(step, task, false))
       continue;

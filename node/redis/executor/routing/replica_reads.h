@@ -21,6 +21,7 @@
 #include "node/coordinator/election.h"
 #include "node/coordinator/router.h"
 #include "node/redis/executor/local_execution.h"
+#include "node/redis/executor/reply_pacing.h"
 #include "node/redis/executor/routing/lanes.h"
 #include "node/redis/executor/routing/placement.h"
 #include "node/redis/executor/task.h"
@@ -32,13 +33,14 @@ class ReplicaReads {
   // All arguments must outlive this object.
   ReplicaReads(const PeerStates& peer_states, const Replicas& replicas, Router& router,
                const Election& election, const CommandPlacement& placement, CommandLanes& lanes,
-               LocalExecution& execution)
+               ReplyPacing& pacing, LocalExecution& execution)
       : peer_states_(peer_states),
         replicas_(replicas),
         router_(router),
         election_(election),
         placement_(placement),
         lanes_(lanes),
+        pacing_(pacing),
         execution_(execution) {}
 
   // Returns true if the command is a read that this replica may serve in place of `primary`.
@@ -92,6 +94,7 @@ class ReplicaReads {
   const Election& election_;
   const CommandPlacement& placement_;
   CommandLanes& lanes_;
+  ReplyPacing& pacing_;
   LocalExecution& execution_;
 
   std::map<Partition, ReadGroup> gathering_;  // The open groups.
