@@ -1,12 +1,14 @@
 # The core as simulations see it: with marks and planted bugs.
 kv_library(kv_simulation SRCS commands.cc coverage.cc layout.cc plan.cc plan_one_server.cc plan_regions.cc run.cc run_bounds.cc run_faults.cc run_one_server.cc run_reform.cc run_regions.cc run_scrub.cc run_upgrade.cc transcript.cc trial.cc oracle.cc oracle_damage.cc oracle_numbers.cc oracle_order.cc oracle_requests.cc violations.cc
+                bank/bank_clients.cc bank/drills.cc bank/ledger.cc bank/plan_bank.cc tracer.cc wire_text.cc
                 conflicts/conflict_model.cc conflicts/oracle_conflicts.cc
                 plan_regions_redis.cc judges/field_uses.cc judges/merge_table.cc judges/region_clients.cc judges/region_uses.cc
                 judges/additions.cc judges/client_history.cc judges/client_session.cc judges/one_database.cc judges/redis_clients.cc judges/skew.cc judges/strict_clients.cc judges/survivors.cc watch/cluster_watcher.cc watch/watchers.cc
-           DEPS kv_core_testing_sim kv_feed_sim kv_checkers kv_workloads PRIVATE_DEPS kv_simulation_sequential nlohmann_json::nlohmann_json absl::str_format)
+           DEPS kv_core_testing_sim kv_feed_sim kv_checkers kv_workloads PRIVATE_DEPS kv_simulation_sequential kv_proto_records nlohmann_json::nlohmann_json absl::str_format)
 kv_library(kv_simulation_sequential SRCS sequential/core_api.cc sequential/run_sequential.cc DEPS kv_core_testing_sim kv_sequential)
 kv_binary(simulate SRCS main.cc DEPS kv_simulation CLI11::CLI11)
 target_compile_definitions(simulate PRIVATE KV_TRANSCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/transcripts"
+                                            KV_PROTOS="${PROJECT_SOURCE_DIR}/proto/kv/v1"
                                             KV_KEPT_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/kept_seeds.txt"
                                             KV_PLANTED_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/planted_seeds.txt")
 

@@ -1,5 +1,6 @@
 #include "jepsen-style-tests/simulation/commands.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <ctime>
@@ -48,6 +49,12 @@ std::uint64_t seed_of_the_day() {
   return static_cast<std::uint64_t>(((day.tm_year + 1900) * 100 + day.tm_mon + 1) * 100 +
                                     day.tm_mday) *
          1'000'000;
+}
+
+// Returns the plan of the first seed from `next` on that has the workload, and advances `next`.
+Plan next_plan(std::uint64_t& next, const std::string& workload) {
+  while (!workload.empty() && workload_of(next) != workload) ++next;
+  return make_plan(next++);
 }
 
 std::vector<std::uint64_t> read_kept(const std::string& file) {
@@ -126,13 +133,15 @@ Hunt repeat_catch(simulation::Bug bug, const std::string& by, const std::string&
 
 // The seeds from `first` on, and at last those that once found something. Of a bug that a transcript shows it is known already that it
 // can be caught, and a quarter of the seeds has to do.
-Hunt hunt(simulation::Bug bug, std::uint64_t first, std::uint64_t max_seeds, std::size_t jobs,
-          const std::vector<std::uint64_t>& kept, const std::string& transcripts) {
+Hunt hunt(simulation::Bug bug, const PlantedOptions& options,
+          const std::vector<std::uint64_t>& kept) {
+  std::uint64_t next_seed = options.first;
+  std::uint64_t max_seeds = options.max_seeds;
   constexpr std::uint64_t kCatchesWanted = 3;
   Hunt found;
   std::uint64_t begun = 0;
   simulation::planted = bug;
-  const std::vector<std::filesystem::path> files = transcripts_in(transcripts);
+  const std::vector<std::filesystem::path> files = transcripts_in(options.transcripts);
   // Later ones are about fewer things, and mostly were written for one bug.
   if (const auto shows = std::find_if(files.rbegin(), files.rend(), transcript_differs);
       shows != files.rend()) {
@@ -140,11 +149,12 @@ Hunt hunt(simulation::Bug bug, std::uint64_t first, std::uint64_t max_seeds, std
     max_seeds /= 4;
   }
   try_plans(
-      jobs,
+      options.jobs,
       [&](Plan& plan) {
         if (found.catches >= (begun < max_seeds ? kCatchesWanted : 1)) return false;
         if (begun == max_seeds + kept.size()) return false;
-        plan = make_plan(begun < max_seeds ? first + begun : kept[begun - max_seeds]);
+        plan = begun < max_seeds ? next_plan(next_seed, options.only)
+                                 : make_plan(kept[begun - max_seeds]);
         ++begun;
         return true;
       },
@@ -193,14 +203,15 @@ int run_seeds(const RunOptions& options) {
   std::vector<std::pair<Plan, Check>> failed;
   const auto started = std::chrono::steady_clock::now();
   std::uint64_t next_seed = first;
+  std::uint64_t begun = 0;
   try_plans(
       options.jobs,
       [&](Plan& plan) {
         const std::chrono::duration<double> passed = std::chrono::steady_clock::now() - started;
-        if (options.seeds > 0 && next_seed - first >= options.seeds) return false;
+        if (options.seeds > 0 && begun++ >= options.seeds) return false;
         if (options.seconds > 0 && passed.count() >= options.seconds) return false;
-        if (failed.size() >= 3) return false;
-        plan = make_plan(next_seed++);
+        if (failed.size() >= 3 && !options.keeps_going) return false;
+        plan = next_plan(next_seed, options.only);
         return true;
       },
       [&](const Plan& plan, const TrialResult& result) {
@@ -211,7 +222,8 @@ int run_seeds(const RunOptions& options) {
         report(plan, violations);
       });
   print(coverage.speed() + coverage.details());
-  if (!failed.empty()) print_shortened(failed.front().first, failed.front().second);
+  if (!failed.empty() && !options.keeps_going)
+    print_shortened(failed.front().first, failed.front().second);
   const bool missed = options.all_marks && !coverage.all_marks_reached();
   if (missed) std::puts("a mark was never reached: those branches were not tested");
   return failed.empty() && !missed ? 0 : 1;
@@ -237,12 +249,23 @@ int run_kept(const std::string& file, std::size_t jobs) {
   return coverage.failed() == 0 && coverage.seeds() > 0 ? 0 : 1;
 }
 
-int replay_seed(std::uint64_t seed, bool shorten, bool hash_only) {
-  const Plan plan = make_plan(seed);
-  const TrialResult result = try_plan(plan, !hash_only);
+std::vector<std::string> workload_names() { return {kWorkloads.begin(), kWorkloads.end()}; }
+
+bool plant(const std::string& name) {
+  const auto& names = simulation::kBugNames;
+  simulation::planted =
+      static_cast<simulation::Bug>(std::find(names.begin(), names.end(), name) - names.begin());
+  return simulation::planted != simulation::Bug::kCount;
+}
+
+int replay_seed(const ReplayOptions& options) {
+  Plan plan = make_plan(options.seed);
+  if (!options.trace_ms.empty())
+    plan.trace = {options.trace_ms.at(0), options.trace_ms.at(1), options.protos};
+  const TrialResult result = try_plan(plan, !options.hash_only);
   const Violations& violations = result.outcome.violations;
-  if (hash_only) {
-    absl::PrintF("%d %016x\n", seed, result.outcome.trace);
+  if (options.hash_only) {
+    absl::PrintF("%d %016x\n", plan.seed, result.outcome.trace);
     return violations.empty() ? 0 : 1;
   }
   absl::PrintF("%s\n", describe(plan));
@@ -250,7 +273,7 @@ int replay_seed(std::uint64_t seed, bool shorten, bool hash_only) {
   absl::PrintF("trace %016x\n", result.outcome.trace);
   if (violations.empty()) return 0;
   report(plan, violations);
-  if (shorten) print_shortened(plan, violations.found().begin()->first);
+  if (options.shorten) print_shortened(plan, violations.found().begin()->first);
   return 1;
 }
 
@@ -274,8 +297,7 @@ int find_planted(const PlantedOptions& options) {
       found = repeat_catch(which, catcher->second, options.transcripts);
     if (found.missed()) {
       ++searched;
-      found =
-          hunt(which, options.first, options.max_seeds, options.jobs, kept, options.transcripts);
+      found = hunt(which, options, kept);
     }
     if (!found.missed()) catchers[bug_name] = found.catcher();
     print_hunt(bug_name, found, simulation::kBugTexts[bug]);

@@ -12,15 +12,31 @@ struct RunOptions {
   std::uint64_t seeds = 0;  // 0: no limit
   double seconds = 0;       // 0: no limit
   std::size_t jobs = 1;
-  bool all_marks = false;  // fail if a mark was not reached
+  bool all_marks = false;    // fail if a mark was not reached
+  std::string only{};        // the workload whose seeds are run; empty: all
+  bool keeps_going = false;  // after any number of failures, and without shortening one
 };
 
 int run_seeds(const RunOptions& options);
 int run_kept(const std::string& file, std::size_t jobs);
-int replay_seed(std::uint64_t seed, bool shorten, bool hash_only);
+
+struct ReplayOptions {
+  std::uint64_t seed = 0;
+  bool shorten = false;
+  bool hash_only = false;
+  std::vector<std::int64_t> trace_ms{};  // the start and the end of the trace; empty: none
+  std::string protos{};                  // the directory of peer.proto
+};
+
+int replay_seed(const ReplayOptions& options);
+
+std::vector<std::string> workload_names();
+// Switches a planted bug on for all later runs. Returns false if there is none of that name.
+bool plant(const std::string& name);
 
 struct PlantedOptions {
   std::string name{};  // of the only bug; empty: all
+  std::string only{};  // the workload whose seeds a search tries; empty: all
   std::uint64_t first = 1;
   std::uint64_t max_seeds = 3000;  // that a search tries
   std::size_t jobs = 1;

@@ -15,9 +15,7 @@ namespace {
 struct Arguments {
   RunOptions run;
   std::string kept;
-  std::uint64_t seed = 0;
-  bool hash_only = false;
-  bool shorten = false;
+  ReplayOptions replay{.protos = KV_PROTOS};
   PlantedOptions planted{
       .catchers = KV_PLANTED_SEEDS, .kept = KV_KEPT_SEEDS, .transcripts = KV_TRANSCRIPTS};
   std::vector<std::size_t> nodes{10, 100, 1000};
@@ -32,6 +30,20 @@ void add_jobs(CLI::App* command, Arguments& arguments) {
       ->check(CLI::Range(1, 256));
 }
 
+void add_only(CLI::App* command, std::string& workload) {
+  command->add_option("--only", workload, "Skip the seeds of all other workloads")
+      ->check(CLI::IsMember(workload_names()));
+}
+
+void add_plant(CLI::App* command) {
+  const auto switch_on = [](const std::string& name) {
+    if (!plant(name))
+      throw CLI::ValidationError("no planted bug is called '" + name +
+                                 "'; `simulate marks` lists them");
+  };
+  command->add_option_function<std::string>("--plant", switch_on, "Switch this planted bug on");
+}
+
 void add_run(CLI::App& app, Arguments& a) {
   CLI::App* run = app.add_subcommand("run", "Fresh seeds, from the seed of the day on");
   run->add_option("--seconds", a.run.seconds, "Start no more seeds after this time; default 60");
@@ -39,6 +51,9 @@ void add_run(CLI::App& app, Arguments& a) {
   run->add_option("--first", a.run.first, "The first seed; default: made of today's date");
   run->add_flag("--all-marks", a.run.all_marks, "Fail if a mark was never reached: for long runs");
   run->add_option("--kept", a.kept, "Run the seeds that this file lists, and no others");
+  run->add_flag("--keep-going", a.run.keeps_going, "Report every failure, and shorten none");
+  add_only(run, a.run.only);
+  add_plant(run);
   add_jobs(run, a);
   run->callback([&a] {
     if (a.run.seconds <= 0 && a.run.seeds == 0) a.run.seconds = 60;
@@ -48,10 +63,15 @@ void add_run(CLI::App& app, Arguments& a) {
 
 void add_seed(CLI::App& app, Arguments& a) {
   CLI::App* seed = app.add_subcommand("seed", "One seed, with its transcript");
-  seed->add_option("SEED", a.seed)->required();
-  seed->add_flag("--hash", a.hash_only, "Print only the digest of everything that happened");
-  seed->add_flag("--shorten", a.shorten, "If it fails, look for a shorter plan that fails so, too");
-  seed->callback([&a] { a.code = replay_seed(a.seed, a.shorten, a.hash_only); });
+  seed->add_option("SEED", a.replay.seed)->required();
+  seed->add_flag("--hash", a.replay.hash_only, "Print only the digest of everything that happened");
+  seed->add_flag("--shorten", a.replay.shorten,
+                 "If it fails, look for a shorter plan that fails so, too");
+  seed->add_option("--trace", a.replay.trace_ms,
+                   "Print every message, commit and mark between these two times, in ms")
+      ->expected(2);
+  add_plant(seed);
+  seed->callback([&a] { a.code = replay_seed(a.replay); });
 }
 
 void add_planted(CLI::App& app, Arguments& a) {
@@ -66,6 +86,7 @@ void add_planted(CLI::App& app, Arguments& a) {
                       "The first of them; those from 800 on have nodes that join and leave");
   planted->add_flag("--record", a.planted.record,
                     "Write what catches each to simulation/planted_seeds.txt");
+  add_only(planted, a.planted.only);
   add_jobs(planted, a);
   planted->callback([&a] {
     a.planted.jobs = a.run.jobs;

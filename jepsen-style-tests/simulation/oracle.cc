@@ -46,6 +46,7 @@ Oracle::Oracle(Violations& violations, const CoreOptions& options)
       window_ms_(options.requests.window_ms),
       cuts_before_(reached(simulation::Mark::kLogCut)) {
   simulation::on_issued = [this](const Delta& delta) { issued(delta); };
+  simulation::on_rolled_back = [this](const Clock& dots) { rolled_back(dots); };
 }
 
 void Oracle::attach(const Cluster& cluster) {
@@ -53,7 +54,10 @@ void Oracle::attach(const Cluster& cluster) {
   skew_.emplace(cluster, max_skew_ms_);
 }
 
-Oracle::~Oracle() { simulation::on_issued = nullptr; }
+Oracle::~Oracle() {
+  simulation::on_issued = nullptr;
+  simulation::on_rolled_back = nullptr;
+}
 
 Oracle::OfKey& Oracle::of(const std::string& storage_key) {
   const auto [it, is_new] = keys_.try_emplace(storage_key);
@@ -245,6 +249,13 @@ void Oracle::issued(const Delta& delta) {
     violate(Check::kContextHonoured,
             absl::StrCat(*delta.version.value, " was to supersede ", to_string(asked), " and does ",
                          to_string(delta.context)));
+}
+
+void Oracle::rolled_back(const Clock& dots) {
+  survivors_.rolled_back(dots);
+  for (const auto& [name, key] : keys_)
+    if (const Clock both = key.acknowledged_dots.intersect(dots); !both.empty())
+      violate(Check::kAcknowledgedStays, absl::StrCat(to_string(both), " is rolled back"));
 }
 
 // Unknown is only what a replica has written again, as it was, when it took back a late attempt.

@@ -30,6 +30,12 @@ inline Partition partition_at_start(std::string_view key) {
                                               static_cast<unsigned char>(key[1]))};
 }
 
+inline bool changes_objects(const storage::WriteBatch& batch) {
+  const auto first =
+      batch.changes().lower_bound(storage::WriteBatch::Key{storage::Family::kObjects, ""});
+  return first != batch.changes().end() && first->first.first == storage::Family::kObjects;
+}
+
 // A request's level, and the node that was asked: LOCAL is local to that.
 struct Reach {
   Level level = Level::kQuorum;
@@ -210,6 +216,7 @@ class Oracle {
   void take_clock(std::size_t node, Partition partition, std::string_view bytes);
   void take_object(std::size_t node, std::string_view key, std::optional<std::string_view> bytes);
   void issued(const Delta& delta);
+  void rolled_back(const Clock& dots);
   void take_emptied(OfKey& key, const Version& version);
   void take_version(OfKey& key, const Version& version);
   void note_delta(std::size_t node, const Event& event);

@@ -1,6 +1,7 @@
 #include "jepsen-style-tests/simulation/plan.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -55,7 +56,11 @@ constexpr std::array<std::string_view, kKinds> kNames{"put",
                                                       "cut-regions",
                                                       "silence-regions",
                                                       "narrow",
-                                                      "kill-relay"};
+                                                      "kill-relay",
+                                                      "give-up",
+                                                      "crash-in-commit",
+                                                      "low-disk",
+                                                      "pin"};
 
 std::size_t index(Kind kind) { return static_cast<std::size_t>(kind); }
 
@@ -91,10 +96,12 @@ ClusterOptions make_cluster(Rng& rng, std::uint64_t seed) {
   if (seed % 1000 > 500 && seed % 17 == 10)  // some, so that all others keep their meaning
     core.read_window_bytes = 1 + stream(seed, "read window").below(100);
   core.replication.has_groups = stream(seed, "groups").below(3) != 0;
-  core.format = stream(seed, "format").below(3) != 0 ? 2 : 1;
+  core.format = stream(seed, "format").below(3) != 0 ? newest_format_of(seed) : 1;
   if (stream(seed, "voted format").below(4) != 0) options.voted_format = core.format;
   if (Rng large = stream(seed, "large keys"); large.below(2) == 0)
     core.orders.leaves_at_once = 1 + large.below(3);
+  if (Rng waiting = stream(seed, "waiting commands"); waiting.below(2) == 0)
+    core.replication.max_waiting_bytes = std::size_t{200} << waiting.below(10);
   core.replication.probe_interval_ms = rng.between(50, 2000);
   core.replication.overdue_ms = rng.between(50, 3000);
   core.replication.max_in_flight_bytes = 200 + rng.below(rng.below(2) == 0 ? 1000 : 1'000'000);
@@ -381,6 +388,14 @@ void add_strict(Plan& plan) {
   plan.actions = std::move(actions);
 }
 
+std::string describe_bank(const BankPlan& bank) {
+  std::string text = "a bank with writes at";
+  for (const Level level : std::set(bank.write_levels.begin(), bank.write_levels.end()))
+    absl::StrAppend(&text, " ", to_string(level));
+  return absl::StrCat(text, bank.durability == Durability::kDisk ? " on disk" : "",
+                      bank.is_pinned ? ", pinned, " : ", ");
+}
+
 }  // namespace
 
 std::string_view to_string(Kind kind) { return kNames[index(kind)]; }
@@ -400,11 +415,28 @@ std::string to_string(const Action& action) {
   return out;
 }
 
+// A new workload takes a range of seeds, so that all others keep their meaning.
+std::string_view workload_of(std::uint64_t seed) {
+  const auto is_within = [seed](std::uint64_t from, std::uint64_t to) {
+    return seed % 1000 >= from && seed % 1000 < to;
+  };
+  if (seed % 100 == 98 || is_within(650, 700)) return "one-server";
+  if (is_within(300, 340)) return "merge-table";
+  if (is_within(700, 730)) return "sequential";
+  if (is_within(550, 590) || is_within(740, 790)) return "bank";
+  return seed % 100 >= 92 && seed % 100 < 98 ? "redis" : "key-value";
+}
+
+std::uint32_t newest_format_of(std::uint64_t seed) {
+  return seed / 1000 % 4 == 2 ? kOrderFormat - 1 : kLatestFormat;
+}
+
 Plan make_plan(std::uint64_t seed) {
-  // Some, so that all others keep their meaning.
-  if (seed % 100 == 98 || seed % 1000 / 50 == 13) return make_one_server_plan(seed);
-  if (seed % 1000 >= 300 && seed % 1000 < 340) return make_regions_redis_plan(seed);
-  if (seed % 1000 >= 700 && seed % 1000 < 730) return make_sequential_plan(seed);
+  const std::string_view workload = workload_of(seed);
+  if (workload == "one-server") return make_one_server_plan(seed);
+  if (workload == "merge-table") return make_regions_redis_plan(seed);
+  if (workload == "sequential") return make_sequential_plan(seed);
+  if (workload == "bank") return make_bank_plan(seed);
   Rng rng = stream(seed, "shape");
   Plan plan;
   plan.seed = seed;
@@ -444,7 +476,7 @@ Plan make_plan(std::uint64_t seed) {
   Rng remembered = stream(seed, "remembered");
   if (remembered.below(2) == 0) plan.cluster.core.max_remembered = 64 + remembered.below(500);
   const Weights weights = make_weights(rng);
-  plan.redis = seed % 100 >= 92 && seed % 100 < 98;  // some, so that all others keep their meaning
+  plan.redis = workload == "redis";
   if (plan.redis) {
     plan.cluster.redis_is_single_partition = seed % 100 >= 95;
     if (Rng grace = stream(seed, "grace"); grace.below(2) == 0)
@@ -484,6 +516,7 @@ std::string describe(const Plan& plan) {
       plan.watchers ? absl::StrCat("watchers of ", c.kept_changes, " commits, ") : "",
       plan.history ? "their history judged, " : "", plan.redis ? "of Redis, " : "",
       c.redis_is_single_partition ? "all keys in one partition, " : "",
+      plan.bank.has_value() ? describe_bank(*plan.bank) : "", "format ", c.voted_format, ", ",
       plan.one_server ? "judged as one server, " : "",
       plan.regions_redis ? "judged by the merge table, " : "",
       plan.strict_keys > 0 ? absl::StrCat(plan.strict_keys, " strict keys, ") : "",
@@ -497,11 +530,12 @@ std::string describe(const Plan& plan) {
       plan.reforms ? absl::StrCat(c.members, " members at first, ") : "", plan.chaos_ms,
       " ms of chaos; skew limit ", c.core.max_clock_skew_ms, " ms, sync interval ",
       c.core.sync_interval_ms, " ms, at most ", c.core.max_pending, " pending, ",
-      c.core.max_log_entries, " log entries, window ", r.max_in_flight_bytes, " B, pages ",
-      r.page.bytes, " B and ", r.page.dots, " dots, overdue ", r.overdue_ms, " ms, probes ",
-      r.probe_interval_ms, " ms, repairs ", c.core.repair_bytes_per_s, " B/s, ",
-      c.core.max_remembered, " forwards remembered, requests known for ", c.core.requests.window_ms,
-      " ms, at most ", c.core.requests.most,
+      c.core.max_log_entries, " log entries, window ", r.max_in_flight_bytes, " B, ",
+      r.max_waiting_bytes, " B may wait, pages ", r.page.bytes, " B and ", r.page.dots,
+      " dots, overdue ", r.overdue_ms, " ms, probes ", r.probe_interval_ms, " ms, repairs ",
+      c.core.repair_bytes_per_s, " B/s, ", c.core.max_remembered,
+      " forwards remembered, requests known for ", c.core.requests.window_ms, " ms, at most ",
+      c.core.requests.most,
       c.core.scrub.bytes_per_s == 0
           ? ""
           : absl::StrCat(", scrub of ", c.core.scrub.bytes_per_s, " B/s, ranges of ",

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +69,11 @@ enum class Kind : std::uint8_t {
   kSilenceRegions,
   kNarrow,
   kKillRelay,
+  // Only bank plans have these.
+  kGiveUp,         // The peers drop the node, which notices that only after `amount` ms.
+  kCrashInCommit,  // The node dies after `amount` more commits of objects, before it sends anything.
+  kLowDisk,        // The node's disk runs low, and has no space at all for `amount` ms.
+  kPin,            // The Redis database is pinned to the node's region.
   kCount
 };
 constexpr std::size_t kKinds = static_cast<std::size_t>(Kind::kCount);
@@ -93,9 +99,43 @@ struct Action {
   std::int64_t amount = 0;  // a timeout, a duration, an offset in ms; permille; bytes
   bool is_strict = false;   // of a client of strict keys
   bool at_primary = false;  // a fault that hits the primary of the Redis database, and not `node`
+  bool is_bank = false;     // a command of bank/bank_clients.h
 };
 
 std::string to_string(const Action& action);
+
+// What a client of a bank plan sends. The journal's requests and claims are in workloads/invariants.h.
+enum class BankUse : std::uint8_t {
+  kTransfer,
+  kLargeTransfer,  // It does not fit into one group of writes.
+  kAudit,
+  kJournalTransfer,
+  kJournalAudit,
+  kClaim,
+  kRotation,
+  kLimiter
+};
+
+// The settings of a *bank plan*, which tests that Redis commands arrive whole and in order.
+struct BankPlan {
+  enum class Drill : std::uint8_t { kNone, kCatchUp, kFullDisks };  // See bank/drills.h.
+
+  std::vector<Level> write_levels{};  // A level that is listed twice is twice as frequent.
+  Durability durability = Durability::kOs;
+  bool is_pinned = false;
+  // Some plans do without these audits, because their extra turns could hide a missing wake-up.
+  bool audits_every_commit = false;
+  Drill drill = Drill::kNone;
+};
+
+constexpr char kLowDiskError[] = "the disk is nearly full";
+
+// The part of a run that tracer.h prints.
+struct TraceOptions {
+  std::int64_t from_ms = 0;
+  std::int64_t to_ms = 0;
+  std::string protos{};  // The directory of peer.proto.
+};
 
 struct Plan {
   std::uint64_t seed = 0;
@@ -119,6 +159,8 @@ struct Plan {
   bool only_link_fails = false;      // between those regions
   std::int64_t outage_ms = 0;        // a long cut between them
   std::uint32_t strict_keys = 0;     // beside the others
+  std::optional<BankPlan> bank;
+  std::optional<TraceOptions> trace;  // The command line sets it, not the seed.
   std::int64_t chaos_ms = 20'000;
   std::vector<Action> actions;  // ascending in time
 };
@@ -134,6 +176,16 @@ using Weights = std::array<std::uint32_t, kKinds>;
 Plan make_plan(std::uint64_t seed);
 Plan make_one_server_plan(std::uint64_t seed);     // what make_plan gives for some seeds
 Plan make_regions_redis_plan(std::uint64_t seed);  // and for some others
+Plan make_bank_plan(std::uint64_t seed);           // likewise
+
+// Returns the name of the seed's workload, which is one of kWorkloads.
+std::string_view workload_of(std::uint64_t seed);
+constexpr std::array<std::string_view, 6> kWorkloads{"bank",       "one-server", "merge-table",
+                                                     "sequential", "redis",      "key-value"};
+
+// Returns the newest disk format with which the seed's cluster may begin. In a quarter of the seeds
+// that is the one before kOrderFormat, under which Redis data is replicated key by key.
+std::uint32_t newest_format_of(std::uint64_t seed);
 
 // Steps of make_plan for the seeds with regions: the first before there are actions, the second after all others.
 void shape_regions(Plan& plan);

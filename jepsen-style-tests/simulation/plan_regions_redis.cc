@@ -22,7 +22,7 @@ ClusterOptions make_regional_cluster(std::uint64_t seed) {
   options.partitions = 1;
   options.region_delay_us = 1000 * rng.between(25, 75);  // a round trip takes twice that
   options.redis_is_single_partition = true;
-  options.voted_format = options.core.format = kLatestFormat;
+  options.voted_format = options.core.format = newest_format_of(seed);
   options.core.run_script = run_named_script;
   if (rng.below(3) == 0) options.core.orders.leaves_at_once = 1 + rng.below(12);
   if (rng.below(2) == 0) options.core.key_cache_bytes = std::size_t{8192} << rng.below(10);

@@ -39,7 +39,7 @@ Run::Run(const Plan& plan, bool with_transcript)
     : plan_(plan),
       with_transcript_(with_transcript),
       oracle_(outcome_.violations, plan.cluster.core),
-      cluster_(plan.cluster, this),
+      cluster_(cluster_options(), this),
       watchers_(outcome_.violations, cluster_, plan.seed,
                 plan.watchers ? plan.cluster.kept_changes : 0),
       rng_(stream(plan.seed, "end")),
@@ -55,18 +55,28 @@ Run::Run(const Plan& plan, bool with_transcript)
   cluster_.limit_events(kMaxEvents);
   oracle_.attach(cluster_);
   if (plan.history) history_.emplace(plan);
-  if (plan.strict_keys > 0)
-    strict_.emplace(plan, cluster_,
-                    [this](Check check, std::string text) { violate(check, std::move(text)); });
-  if (plan.one_server)
-    one_database_.emplace(
-        plan, cluster_, [this](Check check, std::string text) { violate(check, std::move(text)); });
-  if (plan.regions_redis)
-    regional_.emplace(plan, cluster_,
-                      [this](Check check, std::string text) { violate(check, std::move(text)); });
-  if (plan.redis)
-    redis_.emplace(cluster_, oracle_,
-                   [this](Check check, std::string text) { violate(check, std::move(text)); });
+  if (plan.trace.has_value()) tracer_.emplace(cluster_, *plan.trace);
+  const Violate report = [this](Check check, std::string text) { violate(check, std::move(text)); };
+  if (plan.strict_keys > 0) strict_.emplace(plan, cluster_, report);
+  if (plan.one_server) one_database_.emplace(plan, cluster_, report);
+  if (plan.regions_redis) regional_.emplace(plan, cluster_, report);
+  if (plan.redis) redis_.emplace(cluster_, oracle_, report);
+  if (plan.bank.has_value()) {
+    const BankClients::Say tell = [this](const std::string& line) { say([&] { return line; }); };
+    bank_.emplace(plan, cluster_, report, with_transcript ? tell : nullptr);
+    bank_->expect_local_service(plan.only_link_fails);
+    drills_.emplace(plan, cluster_, *bank_, report);
+  }
+}
+
+ClusterOptions Run::cluster_options() {
+  ClusterOptions options = plan_.cluster;
+  if (plan_.bank.has_value())
+    options.core.run_script = [this](const std::string& source, const redis::Args&,
+                                     const redis::Args& arguments, const redis::RunCommand& call) {
+      return bank_->run_script(source, arguments, call);
+    };
+  return options;
 }
 
 Outcome Run::play() {
@@ -95,10 +105,14 @@ void Run::chaos() {
     cluster_.run_for(std::max<std::int64_t>(0, action.at_ms - now_ms()));
     if (plan_.one_server) stop_who_has_left(0);
     if (regional_.has_value() && action.kind != Kind::kPut) regional_->before_fault(action);
-    if (action.at_primary) action.node = static_cast<std::uint32_t>(one_database_->primary());
+    if (action.at_primary)
+      action.node = static_cast<std::uint32_t>(bank_.has_value() ? bank_->primary_near(action.node)
+                                                                 : one_database_->primary());
     if (static_cast<std::size_t>(action.kind) < kFirstFault) {
       start(action);
-    } else if (plan_.one_server ? apply_to_one_server(action) : apply(action)) {
+    } else if (plan_.one_server    ? apply_to_one_server(action)
+               : bank_.has_value() ? apply_to_bank(action)
+                                   : apply(action)) {
       say([&] { return to_string(action); });
       ++outcome_.done[static_cast<std::size_t>(action.kind)];
     }
@@ -108,6 +122,7 @@ void Run::chaos() {
   }
   if (plan_.one_server) one_database_->await_answers();
   if (regional_.has_value()) regional_->await_answers();
+  if (bank_.has_value()) bank_->expect_local_service(false);
 }
 
 // More than half of the nodes are mended. The rest stays as it is, cut off; or worse, silent: nobody notices.
@@ -127,6 +142,11 @@ void Run::majority() {
   mend_only(members, silent, nodes);
   check_logs(members);
   check_majority(members, silent);
+  if (!bank_.has_value() || silent) return;
+  check_bank_served(nodes);
+  for (std::size_t node = 0; node < cluster_.size(); ++node)
+    if ((members >> node & 1U) == 0 && cluster_.is_up(node) && !low_disks_.contains(node))
+      check_bank_served({node});
 }
 
 // They start in the order of `nodes`.
@@ -148,6 +168,7 @@ void Run::mend_only(std::uint32_t members, bool silent, const std::vector<std::s
   }
   for (const std::size_t node : nodes) {
     cluster_.engine(node).set_faults({});
+    free_disk_space(node);
     if (!cluster_.is_up(node) && !given_up_.contains(node)) start_node(node);
   }
   const ReplicationOptions& options = plan_.cluster.core.replication;
@@ -258,7 +279,11 @@ void Run::mend_and_rest() {
                       status.pending_requests, " requests, ", status.markers, " markers, ",
                       cluster_.contexts(node), " contexts, ", cluster_.expired(node), " expired, ",
                       cluster_.forgettable(node), " requests to be forgotten, ",
-                      cluster_.overdue_conflicts(node), " overdue notes of conflicts;");
+                      cluster_.overdue_conflicts(node), " overdue notes of conflicts, ",
+                      cluster_.resource_use(node).exchanges, " exchanges, ",
+                      cluster_.resource_use(node).window_bytes, " bytes in flight, ",
+                      cluster_.resource_use(node).waiting_bytes, " waiting bytes",
+                      cluster_.has_staged_pages(node) ? ", staged pages;" : ";");
     }
     if (!cluster_.is_settled()) why = stuck();
     violate(Check::kAtRest, why);
@@ -284,6 +309,7 @@ void Run::mend_and_rest() {
   if (redis_.has_value()) redis_->check_at_end(oracle_.lost_something());
   if (one_database_.has_value()) say([judged = one_database_->check_at_end()] { return judged; });
   if (regional_.has_value()) say([judged = regional_->check_at_end()] { return judged; });
+  if (bank_.has_value()) check_bank_at_end();
   if (strict_.has_value()) strict_->check_at_end();
   oracle_.check_winners();
   oracle_.check_numbers();
@@ -298,6 +324,51 @@ void Run::mend_and_rest() {
             "no disk was lost and no log was cut, and a full transfer was needed");
   if (outcome_.violations.empty()) check_scrub();
   if (history_.has_value() && outcome_.violations.empty()) judge_history();
+}
+
+// A replica that has lost its disk, or whose partition moves, may need nodes that are out of reach.
+void Run::check_bank_served(const std::vector<std::size_t>& nodes) {
+  if (!oracle_.lost_a_disk() && !plan_.reforms && !plan_.bank->is_pinned)
+    drills_->check_served(nodes);
+}
+
+void Run::check_bank_commit(std::size_t node, const storage::WriteBatch& batch) {
+  if (changes_objects(batch)) bank_->on_objects_changed(node);
+  // Writes of other buckets, those before the vote and deletes on a low disk may arrive in any order.
+  if (plan_.keys > 0 || plan_.upgrades || has_done(Kind::kLowDisk) ||
+      plan_.bank->drill == BankPlan::Drill::kFullDisks)
+    return;
+  const Clock& clock = oracle_.clock_of(node, bank_->partition());
+  if (std::ranges::any_of(clock.runs(), [](const Clock::Run& run) { return run.first > 1; }))
+    violate(Check::kClockCompact, absl::StrCat("n", node + 1, " has ", to_string(clock)));
+}
+
+void Run::check_bank_at_end() {
+  cluster_.run_for(kReunitedMs);
+  bank_->await_answers();
+  std::vector<std::size_t> members;
+  for (std::size_t node = 0; node < cluster_.size(); ++node)
+    if (cluster_.is_member(node)) members.push_back(node);
+  drills_->check_served(members);
+  say([] { return "the drill begins"; });
+  drills_->run_planned();
+  for (std::int64_t ms = 0; !cluster_.is_quiet(); ms += kLookEveryMs) {
+    if (ms > 4 * kRestWithinMs)
+      return violate(Check::kAtRest, "no rest after the drill. " + cluster_.difference());
+    cluster_.run_for(kLookEveryMs);
+  }
+  const BankPlan& bank = *plan_.bank;
+  OrderPromises promises;
+  promises.keeps_what_was_read = !oracle_.lost_something();
+  promises.keeps_writes =
+      bank.durability == Durability::kDisk ? !oracle_.lost_a_disk() : !oracle_.lost_something();
+  // A node merges its unacknowledged commands if it cannot tell what the others had of them.
+  const bool may_doubt = oracle_.lost_something() || has_done(Kind::kLowDisk) ||
+                         bank.drill == BankPlan::Drill::kFullDisks ||
+                         reached(simulation::Mark::kLogCut) > cuts_before_;
+  promises.is_serial = !may_doubt && plan_.cluster.n == 3 && !plan_.regions && !plan_.reforms &&
+                       std::ranges::count(bank.write_levels, Level::kOne) == 0;
+  bank_->check_at_end(promises);
 }
 
 // As those of real processes are: in the end every node is asked for every key.
@@ -359,6 +430,10 @@ std::string Run::announce(const std::string& key, std::uint64_t number, const Cl
 
 void Run::start(const Action& action) {
   if (!cluster_.is_up(action.node)) return;
+  if (action.is_bank) {
+    ++outcome_.done[static_cast<std::size_t>(action.kind)];
+    return bank_->start(action);
+  }
   if (action.is_strict || redis_.has_value() || one_database_.has_value() ||
       regional_.has_value()) {
     ++outcome_.done[static_cast<std::size_t>(action.kind)];
@@ -501,6 +576,7 @@ bool Run::on_reply(const ClientReply& reply) {
     return true;
   }
   if (const auto* command = std::get_if<ClientCommandReply>(&reply); command != nullptr) {
+    if (bank_.has_value()) return bank_->on_reply(*command);
     const std::string told = redis_.has_value()      ? redis_->answered(*command)
                              : regional_.has_value() ? regional_->answered(*command)
                                                      : one_database_->answered(*command);

@@ -15,6 +15,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "jepsen-style-tests/simulation/bank/bank_clients.h"
+#include "jepsen-style-tests/simulation/bank/drills.h"
 #include "jepsen-style-tests/simulation/judges/client_history.h"
 #include "jepsen-style-tests/simulation/judges/client_session.h"
 #include "jepsen-style-tests/simulation/judges/one_database.h"
@@ -23,6 +25,7 @@
 #include "jepsen-style-tests/simulation/judges/strict_clients.h"
 #include "jepsen-style-tests/simulation/oracle.h"
 #include "jepsen-style-tests/simulation/plan.h"
+#include "jepsen-style-tests/simulation/tracer.h"
 #include "jepsen-style-tests/simulation/violations.h"
 #include "jepsen-style-tests/simulation/watch/watchers.h"
 
@@ -90,12 +93,17 @@ class Run final : private Observer {
     bool acknowledged = false;
   };
 
+  ClusterOptions cluster_options();
   void chaos();
   void majority();
   void mend_only(std::uint32_t members, bool silent, const std::vector<std::size_t>& nodes);
   void region_alone();
   bool must_serve_local(const Operation& operation) const;
   void check_local(const Operation& operation, const ClientReply& reply);
+  void check_bank_served(const std::vector<std::size_t>& nodes);
+  void check_bank_commit(std::size_t node, const storage::WriteBatch& batch);
+  void check_bank_at_end();
+  bool has_done(Kind kind) const { return outcome_.done[static_cast<std::size_t>(kind)] > 0; }
   void check_sessions();
   void note_sent(std::uint64_t id, const std::string& name, const Operation& operation);
   void judge_history();
@@ -135,6 +143,7 @@ class Run final : private Observer {
   bool apply_to_process(const Action& action);
   bool apply_to_disk(const Action& action);
   bool apply_to_clock(const Action& action);
+  bool apply_to_bank(const Action& action);
   bool apply_to_regions(const Action& action);
   void note_far_write(std::size_t node, const Event& event);
   bool is_relaying(std::size_t node, const Effects& effects);
@@ -163,21 +172,27 @@ class Run final : private Observer {
   void replace_disk(std::size_t node);
   bool rot(std::size_t node, std::size_t number);
   void disks_well();
+  void free_disk_space(std::size_t node);
   bool roll_back(std::size_t node);
   bool is_known_elsewhere(std::size_t node) const;
 
   void on_commit(std::size_t node, const storage::WriteBatch& batch) override {
-    if (batch.ranges().empty())
+    if (tracer_.has_value()) tracer_->on_commit(node, batch);
+    const bool erases_replica = std::ranges::any_of(
+        batch.ranges(), [](const auto& range) { return range.family != storage::Family::kMeta; });
+    if (!erases_replica)
       watchers_.on_commit(node, batch, [&](Partition partition, Dot dot) {
         return oracle_.clock_of(node, partition).contains(dot);
       });
     if (plan_.upgrades) check_format(node, batch);
     const bool discards = oracle_.on_commit(node, batch);
     if (discards) on_discarded(node);
-    if (!batch.ranges().empty()) watchers_.start_anew(node);  // it holds other partitions
+    if (erases_replica) watchers_.start_anew(node);  // it holds other partitions
+    if (bank_.has_value()) check_bank_commit(node, batch);
   }
   void on_synced(std::size_t node) override { oracle_.on_synced(node); }
   void on_event(std::size_t node, std::size_t shard, const Event& event) override {
+    if (tracer_.has_value()) tracer_->on_event(node, event);
     oracle_.on_event(node, shard, event);
     if (plan_.regions) note_far_write(node, event);
     if (const auto* shown = std::get_if<NewTopology>(&event); shown != nullptr && shard == 0) {
@@ -206,8 +221,10 @@ class Run final : private Observer {
   // `line()` is made only if there is a transcript.
   template <typename Line>
   void say(const Line& line) {
-    if (with_transcript_) [[unlikely]]
-      outcome_.transcript.push_back(absl::StrCat(now_ms(), " ms  ", line()));
+    if (!with_transcript_) [[likely]]
+      return;
+    if (tracer_.has_value()) return tracer_->print(line());
+    outcome_.transcript.push_back(absl::StrCat(now_ms(), " ms  ", line()));
   }
   [[gnu::cold]] void violate(Check check, std::string text);
 
@@ -224,6 +241,10 @@ class Run final : private Observer {
   std::optional<OneDatabase> one_database_;  // likewise
   std::optional<RegionClients> regional_;    // likewise
   std::optional<StrictClients> strict_;      // likewise
+  std::optional<BankClients> bank_;          // likewise
+  std::optional<Drills> drills_;             // likewise
+  std::optional<Tracer> tracer_;             // likewise
+  std::set<std::size_t> low_disks_;
   std::map<std::uint64_t, Operation> pending_;
   std::map<std::uint64_t, Request> requests_;         // by Action::request
   std::map<std::uint32_t, ClientSession> sessions_;   // by client, if the plan has them

@@ -31,6 +31,8 @@ void Run::check_bounds() {
     check_bound(node, "forwarded requests remembered", held.remembered, core.max_remembered);
     check_bound(node, "bytes of deltas under way to a peer", held.window_bytes,
                 core.replication.max_in_flight_bytes);
+    check_bound(node, "bytes of commands that wait for their predecessors", held.waiting_bytes,
+                core.replication.max_waiting_bytes);
     check_bound(node, "exchanges with a peer", held.exchanges,
                 core.replication.max_sessions_per_peer + 1);  // for the catalog
     const std::uint64_t shards = plan_.cluster.shards[node];

@@ -14,6 +14,33 @@ bool Run::apply(const Action& action) {
   return apply_to_clock(action);
 }
 
+// The fault comes Action::value events late, and thus in the middle of the commands before it.
+bool Run::apply_to_bank(const Action& action) {
+  std::uint64_t events = 0;
+  cluster_.run_until([&] { return events++ == action.value; }, 5);
+  if (action.kind < Kind::kGiveUp) return apply(action);
+  if (!cluster_.is_up(action.node)) return false;
+  if (action.kind == Kind::kGiveUp) {
+    cluster_.give_up(action.node, action.amount);
+    paused_until_ = std::max(paused_until_, after_ms(cluster_.now(), action.amount));
+  } else if (action.kind == Kind::kLowDisk) {
+    low_disks_.insert(action.node);
+    cluster_.set_low_disk(action.node, kLowDiskError, action.amount);
+  } else if (action.kind == Kind::kPin) {
+    cluster_.change(action.node, {.kind = ClientChange::Kind::kPin,
+                                  .deadline = after_ms(cluster_.now(), action.amount),
+                                  .pin = {"redis0", cluster_.site(action.node)}});
+  } else {
+    cluster_.crash_after_commit([this, victim = action.node, left = action.amount](
+                                    std::size_t node, const Effects& effects) mutable {
+      if (node != victim || !changes_objects(effects.batch) || --left > 0) return false;
+      say([&] { return absl::StrCat("n", node + 1, " dies after a commit"); });
+      return true;
+    });
+  }
+  return true;
+}
+
 bool Run::apply_to_network(const Action& action) {
   const std::size_t a = action.node;
   const std::size_t b = action.other;
@@ -278,6 +305,7 @@ void Run::start_node(std::size_t node) {
   if (!cluster_.start(node))
     violate(Check::kLiveness,
             absl::StrCat("n", node + 1, " does not start on a disk that is well"));
+  if (low_disks_.contains(node)) cluster_.set_low_disk(node, kLowDiskError);
 }
 
 // The second pass starts a founder that had to wait for another member.
@@ -353,9 +381,14 @@ bool Run::is_known_elsewhere(std::size_t node) const {
   return true;
 }
 
+void Run::free_disk_space(std::size_t node) {
+  if (low_disks_.erase(node) > 0) cluster_.set_low_disk(node, "");
+}
+
 void Run::disks_well() {
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     cluster_.engine(node).set_faults({});
+    free_disk_space(node);
     cluster_.set_sync_time(node, plan_.cluster.max_sync_us);
   }
 }

@@ -113,6 +113,7 @@ void Run::region_alone() {
     return absl::StrCat(region, " is mended, the rest is ", silent ? "silent" : "cut off");
   });
   mend_only(members, silent, nodes);
+  if (bank_.has_value() && !silent) check_bank_served(nodes);
   is_region_alone_ = !nodes.empty();
   for (std::uint32_t key = 0; is_region_alone_ && key < keys_.size(); ++key) {
     for (const Kind kind : {Kind::kPut, Kind::kGet}) {

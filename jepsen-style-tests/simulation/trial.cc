@@ -160,6 +160,7 @@ Plan shrink(Plan plan, Check check) {
   const auto still_fails = [&](const std::vector<Action>& actions) {
     Plan shorter = plan;
     shorter.actions = actions;
+    shorter.trace.reset();
     return try_plan(shorter, false).outcome.violations.found().contains(check);
   };
   for (std::size_t length = plan.actions.size() / 2; length > 0; length /= 2) {

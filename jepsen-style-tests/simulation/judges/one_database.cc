@@ -22,6 +22,16 @@ constexpr std::int64_t kCommandTimeoutMs = 30'000;  // as a node gives its clien
 constexpr std::int64_t kFailsWithinMs = 10'000;
 constexpr std::int64_t kNoticedMs = 500;  // by then all nodes know that one has gone or come
 
+// kept_seeds.txt and planted_seeds.txt name these for what they do with the basic commands.
+workload::Repertoire repertoire_of(std::uint64_t seed) {
+  constexpr std::array<std::uint64_t, 10> kRecorded{
+      650, 651, 652, 660, 664, 665, 681, 20261201006198, 20261226101656, 20261226200691};
+  const bool is_recorded = std::find(kRecorded.begin(), kRecorded.end(), seed) != kRecorded.end();
+  return is_recorded ? workload::Repertoire::kBasic : workload::Repertoire::kOfCore;
+}
+
+}  // namespace
+
 std::string as_one_server(const RedisReply& reply) {
   if (reply.is_null()) return "nil";
   if (reply.is_error()) return "error";
@@ -32,16 +42,6 @@ std::string as_one_server(const RedisReply& reply) {
   for (const RedisReply& item : reply.items) items.push_back(as_one_server(item));
   return absl::StrCat("[", absl::StrJoin(items, " "), "]");
 }
-
-// kept_seeds.txt and planted_seeds.txt name these for what they do with the basic commands.
-workload::Repertoire repertoire_of(std::uint64_t seed) {
-  constexpr std::array<std::uint64_t, 10> kRecorded{
-      650, 651, 652, 660, 664, 665, 681, 20261201006198, 20261226101656, 20261226200691};
-  const bool is_recorded = std::find(kRecorded.begin(), kRecorded.end(), seed) != kRecorded.end();
-  return is_recorded ? workload::Repertoire::kBasic : workload::Repertoire::kOfCore;
-}
-
-}  // namespace
 
 OneDatabase::OneDatabase(const Plan& plan, Cluster& cluster, Violate violate)
     : plan_(plan),

@@ -22,10 +22,11 @@
 
 namespace kv::sim {
 
+// Returns the reply in the notation of checkers/redis/one_server.h.
+std::string as_one_server(const RedisReply& reply);
+
 class OneDatabase {
  public:
-  using Violate = std::function<void(Check, std::string)>;
-
   // Both outlive it.
   OneDatabase(const Plan& plan, Cluster& cluster, Violate violate);
 

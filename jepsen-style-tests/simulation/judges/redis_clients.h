@@ -25,8 +25,6 @@ namespace kv::sim {
 
 class RedisClients {
  public:
-  using Violate = std::function<void(Check, std::string)>;
-
   // Both outlive it.
   RedisClients(Cluster& cluster, Oracle& oracle, Violate violate)
       : cluster_(cluster), oracle_(oracle), violate_(std::move(violate)) {}

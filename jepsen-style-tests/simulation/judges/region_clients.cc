@@ -138,7 +138,7 @@ Request RegionClients::choose(Use use, const Turn& turn, std::size_t node) {
 Request RegionClients::checked_read(Use use) {
   return and_then(read_of(use), [this, use](const RedisReply& reply, const Command& read) {
     if (use == Use::kList) check_list_order(reply);
-    if ((use != Use::kLog && use != Use::kEvents) || !is_calm_since(read.start_us)) return;
+    if ((use != Use::kLog && use != Use::kEvents) || !sees_whole_commands(read)) return;
     const std::int64_t length = reply.items.at(0).number;
     const std::size_t entries = reply.items.at(1).items.size();
     if (length != static_cast<std::int64_t>(entries))
@@ -170,7 +170,7 @@ Request RegionClients::use_limiter() {
           {},
           [this](const RedisReply& reply, const Command& command) {
             const std::int64_t left_ms = reply.items.at(1).number;
-            if (is_calm_since(command.start_us) &&
+            if (sees_whole_commands(command) &&
                 (left_ms < 0 || left_ms > kLimiterMs + plan_.clocks_apart_ms))
               violate_(Check::kMergeTable,
                        absl::StrCat("the limiter's count and PTTL are ", spoken(reply)));
@@ -203,7 +203,7 @@ Request RegionClients::read_balances(bool in_transaction) {
             std::int64_t sum = 0;
             for (const RedisReply& item : reply.items)
               if (std::int64_t number = 0; absl::SimpleAtoi(item.text, &number)) sum += number;
-            if (sum != 0 && is_calm_since(read.start_us))
+            if (sum != 0 && sees_whole_commands(read))
               violate_(Check::kWholeTransactions,
                        absl::StrCat("region ", read.region, " reads ", spoken(reply)));
           }};

@@ -24,8 +24,6 @@ namespace kv::sim {
 
 class RegionClients {
  public:
-  using Violate = std::function<void(Check, std::string)>;
-
   // Both outlive it.
   RegionClients(const Plan& plan, Cluster& cluster, Violate violate);
 
@@ -79,6 +77,9 @@ class RegionClients {
   Writes writes_at(std::size_t node) const;
   void look_at_replicas();
   bool is_calm_since(std::int64_t us) const { return calm_from_us_ <= us; }
+  bool sees_whole_commands(const Command& read) const {
+    return plan_.cluster.voted_format >= kOrderFormat || is_calm_since(read.start_us);
+  }
   std::uint64_t send(std::size_t node, Request request);
   RedisReply send_final(std::size_t node, const Request& request);
 

@@ -16,8 +16,6 @@ namespace kv::sim {
 
 class StrictClients {
  public:
-  using Violate = std::function<void(Check, std::string)>;
-
   // Both outlive this.
   StrictClients(const Plan& plan, Cluster& cluster, Violate violate);
 

@@ -39,12 +39,12 @@ std::string Survivors::check(const std::string& key, const Object& object, const
     const auto write = found->second.find(version.dot);
     if (write == found->second.end()) return absl::StrCat("nobody wrote ", to_string(version.dot));
     for (const Dot by : write->second.superseded_by)
-      if (clock.contains(by))
+      if (clock.contains(by) && !rolled_back_.contains(by))
         return absl::StrCat(to_string(version.dot), " is there, and ", to_string(by),
                             ", which supersedes it, has been processed");
   }
   for (const auto& [dot, write] : found->second) {
-    if (!write.leaves_version || !clock.contains(dot)) continue;
+    if (!write.leaves_version || !clock.contains(dot) || rolled_back_.contains(dot)) continue;
     if (write.expires.ms > 0 && write.expires <= latest) continue;
     const bool is_there = std::any_of(object.versions.begin(), object.versions.end(),
                                       [&, d = dot](const Version& v) { return v.dot == d; });

@@ -19,6 +19,9 @@ class Survivors {
   void issued(const Delta& delta);
   // The commit of a write may have failed: before its dot is issued again.
   void forget(Dot dot);
+  // These writes need have no effect from now on, although clocks name them. A rollback takes several
+  // commits and can be lost with the disk, so they still may have one.
+  void rolled_back(const Clock& dots) { rolled_back_.join(dots); }
 
   // When a write's value expires, as it was issued: a later one of the same commit may find it expired before any commit holds
   // it. 0: never, or not known.
@@ -38,6 +41,7 @@ class Survivors {
   };
   std::map<std::string, std::map<Dot, Write>> writes_;  // by storage key
   ByDot<std::string> key_of_;
+  Clock rolled_back_;
 };
 
 }  // namespace kv::sim

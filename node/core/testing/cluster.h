@@ -92,7 +92,8 @@ enum class Disk {
   kWiped,
 };
 
-// Sees what happens where no client can. Called at once; must not call back.
+// Sees what happens where no client can. Called at once; must not call back, except that
+// on_commit() may start requests.
 class Observer {
  public:
   virtual ~Observer() = default;
@@ -231,6 +232,9 @@ class Cluster {
   // Of the database redis0, at every node from now on.
   void set_size_limit(std::uint64_t max_bytes, redis::Eviction eviction);
   void pause(std::size_t node, std::int64_t ms);  // takes no turn for so long; its connections stay
+  // All peers close their connections to the node now, as they do after the failure timeout. The
+  // node notices that only after `ms`, and then they connect again.
+  void give_up(std::size_t node, std::int64_t ms);
 
   void backup(std::size_t node);  // remembers the disk as it is
   // The node is down, and has been backed up: the disk goes back to that. `unseen`: as a snapshot
@@ -302,6 +306,7 @@ class Cluster {
   // write that was lost with its disk, and that context stays.
   std::size_t contexts(std::size_t node) const;
   bool has_log(std::size_t node) const;  // some entry is stored, or some that was cut still matters
+  bool has_staged_pages(std::size_t node) const;    // of a repair
   std::size_t expired(std::size_t node) const;      // versions that have and are still there
   std::size_t forgettable(std::size_t node) const;  // requests that should have been forgotten
   std::optional<std::string> value(std::size_t node, const std::string& key) const;
@@ -351,6 +356,7 @@ class Cluster {
     std::uint32_t format = 1;
     std::uint32_t backup_format = 1;
     Instant paused_until;
+    Instant given_up_until;
     std::int64_t wall_offset_ms = 0;
     std::int64_t drift_ppm = 0;
     Instant drift_since;

@@ -111,6 +111,7 @@ ResourceUse Cluster::resource_use(std::size_t node) const {
     most.reads = std::max(most.reads, held.reads);
     most.remembered = std::max(most.remembered, held.remembered);
     most.window_bytes = std::max(most.window_bytes, held.window_bytes);
+    most.waiting_bytes = std::max(most.waiting_bytes, held.waiting_bytes);
     most.exchanges = std::max(most.exchanges, held.exchanges);
   }
   return most;
@@ -245,6 +246,19 @@ bool Cluster::has_log(std::size_t node) const {
   return found;
 }
 
+bool Cluster::has_staged_pages(std::size_t node) const {
+  bool found = false;
+  for (std::uint32_t p = 0; p < ring_.all_partitions(); ++p) {
+    const std::string prefix = storage::staged_prefix(Partition{static_cast<std::uint16_t>(p)});
+    nodes_[node].engine->inspect(storage::Family::kMeta, prefix, storage::prefix_end(prefix),
+                                 [&](auto, auto) {
+                                   found = true;
+                                   return false;
+                                 });
+  }
+  return found;
+}
+
 std::size_t Cluster::forgettable(std::size_t node) const {
   std::size_t found = 0;
   for (std::uint32_t p = 0; p < ring_.all_partitions(); ++p) {
@@ -320,8 +334,8 @@ bool Cluster::is_quiet() const {
     if (now.markers > 0 || has_log(node) || contexts(node) > 0 || expired(node) > 0) return false;
     if (forgettable(node) > 0 || now.strict_waiting > 0) return false;
     const ResourceUse still = resource_use(node);
-    if (still.window_bytes > 0 || still.exchanges > 0) return false;
-    if (overdue_conflicts(node) > 0) return false;
+    if (still.window_bytes > 0 || still.exchanges > 0 || still.waiting_bytes > 0) return false;
+    if (overdue_conflicts(node) > 0 || has_staged_pages(node)) return false;
     for (const PeerStatus& peer : now.peers)
       if (peer.debt_dots > 0) return false;
   }

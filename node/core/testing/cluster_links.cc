@@ -178,7 +178,9 @@ void Cluster::show(std::size_t node, const std::string& bytes) {
 
 void Cluster::update_link(std::size_t a, std::size_t b) {
   Link& on = link(a, b);
-  const bool connected = nodes_[a].up && nodes_[b].up && !on.is_cut && know_each_other(a, b);
+  const bool is_given_up = now_ < std::max(nodes_[a].given_up_until, nodes_[b].given_up_until);
+  const bool connected =
+      nodes_[a].up && nodes_[b].up && !on.is_cut && !is_given_up && know_each_other(a, b);
   if (on.connected == connected) return;
   on.connected = connected;
   if (connected) ++on.connection;
@@ -193,7 +195,8 @@ void Cluster::update_link(std::size_t a, std::size_t b) {
 void Cluster::tell(std::size_t node, std::size_t peer, bool up) {
   Link& on = link(node, peer);
   Instant& last = on.told[node < peer ? 0 : 1];
-  last = std::max(last, after_us(now_, network_.between(0, kMaxNewsDelayUs)));
+  const Instant earliest = std::max(now_, nodes_[node].given_up_until);
+  last = std::max(last, after_us(earliest, network_.between(0, kMaxNewsDelayUs)));
   at(last,
      [this, node, peer, up, connection = on.connection, incarnation = nodes_[node].incarnation] {
        const Link& then = link(node, peer);
@@ -338,6 +341,17 @@ void Cluster::set_size_limit(std::uint64_t max_bytes, redis::Eviction eviction) 
 void Cluster::pause(std::size_t node, std::int64_t ms) {
   note(absl::StrCat("pause ", node));
   nodes_[node].paused_until = after_ms(now_, ms);
+}
+
+void Cluster::give_up(std::size_t node, std::int64_t ms) {
+  note(absl::StrCat("give up ", node));
+  const auto update_links = [this, node] {
+    for (std::size_t other = 0; other < nodes_.size(); ++other)
+      if (other != node) update_link(node, other);
+  };
+  nodes_[node].given_up_until = after_ms(now_, ms);
+  update_links();
+  at(nodes_[node].given_up_until, update_links);
 }
 
 void Cluster::backup(std::size_t node) {
