@@ -134,6 +134,10 @@
   X(kEpochOpened, "a majority promised an epoch, and its primary had their writes")              \
   X(kCommandFenced, "a command was not acknowledged, because its epoch had ended")               \
   X(kPrimaryHandsOver, "a primary handed over")                                                  \
+  X(kTimelineOpened, "a replica opened a timeline")                                              \
+  X(kOtherTimelineRefused, "writes from another timeline were dropped")                          \
+  X(kTailRolledBack, "a former primary rolled back its tail")                                    \
+  X(kTailMergedInDoubt, "a former primary kept its tail, in doubt")                              \
   X(kPrimariesMet, "of two primaries one gave way")                                              \
   X(kMessageEarly, "a message waited for the version of the topology that its sender knew")      \
   X(kMoveAdvanced, "partitions went on to the next phase of their move")                         \
@@ -369,6 +373,9 @@
   X(kStrictFenceAgain, "a follow-up uses the fences of its ballot again")                       \
   X(kDeposedPrimaryGrants, "acknowledgements count whatever epoch their senders have promised") \
   X(kPrimaryAsksNobody, "a node becomes the primary of a partition without asking the others")  \
+  X(kTailMerges, "a former primary's unacknowledged commands merge")                            \
+  X(kRollsBackAcknowledged, "a rollback includes writes at ONE")                                \
+  X(kRollbackMissesKeys, "a rollback restores only the tail's first key")                       \
   X(kPrimaryLacksNews, "a primary begins before it has what the one before had")                \
   X(kPinIgnored, "each region executes the commands of a pinned database")                      \
   X(kPinBeginsEarly, "a pinned primary begins without what other regions wrote before the pin") \

@@ -5,7 +5,9 @@ kv_library(kv_core_testing SRCS testing/cluster.cc testing/cluster_heartbeats.cc
 kv_test(core_test SRCS cluster_tests/backups_test.cc cluster_tests/commands_test.cc cluster_tests/convergence_test.cc core_test.cc cluster_tests/events_test.cc cluster_tests/eviction_test.cc identity_test.cc cluster_tests/large_reads_test.cc cluster_tests/local_level_test.cc topology/membership_test.cc cluster_tests/election_test.cc cluster_tests/one_order_test.cc
              maintenance_test.cc cluster_tests/readers_test.cc cluster_tests/scrub_test.cc cluster_tests/slow_primary_test.cc cluster_tests/strict_test.cc sync_scheduler_test.cc topology/topology_fence_test.cc topology/voting_test.cc
         TIMEOUT 180 DEPS kv_core_testing kv_feed)
+kv_test(epochs_test SRCS cluster_tests/epochs_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(primaries_test SRCS cluster_tests/primaries_test.cc DEPS kv_core_testing)
 kv_test(lagging_coordinator_test SRCS cluster_tests/lagging_coordinator_test.cc DEPS kv_core_testing)
 kv_test(region_link_test SRCS cluster_tests/link_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(lost_region_test SRCS cluster_tests/lost_region_test.cc TIMEOUT 180 DEPS kv_core_testing)
+kv_test(command_order_test SRCS cluster_tests/command_order_test.cc TIMEOUT 180 DEPS kv_core_testing)

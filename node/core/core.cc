@@ -13,6 +13,8 @@
 #include "node/core/topology/partition_moves.h"
 #include "node/keyspace/keyspace.h"
 #include "node/redis/key/leaves.h"
+#include "node/replication/push_receiver.h"
+#include "node/replication/push_sender.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -28,7 +30,8 @@ constexpr std::int64_t kErasedUs = 5'000;
 bool is_for_clients(const Event& event) {
   if (const auto* of_peer = std::get_if<FromPeer>(&event))
     return !is_anti_entropy(of_peer->message) &&
-           !std::holds_alternative<Ack>(of_peer->message.body);
+           !std::holds_alternative<Ack>(of_peer->message.body) &&
+           !std::holds_alternative<Receipt>(of_peer->message.body);
   return std::holds_alternative<ClientGet>(event) || std::holds_alternative<ClientWrite>(event) ||
          std::holds_alternative<ClientScan>(event) ||
          std::holds_alternative<ClientCommand>(event) ||
@@ -85,6 +88,8 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
       fence_(ring_, replicas_),
       disk_filter_(ring_) {}
 
+Core::~Core() = default;
+
 absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   KV_CHECK(!replication_.has_value(), "recovered once");
   peer_states_.put_aside = options_.put_aside;
@@ -94,12 +99,19 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   storage::WriteBatch renewed;
   const absl::StatusOr<bool> has_records = local_.load(keep_actors, is_same_disk, renewed);
   if (!has_records.ok()) return has_records.status();
-  replication_.emplace(options_.replication, ring_, peer_states_.self, replicas_, Rng(rng_.next()));
-  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, commands_.key_locks(), strict_,
-                        *replication_);
+  const auto transfers_of = [this](Partition partition) {
+    return replication_->transfers(partition);
+  };
+  sender_ =
+      std::make_unique<PushSender>(options_.replication, peer_states_, replicas_, transfers_of);
+  receiver_ = std::make_unique<PushReceiver>(options_.replication, peer_states_, replicas_, hlc_,
+                                             transfers_of);
+  replication_.emplace(options_.replication, peer_states_, replicas_, engine_, *sender_, *receiver_,
+                       Rng(rng_.next()));
+  add_maintenance_tasks(maintenance_, options_, peer_states_, hlc_, commands_.key_locks(), strict_);
   Effects none;
   Step before_all{{}, {storage::View(engine_, none.batch), none.batch, {}}, none};
-  replication_->follow(before_all, std::vector<bool>(ring_.nodes().size()));
+  follow_replicas(before_all);
   if (options_.shard == 0 && options_.votes) {
     membership_.emplace(peer_states_, options_.configured, options_.format,
                         Rng(Rng(rng_).next() ^ 1));
@@ -126,12 +138,7 @@ void Core::step(Event&& event, Now now) {
   Step step = step_at(now);
   client_events_ += is_for_clients(event) ? 1U : 0U;
   if (!fence_.hold_request(event)) std::visit([&](auto& e) { handle(step, e); }, event);
-  pass_query_replies(step);
-  commands_.serve_reads(step);
-  push_writes(step);
-  start_repairs(step);
-  if (step.outbox.wants_sync) syncs_.hurry();
-  if (local_.keyspace_events().leaves.has_woken()) commands_.blocked_clients().wake(step);
+  finish_step(step);
 }
 
 // ---- One handler for each kind of event ----
@@ -178,6 +185,7 @@ void Core::handle(Step& step, FromPeer& event) {
 
 void Core::handle(Step& step, PeerUp& event) {
   peer_states_.up[event.peer.value] = true;
+  sender_->on_peer_up(event.peer);
   replication_->on_peer_up(step, event.peer);
   commands_.on_peer_up(step, event.peer);
   strict_.on_peer_up(event.peer);
@@ -192,6 +200,8 @@ void Core::handle(Step& step, PeerDown& event) {
   peer_states_.clocks.lose(event.peer, step.now);
   peer_states_.acquit_if_too_few();
   fence_.on_peer_down(event.peer);
+  sender_->on_peer_down(event.peer);
+  receiver_->on_peer_down(event.peer);
   replication_->on_peer_down(event.peer);
   router_.on_peer_down(step, event.peer);
   writes_.on_peer_down(step, event.peer);
@@ -207,6 +217,7 @@ void Core::handle(Step& step, WallHeard& event) {
 
 void Core::handle(Step&, DiskSpaceChanged& event) {
   disk_filter_.update(!event.low_disk.empty(), event.full_until);
+  receiver_->set_low_disk(disk_filter_.is_low());
   commands_.set_low_disk(event.low_disk, event.full_until);
   strict_.set_low_disk(event.low_disk, event.full_until);
   writes_.set_low_disk(std::move(event.low_disk));
@@ -228,12 +239,13 @@ void Core::handle(Step&, NewSizeLimits& event) {
 void Core::handle(Step& step, Synced&) {
   const FlatMap<Partition, Clock> clocks = syncs_.finish();
   for (const auto& [partition, clock] : clocks) replicas_.at(partition).note_durable(clock);
-  replication_->on_durable(step, clocks);
+  receiver_->on_durable(step, clocks);
   for (const auto& [partition, clock] : clocks) {
     writes_.on_confirmed(step, peer_states_.self, partition, clock, true);
     commands_.acknowledgements().on_confirmed(step, peer_states_.self, partition, clock, true);
   }
   strict_.on_synced();
+  commands_.promises().on_synced(step);
   if (membership_.has_value()) membership_->on_synced(step);
 }
 
@@ -242,15 +254,7 @@ void Core::handle(Step& step, Synced&) {
 void Core::deliver(Step& step, NodeIndex from, Message& message) {
   const auto* const group = std::get_if<Group>(&message.body);
   if (group != nullptr && group->to_pass_on)
-    replication_->pass_on(step, from, message.partition, *group);
-  // On a disk that is nearly full, each write is taken or left out by itself.
-  if (group != nullptr && disk_filter_.is_low()) {
-    for (Delta& delta : deltas_in(*group)) {
-      Message single{message.partition, std::move(delta), message.version};
-      deliver(step, from, single);
-    }
-    return;
-  }
+    sender_->pass_on(step, from, message.partition, *group);
   if (!disk_filter_.accepts(message, step.now.mono)) return;
   if (!is_push(message) && deliver_to_coordinator(step, from, message)) return;
   const auto it = replicas_.find(message.partition);
@@ -306,19 +310,21 @@ bool Core::deliver_to_coordinator(Step& step, NodeIndex from, Message& message) 
 
 absl::Status Core::deliver_to_replica(Step& step, NodeIndex from, Replica& replica,
                                       Message& message) {
-  if (const auto* group = std::get_if<Group>(&message.body))
-    return replication_->on_group(step, from, replica, *group, hlc_);
-  if (auto* delta = std::get_if<Delta>(&message.body)) {
-    hlc_.observe(step.now.wall, delta->version.hlc);
-    return replication_->on_delta(step, from, replica, *delta);
+  if (auto* group = std::get_if<Group>(&message.body))
+    return receive(step, from, replica, std::move(*group));
+  if (const auto* delta = std::get_if<Delta>(&message.body))
+    return receiver_->on_delta(step, from, replica, *delta);
+  if (auto* receipt = std::get_if<Receipt>(&message.body)) {
+    sender_->pause(from, replica.partition(), std::move(receipt->paused), step.now.mono);
+    replication_->on_acknowledged(step, from, replica, receipt->dots, true);
+    return absl::OkStatus();
   }
   if (auto* ack = std::get_if<Ack>(&message.body)) {
     replica.note_acknowledged(from, ack->dots, ack->durable);
     replication_->on_acknowledged(step, from, replica, ack->dots,
                                   !ack->is_repeated && !ack->durable);
     writes_.on_acknowledged(step, from, replica.partition(), *ack);
-    commands_.acknowledgements().on_confirmed(step, from, replica.partition(), ack->dots,
-                                              ack->durable);
+    commands_.on_acknowledged(step, from, replica.partition(), *ack);
     return absl::OkStatus();
   }
   if (const auto* retraction = std::get_if<Retraction>(&message.body))
@@ -326,6 +332,7 @@ absl::Status Core::deliver_to_replica(Step& step, NodeIndex from, Replica& repli
   if (auto* probe = std::get_if<Probe>(&message.body)) {
     keyspace_of(replica).lazy_deletes().set_peer_supports_provisional(
         from, probe->knows_provisional_ends);
+    sender_->set_takes_groups(from, probe->takes_groups);
     replication_->on_probe(step, from, replica, *probe, message.version);
     const bool is_equal = probe->applied == replica.clock().digest();
     confirm_known(step, from, replica, is_equal ? replica.clock() : Clock{});
@@ -359,6 +366,16 @@ absl::Status Core::deliver_to_replica(Step& step, NodeIndex from, Replica& repli
   return status;
 }
 
+absl::Status Core::receive(Step& step, NodeIndex from, Replica& replica, Group&& group) {
+  if (!disk_filter_.is_low()) return receiver_->on_group(step, from, replica, std::move(group));
+  // Refused commands must not fill the sender's window, or it would stop sending deletes.
+  if (group.predecessors.has_value()) receiver_->send_receipt(from, replica.partition(), group);
+  absl::Status status;
+  for (Group& command : disk_filter_.accepted_commands(replica.partition(), group, step.now.mono))
+    status.Update(receiver_->on_group(step, from, replica, std::move(command)));
+  return status;
+}
+
 void Core::on_repair(Step& step, Partition partition, const Repair& repair) {
   const auto it = replicas_.find(partition);
   if (it == replicas_.end() || it->second.is_corrupt()) return;
@@ -379,6 +396,15 @@ void Core::confirm_known(Step& step, NodeIndex peer, const Replica& replica, con
 
 // ---- Work that one component leaves to another ----
 
+void Core::finish_step(Step& step) {
+  pass_query_replies(step);
+  commands_.serve_reads(step);
+  push_writes(step);
+  start_repairs(step);
+  if (step.outbox.wants_sync) syncs_.hurry();
+  if (local_.keyspace_events().leaves.has_woken()) commands_.blocked_clients().wake(step);
+}
+
 void Core::start_query(Step& step, std::optional<ClientGet> query) {
   if (query.has_value()) reads_.start(step, *std::move(query));
 }
@@ -393,12 +419,12 @@ void Core::pass_query_replies(Step& step) {
     }
     ClientReadReply known = std::move(*read);
     replies.erase(replies.begin() + static_cast<std::ptrdiff_t>(replies_seen_));
-    commands_.dispatcher().on_query_reply(step, std::move(known));
+    commands_.on_query_reply(step, std::move(known));
   }
 }
 
 void Core::push_writes(Step& step) {
-  replication_->push(step, std::exchange(step.outbox.pushes, {}));
+  sender_->push(step, std::exchange(step.outbox.pushes, {}));
   for (Envelope& envelope : std::exchange(step.outbox.messages, {}))
     step.effects.messages.push_back(std::move(envelope));
 }
@@ -427,7 +453,7 @@ void Core::adopt_next_ring(Step& step) {
   const LocalReplicas::Changes changes = local_.follow_ring(before, step.effects.batch);
   forget(changes.released);
   for (const Partition partition : changes.created) syncs_.mark_unsynced(partition);
-  replication_->follow(step, peer_states_.up);
+  follow_replicas(step);
   std::set<Partition> changed = changes.released;
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {
     const Partition partition{static_cast<std::uint16_t>(p)};
@@ -451,10 +477,16 @@ bool Core::prepare_for(Step& step, const Ring& next) {
   const bool is_ready = !local_.has_leftovers();
   peer_states_.up[peer_states_.self.value] = is_ready;
   if (!released.empty()) {
-    replication_->follow(step, peer_states_.up);
+    follow_replicas(step);
     writes_.on_new_ring(step, released);
   }
   return is_ready;
+}
+
+void Core::follow_replicas(Step& step) {
+  sender_->follow(step.now.mono);
+  receiver_->follow();
+  replication_->follow(step, peer_states_.up);
 }
 
 void Core::forget(const std::set<Partition>& released) {
@@ -468,15 +500,18 @@ void Core::forget(const std::set<Partition>& released) {
 Effects& Core::flush(Now now) {
   Step step = step_at(now);
   for (const NodeIndex from : held_writes_.late(now.mono)) deliver_held(step, from);
+  if (receiver_->resume(step)) finish_step(step);
   router_.expire(step);
   writes_.expire(step);
   reads_.expire(step);
   pass_query_replies(step);
   commands_.expire(step);
+  push_writes(step);
   start_repairs(step);
   if (next_replication_tick_ <= now.mono) replication_->tick(step);
   scrub_.tick(step);
   replication_->flush(step);
+  receiver_->flush(step);
   push_writes(step);
   const bool maintained = maintain(step);
   strict_.flush(step);
@@ -492,19 +527,20 @@ Effects& Core::flush(Now now) {
     if (maintained || membership_->next_wake() <= now.mono) membership_->tick(step);
     membership_->flush(step);
   }
+  sender_->flush(step);
   persist(step);
   next_replication_tick_ = replication_->next_wake();
   effects_.wake_at =
       std::min({router_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
                 commands_.next_deadline(), next_replication_tick_, held_writes_.next_deadline(),
-                scrub_.next_wake(), strict_.next_wake(), syncs_.next_wake(), next_maintenance_,
-                maintenance_.next_turn()});
+                receiver_->next_wake(now.mono), scrub_.next_wake(), strict_.next_wake(),
+                syncs_.next_wake(), next_maintenance_, maintenance_.next_turn()});
   if (membership_.has_value())
     effects_.wake_at = std::min(effects_.wake_at, membership_->next_wake());
   if (next_ring_ != nullptr)
     effects_.wake_at = std::min(effects_.wake_at, after_us(now.mono, erases ? kErasedUs : 1));
+  commands_.promises().stamp_acknowledgements(step);
   for (Envelope& envelope : effects_.messages) envelope.message.version = ring_.version();
-  replication_->on_flushed();
   is_flushed_ = true;
   return effects_;
 }
@@ -518,6 +554,7 @@ bool Core::maintain(Step& step) {
     local_.keyspace_events().wants_expired = commands_.has_listeners();
     const std::size_t changes = step.tx.batch.changes().size() + local_.events().logged;
     maintenance_.run_turn(step, changes, client_events_ > 0);
+    push_writes(step);
     commands_.publish_expired(step, std::exchange(local_.keyspace_events().expired, {}));
     strict_.expire(step, std::exchange(local_.events().to_expire, {}));
   }
@@ -545,7 +582,8 @@ void Core::discard_corrupt(Step& step) {
   for (const Partition partition : quarantine_.take_discardable(step)) {
     local_.discard(partition, step.effects.batch);
     syncs_.on_discarded(partition);
-    replication_->start_over(partition);
+    receiver_->start_over(partition);
+    replication_->restart_repairs(step, partition);
   }
 }
 
@@ -556,11 +594,12 @@ void Core::persist(Step& step) {
   events.changed.clear();
   events.logged = 0;
   if (step.outbox.wants_sync) syncs_.hurry();
-  const bool has_unsynced_votes =
-      strict_.awaits_sync() || (membership_.has_value() && membership_->awaits_sync());
+  const bool has_unsynced_votes = strict_.awaits_sync() || commands_.promises().awaits_sync() ||
+                                  (membership_.has_value() && membership_->awaits_sync());
   if (!syncs_.start_if_due(replicas_, has_unsynced_votes, step.now.mono)) return;
   if (membership_.has_value()) membership_->on_sync_begun();
   strict_.on_sync_begun();
+  commands_.promises().on_sync_begun();
   step.effects.sync = true;
 }
 
@@ -572,6 +611,7 @@ CoreStatus Core::status(Now now) const {
     status.peers[i].debt_age_ms =
         peer_debts_.age_ms(NodeIndex{static_cast<std::uint16_t>(i)}, now.mono);
   status.replicas_discarded = quarantine_.discarded();
+  status.waiting_command_bytes = receiver_->waiting_bytes();
   status.key_cache_bytes = local_.key_cache().bytes();
   status.max_key_cache_bytes = options_.key_cache_bytes;
   if (membership_.has_value() && ring_.is_member(peer_states_.self) && !remembers_votes())
@@ -599,8 +639,9 @@ ResourceUse Core::resource_use() const {
           reads_.pending(),
           strict_.pending_for_clients(),
           router_.remembered(),
-          replication_->max_window_bytes(),
-          replication_->max_exchanges()};
+          sender_->max_window_bytes(),
+          replication_->max_exchanges(),
+          receiver_->waiting_bytes()};
 }
 
 }  // namespace kv

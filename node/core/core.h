@@ -40,6 +40,9 @@
 
 namespace kv {
 
+class PushReceiver;
+class PushSender;
+
 // The current use of the resources that CoreOptions limits. The simulator checks the limits with it.
 struct ResourceUse {
   // The requests in progress. `max_pending` limits each kind.
@@ -52,6 +55,8 @@ struct ResourceUse {
   std::size_t window_bytes = 0;
   // The most anti-entropy sessions with one peer: up to `max_sessions_per_peer`, plus the catalog's.
   std::size_t exchanges = 0;
+  // The pushed commands that wait for their predecessors, up to `max_waiting_bytes`.
+  std::size_t waiting_bytes = 0;
 };
 
 class Core {
@@ -60,6 +65,7 @@ class Core {
   // nobody else changes the keys of the core's partitions.
   Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage::Engine& engine,
        Rng rng);
+  ~Core();
 
   // Syncs the engine and loads the replicas. Call it once, before the first step. Returns DATA_LOSS
   // if a replica's record is corrupt.
@@ -141,6 +147,8 @@ class Core {
   bool deliver_to_coordinator(Step& step, NodeIndex from, Message& message);
   // Routes a message of replication, anti-entropy or scrub.
   absl::Status deliver_to_replica(Step& step, NodeIndex from, Replica& replica, Message& message);
+  // Passes a group to the receiver, without the commands that a low disk refuses.
+  absl::Status receive(Step& step, NodeIndex from, Replica& replica, Group&& group);
   // Applies a read repair to the local replica.
   void on_repair(Step& step, Partition partition, const Repair& repair);
   // Counts the peer's known clocks as acknowledgements, in case a delta or its Ack was lost.
@@ -149,6 +157,8 @@ class Core {
 
   // ---- Work that one component leaves to another ----
 
+  // Does all of the following, and serves the clients that waited for the step's changes.
+  void finish_step(Step& step);
   // Starts the read that a Redis command needs before it can run, if there is one.
   void start_query(Step& step, std::optional<ClientGet> query);
   // Takes the replies to such reads out of the effects, and gives them to their commands.
@@ -165,6 +175,8 @@ class Core {
   // Returns false if old data must be erased before `next` is adopted. Until then the node counts
   // itself as unreachable.
   bool prepare_for(Step& step, const Ring& next);
+  // Tells pushes and anti-entropy that the replicas or their peers have changed.
+  void follow_replicas(Step& step);
   // Drops what the components remember about replicas that have been released.
   void forget(const std::set<Partition>& released);
   // Runs a turn of the maintenance tasks and the periodic checks, each if it is due. Returns true if
@@ -198,6 +210,8 @@ class Core {
 
   // These work in the background.
   Scrub scrub_;
+  std::unique_ptr<PushSender> sender_;      // recover() creates it.
+  std::unique_ptr<PushReceiver> receiver_;  // recover() creates it.
   std::optional<Replication> replication_;  // recover() creates it.
   std::optional<Membership> membership_;    // recover() creates it in the shard that votes.
   MaintenanceScheduler maintenance_;

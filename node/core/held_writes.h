@@ -1,7 +1,8 @@
-// Buffers the writes of a peer's command until the last one arrives. The core then applies them in
-// one step, so that nobody reads half of the command.
+// Reassembles the commands of peers that send them in several messages, as releases before 0.4.0 do.
+// The core applies the writes in one step when the last one arrives.
 //
-// If the rest is lost or more than 50 ms late, the core applies the part that has arrived.
+// Such a peer may never send the rest, so after 50 ms the core applies the part that has arrived. Once
+// format 3 is voted, every command of an unsharded database arrives in one message.
 // Not thread-safe: one shard owns it.
 #pragma once
 

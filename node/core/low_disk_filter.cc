@@ -1,9 +1,12 @@
 #include "node/core/low_disk_filter.h"
 
+#include <algorithm>
 #include <string_view>
 #include <variant>
 
+#include "node/base/simulation.h"
 #include "node/keyspace/layout/key_layout.h"
+#include "node/messages/group_codec.h"
 #include "node/redis/streams/stream.h"
 #include "node/storage/collections.h"
 
@@ -22,6 +25,26 @@ bool LowDiskFilter::accepts_while_low(const Message& message, Instant now) {
   // The catalog is small, and a revoked permission must take effect here too.
   if (message.partition == ring_.catalog()) return true;
   return delta == nullptr ? !is_repair : is_part_of_removal(*delta);
+}
+
+std::vector<Group> LowDiskFilter::accepted_commands(Partition partition, const Group& group,
+                                                    Instant now) {
+  if (is_full(now)) return {};
+  if (partition == ring_.catalog()) return {group};
+  std::vector<Group> accepted;
+  for (Group& command : commands_in(group)) {
+    const std::vector<Delta> deltas = deltas_in(command);
+    if (KV_PLANTED(kLowDiskSplitsCommand)) {
+      command.writes.clear();
+      for (const Delta& delta : deltas)
+        if (is_part_of_removal(delta)) add_write(command, delta);
+      accepted.push_back(command);
+      continue;
+    }
+    if (std::ranges::all_of(deltas, [&](const Delta& each) { return is_part_of_removal(each); }))
+      accepted.push_back(std::move(command));
+  }
+  return accepted;
 }
 
 // Two kinds of removal write a small value: a lazy delete, and XTRIM and XDEL, which rewrite the

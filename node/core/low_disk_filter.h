@@ -1,9 +1,11 @@
 // Decides which messages of peers a shard still accepts while it is short of disk space.
 //
-// A *low* disk takes the writes that free space, the catalog's, and votes. A *full* disk takes no
+// A *low* disk takes the commands that only free space, the catalog's, and votes. A *full* disk takes no
 // writes. Whatever is dropped comes again by anti-entropy, or with the next round of votes.
 // Not thread-safe: one shard owns it.
 #pragma once
+
+#include <vector>
 
 #include "node/base/time.h"
 #include "node/messages/message.h"
@@ -23,11 +25,13 @@ class LowDiskFilter {
   bool is_low() const { return is_low_; }
   bool is_full(Instant now) const { return now < full_until_; }
 
-  // Returns false if the message must be dropped. While the disk is low, the caller splits each
-  // Group into its deltas and passes them in order.
+  // Returns false if the message must be dropped. Use accepted_commands() for a Group.
   bool accepts(const Message& message, Instant now) {
     return !is_low_ || accepts_while_low(message, now);
   }
+
+  // Returns the commands of the group that a low disk takes. Each is taken or refused as a whole.
+  std::vector<Group> accepted_commands(Partition partition, const Group& group, Instant now);
 
  private:
   bool accepts_while_low(const Message& message, Instant now);

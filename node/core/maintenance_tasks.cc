@@ -26,11 +26,17 @@ std::optional<WallMs> agreed_time(const PeerStates& peer_states, const Replica& 
   return time->earliest;
 }
 
-void push_gc_deltas(Step& step, Replica& replica, Replication& replication) {
-  std::vector<Replication::Push> pushes;
+// Pushes what a task has written. The writes of Replica::clean_up() travel as one command, because
+// a key's expiry and its value must vanish together.
+void push_gc_deltas(Step& step, Replica& replica) {
   for (Delta& delta : keyspace_of(replica).take_gc_deltas())
-    pushes.emplace_back(replica.partition(), std::move(delta));
-  replication.push(step, pushes);
+    step.outbox.pushes.emplace_back(replica.partition(), std::move(delta));
+  std::vector<Delta> clean_ups = replica.take_clean_ups();
+  for (std::size_t i = 0; i < clean_ups.size(); ++i) {
+    clean_ups[i].answered = true;
+    clean_ups[i].has_next = i + 1 < clean_ups.size();
+    step.outbox.pushes.emplace_back(replica.partition(), std::move(clean_ups[i]));
+  }
 }
 
 std::uint64_t log_length(const Replica& replica) {
@@ -121,7 +127,10 @@ class ExpiredKeysTask final : public MaintenanceTask {
                  Quorum(peer_states_.ring, replica.partition(), Level::kQuorum), peer_states_.self};
     // A command that runs in several turns still sees the keys that were alive at its start.
     const WallMs in_use_since = key_locks_.oldest_time(replica.partition(), step.now.wall);
-    return keyspace_of(replica).delete_expired(step.tx, hlc_, in_use_since, budget.entries, grace);
+    auto done =
+        keyspace_of(replica).delete_expired(step.tx, hlc_, in_use_since, budget.entries, grace);
+    push_gc_deltas(step, replica);
+    return done;
   }
 
   std::uint64_t backlog(const Replica& replica, const BacklogQuery& query) const override {
@@ -138,8 +147,8 @@ class ExpiredKeysTask final : public MaintenanceTask {
 // Deletes the leaves of lazily deleted keys and flushed databases.
 class LazyDeletesTask final : public MaintenanceTask {
  public:
-  LazyDeletesTask(const PeerStates& peer_states, HlcClock& hlc, Replication& replication)
-      : peer_states_(peer_states), hlc_(hlc), replication_(replication) {}
+  LazyDeletesTask(const PeerStates& peer_states, HlcClock& hlc)
+      : peer_states_(peer_states), hlc_(hlc) {}
 
   std::string_view name() const override { return "lazy_deletes"; }
 
@@ -150,7 +159,7 @@ class LazyDeletesTask final : public MaintenanceTask {
     const std::size_t share =
         budget.has_clients ? budget.entries / kShorterForClients + 1 : budget.entries;
     auto done = keyspace_of(replica).lazy_deletes().collect_garbage(step.tx, hlc_, share);
-    push_gc_deltas(step, replica, replication_);
+    push_gc_deltas(step, replica);
     if (done.ok() && *done >= share) return budget.entries;
     return done;
   }
@@ -162,21 +171,20 @@ class LazyDeletesTask final : public MaintenanceTask {
  private:
   const PeerStates& peer_states_;
   HlcClock& hlc_;
-  Replication& replication_;
 };
 
 // Deletes the segments of large strings that have been replaced.
 class OrphanSegmentsTask final : public MaintenanceTask {
  public:
-  OrphanSegmentsTask(const PeerStates& peer_states, HlcClock& hlc, Replication& replication)
-      : peer_states_(peer_states), hlc_(hlc), replication_(replication) {}
+  OrphanSegmentsTask(const PeerStates& peer_states, HlcClock& hlc)
+      : peer_states_(peer_states), hlc_(hlc) {}
 
   std::string_view name() const override { return "orphan_segments"; }
 
   absl::StatusOr<std::size_t> run(Step& step, Replica& replica, WorkBudget budget) override {
     if (!may_write_deletes(peer_states_, replica)) return 0;
     auto done = keyspace_of(replica).segments().delete_orphans(step.tx, hlc_, budget.entries);
-    push_gc_deltas(step, replica, replication_);
+    push_gc_deltas(step, replica);
     return done;
   }
 
@@ -187,7 +195,6 @@ class OrphanSegmentsTask final : public MaintenanceTask {
  private:
   const PeerStates& peer_states_;
   HlcClock& hlc_;
-  Replication& replication_;
 };
 
 // Forgets the request ids that clients may no longer repeat.
@@ -223,7 +230,9 @@ class StripContextsTask final : public MaintenanceTask {
     if (!may_write_deletes(peer_states_, replica) &&
         std::all_of(replica.peers().begin(), replica.peers().end(), is_equal))
       return 0;
-    return uncharged(strip_contexts(replica, step.tx, hlc_, budget.entries));
+    const absl::Status status = strip_contexts(replica, step.tx, hlc_, budget.entries);
+    push_gc_deltas(step, replica);
+    return uncharged(status);
   }
 
   std::uint64_t backlog(const Replica& replica, const BacklogQuery&) const override {
@@ -253,13 +262,13 @@ class TrimConflictsTask final : public MaintenanceTask {
 
 void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& options,
                            const PeerStates& peer_states, HlcClock& hlc, const KeyLocks& key_locks,
-                           const StrictKeys& strict, Replication& replication) {
+                           const StrictKeys& strict) {
   scheduler.add(std::make_unique<PruneLogTask>());
   scheduler.add(std::make_unique<CutLogTask>(options, peer_states));
   scheduler.add(std::make_unique<DueVersionsTask>(peer_states, strict));
   scheduler.add(std::make_unique<ExpiredKeysTask>(options, peer_states, hlc, key_locks));
-  scheduler.add(std::make_unique<LazyDeletesTask>(peer_states, hlc, replication));
-  scheduler.add(std::make_unique<OrphanSegmentsTask>(peer_states, hlc, replication));
+  scheduler.add(std::make_unique<LazyDeletesTask>(peer_states, hlc));
+  scheduler.add(std::make_unique<OrphanSegmentsTask>(peer_states, hlc));
   scheduler.add(std::make_unique<RequestIdsTask>(options));
   scheduler.add(std::make_unique<StripContextsTask>(peer_states, hlc));
   scheduler.add(std::make_unique<TrimConflictsTask>());

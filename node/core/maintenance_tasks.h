@@ -8,7 +8,6 @@
 #include "node/core/options.h"
 #include "node/redis/executor/key_locks.h"
 #include "node/replica/peer_states.h"
-#include "node/replication/replication.h"
 #include "node/strict/strict_keys.h"
 
 namespace kv {
@@ -17,6 +16,6 @@ namespace kv {
 // replica to have a Keyspace.
 void add_maintenance_tasks(MaintenanceScheduler& scheduler, const CoreOptions& options,
                            const PeerStates& peer_states, HlcClock& hlc, const KeyLocks& key_locks,
-                           const StrictKeys& strict, Replication& replication);
+                           const StrictKeys& strict);
 
 }  // namespace kv

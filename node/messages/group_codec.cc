@@ -13,6 +13,7 @@ namespace {
 constexpr unsigned kReplacesBits = 3;
 constexpr unsigned kHasRequest = 4;
 constexpr unsigned kReplacesTime = 8;
+constexpr unsigned kHasNext = 16;
 
 Clock::Run next_run(ByteReader& runs) {
   const Actor actor{runs.fixed64()};
@@ -39,7 +40,7 @@ bool is_context_of(std::string_view context, Dot dot) {
 }
 
 // None: it is no record of one version, or none that may be copied as the write says.
-std::optional<Dot> dot_of(const GroupWrite& write) {
+std::optional<Dot> checked_dot_of(const GroupWrite& write) {
   if (const auto plain = storage::read_plain(write.record); plain.has_value())
     return unseal(write.record).ok() ? std::optional(plain->dot) : std::nullopt;
   const auto object = storage::decode_object(write.record);
@@ -55,9 +56,9 @@ void add_write(Group& group, const Delta& delta) {
   const auto plain = storage::as_plain(delta.version);
   const Replaces replaces = plain.has_value() ? delta.replaces : Replaces::kUnknown;
   const bool replaces_time = delta.replaced_time.at.ms != 0;
-  out.push_back(static_cast<char>(static_cast<unsigned>(replaces) |
-                                  (delta.request.has_value() ? kHasRequest : 0) |
-                                  (replaces_time ? kReplacesTime : 0)));
+  out.push_back(static_cast<char>(
+      static_cast<unsigned>(replaces) | (delta.request.has_value() ? kHasRequest : 0) |
+      (replaces_time ? kReplacesTime : 0) | (delta.has_next ? kHasNext : 0)));
   append_fixed64(out, delta.state);
   append_sized(out, delta.key);
   if (plain.has_value()) {
@@ -86,6 +87,12 @@ void add_write(Group& group, const Delta& delta) {
   group.has_next = delta.has_next;
 }
 
+bool can_append(const Group& group, Dot last, const std::optional<Clock>& predecessors) {
+  if (group.writes.size() >= kGroupBytes) return false;
+  if (!group.predecessors.has_value()) return !predecessors.has_value();
+  return predecessors == Clock{last};
+}
+
 [[gnu::flatten]] GroupWrite next_write(ByteReader& writes) {
   const unsigned flags = writes.byte();
   GroupWrite write{static_cast<Replaces>(flags & kReplacesBits), writes.fixed64(), writes.sized(),
@@ -94,6 +101,7 @@ void add_write(Group& group, const Delta& delta) {
   if ((flags & kReplacesTime) != 0)
     write.replaced_time = {WallMs{static_cast<std::int64_t>(writes.varint())},
                            Actor{writes.fixed64()}};
+  write.has_next = (flags & kHasNext) != 0;
   return write;
 }
 
@@ -106,7 +114,7 @@ absl::Status check_writes(const Group& group) {
       return absl::InvalidArgumentError("group: a time is out of range");
     if (!storage::is_storage_key(write.key))
       return absl::InvalidArgumentError("group: key: no policy, no bucket or a size out of range");
-    const std::optional<Dot> dot = dot_of(write);
+    const std::optional<Dot> dot = checked_dot_of(write);
     if (!dot.has_value()) return absl::InvalidArgumentError("group: not the record of a version");
     if (!is_context_of(write.context, *dot))
       return absl::InvalidArgumentError("group: a context is no clock, or lacks its own dot");
@@ -133,6 +141,41 @@ std::vector<Delta> deltas_in(const Group& group) {
   for (ByteReader writes(group.writes); !writes.at_end();)
     deltas.push_back(to_delta(group, next_write(writes)));
   return deltas;
+}
+
+Dot dot_of(const GroupWrite& write) {
+  if (const auto plain = storage::read_plain(write.record); plain.has_value()) return plain->dot;
+  return storage::decode_object(write.record).value().versions.front().dot;
+}
+
+Dot first_dot(const Group& group) {
+  ByteReader writes(group.writes);
+  return dot_of(next_write(writes));
+}
+
+Clock dots_in(const Group& group) {
+  Clock dots;
+  for (ByteReader writes(group.writes); !writes.at_end();) dots.add(dot_of(next_write(writes)));
+  return dots;
+}
+
+std::vector<Group> commands_in(const Group& group) {
+  std::vector<Group> commands;
+  std::optional<Clock> predecessors = group.predecessors;
+  std::size_t begin = 0;
+  for (ByteReader writes(group.writes); !writes.at_end();) {
+    const GroupWrite write = next_write(writes);
+    if (write.has_next && !writes.at_end()) continue;
+    const std::size_t end = group.writes.size() - writes.left();
+    commands.push_back({.writes = group.writes.substr(begin, end - begin),
+                        .wants_durable = group.wants_durable,
+                        .answered = group.answered,
+                        .is_bulk = group.is_bulk,
+                        .predecessors = predecessors});
+    begin = end;
+    if (predecessors.has_value()) predecessors = Clock{dot_of(write)};
+  }
+  return commands;
 }
 
 }  // namespace kv

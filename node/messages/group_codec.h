@@ -1,7 +1,7 @@
 // The writes of a Group, one after another:
 //
 //   flags (1): what it replaces (2 bits, Replaces), whether it has a request (4),
-//              whether it replaces a time (8)
+//              whether it replaces a time (8), whether its command has a further write (16)
 //   Delta::state (8), storage key and ObjectRecord of its version (each behind its length)
 //   the runs of its context behind their length in bytes, each: actor (8), first and last counter
 //   name and digest of its request (8 each)
@@ -31,9 +31,13 @@ struct GroupWrite {
   std::string_view context{};
   std::optional<RequestId> request{};
   KeyTime replaced_time{};
+  bool has_next = false;  // Always false in the groups of releases before 0.4.0.
 };
 
 void add_write(Group& group, const Delta& delta);
+// True if a command with these predecessors may be added to a group whose last dot is `last`. A
+// transactional command may only if it depends on nothing else that is new.
+bool can_append(const Group& group, Dot last, const std::optional<Clock>& predecessors);
 
 // INVALID_ARGUMENT: it holds anything but valid deltas. The rest needs a group that has passed this.
 absl::Status check_writes(const Group& group);
@@ -41,5 +45,13 @@ absl::Status check_writes(const Group& group);
 GroupWrite next_write(ByteReader& writes);
 Delta to_delta(const Group& group, const GroupWrite& write);
 std::vector<Delta> deltas_in(const Group& group);
+
+Dot dot_of(const GroupWrite& write);
+// Precondition: the group has a write.
+Dot first_dot(const Group& group);
+Clock dots_in(const Group& group);
+
+// Returns a group for each command, with that command's own predecessors.
+std::vector<Group> commands_in(const Group& group);
 
 }  // namespace kv

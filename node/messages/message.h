@@ -50,6 +50,9 @@ struct Delta {
   KeyTime replaced_time{};  // of the version that it replaces
   // Not sent. Its client waits for other regions, so no replica there is to wait for a relay.
   bool goes_to_all = false;
+  // Set if the key is transactional: the dots that a replica must have before it applies this write.
+  // They travel in the write's group.
+  std::optional<Clock> predecessors{};
   bool operator==(const Delta&) const = default;
 };
 
@@ -59,9 +62,20 @@ struct Group {
   bool wants_durable = false;  // as in Delta, like the next two
   bool answered = false;
   bool is_bulk = false;
-  bool has_next = false;    // of the last one
+  bool has_next = false;    // of the last one; only releases before 0.4.0 split a command
   bool to_pass_on = false;  // by the receiver, to the other replicas of its region
+  // Set if the group consists of whole commands on transactional keys, all of one actor. A replica
+  // applies it only once its clock covers these dots (docs/design/command-order.md).
+  std::optional<Clock> predecessors{};
   bool operator==(const Group&) const = default;
+};
+
+// Flow control for groups that have arrived but were not applied. It counts towards no level.
+struct Receipt {
+  Clock dots;  // These are no longer under way.
+  // The actors for whose commands the sender has no room until it has caught up.
+  std::vector<Actor> paused{};
+  bool operator==(const Receipt&) const = default;
 };
 
 // The sender has applied these dots, or (durable) has them on disk.
@@ -85,6 +99,7 @@ struct Ack {
   std::vector<Lost> lost{};
   bool is_repeated = false;  // the dots had come before, or not as deltas: what lost is not named
   std::vector<Overwrite> overwrites{};
+  Epoch promised = 0;  // The sender's highest promise (node/coordinator/promises.h).
   bool operator==(const Ack&) const = default;
 };
 
@@ -288,6 +303,14 @@ struct Statement {
   bool operator==(const Statement&) const = default;
 };
 
+// Names one page of a snapshot (node/replication/snapshot_sender.h).
+struct SnapshotPage {
+  std::uint64_t id =
+      0;  // Chosen by the snapshot's holder. In a request, 0 asks for a new snapshot.
+  std::uint64_t number = 0;
+  bool operator==(const SnapshotPage&) const = default;
+};
+
 // "Send me what I lack."
 struct SyncRequest {
   Clock applied;
@@ -300,6 +323,11 @@ struct SyncRequest {
   bool lost_data = false;     // likewise
   Clock only{};  // not empty: send these dots. Such a request states nothing, and is not `full`
   std::uint32_t extra_pages = 0;  // `full`: the page may be larger by so many usual ones
+  // Such a request has no `durable`, and has `applied` only if it asks for a new snapshot.
+  std::optional<SnapshotPage> snapshot{};
+  bool is_incomplete = false;  // See Replica::is_incomplete().
+  // A new snapshot is to include these objects, even if they are absent.
+  std::vector<std::string> keys{};
   bool operator==(const SyncRequest&) const = default;
 };
 
@@ -320,7 +348,12 @@ struct SyncPage {
   bool busy = false;       // the sender has clients to serve: the next page can wait
   // Behind the last keys of a full transfer: writes that their clients may send again.
   std::vector<storage::RequestRecord> requests{};
-  bool is_part = false;  // answers SyncRequest::only; `durable` is empty
+  bool is_part = false;                    // answers SyncRequest::only; `durable` is empty
+  std::optional<SnapshotPage> snapshot{};  // It answers SyncRequest::snapshot; `durable` is empty.
+  bool needs_snapshot = false;  // No items are sent, because one page cannot hold them all.
+  bool is_refused = false;      // The sender cannot share its state now, or has lost the snapshot.
+  Clock stable{};               // In the first page of a full snapshot: Replica::stable().
+  Clock skipped{};              // See Replica::skipped().
   bool operator==(const SyncPage&) const = default;
 };
 
@@ -461,9 +494,10 @@ struct MoveReport {
   bool operator==(const MoveReport&) const = default;
 };
 
-// Says that the sender's data directory has the latest disk format. On the wire it is a MoveReport
-// without entries.
+// Names the disk format of the sender's data directory, which is newer than the voted one. On the
+// wire it is a MoveReport without entries.
 struct FormatReport {
+  std::uint32_t format = 2;
   bool operator==(const FormatReport&) const = default;
 };
 
@@ -556,7 +590,7 @@ struct Message {
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
                TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
                RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage,
-               Group, Statement, Retraction, FormatReport>
+               Group, Statement, Retraction, FormatReport, Receipt>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
   // first (TopologyFence).

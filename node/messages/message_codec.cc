@@ -55,6 +55,15 @@ void encode(const Group& group, Record& out) {
   record->set_bulk(group.is_bulk);
   record->set_has_next(group.has_next);
   record->set_pass_on(group.to_pass_on);
+  record->set_transactional(group.predecessors.has_value());
+  if (group.predecessors.has_value())
+    encode_clock(*group.predecessors, record->mutable_predecessors());
+}
+
+void encode(const Receipt& receipt, Record& out) {
+  auto* record = out.mutable_receipt();
+  encode_clock(receipt.dots, record->mutable_dots());
+  for (const Actor actor : receipt.paused) record->add_paused(actor.id);
 }
 
 void encode_overwrite(Dot dot, const Clock& replaced, Record::Overwrite* record) {
@@ -75,6 +84,7 @@ void encode(const Ack& ack, Record& out) {
   encode_clock(ack.dots, record->mutable_dots());
   record->set_durable(ack.durable);
   record->set_repeated(ack.is_repeated);
+  record->set_promised(ack.promised);
   for (const Ack::Lost& lost : ack.lost) {
     auto* entry = record->add_lost();
     entry->set_actor(lost.dot.actor.id);
@@ -227,7 +237,9 @@ void encode(const TopologyNews& news, Record& out) {
   out.mutable_topology_news()->set_document(news.document);
 }
 
-void encode(const FormatReport&, Record& out) { out.mutable_move_report(); }
+void encode(const FormatReport& report, Record& out) {
+  out.mutable_move_report()->set_format(report.format);
+}
 
 void encode(const MoveReport& report, Record& out) {
   out.mutable_move_report();
@@ -263,6 +275,11 @@ void encode(const Statement& statement, Record& out) {
   record->set_answer(statement.answer);
 }
 
+void encode_snapshot_page(const SnapshotPage& page, Record::SnapshotPage* record) {
+  record->set_id(page.id);
+  record->set_number(page.number);
+}
+
 void encode(const SyncRequest& request, Record& out) {
   auto* record = out.mutable_sync_request();
   encode_clock(request.applied, record->mutable_applied());
@@ -275,6 +292,10 @@ void encode(const SyncRequest& request, Record& out) {
   record->set_lost_data(request.lost_data);
   if (!request.only.empty()) encode_clock(request.only, record->mutable_only());
   record->set_extra_pages(request.extra_pages);
+  if (request.snapshot.has_value())
+    encode_snapshot_page(*request.snapshot, record->mutable_snapshot());
+  record->set_incomplete(request.is_incomplete);
+  for (const std::string& key : request.keys) record->add_keys(key);
 }
 
 void encode(const SyncPage& page, Record& out) {
@@ -293,6 +314,11 @@ void encode(const SyncPage& page, Record& out) {
   record->set_unfit(page.unfit);
   record->set_lost_data(page.lost_data);
   record->set_busy(page.busy);
+  if (page.snapshot.has_value()) encode_snapshot_page(*page.snapshot, record->mutable_snapshot());
+  record->set_needs_snapshot(page.needs_snapshot);
+  record->set_refused(page.is_refused);
+  if (!page.stable.empty()) encode_clock(page.stable, record->mutable_stable());
+  if (!page.skipped.empty()) encode_clock(page.skipped, record->mutable_skipped());
   for (const storage::RequestRecord& request : page.requests)
     storage::request_to_record(request, record->add_requests());
 }
@@ -509,11 +535,18 @@ Group decode(Reader& in, const Record::Group& record) {
               record.bulk(),   record.has_next(),      record.pass_on()};
   if (const absl::Status checked = check_writes(group); !checked.ok())
     in.require(false, std::string(checked.message()));
+  if (record.transactional()) group.predecessors = in.clock(record.predecessors());
   return group;
 }
 
+Receipt decode(Reader& in, const Record::Receipt& record) {
+  Receipt receipt{in.clock(record.dots())};
+  for (const std::uint64_t actor : record.paused()) receipt.paused.push_back(Actor{actor});
+  return receipt;
+}
+
 Ack decode(Reader& in, const Record::Ack& record) {
-  Ack ack{in.clock(record.dots()), record.durable(), {}, record.repeated()};
+  Ack ack{in.clock(record.dots()), record.durable(), {}, record.repeated(), {}, record.promised()};
   for (const auto& lost : record.lost())
     ack.lost.push_back({in.dot(lost.actor(), lost.counter()),
                         in.dot(lost.to_actor(), lost.to_counter()), in.hlc(lost.hlc())});
@@ -653,8 +686,16 @@ Statement decode(Reader& in, const Record::Statement& record) {
           record.answer()};
 }
 
+template <typename SyncRecord>
+std::optional<SnapshotPage> snapshot_page_of(const SyncRecord& record) {
+  if (!record.has_snapshot()) return std::nullopt;
+  return SnapshotPage{record.snapshot().id(), record.snapshot().number()};
+}
+
 SyncRequest decode(Reader& in, const Record::SyncRequest& record) {
   in.require(!record.full() || !record.has_only(), "sync: a full transfer names no dots");
+  for (const std::string& key : record.keys())
+    in.require(storage::is_storage_key(key), "sync: not a storage key");
   return {in.clock(record.applied()),
           in.clock(record.durable()),
           record.full(),
@@ -664,7 +705,10 @@ SyncRequest decode(Reader& in, const Record::SyncRequest& record) {
           record.rebuilding(),
           record.lost_data(),
           in.clock(record.only()),
-          record.extra_pages()};
+          record.extra_pages(),
+          snapshot_page_of(record),
+          record.incomplete(),
+          {record.keys().begin(), record.keys().end()}};
 }
 
 SyncPage decode(Reader& in, const Record::SyncPage& record) {
@@ -683,6 +727,11 @@ SyncPage decode(Reader& in, const Record::SyncPage& record) {
   page.lost_data = record.lost_data();
   page.busy = record.busy();
   page.is_part = record.part();
+  page.snapshot = snapshot_page_of(record);
+  page.needs_snapshot = record.needs_snapshot();
+  page.is_refused = record.refused();
+  page.stable = in.clock(record.stable());
+  page.skipped = in.clock(record.skipped());
   for (const auto& request : record.requests()) page.requests.push_back(in.request(request));
   in.require(!page.full || page.more == !page.last.empty(), "sync: the last page ends at the end");
   return page;
@@ -748,7 +797,7 @@ VoteReply decode(Reader&, const Record::VoteReply& record) {
 TopologyNews decode(Reader&, const Record::TopologyNews& record) { return {record.document()}; }
 
 decltype(Message::body) decode(Reader& in, const Record::MoveReport& record) {
-  if (record.entries().empty()) return FormatReport{};
+  if (record.entries().empty()) return FormatReport{std::max(record.format(), 2U)};
   MoveReport report;
   for (const auto& each : record.entries()) {
     in.require(each.partition() < kMaxAllPartitions, "move report: partition out of range");
@@ -820,6 +869,8 @@ void decode_body(Reader& in, const Record& record, Message& out) {
     out.body = decode(in, record.delta());
   else if (record.has_group())
     out.body = decode(in, record.group());
+  else if (record.has_receipt())
+    out.body = decode(in, record.receipt());
   else if (record.has_statement())
     out.body = decode(in, record.statement());
   else if (record.has_ack() && record.ack().has_retraction())

@@ -134,6 +134,11 @@ SyncPage any_page() {
   page.unfit = coin();
   page.lost_data = coin();
   page.is_part = coin();
+  if (coin()) page.snapshot = SnapshotPage{up_to(9), up_to(9)};
+  page.needs_snapshot = coin();
+  page.is_refused = coin();
+  page.stable = any_clock();
+  page.skipped = any_clock();
   if (!page.full || page.more) page.last = *rc::gen::nonEmpty(rc::gen::arbitrary<std::string>());
   return page;
 }
@@ -147,7 +152,7 @@ RedisReply any_reply(int depth = 2) {
 }
 
 Ack any_ack() {
-  Ack ack{any_clock(), coin(), {}, coin()};
+  Ack ack{any_clock(), coin(), {}, coin(), {}, up_to(9)};
   for (std::uint64_t i = up_to(3); i > 0; --i)
     ack.lost.push_back({any_dot(), any_dot(), any_hlc()});
   if (coin()) ack.overwrites.push_back({any_dot(), any_clock()});
@@ -214,8 +219,14 @@ decltype(Message::body) any_body(std::size_t kind) {
                    .lags_ms = std::vector<std::int64_t>(up_to(2), coin() ? -1 : 70'000)};
     case 9:
       if (coin())
-        return SyncRequest{
-            .applied = {}, .durable = {}, .after = "", .only = any_clock(), .extra_pages = 3};
+        return SyncRequest{.applied = {},
+                           .durable = {},
+                           .after = "",
+                           .only = any_clock(),
+                           .extra_pages = 3,
+                           .snapshot = SnapshotPage{up_to(9), up_to(9)},
+                           .is_incomplete = coin(),
+                           .keys = {storage::storage_key(storage::default_bucket(), "k")}};
       return SyncRequest{any_clock(), any_clock(), coin(), any_bytes(),
                          up_to(9),    coin(),      coin(), coin()};
     case 10:
@@ -290,12 +301,15 @@ decltype(Message::body) any_body(std::size_t kind) {
       Group group{"", coin(), coin(), coin(), false, coin()};
       for (std::size_t left = up_to(3); left > 0; --left)
         add_write(group, std::get<Delta>(any_body(0)));
+      if (coin()) group.predecessors = any_clock();
       return group;
     }
     case 31:
       return ElectionMessage{up_to(9), election::Objection{up_to(9), -1, any_bytes()}, any_clock()};
+    case 36:
+      return Receipt{any_clock(), std::vector<Actor>(up_to(2), Actor{7})};
     case 35:
-      return FormatReport{};
+      return FormatReport{coin() ? 2U : 3U};
     default:
       return MoveReport{{{Partition{3}, up_to(9), coin(), {1, 2}}, {Partition{4}, 1, true, {}}}};
   }
@@ -454,6 +468,9 @@ TEST(MessageCodec, ElectionsAndPublicationsTravelAsTheCommandsOfReleasedNodes) {
       {said(election::Resignation{Reason::kStopping}), {"home: no more", "1"}},
       {said(election::Resignation{Reason::kLowDisk, "n2"}), {"home: no more", "2", "n2"}},
       {said(election::Check{}), {"home: are you"}},
+      {said(election::Claim{4, true}), {"home: claim", "4", "1"}},
+      {said(election::Promise{4, 5, election::Promise::Verdict::kTooLow, false, true}),
+       {"home: promise", "4", "5", "2", "0", "1"}},
       {Published{7, {"news", "text"}}, {"publish", "news", "text"}},
       {ProgressQuery{7, 5, true}, {"is it under way", ""}}};
   for (const auto& [body, words] : cases) {

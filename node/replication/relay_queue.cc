@@ -29,14 +29,16 @@ void RelayQueue::note_sent(Partition partition, Dot last, std::size_t bytes, Ins
   sent_bytes_ += bytes;
 }
 
-void RelayQueue::enqueue(Partition partition, Dot last, Instant now,
-                         absl::FunctionRef<void(Group&)> add) {
+void RelayQueue::enqueue(Partition partition, Dot last, const std::optional<Clock>& predecessors,
+                         Instant now, absl::FunctionRef<void(Group&)> add) {
   pause_if_overflowing(now);
   if (now < paused_until_) return;
   KV_MARK(kRelayQueued);
   if (queue_.empty() || queue_.back().partition != partition ||
-      queue_.back().group.writes.size() >= kGroupBytes)
+      !can_append(queue_.back().group, queue_.back().last, predecessors)) {
     queue_.push_back({partition, form(), last, now});
+    queue_.back().group.predecessors = predecessors;
+  }
   Queued& queued = queue_.back();
   const std::size_t before = queued.group.writes.size();
   add(queued.group);

@@ -32,7 +32,8 @@ class RelayQueue {
   void note_sent(Partition partition, Dot last, std::size_t bytes, Instant now);
 
   // Else it waits, unless pushing is paused. `add` adds its writes to a group.
-  void enqueue(Partition partition, Dot last, Instant now, absl::FunctionRef<void(Group&)> add);
+  void enqueue(Partition partition, Dot last, const std::optional<Clock>& predecessors, Instant now,
+               absl::FunctionRef<void(Group&)> add);
 
   // The next group that may be sent; it is then under way.
   std::optional<std::pair<Partition, Group>> release(Instant now);

@@ -97,7 +97,7 @@ absl::Status ExpiryQueue::advance(Transaction& tx, HlcClock& hlc, Barrier& barri
                    });
   if (!scanned.ok() || first.empty()) return replica_.record_if_corrupt(scanned);
   // A delete with an empty token takes a dot and removes nothing.
-  return replica_.write(tx, hlc, {.key = first, .token = Token{}}).status();
+  return replica_.clean_up(tx, hlc, {.key = first, .token = Token{}});
 }
 
 bool ExpiryQueue::is_settled_at_majority(const ExpiryGrace& grace, const Clock& dots) const {

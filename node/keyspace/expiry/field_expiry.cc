@@ -86,7 +86,7 @@ absl::Status FieldExpiry::delete_if_expired(Transaction& tx, HlcClock& hlc, cons
   };
   const auto remove = [&](const std::string& key, const Clock& dots) {
     if (dots.empty()) return absl::OkStatus();
-    return replica_.write(tx, hlc, {.key = key, .token = Token{dots, {}}}).status();
+    return replica_.clean_up(tx, hlc, {.key = key, .token = Token{dots, {}}});
   };
   const auto hidden = lazy_deletes_.hidden_in_leaf(tx.view, leaf);
   if (!hidden.ok()) return hidden.status();

@@ -117,8 +117,8 @@ absl::Status KeyExpiry::delete_stale_expiries(Transaction& tx, HlcClock& hlc,
     const auto object = lazy_deletes_.read_undeleted(tx.view, key);
     if (!object.ok()) return object.status();
     if (object->versions.empty()) continue;
-    const auto written = replica_.write(tx, hlc, {.key = key});
-    if (!written.ok()) return written.status();
+    const absl::Status written = replica_.clean_up(tx, hlc, {.key = key});
+    if (!written.ok()) return written;
   }
   return absl::OkStatus();
 }
@@ -148,7 +148,7 @@ absl::Status KeyExpiry::delete_leaves(Transaction& tx, HlcClock& hlc, const Expi
     const Clock dots = expired.dots_in(key, object);
     if (dots.empty()) return absl::OkStatus();
     spend_budget(budget, kLeafCost);
-    return replica_.write(tx, hlc, {.key = key, .token = Token{dots, {}}}).status();
+    return replica_.clean_up(tx, hlc, {.key = key, .token = Token{dots, {}}});
   };
   // A string that holds the expiry goes after the other values. The bindings then go last of all,
   // because they keep the expiries of other strings from applying.
@@ -175,8 +175,7 @@ absl::Status KeyExpiry::delete_leaves(Transaction& tx, HlcClock& hlc, const Expi
   };
   if (is_in_string) status = delete_register(layout::kStringField);
   if (status.ok() && !expired.expiry_leaf.empty())
-    status =
-        replica_.write(tx, hlc, {.key = leaf, .token = Token{expired.expiry_leaf, {}}}).status();
+    status = replica_.clean_up(tx, hlc, {.key = leaf, .token = Token{expired.expiry_leaf, {}}});
   if (status.ok() && events_ != nullptr) ++events_->expired_keys;
   return status.ok() && is_in_string ? delete_register(layout::kExpiryBindingField) : status;
 }

@@ -129,6 +129,11 @@ bool is_bulk(const Message& message) {
          std::holds_alternative<ScrubReply>(message.body);
 }
 
+bool is_transactional_push(const Message& message) {
+  const auto* group = std::get_if<Group>(&message.body);
+  return group != nullptr && group->predecessors.has_value();
+}
+
 // A transaction may have some.
 bool is_script(const std::vector<std::string>& args) {
   return !args.empty() && (args.front() == redis::kEval || args.front() == redis::kExec);
@@ -240,6 +245,7 @@ struct Shard::Impl {
   std::atomic<std::uint64_t> expired_keys{0};
   std::atomic<Instant> busy_since{kNever};  // with this group or script
   std::atomic<std::size_t> index_bytes{0};
+  std::atomic<std::size_t> bulk_commands{0};  // Transactional pushes in `bulk_queue` and `backlog`.
   std::atomic<std::size_t> large_read_bytes{0};
   std::atomic<Instant> shrink_from{Instant{}};
 
@@ -414,6 +420,9 @@ void Shard::Impl::handle_backlog(Now at) {
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < kMaxGroup && bytes < kMaxGroupBytes && !backlog.empty(); ++i) {
     bytes += bytes_of(backlog.front());
+    if (const auto* received = std::get_if<Received>(&backlog.front());
+        received != nullptr && is_transactional_push(received->message.message))
+      --bulk_commands;
     handle(backlog.front(), at);
     backlog.pop_front();
     if (elapsed_us(began, monotonic_now()) >= limit_us) return;
@@ -755,7 +764,10 @@ bool Shard::submit(ClientChange change, OnChange answer) {
 }
 
 void Shard::post(FromPeer message, std::size_t encoded_bytes) {
-  const bool bulk = is_bulk(message.message);
+  // A command that overtook its predecessors would only have to wait for them in the core.
+  const bool is_command = is_transactional_push(message.message);
+  const bool bulk = is_bulk(message.message) || (is_command && impl_->bulk_commands > 0);
+  if (bulk && is_command) ++impl_->bulk_commands;
   impl_->post(Received{std::move(message), encoded_bytes}, bulk);
 }
 void Shard::post(PeerUp event) { impl_->post(event); }
