@@ -36,11 +36,11 @@ class Able {
     if (!setup_.places.empty() &&
         !reaches_for_long(setup_.places[op.client % setup_.places.size()], op.node, at_us))
       return false;
-    // A command whose answer decides something is carried out by one node for all.
+    // One node executes the requests for a strict key. The primary of a Redis database executes all its writes, and takes part in reads
+    // above ONE.
     const bool by_majority = is_strict(setup_, op);
-    const bool is_sent_on =
-        by_majority || setup_.nodes.size() > setup_.replicas ||
-        (is_by_redis(op) && (op.kind == history::Kind::kAdd || op.kind == history::Kind::kCommand));
+    const bool is_sent_on = by_majority || setup_.nodes.size() > setup_.replicas ||
+                            (is_by_redis(op) && (is_write(op) || op.level != history::Level::kOne));
     // What needs no other region must be served whatever happens there, or on the way there.
     const bool stays = !by_majority && !setup_.pins.contains(op.bucket) &&
                        (op.level == history::Level::kLocal ||
@@ -53,10 +53,12 @@ class Able {
           some.begin(), some.end(),
           [&](const std::string& other) { return !reaches_for_long(op.node, other, at_us); }));
     };
-    if (const auto pin = setup_.pins.find(op.bucket);
-        pin != setup_.pins.end() &&
-        missing_of(nodes_in(pin->second)) >= setup_.replicas_in.at(pin->second))
-      return false;
+    // Above ONE, a primary needs a majority of its own region. Without a pin this adds no demand: a majority of all replicas includes
+    // that of some region, which can execute the command.
+    if (const auto pin = setup_.pins.find(op.bucket); pin != setup_.pins.end()) {
+      const std::uint32_t pinned = setup_.replicas_in.at(pin->second);
+      if (needed_at(op.level, pinned) + missing_of(nodes_in(pin->second)) > pinned) return false;
+    }
     const std::uint32_t replicas =
         stays && !region.empty() ? setup_.replicas_in.at(region) : setup_.replicas;
     return needed_at(by_majority ? history::Level::kQuorum : op.level, replicas) +

@@ -33,6 +33,7 @@ Verdict check(const history::History& history, const Rules& rules) {
   }
   check_regions(history, rules, verdict);
   check_one_server(history, keys, rules, verdict);
+  check_invariants(history, keys, verdict);
   check_watch(history, keys, verdict);
   check_convergence(history, keys, verdict);
   return verdict;

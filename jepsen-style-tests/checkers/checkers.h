@@ -79,6 +79,11 @@ void check_lock(const history::History& history, const KeyOperations& key, Verdi
 void check_one_server(const history::History& history, const std::vector<KeyOperations>& keys,
                       const Rules& rules, Verdict& verdict);
 
+// Banks and claims (redis/invariants.h). Derives what is promised from the layout, the levels and the lost disks. No pause, crash or
+// partition excuses anything.
+void check_invariants(const history::History& history, const std::vector<KeyOperations>& keys,
+                      Verdict& verdict);
+
 // What each watcher was told, from where it began: each dot once and under the right key and value, nothing that is older than
 // what it was told of before, every acknowledged write that began later, and of each key last what its node shows in the end. An
 // event of a node that has been sent the newest state may show that only; it names all dots, unless some disk was lost meanwhile:

@@ -46,7 +46,8 @@ void check_convergence(const history::History& history, const std::vector<KeyOpe
     if (!rest.converged)
       verdict.add(Demand::kConverges, absl::StrCat("at ", rest.at_us / 1e6, " s: ", rest.text));
   for (const KeyOperations& key : keys)
-    if (key.policy != "commands" && key.policy != "locks") check_key(history, key, verdict);
+    if (key.policy != "commands" && key.policy != "claims" && key.policy != "locks")
+      check_key(history, key, verdict);
 }
 
 }  // namespace kv::check

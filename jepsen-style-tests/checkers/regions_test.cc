@@ -101,5 +101,27 @@ TEST_F(Regions, AMinorityOfARegionNeedNotServe) {
   EXPECT_TRUE(is_good(story_.judge()));
 }
 
+TEST_F(Regions, QuorumInAPinnedDatabaseNeedsTheMajorityOfItsRegion) {
+  story_.condition(0, {"n2", "n3"});
+  Operation& put = Story::failed(story_.put("a", 10'100, 10'200), Outcome::kNotApplied);
+  put.bucket = "redis0";
+  EXPECT_TRUE(story_.judge().has(Demand::kAvailable));
+  story_.history().setup.pins["redis0"] = "us";
+  EXPECT_TRUE(story_.judge().has(Demand::kAvailable));
+  story_.history().setup.pins["redis0"] = "eu";
+  EXPECT_FALSE(story_.judge().has(Demand::kAvailable));
+  put.level = Level::kOne;
+  EXPECT_TRUE(story_.judge().has(Demand::kAvailable));
+}
+
+TEST_F(Regions, AnyRedisWriteMayFailUntilTheLossOfItsPrimaryIsNoticed) {
+  story_.condition(0, {});
+  story_.condition(10'000, {"n3"});
+  in_eu(Story::failed(story_.insert("a", 10'100, 10'200), Outcome::kUnknown)).bucket = "redis0";
+  EXPECT_FALSE(story_.judge().has(Demand::kAvailable));
+  in_eu(Story::failed(story_.insert("a", 17'000, 17'100), Outcome::kUnknown)).bucket = "redis0";
+  EXPECT_TRUE(story_.judge().has(Demand::kAvailable));
+}
+
 }  // namespace
 }  // namespace kv::check

@@ -35,6 +35,13 @@ namespace kv::check {
     "a read in a session shows what the session wrote or saw, or what is later")                   \
   X(kOneServer, "one-server",                                                                      \
     "while the network is whole, Redis clients are told what a single server could have told")     \
+  X(kWhole, "whole", "a Redis transaction or script is visible whole and once, or not at all")     \
+  X(kAfterItsCauses, "after-its-causes",                                                           \
+    "a Redis command is visible only together with all that it saw")                               \
+  X(kSerial, "serial",                                                                             \
+    "with three replicas, no regions and no writes at ONE, Redis commands never merge")            \
+  X(kGrantedOnce, "granted-once",                                                                  \
+    "above ONE, the primaries of a region grant no number, element or lock twice")                 \
   X(kLinearizable, "linearizable",                                                                 \
     "the answers about a strict key have one order that fits their times, and its fences grow")    \
   X(kOneHolder, "one-holder",                                                                      \

@@ -60,6 +60,10 @@ void reset_connections(const Drawing& draw);
 void leave_half_open(const Drawing& draw);
 void cut_clients(const Drawing& draw);
 
+// Nemeses of primaries (draw_failovers.cc).
+void pause_before_answers(const Drawing& draw);
+void kill_before_sending(const Drawing& draw);
+
 // Nemeses of regions (draw_regions.cc).
 void cut_region(const Drawing& draw);
 void narrow_region(const Drawing& draw);

@@ -125,6 +125,15 @@ void rolling_restart(const Drawing& draw) {
   }
 }
 
+void fill_disks(const Drawing& draw) {
+  std::int64_t at = draw.begin;
+  for (const std::string& node : shuffled(draw.nodes, draw.rng)) {
+    draw.spells.push_back(
+        {.begin_ms = at, .end_ms = draw.end, .kind = Kind::kDiskFull, .nodes = {node}});
+    at += (draw.end - draw.begin) / std::ssize(draw.nodes);
+  }
+}
+
 void jump(const Drawing& draw) {
   constexpr std::int64_t kTenYearsMs = 10LL * 365 * 24 * 3600 * 1000;
   const std::int64_t sizes[] = {100, 400, 2'000, 60'000, 3'600'000, kTenYearsMs};
@@ -267,6 +276,16 @@ const std::vector<Entry> kEntries{
      3000,
      8000,
      busy_stop},
+    {{"failover-pause",
+      "SIGSTOP to each node in turn for 3.4 s, while answers are on their way to it"},
+     14'000,
+     14'000,
+     pause_before_answers},
+    {{"failover-kill", "SIGKILL to each node in turn, while it has writes that no other node has",
+      true},
+     14'000,
+     14'000,
+     kill_before_sending},
     {{"wipe", "one node loses its data"},
      500,
      5000,
@@ -287,6 +306,10 @@ const std::vector<Entry> kEntries{
      3000,
      8000,
      [](const Drawing& draw) { one(draw, Kind::kDiskFull); }},
+    {{"disks-full", "the disks of all nodes fill up, one after another", false, true},
+     4000,
+     8000,
+     fill_disks},
     {{"clock", "one node's wall clock jumps, from 100 ms to ten years, ahead or back", false, false,
       true},
      3000,

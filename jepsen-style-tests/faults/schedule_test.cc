@@ -118,6 +118,16 @@ TEST(Schedule, BriefPausesAreShortAndFollowEachOther) {
   }
 }
 
+TEST(Schedule, FailoversTakeEachNodeAwayForLongerThanTheFailureTimeout) {
+  for (const char* nemesis : {"failover-pause", "failover-kill"}) {
+    std::vector<std::string> victims;
+    for (const Spell& spell : draw({nemesis}, kThree, 1, 16'000))
+      if (spell.end_ms - spell.begin_ms > 3000)
+        victims.insert(victims.end(), spell.nodes.begin(), spell.nodes.end());
+    EXPECT_THAT(victims, testing::UnorderedElementsAreArray(kThree)) << nemesis;
+  }
+}
+
 TEST(Schedule, EveryNemesisHurtsWithinAMinute) {
   for (const Nemesis& nemesis : all()) {
     EXPECT_EQ(find(nemesis.name)->text, nemesis.text);

@@ -24,7 +24,8 @@ enum class Kind : std::uint8_t {
   kErase,
   kElements,  // reads all elements of a set
   kCommand,   // any of Redis: its words are the value, and its answer in words is what is read
-  kLock       // takes a lock; its times are those of taking it, and then it works for `amount` ms
+  kLock,      // takes a lock; its times are those of taking it, and then it works for `amount` ms
+  kQuery      // like kCommand, but it only reads. At ONE it reads the replica of its node
 };
 enum class If : std::uint8_t { kAlways, kAbsent, kCurrent };
 enum class Level : std::uint8_t { kOne, kQuorum, kAll, kLocal };
@@ -89,7 +90,7 @@ struct Operation {
 };
 
 inline bool is_write(const Operation& op) {
-  return op.kind != Kind::kGet && op.kind != Kind::kElements;
+  return op.kind != Kind::kGet && op.kind != Kind::kElements && op.kind != Kind::kQuery;
 }
 
 // Redis clients are told neither the names of writes nor those of nodes. Only they use buckets of such names.
@@ -156,6 +157,9 @@ struct Fault {
   std::string name{};
   std::string text{};
 };
+
+// The name of the fault that lasts from the start of a rolling upgrade until the replicas are equal after it.
+inline constexpr const char* kUpgradeFault = "upgrade";
 
 // This machine stood still, or was so busy that nothing can be said about who should have answered.
 struct Stall {

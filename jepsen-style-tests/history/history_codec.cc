@@ -15,8 +15,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::array<const char*, 9> kKinds{"get",   "put",      "delete",  "add", "insert",
-                                            "erase", "elements", "command", "lock"};
+constexpr std::array<const char*, 10> kKinds{"get",   "put",      "delete",  "add",  "insert",
+                                             "erase", "elements", "command", "lock", "query"};
 constexpr std::array<const char*, 3> kIfs{"always", "absent", "current"};
 constexpr std::array<const char*, 4> kLevels{"one", "quorum", "all", "local"};
 constexpr std::array<const char*, 2> kDurabilities{"os", "disk"};

@@ -158,10 +158,18 @@ std::string payload_of(const std::string& type, const Command& texts) {
   return bytes;
 }
 
-// Executes two commands. The first argument says where the first one ends.
-constexpr char kTwoCommandsScript[] =
-    "local last = tonumber(ARGV[1]) "
-    "return {redis.pcall(unpack(ARGV, 2, last)), redis.pcall(unpack(ARGV, last + 1))}";
+// Executes the commands in its arguments. Each is preceded by the number of its words.
+constexpr char kCommandsScript[] = R"(
+local replies, at = {}, 1
+while at <= #ARGV do
+  local words = {unpack(ARGV, at + 1, at + ARGV[at])}
+  at = at + 1 + #words
+  if words[1] == 'ADJUST' then
+    words = {'SET', words[2], (redis.call('GET', words[2]) or 0) + words[3]}
+  end
+  replies[#replies + 1] = redis.pcall(unpack(words))
+end
+return replies)";
 
 }  // namespace
 
@@ -206,10 +214,16 @@ std::vector<Command> commands_to_send(const std::string& request) {
   for (const absl::string_view words : absl::StrSplit(parts.back(), ", "))
     commands.push_back(as_sent(absl::StrSplit(words, ' ')));
   if (parts.size() == 1) return commands;
-  if (parts[0] == "MULTI") return {Command{"MULTI"}, commands[0], commands[1], Command{"EXEC"}};
-  Command script{parts[0], kTwoCommandsScript, "0", absl::StrCat(1 + commands[0].size())};
-  for (const Command& command : commands)
+  if (parts[0] == "MULTI") {
+    commands.insert(commands.begin(), Command{"MULTI"});
+    commands.push_back({"EXEC"});
+    return commands;
+  }
+  Command script{parts[0], kCommandsScript, "0"};
+  for (const Command& command : commands) {
+    script.push_back(absl::StrCat(command.size()));
     script.insert(script.end(), command.begin(), command.end());
+  }
   return {script};
 }
 

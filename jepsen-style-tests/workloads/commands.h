@@ -33,6 +33,7 @@ Command make_command(const SharedKeys& keys, std::uint64_t choice, std::uint64_t
 std::string make_request(const SharedKeys& keys, std::uint64_t choice, std::uint64_t value);
 
 // What a client sends for these. The last command of a request gets its answer.
+// A request may have any number of commands. In a script, "ADJUST key amount" adds to a number by GET and SET.
 Command as_sent(Command command);
 std::vector<Command> commands_to_send(const std::string& request);
 

@@ -21,6 +21,28 @@ constexpr Weights kCompareAndSet{
 constexpr Weights kNumbers{.get = 1, .add = 3};
 constexpr Weights kLeases{.get = 5, .put_seen = 1, .put_absent = 5};
 
+Mix bank_in(const char* bucket, std::vector<Level> write_levels) {
+  return {.policy = "bank",
+          .weights = {.command = 1, .query = 1},
+          .read_levels = {Level::kOne, Level::kOne, Level::kOne, write_levels.back()},
+          .write_levels = std::move(write_levels),
+          .bucket = bucket,
+          .by_redis = true};
+}
+
+Mix claims_in(const char* bucket, std::vector<Level> levels) {
+  return {.policy = "claims",
+          .weights = {.command = 1},
+          .write_levels = std::move(levels),
+          .bucket = bucket,
+          .by_redis = true};
+}
+
+Mix pinned(Mix mix) {
+  mix.is_pinned = true;
+  return mix;
+}
+
 const std::vector<Workload> kWorkloads{
     {.name = "registers",
      .text = "lww registers, read and written at QUORUM",
@@ -269,6 +291,29 @@ const std::vector<Workload> kWorkloads{
                 .is_pinned = true}},
      .batch = 4,
      .needs_regions = true},
+    {.name = "bank",
+     .text = "transfers by MULTI, Lua and LMOVE at QUORUM, with audits at every replica: the total "
+             "stays the same",
+     .mixes = {bank_in("redis0", {Level::kQuorum})},
+     .has_patient_clients = true},
+    {.name = "bank-any-level",
+     .text = "the same with transfers at ONE, too: they may merge, but arrive whole and in order",
+     .mixes = {bank_in("redis0", {Level::kOne, Level::kOne, Level::kQuorum})},
+     .has_patient_clients = true},
+    {.name = "unique",
+     .text =
+         "INCR, LPOP and SET NX, mostly at QUORUM, where no number, job or lock is granted twice",
+     .mixes = {claims_in("redis0", {Level::kQuorum}),
+               claims_in("redis1", {Level::kOne, Level::kQuorum, Level::kQuorum})},
+     .has_patient_clients = true},
+    {.name = "bank-regions",
+     .text = "the requests of bank and unique in regional databases and in pinned ones",
+     .mixes = {bank_in("redis0", {Level::kOne, Level::kLocal}),
+               claims_in("redis1", {Level::kLocal}),
+               pinned(bank_in("redis2", {Level::kOne, Level::kLocal})),
+               pinned(claims_in("redis3", kMostlyLocal))},
+     .needs_regions = true,
+     .has_patient_clients = true},
 };
 
 // So few that they are inserted and erased again and again.
@@ -294,7 +339,8 @@ Request draw_kind(const Weights& weights, Rng& rng) {
       {weights.elements, {.kind = Kind::kElements}},
       {weights.command, {.kind = Kind::kCommand}},
       {weights.put_absent, {.kind = Kind::kPut, .if_absent = true}},
-      {weights.lock, {.kind = Kind::kLock}}};
+      {weights.lock, {.kind = Kind::kLock}},
+      {weights.query, {.kind = Kind::kQuery}}};
   std::uint64_t sum = 0;
   for (const auto& choice : choices) sum += choice.first;
   std::uint64_t drawn = rng.below(sum);
@@ -350,7 +396,7 @@ Request Generator::one(const Mix& mix) {
     request.amount = rng_.below(10) == 0 ? rng_.between(1000, 4000) : rng_.between(0, 30);
   if (request.kind == Kind::kInsert || request.kind == Kind::kErase)
     request.value = absl::StrCat("e", rng_.below(kElementsOfASet));
-  if (request.kind == Kind::kCommand) {
+  if (request.kind == Kind::kCommand || request.kind == Kind::kQuery) {
     constexpr std::uint64_t kMostClients = 1000;
     request.choice = rng_.next();
     request.amount = static_cast<std::int64_t>(++values_ * kMostClients + client_);

@@ -31,6 +31,7 @@ struct Weights {
   std::uint32_t command = 0;   // any of Redis
   std::uint32_t put_absent = 0;
   std::uint32_t lock = 0;
+  std::uint32_t query = 0;  // audits a bank (invariants.h)
 };
 
 struct Mix {
@@ -60,6 +61,9 @@ struct Workload {
   std::uint32_t batch = 1;  // requests sent in one call, or one pipeline; all to the same bucket
   bool needs_regions = false;
   bool watches_cluster = false;  // watched buckets have one cluster-wide watcher each
+  // Each client stays at one node, and waits for an answer even through a failover. So it hears what a deposed primary answers, while the
+  // clients of other nodes use the next one.
+  bool has_patient_clients = false;
 };
 
 const std::vector<Workload>& all();

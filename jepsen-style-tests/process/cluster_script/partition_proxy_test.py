@@ -100,7 +100,7 @@ class RealNodes(unittest.TestCase):
         return json.loads(self.kv("n1", "status -o json", code=None))["nodes"]
 
     def is_settled(self):
-        return all(json.loads(self.kv(node, "cluster status -o json"))["voted_format"] > 1 for node in self.clients) and all(
+        return all(json.loads(self.kv(node, "cluster status -o json"))["voted_format"] > 2 for node in self.clients) and all(
             node.get(count) == 0 for node in self.reports() for count in ("replicas_filling", "membership_waiting")
         )
 

@@ -149,7 +149,6 @@ void Cluster::await_votes() const {
 }
 
 void Cluster::await_format() const {
-  if (!nodes_.front().region.empty()) return;  // its first version has the format
   await_all(
       [](const Json& all) {
         return all.size() == 1 || all.front().value("cluster_version", 0) > 1;

@@ -17,6 +17,7 @@ import redis
 from manuals.pages_test import SOURCE, free_ports
 
 PATIENCE = 60  # seconds for what must happen
+LATEST_FORMAT = 3  # of data directories; a new cluster votes on it by itself
 PORTS = free_ports()
 PORT_KINDS = ("client", "peer", "redis", "metrics")
 
@@ -94,7 +95,7 @@ class Nodes(ConfiguredNodes):
         try:
             self.start(*self.ids)
             eventually(lambda: all(map(self.has_voted, self.ids)), "the vote on the disk format")
-            eventually(self.are_bootstrapped, "the nodes to bootstrap")  # with regions there is no vote that waits for it
+            eventually(self.are_bootstrapped, "the nodes to bootstrap")
         except BaseException:
             self.__exit__(*sys.exc_info())
             raise
@@ -143,7 +144,7 @@ class Nodes(ConfiguredNodes):
         self.kv("converged", "--wait")
 
     def has_voted(self, node):
-        return json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] > 1
+        return json.loads(self.kv("cluster", "status", "-o", "json", at=node).stdout)["voted_format"] == LATEST_FORMAT
 
     def are_bootstrapped(self):
         nodes = json.loads(self.kv("status", "-o", "json").stdout)["nodes"]

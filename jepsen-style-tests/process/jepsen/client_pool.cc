@@ -1,5 +1,7 @@
 #include "jepsen-style-tests/process/jepsen/client_pool.h"
 
+#include <iterator>
+
 namespace kv::jepsen {
 namespace {
 
@@ -141,7 +143,9 @@ void ClientPool::work(std::uint32_t number) {
   session.connect(options_.is_secure);
   std::uint32_t reconnects = 0;
   workload::Generator generator(workload_, number, seed_);
-  Asker asker(session, generator, endpoints_, seed_ * 31 + number);
+  const Endpoints home{*std::next(endpoints_.begin(), number % std::ssize(endpoints_))};
+  Asker asker(session, generator, workload_.has_patient_clients ? home : endpoints_,
+              seed_ * 31 + number);
   // Each client waits about twice its share on average, without regularity, less what the call took.
   const std::int64_t share_us = 1'000'000LL * options_.clients / options_.rate;
   Clock::time_point due = Clock::now();

@@ -140,6 +140,10 @@ int main_or_throw(int argc, char** argv) {
       ->check(CLI::IsMember(std::vector<std::string>{kSecurityOff, kSecurityOn, kThereAndBack}));
   run->add_option("--out", options.folder, "The folder of the results");
   run->add_option("--kvnode", options.binary, "Another program than the kvnode beside this one");
+  run->add_option(
+         "--upgrade-from", options.upgrade_from,
+         "Start with this older kvnode, and upgrade the cluster under load before the faults")
+      ->check(CLI::ExistingFile);
   run->add_flag("--keep-data", options.keep_data, "Leave the nodes' data in the folder, too");
   run->callback([&] { code = run_one(options); });
 
@@ -152,7 +156,8 @@ int main_or_throw(int argc, char** argv) {
   suite
       ->add_option("NAME", suite_options.name,
                    "partitions: network partitions with known seeds, also without root; ci: the "
-                   "other faults with known seeds; nightly: every workload under every nemesis")
+                   "other faults with known seeds; invariants: banks and claims with known seeds; "
+                   "nightly: every workload under every nemesis")
       ->required();
   suite->add_option("--time", suite_options.seconds, "Seconds of faults in each run")
       ->check(CLI::Range(1, 86400));

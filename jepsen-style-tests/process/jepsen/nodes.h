@@ -52,6 +52,9 @@ class Nodes {
   void configure(const std::string& sections);
   void reload(const std::string& node);
 
+  // Nodes that start from now on run this program.
+  void set_binary(const std::string& binary) { options_.binary = binary; }
+
   // Does not wait until it answers.
   void start(const std::string& node);
   void kill(const std::string& node);                     // returns when it has ended, as does stop
@@ -96,7 +99,7 @@ class Nodes {
 
   Machine& machine_;
   const std::vector<std::string> names_;
-  const NodesOptions options_;
+  NodesOptions options_;
   std::string config_;
   std::map<std::string, std::unique_ptr<e2e::Process>> processes_;
   std::map<std::string, std::uint64_t> log_begins_;     // bytes of the log before the last start

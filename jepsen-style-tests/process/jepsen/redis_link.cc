@@ -52,15 +52,20 @@ std::vector<std::string> bare_command_of(const Operation& op) {
     case Kind::kElements:
       return {"SMEMBERS", op.key};
     case Kind::kCommand:
+    case Kind::kQuery:
     case Kind::kLock:
       break;
   }
   throw std::logic_error("a kind of operation that no client has");
 }
 
+bool is_in_words(const Operation& op) {
+  return op.kind == Kind::kCommand || op.kind == Kind::kQuery;
+}
+
 // The last one gets the answer.
 std::vector<workload::Command> commands_of(const Operation& op) {
-  if (op.kind == Kind::kCommand) return workload::commands_to_send(op.value);
+  if (is_in_words(op)) return workload::commands_to_send(op.value);
   std::vector<std::string> words = bare_command_of(op);
   if (op.ttl_us > 0) words.insert(words.end(), {"PX", std::to_string(op.ttl_us / 1000)});
   if (op.only_if == history::If::kAbsent) words.emplace_back("NX");
@@ -110,7 +115,7 @@ void fail(Operation& op, std::string why, bool is_unknown) {
 }
 
 void take_answer(Operation& op, const RespReply& answer, const history::Setup& setup) {
-  if (op.kind == history::Kind::kCommand && is_answer(answer)) {
+  if (is_in_words(op) && is_answer(answer)) {
     op.values.push_back(in_words(answer));
     return;
   }
@@ -171,8 +176,12 @@ RedisLink::Connection* RedisLink::prepared(Operation& op) {
   constexpr std::uint64_t kMostConnections = 100'000;
   op.session = op.client * kMostConnections + connection->number;
   const std::string database = op.bucket.substr(std::string_view("redis").size());
-  for (const std::vector<std::string>& before :
-       {std::vector<std::string>{"SELECT", database}, {"CLIENT", "LEVEL", word_for(op.level)}}) {
+  std::vector<workload::Command> settings{{"SELECT", database},
+                                          {"CLIENT", "LEVEL", word_for(op.level)}};
+  const bool is_read_only = op.kind == history::Kind::kQuery && op.level == Level::kOne;
+  if (connection->is_read_only != is_read_only)
+    settings.push_back({is_read_only ? "READONLY" : "READWRITE"});
+  for (const workload::Command& before : settings) {
     RespReply reply;
     const auto lost = connection_error_of([&] { reply = connection->link->ask(before); });
     if (!lost.has_value() && !reply.is_error()) continue;
@@ -180,6 +189,7 @@ RedisLink::Connection* RedisLink::prepared(Operation& op) {
     if (lost.has_value()) connections_.erase(op.node);
     return nullptr;
   }
+  connection->is_read_only = is_read_only;
   return connection;
 }
 

@@ -37,6 +37,7 @@ class RedisLink {
   struct Connection {
     std::unique_ptr<cli::migrate::Link> link;
     std::uint64_t number = 0;  // unique among this client's connections
+    bool is_read_only = false;
   };
 
   // Returns the connection to `node`, or null if the node cannot be reached or rejects the login.

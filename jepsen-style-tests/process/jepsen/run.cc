@@ -22,6 +22,7 @@
 #include "jepsen-style-tests/process/jepsen/layout.h"
 #include "jepsen-style-tests/process/jepsen/plot.h"
 #include "jepsen-style-tests/process/jepsen/secure/changeover.h"
+#include "jepsen-style-tests/process/jepsen/upgrade.h"
 
 namespace kv::jepsen {
 namespace {
@@ -29,6 +30,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::chrono::seconds kConvergence{60};
+constexpr std::chrono::seconds kPatientTimeout{6};
 // A refusal takes no time, so a short outage has many.
 constexpr std::uint32_t kLeastPercent = 5;
 
@@ -93,6 +95,7 @@ class Run {
  private:
   void await_ready();
   void await_recovered();
+  void await_format();
   void make_buckets();
   void pin_databases();
   void prepare();
@@ -100,6 +103,7 @@ class Run {
   std::set<std::string> voters(std::chrono::milliseconds timeout) const;
   bool can_all_vote() const;
   void go_there_and_back(Clients& clients);
+  void upgrade(Clients& clients);
   void chaos(Clients& clients, std::int64_t round, std::int64_t duration_ms);
   void rest();
   std::string disagreement_of_nodes() const;
@@ -131,7 +135,7 @@ Run::Run(const RunOptions& options, fs::path folder, bool isolated)
       machine_(node_names(options.nodes), client_places(isolated), isolated, options.seed),
       nodes_(machine_, node_names(options.nodes),
              {.folder = folder_,
-              .binary = options.binary,
+              .binary = options.upgrade_from.empty() ? options.binary : options.upgrade_from,
               .replicas = history().setup.replicas,
               .regions = history().setup.regions,
               .fake_clocks = some(options, &fault::Nemesis::needs_fake_clocks),
@@ -140,6 +144,7 @@ Run::Run(const RunOptions& options, fs::path folder, bool isolated)
               .few_files = some(options, &fault::Nemesis::needs_few_files)}),
       injector_(machine_, nodes_, recorder_) {
   if (!isolated && some(options, &fault::Nemesis::needs_network)) machine_.start_proxy(folder_);
+  if (workload_.has_patient_clients) pool_options_.timeout = kPatientTimeout;
   pool_options_.folder = folder_;
   pool_options_.is_secure = options.security == kSecurityOn;
   for (const std::string& node : nodes_.names()) {
@@ -165,6 +170,7 @@ void Run::prepare() {
   for (const std::string& node : nodes_.names()) nodes_.start(node);
   await_ready();
   await_recovered();
+  await_format();
   make_buckets();
   pin_databases();
   if (pool_options_.is_secure) {
@@ -208,6 +214,18 @@ void Run::go_there_and_back(Clients& clients) {
   rest();
 }
 
+void Run::upgrade(Clients& clients) {
+  const RollingUpgrade rolling{nodes_, *client_, recorder_, [this] { await_ready(); },
+                               [this] { injector_.look_after(); }};
+  const std::int64_t began_us = recorder_.now_us();
+  clients.resume();
+  rolling.upgrade_to(options_.binary);
+  clients.pause();
+  rest();
+  recorder_.add(history::Fault{began_us, recorder_.now_us(), history::kUpgradeFault,
+                               "from " + options_.upgrade_from});
+}
+
 void Run::go() {
   prepare();
   const StallWatch watch(recorder_);
@@ -218,6 +236,7 @@ void Run::go() {
         [&clients](std::int64_t times) { clients.surge(static_cast<std::uint32_t>(times)); });
     MembershipNemesis membership_nemesis(endpoints_, credentials_, options_.seed);
     injector_.set_membership_nemesis(&membership_nemesis);
+    if (!options_.upgrade_from.empty()) upgrade(clients);
     const bool changes_over = options_.security == kThereAndBack;
     if (changes_over) go_there_and_back(clients);
     const std::int64_t total_ms = changes_over ? 0 : options_.seconds * 1000;
@@ -270,6 +289,17 @@ void Run::await_recovered() {
         return std::ranges::all_of(client_->status(std::chrono::seconds(5)), has_recovered);
       }))
     throw std::runtime_error("the nodes of a new cluster do not recover; logs are in " +
+                             folder_.string());
+}
+
+// A new cluster votes on the latest disk format by itself, and some guarantees begin only then.
+void Run::await_format() {
+  const auto has_voted = [this] {
+    const auto state = client_->cluster();
+    return state.ok() && state->voted_format >= state->format && disagreement_of_nodes().empty();
+  };
+  if (!e2e::eventually(has_voted))
+    throw std::runtime_error("the new cluster does not vote on its disk format; logs are in " +
                              folder_.string());
 }
 
@@ -413,7 +443,8 @@ void Run::read_all() {
   session.connect(pool_options_.is_secure);
   for (const std::string& node : nodes_.names())
     for (const workload::Mix& mix : workload_.mixes) {
-      if (mix.weights.command + mix.weights.lock > 0) continue;  // judged by their answers alone
+      // Without audits, commands and locks are judged by their answers alone.
+      if (mix.weights.command + mix.weights.lock > 0 && mix.weights.query == 0) continue;
       const auto& all = keys[workload::bucket_of(mix)];
       for (auto it = all.begin(); it != all.end() && (equal || recorder_.now_us() < until_us);) {
         std::vector<std::string> page;

@@ -34,6 +34,8 @@ struct RunOptions {
   ClientPoolOptions client_pool{};
   std::filesystem::path folder{};  // of the results; empty: one in the build folder, by what is run
   std::string binary{};            // kvnode
+  // The kvnode of a release. If set, the cluster starts with it, and is upgraded under load before the faults begin.
+  std::string upgrade_from{};
   bool keep_data = false;
   std::string security = kSecurityOff;
 };

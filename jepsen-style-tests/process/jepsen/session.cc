@@ -11,6 +11,7 @@
 #include "jepsen-style-tests/process/jepsen/secure/security.h"
 #include "jepsen-style-tests/process/jepsen/strict/holder.h"
 #include "jepsen-style-tests/workloads/commands.h"
+#include "jepsen-style-tests/workloads/invariants.h"
 #include "node/base/hash.h"
 #include "node/causality/token_codec.h"
 #include "node/storage/keys.h"
@@ -73,6 +74,22 @@ workload::SharedKeys shared_keys(std::uint32_t client, std::int64_t now_us) {
   const auto second = static_cast<std::uint64_t>(now_us / 1'000'000);
   const std::uint32_t group = client / kSharers;
   return {absl::StrCat("t", second, "g", group), second + group, workload::Repertoire::kOfServer};
+}
+
+// Makes `op` a transfer, an audit or a claim. Several sets of keys are in use at a time, each for long enough to outlast a failover.
+// There are many banks, so that their journals stay short, and few keys to claim, so that clients compete for them.
+void fill_invariant_request(Operation& op, const workload::Request& request, std::int64_t now_us) {
+  constexpr std::uint64_t kLifetimeUs = 12'000'000;
+  const std::uint64_t in_use = request.mix->policy == "bank" ? 24 : 2;
+  const auto id = static_cast<std::uint64_t>(std::exchange(op.amount, 0));
+  op.key = absl::StrCat(
+      "k", static_cast<std::uint64_t>(now_us) * in_use / kLifetimeUs + request.choice % in_use);
+  if (op.kind == history::Kind::kQuery)
+    op.value = workload::make_audit(op.key);
+  else if (request.mix->policy == "bank")
+    op.value = workload::make_transfer(op.key, request.choice, id);
+  else
+    op.value = workload::make_claim(op.key, request.choice, id);
 }
 
 template <typename T>
@@ -181,7 +198,9 @@ Outcome Session::send_by_redis(std::vector<Operation> operations,
     Operation& op = operations[i];
     // A strict database must be so for a client that asks for no level.
     if (history::is_strict(policy)) op.level = history::Level::kOne;
-    if (op.kind != history::Kind::kCommand) continue;
+    if (policy == "bank" || policy == "claims")
+      fill_invariant_request(op, requests[i], recorder_.now_us());
+    if (policy != "commands") continue;
     const auto value = static_cast<std::uint64_t>(std::exchange(op.amount, 0));
     op.key = keys.name;
     op.value = workload::make_request(keys, requests[i].choice, value);
@@ -230,6 +249,7 @@ Outcome Session::send_one(client::Client& client, Operation op, const std::strin
       case history::Kind::kElements:
         return read_elements(client, op, timeout_);
       case history::Kind::kCommand:  // only Redis clients
+      case history::Kind::kQuery:
       case history::Kind::kLock:
         break;
     }
@@ -378,6 +398,10 @@ void Session::read_by_redis_in_the_end(const std::string& node, const workload::
             .level = history::Level::kOne,
             .timeout_us = 0,
             .final = true};
+      if (mix.policy == "bank") {
+        op.kind = history::Kind::kQuery;
+        op.value = workload::make_audit(key);
+      }
       redis_.send({&op, 1}, recorder_);
       return op.outcome == Outcome::kOk;
     });

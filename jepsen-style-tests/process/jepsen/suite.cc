@@ -70,6 +70,14 @@ const std::vector<Pair> kCi{
     {"redis", {"halves", "kill"}, 16},
     {"one-server", {"rolling-restart", "clocks-apart"}, 16},
     {"one-server", {"brief-pause", "kill"}, 16},
+    {"bank", {"failover-kill"}, 16},
+    {"bank-any-level", {"isolate", "kill"}, 10},
+    {"unique", {"failover-pause"}, 16},
+    {.workload = "bank-regions",
+     .nemeses = {"region-cut", "kill"},
+     .seconds = 16,
+     .nodes = 4,
+     .regions = 2},
     {"strict-redis", {"bridge", "power-loss"}, 16},
     {"locks", {"isolate", "client-cut"}, 16},
     {"watch", {"halves", "kill"}, 10},
@@ -105,6 +113,34 @@ std::vector<Pair> ci() {
 }
 
 constexpr std::int64_t kSeconds = 60;  // of a nightly run
+
+// Banks and claims under the faults that depose primaries, and make replicas catch up.
+std::vector<Pair> invariants() {
+  constexpr std::int64_t kRunSeconds = 30;
+  std::vector<Pair> pairs{{"bank", {"failover-pause"}, kRunSeconds},
+                          {"bank", {"failover-kill", "pause"}, kRunSeconds},
+                          {"bank", {"flapping", "crash-loop"}, kRunSeconds},
+                          {"bank", {"disk-full", "kill"}, kRunSeconds},
+                          {"bank", {"members", "kill"}, kRunSeconds, 4},
+                          {"bank-any-level", {"failover-kill"}, kRunSeconds},
+                          {"bank-any-level", {"disks-full"}, kRunSeconds},
+                          {"bank-any-level", {"bridge", "wipe"}, kRunSeconds},
+                          {"unique", {"failover-kill", "disk-full"}, kRunSeconds},
+                          {"unique", {"one-way", "pause", "kill-all"}, kRunSeconds},
+                          {"unique", {"failover-pause", "members"}, kRunSeconds, 4}};
+  const auto add = [&](std::vector<std::string> nemeses, std::uint32_t nodes,
+                       std::uint32_t regions) {
+    pairs.push_back({.workload = "bank-regions",
+                     .nemeses = std::move(nemeses),
+                     .seconds = kRunSeconds,
+                     .nodes = nodes,
+                     .regions = regions});
+  };
+  add({"region-cut", "failover-pause"}, 6, 2);
+  add({"region-cut", "region-kill"}, 3, 3);
+  add({"region-narrow", "disk-full"}, 5, 2);
+  return pairs;
+}
 
 // Workloads of regions under every nemesis, and the others under those of regions.
 void add_regions(std::vector<Pair>& pairs) {
@@ -227,6 +263,7 @@ bool is_of_partitions(const Pair& pair) {
 // Empty if there is no such suite.
 std::vector<Pair> runs_of(const std::string& suite) {
   if (suite == "nightly") return nightly();
+  if (suite == "invariants") return invariants();
   std::vector<Pair> pairs = ci();
   std::erase_if(pairs, [&suite](const Pair& pair) {
     return suite != (is_of_partitions(pair) ? "partitions" : "ci");
@@ -306,7 +343,7 @@ int run_suite(const SuiteOptions& options) {
   std::vector<Pair> pairs = runs_of(options.name);
   if (pairs.empty()) {
     std::cerr << "jepsen: no suite \"" << options.name
-              << "\"; there are partitions, ci and nightly\n";
+              << "\"; there are partitions, ci, invariants and nightly\n";
     return kUsage;
   }
   if (options.first >= pairs.size()) {

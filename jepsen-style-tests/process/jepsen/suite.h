@@ -13,7 +13,7 @@ namespace kv::jepsen {
 
 struct SuiteOptions {
   std::string
-      name{};  // partitions, ci or nightly; of planted bugs: the only bug to look for, or empty
+      name{};  // partitions, ci, invariants or nightly; of planted bugs: the only bug to look for, or empty
   // Of the first run, the next has the next; none: what the suite says.
   std::optional<std::uint64_t> seed{};
   std::int64_t seconds = 0;  // of faults in each run; 0: what the suite says
@@ -26,7 +26,7 @@ struct SuiteOptions {
 };
 
 // 0: every run that this machine can do was good; it is said which it cannot do. 1: a run was not. 2: no such suite.
-// The suites "partitions" and "ci" have known seeds, so that they do not fail by chance. No run is in both.
+// All suites but "nightly" have known seeds, so that they do not fail by chance. No run is in two of those.
 int run_suite(const SuiteOptions& options);
 
 // 0: every bug was found, and the same program without a bug is good. `folder` of the options is used, and `name`.
