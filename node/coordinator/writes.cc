@@ -405,6 +405,7 @@ absl::StatusOr<Version> Writes::issue(Step& step, ClientWrite& write, const Obse
   KeyWrite& taken = write;
   auto delta = replica.write(step.tx, hlc_, std::move(taken), observed);
   if (!delta.ok()) return delta.status();
+  if (delta->predecessors.has_value()) step.outbox.unfenced.push_back(write.partition);
   Version made{delta->version.dot, delta->version.hlc, {}, delta->version.expires};
   delta->wants_durable = write.durability == Durability::kDisk;
   if (KV_PLANTED(kPushedTimeOff) && made.dot.counter % 8 == 0) ++delta->version.hlc.bits;

@@ -157,6 +157,12 @@ void CommandAcknowledgements::fail(Step& step, UnconfirmedIterator it, const std
                                                        why, "; nothing was changed")));
 }
 
+void CommandAcknowledgements::abandon(Step& step, Partition partition) {
+  auto it = unconfirmed_.lower_bound({partition, 0});
+  while (it != unconfirmed_.end() && it->first.first == partition)
+    fail(step, it++, "another primary took over before the result was confirmed");
+}
+
 void CommandAcknowledgements::review(Step& step) {
   for (auto it = unconfirmed_.begin(); it != unconfirmed_.end();) answer_if_confirmed(step, it++);
 }

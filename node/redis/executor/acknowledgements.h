@@ -47,6 +47,8 @@ class CommandAcknowledgements {
                     bool durable = false);
   // Sends the replies that a change of the topology or of an epoch has decided.
   void review(Step& step);
+  // Answers all of the partition's commands with an error, because their writes may be rolled back.
+  void abandon(Step& step, Partition partition);
   // Limits the wait to the default deadline for commands whose quorum can no longer be reached.
   void shorten_unreachable(Instant now);
 

@@ -15,8 +15,8 @@ namespace kv {
 
 CommandExecutor::CommandExecutor(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc,
                                  LeafWatch& leaves, Router& router, TimeDebts& debts,
-                                 std::size_t max_pending, Rng rng, redis::RunScript run_script,
-                                 const redis::Orders::Limits& orders,
+                                 Timelines& timelines, std::size_t max_pending, Rng rng,
+                                 redis::RunScript run_script, const redis::Orders::Limits& orders,
                                  redis::WantsKeyEvents wants_key_events,
                                  BuffersAreFull are_replies_full)
     : peer_states_(peer_states),
@@ -39,8 +39,8 @@ CommandExecutor::CommandExecutor(const PeerStates& peer_states, Replicas& replic
                      execution_),
       forwarder_(peer_states, replicas, router, election_, placement_, lanes_, peer_commands_,
                  replies_),
-      scheduler_(peer_states, replicas, election_, epochs_, placement_, key_locks_, size_limiter_,
-                 lanes_, pacing_, peer_commands_, replies_, execution_, forwarder_,
+      scheduler_(peer_states, replicas, election_, epochs_, timelines, placement_, key_locks_,
+                 size_limiter_, lanes_, pacing_, peer_commands_, replies_, execution_, forwarder_,
                  [this](const CommandTask& task) { return is_overloaded(task); }),
       dispatcher_(peer_states, router, election_, placement_, lanes_, peer_commands_, replies_,
                   scheduler_, forwarder_, replica_reads_),

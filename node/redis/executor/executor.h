@@ -56,8 +56,8 @@ class CommandExecutor {
   // `leaves` reports the changes in `replicas`. `max_pending` limits the commands in progress and,
   // separately, the blocked clients.
   CommandExecutor(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc,
-                  LeafWatch& leaves, Router& router, TimeDebts& debts, std::size_t max_pending,
-                  Rng rng, redis::RunScript run_script = nullptr,
+                  LeafWatch& leaves, Router& router, TimeDebts& debts, Timelines& timelines,
+                  std::size_t max_pending, Rng rng, redis::RunScript run_script = nullptr,
                   const redis::Orders::Limits& orders = {},
                   redis::WantsKeyEvents wants_key_events = nullptr,
                   BuffersAreFull are_replies_full = nullptr);

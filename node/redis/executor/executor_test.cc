@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "node/coordinator/failover/timelines.h"
 #include "node/coordinator/testing/node_alone.h"
 #include "node/keyspace/keyspace.h"
 #include "node/messages/redis_failure.h"
@@ -157,8 +158,18 @@ class CommandsTest : public testing::Test {
   Router router_{peer_states_, 1, 10};
   std::int64_t cpu_us_ = 0;
   TimeDebts debts_{[this] { return cpu_us_ += 31'000; }};  // each reading is so much later
-  CommandExecutor commands_{peer_states_, replicas_, hlc_,   leaves_,     router_,
-                            debts_,       10,        Rng(1), run_script_, {.leaves_at_once = 8}};
+  Timelines timelines_{peer_states_, replicas_, {}, 0, Rng(1)};
+  CommandExecutor commands_{peer_states_,
+                            replicas_,
+                            hlc_,
+                            leaves_,
+                            router_,
+                            debts_,
+                            timelines_,
+                            10,
+                            Rng(1),
+                            run_script_,
+                            {.leaves_at_once = 8}};
 };
 
 TEST_F(CommandsTest, AForwardedCommandNamesItsPayerAndBringsItsTimeBack) {

@@ -66,6 +66,9 @@ bool LocalExecution::run_turn(Step& step, CommandTask& task, bool at_once) {
             });
   if (runner_.take_rejected()) size_limiter_.note_rejected(command.database, partition);
   push_deltas(step, replicas_, task, runner_.take_deltas(), needs_no_acks);
+  if (task.level == Level::kOne && task.is_single_partition && task.wrote.counter > 0 &&
+      is_script_or_exec(task))
+    step.outbox.unfenced.push_back(partition);
   publish(step, peer_states_, router_, partition, runner_.take_published());
   if (!reply.has_value()) {
     task.progress.has_begun() ? KV_MARK(kLargeWritten) : KV_MARK(kLargeRead);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/failover/timelines.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/replicate.h"
 #include "node/redis/executor/traits.h"
@@ -151,6 +152,7 @@ bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool
     const bool at_once = is_script_or_exec(command) ? is_overdue
                                                     : key_locks_.has_database_waiter(command) &&
                                                           !may_use_undeclared_keys(command);
+    note_turn(task);
     if (execution_.run_turn(step, task, at_once)) return true;
     if (!std::exchange(deferred.is_long, true)) deferred.keys = keys_held_by(command);
   }
@@ -239,7 +241,17 @@ bool CommandScheduler::enter_epoch(Step& step, CommandTask& task) {
   if (!placement_.is_fenced(task)) return true;
   if (!task.writes && !election_.majority_has_space(task.partition)) return true;
   task.epoch = epochs_.open(step, task.partition, key_locks_.is_writing_parts(task.partition));
-  return task.epoch != 0;
+  return timelines_.may_serve(task.partition) && task.epoch != 0;
+}
+
+// Unless a majority has disk space, a reply may rely on writes that only this replica has.
+void CommandScheduler::note_turn(const CommandTask& task) {
+  if (!task.is_single_partition || (!task.writes && !placement_.is_fenced(task))) return;
+  // Many scripts and transactions only read. LocalExecution reports those that do write.
+  if (task.level == Level::kOne && is_script_or_exec(task)) return;
+  const bool is_confirmed_first = task.epoch != 0 && election_.majority_has_space(task.partition);
+  if (!is_confirmed_first || !task.progress.has_begun())
+    timelines_.note_command(task.partition, is_confirmed_first);
 }
 
 bool CommandScheduler::can_fetch_nearby(const CommandTask& task) const {

@@ -31,6 +31,8 @@
 
 namespace kv {
 
+class Timelines;
+
 class CommandScheduler {
  public:
   // Returns true if the shard has too many commands in progress to keep this one. It is asked only
@@ -39,14 +41,16 @@ class CommandScheduler {
 
   // All arguments that are passed by reference must outlive this object.
   CommandScheduler(const PeerStates& peer_states, const Replicas& replicas, Election& election,
-                   Epochs& epochs, CommandPlacement& placement, KeyLocks& key_locks,
-                   SizeLimiter& size_limiter, CommandLanes& lanes, ReplyPacing& pacing,
-                   PeerCommands& peer_commands, CommandReplies& replies, LocalExecution& execution,
-                   CommandForwarder& forwarder, IsOverloaded is_overloaded)
+                   Epochs& epochs, Timelines& timelines, CommandPlacement& placement,
+                   KeyLocks& key_locks, SizeLimiter& size_limiter, CommandLanes& lanes,
+                   ReplyPacing& pacing, PeerCommands& peer_commands, CommandReplies& replies,
+                   LocalExecution& execution, CommandForwarder& forwarder,
+                   IsOverloaded is_overloaded)
       : peer_states_(peer_states),
         replicas_(replicas),
         election_(election),
         epochs_(epochs),
+        timelines_(timelines),
         placement_(placement),
         key_locks_(key_locks),
         size_limiter_(size_limiter),
@@ -117,6 +121,8 @@ class CommandScheduler {
   Wait why_wait(Step& step, Deferred& deferred);
   // Sets the command's epoch if it needs one. Returns false if it must wait for that.
   bool enter_epoch(Step& step, CommandTask& task);
+  // Tells the timelines whether the turn that the command is about to take may be rolled back.
+  void note_turn(const CommandTask& task);
   // Returns true if connected replicas of this region are known to have all writes in `task.after`
   // that this replica lacks.
   bool can_fetch_nearby(const CommandTask& task) const;
@@ -136,6 +142,7 @@ class CommandScheduler {
   const Replicas& replicas_;
   Election& election_;
   Epochs& epochs_;
+  Timelines& timelines_;
   CommandPlacement& placement_;
   KeyLocks& key_locks_;
   SizeLimiter& size_limiter_;
