@@ -27,10 +27,13 @@ constexpr std::int64_t kCheckMemoryUs = 1000;
 // For this long a script or transaction yields to other commands while its large keys are loaded.
 constexpr std::int64_t kPutOffMs = 1000;
 
-// Of a sharded database, an installation pauses only the record of its flushes.
+// Of a sharded database, only the record of its flushes is transactional.
+bool uses_transactional_keys(const ClientCommand& command) {
+  return command.is_single_partition || command.args.front() == redis::kFlush;
+}
+
 bool awaits_installation(const Replica& here, const ClientCommand& command) {
-  return here.is_installing() &&
-         (command.is_single_partition || command.args.front() == redis::kFlush);
+  return here.is_installing() && uses_transactional_keys(command);
 }
 
 }  // namespace
@@ -246,7 +249,7 @@ bool CommandScheduler::enter_epoch(Step& step, CommandTask& task) {
 
 // Unless a majority has disk space, a reply may rely on writes that only this replica has.
 void CommandScheduler::note_turn(const CommandTask& task) {
-  if (!task.is_single_partition || (!task.writes && !placement_.is_fenced(task))) return;
+  if (!uses_transactional_keys(task) || (!task.writes && !placement_.is_fenced(task))) return;
   // Many scripts and transactions only read. LocalExecution reports those that do write.
   if (task.level == Level::kOne && is_script_or_exec(task)) return;
   const bool is_confirmed_first = task.epoch != 0 && election_.majority_has_space(task.partition);
