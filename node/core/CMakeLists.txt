@@ -6,6 +6,7 @@ kv_test(core_test SRCS cluster_tests/backups_test.cc cluster_tests/commands_test
              maintenance_test.cc cluster_tests/readers_test.cc cluster_tests/scrub_test.cc cluster_tests/slow_primary_test.cc cluster_tests/strict_test.cc sync_scheduler_test.cc topology/topology_fence_test.cc topology/voting_test.cc
         TIMEOUT 180 DEPS kv_core_testing kv_feed)
 kv_test(epochs_test SRCS cluster_tests/epochs_test.cc TIMEOUT 180 DEPS kv_core_testing)
+kv_test(rollback_test SRCS cluster_tests/rollback_test.cc TIMEOUT 180 DEPS kv_core_testing)
 kv_test(primaries_test SRCS cluster_tests/primaries_test.cc DEPS kv_core_testing)
 kv_test(lagging_coordinator_test SRCS cluster_tests/lagging_coordinator_test.cc DEPS kv_core_testing)
 kv_test(region_link_test SRCS cluster_tests/link_test.cc TIMEOUT 180 DEPS kv_core_testing)

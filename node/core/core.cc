@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/failover/timelines.h"
 #include "node/coordinator/pubsub/publish.h"
 #include "node/core/maintenance_tasks.h"
 #include "node/core/topology/partition_moves.h"
@@ -26,6 +27,9 @@ constexpr std::uint64_t kBusyClientEvents = 50;
 // How soon a topology is tried again after it had to wait for partitions to be erased. The attempts
 // repeat for as long as the disk fails.
 constexpr std::int64_t kErasedUs = 5'000;
+
+// A rollback names its keys if they fit into so many anti-entropy pages, and otherwise fetches all.
+constexpr std::size_t kKeyPagesOfRollback = 4;
 
 bool is_for_clients(const Event& event) {
   if (const auto* of_peer = std::get_if<FromPeer>(&event))
@@ -74,9 +78,11 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
               }},
              redis::merged_string, ReadWindow(options.read_window_bytes, options.are_replies_full)),
       time_debts_(options.cpu_clock),
+      timelines_(make_timelines()),
       commands_(peer_states_, replicas_, hlc_, local_.keyspace_events().leaves, router_,
-                time_debts_, options.max_pending, Rng(Rng(rng_).next()), options.run_script,
-                options.orders, options.wants_key_events, options.are_replies_full),
+                time_debts_, *timelines_, options.max_pending, Rng(Rng(rng_).next()),
+                options.run_script, options.orders, options.wants_key_events,
+                options.are_replies_full),
       strict_commands_(peer_states_, time_debts_, Rng(Rng(rng_).next() ^ 2), options_.run_script,
                        options_.wants_key_events, commands_.size_limiter()),
       strict_(peer_states_, replicas_, router_, strict_commands_, Rng(Rng(rng_).next() ^ 2),
@@ -90,6 +96,23 @@ Core::Core(const CoreOptions& options, const Ring& ring, NodeIndex self, storage
 
 Core::~Core() = default;
 
+std::unique_ptr<Timelines> Core::make_timelines() {
+  TimelineHooks hooks;
+  hooks.restart_replication = [this](Step& step, Partition partition) {
+    receiver_->drop_waiting(partition);
+    replication_->restart_repairs(step, partition);
+  };
+  hooks.abandon_commands = [this](Step& step, Partition partition) {
+    commands_.acknowledgements().abandon(step, partition);
+  };
+  hooks.is_writing_parts = [this](Partition partition) {
+    return commands_.key_locks().is_writing_parts(partition);
+  };
+  return std::make_unique<Timelines>(peer_states_, replicas_, std::move(hooks),
+                                     kKeyPagesOfRollback * options_.replication.page.bytes,
+                                     Rng(Rng(rng_).next() ^ 3));
+}
+
 absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   KV_CHECK(!replication_.has_value(), "recovered once");
   peer_states_.put_aside = options_.put_aside;
@@ -99,6 +122,8 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   storage::WriteBatch renewed;
   const absl::StatusOr<bool> has_records = local_.load(keep_actors, is_same_disk, renewed);
   if (!has_records.ok()) return has_records.status();
+  const absl::Status loaded = timelines_->load(engine_, is_same_disk, renewed);
+  if (!loaded.ok()) return loaded;
   const auto transfers_of = [this](Partition partition) {
     return replication_->transfers(partition);
   };
@@ -186,6 +211,7 @@ void Core::handle(Step& step, FromPeer& event) {
 void Core::handle(Step& step, PeerUp& event) {
   peer_states_.up[event.peer.value] = true;
   sender_->on_peer_up(event.peer);
+  timelines_->on_connection_changed(event.peer);
   replication_->on_peer_up(step, event.peer);
   commands_.on_peer_up(step, event.peer);
   strict_.on_peer_up(event.peer);
@@ -201,6 +227,7 @@ void Core::handle(Step& step, PeerDown& event) {
   peer_states_.acquit_if_too_few();
   fence_.on_peer_down(event.peer);
   sender_->on_peer_down(event.peer);
+  timelines_->on_connection_changed(event.peer);
   receiver_->on_peer_down(event.peer);
   replication_->on_peer_down(event.peer);
   router_.on_peer_down(step, event.peer);
@@ -218,6 +245,7 @@ void Core::handle(Step& step, WallHeard& event) {
 void Core::handle(Step&, DiskSpaceChanged& event) {
   disk_filter_.update(!event.low_disk.empty(), event.full_until);
   receiver_->set_low_disk(disk_filter_.is_low());
+  timelines_->set_disk(disk_filter_.is_low(), event.full_until);
   commands_.set_low_disk(event.low_disk, event.full_until);
   strict_.set_low_disk(event.low_disk, event.full_until);
   writes_.set_low_disk(std::move(event.low_disk));
@@ -245,6 +273,7 @@ void Core::handle(Step& step, Synced&) {
     commands_.acknowledgements().on_confirmed(step, peer_states_.self, partition, clock, true);
   }
   strict_.on_synced();
+  timelines_->on_synced();
   commands_.promises().on_synced(step);
   if (membership_.has_value()) membership_->on_synced(step);
 }
@@ -261,6 +290,10 @@ void Core::deliver(Step& step, NodeIndex from, Message& message) {
   // The two nodes do not share this partition, or no longer do.
   if (it == replicas_.end() || !it->second.peers().contains(from)) return;
   if (it->second.is_corrupt() && !Quarantine::lets_through(message)) return;
+  if (!timelines_->admits(from, message)) {
+    if (group != nullptr) receiver_->send_receipt(from, message.partition, *group);
+    return;
+  }
   const absl::Status status = deliver_to_replica(step, from, it->second, message);
   if (!status.ok())
     step.effects.warnings.push_back(absl::StrCat("message of a peer: ", status.ToString()));
@@ -301,6 +334,8 @@ bool Core::deliver_to_coordinator(Step& step, NodeIndex from, Message& message) 
     commands_.on_progress_query(step, from, partition, *progress);
   else if (auto* election = std::get_if<ElectionMessage>(&message.body))
     commands_.on_election(step, from, partition, *election);
+  else if (auto* status = std::get_if<TimelineStatus>(&message.body))
+    timelines_->on_status(from, partition, std::move(*status), message.version);
   else if (auto* published = std::get_if<Published>(&message.body); published == nullptr)
     return strict_.handle(step, from, message);
   else if (!commands_.size_limiter().on_use_report(step, published->publication))
@@ -424,6 +459,8 @@ void Core::pass_query_replies(Step& step) {
 }
 
 void Core::push_writes(Step& step) {
+  for (const Partition partition : step.outbox.unfenced) timelines_->note_command(partition, false);
+  step.outbox.unfenced.clear();
   sender_->push(step, std::exchange(step.outbox.pushes, {}));
   for (Envelope& envelope : std::exchange(step.outbox.messages, {}))
     step.effects.messages.push_back(std::move(envelope));
@@ -454,6 +491,7 @@ void Core::adopt_next_ring(Step& step) {
   forget(changes.released);
   for (const Partition partition : changes.created) syncs_.mark_unsynced(partition);
   follow_replicas(step);
+  timelines_->on_new_ring(step);
   std::set<Partition> changed = changes.released;
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {
     const Partition partition{static_cast<std::uint16_t>(p)};
@@ -492,6 +530,7 @@ void Core::follow_replicas(Step& step) {
 void Core::forget(const std::set<Partition>& released) {
   for (const Partition partition : released) {
     syncs_.forget(partition);
+    timelines_->forget(partition);
     quarantine_.forget(partition);
     scrub_.forget(partition);
   }
@@ -500,12 +539,14 @@ void Core::forget(const std::set<Partition>& released) {
 Effects& Core::flush(Now now) {
   Step step = step_at(now);
   for (const NodeIndex from : held_writes_.late(now.mono)) deliver_held(step, from);
-  if (receiver_->resume(step)) finish_step(step);
+  // Waiting commands and installations change keys without an event.
+  if (receiver_->resume(step) || local_.keyspace_events().leaves.has_woken()) finish_step(step);
   router_.expire(step);
   writes_.expire(step);
   reads_.expire(step);
   pass_query_replies(step);
   commands_.expire(step);
+  timelines_->advance(step);
   push_writes(step);
   start_repairs(step);
   if (next_replication_tick_ <= now.mono) replication_->tick(step);
@@ -530,11 +571,11 @@ Effects& Core::flush(Now now) {
   sender_->flush(step);
   persist(step);
   next_replication_tick_ = replication_->next_wake();
-  effects_.wake_at =
-      std::min({router_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
-                commands_.next_deadline(), next_replication_tick_, held_writes_.next_deadline(),
-                receiver_->next_wake(now.mono), scrub_.next_wake(), strict_.next_wake(),
-                syncs_.next_wake(), next_maintenance_, maintenance_.next_turn()});
+  effects_.wake_at = std::min(
+      {router_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
+       commands_.next_deadline(), next_replication_tick_, held_writes_.next_deadline(),
+       receiver_->next_wake(now.mono), scrub_.next_wake(), timelines_->next_wake(),
+       strict_.next_wake(), syncs_.next_wake(), next_maintenance_, maintenance_.next_turn()});
   if (membership_.has_value())
     effects_.wake_at = std::min(effects_.wake_at, membership_->next_wake());
   if (next_ring_ != nullptr)
@@ -594,11 +635,14 @@ void Core::persist(Step& step) {
   events.changed.clear();
   events.logged = 0;
   if (step.outbox.wants_sync) syncs_.hurry();
-  const bool has_unsynced_votes = strict_.awaits_sync() || commands_.promises().awaits_sync() ||
+  const bool has_unsynced_timelines = timelines_->flush(step);
+  const bool has_unsynced_votes = has_unsynced_timelines || strict_.awaits_sync() ||
+                                  commands_.promises().awaits_sync() ||
                                   (membership_.has_value() && membership_->awaits_sync());
   if (!syncs_.start_if_due(replicas_, has_unsynced_votes, step.now.mono)) return;
   if (membership_.has_value()) membership_->on_sync_begun();
   strict_.on_sync_begun();
+  timelines_->on_sync_begun();
   commands_.promises().on_sync_begun();
   step.effects.sync = true;
 }
@@ -610,6 +654,7 @@ CoreStatus Core::status(Now now) const {
   for (std::size_t i = 0; i < status.peers.size(); ++i)
     status.peers[i].debt_age_ms =
         peer_debts_.age_ms(NodeIndex{static_cast<std::uint16_t>(i)}, now.mono);
+  status.rolled_back_writes = timelines_->rolled_back_writes();
   status.replicas_discarded = quarantine_.discarded();
   status.waiting_command_bytes = receiver_->waiting_bytes();
   status.key_cache_bytes = local_.key_cache().bytes();

@@ -42,6 +42,7 @@ namespace kv {
 
 class PushReceiver;
 class PushSender;
+class Timelines;
 
 // The current use of the resources that CoreOptions limits. The simulator checks the limits with it.
 struct ResourceUse {
@@ -115,6 +116,8 @@ class Core {
   std::uint64_t expired_keys() const { return local_.keyspace_events().expired_keys; }
 
  private:
+  // Connects the timelines to the components that a change of timeline affects.
+  std::unique_ptr<Timelines> make_timelines();
   // Returns the context for one step, and starts a new group if the last one was flushed.
   Step step_at(Now now);
 
@@ -204,6 +207,7 @@ class Core {
   Writes writes_;
   Reads reads_;
   TimeDebts time_debts_;
+  const std::unique_ptr<Timelines> timelines_;
   CommandExecutor commands_;
   StrictCommands strict_commands_;
   StrictKeys strict_;

@@ -21,6 +21,7 @@
 #include "node/resolution/condition.h"
 #include "node/resolution/object.h"
 #include "node/storage/record_codec.h"
+#include "node/storage/timeline.h"
 
 namespace kv {
 
@@ -583,6 +584,20 @@ struct StrictReply {
   bool operator==(const StrictReply&) const = default;
 };
 
+// A replica's state in the protocol of node/coordinator/failover/replica_timeline.h.
+struct TimelineStatus {
+  // A replica on a low disk refuses most writes. An incomplete or corrupt one has no whole state.
+  enum class Health : std::uint8_t { kFit = 1, kLowOnDisk = 2, kIncomplete = 3 };
+  storage::TimelineState state{};
+  Clock clock{};                   // The replica clock, including a repair that is being installed.
+  std::uint64_t sequence = 0;      // Rises with each change of the status, apart from the clock.
+  std::uint64_t acknowledges = 0;  // The sequence of the receiver's last status that has arrived.
+  bool wants_answer = false;
+  bool is_offering = false;  // The partner of `state.proposed` is asked to enter that timeline.
+  Health health = Health::kFit;
+  bool operator==(const TimelineStatus&) const = default;
+};
+
 struct Message {
   Partition partition;
   std::variant<Delta, Ack, ReadRequest, ReadReply, ForwardRequest, ForwardReply, ScanChunkRequest,
@@ -590,11 +605,13 @@ struct Message {
                ScrubRequest, ScrubReply, CommandRequest, CommandReply, VoteRequest, VoteReply,
                TopologyNews, MoveReport, StrictPrepare, StrictAccept, StrictAnswer, RecoveryRequest,
                RecoveryReply, StrictRequest, StrictReply, ProgressQuery, Published, ElectionMessage,
-               Group, Statement, Retraction, FormatReport, Receipt>
+               Group, Statement, Retraction, FormatReport, Receipt, TimelineStatus>
       body;
   // Of the topology, as the sender knew it when it spoke: a receiver that is behind gets there
   // first (TopologyFence).
   std::uint64_t version = 1;
+  // The sender's timeline, in a group of commands and in a page. Any other timeline drops them.
+  Timeline timeline = 0;
   bool operator==(const Message&) const = default;
 };
 
@@ -610,9 +627,11 @@ inline bool is_about_commands(const Message& message) {
          std::holds_alternative<ElectionMessage>(message.body);
 }
 
-// The receiver's router recognises a repeat of these, but not across a restart.
+// The receiver's router recognises a repeat of these, but not across a restart. The sequence of a
+// TimelineStatus has the same limit.
 inline bool is_routed(const Message& message) {
-  return is_about_commands(message) || std::holds_alternative<ForwardRequest>(message.body) ||
+  return std::holds_alternative<TimelineStatus>(message.body) || is_about_commands(message) ||
+         std::holds_alternative<ForwardRequest>(message.body) ||
          std::holds_alternative<StrictRequest>(message.body);
 }
 

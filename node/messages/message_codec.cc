@@ -407,6 +407,17 @@ void encode(const StrictAnswer& answer, Record& out) {
     storage::version_to_record(*answer.version, record->mutable_version());
 }
 
+void encode(const TimelineStatus& status, Record& out) {
+  auto* record = out.mutable_timeline_status();
+  storage::timeline_to_record(status.state, record->mutable_state());
+  encode_clock(status.clock, record->mutable_clock());
+  record->set_sequence(status.sequence);
+  record->set_acknowledges(status.acknowledges);
+  record->set_wants_answer(status.wants_answer);
+  record->set_offering(status.is_offering);
+  record->set_health(static_cast<std::uint32_t>(status.health));
+}
+
 void encode(const RecoveryRequest& request, Record& out) {
   out.mutable_recall_request()->set_request(request.request);
 }
@@ -458,6 +469,10 @@ class Reader {
   }
   Version version(const v1::VersionRecord& record) {
     return take(storage::version_from_record(record));
+  }
+
+  storage::TimelineState timeline(const v1::TimelineStateRecord& record) {
+    return take(storage::timeline_from_record(record));
   }
 
   storage::RequestRecord request(const v1::RequestRecord& record) {
@@ -833,6 +848,16 @@ StrictAnswer decode(Reader& in, const Record::StrictAnswer& record) {
   return answer;
 }
 
+TimelineStatus decode(Reader& in, const Record::TimelineStatus& record) {
+  return {in.timeline(record.state()),
+          in.clock(record.clock()),
+          record.sequence(),
+          record.acknowledges(),
+          record.wants_answer(),
+          record.offering(),
+          in.choice(record.health(), TimelineStatus::Health::kIncomplete)};
+}
+
 RecoveryReply decode(Reader& in, const Record::RecallReply& record) {
   return {record.request(), in.hlc(record.latest()), in.clock(record.clock())};
 }
@@ -921,6 +946,8 @@ void decode_body(Reader& in, const Record& record, Message& out) {
     out.body = decode(in, record.strict_ask());
   else if (record.has_strict_take())
     out.body = decode(in, record.strict_take());
+  else if (record.has_timeline_status())
+    out.body = decode(in, record.timeline_status());
   else if (record.has_strict_answer())
     out.body = decode(in, record.strict_answer());
   else if (record.has_recall_reply())
@@ -941,6 +968,7 @@ std::string encode_message(const Message& message) {
   Scratch<Record> record;
   record->set_partition(message.partition.value);
   if (message.version > 1) record->set_version(message.version);
+  record->set_timeline(message.timeline);
   std::visit([&](const auto& body) { encode(body, *record); }, message.body);
   return record.bytes();
 }
@@ -952,6 +980,7 @@ absl::StatusOr<Message> decode_message(std::string_view bytes) {
     return absl::InvalidArgumentError("partition out of range");
   absl::StatusOr<Message> message(
       Message{Partition{static_cast<std::uint16_t>(record->partition())}, {}});
+  message->timeline = record->timeline();
   message->version = std::max<std::uint64_t>(record->version(), 1);
   Reader in;
   decode_body(in, *record, *message);

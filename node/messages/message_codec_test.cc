@@ -306,6 +306,18 @@ decltype(Message::body) any_body(std::size_t kind) {
     }
     case 31:
       return ElectionMessage{up_to(9), election::Objection{up_to(9), -1, any_bytes()}, any_clock()};
+    case 37: {
+      const Timeline first = timeline_after(0, 2, 1);
+      const Timeline second = timeline_after(first, 0, 2);
+      return TimelineStatus{
+          {second, first, coin() ? second : 0, coin() ? first : 0, 5, 2, {{first, any_clock()}}},
+          any_clock(),
+          up_to(9),
+          up_to(9),
+          coin(),
+          coin(),
+          TimelineStatus::Health::kLowOnDisk};
+    }
     case 36:
       return Receipt{any_clock(), std::vector<Actor>(up_to(2), Actor{7})};
     case 35:
@@ -321,7 +333,7 @@ RC_GTEST_PROP(MessageCodec, EveryKindRoundTrips, ()) {
   const Partition partition{
       static_cast<std::uint16_t>(coin() ? up_to(2) : kMaxAllPartitions - 1 - up_to(2))};
   for (std::size_t kind = 0; kind < kKinds; ++kind) {
-    const Message message{partition, any_body(kind), 1 + up_to(9)};
+    const Message message{partition, any_body(kind), 1 + up_to(9), up_to(9)};
     RC_ASSERT(message.body.index() == kind);
     const std::string bytes = encode_message(message);
     const auto decoded = decode_message(bytes);

@@ -198,13 +198,21 @@ void PushReceiver::update_pauses(Step& step) {
   pauses_ = std::move(pauses);
 }
 
+bool PushReceiver::is_ready(WaitingGroups::Origin origin) const {
+  const WaitingGroups::Entry& first = *waiting_.front(origin);
+  return verdict_on(replicas_.at(origin.partition), first.from, first.group) != Verdict::kWait;
+}
+
+bool PushReceiver::is_draining(Partition partition) const {
+  return std::ranges::any_of(waiting_.origins(), [&](WaitingGroups::Origin origin) {
+    return origin.partition == partition && is_ready(origin);
+  });
+}
+
 Instant PushReceiver::next_wake(Instant now) const {
   if (waiting_.empty()) return kNever;
-  for (const WaitingGroups::Origin origin : waiting_.origins()) {
-    const WaitingGroups::Entry& first = *waiting_.front(origin);
-    if (verdict_on(replicas_.at(origin.partition), first.from, first.group) != Verdict::kWait)
-      return after_us(now, 1);
-  }
+  for (const WaitingGroups::Origin origin : waiting_.origins())
+    if (is_ready(origin)) return after_us(now, 1);
   return waiting_.next_stalled();
 }
 

@@ -66,6 +66,8 @@ class PushReceiver {
   // Returns when resume() has work again, or kNever.
   Instant next_wake(Instant now) const;
 
+  // True if waiting groups of the partition are ready. A repair would only fetch them again.
+  bool is_draining(Partition partition) const;
   std::size_t waiting_bytes() const { return waiting_.bytes(); }
 
  private:
@@ -75,6 +77,7 @@ class PushReceiver {
 
   // Decides about a group that has arrived, or that is the first of its queue.
   Verdict verdict_on(const Replica& replica, NodeIndex from, const Group& group) const;
+  bool is_ready(WaitingGroups::Origin origin) const;
   // True if a group of plain writes must wait behind its writer's commands.
   bool would_fragment_clock(const Replica& replica, const Group& group) const;
   void hold(Step& step, NodeIndex from, Partition partition, Group&& group);
