@@ -56,8 +56,9 @@ bool Epochs::is_fetching(Partition partition) const {
 
 void Epochs::claim(Step& step, Partition partition) {
   const Ring& ring = peer_states_.ring;
-  const Epoch epoch =
-      std::max(highest_[partition], promises_.promised(step.tx.view, partition)) + 1;
+  const Epoch promised = promises_.promised(step.tx.view, partition);
+  if (promised == Promises::kUnknown) return;
+  const Epoch epoch = std::max(highest_[partition], promised) + 1;
   if (!promises_.promise(step, partition, epoch, peer_states_.self)) return;
   Tenure tenure{epoch, {ring, partition, peer_states_.self}, replica_sets_of(ring, partition)};
   tenure.wanted_at = step.now.mono;
@@ -203,7 +204,7 @@ void Epochs::on_acknowledged(Instant now, NodeIndex from, Partition partition, c
 void Epochs::note_report(Instant now, NodeIndex from, Partition partition, Epoch promised,
                          const Clock& dots, bool is_durable) {
   const auto here = replicas_.find(partition);
-  if (here == replicas_.end()) return;
+  if (here == replicas_.end() || promised == Promises::kUnknown) return;
   Tenure& tenure = tenures_.at(partition);
   Voter& voter = tenure.voters[from];
   if (promised > tenure.epoch) {

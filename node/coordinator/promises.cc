@@ -11,12 +11,13 @@
 
 namespace kv {
 
-// A replica that cannot read its promise is in the position of one that has lost its disk.
+// A replica whose promise is corrupt is in the position of one that has lost its disk.
 Promises::Record& Promises::record_of(const storage::View& view, Partition partition) {
-  const auto [it, is_new] = records_.try_emplace(partition);
-  Record& record = it->second;
-  if (!is_new) return record;
+  Record& record = records_[partition];
+  if (record.epoch != kUnknown) return record;
   const auto stored = view.get(storage::Family::kMeta, storage::promise_key(partition));
+  if (!stored.ok() && !absl::IsDataLoss(stored.status())) return record;
+  record.epoch = 0;
   if (stored.ok() && !stored->has_value()) return record;
   const std::string text = stored.ok() ? **stored : "";
   const std::size_t space = text.find(' ');
@@ -45,6 +46,7 @@ void Promises::on_claim(Step& step, NodeIndex from, Partition partition,
   using Verdict = election::Promise::Verdict;
   if (!replicas_.contains(partition)) return;
   const Record& record = record_of(step.tx.view, partition);
+  if (record.epoch == kUnknown) return;  // The claim will be repeated.
   if (claim.epoch == record.epoch && record.node == peer_states_.ring.node_id(from)) {
     if (is_synced(partition)) answer(step, from, partition, claim, Verdict::kGranted);
   } else if (follows_another) {

@@ -19,12 +19,14 @@ namespace kv {
 
 class Promises {
  public:
+  static constexpr Epoch kUnknown = UINT64_MAX;
+
   // All arguments must outlive this object.
   Promises(const PeerStates& peer_states, const Replicas& replicas, Router& router)
       : peer_states_(peer_states), replicas_(replicas), router_(router) {}
 
-  // Returns the highest epoch that was promised, or 0 if there is none. If the stored promise cannot
-  // be read, the result is 0 as well, and the replica is marked as corrupt.
+  // Returns the highest epoch that was promised, or 0 if there is none. Returns kUnknown while reads
+  // of the stored promise fail. A corrupt promise counts as none, and marks the replica as corrupt.
   Epoch promised(const storage::View& view, Partition partition) {
     return record_of(view, partition).epoch;
   }
@@ -51,7 +53,7 @@ class Promises {
 
  private:
   struct Record {
-    Epoch epoch = 0;
+    Epoch epoch = kUnknown;
     std::string node{};  // The id of the node that has the promise.
   };
   struct Unsynced {
