@@ -42,6 +42,13 @@ bool is_for_clients(const Event& event) {
          std::holds_alternative<ClientControl>(event);
 }
 
+// Anti-entropy decides by itself which of these pages a low disk takes.
+bool is_atomic_repair(const Message& message, const Replicas& replicas) {
+  const auto here = replicas.find(message.partition);
+  return std::holds_alternative<SyncPage>(message.body) && here != replicas.end() &&
+         here->second.is_transactional();
+}
+
 bool is_about_topology(const Message& message) {
   return std::holds_alternative<VoteRequest>(message.body) ||
          std::holds_alternative<VoteReply>(message.body) ||
@@ -246,6 +253,10 @@ void Core::handle(Step&, DiskSpaceChanged& event) {
   disk_filter_.update(!event.low_disk.empty(), event.full_until);
   receiver_->set_low_disk(disk_filter_.is_low());
   timelines_->set_disk(disk_filter_.is_low(), event.full_until);
+  replication_->set_space({disk_filter_.is_low(), event.full_until, [this](Partition each) {
+                             return commands_.epochs().is_fetching(each) ||
+                                    replicas_.at(each).rollback().has_value();
+                           }});
   commands_.set_low_disk(event.low_disk, event.full_until);
   strict_.set_low_disk(event.low_disk, event.full_until);
   writes_.set_low_disk(std::move(event.low_disk));
@@ -284,7 +295,9 @@ void Core::deliver(Step& step, NodeIndex from, Message& message) {
   const auto* const group = std::get_if<Group>(&message.body);
   if (group != nullptr && group->to_pass_on)
     sender_->pass_on(step, from, message.partition, *group);
-  if (!disk_filter_.accepts(message, step.now.mono)) return;
+  if (!disk_filter_.accepts(message, step.now.mono) &&
+      (disk_filter_.is_full(step.now.mono) || !is_atomic_repair(message, replicas_)))
+    return;
   if (!is_push(message) && deliver_to_coordinator(step, from, message)) return;
   const auto it = replicas_.find(message.partition);
   // The two nodes do not share this partition, or no longer do.
@@ -670,6 +683,7 @@ CoreStatus Core::status(Now now) const {
       writes_.pending() + reads_.pending() + commands_.pending() + strict_.pending();
   status.skewed = peer_states_.clocks.is_off(now);
   status.clock_skew_ms = peer_states_.clocks.skew_ms(now);
+  status.staged_repair_bytes = replication_->staged_bytes();
   status.anti_entropy = replication_->counters();
   return status;
 }

@@ -51,6 +51,7 @@ CoreStatus replica_status(const CoreOptions& options, const PeerStates& peer_sta
       status.keys += replica.live_keys();
     }
     status.markers += replica.state().markers;
+    status.replicas_installing += replica.is_installing() ? 1U : 0U;
     status.replicas_unfit += replica.is_in_sync() ? 0U : 1U;
     status.replicas_filling += replica.is_in_sync() || replica.is_corrupt() ? 0U : 1U;
     status.dot_log_entries += replica.logged().count();

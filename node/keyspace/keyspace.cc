@@ -172,6 +172,11 @@ bool Keyspace::may_hold_garbage(std::string_view key, const Policy& policy) {
   return !layout::is_redis(key) || policy.adds();
 }
 
+// The key of a flush does not tell whether its database is sharded, so all flushes count.
+bool Keyspace::is_transactional(std::string_view key) const {
+  return layout::is_redis(key) && (!layout::is_in_sharded_database(key) || layout::is_flush(key));
+}
+
 // An object may hold later writes than the peer asked for. So a hash field travels with its expiry.
 // Otherwise the peer could show an expired value whose expiry has been replaced.
 void Keyspace::add_related(std::string_view key, AddToPage add) {
@@ -190,6 +195,15 @@ bool Keyspace::handle_due(Transaction& tx, const std::string& key, WallMs at) {
   else
     return false;
   return true;
+}
+
+void Keyspace::on_rolled_back() {
+  if (events_ != nullptr) events_->leaves.note_all();
+  cache_.clear();
+  lazy_deletes_.clear();
+  expiry_queue_.reset_barriers();
+  key_expiry_.clear();
+  segments_.clear();
 }
 
 void Keyspace::on_new_actor() { expiry_queue_.reset_barriers(); }

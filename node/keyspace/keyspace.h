@@ -79,8 +79,10 @@ class Keyspace final : public ReplicaOwner {
   bool can_conflict(std::string_view key, const Version& version) override;
   bool accepts_copy(std::string_view key, bool is_delete) override;
   bool may_hold_garbage(std::string_view key, const Policy& policy) override;
+  bool is_transactional(std::string_view key) const override;
   void add_related(std::string_view key, AddToPage add) override;
   bool handle_due(Transaction& tx, const std::string& key, WallMs at) override;
+  void on_rolled_back() override;
   void on_new_actor() override;
   void on_peer_removed(NodeIndex peer) override;
 

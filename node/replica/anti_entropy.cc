@@ -106,7 +106,11 @@ absl::Status answer_from_log(const Replica& replica, const storage::View& view,
     if (!status.ok() || page.more) break;
     const std::uint64_t before = named;
     const auto visit = [&](Dot dot, const storage::LogEntry& entry) {
-      page.more = bytes >= limits.bytes || dots >= limits.dots;
+      // A large value that was overwritten many times must not take a staged page for each write.
+      const bool is_full =
+          bytes >= limits.bytes &&
+          !(replica.is_transactional() && by_key.contains(std::string(entry.storage_key)));
+      page.more = is_full || dots >= limits.dots;
       if (KV_PLANTED(kPagesUncut)) page.more = false;
       if (page.more) KV_MARK(kPageCut);
       return !page.more && add(dot, entry);
@@ -160,7 +164,6 @@ absl::Status answer_full(const Replica& replica, const storage::View& view,
                          const SyncRequest& request, const PageLimits& limits, SyncPage& page) {
   if (replica.is_corrupt())  // The receiver would take every omitted object for deleted.
     return absl::UnavailableError("a corrupt replica does not know which keys it holds");
-  page.after = request.after;
   if (request.after.starts_with(kBehindAllKeys))
     return answer_requests(replica, view, std::string_view(request.after).substr(1), limits, page);
   const absl::Status status = replica.read_range(view, storage::next_key(request.after), "",
@@ -173,17 +176,33 @@ absl::Status answer_full(const Replica& replica, const storage::View& view,
   return status;
 }
 
+// A replica that became corrupt during an installation still hands over what it can. The objects that
+// it has installed reflect the whole snapshot, but their stored contexts do not say so.
+void restore_contexts(const Replica& replica, const storage::Installation& installation,
+                      std::vector<Item>& items) {
+  for (Item& item : items)
+    if (replica.is_paused(item.key) && !(installation.before.covers(item.dots) &&
+                                         installation.before.covers(dots_of(item.object))))
+      item.object.context.join(installation.clock);
+}
+
 }  // namespace
 
-absl::StatusOr<SyncPage> answer_sync(const Replica& replica, const storage::View& view,
-                                     const SyncRequest& request, const PageLimits& limits) {
+SyncPage empty_answer(const Replica& replica, const SyncRequest& request) {
   SyncPage page;
   page.applied = replica.clock();
   page.is_part = !request.only.empty();
   if (!page.is_part) page.durable = replica.durable();
   page.floor = replica.state().floor;
   page.full = request.full;
+  if (request.full) page.after = request.after;
   page.request = request.request;
+  return page;
+}
+
+absl::StatusOr<SyncPage> answer_sync(const Replica& replica, const storage::View& view,
+                                     const SyncRequest& request, const PageLimits& limits) {
+  SyncPage page = empty_answer(replica, request);
   const Clock missing = page.is_part ? replica.clock().intersect(request.only)
                                      : replica.clock().minus(request.applied);
   if (!request.full) page.unnamed = missing.intersect(replica.pruned());
@@ -194,6 +213,22 @@ absl::StatusOr<SyncPage> answer_sync(const Replica& replica, const storage::View
   else if (page.unnamed.empty())
     status = answer_from_log(replica, view, missing, limits, page);
   if (!status.ok()) return status;
+  if (const auto& installation = replica.state().installation; installation.has_value())
+    restore_contexts(replica, *installation, page.items);
+  if (!page.items.empty() || page.full) page.skipped = replica.skipped();
+  return page;
+}
+
+absl::StatusOr<SyncPage> answer_whole(const Replica& replica, const storage::View& view,
+                                      const SyncRequest& request, const PageLimits& limits) {
+  if (!request.full && request.only.empty() &&
+      replica.clock().minus(request.applied).count() <= limits.dots) {
+    auto page = answer_sync(replica, view, request, limits);
+    if (replica.is_corrupt()) return absl::DataLossError(replica.corruption());
+    if (!page.ok() || (!page->more && page->unnamed.empty())) return page;
+  }
+  SyncPage page = empty_answer(replica, request);
+  page.needs_snapshot = true;
   return page;
 }
 

@@ -22,4 +22,11 @@ struct PageLimits {
 absl::StatusOr<SyncPage> answer_sync(const Replica& replica, const storage::View& view,
                                      const SyncRequest& request, const PageLimits& limits);
 
+// Returns an answer to the request that has the replica's clocks and no items.
+SyncPage empty_answer(const Replica& replica, const SyncRequest& request);
+
+// Like answer_sync(), but the page has all that the requester lacks, or else only `needs_snapshot`.
+absl::StatusOr<SyncPage> answer_whole(const Replica& replica, const storage::View& view,
+                                      const SyncRequest& request, const PageLimits& limits);
+
 }  // namespace kv

@@ -111,13 +111,17 @@ void DotLog::forget(storage::WriteBatch& batch, const Values& values, const Cloc
     if (named.count() > 1) KV_MARK(kLogGroupSplit);
     storage::visit_log_value(last, value, [&](Dot dot, const storage::LogEntry& entry) {
       if (kept.contains(dot))
-        batch.put(Family::kLog, storage::log_key(partition_, dot), storage::log_value(entry));
+        keep(batch, dot, entry);
       else if (!dots.contains(dot))
         add(batch, dot, entry);
       return true;
     });
     flush(batch);
   }
+}
+
+void DotLog::keep(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry) const {
+  batch.put(Family::kLog, storage::log_key(partition_, dot), storage::log_value(entry));
 }
 
 void DotLog::forget_kept(storage::WriteBatch& batch, Dot dot) const {

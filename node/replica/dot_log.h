@@ -42,7 +42,9 @@ class DotLog {
   // Erases the entries of `dots` from those values. Each of `kept` stays as a value of its own.
   void forget(storage::WriteBatch& batch, const Values& values, const Clock& dots,
               const Clock& kept = {});
-  // Erases an entry that forget() has kept.
+  // Stores such a kept entry for a dot that the log never named.
+  void keep(storage::WriteBatch& batch, Dot dot, const storage::LogEntry& entry) const;
+  // Erases a kept entry.
   void forget_kept(storage::WriteBatch& batch, Dot dot) const;
 
  private:

@@ -198,7 +198,7 @@ absl::Status republish(Replica& replica, Transaction& tx, HlcClock& hlc, const s
   if (!replica.contexts().needs_republishing(key)) return absl::OkStatus();
   KV_MARK(kAheadAnnounced);
   const Token gone{replica.clock().minus(dots_of(object)), {}};
-  const absl::Status written = replica.write(tx, hlc, {.key = key, .token = gone}).status();
+  const absl::Status written = replica.clean_up(tx, hlc, {.key = key, .token = gone});
   if (written.ok()) replica.contexts().note_republished(key);
   return written;
 }

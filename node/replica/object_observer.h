@@ -15,12 +15,13 @@
 namespace kv {
 
 enum class ChangeCause : std::uint8_t {
-  kWrite,    // This replica issued a write.
-  kJoin,     // A delta, a read repair or an anti-entropy page was joined with the stored object.
-  kCopy,     // Another replica's record is stored as it came. The old object was not read.
-  kMend,     // Scrub replaced the versions by those that the other replicas agree on.
-  kVote,     // This replica voted for a version of a strict key.
-  kRewrite,  // The object changed only locally and without a dot, as in garbage collection.
+  kWrite,     // This replica issued a write.
+  kJoin,      // A delta, a read repair or an anti-entropy page was joined with the stored object.
+  kCopy,      // Another replica's record is stored as it came. The old object was not read.
+  kMend,      // Scrub replaced the versions by those that the other replicas agree on.
+  kVote,      // This replica voted for a version of a strict key.
+  kRewrite,   // The object changed only locally and without a dot, as in garbage collection.
+  kRollBack,  // Another replica's object replaced the stored one, to undo unacknowledged writes.
 };
 
 // One change of one object. All views and pointers are valid only during the notification.

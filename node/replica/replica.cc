@@ -10,6 +10,7 @@
 #include "node/base/simulation.h"
 #include "node/replica/scrub.h"
 #include "node/resolution/sums.h"
+#include "node/ring/topology.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -165,7 +166,9 @@ Perishables summarize_perishables(const Replica& replica, const Object& object) 
     if (!at.has_value()) continue;
     found.has_tombstone |= !version.value.has_value();
     found.digest ^= Clock{version.dot}.digest();
-    bool may_go = replica.is_stable(version.dot);
+    const auto& installation = replica.state().installation;
+    bool may_go = replica.is_stable(version.dot) ||
+                  (installation.has_value() && installation->stable.contains(version.dot));
     if (KV_PLANTED(kExpiredDroppedUnstable)) may_go = true;
     // Every value that expires is indexed, even if it must stay: watchers learn of it by the entry.
     const bool expires =
@@ -183,6 +186,24 @@ bool recount(std::uint64_t& counter, bool had, bool has) {
   if (has == had || (had && counter == 0)) return false;
   counter = has ? counter + 1 : counter - 1;
   return true;
+}
+
+absl::Status paused_error() {
+  return absl::UnavailableError("the replica is installing a repair; try again");
+}
+
+// Keeps the items with keys in (after, last], and adds an empty item for each other key of `local`.
+// An empty `last` means the end of the partition. `items` must be in key order.
+void cover_range(std::vector<Item>& items, const std::string& after, const std::string& last,
+                 const std::vector<Item>& local) {
+  std::erase_if(items, [&](const Item& item) {
+    return item.key <= after || (!last.empty() && item.key > last);
+  });
+  const auto sent = static_cast<std::ptrdiff_t>(items.size());
+  const auto by_key = [](const Item& a, const Item& b) { return a.key < b.key; };
+  for (const Item& item : local)
+    if (!std::binary_search(items.begin(), items.begin() + sent, item, by_key))
+      items.push_back({item.key, {}, {}});
 }
 
 void advance_covered(PeerClock& peer, const Clock& durable) {
@@ -215,9 +236,11 @@ void erase_partition(storage::WriteBatch& batch, Partition partition) {
        {storage::context_prefix(partition), storage::due_prefix(partition),
         storage::expiry_prefix(partition), storage::conflict_prefix(partition),
         storage::requests_prefix(partition), storage::request_age_prefix(partition),
-        storage::orphans_prefix(partition), storage::pins_prefix(partition)})
+        storage::orphans_prefix(partition), storage::pins_prefix(partition),
+        storage::staged_prefix(partition)})
     batch.erase_range(Family::kMeta, index, storage::prefix_end(index));
   batch.erase(Family::kMeta, storage::replica_key(partition));
+  batch.erase(Family::kMeta, storage::timeline_key(partition));
 }
 
 Replica::Replica(Partition partition, storage::ReplicaState state,
@@ -305,6 +328,7 @@ CopyHint Replica::commit(Transaction& tx, const ObjectChange& change) {
   // Neither the old nor the new object of a copy has a context or a perishable version.
   const bool is_copy = change.cause == ChangeCause::kCopy;
   if (!is_copy) reindex(tx.batch, change.key, *change.before, *change.after);
+  if (!state_.is_transactional && is_transactional(change.key)) mark_transactional();
   ObjectObserver* const observer = owner_;
   const CopyHint hint = observer != nullptr ? observer->before_store(tx, change) : CopyHint{};
 
@@ -372,6 +396,8 @@ void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key,
   if (fresh.empty()) return;
   mark_dirty();
   state_.clock.join(fresh);
+  if (is_transactional(key))
+    for (const Clock::Run& run : fresh.runs()) predecessors_.add({run.actor, run.last});
   if (peers_.empty()) {
     state_.pruned.join(fresh);  // nobody will ever ask for them
     return;
@@ -388,6 +414,7 @@ void Replica::mark_processed(storage::WriteBatch& batch, const std::string& key,
 
 absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite write,
                                      const ObservedKey* observed) {
+  if (is_paused(write.key)) return paused_error();
   Delta delta;
   delta.key = std::move(write.key);
   const std::string& key = delta.key;
@@ -458,6 +485,10 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   if (leaves_version(policy, delta.version)) after.versions.push_back(delta.version);
   sort_by_dot(after.versions);
   resolve_and_journal(conflicts_, tx, key, after.versions);
+  if (is_transactional(key)) {
+    delta.predecessors = predecessors_.take(state_.clock);
+    rollback_.reset();
+  }
   mark_processed(tx.batch, key, Clock{dot}, perishables_of(after), requests);
   const CopyHint hint = encode_and_commit(tx, ChangeCause::kWrite, key, *object, after);
   after.versions.clear();
@@ -476,6 +507,13 @@ absl::StatusOr<Delta> Replica::write(Transaction& tx, HlcClock& hlc, KeyWrite wr
   }
   tx.batch.announce(object_key(key), Clock{dot});
   return delta;
+}
+
+absl::Status Replica::clean_up(Transaction& tx, HlcClock& hlc, KeyWrite change) {
+  auto delta = write(tx, hlc, std::move(change));
+  if (!delta.ok()) return delta.status();
+  if (delta->predecessors.has_value() && !peers_.empty()) clean_ups_.push_back(*std::move(delta));
+  return absl::OkStatus();
 }
 
 void Replica::vote(Transaction& tx, const std::string& key, const Object& held,
@@ -516,7 +554,7 @@ std::optional<std::uint64_t> Replica::state_digest(std::string_view key,
                                                    const Policy& policy) const {
   bool is_ahead = contexts_.may_be_ahead();
   if (KV_PLANTED(kCopiedWhileAhead)) is_ahead = false;
-  if (is_ahead || !is_in_sync()) return std::nullopt;
+  if (is_ahead || !is_in_sync() || is_installing()) return std::nullopt;
   std::uint64_t clock = state_.clock.digest();
   if (KV_PLANTED(kCopiedOutOfStep)) clock = 0;
   bool may_perish = owner_ == nullptr || owner_->may_hold_garbage(key, policy);
@@ -542,6 +580,7 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
   KV_MARK(kWriteCopied);
   mark_dirty();
   state_.clock.add(plain.dot);
+  if (is_transactional(write.key)) predecessors_.add(plain.dot);
   add_to_log(tx.batch, plain.dot, {false, write.key});
   if (KV_PLANTED(kDotWithoutObject) && plain.dot.counter % 16 == 0) return plain;
   commit(tx, {.cause = ChangeCause::kCopy,
@@ -554,6 +593,7 @@ absl::StatusOr<std::optional<storage::PlainRecord>> Replica::copy(Transaction& t
 }
 
 absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers& transfers) {
+  if (is_paused(delta.key)) return paused_error();
   absl::Status ready = conflicts_.ready(tx.view);
   if (ready.ok()) ready = conflicts_.take_back_seen(tx, delta);
   if (!ready.ok()) return record_if_corrupt(ready);
@@ -568,7 +608,8 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
   // Most deltas supersede all that is stored. This shortcut spares them the copies of apply_items().
   const auto mine = read(tx.view, delta.key);
   if (!mine.ok()) return mine.status();
-  if (!delta.request.has_value() && transfers.empty() && has_seen_all(delta, *mine)) {
+  if (!delta.request.has_value() && transfers.empty() && !is_installing() &&
+      has_seen_all(delta, *mine)) {
     Object object{{delta.version}, delta.context};
     mark_processed(tx.batch, delta.key, Clock{delta.version.dot}, perishables_of(object));
     lost_.reset();
@@ -589,6 +630,7 @@ absl::Status Replica::apply(Transaction& tx, const Delta& delta, const Transfers
 }
 
 absl::Status Replica::apply(Transaction& tx, const Repair& repair, const Transfers& transfers) {
+  if (is_transactional(repair.key)) return absl::OkStatus();  // It would be a part of a command.
   const Dot dot = repair.version.dot;
   bool is_known = state_.clock.contains(dot);
   if (KV_PLANTED(kRepairOverwrites)) is_known = false;
@@ -632,8 +674,8 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
   }
   const Clock known = state_.clock;
   for (const Item& item : items) {
-    mark_processed(tx.batch, item.key, dots_with_versions(item), perishables_of(item.object),
-                   item.requests);
+    mark_processed(tx.batch, item.key, is_hidden(item) ? item.dots : dots_with_versions(item),
+                   perishables_of(item.object), item.requests);
   }
   const IncomingRequests none;
   for (std::size_t i = 0; i < items.size(); ++i) {
@@ -650,6 +692,8 @@ absl::Status Replica::apply_items(Transaction& tx, const std::vector<Item>& item
 void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_clock,
                         const Clock& known, const Transfers& transfers, const Object& before,
                         const IncomingRequests& requests) {
+  if (is_paused(item.key) && state_.installation.value().rolled_back.has_value())
+    return replace_item(tx, item, known, before);
   if (KV_PLANTED(kPagedMarkerIgnored) && !their_clock.empty() && !markers_of(item.object).empty()) {
     state_.floor = std::max(state_.floor, greatest_hlc(item.object));
     return;
@@ -659,8 +703,17 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   Object mine = before;
   for (const Transfer& transfer : transfers)
     if (brings_back(item, transfer, known)) mine.context.join(*transfer.clock);
+  if (const auto& installation = state_.installation;
+      installation.has_value() &&
+      brings_back(item, {installation->after, &installation->clock}, known))
+    mine.context.join(installation->clock);
   const Clock gone = mine.context;
   join(mine, known, item.object, their_clock);
+  const bool hidden = is_hidden(item);
+  if (hidden) {
+    mine.context = gone;
+    mine.context.join(item.object.context);
+  }
   const Version* undone = hidden_by_late_attempt(requests, before, mine);
   // If the sender knew that version and sends further writes, one of those may have replaced it.
   if (undone != nullptr && their_clock.contains(undone->dot) &&
@@ -678,7 +731,8 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
   if (!mine.context.empty()) KV_MARK(kContextOutlivedPage);
   if (mine.versions.size() > 1) KV_MARK(kSiblingsJoined);
   // Watchers also hear of writes that lost, and of versions that the join removed without a new dot.
-  Clock fresh = dots_with_versions(item).minus(known);
+  Clock fresh = dots_to_announce(item, known);
+  if (hidden) keep_perishables(tx.batch, item.key, mine);
   const auto get_next_dot = [this] { return next_dot(); };
   const auto on_issued = [&](Dot dot) {
     mark_processed(tx.batch, item.key, Clock{dot}, perishables_of(mine));
@@ -703,16 +757,27 @@ void Replica::join_item(Transaction& tx, const Item& item, const Clock& their_cl
 
 absl::Status Replica::apply_page(Transaction& tx, const SyncPage& page,
                                  const Transfers& transfers) {
+  KV_CHECK(!is_installing(), "other pages wait until an installation has ended");
   absl::Status status = apply_items(tx, page.items, transfers, page.applied);
-  if (status.ok()) status = record_if_corrupt(requests_.add_missing(tx, page.requests));
+  if (status.ok()) status = apply_metadata(tx, page);
+  if (KV_PLANTED(kTransferIgnoresAbsent)) return status;
+  return status.ok() && page.full ? apply_absent(tx, page) : status;
+}
+
+absl::Status Replica::apply_metadata(Transaction& tx, const SyncPage& page) {
+  if (!page.skipped.empty()) {
+    state_.skipped.join(page.skipped);
+    clock_after_skip_.reset();
+    mark_dirty();
+  }
+  const absl::Status status = record_if_corrupt(requests_.add_missing(tx, page.requests));
   update_request_count();
   if (!status.ok()) return status;
   // Some of these dots may name tombstones that the sender has dropped.
   bool is_later = page.floor > state_.floor;
   if (KV_PLANTED(kFloorNotTaken)) is_later = false;
   if (is_later) raise_floor(page.floor);
-  if (KV_PLANTED(kTransferIgnoresAbsent)) return absl::OkStatus();
-  return page.full ? apply_absent(tx, page) : absl::OkStatus();
+  return absl::OkStatus();
 }
 
 absl::Status Replica::apply_absent(Transaction& tx, const SyncPage& page) {
@@ -737,7 +802,112 @@ void Replica::finish_full_transfer(const Clock& theirs) {
   state_.clock.join(fresh);
   if (KV_PLANTED(kClockReplaced)) state_.clock = theirs;
   state_.pruned.join(fresh);
+  predecessors_.reset();
   mark_dirty();
+}
+
+// ---- Atomic repair ------------------------------------------------------------------------------
+
+void Replica::mark_transactional() {
+  if (!std::exchange(state_.is_transactional, true)) mark_dirty();
+}
+
+void Replica::set_skipped(Clock dots) {
+  if (!state_.skipped.covers(dots)) clock_after_skip_.reset();
+  state_.skipped = std::move(dots);
+  mark_dirty();
+}
+
+// What is known of a peer may be older than the skipped writes, unless it includes their successors.
+void Replica::forget_lost_predecessors() {
+  if (!is_incomplete()) return;
+  if (!clock_after_skip_.has_value()) clock_after_skip_ = state_.clock;
+  Clock held;
+  for (const auto& [peer, known] : peers_) {
+    if (!known.applied.covers(*clock_after_skip_)) return;
+    held.join(known.applied);
+  }
+  if (!held.covers(state_.skipped)) set_skipped(state_.skipped.intersect(held));
+}
+
+void Replica::begin_installation(storage::Installation installation) {
+  KV_CHECK(!is_installing(), "one snapshot is installed at a time");
+  installation.before = state_.clock;
+  if (rollback_.has_value()) {
+    KV_ROLLED_BACK(rollback_->dots);
+    installation.rolled_back = std::move(rollback_->dots);
+    rollback_.reset();
+    has_rolled_back_ = true;
+  }
+  state_.installation = std::move(installation);
+  mark_dirty();
+}
+
+absl::Status Replica::install(Transaction& tx, SyncPage page, std::size_t max_bytes) {
+  storage::Installation& installation = state_.installation.value();
+  absl::Status status = apply_metadata(tx, page);
+  if (!status.ok()) return status;
+  bool has_rest = false;
+  if (page.full) {
+    std::vector<Item> local;
+    status =
+        read_range(tx.view, storage::next_key(installation.after), storage::next_key(page.last),
+                   std::numeric_limits<std::size_t>::max(), max_bytes, local, has_rest);
+    if (!status.ok()) return status;
+    if (has_rest) page.last = local.back().key;
+    cover_range(page.items, installation.after, page.last, local);
+  } else if (!installation.rolled_back.has_value()) {
+    std::erase_if(page.items, [&](const Item& item) {
+      return is_hidden(item) && state_.clock.covers(item.dots);
+    });
+  }
+  status = apply_items(tx, page.items, {}, installation.clock);
+  if (!status.ok()) return status;
+  mark_dirty();
+  installation.after = std::move(page.last);
+  if (!has_rest && ++installation.next_page == installation.pages) end_installation();
+  return absl::OkStatus();
+}
+
+void Replica::replace_item(Transaction& tx, const Item& item, const Clock& known,
+                           const Object& before) {
+  Object after = item.object;
+  const Clock fresh = dots_to_announce(item, known);
+  if (after == before && fresh.empty()) return;
+  const Clock& undone = state_.installation.value().rolled_back.value();
+  for (const Version& version : before.versions) {
+    if (!undone.contains(version.dot) || !owner_->can_conflict(item.key, version)) continue;
+    // If no version takes its place, the journal names the write itself as the winner.
+    const Version* const latest = latest_of(after.versions);
+    conflicts_.note(tx, item.key, {version},
+                    latest != nullptr ? *latest : Version{version.dot, version.hlc, {}, {}});
+  }
+  keep_perishables(tx.batch, item.key, after);
+  encode_and_commit(tx, ChangeCause::kRollBack, item.key, before, after);
+  tx.batch.announce(object_key(item.key), fresh);
+}
+
+// The dot of a hidden version is announced with the page that names it, if any page does.
+Clock Replica::dots_to_announce(const Item& item, const Clock& known) const {
+  if (is_hidden(item) && !state_.installation.value().is_full) return item.dots.minus(known);
+  return dots_with_versions(item).minus(known);
+}
+
+void Replica::keep_perishables(storage::WriteBatch& batch, std::string_view key,
+                               const Object& object) {
+  if (!state_.installation.value().is_full) return;
+  const Clock unlogged =
+      perishables_of(object).minus(state_.clock).minus(state_.installation.value().stable);
+  for_each_dot(unlogged, [&](Dot dot) { log_.keep(batch, dot, {true, key, {}}); });
+}
+
+// Pages from the dot log have named all dots, so only a full transfer leaves any to add.
+void Replica::end_installation() {
+  const storage::Installation ended = std::exchange(state_.installation, std::nullopt).value();
+  state_.cut.join(ended.clock.minus(state_.clock).minus(ended.stable));
+  finish_full_transfer(ended.clock);
+  predecessors_.reset();
+  if (ended.rolled_back.has_value() && owner_ != nullptr) owner_->on_rolled_back();
 }
 
 // ---- Logs and indexes ---------------------------------------------------------------------------
@@ -916,6 +1086,10 @@ void Replica::discard(storage::WriteBatch& batch, Rng& rng) {
   requests_ = RequestIndex(partition_, 0);
   conflicts_.clear();
   corrected_ = false;
+  predecessors_.reset();
+  clean_ups_.clear();
+  rollback_.reset();
+  clock_after_skip_.reset();
   corruption_.clear();
   for (auto& [peer, clock] : peers_) {
     clock.stated.reset();
@@ -947,6 +1121,7 @@ void Replica::note_durable(const Clock& clock) {
 void Replica::use_format(std::uint32_t directory_format, std::uint32_t voted) {
   if (directory_format >= 2) log_.allow_groups();
   voted_format_ = voted;
+  orders_commands_ = voted >= kOrderFormat;
   expects_format_vote_ = voted < directory_format;
 }
 
@@ -957,6 +1132,7 @@ void Replica::mark_dirty() {
 bool Replica::flush(storage::WriteBatch& batch) {
   log_.flush(batch);
   if (!std::exchange(is_dirty_, false)) return false;
+  if (!state_.skipped.empty()) state_.skipped = state_.skipped.minus(state_.clock);
   std::string record = storage::encode_replica(state_);
   if (KV_PLANTED(kRecordForgetsSome) && state_.clock.count() % 64 == 63) {
     storage::ReplicaState lacking = state_;

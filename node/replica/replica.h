@@ -36,6 +36,7 @@
 #include "node/replica/due_index.h"
 #include "node/replica/duplicates.h"
 #include "node/replica/peer_clock.h"
+#include "node/replica/predecessors.h"
 #include "node/replica/replica_events.h"
 #include "node/replica/replica_owner.h"
 #include "node/replica/request_index.h"
@@ -55,6 +56,16 @@ struct Transfer {
   const Clock* clock;
 };
 using Transfers = std::vector<Transfer>;
+
+// Asks anti-entropy to undo local writes, by replacing transactional objects with those of a peer.
+struct Rollback {
+  NodeIndex source;
+  Clock dots{};                     // The writes to undo. Their dots stay in the clock and the log.
+  Clock source_has{};               // The source's snapshot must cover these dots.
+  std::vector<std::string> keys{};  // The keys that the writes changed.
+  bool is_full = false;             // The keys are too many to name, so all objects are replaced.
+  bool operator==(const Rollback&) const = default;
+};
 
 class Replica {
  public:
@@ -119,11 +130,17 @@ class Replica {
   absl::StatusOr<Delta> write(Transaction& tx, HlcClock& hlc, KeyWrite write,
                               const ObservedKey* observed = nullptr);
 
+  // Like write(), for garbage collection. Writes of transactional keys must be pushed, so their
+  // deltas are kept until take_clean_ups().
+  absl::Status clean_up(Transaction& tx, HlcClock& hlc, KeyWrite change);
+  std::vector<Delta> take_clean_ups() { return std::exchange(clean_ups_, {}); }
+
   // Joins another replica's write, unless its dot has been processed. `transfers` are the partition's
   // incoming full transfers.
   absl::Status apply(Transaction& tx, const Delta& delta, const Transfers& transfers = {});
 
-  // Joins a version from read repair, unless its dot has been processed. The key's policy must be
+  // Joins a version from read repair, unless its dot has been processed or its key is transactional.
+  // The key's policy must be
   // ordered. What the version's holders knew becomes the object's context.
   absl::Status apply(Transaction& tx, const Repair& repair, const Transfers& transfers = {});
 
@@ -166,6 +183,49 @@ class Replica {
   // Returns the write that the request has made, as RequestIndex::find() does.
   absl::StatusOr<std::optional<storage::RequestRecord>> find_request(const storage::View& view,
                                                                      const RequestId& id) const;
+
+  // ---- Transactional keys and atomic repair ---------------------------------------------------------
+
+  // True if the key must change only by whole commands, in causal order. The owner says which keys
+  // do. None does until the cluster has voted for format 3.
+  bool is_transactional(std::string_view key) const {
+    return orders_commands_ && owner_ != nullptr && owner_->is_transactional(key);
+  }
+  // True if the partition holds or held such keys. It is then repaired in one page or from a snapshot.
+  bool is_transactional() const { return state_.is_transactional; }
+  void mark_transactional();
+
+  // Starts to join a peer's snapshot, all of whose pages are staged on disk. The progress is
+  // part of the replica record, so the installation resumes after a crash.
+  void begin_installation(storage::Installation installation);
+  // Joins the installation's next page, and ends the installation after the last one. A page of a full
+  // transfer takes several calls if more than `max_bytes` of local objects lie in its range.
+  absl::Status install(Transaction& tx, SyncPage page, std::size_t max_bytes);
+  // During an installation the transactional keys show parts of commands, so they are *paused*: they
+  // must not be read, and write() and apply() return UNAVAILABLE. Other keys are served as usual.
+  bool is_installing() const { return state_.installation.has_value(); }
+  bool is_paused(std::string_view key) const { return is_installing() && is_transactional(key); }
+
+  // True while the pages of a snapshot keep arriving from a peer of this region.
+  bool is_staging_nearby() const { return is_staging_nearby_; }
+  void set_staging_nearby(bool is_staging) { is_staging_nearby_ = is_staging; }
+
+  // While a rollback is pending, the replica takes no other repair. It is cleared when its
+  // installation begins, and cancelled by a local write of a transactional key. It is not stored.
+  const std::optional<Rollback>& rollback() const { return rollback_; }
+  void set_rollback(std::optional<Rollback> rollback) { rollback_ = std::move(rollback); }
+  // Returns whether the installation of a rollback has begun since the last call.
+  bool take_rolled_back() { return std::exchange(has_rolled_back_, false); }
+
+  // On a low disk, deletes are applied without their predecessors. skipped() returns those, and the
+  // replica is *incomplete* until its clock covers them.
+  const Clock& skipped() const { return state_.skipped; }
+  void set_skipped(Clock dots);
+  // Drops the skipped dots that no replica has any more. Call it periodically.
+  void forget_lost_predecessors();
+  bool is_incomplete() const {
+    return !state_.skipped.empty() && !state_.clock.covers(state_.skipped);
+  }
 
   // ---- Logs and indexes, which garbage collection trims ---------------------------------------------
 
@@ -294,6 +354,19 @@ class Replica {
   void join_item(Transaction& tx, const Item& item, const Clock& their_clock, const Clock& known,
                  const Transfers& transfers, const Object& before,
                  const IncomingRequests& requests);
+  // True if the item belongs to an installation, and nothing can see its key before that ends. Its
+  // object then needs no context, and the dots of its versions need not enter the clock yet.
+  bool is_hidden(const Item& item) const { return item.requests.empty() && is_paused(item.key); }
+  // The log will never name the hidden versions of a full transfer. This gives the perishable ones
+  // among them the entries by which garbage collection finds them, as if the log had been cut.
+  void keep_perishables(storage::WriteBatch& batch, std::string_view key, const Object& object);
+  // Like join_item(), but stores the item's object in place of `before`, as a rollback does.
+  void replace_item(Transaction& tx, const Item& item, const Clock& known, const Object& before);
+  // Returns the dots that watchers are to hear of with the item.
+  Clock dots_to_announce(const Item& item, const Clock& known) const;
+  // Joins what a page has besides its items.
+  absl::Status apply_metadata(Transaction& tx, const SyncPage& page);
+  void end_installation();
   // Joins each local object that a page of a full transfer omits with an empty one.
   absl::Status apply_absent(Transaction& tx, const SyncPage& page);
 
@@ -320,6 +393,13 @@ class Replica {
   mutable std::string corruption_;  // Reads set it, although they change nothing else.
   std::uint32_t voted_format_ = 1;
   bool expects_format_vote_ = false;
+  bool orders_commands_ = false;  // The voted format has transactional keys.
+  bool is_staging_nearby_ = false;
+  Predecessors predecessors_;
+  std::vector<Delta> clean_ups_;
+  std::optional<Rollback> rollback_;
+  bool has_rolled_back_ = false;
+  std::optional<Clock> clock_after_skip_;  // The clock at some time after skipped() last grew.
 
   FlatMap<NodeIndex, PeerClock> peers_;  // A peer's clocks are empty until it has reported.
   std::set<NodeIndex> awaited_peers_;    // The peers that a new actor has not caught up with.

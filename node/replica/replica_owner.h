@@ -44,6 +44,10 @@ class ReplicaOwner : public ObjectObserver {
   // collection drops. The answer must be the same on all replicas.
   virtual bool may_hold_garbage(std::string_view key, const Policy& policy) = 0;
 
+  // Returns true if the key must change only by whole commands, in causal order. The answer must be
+  // the same on all replicas.
+  virtual bool is_transactional(std::string_view key) const = 0;
+
   // Adds an object to an anti-entropy page, and returns whether the page now contains it. An object
   // that does not exist is added, as an empty one, only if `even_if_absent`.
   using AddToPage = absl::FunctionRef<bool(const std::string& key, bool even_if_absent)>;
@@ -53,6 +57,9 @@ class ReplicaOwner : public ObjectObserver {
   // Offers an entry of Replica::due_index() whose time `at` has come. Returns true if the owner
   // handled it, and false to leave it to garbage collection. The caller erases the entry.
   virtual bool handle_due(Transaction& tx, const std::string& key, WallMs at) = 0;
+
+  // Called at the end of a rollback. Deletes may have been undone, so what they hid is visible again.
+  virtual void on_rolled_back() = 0;
 
   // Called when the replica has taken a new actor: the old actor's next dot will never be issued.
   virtual void on_new_actor() = 0;

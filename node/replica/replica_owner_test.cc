@@ -40,8 +40,10 @@ class ReplicaOwnerTest : public testing::Test, public ReplicaOwner {
   bool can_conflict(std::string_view, const Version&) override { return true; }
   bool accepts_copy(std::string_view, bool) override { return hint_.allows_copy; }
   bool may_hold_garbage(std::string_view, const Policy&) override { return true; }
+  bool is_transactional(std::string_view) const override { return false; }
   void add_related(std::string_view, AddToPage) override {}
   bool handle_due(Transaction&, const std::string&, WallMs) override { return false; }
+  void on_rolled_back() override {}
   void on_discard() override {}
   void on_new_actor() override {}
   void on_peer_removed(NodeIndex) override {}

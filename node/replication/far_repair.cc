@@ -1,16 +1,12 @@
-// Anti-entropy between regions (docs/design/anti-entropy.md).
-//
-// Under steady writes two clocks always differ by what is under way. So far replicas only state their
-// clocks, and a dot is fetched when it is still lacking a while later, no near replica has it, and
-// nobody has been asked for it. The region's gateway does that; the others wait for it.
-//
-// A slow link is no reason to ask twice. What is overdue is given up only when the answer to a later
-// question has come: a connection keeps its order.
+#include "node/replication/far_repair.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "node/base/simulation.h"
-#include "node/replication/replication.h"
+#include "node/replication/gateway.h"
+#include "node/replication/push_sender.h"
+#include "node/replication/snapshot_receiver.h"
 
 namespace kv {
 namespace {
@@ -29,33 +25,91 @@ constexpr std::int64_t kGatewayHeard = 3;
 constexpr std::int64_t kUrgentMs = 50;
 constexpr std::int64_t kBetweenUrgentMs = 25;
 
-// A relay that has lost writes, as one with a full disk does, is avoided so long.
-constexpr std::int64_t kShunMs = 30'000;
 constexpr double kRateOverS = 30;
 
-}  // namespace
-
-// ---- Comparing ----------------------------------------------------------------------------------
-
-Statement Replication::statement_of(const Replica& replica) const {
+Statement statement_of(const Replica& replica) {
   return {replica.clock(), replica.durable(), !replica.is_in_sync(),
           !replica.is_in_sync() && !replica.is_corrupt(), replica.lost_data()};
 }
 
+}  // namespace
+
+FarRepair::Far FarRepair::make_far(std::size_t region) {
+  return {region, Fetches(options_.max_in_flight_bytes, options_.page, rng_.next()),
+          rng_.below(1000)};
+}
+
+const FarRepair::Far* FarRepair::find(NodeIndex node) const {
+  const auto it = far_.find(node);
+  return it == far_.end() ? nullptr : &it->second;
+}
+
+void FarRepair::reset(NodeIndex node, Instant now) {
+  if (!is_far(node)) return;
+  Far& far = far_.at(node);
+  far = make_far(far.region);
+  far.connected_at = now;
+}
+
+void FarRepair::forget(NodeIndex node, Partition partition) {
+  if (!is_far(node)) return;
+  Far& far = far_.at(node);
+  far.fetches.forget(partition);
+  far.probed.erase(partition);
+  far.urgent.erase(partition);
+  far.walks_since.erase(partition);
+}
+
+void FarRepair::follow_regions() {
+  catalog_ = ring_.catalog();
+  if (regions_.empty() && !ring_.has_regions()) return;
+  std::vector<std::string> regions;
+  if (ring_.has_regions()) regions = ring_.regions();
+  const auto place_of = [&](NodeIndex node) {
+    return static_cast<std::size_t>(std::ranges::find(regions, ring_.region_of(node)) -
+                                    regions.begin());
+  };
+  if (regions != regions_ || place_of(self_) != own_region_) abroad_.clear();
+  own_region_ = place_of(self_);
+  for (auto& [node, peer] : peers_) {
+    const std::size_t region = place_of(node);
+    const bool is_abroad = region < regions.size() && region != own_region_ && !peer.shared.empty();
+    if (is_abroad != is_far(node)) {
+      peer.sessions.reset();
+      far_.erase(node);
+      if (is_abroad) far_.emplace(node, make_far(region));
+    }
+    if (is_abroad) far_.at(node).region = region;
+  }
+  regions_ = std::move(regions);
+  std::erase_if(abroad_, [&](const auto& each) { return !replicas_.contains(each.first); });
+  if (regions_.empty()) return;
+  for (const auto& [partition, replica] : replicas_)
+    abroad_.try_emplace(partition, Abroad{std::vector<Lag>(regions_.size())});
+}
+
+std::optional<NodeIndex> FarRepair::gateway(const Replica& replica, std::size_t region) const {
+  if (region >= regions_.size()) return std::nullopt;
+  return gateway_of(peer_states_, replica, regions_[region]);
+}
+
+// ---- Comparing ----------------------------------------------------------------------------------
+
 // The question is the time at which it is asked.
-void Replication::ask_clocks(Step& step, NodeIndex node, const Replica& replica, bool is_urgent) {
+void FarRepair::ask_clocks(Step& step, NodeIndex node, const Replica& replica, bool is_urgent) {
   Statement statement = statement_of(replica);
   statement.is_urgent = is_urgent;
   statement.question = static_cast<std::uint64_t>(std::max<std::int64_t>(step.now.mono.us, 1));
   step.effects.send(node, replica.partition(), std::move(statement));
 }
 
-void Replication::probe_far(Step& step, NodeIndex node, Peer& peer) {
-  Far& far = *peer.far;
+void FarRepair::send_probes(Step& step, NodeIndex node) {
+  const RepairPeer& peer = peers_.at(node);
+  Far& far = far_.at(node);
   const bool is_for_all = ++far.rounds % kRareRounds == 0;
   for (const Partition partition : peer.shared) {
     const Replica& replica = replicas_.at(partition);
-    const Probe probe = probe_of(replica);
+    const Probe probe = probe_of(replica, options_);
     Far::Probed& probed = far.probed[partition];
     const std::uint64_t digest = probe.applied + 3 * probe.durable + (probe.unfit ? 1 : 0);
     const bool is_new = std::exchange(probed.digest, digest) != digest;
@@ -77,33 +131,26 @@ void Replication::probe_far(Step& step, NodeIndex node, Peer& peer) {
   }
 }
 
-void Replication::on_statement(Step& step, NodeIndex from, Replica& replica,
-                               const Statement& statement, std::uint64_t version) {
+void FarRepair::on_statement(Step& step, NodeIndex node, const Replica& replica,
+                             const Statement& statement) {
   const Partition partition = replica.partition();
   const Instant now = step.now.mono;
-  Peer& peer = peers_.at(from);
-  replica.note_peer(from, statement.applied, statement.durable, !statement.unfit, version,
-                    statement.lost_data);
-  replica.note_peer_health(from, !statement.unfit, now, statement.rebuilding);
-  on_acknowledged(step, from, replica, statement.applied.intersect(replica.clock()));
-  if (Far* const far = far_of(peer, partition); far != nullptr)
+  if (is_far(node, partition))
     note_stated(
-        *far, replica,
+        node, replica,
         {statement.applied, now, !statement.unfit, statement.lost_data, statement.is_urgent});
-  else if (!replica.clock().covers(statement.applied))
-    peer.sessions.want(partition);
-  if (peer.far != nullptr && statement.answer != 0 &&
+  if (is_far(node) && statement.answer != 0 &&
       statement.answer <= static_cast<std::uint64_t>(now.us))
-    give_up_before(peer, Instant{static_cast<std::int64_t>(statement.answer)}, now);
+    give_up_before(node, Instant{static_cast<std::int64_t>(statement.answer)});
   if (statement.question == 0) return;
   Statement answer = statement_of(replica);
   answer.is_urgent = statement.is_urgent;
   answer.answer = statement.question;
-  step.effects.send(from, partition, std::move(answer));
+  step.effects.send(node, partition, std::move(answer));
 }
 
-// Precondition: the replica has noted it.
-void Replication::note_stated(Far& far, const Replica& replica, Fetches::Stated stated) {
+void FarRepair::note_stated(NodeIndex node, const Replica& replica, Fetches::Stated stated) {
+  Far& far = far_.at(node);
   const Partition partition = replica.partition();
   abroad_.at(partition).lags[far.region].measure(held_in(replica, far.region), stated.at);
   if (replica.clock().covers(stated.applied)) return far.fetches.forget_stated(partition);
@@ -113,8 +160,8 @@ void Replication::note_stated(Far& far, const Replica& replica, Fetches::Stated 
 
 // A page of whatever is lacking takes one round trip, but brings second copies of what is under way.
 // So it is asked for seldom, and not by a replica that its own region can fill.
-void Replication::ask_urgently(Step& step, NodeIndex node, Peer& peer) {
-  Far& far = *peer.far;
+void FarRepair::ask_urgently(Step& step, NodeIndex node) {
+  Far& far = far_.at(node);
   const Instant now = step.now.mono;
   for (const Partition partition : std::exchange(far.urgent, {})) {
     const Replica& replica = replicas_.at(partition);
@@ -124,9 +171,10 @@ void Replication::ask_urgently(Step& step, NodeIndex node, Peer& peer) {
       continue;
     }
     from = after_ms(now, options_.probe_interval_ms);
-    step.effects.send(node, partition,
-                      SyncRequest{replica.clock(), replica.durable(), false, "",
-                                  far.fetches.ask_any(partition, now)});
+    SyncRequest request{replica.clock(), replica.durable(), false, "",
+                        far.fetches.ask_any(partition, now)};
+    request.is_incomplete = replica.is_incomplete();
+    step.effects.send(node, partition, std::move(request));
   }
   far.next_urgent = after_ms(now, kBetweenUrgentMs);
 }
@@ -134,27 +182,28 @@ void Replication::ask_urgently(Step& step, NodeIndex node, Peer& peer) {
 // ---- Fetching -----------------------------------------------------------------------------------
 
 // What near replicas have, and what has been asked for.
-Clock Replication::comes_otherwise(const Replica& replica) const {
+Clock FarRepair::comes_otherwise(const Replica& replica) const {
   Clock dots;
   for (const auto& [node, known] : replica.peers()) {
-    const Peer& peer = peers_.at(node);
-    if (peer.far != nullptr)
-      dots.join(peer.far->fetches.asked(replica.partition()));
-    else if (peer.outbound.is_up() && (known.is_in_sync || known.intact_at.has_value()))
+    const RepairPeer& peer = peers_.at(node);
+    if (is_far(node))
+      dots.join(far_.at(node).fetches.asked(replica.partition()));
+    else if (peer.is_up && (known.is_in_sync || known.intact_at.has_value()))
       dots.join(known.applied);
   }
   return dots;
 }
 
-// Whether a full transfer from another region is under way or about to begin.
-bool Replication::is_walked(const Replica& replica) const {
+// Whether a snapshot, or a full transfer from another region, is under way or about to begin.
+bool FarRepair::is_walked(const Replica& replica) const {
+  if (snapshots_.is_repairing(replica)) return true;
   return std::ranges::any_of(replica.peers(), [&](const auto& each) {
-    const Peer& peer = peers_.at(each.first);
-    return peer.far != nullptr && peer.sessions.has(replica.partition());
+    const RepairPeer& peer = peers_.at(each.first);
+    return is_far(each.first) && peer.sessions.has(replica.partition());
   });
 }
 
-Clock Replication::to_fetch(const Far& far, const Replica& replica, Instant now) const {
+Clock FarRepair::to_fetch(const Far& far, const Replica& replica, Instant now) const {
   if (KV_PLANTED(kNeverFetched)) return {};
   if (replica.is_corrupt() || is_walked(replica)) return {};
   const bool is_gateway = gateway(replica, own_region_) == self_;
@@ -164,7 +213,10 @@ Clock Replication::to_fetch(const Far& far, const Replica& replica, Instant now)
     const std::int64_t wait_ms =
         kUnderWayMs +
         (is_gateway && stated.is_in_sync ? 0 : kGatewayFirst * options_.probe_interval_ms);
-    const bool is_ripe = after_ms(stated.at, wait_ms) <= now;
+    // No push brings what was written before the connection, and a flapping link may not last.
+    const bool follows_outage = replica.is_transactional() && is_gateway && stated.is_in_sync &&
+                                stated.at < after_ms(far.connected_at, kUnderWayMs);
+    const bool is_ripe = follows_outage || after_ms(stated.at, wait_ms) <= now;
     const bool is_urgent =
         stated.is_urgent && replica.is_in_sync() && after_ms(stated.at, kUrgentMs) <= now;
     if (!is_ripe && !is_urgent) continue;
@@ -175,8 +227,8 @@ Clock Replication::to_fetch(const Far& far, const Replica& replica, Instant now)
   return {};
 }
 
-void Replication::fetch(Step& step, NodeIndex node, Peer& peer) {
-  Far& far = *peer.far;
+void FarRepair::fetch(Step& step, NodeIndex node) {
+  Far& far = far_.at(node);
   far.next_fetch = kNever;
   std::vector<Partition> partitions = far.fetches.partitions();
   for (const Partition partition : partitions) {
@@ -189,8 +241,16 @@ void Replication::fetch(Step& step, NodeIndex node, Peer& peer) {
     std::vector<Partition> served;
     for (const Partition partition : partitions) {
       if (!far.fetches.has_room()) return;
-      const Clock dots = to_fetch(far, replicas_.at(partition), step.now.mono);
+      const Replica& replica = replicas_.at(partition);
+      const Clock dots = to_fetch(far, replica, step.now.mono);
       if (dots.empty()) continue;
+      // A peer that is not in sync may be corrupt, and then it can only send single dots.
+      bool needs_snapshot = replica.is_transactional() && replica.peers().at(node).is_in_sync;
+      if (KV_PLANTED(kRepairedPageByPage)) needs_snapshot = false;
+      if (needs_snapshot) {
+        snapshots_.want(step, node, replica);
+        continue;
+      }
       KV_MARK(kFetchedFromAfar);
       step.effects.send(node, partition, far.fetches.ask(partition, dots, step.now.mono));
       served.push_back(partition);
@@ -199,44 +259,73 @@ void Replication::fetch(Step& step, NodeIndex node, Peer& peer) {
   }
 }
 
-absl::Status Replication::on_fetched(Step& step, NodeIndex from, Replica& replica,
-                                     const SyncPage& page, const Clock& asked,
-                                     std::uint64_t version) {
+void FarRepair::on_fetched(Step& step, NodeIndex node, Replica& replica, const SyncPage& page,
+                           const Clock& asked, std::uint64_t version) {
   const Partition partition = replica.partition();
-  Peer& peer = peers_.at(from);
-  Far& far = *peer.far;
-  const absl::Status status = take_page(step, peer, replica, page);
-  if (!status.ok()) return status;
+  Far& far = far_.at(node);
+  loses_pages_ = false;
   abroad_.at(partition).has_fetched |= !page.items.empty();
   far.next_fetch = step.now.mono;
   if (asked.empty()) {
-    replica.note_peer(from, page.applied, page.durable, !page.unfit, version, page.lost_data);
-    note_stated(far, replica, {page.applied, step.now.mono, !page.unfit, page.lost_data, true});
+    replica.note_peer(node, page.applied, page.durable, !page.unfit, version, page.lost_data);
+    note_stated(node, replica, {page.applied, step.now.mono, !page.unfit, page.lost_data, true});
   } else if (!replica.clock().covers(page.unnamed)) {
-    if (!is_walked(replica)) peer.sessions.want(partition);
+    if (!is_walked(replica)) peers_.at(node).sessions.want(partition);
   } else if (!page.more && page.unnamed.empty() && !replica.clock().covers(asked)) {
     far.fetches.forget_stated(partition);  // it has lost them, or cannot read them
   }
-  return absl::OkStatus();
 }
 
-void Replication::ask_about_overdue(Step& step, NodeIndex node, Peer& peer) {
-  Far& far = *peer.far;
+// Any replica asks for one page when a client waits, but the gateway goes first for a whole snapshot.
+void FarRepair::on_unusable_page(Step& step, NodeIndex node, const Replica& replica,
+                                 const SyncPage& page) {
+  if (!page.needs_snapshot) return far_.at(node).fetches.forget_stated(replica.partition());
+  note_stated(node, replica, {page.applied, step.now.mono, !page.unfit, page.lost_data, true});
+  if (!replica.clock().covers(page.applied) &&
+      (page.is_part || gateway(replica, own_region_) == self_))
+    snapshots_.want(step, node, replica);
+}
+
+// Each page begins where the last one ended, so only larger pages can fill the link.
+void FarRepair::prepare_walk(NodeIndex node, Partition partition, SyncRequest& request,
+                             Instant now) {
+  Far& far = far_.at(node);
+  const std::size_t pages =
+      far.fetches.window() / peers_.at(node).sessions.active() / options_.page.bytes;
+  request.extra_pages =
+      static_cast<std::uint32_t>(std::clamp<std::size_t>(pages, 1, kMostPagesInOne) - 1);
+  far.walks_since[partition] = now;
+}
+
+void FarRepair::on_walked(NodeIndex node, Partition partition, const SyncPage& page, Instant now) {
+  Far& far = far_.at(node);
+  loses_pages_ = false;
+  if (page.full && page.more) far.fetches.note_walked(page, far.walks_since[partition], now);
+}
+
+Instant FarRepair::next_wake(NodeIndex node) const {
+  const Far& far = far_.at(node);
+  return std::min(far.next_fetch, far.urgent.empty() ? kNever : far.next_urgent);
+}
+
+void FarRepair::ask_about_overdue(Step& step, NodeIndex node) {
+  const RepairPeer& peer = peers_.at(node);
+  Far& far = far_.at(node);
   const Instant now = step.now.mono;
-  const Instant oldest = std::min(far.relayed.oldest_sent(), far.fetches.oldest_asked());
+  const Instant oldest = far.fetches.oldest_asked();
   const Instant overdue = std::min({after_ms(oldest, options_.overdue_ms),
-                                    peer.outbound.next_overdue(), peer.sessions.next_deadline()});
+                                    sender_.next_overdue(node), peer.sessions.next_deadline()});
   if (now < std::max(overdue, far.next_question)) return;
   far.next_question = after_ms(now, options_.probe_interval_ms);
   ask_clocks(step, node, replicas_.at(peer.shared[rng_.below(peer.shared.size())]));
 }
 
 // The peer has answered a question of that time: what was overdue then is lost.
-void Replication::give_up_before(Peer& peer, Instant asked, Instant now) {
-  Far& far = *peer.far;
+void FarRepair::give_up_before(NodeIndex node, Instant asked) {
+  RepairPeer& peer = peers_.at(node);
+  Far& far = far_.at(node);
   const Instant sent = after_ms(asked, -options_.overdue_ms);
-  if (far.relayed.give_up_until(sent)) far.shunned_until = after_ms(now, kShunMs);
-  if (peer.outbound.give_up_overdue(asked)) KV_MARK(kPushGivenUp);
+  sender_.give_up_overdue(node, asked);
   loses_pages_ |= far.fetches.oldest_asked() <= sent;
   far.fetches.give_up_until(sent);
   if (asked < peer.sessions.next_deadline()) return;
@@ -251,35 +340,36 @@ void Replication::give_up_before(Peer& peer, Instant asked, Instant now) {
   peer.sessions.expire(asked);
 }
 
-void Replication::flush_far(Step& step, NodeIndex node, Peer& peer) {
-  Far& far = *peer.far;
+void FarRepair::flush(Step& step, NodeIndex node) {
+  Far& far = far_.at(node);
   const Instant now = step.now.mono;
-  while (auto next = far.relayed.release(now))
-    step.effects.send(Envelope::Recipients{node}, next->first, std::move(next->second), true);
-  if (!far.urgent.empty() && far.next_urgent <= now) ask_urgently(step, node, peer);
-  if (far.next_fetch <= now) fetch(step, node, peer);
+  if (!far.urgent.empty() && far.next_urgent <= now) ask_urgently(step, node);
+  if (far.next_fetch <= now) fetch(step, node);
 }
 
 // ---- What a gateway tells its region --------------------------------------------------------------
 
-void Replication::tell_of_regions(const Replica& replica, Instant now, Probe& probe) const {
-  if (replica.partition() == catalog_ || gateway(replica, own_region_) != self_) return;
+void FarRepair::tell_of_regions(const Replica& replica, Instant now, Probe& probe) const {
+  if (regions_.empty() || replica.partition() == catalog_ || gateway(replica, own_region_) != self_)
+    return;
   for (std::size_t region = 0; region < regions_.size(); ++region) {
     const bool is_known = region != own_region_ && gateway(replica, region).has_value();
     probe.lags_ms.push_back(is_known ? lag_ms(replica, region, now) : -1);
   }
-  if (loses_pages_ || replica.is_corrupt()) return;  // the others are to try
+  probe.is_fetching = snapshots_.is_repairing(replica);
+  // If this replica cannot take pages, the others are to try.
+  if (loses_pages_ || replica.is_corrupt() || !snapshots_.has_room(replica.partition())) return;
   probe.is_fetching =
       is_walked(replica) || std::ranges::any_of(replica.peers(), [&](const auto& each) {
-        const Far* const far = peers_.at(each.first).far.get();
+        const Far* const far = find(each.first);
         if (far == nullptr) return false;
         const auto& stated = far->fetches.stated(replica.partition());
         return !stated.empty() && after_ms(stated.front().at, kUnderWayMs) <= now;
       });
 }
 
-void Replication::hear_of_regions(NodeIndex from, const Replica& replica, const Probe& probe,
-                                  bool is_same_ring, Instant now) {
+void FarRepair::hear_of_regions(NodeIndex from, const Replica& replica, const Probe& probe,
+                                bool is_same_ring, Instant now) {
   if (!is_same_ring || probe.lags_ms.size() != regions_.size() ||
       gateway(replica, own_region_) != from)
     return;
@@ -292,10 +382,10 @@ void Replication::hear_of_regions(NodeIndex from, const Replica& replica, const 
 
 // ---- Lag ----------------------------------------------------------------------------------------
 
-Clock Replication::held_in(const Replica& replica, std::size_t region) const {
+Clock FarRepair::held_in(const Replica& replica, std::size_t region) const {
   Clock dots;
   for (const auto& [node, known] : replica.peers()) {
-    const Far* const far = peers_.at(node).far.get();
+    const Far* const far = find(node);
     if (far == nullptr || far->region != region) continue;
     dots.join(known.applied);
     // After a restart, the log alone knows what has reached everyone.
@@ -304,11 +394,11 @@ Clock Replication::held_in(const Replica& replica, std::size_t region) const {
   return dots;
 }
 
-void Replication::note_lags(Step& step, const Replica& replica, Abroad& abroad) {
+void FarRepair::note_lags(Step& step, const Replica& replica, Abroad& abroad) {
   const Instant now = step.now.mono;
   for (std::size_t region = 0; region < regions_.size(); ++region) {
     const bool is_held = std::ranges::any_of(replica.peers(), [&](const auto& each) {
-      const Far* const far = peers_.at(each.first).far.get();
+      const Far* const far = find(each.first);
       return far != nullptr && far->region == region;
     });
     if (is_held)
@@ -326,7 +416,7 @@ void Replication::note_lags(Step& step, const Replica& replica, Abroad& abroad) 
                         (kRateOverS + seconds);
 }
 
-std::int64_t Replication::lag_ms(const Replica& replica, std::size_t region, Instant now) const {
+std::int64_t FarRepair::lag_ms(const Replica& replica, std::size_t region, Instant now) const {
   const auto found = abroad_.find(replica.partition());
   if (found == abroad_.end()) return 0;
   // The longest time between two probes, and some for the way.
@@ -334,26 +424,26 @@ std::int64_t Replication::lag_ms(const Replica& replica, std::size_t region, Ins
   return found->second.lags.at(region).ms(now, gateway(replica, region).has_value() ? valid_ms : 0);
 }
 
-double Replication::writes_per_s(Partition partition) const {
+double FarRepair::writes_per_s(Partition partition) const {
   const auto found = abroad_.find(partition);
   return found == abroad_.end() ? 0 : found->second.writes_per_s;
 }
 
-void Replication::maintain(Step& step) {
+void FarRepair::maintain(Step& step) {
   if (regions_.empty()) return;
   for (auto& [partition, abroad] : abroad_) {
     const Replica& replica = replicas_.at(partition);
     note_lags(step, replica, abroad);
     if (!std::exchange(abroad.has_fetched, false)) continue;
     for (const auto& [node, known] : replica.peers())
-      if (const Peer& peer = peers_.at(node); peer.far == nullptr && peer.outbound.is_up())
-        step.effects.send(node, partition, probe_of(replica));
+      if (const RepairPeer& peer = peers_.at(node); !is_far(node) && peer.is_up)
+        step.effects.send(node, partition, probe_of(replica, options_));
   }
   maintained_at_ = step.now.mono;
   for (auto& [node, peer] : peers_) {
-    if (peer.far == nullptr || !peer.outbound.is_up()) continue;
-    fetch(step, node, peer);
-    ask_about_overdue(step, node, peer);
+    if (!is_far(node) || !peer.is_up) continue;
+    fetch(step, node);
+    ask_about_overdue(step, node);
   }
 }
 

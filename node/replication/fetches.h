@@ -14,7 +14,7 @@
 #include "node/base/pace.h"
 #include "node/base/time.h"
 #include "node/messages/message.h"
-#include "node/replica/replica.h"
+#include "node/replica/anti_entropy.h"
 
 namespace kv {
 

@@ -4,6 +4,11 @@
 
 #include "node/base/check.h"
 #include "node/base/simulation.h"
+#include "node/replication/far_repair.h"
+#include "node/replication/push_receiver.h"
+#include "node/replication/push_sender.h"
+#include "node/replication/snapshot_receiver.h"
+#include "node/replication/snapshot_sender.h"
 
 namespace kv {
 namespace {
@@ -13,33 +18,30 @@ constexpr std::int64_t kDistantAtOnce = 32;  // probed in one interval
 constexpr std::int64_t kRest = 4;
 // Pages that fill a replica while clients are served, who wait for one at most.
 constexpr std::size_t kShorter = 4;
-// With regions, so much of one command stays in one group.
-constexpr std::size_t kWholeCommandBytes = 8 << 20;
 // Of a full transfer between regions, while clients are served.
 constexpr std::size_t kMostPagesInOneWhenBusy = 4;
 
-std::size_t bytes_of(const Delta& delta) {
-  return delta.key.size() + (delta.version.value ? delta.version.value->size() : 0) + 64;
-}
-
 }  // namespace
 
-Replication::Replication(const ReplicationOptions& options, const Ring& ring, NodeIndex self,
-                         Replicas& replicas, Rng rng)
+Replication::Replication(const ReplicationOptions& options, const PeerStates& peer_states,
+                         Replicas& replicas, const storage::Engine& engine, PushSender& sender,
+                         PushReceiver& receiver, Rng rng)
     : options_(options),
-      ring_(ring),
-      self_(self),
+      peer_states_(peer_states),
+      ring_(peer_states.ring),
+      self_(peer_states.self),
       replicas_(replicas),
+      sender_(sender),
+      receiver_(receiver),
       rng_(rng),
-      distant_interval_ms_(options.probe_interval_ms) {}
+      distant_interval_ms_(options.probe_interval_ms),
+      outgoing_(std::make_unique<SnapshotSender>(options.page, engine, Rng(rng.next() ^ 1))),
+      incoming_(std::make_unique<SnapshotReceiver>(options_, peer_states, replicas, receiver,
+                                                   space_, Rng(rng.next() ^ 2))),
+      far_(std::make_unique<FarRepair>(options_, peer_states, replicas, peers_, sender, *incoming_,
+                                       rng_)) {}
 
-Probe Replication::probe_of(const Replica& replica) const {
-  return {.applied = replica.clock().digest(),
-          .durable = replica.durable().digest(),
-          .unfit = !replica.is_in_sync(),
-          .lost_data = replica.lost_data(),
-          .takes_groups = options_.has_groups};
-}
+Replication::~Replication() = default;
 
 void Replication::follow(Step& step, const std::vector<bool>& up) {
   std::map<NodeIndex, std::vector<Partition>> before;
@@ -48,36 +50,24 @@ void Replication::follow(Step& step, const std::vector<bool>& up) {
     for (const NodeIndex node : ring_.holders(partition)) {
       if (!replica.peers().contains(node)) continue;
       const auto [it, is_new] = peers_.try_emplace(
-          node, Peer{Outbound(options_.max_in_flight_bytes, options_.overdue_ms),
-                     Sessions(options_.max_sessions_per_peer, options_.overdue_ms, rng_.next())});
+          node,
+          RepairPeer{Sessions(options_.max_sessions_per_peer, options_.overdue_ms, rng_.next())});
       it->second.shared.push_back(partition);
       if (!is_new || !up[node.value]) continue;
-      it->second.outbound.connect();
+      it->second.is_up = true;
       schedule_probe(it->second, step.now.mono);
     }
   }
   for (const auto& [node, partitions] : before) {
-    Peer& peer = peers_.at(node);
+    RepairPeer& peer = peers_.at(node);
     for (const Partition partition : partitions) {
       if (std::binary_search(peer.shared.begin(), peer.shared.end(), partition)) continue;
       peer.sessions.drop(partition);
-      peer.outbound.forget(partition);
-      peer.acks.erase(partition);
-      peer.durable_acks.erase(partition);
-      if (peer.far == nullptr) continue;
-      peer.far->relayed.forget(partition);
-      peer.far->fetches.forget(partition);
-      peer.far->probed.erase(partition);
-      peer.far->urgent.erase(partition);
-      peer.far->walks_since.erase(partition);
+      far_->forget(node, partition);
     }
   }
   catalog_ = ring_.catalog();
-  const bool had_regions = !regions_.empty();
-  follow_regions();
-  // A peer that was far until now may have pushes whose time has long passed.
-  for (auto& [node, peer] : peers_)
-    if (had_regions && peer.far == nullptr) peer.outbound.give_up_overdue(step.now.mono);
+  far_->follow_regions();
   note_distant(step.now.mono);
 }
 
@@ -100,10 +90,11 @@ void Replication::note_distant(Instant now) {
 void Replication::on_peer_up(Step& step, NodeIndex node) {
   const auto it = peers_.find(node);
   if (it == peers_.end()) return;
-  Peer& peer = it->second;
-  peer.outbound.connect();
+  RepairPeer& peer = it->second;
+  peer.is_up = true;
   peer.sessions.reset();
-  if (peer.far != nullptr) peer.far = make_far(peer.far->region);
+  far_->reset(node, step.now.mono);
+  incoming_->on_peer_up(node, step.now.mono);
   send_probes(step, node, peer);
   schedule_probe(peer, step.now.mono);
 }
@@ -111,178 +102,23 @@ void Replication::on_peer_up(Step& step, NodeIndex node) {
 void Replication::on_peer_down(NodeIndex node) {
   const auto it = peers_.find(node);
   if (it == peers_.end()) return;
-  Peer& peer = it->second;
-  peer.outbound.disconnect();
-  peer.takes_groups = false;
+  RepairPeer& peer = it->second;
+  peer.is_up = false;
   peer.sessions.reset();
-  peer.acks.clear();
-  peer.acks_awaited = false;
-  peer.durable_acks.clear();
   peer.next_probe = kNever;
-  if (peer.far != nullptr) peer.far = make_far(peer.far->region);
-}
-
-void Replication::push(Step& step, std::span<const Push> pushes) {
-  if (regions_.empty()) {
-    for (const auto& [partition, delta] : pushes) push(step, partition, delta);
-    return;
-  }
-  while (!pushes.empty()) {
-    std::size_t writes = 1;
-    std::size_t bytes = bytes_of(pushes.front().second);
-    while (writes < pushes.size() && pushes[writes - 1].second.has_next &&
-           pushes[writes].first == pushes.front().first && bytes < kWholeCommandBytes)
-      bytes += bytes_of(pushes[writes++].second);
-    push_command(step, pushes.first(writes), bytes);
-    pushes = pushes.subspan(writes);
-  }
-}
-
-void Replication::push(Step& step, Partition partition, const Delta& delta) {
-  Envelope::Recipients in_group;
-  Envelope::Recipients alone;
-  for (const auto& [node, clock] : replicas_.at(partition).peers()) {
-    Peer& peer = peers_.at(node);
-    if (peer.outbound.admit(partition, delta.version.dot, bytes_of(delta), step.now.mono))
-      (peer.takes_groups ? in_group : alone).push_back(node);
-    else if (peer.outbound.is_paused())
-      KV_MARK(kPushPaused);
-  }
-  if (!alone.empty()) step.effects.send(std::move(alone), partition, delta, delta.answered);
-  if (in_group.empty()) return;
-  const Group form{"", delta.wants_durable, delta.answered, delta.is_bulk};
-  add_to(group_for(step, partition, std::move(in_group), form, bytes_of(delta)), partition, delta);
-}
-
-void Replication::add_to(Group& group, Partition partition, const Delta& delta) const {
-  if (delta.replaces == Replaces::kUnknown || transfers(partition).empty())
-    return add_write(group, delta);
-  Delta to_join = delta;
-  to_join.replaces = Replaces::kUnknown;
-  add_write(group, to_join);
-}
-
-// The partition's latest group, if it is of that form and has room, or a new one.
-Group& Replication::group_for(Step& step, Partition partition, Envelope::Recipients to, Group form,
-                              std::size_t bytes) {
-  std::vector<Envelope>& messages = step.effects.messages;
-  // A replica serves reads when its clock is the one that it was told: later writes stay behind that.
-  for (; messages_seen_ < messages.size(); ++messages_seen_) {
-    const Message& sent = messages[messages_seen_].message;
-    const auto* reply = std::get_if<CommandReply>(&sent.body);
-    if (reply == nullptr || reply->has.empty()) continue;
-    open_groups_.erase(open_groups_.lower_bound({sent.partition, NodeIndex{0}}),
-                       open_groups_.upper_bound({sent.partition, NodeIndex{UINT16_MAX}}));
-  }
-  const std::pair name{partition, form.to_pass_on ? to.front() : self_};
-  if (const auto open = open_groups_.find(name); open != open_groups_.end()) {
-    Envelope& envelope = messages[open->second];
-    Group& group = std::get<Group>(envelope.message.body);
-    if (envelope.to == to && group.writes.size() < kGroupBytes &&
-        group.wants_durable == form.wants_durable && group.answered == form.answered &&
-        group.is_bulk == form.is_bulk)
-      return group;
-  }
-  open_groups_[name] = messages.size();
-  form.writes.reserve(bytes + std::min(bytes, kGroupBytes));
-  const bool can_wait = form.answered;
-  step.effects.send(std::move(to), partition, std::move(form), can_wait);
-  return std::get<Group>(messages.back().message.body);
-}
-
-void Replication::on_flushed() {
-  open_groups_.clear();
-  messages_seen_ = 0;
-}
-
-absl::Status Replication::on_group(Step& step, NodeIndex from, Replica& replica, const Group& group,
-                                   HlcClock& hlc) {
-  const Partition partition = replica.partition();
-  const bool may_copy = transfers(partition).empty();
-  Peer& peer = peers_.at(from);
-  absl::Status status;
-  for (ByteReader writes(group.writes); !writes.at_end();) {
-    const GroupWrite write = next_write(writes);
-    const auto copied = may_copy ? replica.copy(step.tx, group, write) : std::nullopt;
-    status.Update(copied.status());
-    if (!copied.ok()) break;
-    if (!copied->has_value()) {
-      KV_MARK(kGroupJoined);
-      const Delta delta = to_delta(group, write);
-      hlc.observe(step.now.wall, delta.version.hlc);
-      status.Update(on_delta(step, from, replica, delta));
-      if (replica.is_corrupt()) break;
-      continue;
-    }
-    const Dot dot = (*copied)->dot;
-    hlc.observe(step.now.wall, (*copied)->hlc);
-    peer.acks[partition].add(dot, std::nullopt);
-    peer.acks_awaited |= !group.answered;
-    if (group.wants_durable) peer.durable_acks[partition].add(dot, std::nullopt);
-    step.outbox.wants_sync |= group.wants_durable;
-  }
-  return status;
-}
-
-absl::Status Replication::on_delta(Step& step, NodeIndex from, Replica& replica,
-                                   const Delta& delta) {
-  const Dot dot = delta.version.dot;
-  const bool is_repeated = replica.clock().contains(dot);
-  const absl::Status status = replica.apply(step.tx, delta, transfers(replica.partition()));
-  if (!status.ok()) return status;
-  Peer& peer = peers_.at(from);
-  if (peer.sessions.active() > 0) KV_MARK(kDeltaRacedSession);
-  if (replica.durable().contains(dot)) {  // no further sync will tell of it
-    KV_MARK(kDurableAckRepeated);
-    step.effects.send(from, replica.partition(), Ack{Clock{dot}, true, {}, true});
-    return absl::OkStatus();
-  }
-  std::optional<Ack::Lost> lost;
-  if (!is_repeated) lost = replica.take_lost();
-  const auto owe = [&](OwedAcks& acks) {
-    is_repeated ? acks.add_repeated(Clock{dot}) : acks.add(dot, lost);
-  };
-  owe(peer.acks[replica.partition()]);
-  if (Clock replaced = replica.conflicts().lost_to(dot); !replaced.empty() && !delta.answered)
-    peer.acks[replica.partition()].add_overwrite({dot, std::move(replaced)});
-  peer.acks_awaited |= !delta.answered;
-  if (KV_PLANTED(kDurableAtOnce) && delta.wants_durable)
-    step.effects.send(from, replica.partition(), Ack{Clock{dot}, true});
-  if (delta.wants_durable) {
-    owe(peer.durable_acks[replica.partition()]);
-    step.outbox.wants_sync = true;
-  }
-  return absl::OkStatus();
+  far_->reset(node);
 }
 
 void Replication::on_acknowledged(Step& step, NodeIndex node, Replica& replica, const Clock& dots,
                                   bool is_prompt) {
-  Peer& peer = peers_.at(node);
-  if (peer.far != nullptr)
-    peer.far->relayed.acknowledge(replica.partition(), dots, step.now.mono, is_prompt);
-  if (!peer.outbound.acknowledge(replica.partition(), dots)) return;
+  RepairPeer& peer = peers_.at(node);
+  if (!sender_.acknowledge(node, replica.partition(), dots, step.now.mono, is_prompt)) return;
   KV_MARK(kPushResumed);
   send_probes(step, node, peer);
 }
 
-void Replication::on_durable(Step& step, const FlatMap<Partition, Clock>& clocks) {
-  for (auto& [node, peer] : peers_) {
-    for (auto it = peer.durable_acks.begin(); it != peer.durable_acks.end();) {
-      const auto next = std::next(it);
-      const auto durable = clocks.find(it->first);
-      if (durable != clocks.end()) {
-        for (Ack& ack : it->second.take_durable(durable->second))
-          step.effects.send(node, it->first, std::move(ack));
-        if (it->second.empty()) peer.durable_acks.erase(it);
-      }
-      it = next;
-    }
-  }
-}
-
 void Replication::on_probe(Step& step, NodeIndex from, Replica& replica, const Probe& probe,
                            std::uint64_t version) {
-  peers_.at(from).takes_groups = probe.takes_groups && options_.has_groups;
   const std::uint64_t here = replica.clock().digest();
   const bool same = probe.applied == here;
   if (same) KV_MARK(kProbeEqual);
@@ -290,17 +126,18 @@ void Replication::on_probe(Step& step, NodeIndex from, Replica& replica, const P
   if (same)
     replica.note_peer(from, replica.clock(), probe.durable == here ? replica.clock() : known,
                       !probe.unfit, version, probe.lost_data);
-  Far* const far = far_of(peers_.at(from), replica.partition());
+  const bool is_far = far_->is_far(from, replica.partition());
   if (!same || replica.peers().at(from).durable.digest() != probe.durable) {
-    if (far != nullptr)
-      ask_clocks(step, from, replica);
+    if (is_far)
+      FarRepair::ask_clocks(step, from, replica);
     else
       peers_.at(from).sessions.want(replica.partition());
   }
-  if (same && far != nullptr)
-    note_stated(*far, replica, {replica.clock(), step.now.mono, !probe.unfit, probe.lost_data});
+  if (same && is_far)
+    far_->note_stated(from, replica,
+                      {replica.clock(), step.now.mono, !probe.unfit, probe.lost_data});
   if (!probe.lags_ms.empty())
-    hear_of_regions(from, replica, probe, version == ring_.version(), step.now.mono);
+    far_->hear_of_regions(from, replica, probe, version == ring_.version(), step.now.mono);
   // Only what is known to be up to date tells that the peer has what this replica has.
   if (same || probe.unfit) replica.note_peer_health(from, !probe.unfit, step.now.mono);
 }
@@ -308,98 +145,190 @@ void Replication::on_probe(Step& step, NodeIndex from, Replica& replica, const P
 void Replication::announce(Step& step, Partition partition) {
   Envelope::Recipients to;
   for (const auto& [node, unused] : replicas_.at(partition).peers())
-    if (peers_.at(node).outbound.is_up()) to.push_back(node);
+    if (peers_.at(node).is_up) to.push_back(node);
   if (!to.empty())
-    step.effects.send(std::move(to), partition, probe_of(replicas_.at(partition)), false);
+    step.effects.send(std::move(to), partition, probe_of(replicas_.at(partition), options_), false);
 }
 
-void Replication::start_over(Partition partition) {
-  for (const auto& [node, unused] : replicas_.at(partition).peers()) {
-    Peer& peer = peers_.at(node);
-    peer.sessions.drop(partition);
-    peer.acks.erase(partition);
-    peer.durable_acks.erase(partition);
-    if (Far* const far = far_of(peer, partition); far != nullptr)
-      far->fetches.forget(partition);
-    else if (peer.outbound.is_up())
+void Replication::drop_sessions(const Replica& replica) {
+  for (const auto& [node, unused] : replica.peers())
+    peers_.at(node).sessions.drop(replica.partition());
+}
+
+void Replication::restart_repairs(Step& step, Partition partition) {
+  const Replica& replica = replicas_.at(partition);
+  drop_sessions(replica);
+  outgoing_->forget(partition);
+  incoming_->forget(partition);
+  for (const auto& [node, unused] : replica.peers()) {
+    RepairPeer& peer = peers_.at(node);
+    if (far_->is_far(node, partition))
+      far_->forget(node, partition);
+    else if (peer.is_up)
       peer.sessions.want(partition);
   }
+  if (const auto& rollback = replica.rollback(); rollback.has_value())
+    incoming_->want(step, rollback->source, replica);
 }
 
 void Replication::exchange(Step& step, NodeIndex node, Partition partition) {
   const auto replica = replicas_.find(partition);
   const auto peer = peers_.find(node);
-  if (replica == replicas_.end() || peer == peers_.end() || !peer->second.outbound.is_up()) return;
-  if (Far* const far = far_of(peer->second, partition); far != nullptr) {
-    if (replica->second.peers().contains(node)) far->urgent.insert(partition);
+  if (replica == replicas_.end() || peer == peers_.end() || !peer->second.is_up) return;
+  if (far_->is_far(node, partition)) {
+    if (replica->second.peers().contains(node)) far_->hurry(node, partition);
     return;
   }
   peer->second.sessions.want(partition);
-  step.effects.send(node, partition, probe_of(replica->second));
+  step.effects.send(node, partition, probe_of(replica->second, options_));
+}
+
+void Replication::on_statement(Step& step, NodeIndex from, Replica& replica,
+                               const Statement& statement, std::uint64_t version) {
+  replica.note_peer(from, statement.applied, statement.durable, !statement.unfit, version,
+                    statement.lost_data);
+  replica.note_peer_health(from, !statement.unfit, step.now.mono, statement.rebuilding);
+  on_acknowledged(step, from, replica, statement.applied.intersect(replica.clock()));
+  if (!far_->is_far(from, replica.partition()) && !replica.clock().covers(statement.applied))
+    peers_.at(from).sessions.want(replica.partition());
+  far_->on_statement(step, from, replica, statement);
 }
 
 absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& replica,
                                           const SyncRequest& request, std::uint64_t version) {
-  Far* const far = far_of(peers_.at(from), replica.partition());
-  if (request.only.empty()) {
+  const bool is_far = far_->is_far(from, replica.partition());
+  if (request.only.empty() && !request.snapshot.has_value()) {
     replica.note_peer(from, request.applied, request.durable, !request.unfit, version,
                       request.lost_data);
     replica.note_peer_health(from, !request.unfit, step.now.mono, request.rebuilding);
     on_acknowledged(step, from, replica, request.applied.intersect(replica.clock()));
-    if (far != nullptr)
-      note_stated(
-          *far, replica,
+    if (is_far)
+      far_->note_stated(
+          from, replica,
           {request.applied, step.now.mono, !request.unfit, request.lost_data, !request.full});
   }
+  auto page = request.snapshot.has_value() ? outgoing_->answer(step, from, replica, request,
+                                                               may_share(replica, from, request))
+                                           : build_answer(step, from, replica, request);
+  // The receiver of a snapshot asks ahead, without knowing which page is the last.
+  if (request.snapshot.has_value() && absl::IsOutOfRange(page.status())) return absl::OkStatus();
+  if (!page.ok()) return page.status();
+  // Two replicas that cannot help each other yet must not keep asking each other.
+  const bool asks_back = !is_far && !page->is_refused && !page->needs_snapshot &&
+                         !replica.rollback().has_value() &&
+                         (!replica.is_transactional() || space_.allows(replica.partition()));
+  page->busy = is_busy_;
+  counters_.objects_sent += page->items.size();
+  ++counters_.pages_sent;
+  step.effects.send(from, replica.partition(), *std::move(page));
+  if (asks_back && !replica.clock().covers(request.applied))
+    peers_.at(from).sessions.want(replica.partition());
+  return absl::OkStatus();
+}
+
+// If no reachable replica has the skipped writes, waiting for them could block the next primary for
+// ever. The page then names them, and its receiver becomes incomplete too.
+bool Replication::may_share(const Replica& replica, NodeIndex to,
+                            const SyncRequest& request) const {
+  if (replica.is_installing()) return false;
+  if (!replica.is_incomplete() || request.is_incomplete) return true;
+  const Clock lacking = replica.skipped().minus(replica.clock()).minus(request.applied);
+  return lacking.empty() || std::ranges::none_of(replica.peers(), [&](const auto& peer) {
+           const bool has_reported = peer.second.intact_at.has_value();
+           return peer.first != to && peer_states_.is_up(peer.first) && peer.second.is_in_sync &&
+                  (peer.second.applied.covers(lacking) || !has_reported);
+         });
+}
+
+absl::StatusOr<SyncPage> Replication::build_answer(Step& step, NodeIndex from, Replica& replica,
+                                                   const SyncRequest& request) {
   PageLimits limits = options_.page;
   if (request.full)
     limits.bytes *= std::min(std::size_t{request.extra_pages} + 1,
                              is_busy_ ? kMostPagesInOneWhenBusy : kMostPagesInOne);
   if (is_busy_ && request.unfit) limits.bytes /= kShorter;
-  auto page = answer_sync(replica, step.tx.view, request, limits);
-  if (!page.ok()) return page.status();
+  // A corrupt replica has no whole state. It hands over what it can, which may be the only copy.
+  bool is_atomic = replica.is_transactional() && !replica.is_corrupt();
+  if (KV_PLANTED(kRepairedPageByPage)) is_atomic = false;
+  absl::StatusOr<SyncPage> page;
+  if (!is_atomic) {
+    page = answer_sync(replica, step.tx.view, request, limits);
+  } else if (!may_share(replica, from, request)) {
+    page = empty_answer(replica, request);
+    page->is_refused = true;
+  } else if (outgoing_->is_sending(from, replica.partition(), request.applied)) {
+    page = empty_answer(replica, request);
+    page->needs_snapshot = true;
+  } else {
+    page = answer_whole(replica, step.tx.view, request, limits);
+  }
+  if (!page.ok()) return page;
   page->unfit = !replica.is_in_sync();
   page->lost_data = replica.lost_data();
-  page->busy = is_busy_;
-  counters_.objects_sent += page->items.size();
-  ++counters_.pages_sent;
-  step.effects.send(from, replica.partition(), *std::move(page));
-  if (far == nullptr && !replica.clock().covers(request.applied))
-    peers_.at(from).sessions.want(replica.partition());
-  return absl::OkStatus();
+  return page;
 }
 
-absl::Status Replication::take_page(Step& step, Peer& peer, Replica& replica,
+bool Replication::may_join(const Replica& replica, const SyncPage& page) const {
+  if (page.is_refused || page.needs_snapshot || replica.is_installing() ||
+      replica.rollback().has_value())
+    return false;
+  if (!replica.is_transactional() || space_.allows(replica.partition())) return true;
+  return std::ranges::none_of(page.items, [](const Item& item) { return has_value(item.object); });
+}
+
+void Replication::on_unusable_page(Step& step, NodeIndex from, Replica& replica,
+                                   const SyncPage& page, std::uint64_t version) {
+  if (!page.is_part)
+    replica.note_peer(from, page.applied, page.durable, !page.unfit, version, page.lost_data);
+  if (page.needs_snapshot) replica.mark_transactional();
+  if (far_->is_far(from, replica.partition()))
+    far_->on_unusable_page(step, from, replica, page);
+  else if (page.needs_snapshot && !replica.clock().covers(page.applied))
+    incoming_->want(step, from, replica);
+}
+
+absl::Status Replication::take_page(Step& step, NodeIndex from, Replica& replica,
                                     const SyncPage& page) {
   const absl::Status status = replica.apply_page(step.tx, page, transfers(replica.partition()));
   if (!status.ok()) return status;
   ++counters_.pages_received;
   counters_.objects_received += page.items.size();
-  for (const Item& item :
-       page.items)  // the sender may wait for these: its deltas, or our answers to them, were lost
-    if (!item.dots.empty()) {
-      peer.acks[replica.partition()].add_repeated(item.dots);
-      peer.acks_awaited = true;
-    }
-  if (far_of(peer, replica.partition()) != nullptr) loses_pages_ = false;
+  // The sender may wait for these dots, because its pushes or their acknowledgements were lost.
+  for (const Item& item : page.items)
+    receiver_.acknowledge_repaired(from, replica.partition(), item.dots);
   return absl::OkStatus();
 }
 
 absl::Status Replication::on_sync_page(Step& step, NodeIndex from, Replica& replica,
                                        const SyncPage& page, std::uint64_t version) {
-  Peer& peer = peers_.at(from);
-  Far* const far = far_of(peer, replica.partition());
-  if (far != nullptr)
-    if (const auto asked = far->fetches.take(replica.partition(), page, step.now.mono))
-      return on_fetched(step, from, replica, page, *asked, version);
-  if (!peer.sessions.expects(replica.partition(), page)) {
+  if (page.snapshot.has_value()) {
+    if (incoming_->on_page(step, from, replica, page)) {
+      ++counters_.pages_received;
+      counters_.objects_received += page.items.size();
+      counters_.full_transfers += page.full && page.snapshot->number == 0 ? 1U : 0U;
+    }
+    return absl::OkStatus();
+  }
+  RepairPeer& peer = peers_.at(from);
+  const bool is_far = far_->is_far(from, replica.partition());
+  const std::optional<Clock> fetched =
+      is_far ? far_->take_request(from, replica.partition(), page, step.now.mono) : std::nullopt;
+  if (!fetched.has_value() && !peer.sessions.expects(replica.partition(), page)) {
     KV_MARK(kPageUnexpected);
     return absl::OkStatus();
   }
-  const absl::Status status = take_page(step, peer, replica, page);
+  if (!may_join(replica, page)) {
+    if (!fetched.has_value()) peer.sessions.drop(replica.partition());
+    on_unusable_page(step, from, replica, page, version);
+    return absl::OkStatus();
+  }
+  const absl::Status status = take_page(step, from, replica, page);
   if (!status.ok()) return status;
-  if (far != nullptr && page.full && page.more)
-    far->fetches.note_walked(page, far->walks_since[replica.partition()], step.now.mono);
+  if (fetched.has_value()) {
+    far_->on_fetched(step, from, replica, page, *fetched, version);
+    return absl::OkStatus();
+  }
+  if (is_far) far_->on_walked(from, replica.partition(), page, step.now.mono);
   const Sessions::Progress progress =
       peer.sessions.advance(replica.partition(), page, replica.clock(), step.now.mono);
   counters_.full_transfers += progress.turned_full ? 1U : 0U;
@@ -430,49 +359,44 @@ SyncRequest Replication::with_fitness(const Replica& replica, SyncRequest reques
   request.unfit = !replica.is_in_sync();
   request.rebuilding = request.unfit && !replica.is_corrupt();
   request.lost_data = replica.lost_data();
+  request.is_incomplete = replica.is_incomplete();
   return request;
 }
 
-void Replication::request_page(Step& step, NodeIndex node, Peer& peer, Partition partition) {
+void Replication::request_page(Step& step, NodeIndex node, RepairPeer& peer, Partition partition) {
   const Replica& replica = replicas_.at(partition);
   SyncRequest request = peer.sessions.request_for(partition, replica.clock(), replica.durable());
-  if (Far* const far = far_of(peer, partition); far != nullptr && request.full) {
-    // Each page begins where the last one ended, so only larger pages can fill the link.
-    const std::size_t pages = far->fetches.window() / peer.sessions.active() / options_.page.bytes;
-    request.extra_pages =
-        static_cast<std::uint32_t>(std::clamp<std::size_t>(pages, 1, kMostPagesInOne) - 1);
-    far->walks_since[partition] = step.now.mono;
-  }
+  if (request.full && far_->is_far(node, partition))
+    far_->prepare_walk(node, partition, request, step.now.mono);
   step.effects.send(node, partition, with_fitness(replica, std::move(request)));
 }
 
-void Replication::schedule_probe(Peer& peer, Instant now) {
+void Replication::schedule_probe(RepairPeer& peer, Instant now) {
   const std::int64_t interval_ms =
       peer.is_distant ? distant_interval_ms_ : options_.probe_interval_ms;
   peer.next_probe = after_ms(now, rng_.between(interval_ms / 2, interval_ms * 3 / 2));
 }
 
-void Replication::send_probes(Step& step, NodeIndex node, Peer& peer) {
+void Replication::send_probes(Step& step, NodeIndex node, RepairPeer& peer) {
   for (const Partition partition : peer.shared) {
     const Replica& replica = replicas_.at(partition);
     if (KV_PLANTED(kProbesStop) && !replica.clock().empty() && replica.debt(node).empty()) continue;
-    Probe probe = probe_of(replica);
-    if (!regions_.empty() && peer.far == nullptr) tell_of_regions(replica, step.now.mono, probe);
+    Probe probe = probe_of(replica, options_);
+    if (!far_->is_far(node)) far_->tell_of_regions(replica, step.now.mono, probe);
     step.effects.send(node, partition, std::move(probe));
   }
 }
 
 void Replication::tick(Step& step) {
   for (auto& [node, peer] : peers_) {
-    if (!peer.outbound.is_up()) continue;
-    if (peer.far != nullptr) {  // what is overdue there is left to maintain()
+    if (!peer.is_up) continue;
+    if (far_->is_far(node)) {  // what is overdue there is left to maintain()
       if (peer.next_probe > step.now.mono) continue;
-      probe_far(step, node, peer);
+      far_->send_probes(step, node);
       schedule_probe(peer, step.now.mono);
       continue;
     }
-    const bool overdue = peer.outbound.give_up_overdue(step.now.mono);
-    if (overdue) KV_MARK(kPushGivenUp);
+    const bool overdue = sender_.give_up_overdue(node, step.now.mono);
     if (overdue || peer.next_probe <= step.now.mono) {
       send_probes(step, node, peer);
       schedule_probe(peer, step.now.mono);
@@ -488,24 +412,36 @@ void Replication::ask_rested(Step& step) {
   while (!resting_.empty() && rest_until_ <= step.now.mono) {
     const auto [node, partition] = resting_.front();
     resting_.pop_front();
-    Peer& peer = peers_.at(node);
+    RepairPeer& peer = peers_.at(node);
     if (!peer.sessions.resume(partition, step.now.mono)) continue;
     request_page(step, node, peer, partition);
     rest_until_ = after_us(step.now.mono, (1 + kRest) * page_cost_us_);
   }
 }
 
+void Replication::advance_snapshots(Step& step) {
+  const SnapshotReceiver::Progress progress = incoming_->flush(step, is_busy_);
+  // An installation does not know which versions the full transfer of a session has shown to be gone.
+  for (const Partition partition : progress.begun) drop_sessions(replicas_.at(partition));
+  for (const Partition partition : progress.rolled_back) outgoing_->forget(partition);
+  // The new clock acknowledges the source's writes, and tells the other replicas what they can fetch.
+  for (const Partition partition : progress.ended) {
+    const Replica& replica = replicas_.at(partition);
+    for (const auto& [node, unused] : replica.peers()) {
+      if (!far_->is_far(node, partition))
+        exchange(step, node, partition);
+      else if (peers_.at(node).is_up)
+        FarRepair::ask_clocks(step, node, replica);
+    }
+  }
+}
+
 void Replication::flush(Step& step) {
+  advance_snapshots(step);
   ask_rested(step);
   for (auto& [node, peer] : peers_) {
-    for (auto& [partition, owed] : peer.acks)
-      for (Ack& ack : owed.take_all())
-        step.effects.send(Envelope::Recipients{node}, partition, std::move(ack),
-                          !peer.acks_awaited);
-    peer.acks.clear();
-    peer.acks_awaited = false;
-    if (!peer.outbound.is_up()) continue;
-    if (peer.far != nullptr) flush_far(step, node, peer);
+    if (!peer.is_up) continue;
+    if (far_->is_far(node)) far_->flush(step, node);
     for (const Partition partition : peer.sessions.start_wanted(step.now.mono))
       request_page(step, node, peer, partition);
     // It is small, and a right that was taken away must not wait for the data.
@@ -513,11 +449,25 @@ void Replication::flush(Step& step) {
   }
 }
 
-std::size_t Replication::max_window_bytes() const {
-  std::size_t most = 0;
-  for (const auto& [node, peer] : peers_) most = std::max(most, peer.outbound.counted_bytes());
-  return most;
+void Replication::maintain(Step& step) {
+  outgoing_->expire(replicas_, step.now.mono, space_.is_low);
+  for (auto& [partition, replica] : replicas_) {
+    if (space_.full_until <= step.now.mono) replica.forget_lost_predecessors();
+    if (const auto& rollback = replica.rollback(); rollback.has_value())
+      incoming_->want(step, rollback->source, replica);
+  }
+  far_->maintain(step);
 }
+
+std::int64_t Replication::lag_ms(const Replica& replica, std::size_t region, Instant now) const {
+  return far_->lag_ms(replica, region, now);
+}
+
+double Replication::writes_per_s(Partition partition) const {
+  return far_->writes_per_s(partition);
+}
+
+std::uint64_t Replication::staged_bytes() const { return incoming_->staged_bytes(); }
 
 std::size_t Replication::max_exchanges() const {
   std::size_t most = 0;
@@ -526,14 +476,13 @@ std::size_t Replication::max_exchanges() const {
 }
 
 Instant Replication::next_wake() const {
-  Instant next = resting_.empty() ? kNever : rest_until_;
+  Instant next = std::min(resting_.empty() ? kNever : rest_until_, incoming_->next_wake());
   for (const auto& [node, peer] : peers_) {
     next = std::min(next, peer.next_probe);
-    if (peer.far == nullptr)
-      next = std::min({next, peer.outbound.next_overdue(), peer.sessions.next_deadline()});
-    else if (peer.outbound.is_up())
-      next = std::min(
-          {next, peer.far->next_fetch, peer.far->urgent.empty() ? kNever : peer.far->next_urgent});
+    if (!far_->is_far(node))
+      next = std::min({next, sender_.next_overdue(node), peer.sessions.next_deadline()});
+    else if (peer.is_up)
+      next = std::min(next, far_->next_wake(node));
   }
   return next;
 }

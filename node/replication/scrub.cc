@@ -70,7 +70,7 @@ absl::Status Scrub::begin(Step& step) {
   if (at->first != partition_) after_.clear();
   partition_ = at->first;
   const Replica& replica = at->second;
-  if (!replica.is_in_sync()) {
+  if (!replica.is_in_sync() || replica.is_installing()) {
     next_partition();
     return absl::OkStatus();
   }
@@ -104,7 +104,8 @@ absl::Status Scrub::begin(Step& step) {
 absl::Status Scrub::on_request(Step& step, NodeIndex from, const Replica& replica,
                                const ScrubRequest& request) const {
   ScrubReply reply{request.request, ScrubVerdict::kNotComparable, {}, {}};
-  if (replica.is_in_sync() && replica.clock().digest() == request.clock) {
+  if (replica.is_in_sync() && !replica.is_installing() &&
+      replica.clock().digest() == request.clock) {
     // More than the requester has read: what it lacks may make all the difference.
     auto mine =
         read_lasting(replica, step.tx.view, request.after, request.last, 2 * options_.range_bytes);
@@ -139,7 +140,8 @@ absl::Status Scrub::on_reply(Step& step, NodeIndex from, Replica& replica, Scrub
 absl::Status Scrub::conclude(Step& step) {
   const Range range = *std::exchange(range_, std::nullopt);
   const auto it = replicas_.find(range.partition);
-  const bool holds = it->second.is_in_sync() && it->second.clock().digest() == range.clock;
+  const bool holds = it->second.is_in_sync() && !it->second.is_installing() &&
+                     it->second.clock().digest() == range.clock;
   if (!holds || range.answers.empty()) {
     retry_or_advance(range);
     return absl::OkStatus();

@@ -147,6 +147,19 @@ std::string orphans_prefix(Partition partition) { return "o" + partition_prefix(
 
 std::string pins_prefix(Partition partition) { return "p" + partition_prefix(partition); }
 
+std::string timeline_key(Partition partition) { return "l" + partition_prefix(partition); }
+
+std::string promise_key(Partition partition) { return "b" + partition_prefix(partition); }
+
+std::string staged_prefix(Partition partition) { return "s" + partition_prefix(partition); }
+
+std::string staged_key(Partition partition, std::uint64_t transfer, std::uint64_t page) {
+  std::string out = staged_prefix(partition);
+  append_number(out, transfer);
+  append_number(out, page);
+  return out;
+}
+
 std::string time_index_key(std::string_view prefix, WallMs at, std::string_view storage_key) {
   std::string out(prefix);
   append_time(out, at);

@@ -11,6 +11,9 @@
 //            'q', partition (2), name (8), actor (8), counter (8) -> RequestRecord: a write with a request id
 //            'a', partition (2), time (8), name (8), actor (8), counter (8) -> nothing: how old the one before is
 //            'j', partition (2), time (8), actor (8), counter (8) -> ConflictRecord: a version that lost, noted at that time
+//            's', partition (2), transfer (8), page (8)  -> PeerMessage: a page of a peer's snapshot that awaits installation
+//            'b', partition (2)                          -> "EPOCH NODE-ID": the highest epoch that this node has promised
+//            'l', partition (2)                          -> TimelineRecord
 //            "node"                                      -> NodeRecord
 //            "topology"                                  -> TopologyRecord (node/ring/topology_codec.h)
 //            "vote"                                      -> VoteRecord
@@ -117,6 +120,13 @@ struct NotedAt {
   bool operator==(const NotedAt&) const = default;
 };
 NotedAt noted_at(std::string_view conflict_key);  // precondition: made by conflict_key
+
+// The pages of snapshots that await installation, ordered by transfer and then by number.
+std::string staged_prefix(Partition partition);
+std::string staged_key(Partition partition, std::uint64_t transfer, std::uint64_t page);
+
+std::string promise_key(Partition partition);
+std::string timeline_key(Partition partition);
 
 std::string replica_prefix();  // of all replica keys
 std::string replica_key(Partition partition);

@@ -162,10 +162,46 @@ std::string encode_replica(const ReplicaState& state) {
   record->set_forgot(state.forgot);
   if (state.perishables.has_value()) record->set_perishables(*state.perishables);
   if (!state.cut.empty()) encode_clock(state.cut, record->mutable_cut());
+  record->set_transactional(state.is_transactional);
+  if (!state.skipped.empty()) encode_clock(state.skipped, record->mutable_skipped());
+  if (state.installation.has_value()) {
+    v1::InstallationRecord* const installation = record->mutable_installation();
+    installation->set_transfer(state.installation->transfer);
+    installation->set_pages(state.installation->pages);
+    installation->set_next_page(state.installation->next_page);
+    encode_clock(state.installation->clock, installation->mutable_clock());
+    encode_clock(state.installation->before, installation->mutable_before());
+    installation->set_after(state.installation->after);
+    encode_clock(state.installation->stable, installation->mutable_stable());
+    installation->set_full(state.installation->is_full);
+    if (state.installation->rolled_back.has_value())
+      encode_clock(*state.installation->rolled_back, installation->mutable_rolled_back());
+  }
   return record.sealed();
 }
 
 namespace {
+
+// Returns nullopt if the record is malformed.
+std::optional<Installation> decode_installation(const v1::InstallationRecord& record) {
+  auto clock = decode_clock(record.clock());
+  auto before = decode_clock(record.before());
+  auto stable = decode_clock(record.stable());
+  auto rolled_back = decode_clock(record.rolled_back());
+  if (!clock.ok() || !before.ok() || !rolled_back.ok() || !stable.ok() ||
+      record.next_page() >= record.pages())
+    return std::nullopt;
+  return Installation{
+      record.transfer(),
+      record.pages(),
+      record.next_page(),
+      *std::move(clock),
+      *std::move(before),
+      record.after(),
+      *std::move(stable),
+      record.full(),
+      record.has_rolled_back() ? std::optional(*std::move(rolled_back)) : std::nullopt};
+}
 
 // Reads the record, and of it the actor and the clock.
 absl::StatusOr<std::pair<Actor, Clock>> begin_replica(std::string_view bytes,
@@ -190,6 +226,14 @@ absl::StatusOr<ReplicaState> decode_replica(std::string_view bytes) {
   if (record->floor() >= kMaxHlc.bits) return damaged("replica record", "floor out of range");
   auto cut = decode_clock(record->cut());
   if (!cut.ok()) return damaged("replica record", absl::StrCat("cut: ", cut.status().message()));
+  auto skipped = decode_clock(record->skipped());
+  if (!skipped.ok())
+    return damaged("replica record", absl::StrCat("skipped: ", skipped.status().message()));
+  std::optional<Installation> installation;
+  if (record->has_installation()) {
+    installation = decode_installation(record->installation());
+    if (!installation.has_value()) return damaged("replica record", "malformed installation");
+  }
   return ReplicaState{
       begun->first,
       std::move(begun->second),
@@ -202,7 +246,10 @@ absl::StatusOr<ReplicaState> decode_replica(std::string_view bytes) {
       record->rebuilding(),
       Hlc{record->reserved()},
       record->forgot(),
-      record->has_perishables() ? std::optional(record->perishables()) : std::nullopt};
+      record->has_perishables() ? std::optional(record->perishables()) : std::nullopt,
+      record->transactional(),
+      std::move(installation),
+      *std::move(skipped)};
 }
 
 absl::StatusOr<std::pair<Actor, Clock>> decode_replica_clock(std::string_view bytes) {

@@ -23,6 +23,21 @@ class VersionRecord;
 
 namespace storage {
 
+// The progress of a replica that is joining the staged pages of a peer's snapshot.
+struct Installation {
+  std::uint64_t transfer = 0;  // Names the pages: see staged_key().
+  std::uint64_t pages = 0;
+  std::uint64_t next_page = 0;
+  Clock clock{};        // The snapshot's clock.
+  Clock before{};       // The replica clock when the installation began.
+  std::string after{};  // In a full transfer, the last key that has been joined.
+  Clock stable{};       // In a full transfer, the dots that were causally stable at the peer.
+  bool is_full = false;
+  // If set, the peer's transactional objects replace the local ones, which undoes these writes.
+  std::optional<Clock> rolled_back{};
+  bool operator==(const Installation&) const = default;
+};
+
 struct ReplicaState {
   Actor actor;
   Clock clock;                  // every dot this replica has processed
@@ -41,6 +56,9 @@ struct ReplicaState {
   // A digest of the dots of all versions that are to be dropped some day. None: an older release has
   // stored some, which were not counted.
   std::optional<std::uint64_t> perishables{};
+  bool is_transactional = false;  // The partition holds or held transactional keys.
+  std::optional<Installation> installation{};
+  Clock skipped{};  // The missing predecessors of deletes that were applied on a low disk.
   bool operator==(const ReplicaState&) const = default;
 };
 

@@ -81,6 +81,18 @@ RC_GTEST_PROP(RecordCodec, ObjectsRoundTrip, ()) {
   RC_ASSERT(encode_object(*back) == bytes);
 }
 
+RC_GTEST_PROP(RecordCodec, InstallationsRoundTrip,
+              (std::uint64_t transfer, bool is_full, bool rolls_back)) {
+  ReplicaState state{Actor{1}, any_clock(), any_clock()};
+  state.is_transactional = true;
+  state.skipped = any_clock();
+  state.installation = {transfer, 7, 3, any_clock(), any_clock(), "key", any_clock(), is_full};
+  if (rolls_back) state.installation->rolled_back = any_clock();
+  RC_ASSERT(decode_replica(encode_replica(state)).value() == state);
+  state.installation->next_page = 7;
+  RC_ASSERT(absl::IsDataLoss(decode_replica(encode_replica(state)).status()));
+}
+
 RC_GTEST_PROP(RecordCodec, ReplicasRoundTrip,
               (std::uint64_t live_keys, std::uint64_t markers, std::uint64_t requests)) {
   const ReplicaState state{Actor{*rc::gen::nonZero<std::uint64_t>()},

@@ -3,7 +3,6 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
 #include "node/keyspace/visible_range.h"
-#include "node/storage/keys.h"
 
 namespace kv {
 namespace {
@@ -17,29 +16,6 @@ ScanChunkReply in_state(const ScanChunkRequest& request, SnapshotState state) {
   reply.request = request.request;
   reply.state = state;
   return reply;
-}
-
-// The objects, and the index that names keys which were deleted as a whole.
-storage::WriteBatch changes_of(Partition partition, const storage::WriteBatch& batch) {
-  const std::string prefix = storage::partition_prefix(partition);
-  storage::WriteBatch changes;
-  for (const auto& [key, change] : batch.changes()) {
-    const auto& [family, name] = key;
-    if (family != storage::Family::kMeta && !name.starts_with(prefix)) continue;
-    change.value.has_value() ? changes.put(family, name, *change.value)
-                             : changes.erase(family, name);
-  }
-  return changes;
-}
-
-Replica frozen(const Replica& replica) {
-  storage::ReplicaState state;
-  state.actor = replica.actor();
-  state.clock = replica.clock();
-  state.floor = replica.state().floor;
-  Replica copy(replica.partition(), std::move(state), {});
-  copy.use_format(1, replica.voted_format());
-  return copy;
 }
 
 }  // namespace
@@ -68,16 +44,17 @@ ScanChunkReply Snapshots::take(Step& step, NodeIndex from, Partition partition,
       step.outbox.exchanges.emplace_back(partition, peer);
     return in_state(request, SnapshotState::kNotYet);
   }
-  if (source_.is_writing_parts(partition)) return in_state(request, SnapshotState::kNotYet);
+  if (replica.is_installing() || source_.is_writing_parts(partition))
+    return in_state(request, SnapshotState::kNotYet);
   if (!make_room(partition, step.now.mono)) return in_state(request, SnapshotState::kTooMany);
   if (held_.empty()) next_expiry_ = after_ms(step.now.mono, kExpireEveryMs);
   reply.snapshot = rng_.next() | 1;
   Held& held = held_
                    .emplace(Name{partition, reply.snapshot},
-                            Held{asked, step.now.mono, step.now.mono, source_.engine->snapshot(),
-                                 changes_of(partition, step.tx.batch), frozen(replica)})
+                            Held{asked, step.now.mono, step.now.mono,
+                                 FrozenReplica(replica, *source_.engine, step.tx.batch)})
                    .first->second;
-  held.keyspace = std::make_unique<Keyspace>(held.replica);
+  held.keyspace = std::make_unique<Keyspace>(held.frozen.replica());
   return reply;
 }
 
@@ -95,8 +72,8 @@ bool Snapshots::make_room(Partition partition, Instant now) {
 // A replica that leaves or is discarded is erased by range, which takes the data from under its
 // snapshots. Its successor has another actor.
 bool Snapshots::is_lost(const Held& held, Instant now) const {
-  const auto here = replicas_.find(held.replica.partition());
-  return here == replicas_.end() || here->second.actor() != held.replica.actor() ||
+  const auto here = replicas_.find(held.frozen.replica().partition());
+  return here == replicas_.end() || here->second.actor() != held.frozen.replica().actor() ||
          !here->second.is_in_sync() || now >= after_ms(held.read_at, kMaxSnapshotIdleMs) ||
          now >= after_ms(held.taken_at, kMaxSnapshotAgeMs);
 }
@@ -115,8 +92,7 @@ ScanChunkReply Snapshots::read(Step& step, Partition partition, const ScanChunkR
                               request.max_items, request.max_bytes, chunk.items, chunk.more);
   };
   ScanChunkReply reply = in_state(request, SnapshotState::kReady);
-  const absl::Status status =
-      read_into(reply, held.replica, storage::View(*held.stored, held.uncommitted));
+  const absl::Status status = read_into(reply, held.frozen.replica(), held.frozen.view());
   if (status.ok()) return reply;
   step.effects.warnings.push_back(absl::StrCat("read of a snapshot: ", status.ToString()));
   // The replica itself is to find the damage, so that it is rebuilt.

@@ -16,6 +16,7 @@
 
 #include "node/base/rng.h"
 #include "node/keyspace/keyspace.h"
+#include "node/replica/frozen_replica.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 
@@ -49,9 +50,7 @@ class Snapshots {
     std::pair<NodeIndex, std::uint64_t> request;  // that it was taken for, which may come again
     Instant taken_at;
     Instant read_at;
-    std::unique_ptr<const storage::Readable> stored;
-    storage::WriteBatch uncommitted;  // at that moment
-    Replica replica;
+    FrozenReplica frozen;
     std::unique_ptr<Keyspace> keyspace{};  // It has no cache, which would hold later writes.
   };
   using Name = std::pair<Partition, std::uint64_t>;
