@@ -36,11 +36,12 @@ class Able {
     if (!setup_.places.empty() &&
         !reaches_for_long(setup_.places[op.client % setup_.places.size()], op.node, at_us))
       return false;
-    // One node executes the requests for a strict key. The primary of a Redis database executes all its writes, and takes part in reads
-    // above ONE.
+    // One node executes the requests for a strict key. The primary of a Redis database executes all its writes and transactions, and
+    // takes part in reads above ONE.
     const bool by_majority = is_strict(setup_, op);
     const bool is_sent_on = by_majority || setup_.nodes.size() > setup_.replicas ||
-                            (is_by_redis(op) && (is_write(op) || op.level != history::Level::kOne));
+                            (is_by_redis(op) && (is_write(op) || op.value.starts_with("MULTI") ||
+                                                 op.level != history::Level::kOne));
     // What needs no other region must be served whatever happens there, or on the way there.
     const bool stays = !by_majority && !setup_.pins.contains(op.bucket) &&
                        (op.level == history::Level::kLocal ||

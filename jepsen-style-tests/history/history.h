@@ -25,7 +25,7 @@ enum class Kind : std::uint8_t {
   kElements,  // reads all elements of a set
   kCommand,   // any of Redis: its words are the value, and its answer in words is what is read
   kLock,      // takes a lock; its times are those of taking it, and then it works for `amount` ms
-  kQuery      // like kCommand, but it only reads. At ONE it reads the replica of its node
+  kQuery      // like kCommand, but it only reads. At ONE it is sent after READONLY
 };
 enum class If : std::uint8_t { kAlways, kAbsent, kCurrent };
 enum class Level : std::uint8_t { kOne, kQuorum, kAll, kLocal };

@@ -10,13 +10,10 @@ namespace {
 constexpr std::uint64_t kAccounts = 3;  // of each kind
 constexpr std::uint64_t kLocks = 100;
 
-// The accounts "sum" are only incremented, so they merge exactly. The accounts "set" are read and overwritten. The checker relies on
-// the order of these reads.
+// The checker relies on the order of these reads.
 std::string bank_reads(const std::string& name) {
-  return absl::Substitute(
-      "MGET $0-sum0 $0-sum1 $0-sum2 $0-set0 $0-set1 $0-set2, "
-      "LRANGE $0-coins0 0 -1, LRANGE $0-coins1 0 -1, LRANGE $0-journal 0 -1",
-      name);
+  return absl::Substitute("$1, LRANGE $0-coins0 0 -1, LRANGE $0-coins1 0 -1, $2", name,
+                          read_of_accounts(name), read_of_journal(name));
 }
 
 std::string payment(const char* command, const std::string& accounts, Rng& rng) {
@@ -47,6 +44,15 @@ std::string make_transfer(const std::string& name, std::uint64_t choice, std::ui
 }
 
 std::string make_audit(const std::string& name) { return "MULTI: " + bank_reads(name); }
+
+// The accounts "sum" are only incremented, so they merge exactly. The accounts "set" are read and overwritten.
+std::string read_of_accounts(const std::string& name) {
+  return absl::Substitute("MGET $0-sum0 $0-sum1 $0-sum2 $0-set0 $0-set1 $0-set2", name);
+}
+
+std::string read_of_journal(const std::string& name) {
+  return absl::StrCat("LRANGE ", name, "-journal 0 -1");
+}
 
 std::string make_claim(const std::string& name, std::uint64_t choice, std::uint64_t id) {
   Rng rng(choice);

@@ -21,6 +21,10 @@ std::string make_transfer(const std::string& name, std::uint64_t choice, std::ui
 // A transaction that only reads the whole bank.
 std::string make_audit(const std::string& name);
 
+// Single commands that read all accounts, or the journal. A transaction goes to the primary, but any replica can answer these.
+std::string read_of_accounts(const std::string& name);
+std::string read_of_journal(const std::string& name);
+
 // One command: INCR of a number, RPUSH or LPOP of a job, or SET NX of a lock that is never released.
 std::string make_claim(const std::string& name, std::uint64_t choice, std::uint64_t id);
 

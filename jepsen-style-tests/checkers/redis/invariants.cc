@@ -25,7 +25,8 @@ using Balances = std::map<std::string, std::int64_t>;
 // What one answer shows of a bank.
 struct BankView {
   const Operation* op = nullptr;
-  Balances balances{};
+  bool shows_journal = false;
+  Balances balances{};    // empty if the accounts were not read
   TransferIds coins{};    // of both lists, sorted; a coin has the id of the transfer that issued it
   TransferIds journal{};  // in its order
   TransferIds sorted_journal{};
@@ -64,16 +65,27 @@ std::vector<std::vector<std::int64_t>> arrays_in(const std::string& answer) {
   return arrays;
 }
 
-// Every request ends with four reads: the accounts, both lists of coins, and the journal.
+// Each array of the answer belongs to one of the request's reads.
 std::optional<BankView> bank_view_of(const Operation& op) {
-  constexpr std::size_t kReads = 4;
-  const auto commands = commands_in(op);
-  const std::vector<std::string>& mget = commands.at(commands.size() - kReads);
-  const auto arrays = arrays_in(op.values.at(0));
-  if (arrays.size() != kReads || arrays[0].size() + 1 != mget.size()) return std::nullopt;
-  BankView view{.op = &op, .coins = arrays[1], .journal = arrays[3], .sorted_journal = arrays[3]};
-  for (std::size_t i = 1; i < mget.size(); ++i) view.balances[mget[i]] = arrays[0][i - 1];
-  view.coins.insert(view.coins.end(), arrays[2].begin(), arrays[2].end());
+  auto reads = commands_in(op);
+  const auto arrays =
+      arrays_in(reads.size() == 1 ? absl::StrCat("[", op.values.at(0), "]") : op.values.at(0));
+  std::erase_if(reads,
+                [](const auto& words) { return words[0] != "MGET" && words[0] != "LRANGE"; });
+  if (arrays.size() != reads.size()) return std::nullopt;
+  BankView view{.op = &op};
+  for (std::size_t i = 0; i < reads.size(); ++i) {
+    if (reads[i][0] == "MGET") {
+      if (arrays[i].size() + 1 != reads[i].size()) return std::nullopt;
+      for (std::size_t j = 0; j < arrays[i].size(); ++j)
+        view.balances[reads[i][j + 1]] = arrays[i][j];
+    } else if (reads[i][1].ends_with("journal")) {
+      view.shows_journal = true;
+      view.journal = view.sorted_journal = arrays[i];
+    } else {
+      view.coins.insert(view.coins.end(), arrays[i].begin(), arrays[i].end());
+    }
+  }
   std::sort(view.coins.begin(), view.coins.end());
   std::sort(view.sorted_journal.begin(), view.sorted_journal.end());
   return view;
@@ -100,17 +112,18 @@ class BankChecker {
       transfers_.at(*id).saw = view->sorted_journal;
       if (!view->has(*id)) verdict_.add(Demand::kWhole, "a transfer misses its own write", {&op});
     }
-    views_.push_back(*std::move(view));
+    (view->shows_journal ? views_ : views_of_accounts_).push_back(*std::move(view));
   }
 
   void check() {
     for (const BankView& view : views_) {
       if (!check_journal(view)) continue;
       check_balances(view);
-      check_coins(view);
+      if (!view.balances.empty()) check_coins(view);
       check_causes(view);
       if (view.op->final && promises_.keeps_writes) check_nothing_is_lost(view);
     }
+    for (const BankView& view : views_of_accounts_) check_totals(view);
     if (promises_.is_serial) check_one_journal();
   }
 
@@ -161,6 +174,17 @@ class BankChecker {
                                 ", but the transfers in the journal leave ", expected[account]),
                    {view.op});
     }
+  }
+
+  void check_totals(const BankView& view) {
+    std::int64_t incremented = 0;
+    std::int64_t overwritten = 0;
+    for (const auto& [account, balance] : view.balances)
+      (overwritten_accounts_.contains(account) ? overwritten : incremented) += balance;
+    if (incremented != 0)
+      verdict_.add(Demand::kWhole, absl::StrCat("the total is ", incremented), {view.op});
+    if (overwritten != 0 && promises_.is_serial)
+      verdict_.add(Demand::kSerial, absl::StrCat("the total is ", overwritten), {view.op});
   }
 
   // Concurrent moves of a coin may double it, but nothing may lose it.
@@ -224,7 +248,8 @@ class BankChecker {
   Verdict& verdict_;
   std::map<std::int64_t, BankTransfer> transfers_;
   std::set<std::string> overwritten_accounts_;
-  std::vector<BankView> views_;
+  std::vector<BankView> views_;  // those that show the journal
+  std::vector<BankView> views_of_accounts_;
 };
 
 }  // namespace

@@ -21,8 +21,9 @@ struct BankPromises {
   bool is_serial = false;
 };
 
-// `operations` are all transfers and audits of one bank. At every level, an answer must show exactly the effects of the transfers in its
-// journal, and with each acknowledged transfer all those that this one saw. It must show no rejected transfer, and none twice.
+// `operations` are all transfers and reads of one bank. At every level, an answer must show exactly the effects of the transfers in its
+// journal, and with each acknowledged transfer all those that this one saw. It must show no rejected transfer, and none twice. Accounts that
+// are read without the journal must add up to 0.
 void check_bank(const std::vector<const history::Operation*>& operations,
                 const BankPromises& promises, Verdict& verdict);
 

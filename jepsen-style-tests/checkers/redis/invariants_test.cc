@@ -92,6 +92,19 @@ TEST_F(Bank, RejectsEveryPartOfATransferEvenWhereWritesMerge) {
   }
 }
 
+TEST_F(Bank, JudgesReadsOfTheAccountsOrTheJournalAlone) {
+  add_regions();
+  transfer(1, kPay, "[-5 5] [] [] [1]");
+  transfer(2, "RPUSH x 2", "[-5 5] [2] [] [1 2]");
+  Operation& accounts = request("MGET a b", "[-5 5]");
+  Operation& journal = request("LRANGE journal 0 -1", "[1 2]");
+  EXPECT_TRUE(is_good(judge()));
+  accounts.values = {"[-5 nil]"};
+  EXPECT_TRUE(is_only(judge(), Demand::kWhole));
+  journal.values = {"[2]"};
+  EXPECT_TRUE(judge().has(Demand::kAfterItsCauses));
+}
+
 TEST_F(Bank, AMergeMayDoubleACoinButNotLoseIt) {
   transfer(1, "RPUSH x 1");
   transfer(2, kMove);

@@ -121,7 +121,9 @@ void take_answer(Operation& op, const RespReply& answer, const history::Setup& s
   }
   if (answer.is_error()) {
     const std::string& text = answer.text;
-    return fail(op, text, absl::StartsWith(text, "TIMEOUT") || absl::StartsWith(text, "PARTIAL"));
+    return fail(op, text,
+                absl::StartsWith(text, "TIMEOUT") || absl::StartsWith(text, "PARTIAL") ||
+                    absl::StrContains(text, "may have been executed"));
   }
   op.unmet = op.only_if != history::If::kAlways && answer.kind == RespReply::Kind::kNull;
   if (op.unmet) return fail(op, "its condition is not met", false);

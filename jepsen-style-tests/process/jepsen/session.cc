@@ -5,6 +5,7 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <array>
 #include <stdexcept>
 
 #include "jepsen-style-tests/process/harness/process.h"
@@ -76,6 +77,9 @@ workload::SharedKeys shared_keys(std::uint32_t client, std::int64_t now_us) {
   return {absl::StrCat("t", second, "g", group), second + group, workload::Repertoire::kOfServer};
 }
 
+constexpr std::array kBankReads{workload::read_of_accounts, workload::read_of_journal,
+                                workload::make_audit};
+
 // Makes `op` a transfer, an audit or a claim. Several sets of keys are in use at a time, each for long enough to outlast a failover.
 // There are many banks, so that their journals stay short, and few keys to claim, so that clients compete for them.
 void fill_invariant_request(Operation& op, const workload::Request& request, std::int64_t now_us) {
@@ -85,7 +89,7 @@ void fill_invariant_request(Operation& op, const workload::Request& request, std
   op.key = absl::StrCat(
       "k", static_cast<std::uint64_t>(now_us) * in_use / kLifetimeUs + request.choice % in_use);
   if (op.kind == history::Kind::kQuery)
-    op.value = workload::make_audit(op.key);
+    op.value = kBankReads.at(request.choice / in_use % kBankReads.size())(op.key);
   else if (request.mix->policy == "bank")
     op.value = workload::make_transfer(op.key, request.choice, id);
   else
@@ -387,25 +391,29 @@ void Session::read_in_the_end(const std::string& node, const workload::Mix& mix,
 
 void Session::read_by_redis_in_the_end(const std::string& node, const workload::Mix& mix,
                                        const std::vector<std::string>& keys) {
-  for (const std::string& key : keys) {
+  const auto read = [&](history::Kind kind, const std::string& key, const std::string& request) {
     Operation op;
     repeat_until([&] {
-      op = {.kind = mix.policy == "set" ? history::Kind::kElements : history::Kind::kGet,
+      op = {.kind = kind,
             .client = number_,
             .node = node,
             .bucket = workload::bucket_of(mix),
             .key = key,
+            .value = request,
             .level = history::Level::kOne,
             .timeout_us = 0,
             .final = true};
-      if (mix.policy == "bank") {
-        op.kind = history::Kind::kQuery;
-        op.value = workload::make_audit(key);
-      }
       redis_.send({&op, 1}, recorder_);
       return op.outcome == Outcome::kOk;
     });
     recorder_.add(std::move(op));
+  };
+  for (const std::string& key : keys) {
+    if (mix.policy == "bank") {
+      for (const auto request_for : kBankReads) read(history::Kind::kQuery, key, request_for(key));
+    } else {
+      read(mix.policy == "set" ? history::Kind::kElements : history::Kind::kGet, key, "");
+    }
   }
 }
 
