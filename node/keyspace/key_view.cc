@@ -6,6 +6,7 @@
 #include "node/base/simulation.h"
 #include "node/keyspace/layout/field_layout.h"
 #include "node/keyspace/layout/segment_layout.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 
@@ -115,6 +116,41 @@ bool KeyView::has_live_field(const std::string& first_leaf) {
   return has_indexed_element(layout::kHashField);
 }
 
+// ---- Joined answers -----------------------------------------------------------------------------
+
+bool KeyView::is_visible(JoinedLeaves& leaves, const std::string& leaf, WallMs now,
+                         std::optional<KeyType>& type) {
+  using Need = JoinedLeaves::Need;
+  const auto is_live_leaf = [&](const std::string& each, Need need) {
+    const std::string expiry = layout::field_expiry_key(each);
+    if (expiry.empty()) return true;  // It does not belong to a hash field.
+    const auto field = leaves.field(expiry, need);
+    return field.has_value() && is_live(*field, now);
+  };
+  if (!is_live_leaf(leaf, Need::kRequired)) return false;
+  if (!type.has_value()) {
+    const auto expiry = leaves.key_expiry(layout::beside(leaf, layout::kExpiryField));
+    if (!expiry.has_value() || has_expired(*expiry, now)) return false;
+    const KeyType winner = winning_type([&](char kind) {
+      return leaves.any_leaf(
+          kind, [&](const std::string& each) { return is_live_leaf(each, Need::kSearch); });
+    });
+    if (leaves.is_waiting()) return false;
+    type = winner;
+  }
+  // In doubt the expiry and the long names are visible: elements on later pages need them.
+  const bool may_exist = type != KeyType::kNone || leaves.has_given_up();
+  if (layout::is_expiry(leaf)) return may_exist;
+  const std::size_t name_at = storage::collection_prefix(leaf).size();
+  if (leaf[name_at] != layout::kNameField)
+    return type != KeyType::kNone && type == type_of_leaf(std::string_view(leaf).substr(name_at));
+  if (type != KeyType::kHash) return may_exist && type != KeyType::kString;
+  std::string value_leaf = leaf;
+  value_leaf[name_at] = layout::kHashField;
+  const auto named = leaves.field(layout::field_expiry_beside(value_leaf), Need::kSearch);
+  return !named.has_value() || is_live(*named, now);
+}
+
 // ---- Expiry -------------------------------------------------------------------------------------
 
 void KeyView::load_expiry() {
@@ -143,6 +179,18 @@ void KeyView::load_expiry() {
   expiry.ms = layout::expiry_ms(effective->value.value_or(""));
   expiry.dot = effective->dot;
   expiry.is_in_string = effective->until.ms != 0;
+}
+
+std::int64_t KeyView::expiry_in(std::span<const Item> first_leaves) {
+  const Item& first = first_leaves.front();
+  if (!hidden().empty() || layout::is_lazy_delete(first.key)) return stored_expiry().ms;
+  if (layout::is_string(first.key) && first.object.versions.size() == 1)
+    return first.object.versions.front().until.ms;
+  const bool may_expire = std::ranges::any_of(first_leaves, [](const Item& leaf) {
+    return layout::is_expiry(leaf.key) || layout::is_expiry_binding(leaf.key) ||
+           layout::is_string(leaf.key);
+  });
+  return may_expire ? stored_expiry().ms : 0;
 }
 
 std::int64_t KeyView::exists_until_ms() {
@@ -175,6 +223,10 @@ void KeyView::load_deletes() {
   record_error(found.status());
   if (KV_PLANTED(kEndedShown)) found = HiddenInKey{};
   deletes_.emplace(found.ok() ? *std::move(found) : HiddenInKey{});
+}
+
+bool KeyView::hides(std::string_view leaf, const Version& version) {
+  return !hidden().empty() && hidden().has(storage::policy_of(leaf), version);
 }
 
 bool KeyView::may_hide_many() {

@@ -9,7 +9,7 @@
 //
 // type() applies all four. The functions that read leaves apply only the first, so their callers
 // check type() or is_expired() beforehand. A coordinator that joins the answers of several replicas
-// applies the last three through the static functions, after each replica has applied the first to
+// applies the last three through is_visible(), after each replica has applied the first to
 // its answer (visible_range.h). Which expiry and which segments belong to a value is part of the
 // layout (key_layout.h, field_layout.h, segment_layout.h).
 //
@@ -22,6 +22,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,7 @@
 #include "absl/status/status.h"
 #include "node/keyspace/keyspace.h"
 #include "node/keyspace/layout/leaf_name.h"
+#include "node/messages/message.h"
 #include "node/storage/plain_record.h"
 
 namespace kv {
@@ -70,6 +72,32 @@ class ElementIndex {
   virtual FieldCounts count_fields(std::int64_t cutoff_ms) = 0;
 };
 
+// What a coordinator has read of one key from the joined answers of replicas. It reports what is
+// stored, whether expired or not, and KeyView::is_visible() judges it. A question about leaves that
+// have not been read requests them. All leaves are named by their storage keys.
+class JoinedLeaves {
+ public:
+  struct Field {
+    bool has_value = false;
+    std::int64_t expires_ms = 0;
+  };
+  // A request of a search is dropped once the key has cost too many reads. A required one never is.
+  enum class Need { kRequired, kSearch };
+
+  virtual ~JoinedLeaves() = default;
+
+  // Returns the time in the key's expiry leaf, or nullopt if that has yet to be read.
+  virtual std::optional<std::int64_t> key_expiry(const std::string& expiry_leaf) = 0;
+  // Returns the hash field with this expiry leaf, or nullopt if some of it has not been read.
+  virtual std::optional<Field> field(const std::string& expiry_leaf, Need need) = 0;
+  // Searches the leaves of one kind that have values. Returns true as soon as `matches` does.
+  virtual bool any_leaf(char kind, absl::FunctionRef<bool(const std::string& leaf)> matches) = 0;
+  // True if leaves have been requested and have yet to be read.
+  virtual bool is_waiting() const = 0;
+  // True if a request of a search has been dropped.
+  virtual bool has_given_up() const = 0;
+};
+
 class KeyView {
  public:
   // ---- The rules, for readers that hold the leaves themselves --------------------------------------
@@ -80,9 +108,14 @@ class KeyView {
   }
   // Returns the type that the leaf with this name belongs to, or kNone if it implies no type.
   static KeyType type_of_leaf(std::string_view leaf_name);
-  // Returns the type of an unexpired key. `has_visible` says whether the key has a visible value of
-  // one kind. It is asked about layout::kStringField, then about kCollections, until it returns true.
-  static KeyType winning_type(absl::FunctionRef<bool(char kind)> has_visible);
+  // True if a client may see this hash field at `now`, provided that its key is a visible hash.
+  static bool is_live(const JoinedLeaves::Field& field, WallMs now) {
+    return field.has_value && !has_expired(field.expires_ms, now);
+  }
+  // True if a client may see `leaf`, which is one of `leaves`. The result counts only if they are not
+  // waiting afterwards. `type` caches the key's type between calls, and starts as nullopt.
+  static bool is_visible(JoinedLeaves& leaves, const std::string& leaf, WallMs now,
+                         std::optional<KeyType>& type);
 
   // ---- One key at one replica ----------------------------------------------------------------------
 
@@ -146,6 +179,10 @@ class KeyView {
     if (!expiry_.has_value()) load_expiry();
     return *expiry_;
   }
+  // Returns stored_expiry().ms to a caller that has read the key's first stored leaves, at least one.
+  // Most keys then need no further read, and stay out of the key cache. If `first_leaves` end before
+  // the leaf that holds the expiry, the result may be 0.
+  std::int64_t expiry_in(std::span<const Item> first_leaves);
   bool is_expired() { return stored_expiry().ms > 0 && has_expired(expiry_->ms); }
   // Returns the key's expiry, or 0 if the key is absent.
   std::int64_t expires_ms() { return type() == KeyType::kNone ? 0 : expiry_->ms; }
@@ -166,6 +203,8 @@ class KeyView {
     return *deletes_;
   }
   const Hidden& hidden() { return deletes().hidden; }
+  // True if this version of the leaf with this storage key is hidden.
+  bool hides(std::string_view leaf, const Version& version);
   // True if hidden versions may become visible again, because a peer may have renewed the key.
   bool is_provisionally_deleted() { return !hidden().empty() && deletes_->is_provisional; }
   // True if a scan of the key may have to step over many hidden leaves.
@@ -249,6 +288,9 @@ class KeyView {
   // and returns an empty object.
   Object without_hidden(PolicyKind policy, absl::StatusOr<Object> object);
 
+  // Returns the type of an unexpired key. `has_visible` says whether the key has a visible value of
+  // one kind. It is asked about layout::kStringField, then about kCollections, until it returns true.
+  static KeyType winning_type(absl::FunctionRef<bool(char kind)> has_visible);
   // Determines the type and remembers it.
   KeyType find_type();
   // Returns the type of the first visible collection leaf whose kind is `from` or later.

@@ -38,24 +38,44 @@ std::string expiry_of_field_before(std::string_view from) {
 
 }  // namespace
 
+ScannedKey::ScannedKey(std::string_view prefix, WallMs now, storage::KeyRange chunk,
+                       std::span<const ReadItem> items)
+    : prefix_(prefix), now_(now), chunk_(std::move(chunk)), already_read_{chunk_} {
+  for (const ReadItem& item : items) store(item);
+}
+
 void ScannedKey::add(storage::KeyRange range, std::span<const ReadItem> items) {
-  std::vector<const std::string*> expired_fields;
-  for (const ReadItem& item : items) {
-    if (first_unread(item.key) != item.key) continue;
-    const bool is_of_field = layout::is_field_expiry(item.key);
-    std::int64_t& ms = leaves_[item.key];
-    if (is_of_field || layout::is_expiry(item.key))
-      ms = layout::expiry_ms(item.versions.front().value.value_or(""));
-    if (is_of_field && KeyView::has_expired(ms, now_)) expired_fields.push_back(&item.key);
-  }
+  for (const ReadItem& item : items)
+    if (first_unread(item.key) == item.key) store(item);
   const auto place =
       std::ranges::upper_bound(already_read_, range.from, {}, &storage::KeyRange::from);
   already_read_.insert(place, std::move(range));
   missing_.clear();
-  // Expired fields are forgotten, so a search through many of them needs little memory.
-  for (const std::string* expiry : expired_fields)
-    if (const auto field = range_of_field(*expiry); first_unread(field.from) >= field.end)
-      leaves_.erase(leaves_.lower_bound(field.from), leaves_.lower_bound(field.end));
+  // Dead fields outside the chunk are forgotten, so a search through many needs little memory.
+  for (const ReadItem& item : items) {
+    if (!layout::is_field_expiry(item.key)) continue;
+    const storage::KeyRange leaves = range_of_field(item.key);
+    const bool is_outside = leaves.end <= chunk_.from || leaves.from >= chunk_.end;
+    if (is_outside && first_unread(leaves.from) >= leaves.end &&
+        !KeyView::is_live(stored_field(item.key), now_))
+      erase(leaves);
+  }
+}
+
+void ScannedKey::replace(const storage::KeyRange& range, std::span<const ReadItem> items) {
+  erase(range);
+  for (const ReadItem& item : items) store(item);
+  type_.reset();
+  missing_.clear();
+}
+
+void ScannedKey::store(const ReadItem& item) {
+  const bool is_expiry = layout::is_field_expiry(item.key) || layout::is_expiry(item.key);
+  leaves_[item.key] = is_expiry ? layout::expiry_ms(item.versions.front().value.value_or("")) : 0;
+}
+
+void ScannedKey::erase(const storage::KeyRange& range) {
+  leaves_.erase(leaves_.lower_bound(range.from), leaves_.lower_bound(range.end));
 }
 
 std::string_view ScannedKey::first_unread(std::string_view from) const {
@@ -78,52 +98,43 @@ bool ScannedKey::search(const storage::KeyRange& range) {
   return is_read;
 }
 
-bool ScannedKey::has_expired(const std::string& expiry_leaf) const {
+std::int64_t ScannedKey::stored_expiry(const std::string& expiry_leaf) const {
   const auto found = leaves_.find(expiry_leaf);
-  return found != leaves_.end() && KeyView::has_expired(found->second, now_);
+  return found == leaves_.end() ? 0 : found->second;
 }
 
-bool ScannedKey::is_live_field(const std::string& expiry_leaf) const {
+JoinedLeaves::Field ScannedKey::stored_field(const std::string& expiry_leaf) const {
   const auto value = leaves_.lower_bound(range_of_field(expiry_leaf).from);
-  return value != leaves_.end() && value->first < expiry_leaf && !has_expired(expiry_leaf);
+  return {.has_value = value != leaves_.end() && value->first < expiry_leaf,
+          .expires_ms = stored_expiry(expiry_leaf)};
 }
 
-bool ScannedKey::has_live_leaf(char field) {
-  const storage::KeyRange range{prefix_ + field, storage::prefix_end(prefix_ + field)};
+std::optional<std::int64_t> ScannedKey::key_expiry(const std::string& expiry_leaf) {
+  if (!require({expiry_leaf, storage::next_key(expiry_leaf)})) return std::nullopt;
+  return stored_expiry(expiry_leaf);
+}
+
+std::optional<JoinedLeaves::Field> ScannedKey::field(const std::string& expiry_leaf, Need need) {
+  const storage::KeyRange range = range_of_field(expiry_leaf);
+  const bool is_read = need == Need::kRequired ? require(range) : search(range);
+  if (!is_read) return std::nullopt;
+  return stored_field(expiry_leaf);
+}
+
+bool ScannedKey::any_leaf(char kind, absl::FunctionRef<bool(const std::string& leaf)> matches) {
+  const storage::KeyRange range{prefix_ + kind, storage::prefix_end(prefix_ + kind)};
   for (auto it = leaves_.lower_bound(range.from); it != leaves_.end() && it->first < range.end;
-       ++it) {
-    const std::string expiry = layout::field_expiry_key(it->first);
-    if (expiry.empty() || (search(range_of_field(expiry)) && is_live_field(expiry))) return true;
-  }
+       ++it)
+    if (matches(it->first)) return true;
   search(range);
   return false;
 }
 
-bool ScannedKey::is_visible(const std::string& leaf) {
-  if (const std::string expiry = layout::field_expiry_key(leaf); !expiry.empty())
-    if (!require(range_of_field(expiry)) || !is_live_field(expiry)) return false;
-  if (!type_.has_value()) {
-    const std::string expiry = layout::beside(leaf, layout::kExpiryField);
-    if (!require({expiry, storage::next_key(expiry)}) || has_expired(expiry)) return false;
-    const KeyType type = KeyView::winning_type([this](char field) { return has_live_leaf(field); });
-    if (!missing_.empty()) return false;
-    type_ = type;
-  }
-  // In doubt the expiry and the long names are returned: elements on later pages need them.
-  const bool may_exist = type_ != KeyType::kNone || has_given_up_;
-  if (layout::is_expiry(leaf)) return may_exist;
-  const std::string_view name = std::string_view(leaf).substr(prefix_.size());
-  if (name.front() != layout::kNameField)
-    return type_ != KeyType::kNone && type_ == KeyView::type_of_leaf(name);
-  if (type_ != KeyType::kHash) return may_exist && type_ != KeyType::kString;
-  std::string value = leaf;
-  value[prefix_.size()] = layout::kHashField;
-  const std::string expiry = layout::field_expiry_beside(value);
-  return !search(range_of_field(expiry)) || is_live_field(expiry);
-}
-
 VisibleScan::VisibleScan(ClientScan scan, WallMs now)
-    : request_(std::move(scan)), now_(now), owed_expiry_(expiry_of_field_before(request_.from)) {
+    : scan_(std::move(scan)),
+      request_(scan_),
+      now_(now),
+      owed_expiry_(expiry_of_field_before(scan_.from)) {
   // Each replica hides leaves by what it knows of the key's other leaves, and a join leaf by leaf
   // would take them for deleted. A key that one replica has reused after it expired, while another
   // has renewed it, would lose its elements.
@@ -132,9 +143,12 @@ VisibleScan::VisibleScan(ClientScan scan, WallMs now)
 
 std::optional<ClientReadReply> VisibleScan::on_reply(ClientReadReply reply) {
   if (reply.code != absl::StatusCode::kOk) return reply;
-  if (key_.has_value()) {
+  if (scan_.session.has_value()) chunk_.session.join(reply.session);
+  if (reread_ == Reread::kRequested) {
+    on_reread(std::move(reply));
+  } else if (key_.has_value()) {
     key_->add(range_covered(request_, reply), reply.items);
-    chunk_.session.join(reply.session);
+    looked_up_.join(reply.session);
   } else {
     covered_ = range_covered(request_, reply);
     chunk_ = std::move(reply);
@@ -145,15 +159,19 @@ std::optional<ClientReadReply> VisibleScan::on_reply(ClientReadReply reply) {
 
 bool VisibleScan::filter() {
   while (is_visible_.size() < chunk_.items.size()) {
-    if (is_visible_.size() == key_end_) begin_key();
+    if (is_visible_.size() == key_end_) {
+      if (must_reread()) break;
+      begin_key();
+    }
     const std::string& leaf = chunk_.items[is_visible_.size()].key;
     const bool is_visible = leaf == owed_expiry_ || key_->is_visible(leaf);
     if (key_->missing().empty()) {
       is_visible_.push_back(is_visible);
     } else if (key_begin_ == 0 && begins_cut_field(is_visible_.size())) {
-      chunk_.last =
-          chunk_.items[is_visible_.size() - 1].key;  // The next chunk has all of the field.
-      break;
+      // The next chunk has all of the field.
+      key_end_ = is_visible_.size();
+      chunk_.items.resize(key_end_);
+      chunk_.last = chunk_.items.back().key;
     } else if (key_begin_ == 0) {
       look_up(key_->missing());
       return false;
@@ -165,7 +183,9 @@ bool VisibleScan::filter() {
       break;
     }
   }
-  return true;
+  if (!must_reread()) return true;
+  reread();
+  return false;
 }
 
 bool VisibleScan::begins_cut_field(std::size_t item) const {
@@ -179,7 +199,7 @@ void VisibleScan::begin_key() {
   key_begin_ = key_end_;
   const std::string_view prefix = storage::collection_prefix(items[key_begin_].key);
   while (key_end_ < items.size() && items[key_end_].key.starts_with(prefix)) ++key_end_;
-  key_.emplace(prefix, now_).add(covered_, items.subspan(key_begin_, key_end_ - key_begin_));
+  key_.emplace(prefix, now_, covered_, items.subspan(key_begin_, key_end_ - key_begin_));
 }
 
 // It reads on towards the end of the key, which mostly answers the next questions too.
@@ -193,6 +213,47 @@ void VisibleScan::look_up(const std::string& from) {
   request_.max_items = static_cast<std::uint32_t>(items);
   request_.max_bytes =
       static_cast<std::uint32_t>(std::min(items * kLookupBytesPerItem, kMaxScanPageBytes));
+  // Only the reply to a request with a session names the writes that its replicas have processed.
+  if (scan_.use == SnapshotUse::kNone && !request_.session.has_value()) request_.session.emplace();
+}
+
+bool VisibleScan::must_reread() const {
+  return scan_.use == SnapshotUse::kNone && reread_ == Reread::kNotStarted && key_begin_ == 0 &&
+         lookups_ > 0 &&
+         std::find(is_visible_.begin(), is_visible_.end(), true) != is_visible_.end();
+}
+
+// Once suffices. A leaf that is read after the lookups either existed during them, so that they
+// apply to it, or has been written since, and was visible then.
+void VisibleScan::reread() {
+  reread_ = Reread::kRequested;
+  const storage::KeyRange key = layout::siblings_of(chunk_.items.front().key);
+  request_.from = std::max(scan_.from, key.from);
+  request_.end = std::min(range_covered(scan_, chunk_).end, key.end);
+  request_.max_items = scan_.max_items;
+  request_.max_bytes = scan_.max_bytes;
+  // Other replicas may answer this time. They must know of any delete that a lookup has seen.
+  request_.session->join(looked_up_);
+}
+
+void VisibleScan::on_reread(ClientReadReply reply) {
+  reread_ = Reread::kDone;
+  const auto is_same = [](const ReadItem& a, const ReadItem& b) {
+    return a.key == b.key && a.versions == b.versions;
+  };
+  if (std::ranges::equal(reply.items, std::span(chunk_.items).first(key_end_), is_same)) return;
+  key_->replace(range_covered(request_, reply), reply.items);
+  if (reply.more) {
+    chunk_.more = true;
+    chunk_.last = std::move(reply.last);
+  } else if (key_end_ < chunk_.items.size()) {
+    // The key may have grown, so the later keys might exceed the chunk's limits.
+    chunk_.more = true;
+    chunk_.last = storage::collection_prefix(chunk_.items[key_end_].key);
+  }
+  chunk_.items = std::move(reply.items);
+  key_end_ = chunk_.items.size();
+  is_visible_.clear();
 }
 
 ClientReadReply VisibleScan::finish() {

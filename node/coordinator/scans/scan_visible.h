@@ -1,7 +1,7 @@
 // Scans of a Redis database that return only what commands show.
 //
 // Replicas answer with expired keys too, since another replica may know of a renewal. So expiry and
-// the winning type are judged here, by KeyView's rules, after the answers are joined
+// the winning type are judged here, by KeyView, after the answers are joined
 // (docs/design/read-path.md#what-readers-see-of-a-redis-key). No I/O; not thread-safe.
 #pragma once
 
@@ -15,27 +15,38 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "node/keyspace/key_view.h"
 #include "node/messages/request.h"
 #include "node/storage/collections.h"
 
 namespace kv {
 
-// The part of one Redis key that scans have read so far. It tells whether a leaf is visible, or
-// which other leaves must be read to know. All leaves are named by their storage keys.
-class ScannedKey {
+// The part of one Redis key that a scan has read so far, and what it must read next to answer
+// KeyView's questions. All leaves are named by their storage keys.
+class ScannedKey final : public JoinedLeaves {
  public:
-  // `prefix`: what the storage keys of all its leaves begin with.
-  ScannedKey(std::string_view prefix, WallMs now) : prefix_(prefix), now_(now) {}
+  // `prefix`: what the storage keys of all its leaves begin with. `items` are all the leaves that
+  // it has in `chunk`, the range that is being judged.
+  ScannedKey(std::string_view prefix, WallMs now, storage::KeyRange chunk,
+             std::span<const ReadItem> items);
 
-  // Records that `items` are all the leaves that the key has in `range`.
+  // Records that `items` are all the leaves that the key has in `range`. Where ranges overlap, the
+  // earlier one counts.
   void add(storage::KeyRange range, std::span<const ReadItem> items);
+  // Replaces the leaves in `range`, which lies within the chunk, with `items`.
+  void replace(const storage::KeyRange& range, std::span<const ReadItem> items);
 
-  // Returns whether commands show this leaf, which must have been added. The result counts only if
-  // missing() is empty afterwards.
-  bool is_visible(const std::string& leaf);
+  // Asks KeyView about a leaf of the chunk. The result counts only if missing() is empty afterwards.
+  bool is_visible(const std::string& leaf) { return KeyView::is_visible(*this, leaf, now_, type_); }
   // Returns the storage key from which more must be read and added; empty if nothing is missing.
   const std::string& missing() const { return missing_; }
+
+  std::optional<std::int64_t> key_expiry(const std::string& expiry_leaf) override;
+  std::optional<Field> field(const std::string& expiry_leaf, Need need) override;
+  bool any_leaf(char kind, absl::FunctionRef<bool(const std::string& leaf)> matches) override;
+  bool is_waiting() const override { return !missing_.empty(); }
+  bool has_given_up() const override { return has_given_up_; }
 
  private:
   // Returns the first storage key at or after `from` that no added range covers.
@@ -45,14 +56,15 @@ class ScannedKey {
   // Like require(), but after 16 added ranges it returns false without setting missing().
   bool search(const storage::KeyRange& range);
 
-  bool has_expired(const std::string& expiry_leaf) const;
-  // Returns whether the hash field with this expiry leaf has a value that has not expired.
-  bool is_live_field(const std::string& expiry_leaf) const;
-  // Returns whether the key has a live leaf whose name begins with `field`.
-  bool has_live_leaf(char field);
+  void store(const ReadItem& item);
+  void erase(const storage::KeyRange& range);
+  // These two look only at the leaves that have been read.
+  std::int64_t stored_expiry(const std::string& expiry_leaf) const;
+  Field stored_field(const std::string& expiry_leaf) const;
 
   const std::string prefix_;
   const WallMs now_;
+  const storage::KeyRange chunk_;
   std::vector<storage::KeyRange> already_read_;  // Sorted by their starts; they may overlap.
   // The leaves that have values. Expiry leaves map to their milliseconds since 1970, others to 0.
   std::map<std::string, std::int64_t, std::less<>> leaves_;
@@ -64,6 +76,10 @@ class ScannedKey {
 // Reads one chunk of one partition. The caller executes request() and passes the reply to
 // on_reply(), until that returns the chunk. One request suffices unless the chunk has only a part
 // of its first key.
+//
+// In that case the leaves that decide about the key, such as its expiry, are looked up. Without a
+// snapshot, the key's part of the chunk is then read again. Otherwise a delete between the chunk and
+// a lookup would remove the expiry, and expired elements would appear to be live.
 class VisibleScan {
  public:
   // `scan` covers a range within one Redis database. Expiry is judged at `now`.
@@ -82,8 +98,15 @@ class VisibleScan {
   bool begins_cut_field(std::size_t item) const;
   // Makes request() read the current key from this storage key on.
   void look_up(const std::string& from);
+  // True if visible leaves of the current key may have changed before the lookups that judged them.
+  bool must_reread() const;
+  // Makes request() read the current key's part of the chunk again.
+  void reread();
+  // If the key's leaves have changed, ends the chunk with the new ones, which are yet to be judged.
+  void on_reread(ClientReadReply reply);
   ClientReadReply finish();
 
+  const ClientScan scan_;  // The first request.
   ClientScan request_;
   const WallMs now_;
   // The expiry leaf of a hash field whose value ended the previous page, or empty. It is returned
@@ -97,7 +120,10 @@ class VisibleScan {
   std::optional<ScannedKey> key_;
   std::size_t key_begin_ = 0;
   std::size_t key_end_ = 0;
-  std::size_t lookups_ = 0;  // The number of requests after the first.
+  std::size_t lookups_ = 0;  // The number of calls to look_up().
+  Clock looked_up_;  // The writes that the replicas had processed when they answered the lookups.
+  enum class Reread { kNotStarted, kRequested, kDone };
+  Reread reread_ = Reread::kNotStarted;
 };
 
 }  // namespace kv

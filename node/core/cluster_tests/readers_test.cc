@@ -7,6 +7,7 @@
 #include <ostream>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -90,9 +91,14 @@ class ReadersCluster {
   ClientReadReply chunk(const storage::KeyRange& range, std::uint32_t items,
                         Level level = Level::kQuorum) {
     VisibleScan scan(request(range, items, level), cluster_.wall(kReader));
-    while (true)
+    while (true) {
       if (auto reply = scan.on_reply(ask(scan.request())); reply.has_value()) return *reply;
+      if (between_requests_) between_requests_();
+    }
   }
+
+  // Calls `action` before each request of a chunk except the first.
+  void between_requests(std::function<void()> action) { between_requests_ = std::move(action); }
 
   // Reads the range in chunks of `items` leaves.
   SeenLeaves scan(storage::KeyRange range, std::uint32_t items, Level level = Level::kQuorum) {
@@ -198,6 +204,7 @@ class ReadersCluster {
   Watch watch_ = feed_.open(path({}), std::nullopt).value();
   std::optional<ClientReadReply> snapshot_;
   std::set<std::string> scanned_keys_;
+  std::function<void()> between_requests_;
   std::size_t requests_ = 0;
   bool may_exchange_ = true;
 };
@@ -345,19 +352,56 @@ TEST(VisibleScans, SmallKeysCostNoFurtherRequests) {
   EXPECT_EQ(cluster.requests(), 2U);
 }
 
-TEST(VisibleScans, AChunkInsideALargeHashCostsTwoLookups) {
+TEST(VisibleScans, AChunkInsideALargeHashCostsTwoLookupsAndWithoutASnapshotAReread) {
   std::string hash = "HSET k";
   for (int i = 100; i < 200; ++i) absl::StrAppend(&hash, " ", i, " v");
   ReadersCluster cluster({hash});
   const storage::KeyRange rest{ReadersCluster::path({"h", "150"}).from, ReadersCluster::all().end};
   EXPECT_EQ(cluster.chunk(rest, 10).items.size(), 9U) << "the last field may have an expiry";
-  EXPECT_EQ(cluster.requests(), 3U);
+  EXPECT_EQ(cluster.requests(), 4U);
+  cluster.take_snapshot();
+  const std::size_t before = cluster.requests();
+  EXPECT_EQ(cluster.chunk(rest, 10).items.size(), 9U);
+  EXPECT_EQ(cluster.requests() - before, 3U);
+}
+
+TEST(VisibleScans, ADeleteBeforeALookupRevealsNothingThatWasHidden) {
+  const std::string hash = "HSET k f 1 g 2";
+  const std::vector<std::vector<std::string>> states = {{hash, "EXPIRE k 20", "wait"},
+                                                        {hash, "HEXPIRE k 20 FIELDS 2 f g", "wait"},
+                                                        {"cut", hash, "2:SET k 1"}};
+  for (const std::vector<std::string>& steps : states)
+    for (const std::uint32_t items : {1U, 2U, 1000U}) {
+      ReadersCluster cluster(steps);
+      cluster.between_requests([&] { cluster.command({redis::kFlush, ""}); });
+      EXPECT_EQ(cluster.scan(ReadersCluster::path({"h"}), items), SeenLeaves{})
+          << steps[1] << ", " << items;
+    }
+}
+
+TEST(VisibleScans, AKeyThatIsReusedBeforeALookupShowsOnlyItsNewElements) {
+  ReadersCluster cluster({"HSET k f 1 g 2", "EXPIRE k 20", "wait"});
+  cluster.between_requests([&] { cluster.command({"HSET", "k", "g", "3"}); });
+  EXPECT_EQ(cluster.scan(ReadersCluster::path({"h"}), 9), SeenLeaves{"h/g=3"});
+}
+
+TEST(VisibleScans, AKeyThatIsWrittenBetweenAllRequestsLosesNoElement) {
+  for (const std::uint32_t items : {1U, 2U, 3U, 4U, 1000U}) {
+    ReadersCluster cluster({"HSET k f 1 g 2 h 3", "HEXPIRE k 20 FIELDS 1 g", "wait"});
+    cluster.between_requests([&] { cluster.command({"HSET", "k", "a", "0", "f", "1", "h", "3"}); });
+    SeenLeaves seen =
+        cluster.scan({ReadersCluster::path({"h"}).from, ReadersCluster::all().end}, items);
+    seen.erase("h/a=0");  // A scan may miss what is added meanwhile.
+    EXPECT_EQ(seen, (SeenLeaves{"h/f=1", "h/h=3"})) << items;
+    EXPECT_EQ(cluster.scanned_keys(), 2U) << items;
+  }
 }
 
 TEST(VisibleScans, ReplicasThatCannotCatchUpFailOnlyTheRangesInWhichTheyDiffer) {
   ReadersCluster cluster({"HSET k f 1", "cut", "2:SET b 1"});
   cluster.never_exchange();
   EXPECT_EQ(cluster.scan(ReadersCluster::path({}), 9), SeenLeaves{"h/f=1"});
+  EXPECT_EQ(cluster.scan(ReadersCluster::path({"h"}), 9), SeenLeaves{"h/f=1"}) << "with lookups";
   EXPECT_EQ(cluster.chunk(ReadersCluster::all(), 9).code, absl::StatusCode::kDeadlineExceeded);
 }
 
@@ -380,7 +424,7 @@ TEST(VisibleScans, TheSearchThroughDeadLeavesIsBounded) {
     ClientReadReply dead;
     dead.more = true;
     dead.last = scan.request().from;
-    chunk = scan.on_reply(dead);
+    chunk = scan.on_reply(scan.request().from == range.from ? reply : dead);
   }
   EXPECT_EQ(chunk.value().items.size(), 1U);
 }

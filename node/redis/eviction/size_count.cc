@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "node/keyspace/key_view.h"
 #include "node/redis/key/names.h"
 
 namespace kv::redis {
@@ -42,13 +43,14 @@ std::string cut_after(std::vector<Item>& items) {
   return prefix;
 }
 
-// As LeafWatch::Resize has it, or the count would drift with each change.
-std::size_t bytes_of_leaf(const Item& leaf, const Hidden& hidden) {
+// Counts as LeafWatch::Resize does, or the count would drift with each change. If `view` is given,
+// the versions that it hides are left out.
+std::size_t bytes_of_leaf(const Item& leaf, KeyView* view = nullptr) {
   std::size_t bytes = 0;
   bool is_there = false;
   for (const Version& version : leaf.object.versions) {
     if (!version.value.has_value()) continue;
-    if (!hidden.empty() && hidden.has(storage::policy_of(leaf.key), version)) continue;
+    if (view != nullptr && view->hides(leaf.key, version)) continue;
     bytes += version.value->size();
     is_there = true;
   }
@@ -135,36 +137,22 @@ absl::Status SizeCount::add_key(const DatabaseView& keys, std::span<const Item> 
                                 Survey& survey) const {
   const Item& first = leaves.front();
   if (storage::is_strict(first.key)) {  // it counts until a majority has deleted it
-    survey.size.live += bytes_of_leaf(first, {});
+    survey.size.live += bytes_of_leaf(first);
     survey.size.stored = survey.size.live;
     return absl::OkStatus();
   }
   // What a dropped database of the other kind has left behind.
   if (layout::is_in_sharded_database(first.key) == database_.is_single_partition) {
-    for (const Item& leaf : leaves) survey.size.stored += bytes_of_leaf(leaf, {});
+    for (const Item& leaf : leaves) survey.size.stored += bytes_of_leaf(leaf);
     return absl::OkStatus();
   }
-  const std::string stored = storage::collection_of(first.key);
-  const auto end = keys.keyspace.lazy_deletes().hidden_in_key(keys.view, database_, stored);
-  if (!end.ok()) return end.status();
-  std::string name = shown_key(stored);
+  KeyView view(keys.keyspace, keys.view, keys.now, database_, storage::collection_of(first.key));
+  std::string name = shown_key(view.stored_name());
   const bool is_cut_off = survey.range.from.starts_with(storage::collection_prefix(first.key)) &&
                           survey.range.from != storage::collection_prefix(first.key);
-  std::int64_t expires_ms = 0;
-  // Most keys are plain strings, and need not enter the key cache for this.
-  if (!is_cut_off && layout::is_string(first.key) && first.object.versions.size() == 1 &&
-      end->hidden.empty()) {
-    expires_ms = first.object.versions.front().until.ms;
-  } else if (is_cut_off || layout::is_lazy_delete(first.key) || !end->hidden.empty() ||
-             std::ranges::any_of(leaves, [](const Item& leaf) {
-               return layout::is_expiry(leaf.key) || layout::is_expiry_binding(leaf.key) ||
-                      layout::is_string(leaf.key);
-             })) {
-    Key key(keys.keyspace, keys.view, keys.now, database_, name, nullptr);
-    expires_ms = key.view().stored_expiry().ms;
-    if (!key.view().status().ok()) return key.view().status();
-  }
-  const bool is_expired = KeyView::has_expired(expires_ms, keys.now);
+  const std::int64_t expires_ms = is_cut_off ? view.stored_expiry().ms : view.expiry_in(leaves);
+  if (!view.status().ok()) return view.status();
+  const bool is_expired = view.has_expired(expires_ms);
   if (is_cut_off) survey.size.begins_expired = is_expired;
   survey.ends_expired = is_expired;
 
@@ -173,8 +161,8 @@ absl::Status SizeCount::add_key(const DatabaseView& keys, std::span<const Item> 
   bool has_time = false;  // only the range with the time has to look at it again
   for (const Item& leaf : leaves) {
     if (layout::is_lazy_delete(leaf.key)) continue;
-    survey.size.stored += bytes_of_leaf(leaf, {});
-    if (!is_expired) live += bytes_of_leaf(leaf, end->hidden);
+    survey.size.stored += bytes_of_leaf(leaf);
+    if (!is_expired) live += bytes_of_leaf(leaf, &view);
     written_ms = std::max(written_ms, greatest_hlc(leaf.object).wall_ms());
     has_time |= layout::is_expiry(leaf.key) || layout::is_string(leaf.key);
   }
