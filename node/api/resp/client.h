@@ -9,6 +9,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -119,7 +120,9 @@ class RedisClient {
   ClientTracking tracking_;
   ClientBlocking blocking_;
   std::string name_;
-  int protocol_ = 2;
+  // HELLO AUTH sets it on the thread that checks passwords, while the connection's thread may be
+  // encoding push messages.
+  std::atomic<int> protocol_ = 2;
   bool is_closing_ = false;
 };
 

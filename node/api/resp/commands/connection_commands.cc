@@ -1,6 +1,7 @@
 // Commands that set up, test and close a connection, such as HELLO, SELECT, PING and QUIT.
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -22,14 +23,14 @@ using Done = RedisCalls::Done;
 using Kind = RedisReply::Kind;
 
 // Applies the options of HELLO if the client is logged in, and returns the reply.
-RedisReply greet(RedisClient& client, int protocol, std::string name) {
+RedisReply greet(RedisClient& client, int protocol, const std::optional<std::string>& name) {
   if (!client.login().is_known())
     return RedisReply::error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
         "RESP protocol version at the same time");
   client.set_protocol(protocol);
-  client.set_name(std::move(name));
+  if (name.has_value()) client.set_name(*name);
   return RedisReply::list(
       Kind::kMap,
       {RedisReply::of("server"), RedisReply::of("redis"), RedisReply::of("version"),
@@ -59,7 +60,7 @@ void handle_echo(RedisClient&, const Args& args, const Done& done) {
 
 void handle_hello(RedisClient& client, const Args& args, const Done& done) {
   int protocol = client.protocol();
-  std::string name = client.name();
+  std::optional<std::string> name;
   std::size_t user_at = 0;
   if (args.size() > 1) {
     const auto wanted = redis::to_number(args[1]);
@@ -75,7 +76,7 @@ void handle_hello(RedisClient& client, const Args& args, const Done& done) {
       i += 3;
     } else if (redis::is_word(args[i], "SETNAME") && i + 1 < args.size()) {
       name = args[i + 1];
-      if (RedisReply error = check_client_name(name); error.is_error())
+      if (RedisReply error = check_client_name(*name); error.is_error())
         return done(std::move(error));
       i += 2;
     } else {
