@@ -1,26 +1,20 @@
-"""The clients and faults of bench/failover. Arguments: the cluster's directory, the Redis port before that of n1, rounds."""
+"""The cluster, clients and faults of bench/failover. Arguments: a directory, the first port, and the number of rounds."""
 
-import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from itertools import count
 from pathlib import Path
 from threading import Event
 
 import redis
 
-DIRECTORY, PORT, ROUNDS = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "jepsen-style-tests/process"))
+from harness.nodes import ScriptNodes, make_config
+
+DIRECTORY, PORT, ROUNDS = Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3])
 # How the primary goes, for how many seconds, and how it returns.
 CASES = {"killed": ("kill", 1, "start"), "stopped": ("stop", 1, "start"), "frozen": ("pause", 5, "resume")}
-
-
-def cluster(command: str, node: int) -> None:
-    script = Path(__file__).parent.parent / "scripts/cluster"
-    subprocess.run([script, command, f"n{node}", "--dir", DIRECTORY], check=True, capture_output=True)
-
-
-def connect(node: int, level: str = "one") -> redis.Redis:
-    return redis.Redis("127.0.0.1", PORT + node, client_name=f"failover@{level}")
 
 
 def repeat(client: redis.Redis, command: str, is_over: Event) -> tuple[float, int, list[int]]:
@@ -38,20 +32,21 @@ def repeat(client: redis.Redis, command: str, is_over: Event) -> tuple[float, in
     return longest, ended, answers
 
 
-def one_round(leave: str, seconds: int, come_back: str) -> tuple[float, float, int]:
+def one_round(nodes: ScriptNodes, leave: str, seconds: int, come_back: str) -> tuple[float, float, int]:
     """The longest wait of a write and of a read, and how many connections ended."""
-    connect(1).incr("n")
-    primary = int(connect(1).execute_command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any")[1]) - PORT
-    others = [node for node in (1, 2, 3) if node != primary]
+    nodes.redis("n1").incr("n")
+    port = int(nodes.redis("n1").execute_command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "any")[1])
+    primary = next(node for node in nodes.ids if nodes.ports[node]["redis"] == port)
+    others = [node for node in nodes.ids if node != primary]
     is_over = Event()
     with ThreadPoolExecutor(4) as pool:
-        writers = [pool.submit(repeat, connect(node, "quorum"), "INCR", is_over) for node in others]
-        readers = [pool.submit(repeat, connect(node), "GET", is_over) for node in others]
+        writers = [pool.submit(repeat, nodes.redis(node, client_name="failover@quorum"), "INCR", is_over) for node in others]
+        readers = [pool.submit(repeat, nodes.redis(node, client_name="failover@one"), "GET", is_over) for node in others]
         try:
             time.sleep(0.5)
-            cluster(leave, primary)
+            nodes.script(leave, primary)
             time.sleep(seconds)
-            cluster(come_back, primary)
+            nodes.script(come_back, primary)
             time.sleep(2)
         finally:
             is_over.set()
@@ -62,7 +57,8 @@ def one_round(leave: str, seconds: int, come_back: str) -> tuple[float, float, i
     return max(each[0] for each in writes), max(each[0] for each in reads), sum(each[1] for each in writes + reads)
 
 
-print("| the primary is | longest wait of `INCR` | longest wait of `GET` | connections closed |\n|---|---|---|---|")
-for name, case in CASES.items():
-    write, read, closed = zip(*(one_round(*case) for _ in range(ROUNDS)))
-    print(f"| {name} | {max(write) * 1000:,.0f} ms | {max(read) * 1000:,.0f} ms | {sum(closed)} of {4 * ROUNDS} |", flush=True)
+with ScriptNodes(DIRECTORY, make_config(3, "", ports=count(PORT), kinds=("client", "peer", "redis"))) as cluster:
+    print("| the primary is | longest wait of `INCR` | longest wait of `GET` | connections closed |\n|---|---|---|---|")
+    for name, case in CASES.items():
+        write, read, closed = zip(*(one_round(cluster, *case) for _ in range(ROUNDS)))
+        print(f"| {name} | {max(write) * 1000:,.0f} ms | {max(read) * 1000:,.0f} ms | {sum(closed)} of {4 * ROUNDS} |", flush=True)

@@ -20,7 +20,7 @@ unset KV_TLS_AUTHORITY KV_TLS_CERTIFICATE KV_TLS_KEY KV_USER KV_PASSWORD KV_PASS
 # Nothing that was started here outlives this.
 clean_up() {
   local folder pid
-  for folder in "$bench_folder"/cluster-*/; do "$KV_ROOT/scripts/cluster" down --dir "$folder" &>/dev/null || true; done
+  for folder in "$bench_folder"/cluster*/; do "$KV_ROOT/scripts/cluster" down --dir "$folder" &>/dev/null || true; done
   for pid in $(jobs -p); do kill "$pid" 2>/dev/null || true; done
   wait
   rm -rf "$bench_folder"
