@@ -52,6 +52,14 @@ TEST_F(RedisServerTest, ANameSaysTheLevel) {
   EXPECT_THAT(other.ask("HELLO 3 SETNAME app@ALL|CLIENT LEVEL"), testing::EndsWith("|$3|ALL|"));
 }
 
+TEST_F(RedisServerTest, HelloWithoutANameKeepsTheChosenLevel) {
+  start();
+  SocketClient client = connect();
+  EXPECT_THAT(
+      client.ask("CLIENT SETNAME app@one|CLIENT LEVEL QUORUM|HELLO 3|CLIENT LEVEL|CLIENT GETNAME"),
+      testing::EndsWith("|$6|QUORUM|$7|app@one|"));
+}
+
 TEST_F(RedisServerTest, WhoReadsAStreamWaitsForNews) {
   start();
   SocketClient reader = connect();
