@@ -364,8 +364,7 @@ void Run::check_bank_at_end() {
       bank.durability == Durability::kDisk ? !oracle_.lost_a_disk() : !oracle_.lost_something();
   // A node merges its unacknowledged commands if it cannot tell what the others had of them.
   const bool may_doubt = oracle_.lost_something() || has_done(Kind::kLowDisk) ||
-                         bank.drill == BankPlan::Drill::kFullDisks ||
-                         reached(simulation::Mark::kLogCut) > cuts_before_;
+                         bank.drill == BankPlan::Drill::kFullDisks;
   promises.is_serial = !may_doubt && plan_.cluster.n == 3 && !plan_.regions && !plan_.reforms &&
                        std::ranges::count(bank.write_levels, Level::kOne) == 0;
   bank_->check_at_end(promises);
