@@ -16,7 +16,8 @@ constexpr std::size_t kMaxRunsOfSource = 1000;
 }  // namespace
 
 bool is_catching_up(const storage::ReplicaState& replica) {
-  return replica.rebuilding || replica.clock.runs().size() > kMaxRunsOfSource;
+  return replica.rebuilding || replica.installation.has_value() ||
+         replica.clock.runs().size() > kMaxRunsOfSource;
 }
 
 const Checkpoint::Replica* Checkpoint::find(Partition partition, Actor actor) const {

@@ -1,0 +1,161 @@
+// One replica's part in the protocol that keeps a former primary's unacknowledged commands, its
+// *tail*, from merging into those of later primaries. docs/design/failover.md explains why it is safe.
+//
+// 1. Commands and repairs pass only between replicas that are in the same *timeline*.
+// 2. A primary *proposes* a new timeline to one *partner*. Both *enter* it, and each *opens* it once
+//    it has all that the other had on entering. Only then does the primary serve above ONE.
+// 3. A replica that has nothing to roll back enters any later timeline that it hears of.
+// 4. Any other replica waits until a peer has opened a later timeline. What that peer lacks is then
+//    on no other replica, and was never acknowledged, so it is rolled back. In doubt it merges.
+//
+// A change of timeline is synced before a peer hears of it. Not thread-safe: one shard owns it.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "node/coordinator/failover/tail_scan.h"
+#include "node/coordinator/failover/timeline_peer.h"
+#include "node/replica/peer_states.h"
+#include "node/replica/step.h"
+#include "node/storage/timeline.h"
+
+namespace kv {
+
+// What the protocol needs from the other parts of the shard.
+struct TimelineHooks {
+  // Drops the commands and pages that have been received but not applied, and asks the peers again.
+  std::function<void(Step&, Partition)> restart_replication;
+  // Answers the commands that wait for acknowledgements with "outcome unknown".
+  std::function<void(Step&, Partition)> abandon_commands;
+  // True while a command that runs in parts is half written.
+  std::function<bool(Partition)> is_writing_parts;
+};
+
+// What all replicas of a shard share.
+struct TimelineContext {
+  const PeerStates& peer_states;
+  TimelineHooks hooks;
+  std::size_t max_key_bytes;  // See TailScan.
+  bool is_low_on_disk = false;
+  std::uint64_t rolled_back_writes = 0;
+};
+
+class ReplicaTimeline {
+ public:
+  // `context` and `replica` outlive this object. `record` is on disk, or is new and has no actor.
+  // `sequence` is a random number above 0, from which the status messages are counted.
+  ReplicaTimeline(TimelineContext& context, Replica& replica,
+                  const std::array<NodeIndex, kSeats>& seats, storage::TimelineRecord record,
+                  std::uint64_t sequence);
+
+  const storage::TimelineRecord& record() const { return record_; }
+  // Returns the timeline that outgoing commands and pages carry.
+  Timeline stamp() const { return synced_.current; }
+
+  // Timelines documents these.
+  bool admits(NodeIndex from, Timeline stamp, bool is_page);
+  bool may_serve();
+  void note_command(bool may_be_rolled_back);
+  void on_status(NodeIndex from, TimelineStatus status);
+  void on_connection_changed(NodeIndex node);
+
+  // Records that the replica may have lost its last writes, and with `even_synced` any of its state.
+  void note_loss(bool even_synced);
+  // Sends the status again, because something in the context has changed.
+  void announce();
+
+  // Takes the protocol's next steps, and sends the status to the peers that need it.
+  void advance(Step& step);
+  Instant next_wake() const { return wake_at_; }
+
+  // Returns true if record() must be added to the batch. Call it after the batch's last change.
+  bool take_changed(Step& step);
+  bool awaits_sync() const { return awaits_sync_; }
+  void on_sync_begun();
+  void on_synced();
+
+ private:
+  using Health = TimelineStatus::Health;
+
+  // The rollback that is being prepared or fetched.
+  struct Attempt {
+    NodeIndex source;
+    Timeline timeline;  // The source's, which this replica enters afterwards.
+    Instant since;
+    TailScan scan;
+  };
+
+  const storage::TimelineState& state() const { return record_.state; }
+  // Returns the state for a change that has to be stored and synced.
+  storage::TimelineState& change();
+  const TimelinePeer& other_than(const TimelinePeer& peer) const;
+  const TimelinePeer& peer_in_seat(unsigned seat) const;
+  bool is_up(const TimelinePeer& peer) const;
+  Health health() const;
+  // True if the peer is up, and has reported no problem.
+  bool is_fit(const TimelinePeer& peer) const;
+  bool is_serving() const;
+  bool accepts_writes_of(const TimelinePeer& peer) const;
+  // Returns a mask of the peers' seats.
+  unsigned other_seats() const;
+
+  // ---- Entering and opening ----
+  void learn_from(const TimelinePeer& peer);
+  void follow(Step& step, const TimelinePeer& peer);
+  void enter(Step& step, Timeline timeline);
+  void update_doubt(const TimelinePeer& peer);
+  // Returns true if this replica still waits for the peer's entry clock.
+  bool catch_up_with(const TimelinePeer& peer);
+
+  // ---- Proposing ----
+  // Returns true while this replica needs a new timeline.
+  bool propose_if_needed(Instant now);
+  bool is_proposal_viable() const;
+  const TimelinePeer* best_partner() const;
+  void propose(const TimelinePeer& preferred, Instant now);
+
+  // ---- The tail ----
+  void keep_tail();
+  void cancel_rollback();
+  void decide_tail(Step& step);
+  // Returns the dots that this replica rolled back before its disk was restored from an older copy.
+  Clock rolled_back_before() const;
+  void prepare_rollback(Step& step, const TimelinePeer& source);
+  void finish_rollback(Step& step);
+  void remember_rollback(Timeline timeline, const Clock& dots);
+
+  TimelineStatus own_status() const;
+
+  TimelineContext& context_;
+  Replica& replica_;
+  const unsigned seat_;
+  std::array<TimelinePeer, kSeats - 1> peers_;
+
+  storage::TimelineRecord record_;
+  storage::TimelineState synced_;
+  std::optional<storage::TimelineState> syncing_;
+  bool is_changed_ = false;
+  bool awaits_sync_ = false;
+
+  std::uint64_t sequence_;        // Rises whenever the status changes.
+  Health health_ = Health::kFit;  // What the last status said.
+  unsigned refused_ = 0;    // The seats whose pages were dropped, and have to be requested again.
+  Timeline confirmed_ = 0;  // The last timeline of this owner that its partner has opened.
+  std::optional<Attempt> attempt_;
+
+  bool is_wanted_ = false;         // A command has asked for a timeline since the last advance().
+  bool is_offering_ = false;       // The partner may still accept the proposal.
+  Instant behind_since_ = kNever;  // Since when a peer is in a timeline that cannot be entered.
+  Instant proposed_at_{};
+  std::int64_t patience_ms_;  // How long the partner may take before the other peer is tried.
+
+  bool is_active_ = true;  // False while advance() has nothing to do.
+  Instant repeat_at_{};
+  Instant wake_at_ = kNever;
+};
+
+}  // namespace kv
