@@ -8,6 +8,7 @@
 #include "node/base/check.h"
 #include "node/base/sealed.h"
 #include "node/storage/record_codec.h"
+#include "node/storage/timeline.h"
 
 namespace {
 
@@ -25,6 +26,7 @@ void round_trip(std::string_view bytes, Decode decode, Encode encode) {
 void decode_all(std::string_view bytes) {
   round_trip(bytes, kv::storage::decode_object, kv::storage::encode_object);
   round_trip(bytes, kv::storage::decode_replica, kv::storage::encode_replica);
+  round_trip(bytes, kv::storage::decode_timeline, kv::storage::encode_timeline);
   round_trip(bytes, kv::storage::decode_request, kv::storage::encode_request);
   round_trip(bytes, kv::storage::decode_node, kv::storage::encode_node);
 }
