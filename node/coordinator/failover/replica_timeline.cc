@@ -104,7 +104,7 @@ bool ReplicaTimeline::admits(NodeIndex from, Timeline stamp, bool is_page) {
       from == attempt_->source && stamp == attempt_->timeline)
     return true;
   KV_MARK(kOtherTimelineRefused);
-  if (is_page) refused_ |= seat_bit(peer.seat());
+  (is_page ? refused_ : missed_) |= seat_bit(peer.seat());
   is_active_ = true;
   return false;
 }
@@ -186,7 +186,9 @@ void ReplicaTimeline::advance(Step& step) {
     if ((refused_ & seat_bit(peer.seat())) != 0) {
       refused_ &= ~seat_bit(peer.seat());
       context_.hooks.restart_replication(step, replica_.partition());
-    } else if (sends && !replica_.clock().covers(peer.entry_clock())) {
+    } else if ((missed_ & seat_bit(peer.seat())) != 0 ||
+               (sends && !replica_.clock().covers(peer.entry_clock()))) {
+      missed_ &= ~seat_bit(peer.seat());
       step.outbox.exchanges.emplace_back(replica_.partition(), peer.node());
     }
   }

@@ -56,7 +56,7 @@ class ReplicaTimeline {
   // Returns the timeline that outgoing commands and pages carry.
   Timeline stamp() const { return synced_.current; }
 
-  // Timelines documents these.
+  // timelines.h describes these functions.
   bool admits(NodeIndex from, Timeline stamp, bool is_page);
   bool may_serve();
   void note_command(bool may_be_rolled_back);
@@ -144,6 +144,7 @@ class ReplicaTimeline {
   std::uint64_t sequence_;        // Rises whenever the status changes.
   Health health_ = Health::kFit;  // What the last status said.
   unsigned refused_ = 0;    // The seats whose pages were dropped, and have to be requested again.
+  unsigned missed_ = 0;     // The seats whose pushed commands were dropped.
   Timeline confirmed_ = 0;  // The last timeline of this owner that its partner has opened.
   std::optional<Attempt> attempt_;
 
