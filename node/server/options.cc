@@ -85,6 +85,7 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.core.max_log_entries = config.limits.max_dot_log_entries;
   options.core.replication.probe_interval_ms = config.replication.probe_interval_ms;
   options.core.replication.max_in_flight_bytes = memory.max_replication_in_flight_bytes;
+  options.core.replication.max_waiting_bytes = memory.max_waiting_command_bytes();
   options.core.scrub.bytes_per_s =
       static_cast<std::int64_t>(config.replication.scrub_bytes_per_s / shards);
   options.core.scrub.rest_ms = kScrubRestMs;

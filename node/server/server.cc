@@ -61,6 +61,7 @@ MemoryBudget::Options budget_of(const MemoryPlan& plan) {
                        {"key_cache", plan.key_cache},
                        {"write_buffers", plan.write_buffers},
                        {"replication", plan.replication},
+                       {"waiting_commands", plan.waiting_commands},
                        {"peer_queues", plan.peer_queues}},
           .lendable = {"block_cache", plan.lendable}};
 }

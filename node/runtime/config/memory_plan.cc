@@ -64,6 +64,12 @@ MemoryPlan divide(const Config& config, std::uint64_t budget, std::uint32_t shar
   // A key is found in the key cache at a fraction of what it costs in a block; blocks serve scans.
   plan.key_cache = cache / 2;
   plan.block_cache = cache - plan.key_cache;
+  // Waiting commands get up to one replication window. That is taken from a part that can spare it,
+  // so it never makes a budget too small.
+  const std::uint64_t can_spare =
+      given_cache > 0 ? std::min(plan.clients - least, plan.clients / 8) : plan.key_cache / 2;
+  plan.waiting_commands = std::min(plan.max_replication_in_flight_bytes * shards, can_spare);
+  (given_cache > 0 ? plan.clients : plan.key_cache) -= plan.waiting_commands;
   plan.lendable = plan.block_cache / 4 * 3;  // the rest keeps the indexes and filters of tables
   // Each shard may run a script, and clients keep a quarter of their part (victims.cc). Without a
   // given budget, a script has as much on every machine.

@@ -24,6 +24,8 @@ struct MemoryPlan {
   std::uint64_t key_cache = 0;
   std::uint64_t write_buffers = 0;
   std::uint64_t replication = 0;
+  std::uint64_t waiting_commands =
+      0;                          // replicated commands that have arrived before their predecessors
   std::uint64_t peer_queues = 0;  // what waits for other nodes beside replicated writes
   std::uint64_t clients = 0;      // shared by all that is held for clients
 
@@ -37,7 +39,12 @@ struct MemoryPlan {
   std::uint64_t max_replication_in_flight_bytes = 0;
 
   std::uint64_t total() const {
-    return process + block_cache + key_cache + write_buffers + replication + peer_queues + clients;
+    return process + block_cache + key_cache + write_buffers + replication + waiting_commands +
+           peer_queues + clients;
+  }
+  // For one shard. If the budget has no room for them, the minimum comes out of `process`.
+  std::uint64_t max_waiting_command_bytes() const {
+    return std::max(waiting_commands / shards, kMiB);
   }
   // In the send queues of all peers together. With less, a few large replies would break a connection.
   std::uint64_t max_peer_queue_bytes() const {

@@ -232,6 +232,10 @@ With -o json one object: nodes[], each with
                        replicas that are not in sync, and serve no reads; those
                        of them that are bootstrapping; and those discarded as
                        corrupt so far
+  waiting_command_bytes, staged_repair_bytes, replicas_installing
+                       Redis writes that wait for others, in memory and on disk,
+                       and replicas that are applying the latter
+  rolled_back_writes   unacknowledged Redis writes dropped after a failover
   partitions, anti_entropy
   cluster_version, partitions_moving
                        of the cluster's nodes (see kv cluster), and partitions
