@@ -341,7 +341,15 @@ void ClusterControl::safe_to_stop(const v1::SafeToStopRequest& request,
     if (!core.inspect().is_backed(each, to_level(level))) return false;
     const Ring ring(ring_);  // one version
     const auto self = ring.find(node_.self.id());
-    if (level != v1::LEVEL_UNSPECIFIED || !ring.has_regions() || !self.has_value()) return true;
+    if (!ring.has_regions() || !self.has_value()) return true;
+    // QUORUM in a pinned database needs a majority in the pinned region too.
+    const auto is_pinned_here = [&](const auto& pin) {
+      return pin.second.region == ring.region_of(*self);
+    };
+    const bool needs_region = level == v1::LEVEL_UNSPECIFIED ||
+                              (to_level(level) == Level::kQuorum && ring.format() >= kOrderFormat &&
+                               std::ranges::any_of(ring.topology().pins, is_pinned_here));
+    if (!needs_region) return true;
     // A region with fewer than three replicas can never spare one, so waiting would not help.
     const bool can_spare = Quorum(ring, each.partition, Level::kLocal, Durability::kOs, self)
                                .would_suffice([&](NodeIndex node) { return node != *self; });
