@@ -114,6 +114,8 @@ class Degraded(unittest.TestCase):
         nodes.kv("cluster", "safe-to-stop", "n4")
         nodes.kv("cluster", "safe-to-stop", "n2", "--level", "quorum")
         self.assertEqual(nodes.kv("cluster", "safe-to-stop", "n2", "--timeout", "4s", check=False).returncode, 9)
+        nodes.kv("cluster", "pin", "redis0", "eu", at="n2")
+        self.assertEqual(nodes.kv("cluster", "safe-to-stop", "n2", "--level", "quorum", "--timeout", "4s", check=False).returncode, 9)
 
 
 if __name__ == "__main__":
