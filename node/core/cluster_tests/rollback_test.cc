@@ -13,6 +13,7 @@
 #include "node/redis/exec.h"
 #include "node/redis/multi_key/multi_key.h"
 #include "node/redis/testing/say.h"
+#include "node/storage/keys.h"
 
 namespace kv {
 namespace {
@@ -190,6 +191,27 @@ TEST_P(Failover, TwoPrimariesInARowLoseTheirPowerAndTheirTails) {
   revive(a_, /*keep_actors=*/false);
   expect_everywhere(books(), kCyPaid);
   EXPECT_GT(rolled_back(a_), 0U);
+}
+
+TEST_P(Failover, TheOthersServeWhileTheFormerPrimaryCatchesUp) {
+  sim::Cluster& cluster = start();
+  run_unheard(old_, pay("bob"));
+  cluster.isolate(old_);
+  cluster.run_for(100);
+  sim::WriteOptions at_one;
+  at_one.level = Level::kOne;
+  cluster.write_now(old_, "plain", "kept", at_one);
+  run(a_, pay("cy"));
+  cluster.heal_all();
+  for (const std::size_t from : {a_, b_}) withhold_writes(from, old_);
+  cluster.run_for(50);
+  int count = 0;
+  for (const Level level : {Level::kQuorum, Level::kOne, Level::kQuorum})
+    for (const std::size_t node : {a_, b_, old_})
+      EXPECT_EQ(run(node, {"INCR", "n"}, level), absl::StrCat(++count));
+  EXPECT_EQ(rolled_back(old_), 0U);
+  cluster.heal_all();
+  expect_everywhere(books(), kCyPaid);
 }
 
 TEST_P(Failover, WritesOfOtherBucketsInsideTheTailSurvive) {
@@ -397,6 +419,24 @@ TEST_P(Failover, ACommandStaysIfTheReplicaThatAcknowledgedItLosesIt) {
     revive(old_);
     expect_everywhere({"GET", "note"}, R"("kept")");
   }
+}
+
+// A move that is aborted resets the timelines of all replicas but one that sleeps through it.
+TEST_P(Failover, ATimelineFromBeforeAResetDeposesNobody) {
+  sim::Cluster& cluster = start();
+  pay_twice();
+  revive(old_);
+  kill(a_);
+  for (const std::size_t node : {old_, b_}) {
+    kill(node);
+    storage::WriteBatch reset;
+    reset.erase(storage::Family::kMeta, storage::timeline_key(kOnly));
+    ASSERT_TRUE(cluster.engine(node).commit(reset).ok());
+  }
+  for (const std::size_t node : {old_, b_}) revive(node);
+  EXPECT_EQ(run(b_, {"SET", "note", "kept"}), "OK");
+  revive(a_);
+  expect_everywhere({"GET", "note"}, R"("kept")");
 }
 
 // If the former primary still rolled back, equal clocks would describe different data.
