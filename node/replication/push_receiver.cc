@@ -21,8 +21,23 @@ constexpr std::int64_t kOrphanedAfterMs = 10'000;
 // The bytes of waiting groups that one commit applies, besides those that new arrivals pay for.
 constexpr std::size_t kResumedBytes = 128 << 10;
 
-// Once the replica clock has this many runs, no write may overtake its writer's missing commands.
-constexpr std::size_t kMaxRunsToOvertake = 1024;
+// A write that overtakes its writer's missing commands adds a run to the replica clock, which every
+// commit stores. The more runs there are, the better a reason it needs. These are the limits for any
+// write, for one that a client waits for or that frees space, for one delete per second, and for the
+// deletes of large keys.
+constexpr std::size_t kMaxRunsForAnyWrite = 1024;
+constexpr std::size_t kMaxRunsForNeededWrites = 8192;
+constexpr std::size_t kMaxRunsForRareDeletes = 14'336;
+constexpr std::size_t kMaxRunsForLargeDeletes = 16'384;
+constexpr std::int64_t kBetweenRareDeletesMs = 1000;
+
+bool is_awaited(const Group& group) { return !group.answered && !group.is_bulk; }
+
+// True if the replica has the predecessors of a transactional group.
+bool is_in_order(const Replica& replica, const Group& group) {
+  return replica.clock().covers(group.predecessors.value()) ||
+         replica.clock().contains(first_dot(group));
+}
 
 // Records that the replica has applied writes without `dots`, which should have come with them.
 void add_skipped(Replica& replica, const Clock& dots) {
@@ -96,33 +111,53 @@ void PushReceiver::set_low_disk(bool is_low) {
 PushReceiver::Verdict PushReceiver::verdict_on(const Replica& replica, NodeIndex from,
                                                const Group& group) const {
   if (replica.is_corrupt()) return Verdict::kDrop;
-  if (!group.predecessors.has_value())
-    return would_fragment_clock(replica, group) ? Verdict::kWait : Verdict::kApply;
+  if (!group.predecessors.has_value()) return verdict_on_plain(replica, group);
   if (replica.is_installing()) return Verdict::kWait;
   if (KV_PLANTED(kPredecessorsIgnored)) return Verdict::kApply;
-  const Clock& clock = replica.clock();
-  const bool is_next = clock.covers(*group.predecessors) || clock.contains(first_dot(group));
-  if (is_disk_low_)
-    return is_next || clock.runs().size() < kMaxRunsToOvertake ? Verdict::kApply : Verdict::kDrop;
+  if (is_disk_low_) return Verdict::kApply;
+  if (!is_in_order(replica, group)) return Verdict::kWait;
   // The clock of an incomplete replica has dots without their predecessors, so it proves nothing. But
   // if the sender lacks the same dots, waiting would block its commands until their holder returns.
-  if (is_next && replica.is_incomplete() && can_supply_skipped(replica, from, group))
-    return Verdict::kWait;
-  return is_next ? Verdict::kApply : Verdict::kWait;
+  if (replica.is_incomplete() && can_supply_skipped(replica, from, group)) return Verdict::kWait;
+  return Verdict::kApply;
 }
 
 // Plain writes and commands take their dots from one counter, so each overtaking write may add a run.
-bool PushReceiver::would_fragment_clock(const Replica& replica, const Group& group) const {
-  if (replica.clock().runs().size() < kMaxRunsToOvertake) return false;
+PushReceiver::Verdict PushReceiver::verdict_on_plain(const Replica& replica,
+                                                     const Group& group) const {
+  const std::size_t limit = is_awaited(group) ? kMaxRunsForNeededWrites : kMaxRunsForAnyWrite;
+  if (replica.clock().runs().size() < limit) return Verdict::kApply;
+  // Before a rollback, commands are refused without being queued.
+  if (replica.rollback().has_value()) return Verdict::kDrop;
   const Dot first = first_dot(group);
   const WaitingGroups::Entry* const oldest = waiting_.front({replica.partition(), first.actor});
-  return oldest != nullptr && first_dot(oldest->group) < first;
+  return oldest != nullptr && first_dot(oldest->group) < first ? Verdict::kWait : Verdict::kApply;
+}
+
+bool PushReceiver::admit_early_delete(const Replica& replica, const Group& group, Instant now) {
+  bool removes_stored = false;
+  bool is_large = group.is_bulk;
+  for (const Delta& delta : deltas_in(group)) {
+    removes_stored |= !delta.context.intersect(replica.clock()).empty();
+    is_large |= is_value(delta.version);  // Such a marker stands for many objects.
+  }
+  const std::size_t runs = replica.clock().runs().size();
+  if (is_large) return runs < kMaxRunsForLargeDeletes;
+  if (!removes_stored && !is_awaited(group)) return false;
+  if (runs < kMaxRunsForNeededWrites) return true;
+  // The deletes that directly follow this one are in order, so they add no run.
+  if (runs >= kMaxRunsForRareDeletes || now < next_rare_delete_) return false;
+  next_rare_delete_ = after_ms(now, kBetweenRareDeletesMs);
+  return true;
 }
 
 absl::Status PushReceiver::on_group(Step& step, NodeIndex from, Replica& replica, Group&& group) {
   if (group.writes.empty()) return absl::OkStatus();
   const std::size_t bytes = group.writes.size();
-  const Verdict verdict = verdict_on(replica, from, group);
+  Verdict verdict = verdict_on(replica, from, group);
+  if (is_disk_low_ && group.predecessors.has_value() && !is_in_order(replica, group) &&
+      !admit_early_delete(replica, group, step.now.mono))
+    verdict = Verdict::kDrop;
   absl::Status status;
   if (verdict == Verdict::kApply) {
     status = apply(step, from, replica, group);
@@ -142,7 +177,7 @@ void PushReceiver::hold(Step& step, NodeIndex from, Partition partition, Group&&
   KV_MARK(kCommandAwaitedPredecessors);
   const WaitingGroups::Origin origin{partition, first_dot(group).actor};
   std::int64_t patience_ms = peer_states_.is_near(from) ? kNearGapMs : kFarGapMs;
-  if (group.answered || group.is_bulk) patience_ms = kUnawaitedGapMs;
+  if (!is_awaited(group)) patience_ms = kUnawaitedGapMs;
   waiting_.add(partition, {from, std::move(group), step.now.mono}, patience_ms);
   if (waiting_.front(origin) == nullptr) step.outbox.exchanges.emplace_back(partition, from);
 }
@@ -222,8 +257,7 @@ absl::Status PushReceiver::apply(Step& step, NodeIndex from, Replica& replica, c
   const bool is_transactional = group.predecessors.has_value();
   if (is_transactional && !waiting_.empty())
     waiting_.note_progress({replica.partition(), first_dot(group).actor}, step.now.mono);
-  if (is_transactional && is_disk_low_ && !replica.clock().covers(*group.predecessors) &&
-      !replica.clock().contains(first_dot(group)))
+  if (is_transactional && is_disk_low_ && !is_in_order(replica, group))
     add_skipped(replica, *group.predecessors);
   const bool may_copy = transfers_of_(replica.partition()).empty();
   absl::Status status;

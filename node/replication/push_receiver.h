@@ -42,7 +42,7 @@ class PushReceiver {
   // Drops the partition's waiting groups. That is always safe, because none was acknowledged.
   void drop_waiting(Partition partition);
 
-  // While the disk is low, the caller passes in only commands that remove data. They are applied even
+  // While the disk is low, the caller passes in only commands that remove data. They may be applied
   // without their predecessors, which makes the replica incomplete. Waiting groups are dropped.
   void set_low_disk(bool is_low);
 
@@ -78,8 +78,9 @@ class PushReceiver {
   // Decides about a group that has arrived, or that is the first of its queue.
   Verdict verdict_on(const Replica& replica, NodeIndex from, const Group& group) const;
   bool is_ready(WaitingGroups::Origin origin) const;
-  // True if a group of plain writes must wait behind its writer's commands.
-  bool would_fragment_clock(const Replica& replica, const Group& group) const;
+  Verdict verdict_on_plain(const Replica& replica, const Group& group) const;
+  // Decides whether a low disk takes a delete without its predecessors.
+  bool admit_early_delete(const Replica& replica, const Group& group, Instant now);
   void hold(Step& step, NodeIndex from, Partition partition, Group&& group);
   // Applies waiting groups until none is ready or `budget` bytes are spent.
   void apply_ready(Step& step, std::size_t budget);
@@ -101,7 +102,8 @@ class PushReceiver {
   const std::function<Transfers(Partition)> transfers_of_;
   WaitingGroups waiting_;
   bool is_disk_low_ = false;
-  FlatMap<Source, Owed> acks_;               // Sent with this commit.
+  Instant next_rare_delete_;    // Limits the rate of early deletes once the clock has many runs.
+  FlatMap<Source, Owed> acks_;  // Sent with this commit.
   std::map<Source, Clock> receipts_;         // Sent with this commit.
   std::map<Source, OwedAcks> durable_acks_;  // Sent after the next sync.
   Pauses pauses_;                            // The actors that each sender was told to pause.

@@ -44,7 +44,8 @@ class WaitingGroups {
   bool is_closed(Origin origin) const;
 
   // Adds a group that has at least one write, unless it is here already or there is no room. Its
-  // queue counts as stalled after `patience_ms` without progress, or earlier if another group says so.
+  // queue counts as stalled after `patience_ms` without progress. The shortest patience of its
+  // groups applies.
   void add(Partition partition, Entry entry, std::int64_t patience_ms);
   // Closes the queues whose newest group came from `node`.
   void close(NodeIndex node);

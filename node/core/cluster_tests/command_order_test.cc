@@ -311,6 +311,20 @@ TEST_F(CommandOrder, ALowDiskStillAcknowledgesDeletesAndThenForwardsReads) {
   expect_convergence();
 }
 
+TEST_F(CommandOrder, ALowDiskFreesSpaceAfterManyKeysHaveComeAndGone) {
+  sim::Cluster& cluster = start();
+  withhold_pages(follower_);
+  cluster.set_low_disk(follower_, "little space");
+  for (int i = 0; i < 1500; ++i) {
+    run({"RPUSH", "queue", "job"});
+    run({"LPOP", "queue"});
+  }
+  run({"DEL", "first"});
+  cluster.run_for(10);
+  EXPECT_FALSE(stores(follower_, "first"));
+  EXPECT_LT(clock_at(follower_).runs().size(), 10U);
+}
+
 TEST_F(CommandOrder, ACommandWhosePredecessorIsLostForGoodDoesNotWaitForEver) {
   sim::Cluster& cluster = start(layout({"eu", "us"}));
   run_unheard({"SET", "cause", "v"});
