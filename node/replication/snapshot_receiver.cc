@@ -17,6 +17,19 @@ constexpr std::int64_t kSnapshotQueueingMs = 100;
 constexpr std::uint64_t kMaxStagedOnLowDisk = 4 << 20;
 // Between regions the time for a page doubles up to so many times, because the link may be slow.
 constexpr int kMaxRetryDoublings = 2;
+// A connected source in another region is not replaced before it has left so many retries unanswered.
+constexpr int kRetriesOfFarSource = 2;
+// The first and the longest wait after a transfer was dropped for lack of space.
+constexpr std::int64_t kFirstSpaceBackoffMs = 60'000;
+constexpr std::int64_t kMaxSpaceBackoffMs = 3'600'000;
+
+// A join needs only the dot of a version that the replica has already processed. So a full transfer
+// stages no second copy of the values that did not change.
+void omit_known_values(SyncPage& page, const Clock& known) {
+  for (Item& item : page.items)
+    for (Version& version : item.object.versions)
+      if (version.value.has_value() && known.contains(version.dot)) version.value->clear();
+}
 
 }  // namespace
 
@@ -48,6 +61,9 @@ void SnapshotReceiver::want(Step& step, NodeIndex peer, const Replica& replica) 
     return;
   }
   short_of_room_.erase(partition);
+  if (const auto it = backoffs_.find(partition);
+      it != backoffs_.end() && step.now.mono < it->second.until)
+    return;
   const Name name{partition, peer_states_.is_near(peer)};
   if (const auto it = transfers_.find(name); it != transfers_.end()) {
     if (it->second.rollback == rollback &&
@@ -55,9 +71,31 @@ void SnapshotReceiver::want(Step& step, NodeIndex peer, const Replica& replica) 
       return;
     drop(it);
   }
-  transfers_.emplace(name, Incoming{peer, rng_.next(), replica.actor(), rollback, step.now.mono,
-                                    snapshot_page_limits(options_.page).bytes});
-  next_wake_ = std::min(next_wake_, after_ms(step.now.mono, 1));
+  start(peer, replica, step.now.mono);
+}
+
+SnapshotReceiver::Incoming& SnapshotReceiver::start(NodeIndex peer, const Replica& replica,
+                                                    Instant now) {
+  next_wake_ = std::min(next_wake_, after_ms(now, 1));
+  const Name name{replica.partition(), peer_states_.is_near(peer)};
+  Incoming transfer{peer,
+                    rng_.next(),
+                    replica.actor(),
+                    replica.rollback(),
+                    now,
+                    snapshot_page_limits(options_.page).bytes};
+  return transfers_.emplace(name, std::move(transfer)).first->second;
+}
+
+// Erasing the pages frees the disk again, and an immediate retry would only fill it once more.
+void SnapshotReceiver::back_off(Step& step, Partition partition, const Incoming& transfer) {
+  Backoff& backoff = backoffs_[partition];
+  backoff.ms = std::clamp(2 * backoff.ms, kFirstSpaceBackoffMs, kMaxSpaceBackoffMs);
+  backoff.until = after_ms(step.now.mono, backoff.ms);
+  step.effects.warnings.push_back(absl::StrCat(
+      "partition ", partition.value, ": the disk ran low after a repair had staged ",
+      transfer.staged_bytes >> 20, " MiB. They are erased, and the next attempt is in ",
+      backoff.ms / 60'000, " min or after a restart; free some space or enlarge the disk"));
 }
 
 bool SnapshotReceiver::is_progressing(const Incoming& transfer) const {
@@ -66,7 +104,10 @@ bool SnapshotReceiver::is_progressing(const Incoming& transfer) const {
 
 // When a flapping link returns, another peer may connect a moment before the source does.
 bool SnapshotReceiver::gives_way(Incoming& transfer, Instant now) const {
-  if (is_progressing(transfer)) return false;
+  const bool may_be_slow = transfer.source.has_value() && peer_states_.is_up(transfer.peer) &&
+                           !peer_states_.is_near(transfer.peer) &&
+                           transfer.retries <= kRetriesOfFarSource;
+  if (is_progressing(transfer) || may_be_slow) return false;
   transfer.contested_since = std::min(transfer.contested_since, now);
   const std::int64_t patience_ms = peer_states_.is_near(transfer.peer)
                                        ? options_.probe_interval_ms / 10
@@ -83,13 +124,13 @@ bool SnapshotReceiver::is_repairing(const Replica& replica) const {
 }
 
 bool SnapshotReceiver::is_obsolete(const Name& name, const Incoming& transfer, Instant now) const {
-  const auto here = replicas_.find(name.first);
+  const auto here = replicas_.find(name.partition);
   if (here == replicas_.end()) return true;
   const Replica& replica = here->second;
   return replica.is_corrupt() || replica.actor() != transfer.actor ||
          !replica.peers().contains(transfer.peer) ||
-         peer_states_.is_near(transfer.peer) != name.second ||
-         replica.rollback() != transfer.rollback || !has_room(name.first) ||
+         peer_states_.is_near(transfer.peer) != name.is_near ||
+         replica.rollback() != transfer.rollback || !has_room(name.partition) ||
          after_ms(transfer.progress_at, kMaxTransferIdleMs) <= now;
 }
 
@@ -123,6 +164,7 @@ bool SnapshotReceiver::on_page(Step& step, NodeIndex from, Replica& replica, con
   if (page.is_refused || (name.number == 0 && transfer.rollback.has_value() &&
                           !page.applied.covers(transfer.rollback->source_has))) {
     drop(it);
+    if (page.is_refused && page.full) start(from, replica, now).asks_for_full = true;
     return false;
   }
   if (name.number == 0)
@@ -141,7 +183,9 @@ bool SnapshotReceiver::on_page(Step& step, NodeIndex from, Replica& replica, con
   std::size_t bytes = 1;
   for (const Item& item : page.items) bytes += item_bytes(item);
   transfer.page_bytes = std::max(bytes, (3 * transfer.page_bytes + bytes) / 4);
-  transfer.staged_bytes += bytes;
+  SyncPage staged = page;
+  if (!transfer.rollback.has_value()) omit_known_values(staged, replica.clock());
+  for (const Item& item : staged.items) transfer.staged_bytes += item_bytes(item);
   if (space_.is_low && transfer.staged_bytes > kMaxStagedOnLowDisk) {
     exceeds_reserve_.insert(replica.partition());
     drop(it);
@@ -152,7 +196,7 @@ bool SnapshotReceiver::on_page(Step& step, NodeIndex from, Replica& replica, con
   transfer.retry_at = kNever;
   transfer.retries = 0;
   transfer.contested_since = kNever;
-  installer_.stage(step, replica, page);
+  installer_.stage(step, replica, std::move(staged));
   return true;
 }
 
@@ -212,8 +256,9 @@ void SnapshotReceiver::send_request(Step& step, const Replica& replica, Incoming
   if (page == 0) {
     request.applied = replica.clock();
     request.is_incomplete = replica.is_incomplete();
+    request.full = transfer.asks_for_full;
     if (transfer.rollback.has_value()) {
-      request.full = transfer.rollback->is_full;
+      request.full |= transfer.rollback->is_full;
       request.keys = transfer.rollback->keys;
     }
   }
@@ -270,14 +315,20 @@ SnapshotReceiver::Progress SnapshotReceiver::flush(Step& step, bool has_clients)
     return progress;
   }
   for (auto it = transfers_.begin(); it != transfers_.end();) {
+    if (space_.is_low && it->second.staged_bytes > kMaxStagedOnLowDisk) {
+      back_off(step, it->first.partition, it->second);
+      it = drop(it);
+      continue;
+    }
     const bool is_over = is_obsolete(it->first, it->second, step.now.mono) ||
-                         try_finish(step, replicas_.at(it->first.first), it->second, progress);
+                         try_finish(step, replicas_.at(it->first.partition), it->second, progress);
     it = is_over ? drop(it) : std::next(it);
   }
   progress.ended = installer_.run(step, has_clients);
   next_wake_ = installer_.next_wake();
   for (const Partition partition : progress.ended) {
     Replica& replica = replicas_.at(partition);
+    backoffs_.erase(partition);
     const auto entry = installed_.extract(partition);
     if (entry.empty()) continue;  // It began before a restart.
     const auto& [peer, actor, source] = entry.mapped();
@@ -285,9 +336,9 @@ SnapshotReceiver::Progress SnapshotReceiver::flush(Step& step, bool has_clients)
       replica.note_caught_up(peer, source.is_in_sync, source.has_lost_data);
   }
   for (auto& [name, transfer] : transfers_) {
-    Replica& replica = replicas_.at(name.first);
+    Replica& replica = replicas_.at(name.partition);
     if (peer_states_.is_up(transfer.peer)) ask(step, replica, transfer, has_clients);
-    if (name.second) replica.set_staging_nearby(is_progressing(transfer));
+    if (name.is_near) replica.set_staging_nearby(is_progressing(transfer));
   }
   return progress;
 }

@@ -7,6 +7,7 @@
 // Not thread-safe: one shard owns it.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -87,10 +88,20 @@ class SnapshotReceiver {
     Instant contested_since = kNever;  // When another peer first offered to replace a silent one.
     std::uint64_t staged_bytes = 0;
     bool is_peer_busy = false;
+    bool asks_for_full = false;
 
     bool is_complete() const { return asked.empty() && next_page >= pages; }
   };
-  using Name = std::pair<Partition, bool>;  // The flag is true if the peer is in this region.
+  struct Name {
+    Partition partition;
+    bool is_near;  // The peer is in this region.
+    auto operator<=>(const Name&) const = default;
+  };
+  // Delays the next attempt after staged pages may have filled the disk.
+  struct Backoff {
+    std::int64_t ms = 0;
+    Instant until{};
+  };
   using All = std::map<Name, Incoming>;
   // A completed transfer, until its installation ends.
   struct Installed {
@@ -99,6 +110,8 @@ class SnapshotReceiver {
     Source source;
   };
 
+  Incoming& start(NodeIndex peer, const Replica& replica, Instant now);
+  void back_off(Step& step, Partition partition, const Incoming& transfer);
   bool is_progressing(const Incoming& transfer) const;
   // True if a silent transfer should give way to another peer now.
   bool gives_way(Incoming& transfer, Instant now) const;
@@ -127,6 +140,7 @@ class SnapshotReceiver {
   std::map<NodeIndex, Pace> paces_;      // For peers in other regions.
   std::set<Partition> short_of_room_;    // A warning has said that these stay behind.
   std::set<Partition> exceeds_reserve_;  // Their essential repair was too large for the low disk.
+  std::map<Partition, Backoff> backoffs_;
   Instant next_wake_ = kNever;
 };
 

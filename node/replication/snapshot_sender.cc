@@ -2,12 +2,17 @@
 
 #include <algorithm>
 
+#include "node/storage/keys.h"
+
 namespace kv {
 namespace {
 
 // A snapshot keeps deleted data on the disk. If that is low, or the peer may have finished, it is kept
 // only for this long without a request.
 constexpr std::int64_t kShortTransferIdleMs = 10'000;
+
+// Up to this size the dot log is always preferred: it lets the receiver pass the same writes on.
+constexpr std::uint64_t kSmallRepairBytes = 16 << 20;
 
 // A replica that was discarded or released has a successor with another actor.
 bool is_still_readable(const FrozenReplica& frozen, const Replica& replica) {
@@ -44,6 +49,11 @@ absl::StatusOr<SyncPage> SnapshotSender::answer(Step& step, NodeIndex from, Repl
   }
   Snapshot& snapshot = it->second;
   snapshot.asked_at = step.now.mono;
+  if (snapshot.sizes.is_full_smaller) {
+    SyncPage refusal = refusal_of(request);
+    refusal.full = true;
+    return refusal;
+  }
   auto page = read_page(snapshot, asked.number);
   if (const Replica& copy = snapshot.frozen.replica(); copy.is_corrupt()) {
     replica.record_if_corrupt(absl::DataLossError(copy.corruption())).IgnoreError();
@@ -101,10 +111,37 @@ absl::StatusOr<SyncPage> SnapshotSender::build_page(Snapshot& snapshot,
   if (!page->more) return page;
   for (const Item& item : page->items) cursor.sent.join(item.dots);
   cursor.after = page->last;
+  if (!snapshot.is_full && !snapshot.cursors.contains(number + 1))
+    compare_sizes(snapshot, *page, replica.clock().minus(cursor.sent).count());
   snapshot.cursors.try_emplace(number + 1, std::move(cursor));
   if (snapshot.cursors.size() > kMaxPagesAhead + 1)
     snapshot.cursors.erase(snapshot.cursors.begin());
   return page;
+}
+
+void SnapshotSender::compare_sizes(Snapshot& snapshot, const SyncPage& page,
+                                   std::uint64_t dots_left) {
+  Sizes& sizes = snapshot.sizes;
+  for (const Item& item : page.items) {
+    sizes.sent_bytes += item_bytes(item);
+    sizes.sent_dots += item.dots.count();
+  }
+  const auto is_measured_enough = [&] {
+    return sizes.sent_bytes < kSmallRepairBytes + sizes.measured_bytes;
+  };
+  if (is_measured_enough() || dots_left < sizes.sent_dots) return;
+  const Partition partition = snapshot.frozen.replica().partition();
+  const std::string from =
+      std::max(storage::partition_prefix(partition), storage::next_key(sizes.measured_until));
+  const std::size_t overhead = item_bytes(Item{});
+  const absl::Status scanned = snapshot.frozen.view().scan(
+      storage::Family::kObjects, from, storage::partition_end(partition),
+      [&](std::string_view key, std::string_view record) {
+        sizes.measured_bytes += overhead + key.size() + record.size();
+        sizes.measured_until = key;
+        return !is_measured_enough();
+      });
+  sizes.is_full_smaller = scanned.ok() && !is_measured_enough();
 }
 
 absl::StatusOr<SyncPage> SnapshotSender::read_named_keys(const Snapshot& snapshot,

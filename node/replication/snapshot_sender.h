@@ -3,6 +3,9 @@
 // The receiver (snapshot_receiver.h) asks for pages by number, several at a time, and may ask for one
 // again. A page always has the same content. There is at most one snapshot for each partition and
 // peer. It survives reconnects, and is released when the peer has caught up or stops asking.
+//
+// Pages from the dot log repeat a key that was written many times. If a full transfer turns out to be
+// smaller, the sender answers with a refusal that has `full` set, and the receiver asks for one.
 // Not thread-safe: one shard owns it.
 #pragma once
 
@@ -55,6 +58,14 @@ class SnapshotSender {
     Clock sent{};         // The receiver's clock, and the dots that earlier pages have named.
     std::string after{};  // In a full transfer, the last key of the previous page.
   };
+  // Compares the pages from the dot log with the partition, of which it reads as much as was sent.
+  struct Sizes {
+    std::uint64_t sent_bytes = 0;
+    std::uint64_t sent_dots = 0;
+    std::uint64_t measured_bytes = 0;
+    std::string measured_until{};  // An engine key.
+    bool is_full_smaller = false;
+  };
   struct Snapshot {
     std::uint64_t request;  // The number that all requests of the transfer carry.
     std::uint64_t id;
@@ -65,12 +76,15 @@ class SnapshotSender {
     std::map<std::uint64_t, Cursor> cursors{};  // By page: the latest ones, and the next.
     bool has_ended = false;                     // The last cursor is that of the last page.
     Instant asked_at{};
+    Sizes sizes{};
   };
 
   Snapshot open(Step& step, Replica& replica, const SyncRequest& request);
   absl::StatusOr<SyncPage> read_page(Snapshot& snapshot, std::uint64_t number) const;
   // Builds a page whose cursor is known, and records the cursor of the next one.
   absl::StatusOr<SyncPage> build_page(Snapshot& snapshot, std::uint64_t number) const;
+  // Updates Snapshot::sizes for a new page from the log, after which `dots_left` are still to be sent.
+  static void compare_sizes(Snapshot& snapshot, const SyncPage& page, std::uint64_t dots_left);
   absl::StatusOr<SyncPage> read_named_keys(const Snapshot& snapshot, Cursor& cursor) const;
 
   const PageLimits limits_;

@@ -127,6 +127,10 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
   }
 
   void on_commit(std::size_t, const storage::WriteBatch& batch) override {
+    for (const auto& [name, change] : batch.changes())
+      if (name.first == storage::Family::kMeta &&
+          name.second.starts_with(storage::staged_prefix(kOnly)))
+        staged_bytes_ += change.value.value_or("").size();
     const std::string key = storage::replica_key(kOnly);
     const auto it = batch.changes().find({storage::Family::kMeta, key});
     if (it == batch.changes().end() || !it->second.value.has_value()) return;
@@ -135,6 +139,7 @@ class AtomicRepair : public testing::TestWithParam<bool>, public sim::Observer {
   }
 
   int appended_ = 0;
+  std::size_t staged_bytes_ = 0;           // Of all pages that were ever committed.
   std::set<std::uint64_t> far_snapshots_;  // Those of several pages that crossed a link.
   std::size_t most_runs_ = 0;              // In any committed replica clock.
   std::optional<sim::Cluster> cluster_;
@@ -282,6 +287,46 @@ TEST_P(AtomicRepair, RemovesMoreKeysThanOneBatchHolds) {
   cluster.heal_all();
   expect_catch_up();
   EXPECT_EQ(run(kReader, {"EXISTS", "k199"}).number, 0);
+}
+
+TEST_P(AtomicRepair, DoesNotStageEveryOverwriteOfLargeValues) {
+  sim::Cluster& cluster = fall_behind({"eu", "eu"});
+  for (int i = 0; i < 1500; ++i)
+    run(kWriter, {"HSET", "large", absl::StrCat(i % 5), std::string(60'000, 'v')});
+  cluster.heal_all();
+  expect_catch_up();
+  EXPECT_LT(staged_bytes_, 20U << 20);  // The writes had 90 MB.
+}
+
+TEST_P(AtomicRepair, DoesNotStageTheValuesThatItHas) {
+  sim::Cluster& cluster = fall_behind({"eu", "eu"});
+  for (int i = 0; i < 20; ++i)
+    run(kWriter, {"HSET", "large", absl::StrCat(i), std::string(60'000, 'v')});
+  cluster.heal_all();
+  expect_catch_up();
+  cluster.isolate(kWriter);
+  cluster.run_for(2000);
+  append(100);
+  cluster.run_for(2000);
+  staged_bytes_ = 0;
+  cluster.heal_all();
+  expect_catch_up();
+  EXPECT_LT(staged_bytes_, 200'000U);
+}
+
+TEST_P(AtomicRepair, WaitsBeforeItFillsTheDiskAgain) {
+  sim::Cluster& cluster = fall_behind({"eu", "eu"});
+  for (int i = 0; i < 150; ++i)
+    run(kWriter, {"HSET", "large", absl::StrCat(i), std::string(60'000, 'v')});
+  cluster.heal_all();
+  ASSERT_TRUE(cluster.run_until([&] { return staged_bytes_ > 5U << 20; }, 20'000));
+  cluster.set_low_disk(kReader, "the disk is nearly full");
+  ASSERT_TRUE(cluster.run_until([&] { return staged_pages() == 0; }, 20'000));
+  cluster.set_low_disk(kReader, "");
+  staged_bytes_ = 0;
+  cluster.run_for(50'000);
+  EXPECT_EQ(staged_bytes_, 0U);
+  expect_catch_up();
 }
 
 INSTANTIATE_TEST_SUITE_P(, AtomicRepair, testing::Bool(), [](const auto& each) {
