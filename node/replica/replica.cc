@@ -356,7 +356,10 @@ CopyHint Replica::encode_and_commit(Transaction& tx, ChangeCause cause, std::str
   record.clear();
   if (!after.empty()) storage::append_object(record, after);
   const CopyHint hint = commit(tx, {cause, key, record, &before, &after});
-  if (record.size() > kLargestKept) std::string().swap(record);
+  if (record.size() > kLargestKept) {
+    record.clear();
+    record.shrink_to_fit();
+  }
   return hint;
 }
 

@@ -8,7 +8,7 @@
 namespace kv {
 namespace {
 
-constexpr std::int64_t kFirstPatienceMs = 200;  // for an answer; it doubles
+constexpr std::int64_t kFirstAnswerWaitMs = 200;  // for an answer; it doubles
 constexpr std::int64_t kTakeAgainMs = 10;
 
 constexpr const char* kKnowsNoSnapshots = "runs a version without snapshots";
@@ -40,7 +40,7 @@ void SnapshotReads::take(Step& step, ClientScan scan, const std::vector<Prepared
 void SnapshotReads::start(Step& step, ClientScan scan) { begin(step, {std::move(scan)}); }
 
 void SnapshotReads::begin(Step& step, Pending pending) {
-  pending.patience_ms = kFirstPatienceMs;
+  pending.patience_ms = kFirstAnswerWaitMs;
   const auto it = pending_.emplace(next_request_++, std::move(pending)).first;
   if (pending_.size() > max_pending_)
     return fail(step, it, absl::StatusCode::kResourceExhausted,
@@ -114,7 +114,7 @@ void SnapshotReads::on_reply(Step& step, NodeIndex from, const ScanChunkReply& r
               kMaxSnapshotIdleMs / 60'000, " minutes without a read); start again"));
     case SnapshotState::kNotYet:
       pending.is_put_off = true;
-      pending.patience_ms = kFirstPatienceMs;
+      pending.patience_ms = kFirstAnswerWaitMs;
       pending.ask_at = std::min(pending.ask_at, after_ms(step.now.mono, kTakeAgainMs));
       next_wake_ = std::min(next_wake_, pending.ask_at);
       return;
