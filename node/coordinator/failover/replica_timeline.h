@@ -71,6 +71,11 @@ class ReplicaTimeline {
   // Takes the protocol's next steps, and sends the status to the peers that need it.
   void advance(Step& step);
   Instant next_wake() const { return wake_at_; }
+  // True if the replica is in timeline 0, and has nothing to do until the next event.
+  bool is_dormant() const {
+    return state().current == 0 && !is_active_ && !is_changed_ && !awaits_sync_ &&
+           !syncing_.has_value();
+  }
 
   // Returns true if record() must be added to the batch. Call it after the batch's last change.
   bool take_changed(Step& step);

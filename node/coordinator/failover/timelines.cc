@@ -54,6 +54,8 @@ ReplicaTimeline& Timelines::add(Partition partition, const Seating& seating,
 
 ReplicaTimeline* Timelines::find_or_add(Partition partition) {
   if (const auto it = by_partition_.find(partition); it != by_partition_.end()) return &it->second;
+  if (dormant_.contains(partition))
+    return &by_partition_.insert(dormant_.extract(partition)).position->second;
   const std::optional<Seating> seating = seating_of(partition);
   return seating.has_value() ? &add(partition, *seating, {.members = seating->digest}) : nullptr;
 }
@@ -77,6 +79,10 @@ absl::Status Timelines::load(const storage::Engine& engine, bool is_same_disk,
     if (timeline.record() != *record) store_timeline(batch, partition, timeline);
   }
   return absl::OkStatus();
+}
+
+void Timelines::prepare(const std::set<Partition>& partitions) {
+  for (const Partition partition : partitions) find_or_add(partition);
 }
 
 bool Timelines::may_serve(Partition partition) {
@@ -108,15 +114,18 @@ void Timelines::on_status(NodeIndex from, Partition partition, TimelineStatus st
 }
 
 void Timelines::on_connection_changed(NodeIndex peer) {
+  by_partition_.merge(dormant_);
   for (auto& [partition, timeline] : by_partition_) timeline.on_connection_changed(peer);
 }
 
 void Timelines::set_disk(bool is_low, Instant full_until) {
   context_.is_low_on_disk = is_low;
   full_until_ = full_until;
+  by_partition_.merge(dormant_);
 }
 
 void Timelines::on_new_ring(Step& step) {
+  by_partition_.merge(dormant_);
   for (auto it = by_partition_.begin(); it != by_partition_.end();) {
     const Partition partition = it->first;
     const std::optional<Seating> seating = seating_of(partition);
@@ -132,7 +141,11 @@ void Timelines::on_new_ring(Step& step) {
 }
 
 void Timelines::advance(Step& step) {
-  for (auto& [partition, timeline] : by_partition_) timeline.advance(step);
+  for (auto it = by_partition_.begin(); it != by_partition_.end();) {
+    const auto each = it++;
+    each->second.advance(step);
+    if (each->second.is_dormant()) dormant_.insert(by_partition_.extract(each));
+  }
 }
 
 Instant Timelines::next_wake() const {

@@ -2,7 +2,7 @@
 // the next primary's commands or is rolled back (replica_timeline.h).
 //
 // They apply to a partition with three replicas that is not moving, in a cluster of format 3 without
-// regions. Such a partition gets a record with its first command above ONE. All other partitions stay
+// regions. Such a partition leaves timeline 0 with its first command above ONE. All other partitions stay
 // in timeline 0, where all writes merge. Not thread-safe: one shard owns it.
 #pragma once
 
@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -30,6 +31,11 @@ class Timelines {
   // Reads the records of the loaded replicas, and adds those that change to `batch`. `is_same_disk` is
   // false if the disk was replaced or restored. A corrupt record counts as a lost one.
   absl::Status load(const storage::Engine& engine, bool is_same_disk, storage::WriteBatch& batch);
+
+  // Gives these partitions a record, if they have none. A replica without one cannot be told from one
+  // that has lost its disk, so the replicas should meet before any of them fails. Call it after load()
+  // and on_new_ring().
+  void prepare(const std::set<Partition>& partitions);
 
   // ---- Commands ----
 
@@ -53,7 +59,10 @@ class Timelines {
   // Resets each partition whose set of replicas has changed to timeline 0.
   void on_new_ring(Step& step);
   // The shard no longer holds the partition.
-  void forget(Partition partition) { by_partition_.erase(partition); }
+  void forget(Partition partition) {
+    by_partition_.erase(partition);
+    dormant_.erase(partition);
+  }
 
   // ---- The end of a group of events ----
 
@@ -84,6 +93,7 @@ class Timelines {
   Replicas& replicas_;
   Rng rng_;
   std::map<Partition, ReplicaTimeline> by_partition_;
+  std::map<Partition, ReplicaTimeline> dormant_;  // Kept apart, so that they cost a commit nothing.
   Instant full_until_{};
 };
 

@@ -149,6 +149,21 @@ TEST_P(Failover, AReturningPrimaryRollsBackAndJournalsItsTail) {
   }));
 }
 
+TEST_P(Failover, AFollowerMayHaveMissedTheFirstTimeline) {
+  sim::ClusterOptions options = three_nodes();
+  options.core.database_partitions = {kOnly};
+  cluster_.emplace(options).run_for(4000);
+  kill(2);
+  EXPECT_EQ(run(0, {"INCR", "n"}), "1");
+  old_ = primary_seen_by(0);
+  run_unheard(old_, {"INCR", "n"});
+  kill(old_);
+  revive(2);
+  EXPECT_EQ(run(2, {"INCR", "n"}), "2");
+  revive(old_);
+  expect_everywhere({"GET", "n"}, R"("2")");
+}
+
 TEST_P(Failover, AReadOfTheNextPrimaryDecidesToo) {
   start();
   run_unheard(old_, pay("bob"));
