@@ -131,6 +131,7 @@ absl::Status Core::recover(bool keep_actors, bool is_same_disk) {
   if (!has_records.ok()) return has_records.status();
   const absl::Status loaded = timelines_->load(engine_, is_same_disk, renewed);
   if (!loaded.ok()) return loaded;
+  timelines_->prepare(options_.database_partitions);
   const auto transfers_of = [this](Partition partition) {
     return replication_->transfers(partition);
   };
@@ -505,6 +506,7 @@ void Core::adopt_next_ring(Step& step) {
   for (const Partition partition : changes.created) syncs_.mark_unsynced(partition);
   follow_replicas(step);
   timelines_->on_new_ring(step);
+  timelines_->prepare(options_.database_partitions);
   std::set<Partition> changed = changes.released;
   for (std::uint32_t p = options_.shard; p < ring_.all_partitions(); p += options_.shards) {
     const Partition partition{static_cast<std::uint16_t>(p)};
