@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "jepsen-style-tests/simulation/run.h"
+#include "node/replication/far_repair.h"
 
 namespace kv::sim {
 namespace {
