@@ -114,7 +114,6 @@ class BankPlanner {
   using Episode = void (BankPlanner::*)();
 
   void choose_uses() {
-    uses_ = {BankUse::kTransfer, BankUse::kTransfer, BankUse::kAudit, BankUse::kAudit};
     if (rng_.below(3) == 0) {
       uses_.insert(uses_.end(), 2, BankUse::kJournalTransfer);
       uses_.push_back(BankUse::kJournalAudit);
@@ -129,10 +128,9 @@ class BankPlanner {
     if (plan_.regions) episodes.assign(2, &BankPlanner::break_far_link);
     if (plan_.only_link_fails) return episodes;
     if (plan_.regions) episodes.push_back(&BankPlanner::kill_region);
-    ends_ = {Kind::kCrash, Kind::kCrash, Kind::kCrashInCommit, Kind::kStop};
     if (plan_.bank->durability == Durability::kDisk) ends_.push_back(Kind::kPowerLoss);
     if (!plan_.upgrades && rng_.below(8) == 0)
-      ends_.insert(ends_.end(), {Kind::kPowerLoss, Kind::kWipe});
+      for (const Kind loss : {Kind::kPowerLoss, Kind::kWipe}) ends_.push_back(loss);
     episodes.push_back(rng_.below(2) == 0 ? &BankPlanner::freeze : &BankPlanner::kill);
     for (const Episode episode :
          {&BankPlanner::freeze, &BankPlanner::kill, &BankPlanner::kill_in_catch_up,
@@ -311,8 +309,11 @@ class BankPlanner {
 
   Plan& plan_;
   Rng rng_;
-  std::vector<BankUse> uses_;  // A use that is listed twice is twice as frequent.
-  std::vector<Kind> ends_;     // The ways in which a process may end.
+  // A use that is listed twice is twice as frequent.
+  std::vector<BankUse> uses_{BankUse::kTransfer, BankUse::kTransfer, BankUse::kAudit,
+                             BankUse::kAudit};
+  // The ways in which a process may end.
+  std::vector<Kind> ends_{Kind::kCrash, Kind::kCrash, Kind::kCrashInCommit, Kind::kStop};
   bool has_large_transfers_ = false;
   std::int64_t at_ms_ = kBankOpensAtMs;
 };
