@@ -108,8 +108,12 @@ void Epochs::ask_voters(Step& step, Partition partition, Tenure& tenure) {
 // The claim leaves after this turn's writes, so that the answer can include them.
 void Epochs::ask(Step& step, NodeIndex voter, Partition partition, const Tenure& tenure) {
   const election::Claim body{tenure.epoch, tenure.pending_on_disk > 0};
-  step.outbox.messages.push_back(
-      {{voter}, {partition, ElectionMessage{router_.next_number(), body}}});
+  Envelope& envelope = step.outbox.messages.emplace_back();
+  envelope.to = {voter};
+  envelope.message.partition = partition;
+  auto& message = envelope.message.body.emplace<ElectionMessage>();
+  message.request = router_.next_number();
+  message.body = body;
 }
 
 // ---- Confirming ---------------------------------------------------------------------------------
