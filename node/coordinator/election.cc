@@ -342,8 +342,9 @@ election::Resignation Election::resignation(std::optional<NodeIndex> successor) 
 }
 
 void Election::note_disk_space(Step& step, bool is_low) {
-  if (std::exchange(is_low_on_disk_, is_low) == is_low || states_.empty()) return;
-  say(step, peer_states_.connected_peers(), states_.begin()->first, resignation());
+  if (std::exchange(is_low_on_disk_, is_low) == is_low || replicas_.empty()) return;
+  const Partition any = states_.empty() ? replicas_.begin()->first : states_.begin()->first;
+  say(step, peer_states_.connected_peers(), any, resignation());
   if (is_low) hand_over_for_space(step);
 }
 
@@ -505,6 +506,8 @@ void Election::on_announcement(Step& step, NodeIndex from, Partition partition, 
     return;
   }
   follow(partition, state, from, term);
+  // The primary must know which of its voters are low on disk, also if either has just started.
+  if (is_low_on_disk_) say(step, {from}, partition, resignation());
   if (!is_another) return;
   KV_MARK(kPrimariesMet);
   say(step, {from}, partition, election::Consent{});
@@ -525,6 +528,7 @@ void Election::on_candidacy(Step& step, NodeIndex from, Partition partition, Sta
   if (agrees) {
     follow(partition, state, from, std::max(state.term, term), is_primary);
     if (here.is_finishing) return;  // it asks again
+    if (is_low_on_disk_) say(step, {from}, partition, resignation());
     const bool is_eligible = here.takes_writes && !has_left_ && !is_low_on_disk_;
     return say(step, {from}, partition, election::Consent{round, is_eligible});
   }

@@ -99,7 +99,9 @@ void CommandScheduler::extend_deadline_during_repair(Instant now, Deferred& defe
     deferred.lacks_since = kNever;
   }
   const auto here = replicas_.find(task.partition);
-  if (here != replicas_.end() && (here->second.is_installing() || here->second.is_staging_nearby()))
+  // On a low disk the repair may never end.
+  if (here != replicas_.end() && !execution_.is_low_on_disk() &&
+      (here->second.is_installing() || here->second.is_staging_nearby()))
     deferred.repair_seen_at = now;
 }
 
