@@ -91,7 +91,8 @@ bool CommandForwarder::on_reply(Step& step, NodeIndex from, const CommandTask& s
                                      [&sent] { return too_large(sent); });
   switch (Router::classify(reply.reply)) {
     case Router::Verdict::kInProgress:
-      router_.extend(step.now, request, end_of_work(sent));
+      // A repair can take minutes, and this node cannot stop until the command is answered.
+      if (!is_abandoned(sent, step.now.mono)) router_.extend(step.now, request, end_of_work(sent));
       if (sent.route.from.has_value())
         send_command_reply(step, *sent.route.from, sent.partition,
                            {sent.id, std::move(reply.reply)});
