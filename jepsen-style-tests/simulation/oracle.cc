@@ -25,6 +25,8 @@ std::uint64_t digest_of(std::string_view key, const std::vector<Version>& versio
   return digest == 0 ? 0 : digest ^ stable_hash(key);
 }
 
+bool is_redis_key(std::string_view key) { return storage::bucket_of(key) == "redis0"; }
+
 std::string name_of_node(std::size_t node) { return absl::StrCat("n", node + 1); }
 
 // Visits the batch's changes of keys that start so: visit(key, value or none).
@@ -62,6 +64,7 @@ Oracle::~Oracle() {
 Oracle::OfKey& Oracle::of(const std::string& storage_key) {
   const auto [it, is_new] = keys_.try_emplace(storage_key);
   if (is_new) {
+    has_redis_keys_ |= is_redis_key(storage_key);
     it->second.name = &it->first;
     it->second.partition = cluster_->home_of(storage_key);
   }
@@ -108,7 +111,10 @@ bool Oracle::on_commit(std::size_t node, const storage::WriteBatch& batch) {
   for_each_change(batch, storage::Family::kMeta, "j",
                   [&](const auto& key, const auto& value) { take_conflict(node, key, value); });
   check_taken_back(node);
-  for (const Partition partition : touched) compare(node, partition);
+  for (const Partition partition : touched) {
+    check_installed(node, partition);
+    compare(node, partition);
+  }
   return discards;
 }
 
@@ -129,6 +135,9 @@ void Oracle::take_clock(std::size_t node, Partition partition, std::string_view 
     here.actor = actor;
   }
   here.clock = std::move(clock);
+  // Decoding the whole record is slow, and only Redis keys bring installations about.
+  if (has_redis_keys_)
+    here.is_installing = storage::decode_replica(bytes)->installation.has_value();
   await_sync(node, partition);
 }
 
@@ -136,9 +145,25 @@ void Oracle::take_object(std::size_t node, std::string_view key,
                          std::optional<std::string_view> bytes) {
   Mirror& here = mirror(node, partition_at_start(key));
   OfKey& known = of(std::string(key.substr(kPartitionBytes)));
-  const std::string& name = *known.name;
   take_stored(known, bytes.value_or(""));
-  for (const Version& version : known.object.versions) {
+  put_object(node, here, known, known.object);
+  if (here.is_installing && is_redis_key(*known.name))
+    here.unchecked.insert(*known.name);
+  else
+    check_object(node, known, known.object);
+}
+
+void Oracle::check_installed(std::size_t node, Partition partition) {
+  Mirror& here = mirror(node, partition);
+  if (here.is_installing) return;
+  for (const std::string& name : std::exchange(here.unchecked, {}))
+    check_object(node, of(name), cluster_->object(node, {name, partition}));
+}
+
+void Oracle::check_object(std::size_t node, const OfKey& known, const Object& object) {
+  const Mirror& here = mirror(node, known.partition);
+  const std::string& name = *known.name;
+  for (const Version& version : object.versions) {
     // Anti-entropy compares clocks: nobody would ever ask for a version that no clock names.
     if (!here.clock.contains(version.dot))
       violate(Check::kVersionNamed,
@@ -146,21 +171,20 @@ void Oracle::take_object(std::size_t node, std::string_view key,
                            " and has processed ", to_string(here.clock)));
   }
   if (storage::policy_of(name).is_ordered()) {
-    check_greatest(node, known, here.clock, known.object);
+    check_greatest(node, known, here.clock, object);
   } else {
     const WallMs latest{greatest_wall_ms()};
     const Clock& forgotten = forgotten_[known.partition];
-    std::string wrong = survivors_.check(name, known.object, here.clock, forgotten, latest);
+    std::string wrong = survivors_.check(name, object, here.clock, forgotten, latest);
     // A full transfer shows later keys as they are by then, and ends with the dots that all its pages reflected.
     if (!wrong.empty() && may_have_transferred()) {
       Clock elsewhere = forgotten;
       for (const Mirror& replica : mirrors_[known.partition.value]) elsewhere.join(replica.clock);
-      wrong = survivors_.check(name, known.object, here.clock, elsewhere, latest);
+      wrong = survivors_.check(name, object, here.clock, elsewhere, latest);
     }
     if (!wrong.empty())
       violate(Check::kContextHonoured, absl::StrCat(name_of_node(node), ": ", name, ": ", wrong));
   }
-  put_object(node, here, known, known.object);
 }
 
 // Mostly another replica has just stored the same.
@@ -195,6 +219,8 @@ Clock Oracle::replace(std::size_t node, Partition partition, Clock clock) {
   await_sync(node, partition);
   here.digest = 0;
   here.contexts.clear();
+  here.unchecked.clear();
+  here.is_installing = cluster_->replica(node, partition).installation.has_value();
   for (auto& [name, key] : keys_)
     if (key.partition == partition && key.digests.size() > node) key.digests[node] = 0;
   return std::exchange(here.clock, std::move(clock));
@@ -254,9 +280,10 @@ void Oracle::issued(const Delta& delta) {
 // If the log was cut, `dots` may also name writes of other buckets, which stay.
 void Oracle::rolled_back(const Clock& dots) {
   survivors_.rolled_back(dots);
+  for_each_dot(dots, [this](Dot dot) { additions_.forget(dot); });
   for (const auto& [name, key] : keys_)
     if (const Clock both = key.acknowledged_dots.intersect(dots);
-        !both.empty() && storage::bucket_of(name) == "redis0")
+        !both.empty() && is_redis_key(name))
       violate(Check::kAcknowledgedStays, absl::StrCat(to_string(both), " is rolled back"));
 }
 
@@ -364,7 +391,8 @@ void Oracle::check_time(const OfKey& key, const Version& version) {
 void Oracle::compare(std::size_t node, Partition partition) {
   const Mirror& here = mirror(node, partition);
   const auto is_ahead = [](const Mirror& replica) {
-    return std::any_of(replica.contexts.begin(), replica.contexts.end(),
+    return replica.is_installing ||
+           std::any_of(replica.contexts.begin(), replica.contexts.end(),
                        [&](const auto& entry) { return !replica.clock.covers(entry.second); });
   };
   if (is_ahead(here)) return;

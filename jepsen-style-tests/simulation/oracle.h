@@ -152,6 +152,10 @@ class Oracle {
     Actor actor;
     std::uint64_t digest = 0;               // of its objects: all their digests together
     std::map<std::string, Clock> contexts;  // objects with a context of their own
+    // While it installs a repair, its Redis objects are ahead of its clock and are not served. They are
+    // checked when the installation ends.
+    bool is_installing = false;
+    std::set<std::string> unchecked;
   };
   struct Acknowledged {
     Dot dot;
@@ -215,6 +219,8 @@ class Oracle {
   }
   void take_clock(std::size_t node, Partition partition, std::string_view bytes);
   void take_object(std::size_t node, std::string_view key, std::optional<std::string_view> bytes);
+  void check_installed(std::size_t node, Partition partition);
+  void check_object(std::size_t node, const OfKey& known, const Object& object);
   void issued(const Delta& delta);
   void rolled_back(const Clock& dots);
   void take_emptied(OfKey& key, const Version& version);
@@ -303,6 +309,7 @@ class Oracle {
   std::map<std::uint64_t, std::vector<Dot>> dots_of_request_;  // by RequestId::name
   std::map<Dot, std::uint64_t> request_of_;
   std::set<Dot> made_again_;  // by replicas themselves: their values had been written before
+  bool has_redis_keys_ = false;
   bool renewed_an_actor_ = false;
   std::uint64_t cuts_before_ = 0;           // of logs, before this run
   std::uint64_t announced_ = 0;             // deletes that were lost, so far
