@@ -388,6 +388,11 @@ std::optional<NodeIndex> Election::stand_in(Now now, Partition partition) const 
     const Clock& has = here.peers().at(node).applied;
     if (has.covers(wanted) && has.count() > here.clock().count()) return node;
   }
+  // The peers' clocks may not have been reported since the writes were skipped.
+  const std::optional<NodeIndex> primary = known(partition);
+  if (!here.is_installing() && primary.has_value() && *primary != self() &&
+      is_able(now, partition, *primary, is_low_on_disk_))
+    return primary;
   return std::nullopt;
 }
 

@@ -40,7 +40,11 @@ bool is_in_order(const Replica& replica, const Group& group) {
 }
 
 // Records that the replica has applied writes without `dots`, which should have come with them.
-void add_skipped(Replica& replica, const Clock& dots) {
+void add_skipped(Step& step, const PeerStates& peer_states, Replica& replica, const Clock& dots) {
+  // Reads are forwarded to a peer whose clock is known to have the dots.
+  if (!replica.is_incomplete())
+    for (const auto& [node, known] : replica.peers())
+      if (peer_states.is_near(node)) step.outbox.exchanges.emplace_back(replica.partition(), node);
   Clock skipped = replica.skipped();
   skipped.join(dots);
   replica.set_skipped(skipped.minus(replica.clock()));
@@ -258,7 +262,7 @@ absl::Status PushReceiver::apply(Step& step, NodeIndex from, Replica& replica, c
   if (is_transactional && !waiting_.empty())
     waiting_.note_progress({replica.partition(), first_dot(group).actor}, step.now.mono);
   if (is_transactional && is_disk_low_ && !is_in_order(replica, group))
-    add_skipped(replica, *group.predecessors);
+    add_skipped(step, peer_states_, replica, *group.predecessors);
   const bool may_copy = transfers_of_(replica.partition()).empty();
   absl::Status status;
   bool is_inside_command = false;
@@ -271,7 +275,8 @@ absl::Status PushReceiver::apply(Step& step, NodeIndex from, Replica& replica, c
     }
     // Writes cannot be undone, so the replica is incomplete until it has the rest of the command.
     while (write.has_next && !writes.at_end()) write = next_write(writes);
-    if (is_transactional && is_inside_command) add_skipped(replica, Clock{dot_of(write)});
+    if (is_transactional && is_inside_command)
+      add_skipped(step, peer_states_, replica, Clock{dot_of(write)});
     break;
   }
   return status;
