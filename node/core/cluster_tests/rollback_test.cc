@@ -56,7 +56,7 @@ class Failover : public testing::TestWithParam<std::uint64_t> {
     return cluster_->ring().find(cluster_->answer_now(id).reply.text).value().value;
   }
   std::uint64_t ask(std::size_t node, Args args, Level level = Level::kQuorum) {
-    return cluster_->command(node, std::move(args), 20'000, level);
+    return cluster_->command(node, std::move(args), 15'000, level);
   }
   std::string answer(std::uint64_t id) { return redis::say(cluster_->answer_now(id).reply); }
   std::string run(std::size_t node, Args args, Level level = Level::kQuorum) {
@@ -223,7 +223,8 @@ TEST_P(Failover, TheOthersServeWhileTheFormerPrimaryCatchesUp) {
   int count = 0;
   for (const Level level : {Level::kQuorum, Level::kOne, Level::kQuorum})
     for (const std::size_t node : {a_, b_, old_})
-      EXPECT_EQ(run(node, {"INCR", "n"}, level), absl::StrCat(++count));
+      EXPECT_EQ(run(node, {"INCR", "n"}, level), absl::StrCat(++count))
+          << "node " << node << ", formerly " << old_;
   EXPECT_EQ(rolled_back(old_), 0U);
   cluster.heal_all();
   expect_everywhere(books(), kCyPaid);
