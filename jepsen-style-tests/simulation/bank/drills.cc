@@ -5,6 +5,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "node/messages/redis_failure.h"
 
 namespace kv::sim {
 namespace {
@@ -62,7 +63,10 @@ void Drills::check_served(const std::vector<std::size_t>& nodes) {
                                 ? total.reached == total.all
                                 : total.is_majority() && (pins.empty() || home.is_majority());
     if (!has_enough) continue;
-    if (const RedisReply reply = clients_.ask(node, {"INCR", "served"}, level); reply.is_error())
+    RedisReply reply = clients_.ask(node, {"INCR", "served"}, level);
+    // A link that dropped messages unnoticed may have left a primary unaware of its successor.
+    if (is_unknown(reply)) reply = clients_.ask(node, {"INCR", "served"}, level);
+    if (reply.is_error())
       violate_(Check::kLiveness,
                absl::StrCat("INCR at ", to_string(level), " at n", node + 1, ": ", reply.text));
   }
