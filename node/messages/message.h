@@ -595,6 +595,7 @@ struct TimelineStatus {
   bool wants_answer = false;
   bool is_offering = false;  // The partner of `state.proposed` is asked to enter that timeline.
   Health health = Health::kFit;
+  Clock withheld{};  // The dots that the sender cannot share until it has finished a rollback.
   bool operator==(const TimelineStatus&) const = default;
 };
 

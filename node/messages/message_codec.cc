@@ -415,6 +415,7 @@ void encode(const TimelineStatus& status, Record& out) {
   record->set_acknowledges(status.acknowledges);
   record->set_wants_answer(status.wants_answer);
   record->set_offering(status.is_offering);
+  encode_clock(status.withheld, record->mutable_withheld());
   record->set_health(static_cast<std::uint32_t>(status.health));
 }
 
@@ -855,7 +856,8 @@ TimelineStatus decode(Reader& in, const Record::TimelineStatus& record) {
           record.acknowledges(),
           record.wants_answer(),
           record.offering(),
-          in.choice(record.health(), TimelineStatus::Health::kIncomplete)};
+          in.choice(record.health(), TimelineStatus::Health::kIncomplete),
+          in.clock(record.withheld())};
 }
 
 RecoveryReply decode(Reader& in, const Record::RecallReply& record) {

@@ -316,7 +316,8 @@ decltype(Message::body) any_body(std::size_t kind) {
           up_to(9),
           coin(),
           coin(),
-          TimelineStatus::Health::kLowOnDisk};
+          TimelineStatus::Health::kLowOnDisk,
+          any_clock()};
     }
     case 36:
       return Receipt{any_clock(), std::vector<Actor>(up_to(2), Actor{7})};

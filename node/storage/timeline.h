@@ -44,7 +44,8 @@ struct TimelineState {
   Timeline merge_below = 0;
   // The seats that the replica has not caught up with since it may have lost data.
   unsigned unheard = 0;
-  // The seats that may have forgotten a later timeline. While there is one, the tail merges.
+  // The seats that may have forgotten a later timeline, including its own after a restore of its
+  // disk. While there is one, the tail merges.
   unsigned doubted = 0;
   // Ranges of dots that enclose the latest rollbacks, by the timeline that their author was in.
   std::map<Timeline, Clock> rollbacks{};
@@ -55,8 +56,8 @@ struct TimelineRecord {
   TimelineState state{};
   std::uint64_t members = 0;  // A digest of the three replicas to which the seats refer.
   Actor actor{};              // If the replica's actor is another, it may have lost data since.
-  // Writes outside this clock may be rolled back. Without a value, none may.
-  std::optional<Clock> kept{};
+  // Set while the replica may have a tail. Only writes outside this clock may be rolled back.
+  std::optional<Clock> before_tail{};
   bool operator==(const TimelineRecord&) const = default;
 };
 

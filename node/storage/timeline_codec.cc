@@ -62,7 +62,7 @@ std::string encode_timeline(const TimelineRecord& record) {
   timeline_to_record(record.state, out->mutable_state());
   out->set_members(record.members);
   out->set_actor(record.actor.id);
-  if (record.kept.has_value()) encode_clock(*record.kept, out->mutable_kept());
+  if (record.before_tail.has_value()) encode_clock(*record.before_tail, out->mutable_kept());
   return out.sealed();
 }
 
@@ -76,7 +76,7 @@ absl::StatusOr<TimelineRecord> decode_timeline(std::string_view bytes) {
   auto kept = decode_clock(in->kept());
   if (!kept.ok()) return damaged_timeline(kept.status().message());
   TimelineRecord record{*std::move(state), in->members(), Actor{in->actor()}};
-  if (in->has_kept()) record.kept = *std::move(kept);
+  if (in->has_kept()) record.before_tail = *std::move(kept);
   return record;
 }
 

@@ -79,11 +79,18 @@ bool ReplicaTimeline::may_serve() {
   return health() != Health::kFit || (!is_fit(peers_[0]) && !is_fit(peers_[1]));
 }
 
+Clock ReplicaTimeline::withheld_by_peers() const {
+  Clock dots;
+  for (const TimelinePeer& peer : peers_)
+    if (peer.status() != nullptr) dots.join(peer.status()->withheld);
+  return dots;
+}
+
 void ReplicaTimeline::note_command(bool may_be_rolled_back) {
   if (KV_PLANTED(kRollsBackAcknowledged) && !may_be_rolled_back) return;
   if (!may_be_rolled_back || !is_serving()) return keep_tail();
-  if (record_.kept.has_value()) return;
-  record_.kept = replica_.clock();
+  if (record_.before_tail.has_value()) return;
+  record_.before_tail = replica_.clock();
   is_changed_ = true;
 }
 
@@ -153,6 +160,7 @@ TimelineStatus ReplicaTimeline::own_status() const {
   if (replica_.is_installing()) status.clock.join(replica_.state().installation->clock);
   status.is_offering = is_offering_ && synced_.proposed == state().proposed;
   status.health = health_;
+  status.withheld = withheld_;
   return status;
 }
 
@@ -169,7 +177,12 @@ void ReplicaTimeline::advance(Step& step) {
   for (const TimelinePeer& peer : peers_) update_doubt(peer);
   decide_tail(step);
   for (const TimelinePeer& peer : peers_) follow(step, peer);
-  bool is_waiting = propose_if_needed(now) || attempt_.has_value();
+  if (Clock withheld = withheld_dots(replica_);
+      withheld != withheld_ && (repeats || withheld_.empty())) {
+    withheld_ = std::move(withheld);
+    announce();
+  }
+  bool is_waiting = propose_if_needed(now) || attempt_.has_value() || !withheld_.empty();
 
   for (TimelinePeer& peer : peers_) {
     if (!is_up(peer)) continue;
@@ -210,7 +223,7 @@ void ReplicaTimeline::follow(Step& step, const TimelinePeer& peer) {
   if (peer.status() == nullptr) return;
   const storage::TimelineState& theirs = peer.state();
   if (theirs.current > state().current &&
-      (!record_.kept.has_value() || theirs.current == state().proposed))
+      (!record_.before_tail.has_value() || theirs.current == state().proposed))
     enter(step, theirs.current);
   const bool is_invited = peer.status()->is_offering && partner_seat(theirs.proposed) == seat_ &&
                           theirs.proposed > std::max(state().current, state().proposed);
@@ -229,7 +242,8 @@ void ReplicaTimeline::enter(Step& step, Timeline timeline) {
   change().doubted &= seat_bit(seat_);
   for (const TimelinePeer& peer : peers_) update_doubt(peer);
   // Background writes that precede the owner's first command belong to its tail, too.
-  if (timeline == state().proposed && !record_.kept.has_value()) record_.kept = replica_.clock();
+  if (timeline == state().proposed && !record_.before_tail.has_value())
+    record_.before_tail = replica_.clock();
   behind_since_ = kNever;
   context_.hooks.restart_replication(step, replica_.partition());
 }
@@ -327,8 +341,8 @@ void ReplicaTimeline::propose(const TimelinePeer& preferred, Instant now) {
 // ---- The tail -----------------------------------------------------------------------------------
 
 void ReplicaTimeline::keep_tail() {
-  if (!record_.kept.has_value()) return;
-  record_.kept.reset();
+  if (!record_.before_tail.has_value()) return;
+  record_.before_tail.reset();
   is_changed_ = is_active_ = true;
   replica_.set_rollback(std::nullopt);
 }
@@ -346,7 +360,7 @@ Clock ReplicaTimeline::rolled_back_before() const {
 }
 
 void ReplicaTimeline::decide_tail(Step& step) {
-  if (!record_.kept.has_value()) return cancel_rollback();
+  if (!record_.before_tail.has_value()) return cancel_rollback();
   bool is_deposed = false;
   const TimelinePeer* source = nullptr;
   for (const TimelinePeer& peer : peers_) {
@@ -391,7 +405,7 @@ void ReplicaTimeline::prepare_rollback(Step& step, const TimelinePeer& source) {
     return;
   TailScan& scan = attempt_->scan;
   const absl::StatusOr<bool> is_complete = scan.advance(replica_, step.tx.view);
-  if (!scan.dots().intersect(*record_.kept).empty()) return keep_tail();
+  if (!scan.dots().intersect(*record_.before_tail).empty()) return keep_tail();
   if (!is_complete.ok())
     return;  // The read is tried again, unless it has made the replica corrupt.
   if (!*is_complete) {
@@ -415,7 +429,7 @@ void ReplicaTimeline::finish_rollback(Step& step) {
       " writes of Redis commands that were never acknowledged, because another primary has taken "
       "over; `kv conflicts` lists the values"));
   remember_rollback(state().current, attempt_->scan.enclosing_ranges());
-  record_.kept.reset();
+  record_.before_tail.reset();
   enter(step, attempt_->timeline);
 }
 

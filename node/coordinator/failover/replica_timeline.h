@@ -59,6 +59,7 @@ class ReplicaTimeline {
   // timelines.h describes these functions.
   bool admits(NodeIndex from, Timeline stamp, bool is_page);
   bool may_serve();
+  Clock withheld_by_peers() const;
   void note_command(bool may_be_rolled_back);
   void on_status(NodeIndex from, TimelineStatus status);
   void on_connection_changed(NodeIndex node);
@@ -152,6 +153,7 @@ class ReplicaTimeline {
   unsigned missed_ = 0;     // The seats whose pushed commands were dropped.
   Timeline confirmed_ = 0;  // The last timeline of this owner that its partner has opened.
   std::optional<Attempt> attempt_;
+  Clock withheld_;  // What the last status said.
 
   bool is_wanted_ = false;         // A command has asked for a timeline since the last advance().
   bool is_offering_ = false;       // The partner may still accept the proposal.

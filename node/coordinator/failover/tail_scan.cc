@@ -7,6 +7,14 @@
 
 namespace kv {
 
+Clock withheld_dots(const Replica& replica) {
+  if (const auto& rollback = replica.rollback(); rollback.has_value())
+    return replica.clock().minus(rollback->source_has);
+  const auto& installation = replica.state().installation;
+  if (!installation.has_value() || !installation->rolled_back.has_value()) return {};
+  return replica.clock().minus(installation->clock);
+}
+
 absl::StatusOr<bool> TailScan::advance(const Replica& replica, const storage::View& view) {
   constexpr std::uint64_t kEntriesPerStep = 16'384;
   if (const Clock cut = replica.pruned().minus(scanned_); !cut.empty()) {

@@ -16,6 +16,11 @@
 
 namespace kv {
 
+// Returns the dots that the replica cannot share until it has finished its rollback, which may take
+// as long as it needs to catch up. They are the tail and writes of other buckets, so no command on
+// transactional keys needs to wait for them. Empty if no rollback is under way.
+Clock withheld_dots(const Replica& replica);
+
 class TailScan {
  public:
   // `shared` has the dots that are not in the tail. If the tail's keys take more than `max_key_bytes`,

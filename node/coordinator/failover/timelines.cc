@@ -90,6 +90,11 @@ bool Timelines::may_serve(Partition partition) {
   return timeline == nullptr || timeline->may_serve();
 }
 
+Clock Timelines::withheld_by_peers(Partition partition) const {
+  const auto it = by_partition_.find(partition);
+  return it == by_partition_.end() ? Clock{} : it->second.withheld_by_peers();
+}
+
 void Timelines::note_command(Partition partition, bool may_be_rolled_back) {
   if (const auto it = by_partition_.find(partition); it != by_partition_.end())
     it->second.note_command(may_be_rolled_back);

@@ -42,6 +42,8 @@ class Timelines {
   // Returns true if the primary may execute a command above ONE. Otherwise it starts to open a
   // timeline, and the command must ask again later.
   bool may_serve(Partition partition);
+  // Returns the dots that peers have reported as withheld_dots(). Commands need not wait for them.
+  Clock withheld_by_peers(Partition partition) const;
   // Must be called before a command that writes, or reads above ONE, starts on this replica.
   // `may_be_rolled_back` says that it is answered only once a second replica has all that it wrote
   // and saw. After any other command, nothing that this replica holds is rolled back.

@@ -283,6 +283,9 @@ CommandScheduler::Wait CommandScheduler::why_wait(Step& step, Deferred& deferred
     return Wait::kForPrimary;
   if (!enter_epoch(step, deferred.task)) return Wait::kForEpoch;
   bool lacks = !here.clock().covers(command.after);
+  if (lacks && command.is_single_partition)
+    lacks =
+        !timelines_.withheld_by_peers(command.partition).covers(command.after.minus(here.clock()));
   if (KV_PLANTED(kCommandIgnoresSeen)) lacks = false;
   if (lacks) return Wait::kForWrites;
   if (key_locks_.blocks(deferred.task, deferred.is_long)) return Wait::kForKey;
