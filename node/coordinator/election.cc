@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/base/simulation.h"
+#include "node/coordinator/offered_clock.h"
 
 namespace kv {
 namespace {
@@ -31,7 +32,7 @@ void Election::say(Step& step, const std::vector<NodeIndex>& to, Partition parti
   // A damaged replica hands over what it can read. The wait for the rest ends when it is discarded,
   // and answers with less.
   if (const auto here = replicas_.find(partition); here != replicas_.end())
-    message.has = here->second.clock();
+    message.has = offered_clock(here->second);
   step.outbox.messages.push_back({{to.begin(), to.end()}, {partition, std::move(message)}});
 }
 

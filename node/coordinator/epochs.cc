@@ -17,6 +17,8 @@ constexpr int kClaimsBeforeExchange = 2;
 // A claim is dropped if no command has waited for it for this long.
 constexpr std::int64_t kClaimWantedMs = 2000;
 constexpr std::int64_t kFinishingMs = 300;
+// A repair takes several rounds, and a voter reports none between two of them.
+constexpr std::int64_t kBetweenRepairsMs = 3000;
 // Acknowledgements leave gaps in a voter's clock. With more than these, it is collected anew.
 constexpr std::size_t kMaxVoterGaps = 256;
 // A partition needs at least this many versions of the topology to move away and back.
@@ -44,12 +46,12 @@ Epoch Epochs::open(Step& step, Partition partition, bool is_half_done) {
   Tenure& tenure = it->second;
   if (tenure.stage == Stage::kClaimed) {
     tenure.wanted_at = step.now.mono;
-    open_if_ready(step, partition, tenure);
+    open_if_ready(partition, tenure);
   }
   return tenure.stage == Stage::kOpen ? tenure.epoch : 0;
 }
 
-bool Epochs::is_fetching(Partition partition) const {
+bool Epochs::is_opening(Partition partition) const {
   const auto it = tenures_.find(partition);
   return it != tenures_.end() && it->second.stage == Stage::kClaimed;
 }
@@ -68,7 +70,7 @@ void Epochs::claim(Step& step, Partition partition) {
 
 // A voter that is being rebuilt may lack writes that it once acknowledged, so it is no part of a
 // majority. But if all voters have promised, the region has no other copy of such writes.
-void Epochs::open_if_ready(Step& /*step*/, Partition partition, Tenure& tenure) {
+void Epochs::open_if_ready(Partition partition, Tenure& tenure) {
   if (!promises_.is_synced(partition)) return;
   const Clock& here = replicas_.at(partition).clock();
   const auto is_covered = [&](NodeIndex node) {
@@ -155,6 +157,11 @@ void Epochs::release(Instant now, const Result& result) {
       tenure.pending == 0 ? kNever : std::min(tenure.ask_at, after_ms(now, kAcknowledgedWithinMs));
 }
 
+bool Epochs::awaits_repair(Instant now, Partition partition) const {
+  const auto it = tenures_.find(partition);
+  return it != tenures_.end() && now < it->second.awaits_repair_until;
+}
+
 bool Epochs::is_finishing(Instant now, Partition partition) const {
   const auto it = tenures_.find(partition);
   return it != tenures_.end() && it->second.stage == Stage::kClosed && it->second.pending > 0 &&
@@ -182,6 +189,7 @@ void Epochs::on_promise(Step& step, NodeIndex from, Partition partition,
   const auto it = tenures_.find(partition);
   if (it == tenures_.end() || it->second.epoch != promise.claimed) return;
   Tenure& tenure = it->second;
+  if (promise.is_in_repair) tenure.awaits_repair_until = after_ms(step.now.mono, kBetweenRepairsMs);
   if (tenure.stage == Stage::kClaimed && !promise.is_durable) {
     Voter& voter = tenure.voters[from];
     voter.follows_another = promise.verdict == Answer::kOtherPrimary;

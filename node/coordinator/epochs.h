@@ -45,7 +45,7 @@ class Epochs {
   // closed epoch is not replaced, because that command still needs it.
   Epoch open(Step& step, Partition partition, bool is_half_done);
   // Returns true while an epoch is being opened, for which the replica may need its peers' writes.
-  bool is_fetching(Partition partition) const;
+  bool is_opening(Partition partition) const;
 
   // ---- Confirming ----
 
@@ -69,6 +69,8 @@ class Epochs {
   // Returns true for a short time after an epoch has closed with pending results. A successor that
   // claimed the next epoch now would leave their outcome unknown.
   bool is_finishing(Instant now, Partition partition) const;
+  // Returns true if a voter has recently said that it is being repaired, which delays its confirmations.
+  bool awaits_repair(Instant now, Partition partition) const;
 
   // ---- Events, each of which may change what judge() returns ----
 
@@ -107,12 +109,13 @@ class Epochs {
     std::size_t pending_on_disk = 0;  // Those of them with Durability::kDisk.
     Instant wanted_at{};              // When open() was last called before the epoch opened.
     Instant closed_at{};
+    Instant awaits_repair_until{};
     Instant ask_at = kNever;  // When the claim is sent next.
     int attempts = 0;         // The claims sent since a result was last released.
   };
 
   void claim(Step& step, Partition partition);
-  void open_if_ready(Step& step, Partition partition, Tenure& tenure);
+  void open_if_ready(Partition partition, Tenure& tenure);
   static void close(Instant now, Tenure& tenure);
   void ask_voters(Step& step, Partition partition, Tenure& tenure);
   void ask(Step& step, NodeIndex voter, Partition partition, const Tenure& tenure);

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
+#include "node/coordinator/offered_clock.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -63,10 +64,13 @@ void Promises::answer(Step& step, NodeIndex to, Partition partition, const elect
   const Replica& here = replicas_.at(partition);
   election::Promise reply{claim.epoch, promised(step.tx.view, partition), verdict,
                           here.is_in_sync()};
-  step.effects.send(to, partition, ElectionMessage{router_.next_number(), reply, here.clock()});
+  reply.is_in_repair = here.is_installing() || here.is_staging_nearby();
+  const Clock has = offered_clock(here);
+  step.effects.send(to, partition, ElectionMessage{router_.next_number(), reply, has});
   if (!claim.wants_durable) return;
   reply.is_durable = true;
-  step.effects.send(to, partition, ElectionMessage{router_.next_number(), reply, here.durable()});
+  step.effects.send(to, partition,
+                    ElectionMessage{router_.next_number(), reply, has.intersect(here.durable())});
   step.outbox.wants_sync = true;
 }
 

@@ -30,7 +30,8 @@ class Promises {
   Epoch promised(const storage::View& view, Partition partition) {
     return record_of(view, partition).epoch;
   }
-  // Promises `epoch`, which must exceed promised(), to `node`. Returns false if the disk is full.
+  // Promises `epoch` to `node`. Returns false if the disk is full.
+  // Precondition: promised() is not kUnknown, and is below `epoch`.
   bool promise(Step& step, Partition partition, Epoch epoch, NodeIndex node);
   // Returns true if the partition's latest promise is on the disk.
   bool is_synced(Partition partition) const { return !unsynced_.contains(partition); }

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/offered_clock.h"
 #include "node/coordinator/scans/scan.h"
 #include "node/coordinator/session.h"
 #include "node/keyspace/layout/key_layout.h"
@@ -30,6 +31,10 @@ bool serves(const Replica& replica) {
 // `from` is the key of a get, or the start of a scan.
 bool is_paused_from(const Replica& replica, std::string_view from) {
   return replica.is_installing() && !from.empty() && layout::is_redis(from);
+}
+
+Clock clock_for_read_of(const Replica& replica, const std::string& key) {
+  return key == clock_query_key(true) ? offered_clock(replica) : replica.clock();
 }
 
 std::size_t bytes_of_values(const std::vector<Item>& items) {
@@ -399,7 +404,11 @@ void Reads::ask(Step& step, std::uint64_t request, const Pending& pending, NodeI
 void Reads::ask_here(Step& step, Pending& pending) {
   const Replica& replica = replicas_.at(pending.partition);
   if (is_paused_from(replica, pending.key)) return;
-  Answer answer{peer_states_.self,       {}, false, replica.clock(), replica.state().floor,
+  Answer answer{peer_states_.self,
+                {},
+                false,
+                clock_for_read_of(replica, pending.key),
+                replica.state().floor,
                 replica.state().reserved};
   absl::Status status;
   if (pending.is_scan) {
@@ -452,9 +461,10 @@ void Reads::on_read_request(Step& step, NodeIndex from, Partition partition,
   if (status.ok() && request.withhold_above != 0 && bytes > request.withhold_above)
     step.effects.send(from, partition, ReadReply{request.request, {}, {}, {}, bytes});
   else if (status.ok())
-    step.effects.send(from, partition,
-                      ReadReply{request.request, std::move(items.front().object),
-                                it->second.clock(), it->second.state().floor});
+    step.effects.send(
+        from, partition,
+        ReadReply{request.request, std::move(items.front().object),
+                  clock_for_read_of(it->second, request.key), it->second.state().floor});
   else  // no answer: the coordinator asks another replica; damage is never passed on as absence
     step.effects.warnings.push_back(absl::StrCat("read for a peer: ", status.ToString()));
 }

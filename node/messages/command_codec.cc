@@ -66,7 +66,8 @@ Words words_of(const election::Promise& said) {
           std::to_string(said.promised),
           std::to_string(static_cast<int>(said.verdict)),
           said.is_in_sync ? "1" : "0",
-          said.is_durable ? "1" : "0"};
+          said.is_durable ? "1" : "0",
+          said.is_in_repair ? "1" : "0"};
 }
 
 // Older nodes leave out the fields that they do not know.
@@ -90,9 +91,12 @@ std::optional<election::Body> election_in(const Words& words) {
   if (name == kPromise) {
     using Verdict = election::Promise::Verdict;
     const bool is_verdict = number(3) >= 0 && number(3) <= static_cast<int>(Verdict::kOtherPrimary);
-    return election::Promise{epoch(1), epoch(2),
+    return election::Promise{epoch(1),
+                             epoch(2),
                              is_verdict ? static_cast<Verdict>(number(3)) : Verdict::kUnable,
-                             number(4) == 1, number(5) == 1};
+                             number(4) == 1,
+                             number(5) == 1,
+                             number(6) == 1};
   }
   if (name != kResignation) return std::nullopt;
   const bool is_known = number(1) == 1 || number(1) == 2;

@@ -74,8 +74,9 @@ struct Promise {
   Epoch claimed = 0;
   Epoch promised = 0;  // The highest epoch that the sender has promised to any node.
   Verdict verdict = Verdict::kUnable;
-  bool is_in_sync = true;   // The sender's replica is neither corrupt nor being rebuilt.
-  bool is_durable = false;  // ElectionMessage::has is the durable part of the replica clock.
+  bool is_in_sync = true;     // The sender's replica is neither corrupt nor being rebuilt.
+  bool is_durable = false;    // ElectionMessage::has is the durable part of the replica clock.
+  bool is_in_repair = false;  // It is fetching a snapshot in its region, or installing one.
   bool operator==(const Promise&) const = default;
 };
 

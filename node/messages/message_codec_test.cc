@@ -482,8 +482,8 @@ TEST(MessageCodec, ElectionsAndPublicationsTravelAsTheCommandsOfReleasedNodes) {
       {said(election::Resignation{Reason::kLowDisk, "n2"}), {"home: no more", "2", "n2"}},
       {said(election::Check{}), {"home: are you"}},
       {said(election::Claim{4, true}), {"home: claim", "4", "1"}},
-      {said(election::Promise{4, 5, election::Promise::Verdict::kTooLow, false, true}),
-       {"home: promise", "4", "5", "2", "0", "1"}},
+      {said(election::Promise{4, 5, election::Promise::Verdict::kTooLow, false, true, true}),
+       {"home: promise", "4", "5", "2", "0", "1", "1"}},
       {Published{7, {"news", "text"}}, {"publish", "news", "text"}},
       {ProgressQuery{7, 5, true}, {"is it under way", ""}}};
   for (const auto& [body, words] : cases) {

@@ -220,6 +220,66 @@ TEST_F(Fencing, ALowDiskFetchesTheMajoritysWritesBeforeItGrants) {
   EXPECT_EQ(run(next, {"LPOP", "jobs"}), "\"second\"");
 }
 
+TEST_F(Fencing, ALowDiskConfirmsNoPopOfAnElementWhoseMoveItRefused) {
+  const std::size_t primary = start();
+  cluster_.set_low_disk((primary + 1) % 3, "disk full");
+  cluster_.hold((primary + 2) % 3, primary, is_not_a_query);
+  cluster_.run_for(100);
+  ask(primary, {"LMOVE", "jobs", "taken", "LEFT", "LEFT"});
+  cluster_.run_for(500);
+  EXPECT_THAT(run(primary, {"LPOP", "taken"}), StartsWith("TIMEOUT"));
+  EXPECT_EQ(run(primary, {"LPOP", "jobs"}), "\"second\"");
+}
+
+// The primary's pages are small and slow, so a replica needs seconds to catch up.
+class FencingDuringARepair : public Fencing {
+ protected:
+  FencingDuringARepair() : Fencing(options()) {}
+  static sim::ClusterOptions options() {
+    sim::ClusterOptions options = with_replicas(3);
+    options.core.replication.page.bytes = 4096;
+    return options;
+  }
+  void return_far_behind(std::size_t node) {
+    for (int i = 0; i < 2000; ++i)
+      ASSERT_EQ(run((node + 1) % 3, {"SET", std::to_string(i), std::string(1000, 'v')}), "OK");
+    for (const std::size_t from : {(node + 1) % 3, (node + 2) % 3})
+      cluster_.set_link_faults(from, node, {.min_delay_us = 50'000, .max_delay_us = 50'000});
+    cluster_.heal_all();
+    cluster_.run_for(500);
+  }
+};
+
+TEST_F(FencingDuringARepair, AFormerPrimaryThatRollsBackStallsNobody) {
+  const std::size_t old = start();
+  muffle(old);
+  ask(old, {"INCR", "n"});
+  cluster_.run_for(10);
+  cluster_.isolate(old);
+  cluster_.run_for(100);
+  unmuffle(old);
+  return_far_behind(old);
+  EXPECT_EQ(run((old + 1) % 3, {"INCR", "n"}), "1");
+  EXPECT_EQ(run(old, {"INCR", "n"}), "2");
+  EXPECT_EQ(cluster_.status(old).rolled_back_writes, 0U) << "it is still catching up";
+  EXPECT_TRUE(
+      cluster_.run_until([&] { return cluster_.status(old).rolled_back_writes > 0; }, 300'000));
+}
+
+TEST_F(FencingDuringARepair, ACommandOutlastsItsDeadlineWhileItsVoterCatchesUp) {
+  const std::size_t primary = start();
+  cluster_.isolate((primary + 2) % 3);
+  cluster_.run_for(100);
+  return_far_behind((primary + 2) % 3);
+  cluster_.crash((primary + 1) % 3, sim::Disk::kKept);
+  const auto id =
+      cluster_.command(primary, {"INCR", "n"}, 500, Level::kQuorum, {}, {.is_patient = true});
+  cluster_.run_for(600);
+  ASSERT_EQ(cluster_.command_reply(id), nullptr);
+  ASSERT_TRUE(cluster_.run_until([&] { return cluster_.command_reply(id) != nullptr; }, 300'000));
+  EXPECT_EQ(answer(id), "1");
+}
+
 class FencingDuringAMove : public Fencing {
  protected:
   FencingDuringAMove() : Fencing(options()) {}

@@ -13,6 +13,14 @@
 #include "node/redis/executor/traits.h"
 
 namespace kv {
+namespace {
+
+bool may_hand_out_data(const CommandTask& task, const RedisReply& reply) {
+  return is_script_or_exec(task) ||
+         (reply.kind != RedisReply::Kind::kNumber && reply.kind != RedisReply::Kind::kStatus);
+}
+
+}  // namespace
 
 // Effects are executed in order, so this replica has committed a write before anybody hears of it.
 Quorum CommandAcknowledgements::own_quorum(const ClientCommand& command) const {
@@ -32,6 +40,9 @@ std::optional<Epochs::Result> CommandAcknowledgements::to_confirm(const CommandT
     if (outcome_of(reply) != Outcome::kApplied || !election_.majority_has_space(task.partition))
       return std::nullopt;
     result.dots = replicas_.at(task.partition).clock();
+  } else if (!task.removed.empty() && may_hand_out_data(task, reply)) {
+    // Such replicas do apply deletes early. An element must not be granted if its move can be lost.
+    result.dots.join(task.removed.intersect(replicas_.at(task.partition).clock()));
   }
   if (epochs_.judge(result) == Epochs::Verdict::kConfirmed) return std::nullopt;
   return result;
@@ -73,7 +84,8 @@ void CommandAcknowledgements::await_quorum(Step& step, CommandTask task, RedisRe
   task.args.clear();
   const bool has_written = task.writes && task.wrote.counter > 0;
   const bool is_deposed = result.has_value() && epochs_.judge(*result) == Epochs::Verdict::kDeposed;
-  if (result.has_value() && !is_deposed) epochs_.await(step.now.mono, *result, has_written);
+  if (result.has_value() && !is_deposed)
+    epochs_.await(step.now.mono, *result, has_written && own_writes(here).covers(result->dots));
   reply_bytes_ += bytes_of(reply);
   const UnconfirmedKey key{partition, next_unconfirmed_++};
   unconfirmed_.add(key, Unconfirmed{std::move(task), std::move(reply), std::move(quorum),
@@ -183,6 +195,11 @@ void CommandAcknowledgements::shorten_unreachable(Instant now) {
 void CommandAcknowledgements::expire(Step& step) {
   while (unconfirmed_.next_deadline() <= step.now.mono) {
     const auto it = unconfirmed_.first_due(step.now.mono);
+    if (it->second.task.is_patient && !is_abandoned(it->second.task, step.now.mono) &&
+        it->second.result.has_value() && epochs_.awaits_repair(step.now.mono, it->first.first)) {
+      unconfirmed_.set_deadline(it, after_ms(step.now.mono, kDefaultDeadlineMs));
+      continue;
+    }
     fail(step, it,
          absl::StrCat("fewer replicas than ", to_string(it->second.quorum.level()),
                       " needs confirmed ", it->second.has_written ? "it" : "the earlier writes",

@@ -16,6 +16,7 @@ void push_deltas(Step& step, const Replicas& replicas, CommandTask& task, std::v
     Delta& delta = deltas[i];
     task.wrote = delta.version.dot;
     if (!needs_no_acks) task.dots.add(task.wrote);
+    if (task.epoch != 0 && !delta.version.value.has_value()) task.removed.join(delta.context);
     if (const auto segment = layout::segment_in(delta.key);
         segment.has_value() && delta.version.value.has_value() &&
         !replicas.at(task.partition).is_stable(segment->base))

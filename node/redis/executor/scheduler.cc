@@ -103,6 +103,8 @@ void CommandScheduler::extend_deadline_during_repair(Instant now, Deferred& defe
   if (here != replicas_.end() && !execution_.is_low_on_disk() &&
       (here->second.is_installing() || here->second.is_staging_nearby()))
     deferred.repair_seen_at = now;
+  if (task.is_patient && placement_.is_fenced(task) && epochs_.awaits_repair(now, task.partition))
+    deferred.repair_seen_at = now;
 }
 
 bool CommandScheduler::advance(Step& step, Deferred& deferred, bool is_new, bool is_new_turn) {

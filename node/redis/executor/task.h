@@ -54,6 +54,7 @@ struct CommandTask : ClientCommand {
   Dot wrote{};   // The command's latest write.
   // The dots of the strings whose segments the command wrote, if some replica may lack them.
   Clock bases{};
+  Clock removed{};        // The versions that a fenced command has deleted.
   bool is_tried = false;  // The command has passed the checks before its first turn.
   bool is_answered = false;
   std::uint32_t busy_us = 0;  // The CPU time used so far, if the user has a rate limit.

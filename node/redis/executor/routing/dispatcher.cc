@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "node/coordinator/offered_clock.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/executor/traits.h"
-#include "node/storage/keys.h"
 
 namespace kv {
 namespace {
@@ -15,10 +15,11 @@ namespace {
 // The ids of the queries for peers begin here, above the ids of all client requests.
 constexpr std::uint64_t kFirstFarQuery = std::uint64_t{1} << 63;
 
-// The query reads a key that nobody can write, so its reply carries only the replicas' clocks. It
-// is no Redis key, because those cannot be read while a repair is installed.
-ClientGet query_before(const ClientCommand& command) {
-  return {command.id,    command.partition, storage::storage_key({PolicyKind::kCounter, "?"}, "?"),
+// Offered clocks have all that this region's epochs have confirmed. Other writes need whole clocks.
+ClientGet query_before(const ClientCommand& command, const Ring& ring) {
+  const bool is_offered =
+      command.is_single_partition && (command.level == Level::kLocal || !ring.has_regions());
+  return {command.id,    command.partition, clock_query_key(is_offered),
           command.level, command.deadline,  command.after};
 }
 
@@ -36,7 +37,7 @@ std::optional<ClientGet> CommandDispatcher::submit_from_client(Step& step, Comma
   const Way way = lanes_.way_of_new(task);
   if (task.is_querying || way.kind == Way::Kind::kBusy || !dispatch(step, task, way)) {
     if (task.is_querying) {
-      query = query_before(task);
+      query = query_before(task, peer_states_.ring);
       queries_.emplace(task.id, std::pair(CommandLanes::key_of(task), task.number));
     }
     lanes_.wait(std::move(task));
@@ -50,7 +51,7 @@ std::optional<ClientGet> CommandDispatcher::submit_from_peer(Step& step, Command
   std::optional<ClientGet> query;
   task.is_querying = task.level == Level::kLocal && !peer_states_.is_near(from);
   if (task.is_querying) {
-    query = query_before(task);
+    query = query_before(task, peer_states_.ring);
     query->id = kFirstFarQuery + ++last_number_;
     far_queries_.emplace(query->id, std::pair(from, task.id));
   }
