@@ -306,8 +306,8 @@ struct Statement {
 
 // Names one page of a snapshot (node/replication/snapshot_sender.h).
 struct SnapshotPage {
-  std::uint64_t id =
-      0;  // Chosen by the snapshot's holder. In a request, 0 asks for a new snapshot.
+  // Chosen by the snapshot's holder. In a request, 0 asks for a new snapshot.
+  std::uint64_t id = 0;
   std::uint64_t number = 0;
   bool operator==(const SnapshotPage&) const = default;
 };

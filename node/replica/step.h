@@ -24,7 +24,8 @@ struct Outbox {
   std::vector<std::pair<Partition, Repair>> repairs;  // Versions that the local replica lacks.
   // The peers with which anti-entropy should compare clocks at once.
   std::vector<std::pair<Partition, NodeIndex>> exchanges;
-  // The partitions in which a put or delete has changed a transactional key. It is never rolled back.
+  // The partitions in which a write without an epoch has changed a transactional key. Such a write is
+  // never rolled back.
   std::vector<Partition> unfenced;
   bool wants_sync = false;  // A request waits for this node's disk to be synced.
 };
