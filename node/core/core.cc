@@ -46,7 +46,7 @@ bool is_for_clients(const Event& event) {
 bool is_atomic_repair(const Message& message, const Replicas& replicas) {
   const auto here = replicas.find(message.partition);
   return std::holds_alternative<SyncPage>(message.body) && here != replicas.end() &&
-         here->second.is_transactional();
+         here->second.has_transactional_keys();
 }
 
 bool is_about_topology(const Message& message) {

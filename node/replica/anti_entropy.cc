@@ -109,7 +109,7 @@ absl::Status answer_from_log(const Replica& replica, const storage::View& view,
       // A large value that was overwritten many times must not take a staged page for each write.
       const bool is_full =
           bytes >= limits.bytes &&
-          !(replica.is_transactional() && by_key.contains(std::string(entry.storage_key)));
+          !(replica.has_transactional_keys() && by_key.contains(std::string(entry.storage_key)));
       page.more = is_full || dots >= limits.dots;
       if (KV_PLANTED(kPagesUncut)) page.more = false;
       if (page.more) KV_MARK(kPageCut);

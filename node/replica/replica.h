@@ -140,8 +140,7 @@ class Replica {
   absl::Status apply(Transaction& tx, const Delta& delta, const Transfers& transfers = {});
 
   // Joins a version from read repair, unless its dot has been processed or its key is transactional.
-  // The key's policy must be
-  // ordered. What the version's holders knew becomes the object's context.
+  // The key's policy must be ordered. What the version's holders knew becomes the object's context.
   absl::Status apply(Transaction& tx, const Repair& repair, const Transfers& transfers = {});
 
   // Joins an anti-entropy page. In a full transfer, a local object that lies in the page's range but
@@ -192,7 +191,7 @@ class Replica {
     return orders_commands_ && owner_ != nullptr && owner_->is_transactional(key);
   }
   // True if the partition holds or held such keys. It is then repaired in one page or from a snapshot.
-  bool is_transactional() const { return state_.is_transactional; }
+  bool has_transactional_keys() const { return state_.is_transactional; }
   void mark_transactional();
 
   // Starts to join a peer's snapshot, all of whose pages are staged on disk. The progress is

@@ -214,7 +214,8 @@ Clock FarRepair::to_fetch(const Far& far, const Replica& replica, Instant now) c
         kUnderWayMs +
         (is_gateway && stated.is_in_sync ? 0 : kGatewayFirst * options_.probe_interval_ms);
     // No push brings what was written before the connection, and a flapping link may not last.
-    const bool follows_outage = replica.is_transactional() && is_gateway && stated.is_in_sync &&
+    const bool follows_outage = replica.has_transactional_keys() && is_gateway &&
+                                stated.is_in_sync &&
                                 stated.at < after_ms(far.connected_at, kUnderWayMs);
     const bool is_ripe = follows_outage || after_ms(stated.at, wait_ms) <= now;
     const bool is_urgent =
@@ -245,7 +246,7 @@ void FarRepair::fetch(Step& step, NodeIndex node) {
       const Clock dots = to_fetch(far, replica, step.now.mono);
       if (dots.empty()) continue;
       // A peer that is not in sync may be corrupt, and then it can only send single dots.
-      bool needs_snapshot = replica.is_transactional() && replica.peers().at(node).is_in_sync;
+      bool needs_snapshot = replica.has_transactional_keys() && replica.peers().at(node).is_in_sync;
       if (KV_PLANTED(kRepairedPageByPage)) needs_snapshot = false;
       if (needs_snapshot) {
         snapshots_.want(step, node, replica);

@@ -166,7 +166,7 @@ absl::Status PushReceiver::on_group(Step& step, NodeIndex from, Replica& replica
   if (verdict == Verdict::kApply) {
     status = apply(step, from, replica, group);
   } else {
-    if (replica.is_transactional() || group.predecessors.has_value())
+    if (replica.has_transactional_keys() || group.predecessors.has_value())
       send_receipt(from, replica.partition(), group);
     if (verdict == Verdict::kWait) hold(step, from, replica.partition(), std::move(group));
   }

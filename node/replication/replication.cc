@@ -216,7 +216,7 @@ absl::Status Replication::on_sync_request(Step& step, NodeIndex from, Replica& r
   // Two replicas that cannot help each other yet must not keep asking each other.
   const bool asks_back = !is_far && !page->is_refused && !page->needs_snapshot &&
                          !replica.rollback().has_value() &&
-                         (!replica.is_transactional() || space_.allows(replica.partition()));
+                         (!replica.has_transactional_keys() || space_.allows(replica.partition()));
   page->busy = is_busy_;
   counters_.objects_sent += page->items.size();
   ++counters_.pages_sent;
@@ -248,7 +248,7 @@ absl::StatusOr<SyncPage> Replication::build_answer(Step& step, NodeIndex from, R
                              is_busy_ ? kMostPagesInOneWhenBusy : kMostPagesInOne);
   if (is_busy_ && request.unfit) limits.bytes /= kShorter;
   // A corrupt replica has no whole state. It hands over what it can, which may be the only copy.
-  bool is_atomic = replica.is_transactional() && !replica.is_corrupt();
+  bool is_atomic = replica.has_transactional_keys() && !replica.is_corrupt();
   if (KV_PLANTED(kRepairedPageByPage)) is_atomic = false;
   absl::StatusOr<SyncPage> page;
   if (!is_atomic) {
@@ -272,7 +272,7 @@ bool Replication::may_join(const Replica& replica, const SyncPage& page) const {
   if (page.is_refused || page.needs_snapshot || replica.is_installing() ||
       replica.rollback().has_value())
     return false;
-  if (!replica.is_transactional() || space_.allows(replica.partition())) return true;
+  if (!replica.has_transactional_keys() || space_.allows(replica.partition())) return true;
   return std::ranges::none_of(page.items, [](const Item& item) { return has_value(item.object); });
 }
 

@@ -1,6 +1,6 @@
 // Anti-entropy: brings the other replicas whatever did not reach them by a push (push_sender.h).
 //
-// One mechanism backs the other. A probe says in 16 bytes per partition what this replica holds; a receiver that holds
+// A probe says in 16 bytes per partition what this replica holds; a receiver that holds
 // something else, or remembers something else, asks for a page (sessions.h), and answers to pages carry both sides' clocks,
 // from which each learns what the other has applied and what it has on disk. Probes are sent at random intervals, on
 // connecting, when pushing resumes after a pause, and when acknowledgements are overdue.
@@ -95,7 +95,8 @@ class Replication {
   void announce(Step& step, Partition partition);
 
   // Drops all repairs of the partition that are under way, in both directions, and asks the peers
-  // again. An installation goes on. Call it when the replica was discarded, or is to roll back.
+  // again. An installation goes on. Call it when the replica was discarded, has entered a timeline,
+  // or is to roll back.
   void restart_repairs(Step& step, Partition partition);
 
   // `peer` has received these dots. `is_prompt`: it says so because they have just been pushed.

@@ -27,7 +27,7 @@ constexpr std::size_t kPagesErasedPerTurn = 16;
 SnapshotInstaller::SnapshotInstaller(Replicas& replicas, std::size_t turn_bytes)
     : replicas_(replicas), turn_bytes_(turn_bytes) {
   for (const auto& [partition, replica] : replicas_) {
-    if (!replica.is_transactional()) continue;
+    if (!replica.has_transactional_keys()) continue;
     if (replica.is_installing()) installing_.insert(partition);
     erasing_[partition] = storage::staged_prefix(partition);
     next_turn_ = Instant{};
