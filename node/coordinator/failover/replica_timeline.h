@@ -12,37 +12,17 @@
 #pragma once
 
 #include <array>
-#include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 
-#include "node/coordinator/failover/tail_scan.h"
+#include "node/coordinator/failover/tail_rollback.h"
 #include "node/coordinator/failover/timeline_peer.h"
+#include "node/coordinator/failover/timeline_proposer.h"
 #include "node/replica/peer_states.h"
 #include "node/replica/step.h"
 #include "node/storage/timeline.h"
 
 namespace kv {
-
-// What the protocol needs from the other parts of the shard.
-struct TimelineHooks {
-  // Drops the commands and pages that have been received but not applied, and asks the peers again.
-  std::function<void(Step&, Partition)> restart_replication;
-  // Answers the commands that wait for acknowledgements with "outcome unknown".
-  std::function<void(Step&, Partition)> abandon_commands;
-  // True while a command that runs in parts is half written.
-  std::function<bool(Partition)> is_writing_parts;
-};
-
-// What all replicas of a shard share.
-struct TimelineContext {
-  const PeerStates& peer_states;
-  TimelineHooks hooks;
-  std::size_t max_key_bytes;  // See TailScan.
-  bool is_low_on_disk = false;
-  std::uint64_t rolled_back_writes = 0;
-};
 
 class ReplicaTimeline {
  public:
@@ -51,6 +31,8 @@ class ReplicaTimeline {
   ReplicaTimeline(TimelineContext& context, Replica& replica,
                   const std::array<NodeIndex, kSeats>& seats, storage::TimelineRecord record,
                   std::uint64_t sequence);
+  ReplicaTimeline(const ReplicaTimeline&) = delete;
+  ReplicaTimeline& operator=(const ReplicaTimeline&) = delete;
 
   const storage::TimelineRecord& record() const { return record_; }
   // Returns the timeline that outgoing commands and pages carry.
@@ -87,27 +69,12 @@ class ReplicaTimeline {
  private:
   using Health = TimelineStatus::Health;
 
-  // The rollback that is being prepared or fetched.
-  struct Attempt {
-    NodeIndex source;
-    Timeline timeline;  // The source's, which this replica enters afterwards.
-    Instant since;
-    TailScan scan;
-  };
-
   const storage::TimelineState& state() const { return record_.state; }
   // Returns the state for a change that has to be stored and synced.
   storage::TimelineState& change();
-  const TimelinePeer& other_than(const TimelinePeer& peer) const;
-  const TimelinePeer& peer_in_seat(unsigned seat) const;
-  bool is_up(const TimelinePeer& peer) const;
   Health health() const;
-  // True if the peer is up, and has reported no problem.
-  bool is_fit(const TimelinePeer& peer) const;
   bool is_serving() const;
   bool accepts_writes_of(const TimelinePeer& peer) const;
-  // Returns a mask of the peers' seats.
-  unsigned other_seats() const;
 
   // ---- Entering and opening ----
   void learn_from(const TimelinePeer& peer);
@@ -117,20 +84,8 @@ class ReplicaTimeline {
   // Returns true if this replica still waits for the peer's entry clock.
   bool catch_up_with(const TimelinePeer& peer);
 
-  // ---- Proposing ----
-  // Returns true while this replica needs a new timeline.
-  bool propose_if_needed(Instant now);
-  bool is_proposal_viable() const;
-  const TimelinePeer* best_partner() const;
-  void propose(const TimelinePeer& preferred, Instant now);
-
   // ---- The tail ----
   void keep_tail();
-  void cancel_rollback();
-  void decide_tail(Step& step);
-  // Returns the dots that this replica rolled back before its disk was restored from an older copy.
-  Clock rolled_back_before() const;
-  void prepare_rollback(Step& step, const TimelinePeer& source);
   void finish_rollback(Step& step);
   void remember_rollback(Timeline timeline, const Clock& dots);
 
@@ -139,7 +94,7 @@ class ReplicaTimeline {
   TimelineContext& context_;
   Replica& replica_;
   const unsigned seat_;
-  std::array<TimelinePeer, kSeats - 1> peers_;
+  TimelinePeers peers_;
 
   storage::TimelineRecord record_;
   storage::TimelineState synced_;
@@ -152,14 +107,10 @@ class ReplicaTimeline {
   unsigned refused_ = 0;    // The seats whose pages were dropped, and have to be requested again.
   unsigned missed_ = 0;     // The seats whose pushed commands were dropped.
   Timeline confirmed_ = 0;  // The last timeline of this owner that its partner has opened.
-  std::optional<Attempt> attempt_;
-  Clock withheld_;  // What the last status said.
+  Clock withheld_;          // What the last status said.
 
-  bool is_wanted_ = false;         // A command has asked for a timeline since the last advance().
-  bool is_offering_ = false;       // The partner may still accept the proposal.
-  Instant behind_since_ = kNever;  // Since when a peer is in a timeline that cannot be entered.
-  Instant proposed_at_{};
-  std::int64_t patience_ms_;  // How long the partner may take before the other peer is tried.
+  TimelineProposer proposer_;
+  TailRollback rollback_;
 
   bool is_active_ = true;  // False while advance() has nothing to do.
   Instant repeat_at_{};

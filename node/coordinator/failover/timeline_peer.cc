@@ -3,6 +3,13 @@
 #include <utility>
 
 namespace kv {
+namespace {
+
+TimelinePeer seated_peer(const std::array<NodeIndex, kSeats>& seats, unsigned seat) {
+  return {seats[seat % kSeats], seat % kSeats};
+}
+
+}  // namespace
 
 const storage::TimelineState& TimelinePeer::state() const {
   static const auto* const kUnknown = new storage::TimelineState;
@@ -28,6 +35,16 @@ TimelineStatus TimelinePeer::address(TimelineStatus own) {
   sent_ = own.sequence;
   wants_answer_ = false;
   return own;
+}
+
+TimelinePeers::TimelinePeers(const PeerStates& peer_states,
+                             const std::array<NodeIndex, kSeats>& seats, unsigned own_seat)
+    : peer_states_(peer_states),
+      peers_{seated_peer(seats, own_seat + 1), seated_peer(seats, own_seat + 2)} {}
+
+bool TimelinePeers::is_fit(const TimelinePeer& peer) const {
+  return is_up(peer) &&
+         (peer.status() == nullptr || peer.status()->health == TimelineStatus::Health::kFit);
 }
 
 }  // namespace kv

@@ -4,10 +4,13 @@
 // ignored. Nothing is sent while nothing changes. Not thread-safe: one shard owns it.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
 #include "node/messages/message.h"
+#include "node/replica/peer_states.h"
 
 namespace kv {
 
@@ -45,6 +48,39 @@ class TimelinePeer {
   std::uint64_t sent_ = 0;
   std::uint64_t acknowledged_ = 0;
   bool wants_answer_ = false;
+};
+
+// The two peers of a replica.
+class TimelinePeers {
+ public:
+  // `peer_states` outlives this object. `seats` has all three replicas, and this one in `own_seat`.
+  TimelinePeers(const PeerStates& peer_states, const std::array<NodeIndex, kSeats>& seats,
+                unsigned own_seat);
+
+  auto begin() { return peers_.begin(); }
+  auto end() { return peers_.end(); }
+  auto begin() const { return peers_.begin(); }
+  auto end() const { return peers_.end(); }
+  TimelinePeer& operator[](std::size_t index) { return peers_[index]; }
+  const TimelinePeer& operator[](std::size_t index) const { return peers_[index]; }
+
+  const TimelinePeer& other_than(const TimelinePeer& peer) const {
+    return peers_[peers_[0].seat() == peer.seat() ? 1 : 0];
+  }
+  // Precondition: one of the peers has that seat.
+  const TimelinePeer& in_seat(unsigned seat) const {
+    return peers_[peers_[0].seat() == seat ? 0 : 1];
+  }
+  // Returns the set of both seats.
+  unsigned seats() const { return seat_bit(peers_[0].seat()) | seat_bit(peers_[1].seat()); }
+
+  bool is_up(const TimelinePeer& peer) const { return peer_states_.is_up(peer.node()); }
+  // True if the peer is up, and has reported no problem.
+  bool is_fit(const TimelinePeer& peer) const;
+
+ private:
+  const PeerStates& peer_states_;
+  std::array<TimelinePeer, kSeats - 1> peers_;
 };
 
 }  // namespace kv
