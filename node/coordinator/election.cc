@@ -103,6 +103,18 @@ bool Election::majority_has_space(Partition partition) const {
   });
 }
 
+std::optional<NodeIndex> Election::replica_with_space(Partition partition) const {
+  std::optional<NodeIndex> far;
+  for (const NodeIndex node : peer_states_.ring.replicas(partition)) {
+    if (!peer_states_.is_up(node) ||
+        (node == self() ? is_low_on_disk_ : low_on_disk_.contains(node)))
+      continue;
+    if (peer_states_.is_near(node)) return node;
+    if (!far.has_value()) far = node;
+  }
+  return far;
+}
+
 bool Election::is_here(Partition partition) const {
   const auto it = states_.find(partition);
   return it != states_.end() && it->second.primary == self();

@@ -51,6 +51,8 @@ class Election {
   bool reaches_majority(Partition partition, NodeIndex member) const;
   // Returns true if it reaches such a majority in its own region without replicas that are low on disk.
   bool majority_has_space(Partition partition) const;
+  // Returns a reachable replica that is not low on disk, if possible one of this region.
+  std::optional<NodeIndex> replica_with_space(Partition partition) const;
 
   // This node is the primary, or about to be: then commands have to wait.
   bool is_here(Partition partition) const;

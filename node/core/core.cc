@@ -255,7 +255,7 @@ void Core::handle(Step&, DiskSpaceChanged& event) {
   receiver_->set_low_disk(disk_filter_.is_low());
   timelines_->set_disk(disk_filter_.is_low(), event.full_until);
   replication_->set_space({disk_filter_.is_low(), event.full_until, [this](Partition each) {
-                             return commands_.epochs().is_opening(each) ||
+                             return commands_.needs_repair(each) ||
                                     replicas_.at(each).rollback().has_value();
                            }});
   commands_.set_low_disk(event.low_disk, event.full_until);

@@ -355,6 +355,18 @@ TEST_F(FencingInRegions, QuorumLeavesARegionWithoutAMajority) {
   EXPECT_NE(cluster_.site(cluster_.answer_now(ask(0, {"INCR", "n"})).at.value), "eu");
 }
 
+TEST_F(FencingInRegions, LowDisksServeQuorumReadsOfWritesThatTheyRefused) {
+  start();
+  for (const std::size_t node : {0U, 1U}) cluster_.set_low_disk(node, "disk full");
+  cluster_.run_for(500);
+  ASSERT_EQ(run(2, {"SET", "k", "v"}), "OK");
+  EXPECT_EQ(run(0, {"GET", "k"}), "\"v\"");
+  for (const std::size_t node : {2U, 3U, 4U}) cluster_.set_low_disk(node, "disk full");
+  cluster_.run_for(500);
+  EXPECT_EQ(run(0, {"GET", "k"}), "\"v\"");
+  EXPECT_EQ(run(0, {"DEL", "k"}), "1");
+}
+
 TEST_F(FencingInRegions, QuorumNeedsThePinnedRegionsMajority) {
   change({.kind = ClientChange::Kind::kPin, .deadline = {}, .pin = {"redis0", "eu"}});
   cluster_.run_for(2000);

@@ -153,12 +153,15 @@ void CommandExecutor::on_election(Step& step, NodeIndex from, Partition partitio
   if (router_.is_repeat(from, message.request)) return;
   notice_pause(step);
   if (const auto* claim = std::get_if<election::Claim>(&message.body)) {
+    // Two primaries whose announcements were lost meet in this way.
+    if (election_.is_here(partition))
+      election_.on_message(step, from, partition, {message.request, election::Check{}}, {});
     epochs_.on_claim(step, from, partition, *claim);
     return acknowledgements_.review(step);
   }
   if (const auto* promise = std::get_if<election::Promise>(&message.body)) {
     epochs_.on_promise(step, from, partition, *promise, message.has);
-    return acknowledgements_.review(step);
+    return acknowledgements_.on_confirmed(step, from, partition, message.has, promise->is_durable);
   }
   const bool is_finishing =
       key_locks_.is_writing_parts(partition) || epochs_.is_finishing(step.now.mono, partition);
@@ -212,6 +215,12 @@ void CommandExecutor::set_low_disk(std::string why, Instant full_until) {
   runner_.set_low_disk(std::move(why));
   promises_.set_disk_full_until(full_until);
   size_limiter_.set_disk_full_until(full_until);
+}
+
+// While some replica has space and takes writes, following it would use up the whole reserve.
+bool CommandExecutor::needs_repair(Partition partition) const {
+  return epochs_.is_opening(partition) || (scheduler_.awaits_writes(partition) &&
+                                           !election_.replica_with_space(partition).has_value());
 }
 
 void CommandExecutor::notice_pause(Step& step) {

@@ -93,6 +93,8 @@ class CommandExecutor {
   // While `why` is not empty, commands that need disk space are rejected with that reason. Before
   // `full_until` not even deletes can be stored, so eviction pauses.
   void set_low_disk(std::string why, Instant full_until = {});
+  // Returns true if commands depend on a repair of the partition, even if that uses the disk's reserve.
+  bool needs_repair(Partition partition) const;
 
   // ---- Turns ----
 
@@ -130,7 +132,6 @@ class CommandExecutor {
   // ---- Parts that the shard uses directly ----
 
   Promises& promises() { return promises_; }
-  const Epochs& epochs() const { return epochs_; }
   const CommandDispatcher& dispatcher() const { return dispatcher_; }
   CommandAcknowledgements& acknowledgements() { return acknowledgements_; }
   ReplicaReads& replica_reads() { return replica_reads_; }

@@ -71,6 +71,13 @@ void CommandScheduler::resume(Step& step, bool is_new_turn) {
   if (has_any) rebuild_locks();
 }
 
+bool CommandScheduler::awaits_writes(Partition partition) const {
+  return std::ranges::any_of(deferred_, [&](const Deferred& each) {
+    return each.task.partition == partition && each.task.level != Level::kOne &&
+           each.lacks_since != kNever;
+  });
+}
+
 void CommandScheduler::register_locks(const Deferred& deferred) {
   if (deferred.is_long) key_locks_.lock(deferred.task, deferred.keys);
   // A command must not hold others back before it is the next of its connection, because the

@@ -75,6 +75,8 @@ class CommandScheduler {
   void on_query_reply(Step& step, NodeIndex sender, std::uint64_t request,
                       const ClientReadReply& reply);
 
+  // Returns true if a deferred command above ONE needs writes that the replica lacks.
+  bool awaits_writes(Partition partition) const;
   // Returns the time by which resume() must be called again, or kNever.
   Instant next_deadline() const { return next_wake_; }
   // Returns the number of deferred commands.

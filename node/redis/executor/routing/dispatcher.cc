@@ -102,8 +102,7 @@ bool CommandDispatcher::dispatch(Step& step, CommandTask& task, const Way& way) 
 
 bool CommandDispatcher::dispatch_to_primary(Step& step, CommandTask& task, const Way& way) {
   const Partition partition = task.partition;
-  const std::optional<NodeIndex> primary = placement_.primary_for(
-      step, partition, task.database, task.level != Level::kLocal, placement_.is_fenced(task));
+  const std::optional<NodeIndex> primary = placement_.primary_for(step, task);
   if (primary.has_value()) {
     if (*primary == peer_states_.self || !replica_reads_.may_join_group(step, task, *primary) ||
         way.kind == Way::Kind::kTo)

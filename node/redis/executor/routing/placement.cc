@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
 #include "node/messages/redis_failure.h"
+#include "node/redis/multi_key/multi_key.h"
 #include "node/storage/keys.h"
 
 namespace kv {
@@ -89,6 +90,24 @@ std::optional<NodeIndex> CommandPlacement::primary_for(Step& step, Partition par
       return std::nullopt;
   const auto far = election_.of_other_region(step.now, partition, needs_majority);
   return far.has_value() ? far : primary;
+}
+
+// A region whose disks are all low refuses the writes of other regions, which QUORUM and ALL must see.
+// So reads and deletes of keys go to a region with space. Commands that grant something stay.
+std::optional<NodeIndex> CommandPlacement::primary_for(Step& step, const CommandTask& task) {
+  const Partition partition = task.partition;
+  if (is_fenced(task) && peer_states_.ring.has_regions() && spans_regions(task) &&
+      pin_of(task.database) == nullptr &&
+      (!task.writes || task.args.front() == "DEL" || task.args.front() == "UNLINK" ||
+       task.args.front() == redis::kFlush)) {
+    const auto node = election_.replica_with_space(partition);
+    if (node.has_value() && !peer_states_.is_near(*node) &&
+        election_.reaches_majority(partition, *node)) {
+      const auto far = election_.of_region(step.now, partition, peer_states_.ring.region_of(*node));
+      if (far.has_value()) return far;
+    }
+  }
+  return primary_for(step, partition, task.database, task.level != Level::kLocal, is_fenced(task));
 }
 
 RedisReply CommandPlacement::majority_unreachable(const CommandTask& task) const {

@@ -52,6 +52,8 @@ class CommandPlacement {
   // the command `needs_majority` and most replicas of this region cannot be reached.
   std::optional<NodeIndex> primary_for(Step& step, Partition partition, std::string_view database,
                                        bool may_be_far, bool needs_majority = false);
+  // Returns the primary for this command, in the same way.
+  std::optional<NodeIndex> primary_for(Step& step, const CommandTask& task);
   // Returns true if the command must run in an epoch (node/coordinator/epochs.h).
   bool is_fenced(const CommandTask& task) const {
     return task.level != Level::kOne && task.needs_primary && task.is_single_partition &&
