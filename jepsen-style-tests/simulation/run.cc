@@ -145,7 +145,8 @@ void Run::majority() {
   if (!bank_.has_value() || silent) return;
   check_bank_served(nodes);
   for (std::size_t node = 0; node < cluster_.size(); ++node)
-    if ((members >> node & 1U) == 0 && cluster_.is_up(node) && !low_disks_.contains(node))
+    if ((members >> node & 1U) == 0 && cluster_.is_up(node) && !low_disks_.contains(node) &&
+        cluster_.engine(node).faults().commit.ok())
       check_bank_served({node});
 }
 

@@ -134,7 +134,7 @@ class BankPlanner {
     episodes.push_back(rng_.below(2) == 0 ? &BankPlanner::freeze : &BankPlanner::kill);
     for (const Episode episode :
          {&BankPlanner::freeze, &BankPlanner::kill, &BankPlanner::kill_in_catch_up,
-          &BankPlanner::partition, &BankPlanner::disturb_link})
+          &BankPlanner::partition, &BankPlanner::disturb_link, &BankPlanner::storm})
       if (rng_.below(2) == 0) episodes.push_back(episode);
     if (rng_.below(4) == 0) episodes.insert(episodes.end(), 2, &BankPlanner::fill_disks);
     return episodes;
@@ -181,7 +181,10 @@ class BankPlanner {
 
   // Adds a fault that comes while commands are in progress, mostly at the primary near `node`.
   Action& strike(Kind kind, std::uint32_t node, std::int64_t amount = 0) {
-    for (std::uint64_t left = 2 + rng_.below(6); left > 0; --left) add_command();
+    for (std::uint64_t left = 2 + rng_.below(6); left > 0; --left) {
+      add_command();
+      plan_.actions.back().at_primary = rng_.below(2) == 0;
+    }
     Action& action = add(kind, node, amount);
     action.other = any_node();
     action.value = rng_.below(60);
@@ -204,29 +207,42 @@ class BankPlanner {
     }
   }
 
+  // Mostly blocks or slows a primary's outgoing links, so that its last commands before the next
+  // fault reach only some of its peers, or none. Returns a node of its region.
+  std::uint32_t hold_back_primary(Kind kind) {
+    constexpr std::int64_t kDelayMs = 41;  // A slow link with an odd delay keeps its order.
+    const std::uint32_t node = any_node();
+    if (rng_.below(3) == 0) return node;
+    for (std::uint32_t peer = 0; peer < nodes(); ++peer) {
+      if (rng_.below(8) == 0) continue;
+      Action& fault = add(kind, node, kDelayMs);
+      fault.other = peer;
+      fault.at_primary = true;
+    }
+    const std::size_t first = plan_.actions.size();
+    load(rng_.between(30, 70), 5);
+    for (std::size_t i = first; i < plan_.actions.size(); i += 2) {
+      plan_.actions[i].node = node;
+      plan_.actions[i].at_primary = true;
+    }
+    return node;
+  }
+
   // The peers give a paused node up. Some pauses are too short for the node to notice them.
   void freeze() {
     const std::int64_t timeout_ms = rng_.between(50, 1'000);
     const std::int64_t rest_ms = rng_.between(200, 2'000);
-    const Action pause = strike(Kind::kPause, any_node(), timeout_ms + rest_ms);
+    const Action pause =
+        strike(Kind::kPause, hold_back_primary(Kind::kSlowLink), timeout_ms + rest_ms);
     load(timeout_ms, 80);
     add(Kind::kGiveUp, pause.node, rest_ms + rng_.between(0, 50)).at_primary = pause.at_primary;
     load(rest_ms - 10);
     load(70, 8);
   }
 
-  // Often the last commands of the primary have reached only some of its peers, or none.
   void kill() {
-    const std::uint32_t node = any_node();
-    if (rng_.below(2) == 0) {
-      for (std::uint32_t peer = 0; peer < nodes(); ++peer) {
-        if (rng_.below(4) == 0) continue;
-        Action& block = add(Kind::kOneWay, node);
-        block.other = peer;
-        block.at_primary = true;
-      }
-      load(rng_.between(5, 100), 10);
-    }
+    const std::uint32_t node =
+        hold_back_primary(rng_.below(2) == 0 ? Kind::kOneWay : Kind::kSlowLink);
     strike(one_of(rng_, ends_), node, 1);
     load(20, 10);
     add(Kind::kHeal);
@@ -251,8 +267,24 @@ class BankPlanner {
   void partition() {
     const std::int64_t ms = rng_.between(100, 2'000);
     const Kind kind = one_of(rng_, std::array{Kind::kIsolate, Kind::kCut, Kind::kGiveUp});
-    strike(kind, any_node(), ms);
+    strike(kind, hold_back_primary(Kind::kSlowLink), ms);
     load(ms);
+  }
+
+  // Each failover is interrupted by the next, which slow disks and links make more likely.
+  void storm() {
+    for (std::uint64_t left = 4 + rng_.below(10); left > 0; --left) {
+      const Kind kind =
+          one_of(rng_, std::array{Kind::kGiveUp, Kind::kGiveUp, Kind::kIsolate, Kind::kCut,
+                                  Kind::kPause, Kind::kCrash, Kind::kCrashAll, Kind::kCommitErrors,
+                                  Kind::kSlowDisk, Kind::kSlowLink});
+      const std::int64_t ms = rng_.between(5, 150);
+      strike(kind, any_node(), ms);
+      load(rng_.between(1, rng_.below(3) == 0 ? 400 : 40), 25);
+      if (rng_.below(2) == 0) add(Kind::kHeal);
+      if (rng_.below(3) != 0) add(Kind::kStartAll);
+      load(rng_.between(0, 60), 25);
+    }
   }
 
   void disturb_link() {
