@@ -25,11 +25,6 @@ std::uint64_t digest_of(std::string_view key, const std::vector<Version>& versio
   return digest == 0 ? 0 : digest ^ stable_hash(key);
 }
 
-bool is_redis_key(std::string_view key) {
-  const std::string_view bucket = storage::bucket_of(key);
-  return bucket == "redis0" || bucket == "flushed databases";
-}
-
 std::string name_of_node(std::size_t node) { return absl::StrCat("n", node + 1); }
 
 // Visits the batch's changes of keys that start so: visit(key, value or none).

@@ -21,6 +21,7 @@
 #include "jepsen-style-tests/simulation/judges/tables.h"
 #include "jepsen-style-tests/simulation/violations.h"
 #include "node/core/testing/cluster.h"
+#include "node/storage/keys.h"
 
 namespace kv::sim {
 
@@ -28,6 +29,11 @@ namespace kv::sim {
 inline Partition partition_at_start(std::string_view key) {
   return Partition{static_cast<std::uint16_t>(static_cast<unsigned char>(key[0]) << 8 |
                                               static_cast<unsigned char>(key[1]))};
+}
+
+inline bool is_redis_key(std::string_view key) {
+  const std::string_view bucket = storage::bucket_of(key);
+  return bucket == "redis0" || bucket == "flushed databases";
 }
 
 inline bool changes_objects(const storage::WriteBatch& batch) {

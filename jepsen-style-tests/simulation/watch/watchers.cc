@@ -16,6 +16,20 @@ std::vector<Dot> dots_shown(const std::string& key, std::vector<Version> version
   return dots;
 }
 
+// A full snapshot stores Redis objects without log entries. Returns the dots that came this way.
+std::vector<Dot> dots_of_full_snapshot(const storage::ReplicaState& replica, std::string_view key,
+                                       std::string_view bytes) {
+  std::vector<Dot> dots;
+  if (!replica.is_transactional || !is_redis_key(key)) return dots;
+  const bool is_installing = replica.installation.has_value() && replica.installation->is_full;
+  const Object object = storage::decode_object(bytes).value();
+  for (const Version& version : object.versions)
+    if (is_installing ||
+        (version.dot.actor != replica.actor && replica.pruned.contains(version.dot)))
+      dots.push_back(version.dot);
+  return dots;
+}
+
 }  // namespace
 
 Watchers::Watchers(Violations& violations, Cluster& cluster, std::uint64_t seed, std::size_t kept)
@@ -43,6 +57,13 @@ void Watchers::on_commit(std::size_t node, const storage::WriteBatch& batch,
   const std::string hidden = storage::partition_prefix(cluster_.ring().catalog());
   for (const auto& [key, change] : batch.changes()) {
     const auto& value = change.value;
+    if (key.first == storage::Family::kObjects && value.has_value() &&
+        cluster_.redis_is_single_partition()) {
+      const Partition partition = partition_at_start(key.second);
+      const std::string name(std::string_view(key.second).substr(hidden.size()));
+      for (const Dot dot : dots_of_full_snapshot(cluster_.replica(node, partition), name, *value))
+        if (!was_known(partition, dot)) dots[{partition, name}].add(dot);
+    }
     if (key.first != storage::Family::kLog || !value.has_value()) continue;
     if (key.second.starts_with(hidden)) continue;
     const Partition partition = partition_at_start(key.second);
