@@ -466,6 +466,8 @@ void Election::on_objection(Step& step, NodeIndex from, Partition partition, Sta
       *primary == self() || !peer_states_.is_near(*primary))
     return;
   follow(partition, state, *primary, objection.term);
+  // This node may have been a primary until now, and its clients have seen its writes.
+  if (peer_states_.is_up(*primary)) say(step, {*primary}, partition, election::Consent{});
   state.through = from;
   state.through_until = after_ms(step.now.mono, kThroughMs);
 }
@@ -523,11 +525,13 @@ void Election::on_announcement(Step& step, NodeIndex from, Partition partition, 
     if (before == self() && !state.is_asking) ask(step, partition, state, from);
     return;
   }
+  // A candidate, or one that was objected to, may have been a primary just before.
+  const bool was_candidate = before == self() || (before == from && state.through.has_value());
   follow(partition, state, from, term);
   // The primary must know which of its voters are low on disk, also if either has just started.
   if (is_low_on_disk_) say(step, {from}, partition, resignation());
-  if (!is_another) return;
-  KV_MARK(kPrimariesMet);
+  if (!is_another && !was_candidate) return;
+  if (is_another) KV_MARK(kPrimariesMet);
   say(step, {from}, partition, election::Consent{});
 }
 

@@ -226,6 +226,7 @@ TEST_F(Fencing, ALowDiskConfirmsNoPopOfAnElementWhoseMoveItRefused) {
   cluster_.hold((primary + 2) % 3, primary, is_not_a_query);
   cluster_.run_for(100);
   ask(primary, {"LMOVE", "jobs", "taken", "LEFT", "LEFT"});
+  ask(primary, {"SET", "k", "v"});  // A low disk would accept a repair that only deletes.
   cluster_.run_for(500);
   EXPECT_THAT(run(primary, {"LPOP", "taken"}), StartsWith("TIMEOUT"));
   EXPECT_EQ(run(primary, {"LPOP", "jobs"}), "\"second\"");

@@ -255,7 +255,8 @@ bool CommandScheduler::enter_epoch(Step& step, CommandTask& task) {
   if (!placement_.is_fenced(task)) return true;
   if (!task.writes && !election_.majority_has_space(task.partition)) return true;
   task.epoch = epochs_.open(step, task.partition, key_locks_.is_writing_parts(task.partition));
-  return timelines_.may_serve(task.partition) && task.epoch != 0;
+  // Without an epoch, a new timeline would only disturb the primary that the majority follows.
+  return task.epoch != 0 && timelines_.may_serve(task.partition);
 }
 
 // Unless a majority has disk space, a reply may rely on writes that only this replica has.

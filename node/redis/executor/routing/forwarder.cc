@@ -72,9 +72,12 @@ CommandRequest CommandForwarder::message(CommandTask& task, const RequestHeader&
   request.follows = task.sent_after;
   request.payer = task.payer;
   // The target must have this replica's own writes, because the client may have seen them. The
-  // primary of a single-partition database has already waited for them in its election.
+  // primary of a single-partition database has already waited for them in its election, unless it
+  // does not reach this node.
+  const bool is_indirect =
+      peer_states_.is_near(*task.route.at) && !election_.known(task.partition).has_value();
   if (const auto here = replicas_.find(task.partition);
-      here != replicas_.end() && (!task.is_single_partition || task.may_be_stale))
+      here != replicas_.end() && (!task.is_single_partition || task.may_be_stale || is_indirect))
     request.after.join(own_writes(here->second));
   task.last_piece = 0;  // on_result() sets it again if this piece is accepted.
   if (!task.route.from.has_value())
