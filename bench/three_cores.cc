@@ -113,6 +113,9 @@ class ThreeCores {
     const std::string key = storage::leaves_under(database_, "k", {}).from;
     partition_ = nodes_[0]->rings.latest().partition_of(storage::placement_of(key), 0);
     rest();
+    for (const auto& node : nodes_)
+      KV_CHECK(node->core->ring().format() == kLatestFormat,
+               "the cluster has voted for the latest format");
     run({{"SET", "first", "1"}});
     primary_ = replies_.begin()->second.at;
   }
