@@ -28,7 +28,7 @@ SECTIONS = {
     "Size limits": "database_",
     "Redis": "redis_|scripts_",
     "Security": "access_|users|login_|tls|certificate_|connections",
-    "Replication": "peer_|anti_entropy_|scrub_|replicas_|markers|.*dot_log_",
+    "Replication": "peer_|anti_entropy_|scrub_|replicas_|markers|.*dot_log_|rolled_back_|staged_repair_|waiting_command_",
     "Memory and disk": "disk_|.*memory_|.*key_cache_",
     "Requests": "request|pending_|queued_|reads_|merges_|strict_",
     "The node": "",
