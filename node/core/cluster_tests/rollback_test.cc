@@ -351,6 +351,22 @@ TEST_P(Failover, ACommandThatReachedOneFollowerComesFirst) {
   }
 }
 
+// The followers refuse every repair, because it would bring a value. So they must get each push.
+TEST_P(Failover, DeletesAreAcknowledgedWhileLowDisksChangeTheirTimeline) {
+  sim::Cluster& cluster = start();
+  for (int i = 0; i < 60; ++i) run(old_, {"SET", absl::StrCat("k", i), "v"}, Level::kAll);
+  for (const std::size_t node : {a_, b_}) cluster.set_low_disk(node, "the disk is low");
+  cluster.run_for(500);
+  EXPECT_EQ(run(old_, {"SET", "note", "kept"}, Level::kOne), "OK");
+  kill(old_);
+  for (int i = 0; i < 60; ++i) {
+    if (i == 10) revive(old_);
+    ASSERT_EQ(run(a_, {"DEL", absl::StrCat("k", i)}), "1") << i;
+  }
+  for (const std::size_t node : {a_, b_}) cluster.set_low_disk(node, "");
+  expect_everywhere({"GET", "note"}, R"("kept")");
+}
+
 TEST_P(Failover, WithoutASuccessorTheTailComesFirst) {
   start();
   run_unheard(old_, pay("bob"));
