@@ -43,11 +43,22 @@ bool ReplicaTimeline::is_serving() const {
 }
 
 // Without two fit replicas the timeline may never open, and reads and deletes must not wait for that.
+// They do wait until it has been entered: a low disk could not fetch a delete that it had dropped.
 bool ReplicaTimeline::may_serve() {
   if (is_serving()) return true;
+  const bool can_open =
+      health() == Health::kFit && (peers_.is_fit(peers_[0]) || peers_.is_fit(peers_[1]));
+  const Timeline own = state().proposed;
+  const bool is_latest =
+      own != 0 && synced_.current == own && synced_.doubted == state().doubted &&
+      std::max({state().current, peers_[0].state().current, peers_[1].state().current}) == own;
+  const auto has_entered = [&](const TimelinePeer& peer) {
+    return peer.state().current == own && peer.has_acknowledged(sequence_);
+  };
+  if (!can_open && is_latest && (has_entered(peers_[0]) || has_entered(peers_[1]))) return true;
   proposer_.want();
   is_active_ = true;
-  return health() != Health::kFit || (!peers_.is_fit(peers_[0]) && !peers_.is_fit(peers_[1]));
+  return false;
 }
 
 Clock ReplicaTimeline::withheld_by_peers() const {

@@ -25,8 +25,11 @@ std::optional<Timeline> TimelineProposer::advance(Instant now, const Situation& 
     if (partner == nullptr) return std::nullopt;
     return propose(*partner, now);
   }
-  const TimelinePeer& other = peers_.other_than(peers_.in_seat(partner_seat(state_.proposed)));
-  if (now < after_ms(proposed_at_, patience_ms_) || !peers_.is_fit(other) ||
+  const TimelinePeer& partner = peers_.in_seat(partner_seat(state_.proposed));
+  const TimelinePeer& other = peers_.other_than(partner);
+  const bool is_other_worse =
+      !peers_.is_up(other) || (peers_.is_fit(partner) && !peers_.is_fit(other));
+  if (now < after_ms(proposed_at_, patience_ms_) || is_other_worse ||
       !other.has_acknowledged(situation.sequence))
     return std::nullopt;
   patience_ms_ = std::min(2 * patience_ms_, kLongestPatienceMs);
