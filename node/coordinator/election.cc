@@ -586,6 +586,8 @@ void Election::on_peer_up(Step& step, NodeIndex peer) {
     if (state.primary != self()) continue;
     if (!state.is_asking) {
       say(step, {peer}, partition, election::Announcement{state.term});
+      // If the answer says that the peer has disk space, this node hands over.
+      if (is_low_on_disk_) say(step, {peer}, partition, election::Check{});
     } else if (peer_states_.ring.is_replica(partition, peer) && peer_states_.is_near(peer)) {
       state.unanswered.insert(peer);
       repeat(step, partition, state);

@@ -207,6 +207,21 @@ TEST_F(Fencing, LowDisksStillServeReadsAndDeletesAfterAFailover) {
   EXPECT_EQ(run((old + 2) % 3, {"DEL", "jobs"}), "1");
 }
 
+TEST_F(Fencing, ALowDiskHandsOverWhenAReplicaWithSpaceReturns) {
+  const std::size_t old = start();
+  for (const std::size_t node : {(old + 1) % 3, (old + 2) % 3})
+    cluster_.set_low_disk(node, "disk full");
+  cluster_.run_for(500);
+  ASSERT_EQ(run(old, {"SET", "k", "v"}, Level::kOne), "OK");
+  cluster_.crash(old, sim::Disk::kKept);
+  cluster_.run_for(100);
+  ASSERT_EQ(run((old + 1) % 3, {"LPOP", "jobs"}), "\"first\"");
+  cluster_.restart(old, true);
+  cluster_.run_for(3000);
+  EXPECT_EQ(run(old, {"GET", "k"}), "\"v\"");
+  EXPECT_EQ(run(old, {"DEL", "jobs"}), "1");
+}
+
 TEST_F(Fencing, ALowDiskFetchesTheMajoritysWritesBeforeItGrants) {
   const std::size_t old = start();
   const std::size_t next = cluster_.ring().replicas(cluster_.partition_of_redis("k")).at(1).value;

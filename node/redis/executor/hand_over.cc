@@ -32,6 +32,17 @@ void PrimaryHandOver::answer_when_done(Step& step) {
       step.effects.warnings.emplace_back(
           "stopping although a Redis command is unfinished, or no other replica has the last "
           "writes");
+    // If a peer has all commands, only expiry and sweeps can follow, which need no rollback.
+    for (const Partition partition : handed_over_) {
+      const auto here = replicas_.find(partition);
+      if (!is_done || here == replicas_.end() || own_writes(here->second).empty()) continue;
+      const auto has_all = [&](const auto& peer) {
+        return peer.second.applied.covers(own_writes(here->second));
+      };
+      const auto& peers = here->second.peers();
+      if (std::any_of(peers.begin(), peers.end(), has_all))
+        step.outbox.unfenced.push_back(partition);
+    }
     answer_control(step, control.id, {});
     return true;
   });
