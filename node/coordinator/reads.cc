@@ -540,6 +540,11 @@ void Reads::on_peer_down(Step& step, NodeIndex peer) {
       }
       if (pending.quorum.suffices())
         go_on(step, it);
+      else if (lacks_replicas(pending) &&
+               peer_states_.count_reachable(pending.partition, pending.level) >=
+                   pending.quorum.needed() &&
+               !peer_states_.is_up(peer))
+        begin_anew(step, it);  // Another replica has connected since the read began.
       else if (lacks_replicas(pending))
         fail(step, it, absl::StatusCode::kUnavailable,
              peer_states_.too_few(pending.partition, pending.level));

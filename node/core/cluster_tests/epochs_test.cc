@@ -173,6 +173,19 @@ TEST_F(Fencing, AnInterruptionWithoutASuccessorOnlyDelays) {
   EXPECT_EQ(answer(read), "\"1\"");
 }
 
+TEST_F(Fencing, AQueryUsesAReplicaThatConnectedAfterItBegan) {
+  const std::size_t primary = start();
+  cluster_.isolate((primary + 1) % 3);
+  cluster_.clog(primary, (primary + 2) % 3);
+  cluster_.run_for(100);
+  const std::uint64_t id = ask(primary, {"INCR", "n"});
+  cluster_.run_for(10);
+  cluster_.heal(primary, (primary + 1) % 3);
+  cluster_.run_for(100);
+  cluster_.crash((primary + 2) % 3, sim::Disk::kKept);
+  EXPECT_EQ(answer(id), "1");
+}
+
 TEST_F(Fencing, AMinorityServesLevelOneAndItsWritesMerge) {
   const std::size_t old = start();
   cluster_.isolate(old);
