@@ -533,7 +533,7 @@ bool prefers_proxy(const RunOptions& options) {
 
 RunResult run(const RunOptions& options) {
   // A node that stops waits for its idle clients to notice, which gRPC lets them do every 5 s.
-  if (options.security == kThereAndBack)
+  if (options.security == kThereAndBack || !options.upgrade_from.empty())
     setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "50", 1);
   const bool isolated = !prefers_proxy(options) && enter_namespaces().empty();
   const std::string missing = missing_for(options, isolated);
