@@ -219,7 +219,9 @@ void SnapshotReceiver::ask(Step& step, const Replica& replica, Incoming& transfe
     for (const auto& [page, at] : std::exchange(transfer.asked, {}))
       send_request(step, replica, transfer, page);
   }
-  while (may_ask_more(transfer, has_clients))
+  // Filling an empty replica yields to clients. For any other replica, a quorum may be waiting.
+  const bool yields = !replica.is_in_sync() && (has_clients || transfer.is_peer_busy);
+  while (may_ask_more(transfer, yields))
     send_request(step, replica, transfer, transfer.next_page++);
   if (transfer.retry_at == kNever && !transfer.asked.empty()) {
     const int doublings = peer_states_.is_near(transfer.peer)
@@ -230,7 +232,7 @@ void SnapshotReceiver::ask(Step& step, const Replica& replica, Incoming& transfe
   next_wake_ = std::min(next_wake_, transfer.retry_at);
 }
 
-bool SnapshotReceiver::may_ask_more(const Incoming& transfer, bool has_clients) {
+bool SnapshotReceiver::may_ask_more(const Incoming& transfer, bool yields) {
   if (transfer.next_page == 0) {
     const auto open = std::count_if(transfers_.begin(), transfers_.end(), [&](const auto& each) {
       return each.second.peer == transfer.peer && each.second.next_page > 0;
@@ -242,9 +244,7 @@ bool SnapshotReceiver::may_ask_more(const Incoming& transfer, bool has_clients) 
   if (transfer.next_page >= transfer.asked.begin()->first + kMaxPagesAhead) return false;
   if (!peer_states_.is_near(transfer.peer))
     return awaited_bytes(transfer.peer) < pace_of(transfer.peer).window();
-  // Filling a replica yields to clients.
-  if (transfer.source->is_full && (has_clients || transfer.is_peer_busy)) return false;
-  return transfer.asked.size() < kSnapshotPagesPerPage &&
+  return !yields && transfer.asked.size() < kSnapshotPagesPerPage &&
          awaited_bytes(transfer.peer) < options_.max_in_flight_bytes;
 }
 

@@ -122,7 +122,7 @@ class SnapshotReceiver {
   All::iterator drop(All::iterator it);
 
   void ask(Step& step, const Replica& replica, Incoming& transfer, bool has_clients);
-  bool may_ask_more(const Incoming& transfer, bool has_clients);
+  bool may_ask_more(const Incoming& transfer, bool yields);
   static void send_request(Step& step, const Replica& replica, Incoming& transfer,
                            std::uint64_t page);
   std::size_t awaited_bytes(NodeIndex peer) const;
