@@ -328,7 +328,13 @@ void Run::mend_and_rest() {
 }
 
 // A replica that has lost its disk, or whose partition moves, may need nodes that are out of reach.
+// So does one that has lost its power: it takes no Redis writes until it has caught up with a peer.
 void Run::check_bank_served(const std::vector<std::size_t>& nodes) {
+  const auto takes_writes = [this](std::size_t node) {
+    return cluster_.is_up(node) && cluster_.is_replica(node, bank_->partition()) &&
+           !cluster_.is_catching_up(node, bank_->partition());
+  };
+  if (oracle_.lost_something() && std::ranges::none_of(nodes, takes_writes)) return;
   if (!oracle_.lost_a_disk() && !plan_.reforms && !plan_.bank->is_pinned)
     drills_->check_served(nodes);
 }
