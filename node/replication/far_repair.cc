@@ -57,6 +57,7 @@ void FarRepair::forget(NodeIndex node, Partition partition) {
   far.fetches.forget(partition);
   far.probed.erase(partition);
   far.urgent.erase(partition);
+  far.unreadable.erase(partition);
   far.walks_since.erase(partition);
 }
 
@@ -223,6 +224,8 @@ Clock FarRepair::to_fetch(const Far& far, const Replica& replica, Instant now) c
     if (!is_ripe && !is_urgent) continue;
     if (!otherwise.has_value()) otherwise = comes_otherwise(replica);
     Clock lacking = stated.applied.minus(replica.clock()).minus(*otherwise);
+    if (const auto it = far.unreadable.find(replica.partition()); it != far.unreadable.end())
+      lacking = lacking.minus(it->second);
     if (!lacking.empty() && (is_ripe || lacking.count() <= options_.page.dots)) return lacking;
   }
   return {};
@@ -244,7 +247,12 @@ void FarRepair::fetch(Step& step, NodeIndex node) {
       if (!far.fetches.has_room()) return;
       const Replica& replica = replicas_.at(partition);
       const Clock dots = to_fetch(far, replica, step.now.mono);
-      if (dots.empty()) continue;
+      if (dots.empty()) {
+        // Unreadable dots are tried again when a later statement has become ripe.
+        if (far.fetches.asked(partition).empty() && far.unreadable.erase(partition) > 0)
+          far.fetches.forget_stated(partition);
+        continue;
+      }
       // A peer that is not in sync may be corrupt, and then it can only send single dots.
       bool needs_snapshot = replica.has_transactional_keys() && replica.peers().at(node).is_in_sync;
       if (KV_PLANTED(kRepairedPageByPage)) needs_snapshot = false;
@@ -273,7 +281,10 @@ void FarRepair::on_fetched(Step& step, NodeIndex node, Replica& replica, const S
   } else if (!replica.clock().covers(page.unnamed)) {
     if (!is_walked(replica)) peers_.at(node).sessions.want(partition);
   } else if (!page.more && page.unnamed.empty() && !replica.clock().covers(asked)) {
-    far.fetches.forget_stated(partition);  // it has lost them, or cannot read them
+    if (page.unfit && page.applied.covers(asked))
+      far.unreadable[partition].join(asked.minus(replica.clock()));
+    else
+      far.fetches.forget_stated(partition);  // The peer has lost them.
   }
 }
 

@@ -123,6 +123,8 @@ class FarRepair {
     };
     std::map<Partition, Probed> probed{};
     std::set<Partition> urgent{};  // exchanges that somebody waits for
+    // The dots that the peer could not supply. They are skipped until all others have been asked for.
+    std::map<Partition, Clock> unreadable{};
     Instant connected_at{};
     Instant next_urgent{};
     Instant next_fetch = kNever;                 // beside those of maintain()
