@@ -242,9 +242,10 @@ void Oracle::issued(const Delta& delta) {
   conflicts_.issued(delta);
   if (policy.is_ordered()) {
     const std::string why_not = skew_.has_value() ? skew_->why_not_to_write() : "";
-    // A delete that is written again, for a late attempt hid it, comes right after that attempt and takes nothing from the clock.
+    // A delete or an expired value that is written again, for a late attempt hid it, comes right after that attempt and takes nothing from the clock.
     const bool is_correction =
-        !delta.version.value.has_value() && !delta.request.has_value() &&
+        (!delta.version.value.has_value() || is_emptied(delta.version)) &&
+        !delta.request.has_value() &&
         std::count(known.issued.begin(), known.issued.end(), Hlc{delta.version.hlc.bits - 1}) > 0;
     if (!why_not.empty() && !made_again_.contains(delta.version.dot) && !is_correction)
       violate(Check::kSkewGuarded,
