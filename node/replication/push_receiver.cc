@@ -35,8 +35,10 @@ bool is_awaited(const Group& group) { return !group.answered && !group.is_bulk; 
 
 // True if the replica has the predecessors of a transactional group.
 bool is_in_order(const Replica& replica, const Group& group) {
-  return replica.clock().covers(group.predecessors.value()) ||
-         replica.clock().contains(first_dot(group));
+  const Clock& clock = replica.clock();
+  if (clock.covers(group.predecessors.value())) return true;
+  // An incomplete replica may have the group's leading deletes without their predecessors.
+  return replica.is_incomplete() ? clock.covers(dots_in(group)) : clock.contains(first_dot(group));
 }
 
 // Records that the replica has applied writes without `dots`, which should have come with them.
