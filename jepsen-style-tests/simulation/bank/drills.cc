@@ -38,6 +38,16 @@ void Drills::load_for(std::int64_t ms, std::int64_t every_ms) {
   }
 }
 
+// A link that dropped messages unnoticed may have left a primary unaware of its successor. It learns
+// of that from its first command above ONE, whose outcome is then unknown.
+void Drills::expect_written(std::size_t node, const redis::Args& args, Level level) {
+  RedisReply reply = clients_.ask(node, args, level);
+  if (is_unknown(reply)) reply = clients_.ask(node, args, level);
+  if (reply.is_error())
+    violate_(Check::kLiveness,
+             absl::StrCat(args[0], " at ", to_string(level), " at n", node + 1, ": ", reply.text));
+}
+
 void Drills::check_served(const std::vector<std::size_t>& nodes) {
   struct Count {
     std::size_t all = 0;
@@ -63,12 +73,7 @@ void Drills::check_served(const std::vector<std::size_t>& nodes) {
                                 ? total.reached == total.all
                                 : total.is_majority() && (pins.empty() || home.is_majority());
     if (!has_enough) continue;
-    RedisReply reply = clients_.ask(node, {"INCR", "served"}, level);
-    // A link that dropped messages unnoticed may have left a primary unaware of its successor.
-    if (is_unknown(reply)) reply = clients_.ask(node, {"INCR", "served"}, level);
-    if (reply.is_error())
-      violate_(Check::kLiveness,
-               absl::StrCat("INCR at ", to_string(level), " at n", node + 1, ": ", reply.text));
+    expect_written(node, {"INCR", "served"}, level);
   }
 }
 
@@ -131,7 +136,7 @@ void Drills::fill_disks() {
   };
   const auto spare_key = [](NodeIndex node) { return absl::StrCat("spare", node.value + 1); };
   for (const NodeIndex node : replicas)
-    expect_success(node, {"SET", spare_key(node), "x"}, Level::kAll);
+    expect_written(node.value, {"SET", spare_key(node), "x"}, Level::kAll);
   const std::size_t first = rng_.below(replicas.size());
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     cluster_.set_low_disk(replicas[(first + i) % replicas.size()].value, kLowDiskError);

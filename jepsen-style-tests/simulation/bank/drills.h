@@ -38,6 +38,7 @@ class Drills {
   // Fills the disks one after another under load. Reads and deletes must still succeed.
   void fill_disks();
 
+  void expect_written(std::size_t node, const redis::Args& args, Level level);
   void set_cut(std::size_t side, bool is_cut);
   void load_for(std::int64_t ms, std::int64_t every_ms);
   std::size_t any_replica();
