@@ -78,7 +78,10 @@ void Oracle::left(std::size_t node, Partition partition) {
   Clock dispensable;
   for_each_dot(alone, [&](Dot dot) {
     const auto written = writes_.find(dot);
-    if (written == writes_.end()) return;
+    if (written == writes_.end()) {  // The commit that made it has also superseded it.
+      if (made_again_.contains(dot)) dispensable.add(dot);
+      return;
+    }
     if (storage::is_strict(*written->second.key->name) ||
         (!request_of_.contains(dot) && is_copy(written->second)))
       dispensable.add(dot);
