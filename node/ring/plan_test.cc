@@ -285,7 +285,7 @@ TEST(Topology, OnlyReleasesThatKnowTheFormatCanReadIt) {
   Topology topology = upgraded(first(3));
   std::string bytes = encode_topology(topology);
   EXPECT_FALSE(unseal(bytes).ok()) << "older releases begin with this";
-  for (const int damaged : {1, 3}) {
+  for (const std::uint32_t damaged : {1U, kLatestFormat - 1, kLatestFormat + 1}) {
     bytes.front() = static_cast<char>(damaged);
     EXPECT_EQ(decode_topology(bytes).status().code(), absl::StatusCode::kDataLoss) << damaged;
   }
