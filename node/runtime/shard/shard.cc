@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/check.h"
@@ -23,6 +24,7 @@
 #include "node/messages/message_codec.h"
 #include "node/messages/redis_failure.h"
 #include "node/redis/exec.h"
+#include "node/redis/executor/traits.h"
 #include "node/redis/key/names.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/log/log.h"
@@ -87,9 +89,17 @@ struct Asked {
 };
 struct UnderWay {
   OnAnswer answer;
-  std::size_t bytes = 0;                                     // of the request
-  std::variant<std::monostate, ClientGet, ClientScan> read;  // to begin it again
+  std::size_t bytes = 0;                                                    // of the request
+  std::variant<std::monostate, ClientGet, ClientScan, ClientCommand> read;  // to begin it again
   int restarts = 0;
+  std::uint64_t connection = 0;  // As in ClientCommand.
+};
+// The Redis reads that one connection has under way.
+struct ConnectionReads {
+  std::size_t count = 0;
+  // The id of its latest command that has been answered or may have taken effect. An earlier read
+  // cannot begin again, because it would then run after that command.
+  std::uint64_t overtaken_by = 0;
 };
 struct SyncEnded {
   std::uint64_t core = 0;  // the one that asked for it
@@ -149,6 +159,15 @@ bool is_script(const Queued& item) {
   return command != nullptr && (is_script(command->args) || command->piece.has_value());
 }
 
+// Returns true if the command certainly writes nothing. Transactions are costly to decode, so they
+// are only examined while the disk is low.
+bool only_reads(const std::vector<std::string>& args, bool is_disk_low) {
+  if (args.empty()) return false;
+  if (args.front() != redis::kExec || !is_disk_low) return !is_write(args);
+  const auto exec = redis::decode(args);
+  return exec.has_value() && std::ranges::none_of(exec->commands, is_write);
+}
+
 [[noreturn]] void die(const absl::Status& status) {
   log::error(absl::StrCat("cannot continue: ", status.ToString()));
   std::abort();
@@ -159,6 +178,15 @@ constexpr std::int64_t kFullMs = 5'000;
 // Of a read, after commits that have failed: it may be what makes them fail.
 constexpr int kMostRestarts = 3;
 constexpr std::int64_t kLogFailedCommitsEveryMs = 60'000;
+
+WriteResult write_without_space(const std::string& why) {
+  return {
+      Outcome::kNotApplied, absl::StatusCode::kResourceExhausted, why + "; not applied", {}, {}, 0};
+}
+
+RedisReply command_without_space(const std::string& why) {
+  return failed(RedisFailure::kNoSpace, absl::StrCat("MISCONF ", why, "; nothing was changed"));
+}
 
 ClientReadReply unreadable(std::uint64_t id, const std::string& why) {
   ClientReadReply reply;
@@ -208,6 +236,8 @@ struct Shard::Impl {
   void execute(Effects& effects);
   bool changes_catalog(const storage::WriteBatch& batch) const;
   void start_over(const absl::Status& why);
+  std::vector<Asked> take_repeatable_reads();
+  bool reject_for_reads(Asked& asked);
   void answer(ClientReply& reply);
   void wake_up_at(Instant at);
   Instant send_all(const std::vector<Envelope>& messages);
@@ -265,6 +295,7 @@ struct Shard::Impl {
   std::uint64_t next_id = 1;
   std::uint64_t group_first_id = 1;  // requests from here on are of the group being executed
   std::map<std::uint64_t, UnderWay> under_way;
+  absl::flat_hash_map<std::uint64_t, ConnectionReads> connection_reads;  // By connection.
   std::uint64_t anti_entropy_bytes_sent = 0;
   std::uint64_t anti_entropy_bytes_received = 0;
   struct Outgoing {
@@ -443,7 +474,7 @@ void Shard::Impl::check_free_space(Now at) {
 
 void Shard::Impl::handle(Queued& item, Now at) {
   if (auto* asked = std::get_if<Asked>(&item)) {
-    handle_request(*asked, at);
+    if (!reject_for_reads(*asked)) handle_request(*asked, at);
   } else if (auto* received = std::get_if<Received>(&item)) {
     if (is_anti_entropy(received->message.message)) anti_entropy_bytes_received += received->bytes;
     core->step(std::move(received->message), at);
@@ -479,6 +510,24 @@ void Shard::Impl::handle(Queued& item, Now at) {
   }
 }
 
+// Rejects a write while a read is on its last attempts, since another failed commit would interrupt it
+// again. Returns true if it did. The oldest request has been restarted most often.
+bool Shard::Impl::reject_for_reads(Asked& asked) {
+  if (!is_disk_low || under_way.empty() || under_way.begin()->second.restarts < kMostRestarts - 1)
+    return false;
+  const auto* command = std::get_if<ClientCommand>(&asked.request);
+  if (command != nullptr ? only_reads(command->args, is_disk_low)
+                         : !std::holds_alternative<ClientWrite>(asked.request))
+    return false;
+  const std::string text = "the node could not write: disk full. Free some space there";
+  held_bytes -= asked.bytes;
+  if (command != nullptr)
+    std::get<OnCommand>(asked.answer)({next_id++, command_without_space(text)});
+  else
+    std::get<OnWrite>(asked.answer)({next_id++, self, write_without_space(text)});
+  return true;
+}
+
 void Shard::Impl::handle_request(Asked& asked, Now at) {
   const std::uint64_t id = next_id++;
   UnderWay& started = under_way[id];
@@ -487,6 +536,13 @@ void Shard::Impl::handle_request(Asked& asked, Now at) {
   started.restarts = asked.restarts;
   if (const auto* get = std::get_if<ClientGet>(&asked.request)) started.read = *get;
   if (const auto* scan = std::get_if<ClientScan>(&asked.request)) started.read = *scan;
+  if (const auto* command = std::get_if<ClientCommand>(&asked.request)) {
+    started.connection = command->connection;
+    if (only_reads(command->args, is_disk_low)) {
+      started.read = *command;
+      if (command->connection != 0) ++connection_reads[command->connection].count;
+    }
+  }
   const auto cpu_us = [this] {
     return options.core.cpu_clock == nullptr ? thread_cpu_us() : options.core.cpu_clock();
   };
@@ -606,6 +662,12 @@ void Shard::Impl::answer(ClientReply& reply) {
   const auto it = under_way.find(id);
   KV_CHECK(it != under_way.end(), "every request is answered once");
   held_bytes -= it->second.bytes;  // first: who is answered may ask again
+  if (const auto reads = connection_reads.find(it->second.connection);
+      reads != connection_reads.end()) {
+    reads->second.overtaken_by = std::max(reads->second.overtaken_by, id);
+    if (std::holds_alternative<ClientCommand>(it->second.read) && --reads->second.count == 0)
+      connection_reads.erase(reads);
+  }
   if (auto* written = std::get_if<ClientWriteReply>(&reply))
     std::get<OnWrite>(it->second.answer)(*written);
   else if (auto* command = std::get_if<ClientCommandReply>(&reply))
@@ -617,25 +679,51 @@ void Shard::Impl::answer(ClientReply& reply) {
   under_way.erase(it);
 }
 
+// Removes the reads that can begin again after a failed commit from `under_way`, and returns them in order.
+std::vector<Asked> Shard::Impl::take_repeatable_reads() {
+  auto connections = std::exchange(connection_reads, {});
+  for (const auto& [id, started] : under_way) {
+    if (id >= group_first_id) break;  // The failed group has had no effect.
+    if (started.connection == 0 || std::holds_alternative<ClientCommand>(started.read)) continue;
+    std::uint64_t& overtaken_by = connections[started.connection].overtaken_by;
+    overtaken_by = std::max(overtaken_by, id);
+  }
+  std::vector<Asked> reads;
+  for (auto next = under_way.begin(); next != under_way.end();) {
+    const auto it = next++;
+    UnderWay& started = it->second;
+    if (std::holds_alternative<std::monostate>(started.read) || started.restarts == kMostRestarts ||
+        it->first < connections[started.connection].overtaken_by)
+      continue;
+    const auto repeat = [&](auto& read) {
+      reads.push_back(
+          {std::move(read), std::move(started.answer), started.bytes, started.restarts + 1});
+    };
+    if (auto* get = std::get_if<ClientGet>(&started.read))
+      repeat(*get);
+    else if (auto* scan = std::get_if<ClientScan>(&started.read))
+      repeat(*scan);
+    else
+      repeat(std::get<ClientCommand>(started.read));
+    under_way.erase(it);
+  }
+  return reads;
+}
+
 void Shard::Impl::start_over(const absl::Status& why) {
   if (const Instant at = monotonic_now(); at >= log_failed_commit_from) {
     log_failed_commit_from = after_ms(at, kLogFailedCommitsEveryMs);
     log::error(absl::StrCat("nothing of the last group was written: ", std::string(why.message())));
   }
   const std::string text = absl::StrCat("the node could not write: ", std::string(why.message()));
-  WriteResult refused{Outcome::kNotApplied,
-                      absl::StatusCode::kResourceExhausted,
-                      text + "; not applied",
-                      {},
-                      {},
-                      0};
+  const WriteResult refused = write_without_space(text);
   WriteResult unknown{Outcome::kUnknown,
                       absl::StatusCode::kDeadlineExceeded,
                       text + "; it may have been stored",
                       {},
                       {},
                       0};
-  std::vector<Asked> reads;
+  std::vector<Asked> reads = take_repeatable_reads();
   for (auto& [id, started] : std::exchange(under_way, {})) {
     held_bytes -= started.bytes;
     if (auto* on_write = std::get_if<OnWrite>(&started.answer))
@@ -643,20 +731,14 @@ void Shard::Impl::start_over(const absl::Status& why) {
     else if (auto* on_command = std::get_if<OnCommand>(&started.answer))
       (*on_command)(
           {id, id >= group_first_id
-                   ? failed(RedisFailure::kNoSpace,
-                            absl::StrCat("MISCONF ", text, "; nothing was changed"))
+                   ? command_without_space(text)
                    : failed(RedisFailure::kUnknown,
                             absl::StrCat("MISCONF ", text, "; it may have been executed"))});
     else if (auto* on_change = std::get_if<OnChange>(&started.answer))
       (*on_change)({id, absl::StatusCode::kDeadlineExceeded,
                     text + "; the cluster may have changed all the same: `kv cluster status`"});
-    else if (started.restarts++ == kMostRestarts)
-      std::get<OnRead>(started.answer)(unreadable(id, text));
-    else if (auto* get = std::get_if<ClientGet>(&started.read))
-      reads.push_back({std::move(*get), std::move(started.answer), 0, started.restarts});
     else
-      reads.push_back({std::get<ClientScan>(std::move(started.read)), std::move(started.answer), 0,
-                       started.restarts});
+      std::get<OnRead>(started.answer)(unreadable(id, text));
   }
   LastPublished published = std::move(core->last_published());
   make_core();

@@ -104,6 +104,18 @@ class ShardTest : public testing::Test {
     return promise->get_future();
   }
 
+  std::future<RedisReply> command(redis::Args args, std::uint64_t connection,
+                                  Level level = Level::kOne) {
+    const auto promise = std::make_shared<std::promise<RedisReply>>();
+    ClientCommand asked{0,    kP, "redis0", std::move(args), after_ms(monotonic_now(), kLongMs),
+                        level};
+    asked.connection = connection;
+    EXPECT_TRUE(shard_->submit(std::move(asked), [promise](ClientCommandReply reply) {
+      promise->set_value(std::move(reply.reply));
+    }));
+    return promise->get_future();
+  }
+
   std::optional<std::string> value_of(const std::string& name) {
     const ClientReadReply reply = await(get(name));
     EXPECT_EQ(reply.code, absl::StatusCode::kOk) << reply.message;
@@ -539,6 +551,46 @@ TEST_F(ShardTest, AReadUnderWayBeginsAgainWhenTheDiskIsFull) {
   const ClientReadReply reply = await(std::move(read));
   EXPECT_EQ(reply.code, absl::StatusCode::kOk) << reply.message;
   EXPECT_THAT(reply.items.at(0).versions, testing::IsEmpty()) << "nothing of it was written";
+}
+
+TEST_F(ShardTest, RedisReadsInAFailedGroupAreAnsweredWithoutItsWrites) {
+  start(1);
+  ASSERT_FALSE(await(command({"SET", "k", "v"}, 1)).is_error());
+  engine_.commits().hold();
+  auto first = submit(write_of("first"));
+  engine_.commits().await_waiting();
+  auto before = command({"GET", "k"}, 1);
+  auto deletion = command({"DEL", "k"}, 1);
+  auto after = command({"GET", "k"}, 1);
+  auto transaction = command(redis::encode({{}, {redis::Args{"GET", "k"}}}), 2);
+  engine_.set_free_space(false);
+  set_full(true);
+  engine_.commits().open();
+  EXPECT_EQ(await(std::move(before)).text, "v");
+  EXPECT_THAT(await(std::move(deletion)).text, HasSubstr("nothing was changed"));
+  EXPECT_EQ(await(std::move(after)).text, "v");
+  EXPECT_EQ(await(std::move(transaction)).items.at(0).text, "v");
+}
+
+TEST_F(ShardTest, ARedisReadOutlastsFailingDeletesUnlessALaterWriteMayHaveOvertakenIt) {
+  start(2);
+  ASSERT_EQ(await(submit(write_of("k"))).outcome, Outcome::kApplied);
+  auto read = command({"GET", "k"}, 1, Level::kQuorum);
+  auto overtaken = command({"GET", "k"}, 2, Level::kQuorum);
+  auto later = command({"SET", "k", "v"}, 2, Level::kQuorum);
+  settle();
+  engine_.set_free_space(false);
+  set_full(true);
+  ClientWrite deletion = write_of("k");
+  deletion.value.reset();
+  for (int i = 0; i < 10; ++i) ASSERT_EQ(await(submit(deletion)).outcome, Outcome::kNotApplied);
+  EXPECT_THAT(await(std::move(overtaken)).text, HasSubstr("MISCONF"));
+  settle();
+  ReadReply answer;
+  answer.request = sent<ReadRequest>(kPeer).back().request;
+  shard_->post(FromPeer{kPeer, {kP, std::move(answer)}}, 10);
+  const RedisReply reply = await(std::move(read));
+  EXPECT_TRUE(reply.is_null()) << reply.text;
 }
 
 TEST_F(ShardTest, ANearlyFullDiskTakesWhatFreesSpace) {
