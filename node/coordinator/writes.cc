@@ -41,6 +41,24 @@ WriteAnswer with_state(WriteAnswer answer, const KeyWrite& write) {
   return answer;
 }
 
+// A full transfer brings objects and request records before its dots enter the clock. Under an ordered
+// policy, an object whose context names the dot already holds a later write, so the dot can be marked
+// as processed at once. Under other policies the write may still have versions to remove.
+absl::Status process_if_superseded(Replica& replica, Transaction& tx, const std::string& key,
+                                   const storage::RequestRecord& made) {
+  if (replica.clock().contains(made.dot) || replica.is_installing() || !replica.is_in_sync() ||
+      replica.is_transactional(key) || !storage::policy_of(key).is_ordered())
+    return absl::OkStatus();
+  const auto object = replica.read(tx.view, key);
+  if (!object.ok() || !object->context.contains(made.dot)) return object.status();
+  SyncPage page;
+  Item& item = page.items.emplace_back();
+  item.key = key;
+  item.dots.add(made.dot);
+  item.requests.push_back(made);
+  return replica.apply_page(tx, page);
+}
+
 }  // namespace
 
 Writes::Writes(const PeerStates& peer_states, Replicas& replicas, HlcClock& hlc, Router& router,
@@ -218,7 +236,10 @@ bool Writes::answer_known(Step& step, const Task& write) {
 
 // As if the first attempt had come now: whoever is known to have its dot counts.
 void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
-  const Replica& here = replicas_.at(write.partition);
+  Replica& here = replicas_.at(write.partition);
+  if (const absl::Status status = process_if_superseded(here, step.tx, write.key, made);
+      !status.ok())
+    step.effects.warnings.push_back(absl::StrCat("request: ", status.ToString()));
   const bool disk = write.durability == Durability::kDisk;
   Quorum quorum = peer_states_.quorum(write.partition, write.level, write.durability);
   // The request may have come before what it has written.

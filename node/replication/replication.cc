@@ -289,7 +289,19 @@ void Replication::on_unusable_page(Step& step, NodeIndex from, Replica& replica,
 
 absl::Status Replication::take_page(Step& step, NodeIndex from, Replica& replica,
                                     const SyncPage& page) {
-  const absl::Status status = replica.apply_page(step.tx, page, transfers(replica.partition()));
+  // The request records at the end of a full transfer can be newer than its objects. A retry that found
+  // such a record would wait for its write to cross the link, so the record is left to come with it.
+  std::optional<SyncPage> trimmed;
+  if (const Sessions::Active* session = peers_.at(from).sessions.active_at(replica.partition());
+      !page.requests.empty() && !peer_states_.is_near(from) && session != nullptr &&
+      session->target.has_value()) {
+    const Clock& target = *session->target;
+    std::erase_if(trimmed.emplace(page).requests, [&](const storage::RequestRecord& request) {
+      return !target.contains(request.dot) && !replica.clock().contains(request.dot);
+    });
+  }
+  const absl::Status status = replica.apply_page(step.tx, trimmed.has_value() ? *trimmed : page,
+                                                 transfers(replica.partition()));
   if (!status.ok()) return status;
   ++counters_.pages_received;
   counters_.objects_received += page.items.size();
