@@ -26,6 +26,32 @@ CursorRefusal refusal_for(const absl::Status& read_error) {
   return absl::IsDataLoss(read_error) ? CursorRefusal::kTooOld : CursorRefusal::kUnavailable;
 }
 
+// How far the wall clock may have advanced since the latest checkpoint.
+constexpr std::int64_t kSinceCheckpointMs = 1000;
+
+// Returns the time by which the versions of `record` count as expired. That is `wall`, unless the clock
+// was set back from at most `highest` after a version's entry in the expiry index had been erased. The
+// log does not report that expiry again, so the version must stay expired for watchers.
+absl::StatusOr<WallMs> expiry_horizon(const storage::Engine& engine, Partition partition,
+                                      std::string_view key,
+                                      const std::optional<std::string>& record,
+                                      const std::vector<Version>& shown, WallMs wall,
+                                      WallMs highest) {
+  if (layout::is_redis(key)) return wall;
+  for (const Version& version : shown) {
+    if (version.lineage || version.expires <= wall || version.expires > highest) continue;
+    const auto entry = engine.get(storage::Family::kMeta,
+                                  storage::due_key(partition, drop_time(version).value(), key));
+    if (!entry.ok()) return entry.status();
+    if (entry->has_value()) continue;
+    // A write since the record was read also erases the entry. The log will report that write.
+    const auto current = engine.get(storage::Family::kObjects, storage::object_key(partition, key));
+    if (!current.ok()) return current.status();
+    if (*current == record) wall = version.expires;
+  }
+  return wall;
+}
+
 }  // namespace
 
 ChangeRead::ChangeRead(Feed& feed, const Checkpoints& checkpoints, ChangesRequest request,
@@ -185,6 +211,14 @@ void ChangeRead::add_state(Part& part, std::string_view key, bool is_written, Wa
   wanted_ = bytes_ + key.size() + (record->has_value() ? (*record)->size() : 0);
   if (wanted_ > allowed_) return;
   auto shown = shown_by(key, *record, wall);
+  for (const Checkpoint* const latest = checkpoints_.latest(); latest != nullptr && shown.ok();) {
+    const auto horizon = expiry_horizon(feed_.engine(), part.cursor.partition, key, *record, *shown,
+                                        wall, WallMs{latest->wall.ms + kSinceCheckpointMs});
+    if (!horizon.ok()) return refuse(part, refusal_for(horizon.status()));
+    if (*horizon == wall) break;
+    wall = *horizon;
+    shown = shown_by(key, *record, wall);  // This may uncover other versions.
+  }
   if (!shown.ok()) return refuse(part, refusal_for(shown.status()));
   part.states.emplace(key, KeyState{std::string(key), *std::move(shown), is_written});
   ++states_;
