@@ -8,7 +8,7 @@
 #include <string>
 
 #include "jepsen-style-tests/simulation/plan.h"
-#include "jepsen-style-tests/simulation/wire_text.h"
+#include "jepsen-style-tests/simulation/wire_text_codec.h"
 #include "node/base/simulation.h"
 #include "node/core/testing/cluster.h"
 

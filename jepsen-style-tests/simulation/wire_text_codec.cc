@@ -1,4 +1,4 @@
-#include "jepsen-style-tests/simulation/wire_text.h"
+#include "jepsen-style-tests/simulation/wire_text_codec.h"
 
 #include <google/protobuf/io/coded_stream.h>
 
