@@ -19,6 +19,10 @@ namespace {
 // overwrites may be listed.
 constexpr std::size_t kMaxRetractionBytes = 64 << 10;
 
+// How far a writer's clock is assumed to be ahead at most: 500 ms. With more skew, an ordinary
+// overwrite may be listed.
+constexpr Hlc kSkewAllowance{std::uint64_t{500} << 16};
+
 std::size_t memory_of(const Retraction& retraction) {
   return sizeof retraction + retraction.key.size() +
          retraction.replaced.runs().size() * sizeof(Clock::Run);
@@ -81,8 +85,20 @@ absl::Status Conflicts::take_back_seen(Transaction& tx, const Delta& write) {
   Retraction overwrite{write.key, write.version.dot, write.version.hlc,
                        write.context.minus(Clock{write.version.dot})};
   const auto erased = erase_overwritten(tx, overwrite);
-  if (erased.value_or(0) > 0) KV_MARK(kConflictTakenBack);
-  return erased.status();
+  if (!erased.ok()) return erased.status();
+  if (*erased > 0) KV_MARK(kConflictTakenBack);
+
+  // A fast clock makes a write look later than a winner that in fact followed it. Such a write has
+  // seen the loser but not the winner, and is judged by an earlier timestamp.
+  Clock seen_without_winner;
+  for (const Clock::Run& run : overwrite.replaced.runs())
+    for (auto it = noted_.lower_bound({run.actor, run.first});
+         it != noted_.end() && it->first <= Dot{run.actor, run.last}; ++it)
+      if (it->second.winner != Dot{} && !write.context.contains(it->second.winner))
+        seen_without_winner.add(it->first);
+  overwrite.replaced = std::move(seen_without_winner);
+  overwrite.hlc.bits -= std::min(overwrite.hlc.bits, kSkewAllowance.bits);
+  return erase_overwritten(tx, overwrite).status();
 }
 
 absl::Status Conflicts::retract(Transaction& tx, const Retraction& retraction) {

@@ -138,6 +138,20 @@ TEST_F(ConflictsTest, AReadThatRepairsTellsWhetherTheLoserWasKnown) {
   EXPECT_EQ(a_.value("k"), "late");
 }
 
+TEST_F(ConflictsTest, AnOverwriteByAFastClockTakesTheEntryBack) {
+  b_.set_wall_ms(5000);
+  const Delta first = b_.put("k", "first");
+  c_.apply(first);
+  c_.set_wall_ms(5041);
+  const Delta second = c_.put("k", "second");
+  a_.set_wall_ms(5002);
+  a_.put("k", "third");
+  a_.apply(first);
+  EXPECT_THAT(noted(a_), ElementsAre("2:1 < 1:1"));
+  a_.apply(second);
+  EXPECT_THAT(noted(a_), ElementsAre("1:1 < 3:1"));
+}
+
 TEST_F(ConflictsTest, AnEarlierWriteThatHadSeenTheLoserTakesItsEntryBackAndALaterOneDoesNot) {
   const Delta first = a_.put("k", "first");
   b_.apply(first);
