@@ -6,6 +6,7 @@
 #include "node/base/check.h"
 #include "node/base/limits.h"
 #include "node/base/simulation.h"
+#include "node/coordinator/transferred_write.h"
 #include "node/resolution/sums.h"
 #include "node/storage/keys.h"
 
@@ -39,24 +40,6 @@ WriteAnswer with_state(WriteAnswer answer, const KeyWrite& write) {
   if (!policy.takes_numbers() || !write.value.has_value())
     answer.state->object.context = answer.versions;
   return answer;
-}
-
-// A full transfer brings objects and request records before its dots enter the clock. Under an ordered
-// policy, an object whose context names the dot already holds a later write, so the dot can be marked
-// as processed at once. Under other policies the write may still have versions to remove.
-absl::Status process_if_superseded(Replica& replica, Transaction& tx, const std::string& key,
-                                   const storage::RequestRecord& made) {
-  if (replica.clock().contains(made.dot) || replica.is_installing() || !replica.is_in_sync() ||
-      replica.is_transactional(key) || !storage::policy_of(key).is_ordered())
-    return absl::OkStatus();
-  const auto object = replica.read(tx.view, key);
-  if (!object.ok() || !object->context.contains(made.dot)) return object.status();
-  SyncPage page;
-  Item& item = page.items.emplace_back();
-  item.key = key;
-  item.dots.add(made.dot);
-  item.requests.push_back(made);
-  return replica.apply_page(tx, page);
 }
 
 }  // namespace
@@ -237,9 +220,7 @@ bool Writes::answer_known(Step& step, const Task& write) {
 // As if the first attempt had come now: whoever is known to have its dot counts.
 void Writes::resume(Step& step, const Task& write, const storage::RequestRecord& made) {
   Replica& here = replicas_.at(write.partition);
-  if (const absl::Status status = process_if_superseded(here, step.tx, write.key, made);
-      !status.ok())
-    step.effects.warnings.push_back(absl::StrCat("request: ", status.ToString()));
+  if (!here.clock().contains(made.dot)) process_transferred_write(step, here, write, {});
   const bool disk = write.durability == Durability::kDisk;
   Quorum quorum = peer_states_.quorum(write.partition, write.level, write.durability);
   // The request may have come before what it has written.

@@ -10,6 +10,7 @@
 #include "node/base/simulation.h"
 #include "node/coordinator/failover/timelines.h"
 #include "node/coordinator/pubsub/publish.h"
+#include "node/coordinator/transferred_write.h"
 #include "node/core/maintenance_tasks.h"
 #include "node/core/topology/partition_moves.h"
 #include "node/keyspace/keyspace.h"
@@ -40,6 +41,16 @@ bool is_for_clients(const Event& event) {
          std::holds_alternative<ClientScan>(event) ||
          std::holds_alternative<ClientCommand>(event) ||
          std::holds_alternative<ClientControl>(event);
+}
+
+// Precedes a write that may be a retry of one that a running full transfer has brought.
+void prepare_retry(Step& step, Replicas& replicas, const Replication& replication,
+                   Partition partition, const KeyWrite& write) {
+  if (!write.request.has_value()) return;
+  const Transfers transfers = replication.transfers(partition);
+  if (transfers.empty()) return;
+  if (const auto here = replicas.find(partition); here != replicas.end())
+    process_transferred_write(step, here->second, write, transfers);
 }
 
 // Anti-entropy decides by itself which of these pages a low disk takes.
@@ -178,6 +189,8 @@ void Core::step(Event&& event, Now now) {
 
 void Core::handle(Step& step, ClientWrite& write) {
   if (storage::is_strict(write.key)) return strict_.start(step, std::move(write));
+  if (!write.is_first_attempt)
+    prepare_retry(step, replicas_, *replication_, write.partition, write);
   writes_.start(step, std::move(write));
 }
 
@@ -299,6 +312,8 @@ void Core::deliver(Step& step, NodeIndex from, Message& message) {
   if (!disk_filter_.accepts(message, step.now.mono) &&
       (disk_filter_.is_full(step.now.mono) || !is_atomic_repair(message, replicas_)))
     return;
+  if (const auto* forward = std::get_if<ForwardRequest>(&message.body))
+    prepare_retry(step, replicas_, *replication_, message.partition, forward->write);
   if (!is_push(message) && deliver_to_coordinator(step, from, message)) return;
   const auto it = replicas_.find(message.partition);
   // The two nodes do not share this partition, or no longer do.
