@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_split.h"
 #include "node/api/resp/testing/redis_clients.h"
+#include "node/runtime/lua51/redis_script.h"
 #include "node/runtime/tls/sha1.h"
 
 namespace kv {
@@ -14,6 +15,14 @@ namespace {
 
 class Transactions : public RedisServerTest {
  protected:
+  Transactions() : RedisServerTest(1, with_lua()) {}
+
+  static Shard::Options with_lua() {
+    Shard::Options options;
+    options.core.run_script = scripts::run_redis_script;
+    return options;
+  }
+
   // Returns the reply to EXEC.
   static std::string exec(SocketClient& client, const std::string& commands) {
     const std::string all = client.ask("MULTI|" + commands + "|EXEC");
