@@ -4,8 +4,8 @@
 #   kv_proto_services       the services of kv.proto, admin.proto and backup.proto: gRPC
 #   kv_proto_overview       overview.proto, messages only
 #   kv_proto_node_services  what else a node serves: peer.proto, feed.proto, overview.proto and the standard service for health
-# Beside them kv_cluster_health, the sentence that the nodes' page and `kv status` share, and kv_rdb, the format of
-# Redis' snapshots and of DUMP.
+# Beside them kv_cluster_health, the sentence that the nodes' page and `kv status` share, kv_fixed_point, the arithmetic
+# of counters, and kv_rdb, the format of Redis' snapshots and of DUMP.
 
 set(generated "${CMAKE_CURRENT_BINARY_DIR}/gen")
 file(MAKE_DIRECTORY "${generated}/kv/v1" "${generated}/grpc/health/v1")
@@ -68,6 +68,8 @@ set_source_files_properties(${admin_messages} ${backup_messages} PROPERTIES COMP
 
 kv_library(kv_cluster_health SRCS shared/cluster_health.cc)
 kv_test(cluster_health_test SRCS shared/cluster_health_test.cc DEPS kv_cluster_health)
+
+kv_library(kv_fixed_point SRCS shared/fixed_point.cc DEPS absl::int128 PRIVATE_DEPS absl::str_format absl::strings)
 
 kv_library(kv_rdb SRCS shared/rdb/packed.cc shared/rdb/payload.cc shared/rdb/reader.cc shared/rdb/snapshot.cc shared/rdb/stream_codec.cc PRIVATE_DEPS absl::strings)
 kv_fuzz(payload_fuzz SRCS shared/rdb/payload_fuzz.cc DEPS kv_base kv_rdb)

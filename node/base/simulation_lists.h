@@ -236,6 +236,10 @@
   X(kCounterTakesAll, "an addition takes over the sums of other actors")                        \
   X(kRegisterKeepsSeen, "a put to a register leaves the values that its replica has seen")      \
   X(kCounterLeavesGaps, "an addition supersedes only the version before it")                    \
+  X(kFractionsAssigned, "a fractional increment assigns its result")                            \
+  X(kResetDropsFraction, "a delete of a counter takes only the whole part of a sum")            \
+  X(kLatestScoreWins, "the later of two concurrent ZADD GT or LT wins")                         \
+  X(kPushIgnoresTime, "the position of a pushed element depends only on its neighbour")         \
   X(kResetForgotten, "a delete of a counter does not say what it has taken")                    \
   X(kExpiredShown, "a read returns what has expired")                                           \
   X(kExpiredDroppedUnstable, "what has expired is dropped though older writes may arrive")      \

@@ -1,8 +1,9 @@
 #include <algorithm>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <utility>
 
-#include "absl/numeric/int128.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "node/base/simulation.h"
@@ -12,17 +13,26 @@
 namespace kv {
 namespace {
 
-// The sum of what was added since the last delete; a put adds its value, a whole number of 64 bits. How it is kept: sums.h.
+// Parses the value of a put: an integer of 64 bits, or a decimal_amount().
+std::optional<Sum> amount_in(const std::string& value) {
+  if (std::int64_t integer = 0; absl::SimpleAtoi(value, &integer)) return Sum{FixedPoint(integer)};
+  const std::optional<FixedPoint> decimal = FixedPoint::parse(value);
+  if (!decimal.has_value() || value.find('.') == std::string::npos) return std::nullopt;
+  return Sum{.number = *decimal, .is_decimal = true};
+}
+
+// The sum of what was added since the last delete. A put adds its value. sums.h says how it is stored.
 class Counter final : public Policy {
  public:
   Counter() : Policy(PolicyKind::kCounter) {}
 
   absl::StatusOr<Change> admit_put(const Object& current, Dot next, std::string value,
                                    const Clock* /*token*/) const override {
-    Sum sum;
-    if (!absl::SimpleAtoi(value, &sum.number))
+    const std::optional<Sum> amount = amount_in(value);
+    if (!amount.has_value())
       return absl::InvalidArgumentError(
           "the value is not a 64-bit integer, so it cannot be added to a counter");
+    Sum sum = *amount;
     sum.began = next.counter;
     const Version* latest = nullptr;  // of this actor's sums
     Clock stay;                       // resets, and sums of a key that had seemed to have expired
@@ -43,7 +53,12 @@ class Counter final : public Policy {
     Clock own;
     own.add_run({latest->dot.actor, first, latest->dot.counter});
     sum.began = before.began;
-    if (__builtin_add_overflow(sum.number, before.number, &sum.number))
+    sum.number = sum.number + before.number;
+    sum.is_decimal |= before.is_decimal;
+    if (sum.number.is_saturated())
+      return absl::OutOfRangeError(
+          "this node's increments would exceed 36 digits; assign the number instead");
+    if (!sum.is_decimal && !sum.number.is_int64())
       return absl::OutOfRangeError("the counter would leave the range of 64 bits");
     return Change{to_text(sum), own.minus(stay)};
   }
@@ -54,27 +69,31 @@ class Counter final : public Policy {
                   [&](const Version& version) { return !seen.contains(version.dot); });
     Resets resets = resets_in(taken.versions, true);
     if (KV_PLANTED(kResetForgotten)) resets.clear();
+    if (KV_PLANTED(kResetDropsFraction))
+      for (auto& [actor, part] : resets) part.number = FixedPoint(part.number.to_int64());
     if (resets.empty()) return {std::nullopt, std::move(seen)};
     return {to_text(resets), std::move(seen), kResetTime};
   }
 
-  // One version, named by the latest of them. A sum beyond 64 bits stays at their end.
+  // One version, named by the latest of them. A total of integers is limited to 64 bits.
   std::vector<Version> shown(std::vector<Version> versions) const override {
     const Resets resets = resets_in(versions);
     const Version* latest = nullptr;
-    absl::int128 total = 0;
+    FixedPoint total;
+    bool is_decimal = false;
     for (const Version& version : versions) {
       if (!is_value(version)) continue;
       const bool is_less = takes_from(resets, version);
       const Taken taken = is_less ? resets.at(version.dot.actor) : Taken{};
       if (is_less && version.dot.counter <= taken.last) continue;  // all of it
-      total += absl::int128(sum_in(version).number) - taken.number;
+      const Sum part = sum_in(version);
+      total = total + (part.number - taken.number);
+      is_decimal |= part.is_decimal;
       if (latest == nullptr || is_earlier(*latest, version)) latest = &version;
     }
     if (latest == nullptr) return {};
     Version sum{latest->dot, latest->hlc, {}};
-    total = std::clamp(total, absl::int128(INT64_MIN), absl::int128(INT64_MAX));
-    sum.value = absl::StrCat(static_cast<std::int64_t>(total));
+    sum.value = is_decimal ? total.to_text() : absl::StrCat(total.to_int64());
     return {std::move(sum)};
   }
 };

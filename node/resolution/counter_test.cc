@@ -97,7 +97,7 @@ TEST(Counter, WhatANodeOfAnEarlierVersionHasWrittenCountsAsItDidThere) {
 
 TEST(Sums, AreTheNumberToWhoKnowsNoMore) {
   for (const std::uint64_t began : {0UL, 1UL, 5UL, 6UL, 36UL, 123456789UL, ~0UL}) {
-    const std::string text = to_text(Sum{-42, began});
+    const std::string text = to_text(Sum{FixedPoint(-42), began});
     std::int64_t number = 0;
     EXPECT_TRUE(absl::SimpleAtoi(text, &number));
     EXPECT_EQ(number, -42);

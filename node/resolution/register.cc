@@ -1,12 +1,27 @@
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "node/base/simulation.h"
 #include "node/resolution/policy.h"
 
 namespace kv {
 namespace {
 
-// The latest of concurrent values, by (HLC, dot). A put supersedes what its token has seen, or without one all current
+// True if `later` replaces the concurrent version `earlier`, as it would have on one server.
+bool is_preferred(const Version& later, const Version& earlier) {
+  if (later.preference == Preference::kLatest) return true;
+  if (KV_PLANTED(kLatestScoreWins)) return true;
+  double offered = 0;
+  double held = 0;
+  if (!absl::SimpleAtod(later.value.value_or(""), &offered) ||
+      !absl::SimpleAtod(earlier.value.value_or(""), &held))
+    return true;
+  return later.preference == Preference::kGreater ? offered > held : offered < held;
+}
+
+// Concurrent values are applied in the order of (HLC, dot), so the latest is shown unless it has a Preference.
+//
+// A put supersedes what its token has seen, or without one all current
 // values; so does a delete, and a concurrent put survives it: whoever has not seen a value cannot have meant to remove it.
 //
 // One mechanism with three names. What is stored is a value of the client's, "true", or nothing at all: that a version is there
@@ -24,7 +39,11 @@ class Register final : public Policy {
 
   std::vector<Version> shown(std::vector<Version> versions) const override {
     if (versions.size() < 2) return versions;
-    return {*latest_of(versions)};
+    std::sort(versions.begin(), versions.end(), is_earlier);
+    const Version* winner = nullptr;
+    for (const Version& version : versions)
+      if (winner == nullptr || is_preferred(version, *winner)) winner = &version;
+    return {*winner};
   }
 };
 

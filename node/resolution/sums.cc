@@ -14,8 +14,14 @@ constexpr std::string_view kSpaces = " \t\n\v\f\r";
 
 }  // namespace
 
+std::string decimal_amount(const FixedPoint& amount) {
+  std::string text = amount.to_text();
+  if (text.find('.') == std::string::npos) text += ".0";
+  return text;
+}
+
 std::string to_text(const Sum& sum) {
-  std::string text = absl::StrCat(sum.number);
+  std::string text = sum.is_decimal ? decimal_amount(sum.number) : sum.number.to_text();
   for (std::uint64_t left = sum.began; left > 0; left /= kSpaces.size())
     text.push_back(kSpaces[left % kSpaces.size()]);
   return text;
@@ -23,20 +29,24 @@ std::string to_text(const Sum& sum) {
 
 Sum sum_in(const Version& version) {
   Sum sum;
-  const std::string_view text = version.value.has_value() ? *version.value : std::string_view();
-  if (!absl::SimpleAtoi(absl::string_view(text.data(), text.size()), &sum.number)) return {};
-  for (std::size_t at = text.size(); at > 0; --at) {
-    const std::size_t digit = kSpaces.find(text[at - 1]);
+  std::string_view text = version.value.has_value() ? *version.value : std::string_view();
+  for (; !text.empty(); text.remove_suffix(1)) {
+    const std::size_t digit = kSpaces.find(text.back());
     if (digit == std::string_view::npos) break;
     sum.began = sum.began * kSpaces.size() + digit;
   }
+  const std::optional<FixedPoint> number = FixedPoint::parse(text);
+  if (!number.has_value()) return {};
+  sum.number = *number;
+  sum.is_decimal = text.find('.') != std::string_view::npos;
   return sum;
 }
 
 std::string to_text(const Resets& resets) {
   std::string text;
   for (const auto& [actor, taken] : resets)
-    absl::StrAppend(&text, text.empty() ? "" : " ", actor.id, ":", taken.last, ":", taken.number);
+    absl::StrAppend(&text, text.empty() ? "" : " ", actor.id, ":", taken.last, ":",
+                    taken.number.to_text());
   return text;
 }
 
@@ -54,11 +64,13 @@ Resets resets_in(const std::vector<Version>& versions, bool sums) {
     const std::string text = version.value.value_or("");
     for (const absl::string_view each : absl::StrSplit(text, ' ')) {
       const std::vector<absl::string_view> parts = absl::StrSplit(each, ':');
+      if (parts.size() != 3) continue;
       Actor actor;
-      Taken taken;
-      if (parts.size() == 3 && absl::SimpleAtoi(parts[0], &actor.id) &&
-          absl::SimpleAtoi(parts[1], &taken.last) && absl::SimpleAtoi(parts[2], &taken.number))
-        take(actor, taken);
+      std::uint64_t last = 0;
+      const auto number = FixedPoint::parse({parts[2].data(), parts[2].size()});
+      if (absl::SimpleAtoi(parts[0], &actor.id) && absl::SimpleAtoi(parts[1], &last) &&
+          number.has_value())
+        take(actor, {last, *number});
     }
   }
   return resets;
@@ -66,7 +78,7 @@ Resets resets_in(const std::vector<Version>& versions, bool sums) {
 
 Version as_told(Version version) {
   if (is_reset(version)) return {version.dot, version.hlc, std::nullopt};
-  version.value = absl::StrCat(sum_in(version).number);
+  version.value = sum_in(version).number.to_text();
   return version;
 }
 

@@ -14,14 +14,21 @@
 #include <vector>
 
 #include "node/resolution/object.h"
+#include "proto/shared/fixed_point.h"
 
 namespace kv {
 
 struct Sum {
-  std::int64_t number = 0;
+  FixedPoint number{};
   // The counter of the first dot that is in it. 0: a node of an earlier version has begun it, and nothing is taken from it.
   std::uint64_t began = 0;
+  // True once a decimal_amount() has been added. Until then the sum is an integer of 64 bits.
+  bool is_decimal = false;
 };
+
+// Returns the value of a put that adds any FixedPoint to a counter. It always has a point, which
+// distinguishes it from a 64-bit integer. Nodes that do not know format 3 cannot read the resulting sum.
+std::string decimal_amount(const FixedPoint& amount);
 
 // In white space behind the number, which nodes of earlier versions skip, and pass on.
 std::string to_text(const Sum& sum);
@@ -29,7 +36,7 @@ Sum sum_in(const Version& version);  // precondition: it is no reset
 
 struct Taken {             // of the sum of one actor
   std::uint64_t last = 0;  // the counter of its dot
-  std::int64_t number = 0;
+  FixedPoint number{};
   bool operator==(const Taken&) const = default;
 };
 using Resets = std::map<Actor, Taken>;

@@ -19,6 +19,8 @@ constexpr std::uint32_t kLatestFormat = 3;
 constexpr std::uint32_t kRegionsFormat = 2;  // the first that has regions
 // The first format in which Redis commands are replicated whole and in order, under epochs.
 constexpr std::uint32_t kOrderFormat = 3;
+// The first format in which TTLs, fractions, scores and pushes merge as docs/redis/merging.md describes.
+constexpr std::uint32_t kMergeFormat = 3;
 
 // Versions of generation g lie above g times this. So what a lost region has decided meanwhile
 // never looks later than the recovery that gave it up.

@@ -1,42 +1,14 @@
 #include "client/cli/records/redis_keys.h"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/numbers.h>
-#include <absl/strings/str_cat.h>
-#include <absl/strings/str_format.h>
 
 #include <algorithm>
 #include <chrono>
-#include <cmath>
-#include <cstdlib>
-#include <limits>
 #include <utility>
 
+#include "proto/shared/fixed_point.h"
+
 namespace kv::cli {
-namespace {
-
-// As a node shows it (node/redis/key/leaves.h): a text takes no additions.
-std::string added_up(const std::string& set, const std::string& added) {
-  std::int64_t by = 0;
-  std::int64_t number = 0;
-  if (!absl::SimpleAtoi(added, &by) || by == 0) return set;
-  if (set.empty() || absl::ascii_isspace(static_cast<unsigned char>(set.front()))) return set;
-  if (absl::SimpleAtoi(set, &number)) {
-    if (__builtin_add_overflow(number, by, &number))
-      number = by > 0 ? std::numeric_limits<std::int64_t>::max()
-                      : std::numeric_limits<std::int64_t>::min();
-    return absl::StrCat(number);
-  }
-  char* end = nullptr;
-  const long double decimal = std::strtold(set.c_str(), &end);
-  if (end != set.c_str() + set.size() || !std::isfinite(decimal)) return set;
-  std::string text = absl::StrFormat("%.17Lf", decimal + static_cast<long double>(by));
-  text.erase(text.find_last_not_of('0') + 1);
-  if (text.back() == '.') text.pop_back();
-  return text;
-}
-
-}  // namespace
 
 std::optional<Record> RedisKeys::add(Record piece) {
   if (!piece.leaf.has_value() || piece.leaf->path.empty()) return piece;
@@ -73,7 +45,7 @@ std::optional<Record> RedisKeys::add(Record piece) {
   const bool is_added = leaf.policy == "counter";
   leaf.policy.clear();
   if (was_added_ && last_.has_value() && last_->key == piece.key && last_->leaf == leaf) {
-    last_->value = added_up(piece.value, last_->value);
+    last_->value = *with_increments(std::move(piece.value), last_->value);
     was_added_ = false;
     return std::nullopt;
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/redis/generic/pick.h"
+#include "node/redis/key/fractions.h"
 #include "node/redis/table/commands.h"
 
 namespace kv::redis {
@@ -149,13 +150,16 @@ RedisReply hincrbyfloat(Call& call) {
   if (!by.has_value()) return not_a_decimal();
   if (call.key.view().is_other_than(KeyType::kHash)) return wrong_type();
   const Place place = field_place(call.args[2]);
-  const HashAccessor::Field field = call.key.hash().get(place).value_or(HashAccessor::Field{"0"});
-  const auto before = to_decimal(field.value);
+  const auto field = call.key.hash().get(place);
+  const auto stored = field.has_value() ? std::optional(field->value) : std::nullopt;
+  const auto before = to_decimal(stored.value_or("0"));
   if (!before.has_value()) return RedisReply::error("ERR hash value is not a float");
   if (!std::isfinite(*before + *by))
     return RedisReply::error("ERR increment would produce NaN or Infinity");
   std::string sum = from_decimal(*before + *by);
-  call.key.hash().set(place, sum, field.expires_ms);
+  if (!field.has_value()) call.key.hash().remove_expired(place);
+  if (!increment_to(call.key, place, stored, sum))
+    call.key.hash().set(place, sum, field.has_value() ? field->expires_ms : 0);
   return RedisReply::of(std::move(sum));
 }
 

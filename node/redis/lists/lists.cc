@@ -7,6 +7,7 @@
 
 #include "node/redis/key/position.h"
 #include "node/redis/table/commands.h"
+#include "node/ring/topology.h"
 
 namespace kv::redis {
 namespace {
@@ -46,8 +47,12 @@ RedisReply push(Call& call, bool at_end, bool only_present) {
   if (size == 0 && only_present) return length(0);
   std::string next;
   if (size > 0) next = order.at(at_end ? size - 1 : 0).name;
+  // Until all nodes use the time, the pushes of those that do would always count as the newest.
+  const KeyView& view = call.key.view();
+  const WallMs now =
+      view.keyspace().replica().voted_format() >= kMergeFormat ? view.now() : WallMs{};
   for (std::size_t i = 2; i < call.args.size(); ++i) {
-    next = at_end ? position_between(next, "", call.rng) : position_between("", next, call.rng);
+    next = position_of_push(next, at_end, now, call.rng);
     call.key.list().put(next, call.args[i]);
   }
   return length(size + call.args.size() - 2);

@@ -24,8 +24,10 @@ class SortedSetAccessor {
   // defer the command, as KeyOrders::of() does.
   const Order& scores() { return orders_.of(layout::kSortedField); }
 
-  // Adds the member, or replaces its score.
-  void set(const Place& member, std::string score) { writes_.assign(member, std::move(score)); }
+  // Adds the member, or replaces its score. `preference` decides against concurrent scores.
+  void set(const Place& member, std::string score, Preference preference = Preference::kLatest) {
+    writes_.assign(member, std::move(score), preference);
+  }
   // Adds to the member's score. Concurrent increments add up.
   void increment(const Place& member, std::int64_t by) { writes_.increment(member, by); }
   void remove(const Place& member) { writes_.remove(member); }

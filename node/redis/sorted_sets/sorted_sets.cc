@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "node/redis/generic/pick.h"
+#include "node/redis/key/fractions.h"
 #include "node/redis/key/names.h"
 #include "node/redis/table/commands.h"
+#include "node/ring/topology.h"
 
 namespace kv::redis {
 namespace {
@@ -241,24 +243,31 @@ RedisReply zrem(Call& call) {
 
 // ---- Scores -----------------------------------------------------------------------------------------------------------
 
-// Whole numbers are added, so that those of several nodes all count; with others the latest score wins.
-RedisReply add_to(Key& key, const std::string& member, double before, double by) {
-  constexpr double kMostExact = 9e15;  // beyond, not every whole number has a double
+bool has_merge_format(Key& key) {
+  return key.view().keyspace().replica().voted_format() >= kMergeFormat;
+}
+
+RedisReply add_to(Key& key, const Place& member, double by) {
+  const std::optional<std::string> stored = key.sorted_set().get(member);
+  const double before = to_score(stored.value_or("0")).value_or(0);
   const double score = before + by;
   if (std::isnan(score)) return RedisReply::error("ERR resulting score is not a number (NaN)");
-  if (std::isfinite(before) && std::trunc(by) == by && std::abs(by) < kMostExact)
-    key.sorted_set().increment(score_place(member), static_cast<std::int64_t>(by));
-  else
-    key.sorted_set().set(score_place(member), from_score(score));
-  return score_reply(score);
+  RedisReply reply = score_reply(score);
+  // The counters of earlier formats hold only integers.
+  constexpr double kMostExact = 9e15;  // beyond, not every whole number has a double
+  if (!has_merge_format(key) && std::isfinite(before) && std::trunc(by) == by &&
+      std::abs(by) < kMostExact)
+    key.sorted_set().increment(member, static_cast<std::int64_t>(by));
+  else if (!increment_to(key, member, stored, reply.text))
+    key.sorted_set().set(member, reply.text);
+  return reply;
 }
 
 RedisReply zincrby(Call& call) {
   const auto by = to_score(call.args[2]);
   if (!by.has_value()) return not_a_decimal();
   if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
-  const auto before = to_score(call.key.sorted_set().get(score_place(call.args[3])).value_or("0"));
-  return add_to(call.key, call.args[3], before.value_or(0), *by);
+  return add_to(call.key, score_place(call.args[3]), *by);
 }
 
 struct AddWords {
@@ -272,6 +281,10 @@ struct AddWords {
   bool admits(std::optional<double> before, double score) const {
     if (!before.has_value()) return !only_present;
     return !only_new && (!only_greater || score > *before) && (!only_less || score < *before);
+  }
+  Preference preference() const {
+    if (only_greater) return Preference::kGreater;
+    return only_less ? Preference::kLess : Preference::kLatest;
   }
 };
 
@@ -316,6 +329,8 @@ RedisReply zadd(Call& call) {
   if (RedisReply error = check_add(args, words, first); error.is_error()) return error;
   if (call.key.view().is_other_than(KeyType::kSortedSet)) return wrong_type();
   const bool is_new = call.key.view().type() == KeyType::kNone;
+  const Preference preference =
+      has_merge_format(call.key) ? words.preference() : Preference::kLatest;
   std::map<std::string_view, double> changed;  // by this command
   std::int64_t added = 0;
   std::int64_t moved = 0;
@@ -333,10 +348,10 @@ RedisReply zadd(Call& call) {
       if (words.adds) return {};
       continue;
     }
-    if (words.adds) return add_to(call.key, member, before.value_or(0), given);
+    if (words.adds) return add_to(call.key, place, given);
     // Another region may have changed it already, and that must not undo this command.
     if (before != score || call.key.region() != 0)
-      call.key.sorted_set().set(place, from_score(score));
+      call.key.sorted_set().set(place, from_score(score), preference);
     if (before == score) continue;
     if (at + 2 < args.size()) changed[member] = score;
     before.has_value() ? ++moved : ++added;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "node/redis/strings/segmented_string.h"
+#include "proto/shared/fixed_point.h"
 
 namespace kv::redis {
 

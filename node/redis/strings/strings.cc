@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/base/limits.h"
+#include "node/redis/key/fractions.h"
 #include "node/redis/strings/text.h"
 #include "node/redis/table/commands.h"
 
@@ -166,14 +167,15 @@ RedisReply decrby(Call& call) {
 
 RedisReply incrbyfloat(Call& call) {
   if (call.key.view().is_other_than(KeyType::kString)) return wrong_type();
-  const auto before = to_decimal(call.key.string().get().value_or("0"));
+  const std::optional<std::string> stored = call.key.string().get();
+  const auto before = to_decimal(stored.value_or("0"));
   const auto by = to_decimal(call.args[2]);
   if (is_infinite(call.args[2]) ||
       (before.has_value() && by.has_value() && !std::isfinite(*before + *by)))
     return RedisReply::error("ERR increment would produce NaN or Infinity");
   if (!before.has_value() || !by.has_value()) return not_a_decimal();
   std::string sum = from_decimal(*before + *by);
-  call.key.string().set(sum);
+  if (!increment_to(call.key, string_place(), stored, sum)) call.key.string().set(sum);
   return RedisReply::of(std::move(sum));
 }
 

@@ -49,8 +49,13 @@ bool is_infinite(std::string_view text) {
 
 std::optional<double> to_score(std::string_view text) {
   if (is_infinite(text)) return text.starts_with('-') ? -HUGE_VAL : HUGE_VAL;
-  const auto number = to_decimal(text);
-  return number.has_value() ? std::optional(static_cast<double>(*number)) : std::nullopt;
+  double score = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), score);
+  if (error == std::errc() && end == text.data() + text.size() && std::isfinite(score))
+    return score;
+  if (!to_decimal(text).has_value()) return std::nullopt;
+  // Converting the long double would round twice, and sometimes give the neighbouring double.
+  return std::strtod(std::string(text).c_str(), nullptr);
 }
 
 std::string from_score(double score) {
