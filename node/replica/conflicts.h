@@ -49,7 +49,7 @@ class Conflicts {
             const Version& winner);
 
   // Erases the entries of versions that an arriving delta had seen, unless the delta is later than
-  // their winner. A later one proves nothing, because its client may have read the outcome.
+  // their winner by more than clock skew explains. A later one proves nothing, because its client may have read the outcome.
   absl::Status take_back_seen(Transaction& tx, const Delta& write);
 
   // Erases the entries that the retraction names, and omits them if their versions meet here later.
