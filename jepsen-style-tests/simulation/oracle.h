@@ -275,7 +275,7 @@ class Oracle {
   void drop_holders(std::size_t node);
   void check_request(const Delta& delta);
   std::size_t first_replica(Partition partition) const;
-  std::int64_t number_shown(const std::string& storage_key, std::size_t node) const;
+  FixedPoint number_shown(const std::string& storage_key, std::size_t node) const;
   void check_value(const OfKey& key, const Delta& delta);
   void check_later(const OfKey& key, Dot winner);
   // Whether a request may have been forgotten by now: the window is short, or some clock has gone far.

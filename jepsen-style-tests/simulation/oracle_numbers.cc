@@ -78,21 +78,20 @@ std::size_t Oracle::first_replica(Partition partition) const {
 }
 
 // By that node; 0 if there is nothing.
-std::int64_t Oracle::number_shown(const std::string& storage_key, std::size_t node) const {
+FixedPoint Oracle::number_shown(const std::string& storage_key, std::size_t node) const {
   const Object object = cluster_->object(node, {storage_key, partition_of(storage_key)});
-  if (object.versions.empty()) return 0;
+  if (object.versions.empty()) return {};
   const auto shown = storage::policy_of(storage_key).shown(object.versions);
-  std::int64_t number = 0;
-  KV_CHECK(shown.empty() || absl::SimpleAtoi(shown.front().value.value_or(""), &number),
-           "numbers were written");
-  return number;
+  const auto number = FixedPoint::parse(shown.empty() ? "0" : shown.front().value.value_or(""));
+  KV_CHECK(number.has_value(), "numbers were written");
+  return *number;
 }
 
 void Oracle::check_numbers() {
   if (lost_something_) return;
   for (const auto& [key, numbers] : numbers_) {
     if (of(key).deleted) continue;
-    const std::int64_t number = number_shown(key, first_replica(partition_of(key)));
+    const std::int64_t number = number_shown(key, first_replica(partition_of(key))).to_int64();
     const bool sum = storage::policy_of(key).name() == "counter";
     const std::int64_t least = sum ? numbers.acknowledged_sum : numbers.acknowledged_max;
     // Who took a new actor cannot take back what its old one had added twice.
@@ -113,11 +112,12 @@ void Oracle::check_counters() {
     if (!storage::policy_of(*key->name).adds() || layout::is_in_sharded_database(*key->name))
       continue;
     const std::size_t first = first_replica(key->partition);
-    const std::int64_t number = number_shown(*key->name, first);
+    const FixedPoint number = number_shown(*key->name, first);
     const auto right = additions_.total(*key->name, mirror(first, key->partition).clock);
     if (right.has_value() && number != *right)
-      violate(Check::kNumberRight, absl::StrCat(*key->name, " is ", number,
-                                                "; what was added and not deleted is ", *right));
+      violate(Check::kNumberRight,
+              absl::StrCat(*key->name, " is ", number.to_text(),
+                           "; what was added and not deleted is ", right->to_text()));
   }
 }
 

@@ -422,6 +422,7 @@ std::string_view workload_of(std::uint64_t seed) {
   };
   if (seed % 100 == 98 || is_within(650, 700)) return "one-server";
   if (is_within(300, 340)) return "merge-table";
+  if (is_within(440, 460)) return "purposes";
   if (is_within(700, 730)) return "sequential";
   if (is_within(550, 590) || is_within(740, 790)) return "bank";
   return seed % 100 >= 92 && seed % 100 < 98 ? "redis" : "key-value";
@@ -434,7 +435,7 @@ std::uint32_t newest_format_of(std::uint64_t seed) {
 Plan make_plan(std::uint64_t seed) {
   const std::string_view workload = workload_of(seed);
   if (workload == "one-server") return make_one_server_plan(seed);
-  if (workload == "merge-table") return make_regions_redis_plan(seed);
+  if (workload == "merge-table" || workload == "purposes") return make_regions_redis_plan(seed);
   if (workload == "sequential") return make_sequential_plan(seed);
   if (workload == "bank") return make_bank_plan(seed);
   Rng rng = stream(seed, "shape");

@@ -180,8 +180,8 @@ Plan make_bank_plan(std::uint64_t seed);           // likewise
 
 // Returns the name of the seed's workload, which is one of kWorkloads.
 std::string_view workload_of(std::uint64_t seed);
-constexpr std::array<std::string_view, 6> kWorkloads{"bank",       "one-server", "merge-table",
-                                                     "sequential", "redis",      "key-value"};
+constexpr std::array<std::string_view, 7> kWorkloads{
+    "bank", "one-server", "merge-table", "purposes", "sequential", "redis", "key-value"};
 
 // Returns the newest disk format with which the seed's cluster may begin. In a quarter of the seeds
 // that is the one before kOrderFormat, under which Redis data is replicated key by key.

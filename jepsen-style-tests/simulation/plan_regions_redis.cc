@@ -22,7 +22,8 @@ ClusterOptions make_regional_cluster(std::uint64_t seed) {
   options.partitions = 1;
   options.region_delay_us = 1000 * rng.between(25, 75);  // a round trip takes twice that
   options.redis_is_single_partition = true;
-  options.voted_format = options.core.format = newest_format_of(seed);
+  options.voted_format = options.core.format =
+      workload_of(seed) == "purposes" ? kLatestFormat : newest_format_of(seed);
   options.core.run_script = run_named_script;
   if (rng.below(3) == 0) options.core.orders.leaves_at_once = 1 + rng.below(12);
   if (rng.below(2) == 0) options.core.key_cache_bytes = std::size_t{8192} << rng.below(10);
@@ -51,6 +52,7 @@ class RegionalPlanner {
 
   // Few, so that each key has many writes in flight. Consecutive seeds go through all.
   void choose_uses() {
+    if (workload_of(plan_.seed) == "purposes") return choose_purposes();
     if (plan_.seed % 1000 >= 336)
       return uses_.push_back(static_cast<std::uint32_t>(Use::kTimedFields));
     constexpr auto kUses = static_cast<std::uint32_t>(Use::kCount);
@@ -63,6 +65,17 @@ class RegionalPlanner {
       if (const auto use = static_cast<std::uint32_t>(rng_.below(flushes_ ? kFlush : kUses));
           use != kFlush)
         uses_.push_back(use);
+  }
+
+  void choose_purposes() {
+    const std::array<std::vector<Use>, 5> mixes{
+        {{Use::kRateLimiter},
+         {Use::kSessionStore},
+         {Use::kHighScores, Use::kRecentEntries},
+         {Use::kFloatNumber, Use::kFloatHash, Use::kFloatScores},
+         {Use::kSessionStore, Use::kRateLimiter}}};
+    for (const Use use : mixes.at(plan_.seed % mixes.size()))
+      uses_.push_back(static_cast<std::uint32_t>(use));
   }
 
   void set_clocks_apart() {

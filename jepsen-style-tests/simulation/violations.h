@@ -126,6 +126,12 @@ namespace kv::sim {
   X(kCatchesUp, "catches-up", "catch-up ends under load, even on a link that flaps")               \
   X(kClockCompact, "clock-compact", "Redis commands leave no gaps in a replica clock")             \
   X(kFullDiskServes, "full-disk-serves", "full disks still serve Redis reads and deletes")         \
+  X(kWindowEnds, "window-ends",                                                                    \
+    "a rate limiter counts a request until its window ends, and no longer")                        \
+  X(kSessionLife, "session-life",                                                                  \
+    "a renewed session lives, and an expired one stays gone unless it was renewed concurrently")   \
+  X(kBestStays, "best-stays", "a score that only ZADD GT or LT changes never gets worse")          \
+  X(kNewestStay, "newest-stay", "a trimmed list keeps its newest entries, in the order of time")   \
   X(kStreamIds, "stream-ids", "two regions never give out the same id in a stream")                \
   X(kDelivered, "delivered",                                                                       \
     "a consumer group gets every entry of every region, and an XREAD loop gets each once")         \

@@ -34,10 +34,10 @@ void Additions::issued(const Delta& delta, const Clock& known) {
   key.additions[dot] = addition;
 }
 
-std::optional<std::int64_t> Additions::total(const std::string& storage_key,
-                                             const Clock& clock) const {
+std::optional<FixedPoint> Additions::total(const std::string& storage_key,
+                                           const Clock& clock) const {
   const auto found = keys_.find(storage_key);
-  if (found == keys_.end()) return 0;
+  if (found == keys_.end()) return FixedPoint();
   const OfKey& key = found->second;
   if (!key.is_known) return std::nullopt;
   const auto is_deleted = [&](Dot dot) {
@@ -47,11 +47,12 @@ std::optional<std::int64_t> Additions::total(const std::string& storage_key,
              dot.counter <= taken->second;
     });
   };
-  std::int64_t total = 0;
+  FixedPoint total;
   for (const auto& [dot, addition] : key.additions) {
     if (!clock.contains(dot) || is_deleted(dot)) continue;
     const auto before = key.additions.find(addition.before);
-    total += addition.sum - (before == key.additions.end() ? 0 : before->second.sum);
+    total =
+        total + addition.sum - (before == key.additions.end() ? FixedPoint() : before->second.sum);
   }
   return total;
 }

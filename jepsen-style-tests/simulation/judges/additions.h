@@ -9,6 +9,7 @@
 #include <string>
 
 #include "node/messages/message.h"
+#include "proto/shared/fixed_point.h"
 
 namespace kv::sim {
 
@@ -24,11 +25,11 @@ class Additions {
   void announced(const std::string& storage_key) { keys_[storage_key].is_known = false; }
 
   // `clock`: of replicas that know everything. What it does not name was never committed. None: nobody can say.
-  std::optional<std::int64_t> total(const std::string& storage_key, const Clock& clock) const;
+  std::optional<FixedPoint> total(const std::string& storage_key, const Clock& clock) const;
 
  private:
   struct Addition {
-    std::int64_t sum = 0;
+    FixedPoint sum{};
     Dot before{};  // the sum that it goes on with, if any
   };
   struct OfKey {

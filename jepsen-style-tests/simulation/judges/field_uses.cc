@@ -38,11 +38,12 @@ Request use_timed_field(const Turn& turn) {
   const Does renewal{Does::kRenew, field, "", {}, ttl_ms};
   switch (turn.rng.below(10)) {
     case 0:
-      return {{"HSET", kTimedHash, field, value}, {{Does::kSet, field, "", value}}};
+      return {{"HSET", kTimedHash, field, value},
+              {{.key = field, .value = value, .is_field = true}}};
     case 1:
     case 2:
       return {{"HSETEX", kTimedHash, "PX", ttl, "FIELDS", "1", field, value},
-              {{Does::kSet, field, "", value, ttl_ms}}};
+              {{.key = field, .value = value, .ttl_ms = ttl_ms, .is_field = true}}};
     case 3:
     case 4:
       return {{"HPEXPIRE", kTimedHash, ttl, "FIELDS", "1", field}, {renewal}};

@@ -12,12 +12,12 @@ namespace {
 constexpr std::size_t kMostRegions = 3;
 constexpr std::int64_t kClockTickUs = 2'000;  // clocks count milliseconds
 
+}  // namespace
+
 std::string described(const MergeTable::Command& command) {
   return absl::StrCat("'", command.words, "' (region ", command.region, ", ",
                       command.start_us / 1000, " ms)");
 }
-
-}  // namespace
 
 std::int64_t MergeTable::increment_of(std::size_t region) {
   constexpr std::array<std::int64_t, kMostRegions> kIncrements{1, 1'000, 1'000'000};
@@ -69,8 +69,10 @@ bool MergeTable::may_see(const Command& command, const Command& write) const {
   });
 }
 
+std::int64_t MergeTable::clock_error_us() const { return world_.clocks_apart_us + kClockTickUs; }
+
 bool MergeTable::is_later(const Command& a, const Command& b) const {
-  return a.start_us > b.end_us + world_.clocks_apart_us + kClockTickUs;
+  return a.start_us > b.end_us + clock_error_us();
 }
 
 void MergeTable::find_removers(const Key& key, Write& write) const {
@@ -116,22 +118,72 @@ MergeTable::Is MergeTable::state_of(const Key& key, const Write& write, const Co
 // ---- Times to live ------------------------------------------------------------------------------
 
 std::int64_t MergeTable::first_expiry(const Made& time) const {
-  return time.by->start_us + 1000 * time.effect->ttl_ms - world_.clocks_apart_us - kClockTickUs;
+  return time.by->start_us + 1000 * time.effect->ttl_ms - clock_error_us();
 }
 
 std::int64_t MergeTable::last_expiry(const Made& time) const {
-  return time.by->end_us + 1000 * time.effect->ttl_ms + world_.clocks_apart_us + kClockTickUs;
+  return time.by->end_us + 1000 * time.effect->ttl_ms + clock_error_us();
 }
 
-// A renewal belongs to the string that it had seen, and overrides its TTL and earlier renewals.
+bool MergeTable::must_last(const Command& from, std::int64_t ttl_ms, const Command& until) const {
+  return from.start_us + 1000 * ttl_ms - clock_error_us() > until.end_us;
+}
+
+bool MergeTable::may_last(const Command& from, std::int64_t ttl_ms, const Command& until) const {
+  return from.end_us + 1000 * ttl_ms + clock_error_us() >= until.start_us;
+}
+
+// True if the string that the renewal found can only have been that of `set`.
+bool MergeTable::renews_only(const Key& key, const Command& renewal, const Write& set) const {
+  return must_see(renewal, *set.by) &&
+         std::ranges::none_of(key.slots.at(""), [&](const Write& other) {
+           return &other != &set && !is_later(*set.by, *other.by) && may_see(renewal, *other.by);
+         });
+}
+
 MergeTable::Is MergeTable::life_of_string(const Key& key, const Write& set,
                                           const Command& read) const {
-  const std::vector<Write>& sets = key.slots.at("");
-  const auto is_only_for_it = [&](const Command& renewal) {
-    return must_see(renewal, *set.by) && std::ranges::none_of(sets, [&](const Write& other) {
-             return &other != &set && !is_later(*set.by, *other.by) && may_see(renewal, *other.by);
+  return world_.longest_ttl_wins && !set.effect->is_field ? life_by_longest_ttl(key, set, read)
+                                                          : life_by_latest_ttl(key, set, read);
+}
+
+// Every SET and renewal asks for a life, which ends the requests that it has seen. The longest of the
+// others counts. One that was concurrent with `set` applies only if both changed an existing key.
+MergeTable::Is MergeTable::life_by_longest_ttl(const Key& key, const Write& set,
+                                               const Command& read) const {
+  const bool is_settled = state_of(key, set, read) == Is::kThere;
+  std::vector<Made> possible;
+  std::vector<Made> certain;
+  for (const Made& made : key.all) {
+    const bool is_renewal = made.effect->kind == Effect::kRenew;
+    if ((!is_renewal && made.effect->kind != Effect::kSet) || !may_see(read, *made.by) ||
+        must_see(*set.by, *made.by))
+      continue;
+    possible.push_back(made);
+    if (made.by == set.by ||
+        (is_renewal && is_settled && must_see(read, *made.by) && renews_only(key, *made.by, set)))
+      certain.push_back(made);
+  }
+  const auto is_ahead = [&](const Made& time) {
+    return time.effect->ttl_ms == 0 || first_expiry(time) > read.end_us;
+  };
+  const auto holds = [&](const Made& time) {
+    return is_ahead(time) && std::ranges::all_of(possible, [&](const Made& next) {
+             return is_ahead(next) || !may_see(*next.by, *time.by);
            });
   };
+  const auto has_ended = [&](const Made& time) {
+    return (time.effect->ttl_ms > 0 && last_expiry(time) < read.start_us) ||
+           std::ranges::any_of(certain,
+                               [&](const Made& next) { return must_see(*next.by, *time.by); });
+  };
+  if (std::ranges::any_of(certain, holds)) return Is::kThere;
+  return std::ranges::all_of(possible, has_ended) ? Is::kGone : Is::kPerhaps;
+}
+
+// A renewal belongs to the value that it had seen, and overrides its TTL and earlier renewals.
+MergeTable::Is MergeTable::life_by_latest_ttl(const Key& key, const Write& set,
+                                              const Command& read) const {
   const bool is_settled = state_of(key, set, read) == Is::kThere;
   std::vector<Made> times;
   const Command* overrides = nullptr;
@@ -140,7 +192,8 @@ MergeTable::Is MergeTable::life_of_string(const Key& key, const Write& set,
         !may_see(read, *made.by))
       continue;
     times.push_back(made);
-    if (is_settled && must_see(read, *made.by) && is_only_for_it(*made.by)) overrides = made.by;
+    if (is_settled && must_see(read, *made.by) && renews_only(key, *made.by, set))
+      overrides = made.by;
   }
   if (overrides != nullptr)
     std::erase_if(times, [&](const Made& time) { return is_later(*overrides, *time.by); });
@@ -153,13 +206,23 @@ MergeTable::Is MergeTable::life_of_string(const Key& key, const Write& set,
   return has_ttl && std::ranges::all_of(times, is_over) ? Is::kGone : Is::kPerhaps;
 }
 
-// Renewals that the read has seen follow each other without a gap, in whatever regions.
+// Renewals that the read has seen follow each other without a gap, in whatever regions. Where the longest
+// TTL wins, a renewal must have found the write alive. Otherwise it may have begun another session.
 bool MergeTable::is_kept_alive(const Key& key, const Write& write, const Command& read) const {
-  std::int64_t until_us = first_expiry(write);
-  for (const Made& made : key.all)
-    if (made.by->end_us < until_us && must_see(read, *made.by))
-      until_us = std::max(until_us, first_expiry(made));
-  return until_us > read.end_us;
+  std::vector<Made> chain{{write.by, write.effect}};
+  for (const Made& made : key.all) {
+    if (first_expiry(chain.back()) > read.end_us) break;
+    if (first_expiry(made) <= first_expiry(chain.back()) ||
+        made.by->end_us >= first_expiry(chain.back()))
+      continue;
+    const auto is_continued = [&](const Made& link) {
+      return made.by->end_us < first_expiry(link) &&
+             (!world_.longest_ttl_wins || must_see(*made.by, *link.by));
+    };
+    if (must_see(read, *made.by) && std::any_of(chain.rbegin(), chain.rend(), is_continued))
+      chain.push_back(made);
+  }
+  return first_expiry(chain.back()) > read.end_us;
 }
 
 // After the write no region renewed the key in time, and all who came later knew that.

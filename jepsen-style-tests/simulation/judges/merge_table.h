@@ -1,4 +1,4 @@
-// The merge table of docs/redis.md as a model. It shares no code with the node.
+// The merge table of docs/redis/merging.md as a model. It shares no code with the node.
 //
 // A key is a set of *slots*: its string, fields, members, elements or segments. A write stays in a slot
 // until a command that has seen it replaces or removes it. What a command has seen is known only in
@@ -44,6 +44,7 @@ class MergeTable {
     bool is_sure = true;                 // else it may have had no effect
     bool has_seen = false;               // all that its slot ever holds
     bool is_lazy = false;                // additions that it removes may return for a while
+    bool is_field = false;  // `key` stands for a hash field, whose TTL has its own rule
   };
 
   struct Reading {
@@ -85,6 +86,7 @@ class MergeTable {
     std::int64_t clocks_apart_us = 0;
     std::vector<Cut> cuts{};
     bool has_crashed = false;
+    bool longest_ttl_wins = false;  // The TTLs of keys merge as in format 3.
   };
 
   // Both outlive it. `commands`: by their starts.
@@ -92,6 +94,16 @@ class MergeTable {
 
   // The first reading that the table does not allow, in words; empty: there is none.
   std::string first_wrong() const;
+
+  static bool must_see(const Command& command, const Command& write);
+  bool may_see(const Command& command, const Command& write) const;
+  // The most by which two nodes can disagree about a time.
+  std::int64_t clock_error_us() const;
+  // True if `a` was executed after `b` by every clock.
+  bool is_later(const Command& a, const Command& b) const;
+  // Whether `ttl_ms`, counted from the execution of `from`, certainly or possibly lasts until that of `until`.
+  bool must_last(const Command& from, std::int64_t ttl_ms, const Command& until) const;
+  bool may_last(const Command& from, std::int64_t ttl_ms, const Command& until) const;
 
  private:
   enum class Is : std::uint8_t { kGone, kPerhaps, kThere };
@@ -110,9 +122,6 @@ class MergeTable {
     std::map<std::string, std::vector<Write>> slots;
   };
 
-  static bool must_see(const Command& command, const Command& write);
-  bool may_see(const Command& command, const Command& write) const;
-  bool is_later(const Command& a, const Command& b) const;
   void find_removers(const Key& key, Write& write) const;
   Is state_of(const Key& key, const Write& write, const Command& read) const;
   bool is_removed(const Write& write, const Command& read) const;
@@ -120,7 +129,10 @@ class MergeTable {
   // Times to live.
   std::int64_t first_expiry(const Made& time) const;
   std::int64_t last_expiry(const Made& time) const;
+  bool renews_only(const Key& key, const Command& renewal, const Write& set) const;
   Is life_of_string(const Key& key, const Write& set, const Command& read) const;
+  Is life_by_latest_ttl(const Key& key, const Write& set, const Command& read) const;
+  Is life_by_longest_ttl(const Key& key, const Write& set, const Command& read) const;
   bool is_kept_alive(const Key& key, const Write& write, const Command& read) const;
   bool has_lapsed(const Key& key, const Write& write, const Command& read) const;
 
@@ -137,5 +149,8 @@ class MergeTable {
   const std::vector<Command>& commands_;
   std::map<std::string, Key> keys_;
 };
+
+// Returns the command's words, region and time, for the report of a violation.
+std::string described(const MergeTable::Command& command);
 
 }  // namespace kv::sim

@@ -68,6 +68,11 @@ RegionClients::RegionClients(const Plan& plan, Cluster& cluster, Violate violate
       violate_(std::move(violate)),
       partition_(cluster.partition_of_redis("")),
       world_{plan.cluster.region_delay_us, 1000 * plan.clocks_apart_ms} {
+  world_.longest_ttl_wins = plan.cluster.voted_format >= kMergeFormat;
+  applications_.emplace(Use::kRateLimiter, kRateLimiter);
+  applications_.emplace(Use::kSessionStore, kSessionStore);
+  applications_.emplace(Use::kHighScores, kHighScores);
+  applications_.emplace(Use::kRecentEntries, kRecentEntries);
   std::map<std::string, std::size_t> numbers;
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     region_of_.push_back(numbers.try_emplace(cluster.site(node), numbers.size()).first->second);
@@ -104,8 +109,9 @@ std::uint64_t RegionClients::send(std::size_t node, Request request) {
 
 std::string RegionClients::start(const Action& action) {
   look_at_replicas();
-  const auto use = static_cast<Use>(action.key);
-  used_.insert(use);
+  auto use = static_cast<Use>(action.key);
+  if (use == Use::kFloat && plan_.cluster.voted_format >= kMergeFormat) use = Use::kFloatNumber;
+  if (!applications_.contains(use)) used_.insert(use);
   Rng rng(action.value);
   const bool deletes_lazily =
       plan_.cluster.core.orders.leaves_at_once < redis::Orders::Limits{}.leaves_at_once;
@@ -119,6 +125,7 @@ std::string RegionClients::start(const Action& action) {
 }
 
 Request RegionClients::choose(Use use, const Turn& turn, std::size_t node) {
+  if (applications_.contains(use)) return applications_.at(use).next(turn);
   if (use == Use::kSession) return use_session(turn);
   if (use == Use::kLimiter) return use_limiter();
   if (use == Use::kLock) return use_lock();
@@ -419,6 +426,14 @@ void RegionClients::drain_events() {
       violate_(Check::kDelivered, absl::StrCat("the group is never given ", id));
 }
 
+void RegionClients::read_applications() {
+  for (auto& [use, clients] : applications_)
+    for (const ApplicationKey& key : clients.keys())
+      for (const Region& region : regions_)
+        send_final(region.nodes.back(),
+                   clients.read(key, static_cast<std::int64_t>(commands_.size()) + 1));
+}
+
 void RegionClients::check_once() {
   for (const auto& [what, numbers] : once_) {
     const auto stays = [this](std::size_t number) {
@@ -447,6 +462,7 @@ std::string RegionClients::check_at_end() {
                                                   " in one region and ", spoken(there)));
   }
   if (used_.contains(Use::kEvents)) drain_events();
+  read_applications();
   for (const auto& [number, node] : executed_at_)
     for (const Crash& crash : crashes_)
       if (Command& write = commands_[number];
@@ -454,7 +470,9 @@ std::string RegionClients::check_at_end() {
           !has_write(crash.left, write.writer, write.last_write))
         write.hidden_from_us = std::min(write.hidden_from_us, crash.at_us);
   check_once();
-  if (std::string wrong = MergeTable(world_, commands_).first_wrong(); !wrong.empty())
+  const MergeTable table(world_, commands_);
+  for (auto& [use, clients] : applications_) clients.judge(table, commands_, violate_);
+  if (std::string wrong = table.first_wrong(); !wrong.empty())
     violate_(Check::kMergeTable, std::move(wrong));
   // Every region keeps a node, so only a crash makes a command fail.
   if (10 * executed_at_.size() < 9 * commands_.size() && commands_.size() > 100)

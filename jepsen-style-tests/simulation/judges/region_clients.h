@@ -16,6 +16,7 @@
 #include "jepsen-style-tests/simulation/judges/merge_table.h"
 #include "jepsen-style-tests/simulation/judges/region_uses.h"
 #include "jepsen-style-tests/simulation/plan.h"
+#include "jepsen-style-tests/simulation/purposes/application.h"
 #include "jepsen-style-tests/simulation/violations.h"
 #include "node/core/testing/cluster.h"
 #include "node/redis/streams/stream_reader.h"
@@ -101,6 +102,7 @@ class RegionClients {
   void check_woken(const Wait& wait);
   void check_once();
   void drain_events();
+  void read_applications();
 
   const Plan& plan_;
   Cluster& cluster_;
@@ -114,6 +116,7 @@ class RegionClients {
   std::map<std::uint64_t, UnderWay> under_way_;     // by request
   std::map<std::uint64_t, Wait> waits_;             // by request
   std::vector<Crash> crashes_;
+  std::map<Use, ApplicationClients> applications_;
   std::set<Use> used_;
   bool is_final_ = false;
   RedisReply last_reply_;

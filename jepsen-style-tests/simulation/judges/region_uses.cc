@@ -3,7 +3,9 @@
 #include <array>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "jepsen-style-tests/simulation/judges/field_uses.h"
 #include "node/base/check.h"
 #include "node/redis/exec.h"
@@ -40,15 +42,20 @@ Request deletion(const std::string& key, const Turn& turn) {
   return {{"DEL", key}, {removal(key, turn)}};
 }
 
-// A string, a field or a score: it is set, added to and removed.
-Request change_number(Use use, const Turn& turn) {
-  const std::string key = use == Use::kNumber ? "number" : use == Use::kHash ? "hash" : "scores";
+// A string, a field or a score: it is set, added to and removed. With `in_quarters`, the commands have a
+// quarter of the numbers that the merge table is told. Binary floats hold those exactly.
+Request change_number(Use use, const std::string& key, const Turn& turn, bool in_quarters = false) {
   const std::string slot = use == Use::kNumber ? "" : absl::StrCat("f", turn.rng.below(6));
   const auto command = [&](const std::array<redis::Args, 3>& by_use) {
     return by_use.at(static_cast<std::size_t>(use));
   };
-  const std::string set = absl::StrCat(turn.number * MergeTable::kSetUnit);
-  const std::string by = absl::StrCat(MergeTable::increment_of(turn.region));
+  const auto text_of = [in_quarters](std::int64_t number) {
+    return in_quarters ? absl::StrCat(number / 4, ".", number % 4 * 25) : absl::StrCat(number);
+  };
+  const std::int64_t assigned = turn.number * MergeTable::kSetUnit;
+  const std::string set = text_of(assigned);
+  const std::string by = text_of(MergeTable::increment_of(turn.region));
+  const std::string increment = in_quarters ? "INCRBYFLOAT" : "INCRBY";
   const std::uint64_t choice = turn.rng.below(20);
   if (choice == 0) return deletion(key, turn);
   if (choice == 1)
@@ -56,9 +63,13 @@ Request change_number(Use use, const Turn& turn) {
             {{Effect::kRemove, key, slot}}};
   if (choice < 5)
     return {command({{{"SET", key, set}, {"HSET", key, slot, set}, {"ZADD", key, set, slot}}}),
-            {{Effect::kSet, key, slot, set}}};
-  return {command({{{"INCRBY", key, by}, {"HINCRBY", key, slot, by}, {"ZINCRBY", key, by, slot}}}),
-          {{Effect::kAdd, key, slot}}};
+            {{Effect::kSet, key, slot, absl::StrCat(assigned)}}};
+  if (in_quarters && use == Use::kScores && choice < 10)
+    return {{"ZADD", key, "INCR", by, slot}, {{Effect::kAdd, key, slot}}};
+  return {
+      command(
+          {{{increment, key, by}, {"H" + increment, key, slot, by}, {"ZINCRBY", key, by, slot}}}),
+      {{Effect::kAdd, key, slot}}};
 }
 
 Request change_set(const Turn& turn) {
@@ -184,6 +195,14 @@ Shown as_pairs(const RedisReply& reply) {
   return shown;
 }
 
+Shown as_quarters(const RedisReply& reply) {
+  Shown shown = reply.items.empty() ? as_string(reply) : as_pairs(reply);
+  for (auto& [slot, text] : shown)
+    if (double number = 0; absl::SimpleAtod(text, &number))
+      text = absl::StrFormat("%.17g", 4 * number);
+  return shown;
+}
+
 Shown as_members(const RedisReply& reply) {
   Shown shown;
   for (const RedisReply& item : reply.items) shown[item.text];
@@ -235,9 +254,19 @@ Request write_of(Use use, const Turn& turn) {
       return change_log(turn);
     case Use::kTimedFields:
       return use_timed_field(turn);
+    case Use::kFloatNumber:
+      return change_number(Use::kNumber, "spent", turn, /*in_quarters=*/true);
+    case Use::kFloatHash:
+      return change_number(Use::kHash, "costs", turn, /*in_quarters=*/true);
+    case Use::kFloatScores:
+      return change_number(Use::kScores, "points", turn, /*in_quarters=*/true);
+    case Use::kHash:
+      return change_number(use, "hash", turn);
+    case Use::kScores:
+      return change_number(use, "scores", turn);
     default:
-      KV_CHECK(use <= Use::kScores, "the merge table alone judges this use");
-      return change_number(use, turn);
+      KV_CHECK(use == Use::kNumber, "the merge table alone judges this use");
+      return change_number(use, "number", turn);
   }
 }
 
@@ -255,6 +284,12 @@ Request read_of(Use use, const std::string& key) {
       return reading({"LRANGE", "list", "0", "-1"}, as_members);
     case Use::kFloat:
       return reading({"GET", "float"}, as_string);
+    case Use::kFloatNumber:
+      return reading({"GET", "spent"}, as_quarters);
+    case Use::kFloatHash:
+      return reading({"HGETALL", "costs"}, as_quarters);
+    case Use::kFloatScores:
+      return reading({"ZRANGE", "points", "0", "-1", "WITHSCORES"}, as_quarters);
     case Use::kText:
       return reading({"GET", "text"}, as_string);
     case Use::kBitmap:

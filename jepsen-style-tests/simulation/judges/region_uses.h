@@ -20,8 +20,8 @@ enum class Use : std::uint8_t {
   kScores,
   kSet,
   kList,
-  kFlush,  // goes only with those before it
-  kFloat,
+  kFlush,     // goes only with those before it
+  kFloat,     // INCRBYFLOAT before format 3, where it assigns its result
   kText,      // changes inside a short string
   kBitmap,    // SETRANGE in a large one
   kVisitors,  // a HyperLogLog
@@ -35,6 +35,15 @@ enum class Use : std::uint8_t {
   kLog,       // a stream that is trimmed and deleted
   kCount,
   kTimedFields,  // in plans of its own (field_uses.h)
+  // The first three uses again, with fractions.
+  kFloatNumber,
+  kFloatHash,
+  kFloatScores,
+  // The applications of purposes/application.h.
+  kRateLimiter,
+  kSessionStore,
+  kHighScores,
+  kRecentEntries,
 };
 
 // One command, transaction or script.

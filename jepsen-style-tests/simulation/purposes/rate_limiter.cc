@@ -1,0 +1,62 @@
+// A rate limiter with fixed windows: each request runs INCR and PEXPIRE NX, and an operator sometimes
+// deletes the counter. A request must count until the end of the window that it was told, and never
+// longer than one window.
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "jepsen-style-tests/simulation/purposes/application.h"
+
+namespace kv::sim {
+namespace {
+
+// The shortest is over before other regions hear of it.
+std::int64_t window_ms(const ApplicationKey& key) {
+  return key.variant == 1 ? 20 : key.variant == 3 ? 2'000 : 300;
+}
+bool counts_in_field(const ApplicationKey& key) { return key.variant == 2; }
+
+std::vector<redis::Args> read_window(const ApplicationKey& key) {
+  return {counts_in_field(key) ? redis::Args{"HGET", key.name, "n"} : redis::Args{"GET", key.name},
+          {"PTTL", key.name}};
+}
+
+Visit use_window(const ApplicationKey& key, const Turn& turn) {
+  const std::uint64_t choice = turn.rng.below(12);
+  if (choice == 0) return {.does = Visit::Does::kDelete, .changes = {{"DEL", key.name}}};
+  if (choice < 4) return {};
+  return {.does = Visit::Does::kAdd,
+          .changes = {counts_in_field(key) ? redis::Args{"HINCRBY", key.name, "n", "1"}
+                                           : redis::Args{"INCR", key.name},
+                      {"PEXPIRE", key.name, absl::StrCat(window_ms(key)), "NX"},
+                      {"PTTL", key.name}}};
+}
+
+std::string judge_window(const MergeTable& order, const ApplicationKey& key,
+                         std::span<const Visit> all, const Visit& read) {
+  const MergeTable::Command& now = *read.command;
+  const std::int64_t left_ms = read.replies.at(1).number;
+  if (left_ms == -1 || 1000 * (left_ms - window_ms(key)) > order.clock_error_us())
+    return absl::StrCat("the window does not end in time: its PTTL is ", left_ms);
+  std::int64_t least = 0;
+  std::int64_t most = 0;
+  for (const Visit& request : all) {
+    if (!request.adds() || !order.may_see(now, *request.command)) continue;
+    if (order.may_last(*request.command, window_ms(key), now)) ++most;
+    if (read.must_see(request) &&
+        order.must_last(*request.command, request.replies.back().number, now) &&
+        !may_be_deleted(order, all, request, read))
+      ++least;
+  }
+  std::int64_t count = 0;
+  const RedisReply& shown = read.replies.front();
+  if ((shown.is_null() || absl::SimpleAtoi(shown.text, &count)) && count >= least && count <= most)
+    return "";
+  return absl::StrCat("the count is '", shown.text, "', but open windows have ", least, " to ",
+                      most, " requests");
+}
+
+}  // namespace
+
+const Application kRateLimiter{"window",    Check::kWindowEnds, 4,
+                               read_window, use_window,         judge_window};
+
+}  // namespace kv::sim
