@@ -70,6 +70,7 @@ kv_library(kv_cluster_health SRCS shared/cluster_health.cc)
 kv_test(cluster_health_test SRCS shared/cluster_health_test.cc DEPS kv_cluster_health)
 
 kv_library(kv_fixed_point SRCS shared/fixed_point.cc DEPS absl::int128 PRIVATE_DEPS absl::str_format absl::strings)
+kv_test(fixed_point_test SRCS shared/fixed_point_test.cc DEPS kv_fixed_point)
 
 kv_library(kv_rdb SRCS shared/rdb/packed.cc shared/rdb/payload.cc shared/rdb/reader.cc shared/rdb/snapshot.cc shared/rdb/stream_codec.cc PRIVATE_DEPS absl::strings)
 kv_fuzz(payload_fuzz SRCS shared/rdb/payload_fuzz.cc DEPS kv_base kv_rdb)

@@ -55,6 +55,7 @@ foreach(script IN ITEMS
     redis_api/redis_failover
     redis_api/redis_in_regions
     redis_api/redis_inline
+    redis_api/redis_numbers
     redis_api/redis_removals
     redis_api/redis_tools
     redis_api/redis_tracking

@@ -47,7 +47,11 @@ TEST(Counter, TakesWholeNumbersAndRefusesToOverflow) {
   const auto add = [](const Object& object, const char* value) {
     return kAdding.admit(object, kLater, value, nullptr).status();
   };
-  EXPECT_EQ(add({}, "1.5").code(), absl::StatusCode::kInvalidArgument);
+  for (const char* wrong : {"1,5", "1e3", "9223372036854775808"})
+    EXPECT_EQ(add({}, wrong).code(), absl::StatusCode::kInvalidArgument) << wrong;
+  const Object large{{{{kLater.actor, 1}, Hlc{1}, "9.0e35"}}, {}};
+  EXPECT_TRUE(add(large, "1.5").ok());
+  EXPECT_EQ(add(large, "9.0e35").code(), absl::StatusCode::kOutOfRange);
   const Object full{{{{Actor{1}, 1}, Hlc{1}, "9223372036854775807"}}, {}};
   EXPECT_EQ(add(full, "1").code(), absl::StatusCode::kOutOfRange);
   EXPECT_TRUE(add(full, "-1").ok());

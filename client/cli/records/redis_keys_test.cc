@@ -78,6 +78,7 @@ std::string sum(const std::string& set, const std::string& added) {
 TEST(RedisKeys, WhatWasAddedToANumberIsPartOfIt) {
   EXPECT_EQ(sum("10", "-32"), "-22");
   EXPECT_EQ(sum("1.5", "2"), "3.5");
+  EXPECT_EQ(sum("5000.1", "-0.35"), "4999.75");
   EXPECT_EQ(sum("1e3", "1"), "1001");
   EXPECT_EQ(sum("text", "2"), "text");
   EXPECT_EQ(sum("", "2"), "");

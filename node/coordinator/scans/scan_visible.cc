@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "node/base/limits.h"
+#include "node/base/number.h"
 #include "node/keyspace/layout/field_layout.h"
 #include "node/keyspace/layout/key_layout.h"
 #include "node/storage/keys.h"
+#include "proto/shared/fixed_point.h"
 
 namespace kv {
 namespace {
@@ -34,6 +36,26 @@ std::string expiry_of_field_before(std::string_view from) {
   if (!from.ends_with('\0')) return "";
   from.remove_suffix(1);
   return storage::is_leaf_key(from) ? layout::field_expiry_key(from) : "";
+}
+
+bool has_decimal_increments(const ReadItem& item) {
+  return storage::policy_of(item.key).adds() &&
+         !to_number(item.versions.front().value.value_or("0")).has_value();
+}
+
+// Clients before version 0.4.0 add only 64-bit integers to an assigned value, and their backups would
+// silently lack other increments. So those are returned as a part of that value, whose leaf follows theirs.
+void append_visible(std::vector<ReadItem>& items, ReadItem next) {
+  if (!items.empty() && has_decimal_increments(items.back())) {
+    std::string assigned_leaf = items.back().key;
+    assigned_leaf.back() = static_cast<char>(PolicyKind::kRegister);
+    if (next.key == assigned_leaf) {
+      std::optional<std::string>& value = next.versions.front().value;
+      value = with_increments(std::move(value), items.back().versions.front().value);
+      items.pop_back();
+    }
+  }
+  items.push_back(std::move(next));
 }
 
 }  // namespace
@@ -258,8 +280,14 @@ void VisibleScan::on_reread(ClientReadReply reply) {
 
 ClientReadReply VisibleScan::finish() {
   std::vector<ReadItem> all = std::exchange(chunk_.items, {});
+  // Decimal increments at the end are left to the next chunk, which also has their assigned value.
+  if (chunk_.more && all.size() > 1 && is_visible_.size() == all.size() &&
+      has_decimal_increments(all.back())) {
+    is_visible_.pop_back();
+    chunk_.last = all[all.size() - 2].key;
+  }
   for (std::size_t i = 0; i < is_visible_.size(); ++i)
-    if (is_visible_[i]) chunk_.items.push_back(std::move(all[i]));
+    if (is_visible_[i]) append_visible(chunk_.items, std::move(all[i]));
   if (!chunk_.more) return std::move(chunk_);
   // The next chunk owes a field's expiry if it starts directly after a leaf of that field. If the
   // field was not returned, it must start a little later.

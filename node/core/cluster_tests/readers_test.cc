@@ -31,7 +31,8 @@ class ReadersCluster {
  public:
   // A step is a command for node 0, or with "2:" in front for node 2. "cut" isolates node 2, which
   // then exchanges no data until a reader waits for it. "wait" lets a TTL of 20 s pass.
-  explicit ReadersCluster(const std::vector<std::string>& steps) {
+  explicit ReadersCluster(const std::vector<std::string>& steps, std::uint32_t format = 2)
+      : cluster_(options(format)) {
     cluster_.run_for(3000);
     for (const std::string& step : steps) take(step);
     for (const char* neighbour : {"SET a 1", "SET z 1"}) take(neighbour);
@@ -157,10 +158,10 @@ class ReadersCluster {
   static constexpr std::int64_t kTimeoutMs = 10'000;
 
   static storage::Bucket database() { return {PolicyKind::kRedis, "redis0"}; }
-  static ClusterOptions options() {
+  static ClusterOptions options(std::uint32_t format) {
     ClusterOptions options;
     options.partitions = 1;
-    options.voted_format = 2;
+    options.voted_format = format;
     options.core.maintenance_interval_ms = 3'600'000;
     options.core.orders.leaves_at_once = 16;
     return options;
@@ -199,7 +200,7 @@ class ReadersCluster {
     return *cluster_.read_reply(id);
   }
 
-  Cluster cluster_{options()};
+  Cluster cluster_;
   Feed feed_{cluster_.engine(0), cluster_.ring().catalog(), {}};
   Watch watch_ = feed_.open(path({}), std::nullopt).value();
   std::optional<ClientReadReply> snapshot_;
@@ -412,6 +413,21 @@ TEST(VisibleScans, AReplicaOutsideTheQuorumAnswersIfOnlyItHasAllWrites) {
     cluster.replicate_only_to(complete);
     EXPECT_EQ(cluster.scan(ReadersCluster::all(), 9), (SeenLeaves{"h/f=1", "h/g=2"})) << complete;
   }
+}
+
+TEST(VisibleScans, FractionalIncrementsAreAPartOfTheAssignedValue) {
+  ReadersCluster cluster({"HSET k a 1 b 2 d 4", "HINCRBYFLOAT k b 0.5", "HINCRBYFLOAT k c 0.25",
+                          "HINCRBYFLOAT k d -0.5"},
+                         kMergeFormat);
+  for (std::uint32_t items = 2; items < 9; ++items)
+    EXPECT_EQ(cluster.scan(ReadersCluster::all(), items),
+              (SeenLeaves{"h/a=1", "h/b=2.5", "h/c=0.25", "h/d=3.5"}))
+        << items;
+}
+
+TEST(VisibleScans, GiveTheBestOfConcurrentScores) {
+  ReadersCluster cluster({"cut", "ZADD k GT 900 m", "2:ZADD k GT 20 m"}, kMergeFormat);
+  EXPECT_EQ(cluster.scan(ReadersCluster::all(), 9), SeenLeaves{"z/m=900"});
 }
 
 TEST(VisibleScans, TheSearchThroughDeadLeavesIsBounded) {
