@@ -71,7 +71,10 @@ PageCall::PageCall(const Shards& shards, const Ring& ring, const storage::Bucket
       level_(level),
       max_items_(std::min(limits.items, kMaxScanPageItems)),
       looked_at_(static_cast<std::uint32_t>(std::min(limits.looked_at, kMaxScanPageItems))),
-      visible_only_(limits.visible_only && bucket.policy == PolicyKind::kRedis),
+      // Exports of clients before version 0.4.0 do not ask for it, and cannot combine the leaves of format 3.
+      visible_only_(
+          bucket.policy == PolicyKind::kRedis &&
+          (limits.visible_only || (snapshot != nullptr && ring.format() >= kMergeFormat))),
       deadline_(deadline),
       done_(std::move(done)),
       snapshot_(std::move(snapshot)),
