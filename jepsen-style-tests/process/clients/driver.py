@@ -3,6 +3,7 @@
 import json
 import sys
 from base64 import b64decode, b64encode
+from concurrent.futures import ThreadPoolExecutor
 
 import dunlin
 
@@ -30,8 +31,8 @@ def leaf_fields(leaf):
 class Driver:
     """Each method is an operation, and takes the bucket and the request."""
 
-    def __init__(self, request):
-        self.client = dunlin.Client(request["endpoints"], **pick(request, "timeout", *CREDENTIALS))
+    def __init__(self, request, make_client):
+        self.client = make_client(request["endpoints"], **pick(request, "timeout", "unary_only", *CREDENTIALS))
         self.watches, self.locks, self.lost = {}, {}, {}
 
     def connect(self, b, r):
@@ -52,6 +53,16 @@ class Driver:
 
     def put(self, b, r):
         return {"token": b64encode(b.put(**pick(r, "key", "value", "token", "condition", "ttl", "request_id")).token)}
+
+    def get_many(self, b, r):
+        return {"values": [read.values for read in b.get_many(r["keys"])]}
+
+    def put_many(self, b, r):
+        b.put_many(**pick(r, "entries", "ttl", "request_id"))
+
+    def concurrently(self, b, r):
+        with ThreadPoolExecutor(64) as threads:
+            return {"answers": list(threads.map(lambda request: answer(self, request), r["requests"]))}
 
     def delete(self, b, r):
         return {"token": b64encode(b.delete(**pick(r, "key", "token", "condition", "request_id")).token)}
@@ -137,15 +148,15 @@ def answer(driver, request):
     return {"ok": result | ({"session": b64encode(session.to_bytes())} if session else {})}
 
 
-def main():
+def main(make_client):
     driver = None
     for request in map(json.loads, sys.stdin):
         if request["op"] == "connect":
             if driver:
                 driver.client.close()
-            driver = Driver(request)
+            driver = Driver(request, make_client)
         print(json.dumps(answer(driver, request), default=bytes.decode), flush=True)
 
 
 if __name__ == "__main__":
-    main()
+    main(dunlin.Client)

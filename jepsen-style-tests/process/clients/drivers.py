@@ -43,6 +43,11 @@ def install_python(folder):
     return [python, shutil.copy(HERE / "driver.py", folder / "app")]
 
 
+def install_asyncio(folder):
+    python, _ = install_python(folder)
+    return [python, shutil.copy(HERE / "driver_asyncio.py", folder / "app")]
+
+
 def install_node(folder):
     source = shutil.copytree(SOURCE / "client/node", folder / "source", ignore=LEFTOVERS)
     run("npm", "pack", "--pack-destination", folder, cwd=source)
@@ -52,7 +57,7 @@ def install_node(folder):
 
 
 # Each returns the command of its driver.
-INSTALLERS = {"cpp": lambda folder: [program("kv_e2e_client_driver")], "python": install_python, "node": install_node}
+INSTALLERS = {"cpp": lambda folder: [program("kv_e2e_client_driver")], "python": install_python, "asyncio": install_asyncio, "node": install_node}
 
 
 class Failed(Exception):

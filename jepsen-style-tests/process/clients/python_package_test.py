@@ -108,7 +108,7 @@ class Package(unittest.TestCase):
             keys.put("forked", "parent")
             if not (child := os.fork()):
                 signal.alarm(60)
-                assert not client._nodes._open  # sharing one fails only with some versions of gRPC
+                assert not client._inner._nodes._open  # sharing one fails only with some versions of gRPC
                 keys.put("forked", "child")
                 os._exit(0)
             assert os.waitpid(child, 0)[1] == 0 and keys.get("forked").value == b"child"
@@ -126,7 +126,7 @@ class Package(unittest.TestCase):
                 reader.start()
                 if not (child := os.fork()):
                     signal.alarm(60)
-                    assert not client._nodes._open
+                    assert not client._inner._nodes._open
                     for _ in range(100):  # while the parent waits for events too
                         keys.get(key)
                     keys.put(key, "child")

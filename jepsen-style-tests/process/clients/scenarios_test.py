@@ -12,7 +12,7 @@ from clients.drivers import INSTALLERS, SOURCE, Driver, Failed, base_python, run
 from clients.network import Cluster, Relay, background, free_port, secure_cluster
 from harness.nodes import eventually
 
-LANGUAGES = os.environ.get("KV_LANGUAGES", "cpp,python" if "KV_NO_NODEJS" in os.environ else "cpp,python,node").split(",")
+LANGUAGES = os.environ.get("KV_LANGUAGES", "cpp,python,asyncio" if "KV_NO_NODEJS" in os.environ else "cpp,python,asyncio,node").split(",")
 COMMANDS = {}
 SHORT = {"timeout_ms": 2000}  # for calls that cannot succeed; the packages retry for that long
 

@@ -2,20 +2,27 @@
 
     with dunlin.Client("127.0.0.1:7101,127.0.0.1:7102") as client:
         client.bucket().put("user:1", "Ada")
+
+AsyncClient has the same calls for asyncio.
 """
 
-from ._bucket import Bucket
-from ._client import Client
+from ._blocking import Bucket, Client, Lock, Watch
+from ._bucket import AsyncBucket
+from ._client import AsyncClient
 from ._credentials import credentials_from_environment
-from ._errors import Code, ConditionFailed, DunlinError, LockHeld, LockLost, NotApplied, OutcomeUnknown, Siblings, TokenTooOld
-from ._lock import Lock
+from ._errors import Code, ConditionFailed, DunlinError, LockHeld, LockLost, NotApplied, OutcomeUnknown, PartlyApplied, Siblings, TokenTooOld
+from ._lock import AsyncLock
 from ._lock_taking import LockHolder
 from ._nodes import OPTIONS
 from ._store import Refused, Store
 from ._types import BucketInfo, Condition, Durability, Entry, Event, Leaf, Level, Read, Session, Written
-from ._watch import Watch
+from ._watch import AsyncWatch
 
 __all__ = [
+    "AsyncBucket",
+    "AsyncClient",
+    "AsyncLock",
+    "AsyncWatch",
     "Bucket",
     "BucketInfo",
     "Client",
@@ -35,6 +42,7 @@ __all__ = [
     "NotApplied",
     "OPTIONS",
     "OutcomeUnknown",
+    "PartlyApplied",
     "Read",
     "Refused",
     "Session",

@@ -1,17 +1,39 @@
 """The handle of a bucket: its keys, and the locks that are built from them."""
 
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 
-from ._errors import Code, LockLost, NotApplied, is_transient
+from ._errors import Code, DunlinError, LockLost, NotApplied, is_transient
 from ._keys import Keys
-from ._lock import Lock, Terms, checked_value
+from ._lock import AsyncLock, Terms, checked_value
 from ._lock_taking import LockHolder, Taking, holder_in, not_strict
+from ._pages import Pages
 from ._types import Data, to_bytes
 
 
-class Bucket(Keys):
-    """From Client.bucket(). Thread-safe, unless it has a session."""
+class Acquisition:
+    """From AsyncBucket.lock(). `async with` takes the lock, and releases it however the block ends."""
+
+    def __init__(self, take: Callable[[], Awaitable[AsyncLock]]) -> None:
+        self._take = take
+        self._is_entered = False
+
+    async def __aenter__(self) -> AsyncLock:
+        if self._is_entered:
+            raise RuntimeError("this result of lock() has been used already; call lock() for each `async with`")
+        self._is_entered = True
+        self._lock = await self._take()
+        return self._lock
+
+    async def __aexit__(self, raised: type[BaseException] | None, *_: object) -> None:
+        try:
+            await self._lock.release()
+        except DunlinError:
+            if raised is None:
+                raise
+
+
+class AsyncBucket(Keys):
+    """From AsyncClient.bucket(). Tasks can share it, unless it has a session."""
 
     def lock(
         self,
@@ -24,41 +46,54 @@ class Bucket(Keys):
         min_hold: float = 0,
         holder: str = "",
         on_lost: Callable[[LockLost], object] | None = None,
-    ) -> Lock:
+    ) -> Acquisition:
         """Takes a lock in this strict bucket, or raises LockHeld after `wait` seconds, which may be math.inf.
 
         `fair` waiters get it in order of arrival. Others can read `value`. Nobody else gets the lock within `min_hold` seconds.
-        `holder` names you in messages. `on_lost` is called once, on the thread whose renewal or publish() notices the loss.
+        `holder` names you in messages. `on_lost` is called once, by the thread or task whose renewal or publish() notices the loss.
+
+        With asyncio, use it in `async with`. Cancelling the task releases the lock, also while it is being taken.
         """
         if not wait >= 0:
             raise ValueError(f"wait must be at least 0 seconds, not {wait}")
         terms = Terms(to_bytes(name), ttl, min_hold, checked_value(value), on_lost)
-        return Taking(self._strict_keys(name), terms, holder, fair, wait).run()
 
-    def lock_holder(self, name: Data) -> LockHolder | None:
-        return next(self.watch_lock(name))
+        async def take() -> AsyncLock:
+            return await Taking(await self._strict_keys(name), terms, holder, fair, wait).run()
 
-    def watch_lock(self, name: Data) -> Iterator[LockHolder | None]:
+        return Acquisition(take)
+
+    async def lock_holder(self, name: Data) -> LockHolder | None:
+        return await anext(self.watch_lock(name))
+
+    def watch_lock(self, name: Data) -> AsyncIterator[LockHolder | None]:
         """The holder now, and after each change of the holder or its value. It polls four times per second."""
-        keys = self._strict_keys(name)
-        yield (last := holder_in(keys.get(name).value))
-        while True:
-            time.sleep(0.25)
+        keys: Keys | None = None
+        last: LockHolder | None = None
+
+        async def poll() -> tuple[list[LockHolder | None], bool]:
+            nonlocal keys, last
+            if keys is None:
+                strict = await self._strict_keys(name)
+                keys, last = strict, holder_in((await strict.get(name)).value)
+                return [last], True
+            await self._nodes.runtime.sleep(0.25)
+            before = last
             try:
-                holder = holder_in(keys.get(name).value)
+                last = holder_in((await keys.get(name)).value)
             except NotApplied as error:
                 if not is_transient(error):
                     raise
-                time.sleep(error.retry_after)
-                continue
-            if holder != last:
-                yield (last := holder)
+                await self._nodes.runtime.sleep(error.retry_after)
+            return [] if last == before else [last], True
 
-    def _strict_keys(self, lock: Data) -> Keys:
+        return Pages(poll)
+
+    async def _strict_keys(self, lock: Data) -> Keys:
         """Without this handle's level and session."""
         keys = Keys(self._nodes, self.name, self._timeout).using(level="quorum")
-        if not (info := self._info()):
-            keys.get(lock)  # tells a missing bucket from one that this user may not see
+        if not (info := await self._info()):
+            await keys.get(lock)  # tells a missing bucket from one that this user may not see
             raise NotApplied(Code.NOT_FOUND, f'there is no bucket "{self.name}"; use create_bucket("{self.name}", "strict")')
         if info.policy != "strict":
             raise not_strict(self.name)

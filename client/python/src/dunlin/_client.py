@@ -7,20 +7,22 @@ import re
 from collections.abc import Iterable
 
 from . import _wire
-from ._bucket import Bucket
+from ._bucket import AsyncBucket
 from ._credentials import File, TlsFiles, is_loopback, login
 from ._keys import list_buckets
 from ._nodes import Nodes
 from ._retry import call, checked_timeout
+from ._runtime import ASYNCIO
 from ._types import BucketInfo, Data, Durability, Level, Session, to_bytes, to_enum, to_ttl_ms
 
 
-class Client:
-    """Sends each request to the endpoint that answered last, and fails over in the given order. Thread-safe.
+class AsyncClient:
+    """The client for asyncio. It takes the same arguments as Client, and belongs to no particular event loop.
 
-    `endpoints` are "host:port", as a list or separated by commas. `timeout` is in seconds, and includes a request's retries.
-    With `authority_file` all connections use TLS. Without TLS a password stays on this machine, unless `plain_password` is set.
+    Cancelling a task cancels its request. A write that was sent may still be stored, so pass a `request_id` if you want to repeat it.
     """
+
+    _runtime = ASYNCIO
 
     def __init__(
         self,
@@ -34,6 +36,7 @@ class Client:
         user: str | None = None,
         password: str | None = None,
         plain_password: bool = False,
+        unary_only: bool = False,
     ) -> None:
         addresses = _addresses_in(endpoints)
         if bool(user) != bool(password):
@@ -49,7 +52,7 @@ class Client:
         self._level = level
         self._timeout = checked_timeout(timeout)
         # http_proxy and https_proxy are meant for the web. Only gRPC's own variable asks for a proxy to the nodes.
-        self._nodes = Nodes(addresses, tls, login(user, password), allows_proxy="grpc_proxy" in os.environ)
+        self._nodes = Nodes(self._runtime, addresses, tls, login(user, password), allows_proxy="grpc_proxy" in os.environ, unary_only=unary_only)
 
     def bucket(
         self,
@@ -59,12 +62,12 @@ class Client:
         durability: Durability | None = None,
         session: Session | None = None,
         timeout: float | None = None,
-    ) -> Bucket:
+    ) -> AsyncBucket:
         """A handle with options for its calls. Asks no node."""
-        handle = Bucket(self._nodes, name, self._timeout)
+        handle = AsyncBucket(self._nodes, name, self._timeout)
         return handle.using(level=level or self._level, durability=durability, session=session, timeout=timeout)
 
-    def create_bucket(
+    async def create_bucket(
         self,
         name: str,
         policy: str,
@@ -74,7 +77,7 @@ class Client:
         samples: Iterable[Data] = (),
         n: int = 0,
         lasting_counters: bool = False,
-    ) -> Bucket:
+    ) -> AsyncBucket:
         """Also succeeds if the same bucket exists. `merge` is the Lua of policy "custom", and is tried on `samples`. `n`: replicas.
 
         A map bucket with a TTL takes counters, which never expire, only with `lasting_counters`.
@@ -82,30 +85,30 @@ class Client:
         request = _wire.Bucket(name=name, policy=policy, ttl_ms=to_ttl_ms(ttl), merge=merge, samples=list(map(to_bytes, samples)), n=n)
         if lasting_counters:
             request.lasting_counters = True
-        call(self._nodes, "Admin/CreateBucket", request, _wire.Bucket, self._timeout, is_write=True)
+        await call(self._nodes, "Admin/CreateBucket", request, _wire.Bucket, self._timeout, is_write=True)
         return self.bucket(name)
 
-    def buckets(self) -> list[BucketInfo]:
-        return list_buckets(self._nodes, "quorum", self._timeout)
+    async def buckets(self) -> list[BucketInfo]:
+        return await list_buckets(self._nodes, "quorum", self._timeout)
 
-    def drop_bucket(self, name: str) -> bool:
+    async def drop_bucket(self, name: str) -> bool:
         """Removes only the definition: delete its keys first. Returns whether all nodes have confirmed, which frees the name."""
         request = _wire.DropBucketRequest(name=name)
-        return call(self._nodes, "Admin/DropBucket", request, _wire.DropBucketResponse, self._timeout, is_write=True).name_is_free
+        return (await call(self._nodes, "Admin/DropBucket", request, _wire.DropBucketResponse, self._timeout, is_write=True)).name_is_free
 
-    def who_am_i(self) -> str | None:
+    async def who_am_i(self) -> str | None:
         """The authenticated user."""
-        return call(self._nodes, "Admin/WhoAmI", _wire.WhoAmIRequest(), _wire.WhoAmIResponse, self._timeout).name or None
+        return (await call(self._nodes, "Admin/WhoAmI", _wire.WhoAmIRequest(), _wire.WhoAmIResponse, self._timeout)).name or None
 
-    def close(self) -> None:
+    async def close(self) -> None:
         """Running calls and watches fail with CANCELLED. Release locks first, or they last until their TTL is over."""
-        self._nodes.close()
+        await self._runtime.run_blocking(self._nodes.close)
 
-    def __enter__(self) -> Client:
+    async def __aenter__(self) -> AsyncClient:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
 
 
 def _addresses_in(endpoints: str | Iterable[str]) -> list[str]:

@@ -1,8 +1,11 @@
 """What a call raises. Bad arguments that the package can see itself raise ValueError or TypeError."""
 
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 import grpc
+
+if TYPE_CHECKING:
+    from ._types import Written
 
 Code: TypeAlias = grpc.StatusCode
 
@@ -28,6 +31,12 @@ class OutcomeUnknown(DunlinError):
     """The write may have been stored. For 10 minutes the same call with this `request_id` counts as the same write."""
 
     request_id: bytes = b""
+
+
+class PartlyApplied(OutcomeUnknown):
+    """put_many() has failed, but some keys were stored or may have been. `results` has the outcome of each key, in the given order."""
+
+    results: "list[Written | DunlinError]"
 
 
 class ConditionFailed(NotApplied):

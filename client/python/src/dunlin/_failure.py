@@ -9,6 +9,7 @@ from ._errors import Code, NotApplied, is_transient
 
 # gRPC has no other way to say that a request never left. With another wording the outcome counts as unknown, which is safe.
 _NOT_SENT = "failed to connect to all addresses"
+_CODES = {code.value[0]: code for code in Code if code != Code.OK}
 
 
 @dataclass(frozen=True)
@@ -22,14 +23,24 @@ class Failure:
     def is_transient(self) -> bool:
         return not self.is_answer or is_transient(self.error)
 
+    def allows_retry(self, *, is_write: bool) -> bool:
+        """A retry settles an unknown outcome, unless the node says with FAILED_PRECONDITION that it may have forgotten the request id."""
+        return self.is_transient or (is_write and self.may_be_applied and self.error.code != Code.FAILED_PRECONDITION)
+
+
+def failure_in(said: _wire.Failure) -> Failure:
+    """Converts the answer of a node."""
+    rejection = NotApplied(_CODES.get(said.code, Code.UNKNOWN), said.message, said.retry_after_ms / 1000)
+    return Failure(rejection, True, said.outcome != _wire.Failure.NOT_APPLIED, said.session)
+
 
 def failure_of(error: grpc.RpcError, endpoint: str) -> Failure:
+    """Converts the error of a call, and clears its traceback, whose reference cycle would keep a dropped connection open."""
+    error.__traceback__ = None
     trailer = dict(error.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
     for detail in _wire.RpcStatus.FromString(trailer).details:
         if detail.type_url.endswith("/kv.v1.Failure"):
-            said = _wire.Failure.FromString(detail.value)
-            rejection = NotApplied(error.code(), said.message, said.retry_after_ms / 1000)
-            return Failure(rejection, True, said.outcome != _wire.Failure.NOT_APPLIED, said.session)
+            return failure_in(_wire.Failure.FromString(detail.value))
     details = error.details() or ""
     if error.code() == Code.UNIMPLEMENTED and not details:
         return Failure(NotApplied(Code.UNIMPLEMENTED, f"{endpoint} lacks this operation: it is no client port, or the node is too old"))

@@ -1,7 +1,7 @@
 """Lets gRPC shut down before a fork. Otherwise it can hang in the child, also on new channels.
 
-Watches are suspended for that, and resume from their tokens. If another thread has a call under way, gRPC cannot shut down. Calls in
-the child then raise an error instead of hanging.
+Watches are suspended for that, and resume from their tokens. Shared streams end with their connections, and each process opens new
+ones. If another thread or task has a call under way, gRPC cannot shut down. Calls in the child then raise an error instead of hanging.
 """
 
 import os
@@ -55,7 +55,7 @@ def check_usable() -> None:
         raise NotApplied(
             Code.FAILED_PRECONDITION,
             "this process was forked while a call to Dunlin was under way, and gRPC can hang after that; "
-            'fork while no other thread uses a client, or use the "spawn" or "forkserver" start method of multiprocessing',
+            'fork while no other thread or task uses a client, or use the "spawn" or "forkserver" start method of multiprocessing',
         )
 
 

@@ -5,25 +5,28 @@ from __future__ import annotations
 import copy
 import os
 import time
-from collections.abc import Callable, Iterator
-from typing import Self, TypeAlias
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from typing import Self, TypeAlias, TypeVar
 
 from . import _wire
-from ._errors import Code, ConditionFailed, NotApplied
+from ._errors import Code, ConditionFailed, DunlinError, NotApplied, PartlyApplied
+from ._many import send_many
 from ._nodes import Nodes
+from ._pages import Pages
 from ._removal import remove_leaves
 from ._retry import backoff, call, checked_timeout
-from ._scan import scan
+from ._scan import Scan
 from ._types import BucketInfo, Condition, Data, Durability, Entry, Leaf, LeafPolicy, Level, Path, Read, Session, Written
 from ._types import expiry_times, leaf_of, to_bytes, to_enum, to_path, to_ttl_ms
-from ._watch import Watch
+from ._watch import AsyncWatch
 
+_Key = TypeVar("_Key", bound=Data)
 _WriteRequest: TypeAlias = "_wire.PutRequest | _wire.DeleteRequest | _wire.UpdateRequest"
 
 
-def list_buckets(nodes: Nodes, level: Level, timeout: float) -> list[BucketInfo]:
+async def list_buckets(nodes: Nodes, level: Level, timeout: float) -> list[BucketInfo]:
     request = _wire.ListBucketsRequest(level=to_enum(level, Level, "LEVEL_"))
-    listed = call(nodes, "Admin/ListBuckets", request, _wire.ListBucketsResponse, timeout)
+    listed = await call(nodes, "Admin/ListBuckets", request, _wire.ListBucketsResponse, timeout)
     return [BucketInfo(each.name, each.policy, each.ttl_ms / 1000 or None, each.merge, each.n) for each in listed.buckets]
 
 
@@ -37,6 +40,7 @@ class Keys:
         self._level: str | None = None
         self._durability: str | None = None
         self._session: Session | None = None
+        self._is_urgent = False
 
     def using(
         self, *, level: Level | None = None, durability: Durability | None = None, session: Session | None = None, timeout: float | None = None
@@ -49,122 +53,161 @@ class Keys:
         other._timeout = self._timeout if timeout is None else checked_timeout(timeout)
         return other
 
-    def get(self, key: Data) -> Read:
+    async def get(self, key: Data) -> Read:
         """A missing key is no error: it has no values."""
         request = _wire.GetRequest(bucket=self.name, key=to_bytes(key), level=self._level)
-        if self._session:
-            request.session = self._session.to_bytes()
-        got = call(self._nodes, "KeyValue/Get", request, _wire.GetResponse, self._timeout)
-        if self._session:
-            self._session._advance(got.session)
-        return Read(request.key, list(got.values), expiry_times(got.expires_ms, len(got.values)), got.token, got.fence)
+        return _read(request, await self._send_get(request))
 
-    def put(
+    async def get_many(self, keys: Iterable[Data]) -> list[Read]:
+        """Reads any number of keys in batches, and returns them in the given order. The timeout applies to each batch.
+
+        The reads are no snapshot. If some fail, it raises the error of the first.
+        """
+        if isinstance(keys, (bytes, str)):
+            raise TypeError("get_many() takes a list of keys; use get() for one key")
+        requests = [_wire.GetRequest(bucket=self.name, key=to_bytes(key), level=self._level) for key in keys]
+        outcomes = await send_many(self._nodes, requests, self._send_get, self._timeout, one_by_one=bool(self._session))
+        reads = []
+        for request, outcome in zip(requests, outcomes):
+            if isinstance(outcome, DunlinError):
+                raise NotApplied(outcome.code, f"the key {request.key[:100]!r}: {outcome.message}", outcome.retry_after)
+            reads.append(_read(request, outcome))
+        return reads
+
+    async def put(
         self, key: Data, value: Data, *, token: bytes = b"", condition: Condition | None = None, ttl: float | None = None, request_id: Data = b""
     ) -> Written:
         """With the token of a read, it replaces exactly what that read saw."""
         request = _wire.PutRequest(value=to_bytes(value), token=token, condition=to_enum(condition, Condition), ttl_ms=to_ttl_ms(ttl))
-        return self._write("Put", request, key, request_id)
+        return await self._write("Put", request, key, request_id)
 
-    def delete(self, key: Data, *, token: bytes = b"", condition: Condition | None = None, request_id: Data = b"") -> Written:
+    async def put_many(
+        self, entries: Mapping[_Key, Data] | Iterable[tuple[Data, Data]], *, ttl: float | None = None, request_id: Data = b""
+    ) -> list[Written]:
+        """Writes any number of distinct keys in batches, and returns their results in the given order. The timeout applies to each batch.
+
+        It is not atomic. If a key fails, it raises PartlyApplied, or NotApplied if no key can have been stored.
+        """
+        common = _wire.PutRequest(ttl_ms=to_ttl_ms(ttl), first_attempt=not request_id)
+        self._fill_in(common, b"", request_id or os.urandom(16))  # nodes remember a request id together with its key
+        requests: dict[bytes, _wire.PutRequest] = {}
+        pairs: Iterable[tuple[Data, Data]] = entries.items() if isinstance(entries, Mapping) else entries
+        for key, value in pairs:
+            request = _wire.PutRequest(key=to_bytes(key), value=to_bytes(value))
+            request.MergeFrom(common)
+            if requests.setdefault(request.key, request) is not request:
+                raise ValueError(f"the key {key[:100]!r} is given twice; put_many() writes in no order, so give each key once")
+
+        def send_one(put: _wire.PutRequest) -> Awaitable[_wire.WriteResponse]:
+            return self._send("Put", put)
+
+        outcomes = await send_many(self._nodes, list(requests.values()), send_one, self._timeout, one_by_one=bool(self._session))
+        return _all_written(list(requests), outcomes, common.request_id)
+
+    async def delete(self, key: Data, *, token: bytes = b"", condition: Condition | None = None, request_id: Data = b"") -> Written:
         """Also deletes a whole set or map, leaf by leaf and without a token or condition. If that was empty, `acks` is 0."""
         try:
-            return self._write("Delete", _wire.DeleteRequest(token=token, condition=to_enum(condition, Condition)), key, request_id)
+            return await self._write("Delete", _wire.DeleteRequest(token=token, condition=to_enum(condition, Condition)), key, request_id)
         except NotApplied as error:
             # The policy is looked up only after a rejection, so that other buckets need a single request.
-            if error.code != Code.INVALID_ARGUMENT or not (info := self._info()) or info.policy not in ("set", "map"):
+            if error.code != Code.INVALID_ARGUMENT or not (info := await self._info()) or info.policy not in ("set", "map"):
                 raise
         if token or condition:
             raise NotApplied(Code.INVALID_ARGUMENT, "a set or map has no token and takes no condition; delete it without them")
-        return self._remove(key, self._leaf_names(key, ()), request_id)
+        return await self._remove(key, await self._leaf_names(key, ()), request_id)
 
-    def modify(self, key: Data, change: Callable[[list[bytes]], Data | None], *, ttl: float | None = None) -> Written:
+    async def modify(
+        self, key: Data, change: Callable[[list[bytes]], Data | None | Awaitable[Data | None]], *, ttl: float | None = None
+    ) -> Written:
         """Replaces the key's values by `change(values)`; None deletes the key. If another writer was faster, it calls `change` again.
 
         Without `ttl` the key keeps its expiry time. In a bucket with a default TTL, that TTL starts again instead.
+        With asyncio, `change` may be a coroutine function.
         """
         deadline = time.monotonic() + self._timeout
         pauses = backoff(0.25)
         while True:
-            read = self.get(key)
+            read = await self.get(key)
             condition: Condition = "if_current" if read.values else "if_absent"
-            value = change(read.values)
+            value: Data | None = await self._nodes.runtime.resolve(change(read.values))
             try:
                 if value is None:
-                    return self.delete(key, token=read.token, condition=condition)
+                    return await self.delete(key, token=read.token, condition=condition)
                 put = _wire.PutRequest(value=to_bytes(value), token=read.token, condition=to_enum(condition, Condition), ttl_ms=to_ttl_ms(ttl))
                 if ttl is None:
-                    put.expires_ms = self._kept_expiry_ms(read)
-                return self._write("Put", put, key, b"")
+                    put.expires_ms = await self._kept_expiry_ms(read)
+                return await self._write("Put", put, key, b"")
             except NotApplied as error:
                 has_expired = error.code == Code.OUT_OF_RANGE  # since it was read
                 if not (has_expired or isinstance(error, ConditionFailed)) or time.monotonic() >= deadline:
                     raise
-            time.sleep(next(pauses))
+            await self._nodes.runtime.sleep(next(pauses))
 
-    def add(self, key: Data, amount: int = 1, *, request_id: Data = b"") -> Written:
+    async def add(self, key: Data, amount: int = 1, *, request_id: Data = b"") -> Written:
         """Adds to a counter, or to the number in a strict key."""
-        return self._write("Update", _wire.UpdateRequest(add=amount), key, request_id)
+        return await self._write("Update", _wire.UpdateRequest(add=amount), key, request_id)
 
-    def counter(self, key: Data) -> int:
-        return int(self.get(key).value or 0)
+    async def counter(self, key: Data) -> int:
+        return int((await self.get(key)).value or 0)
 
-    def set_add(self, key: Data, element: Data, *, path: Path = (), ttl: float | None = None, request_id: Data = b"") -> Written:
+    async def set_add(self, key: Data, element: Data, *, path: Path = (), ttl: float | None = None, request_id: Data = b"") -> Written:
         """`path` names a set inside a map."""
-        return self._write("Update", _wire.UpdateRequest(leaf=_element(path, element), present=True, ttl_ms=to_ttl_ms(ttl)), key, request_id)
+        return await self._write("Update", _wire.UpdateRequest(leaf=_element(path, element), present=True, ttl_ms=to_ttl_ms(ttl)), key, request_id)
 
-    def set_remove(self, key: Data, element: Data, *, path: Path = (), request_id: Data = b"") -> Written:
-        return self._write("Update", _wire.UpdateRequest(leaf=_element(path, element), present=False), key, request_id)
+    async def set_remove(self, key: Data, element: Data, *, path: Path = (), request_id: Data = b"") -> Written:
+        return await self._write("Update", _wire.UpdateRequest(leaf=_element(path, element), present=False), key, request_id)
 
-    def set_members(self, key: Data, *, path: Path = ()) -> set[bytes]:
+    async def set_members(self, key: Data, *, path: Path = ()) -> set[bytes]:
         fields = tuple(to_path(path))
-        return {leaf.element for leaf in self.leaves(key, path=fields) if leaf.element and leaf.path == fields}
+        return {leaf.element async for leaf in self.leaves(key, path=fields) if leaf.element and leaf.path == fields}
 
-    def map_put(self, key: Data, path: Path, value: Data, *, ttl: float | None = None, request_id: Data = b"") -> Written:
+    async def map_put(self, key: Data, path: Path, value: Data, *, ttl: float | None = None, request_id: Data = b"") -> Written:
         request = _wire.UpdateRequest(leaf=_field(path, "register"), put=to_bytes(value), ttl_ms=to_ttl_ms(ttl))
-        return self._write("Update", request, key, request_id)
+        return await self._write("Update", request, key, request_id)
 
-    def map_add(self, key: Data, path: Path, amount: int = 1, *, request_id: Data = b"") -> Written:
-        return self._write("Update", _wire.UpdateRequest(leaf=_field(path, "counter"), add=amount), key, request_id)
+    async def map_add(self, key: Data, path: Path, amount: int = 1, *, request_id: Data = b"") -> Written:
+        return await self._write("Update", _wire.UpdateRequest(leaf=_field(path, "counter"), add=amount), key, request_id)
 
-    def map_flag(self, key: Data, path: Path, on: bool, *, ttl: float | None = None, request_id: Data = b"") -> Written:
-        return self._write("Update", _wire.UpdateRequest(leaf=_field(path, "flag"), present=on, ttl_ms=to_ttl_ms(ttl)), key, request_id)
+    async def map_flag(self, key: Data, path: Path, on: bool, *, ttl: float | None = None, request_id: Data = b"") -> Written:
+        return await self._write("Update", _wire.UpdateRequest(leaf=_field(path, "flag"), present=on, ttl_ms=to_ttl_ms(ttl)), key, request_id)
 
-    def map_remove(self, key: Data, path: Path, policy: LeafPolicy | None = None, *, request_id: Data = b"") -> Written:
+    async def map_remove(self, key: Data, path: Path, policy: LeafPolicy | None = None, *, request_id: Data = b"") -> Written:
         """Removes everything at and below `path`, leaf by leaf. With `policy`, it removes only the field of that type at `path`."""
-        if policy is None and to_path(path) and (leaves := self._leaf_names(key, path)):
-            return self._remove(key, leaves, request_id)
+        if policy is None and to_path(path) and (leaves := await self._leaf_names(key, path)):
+            return await self._remove(key, leaves, request_id)
         # Removing a missing field is a write like any other. The node rejects an empty path, which must not clear the map.
-        return self._write("Update", _wire.UpdateRequest(leaf=_field(path, policy or "register"), remove=True), key, request_id)
+        return await self._write("Update", _wire.UpdateRequest(leaf=_field(path, policy or "register"), remove=True), key, request_id)
 
-    def leaves(self, key: Data, *, path: Path = ()) -> Iterator[Leaf]:
+    def leaves(self, key: Data, *, path: Path = ()) -> AsyncIterator[Leaf]:
         """What a set or map holds at or below `path`."""
         return self._leaves(key, path, visible_only=True)
 
-    def _leaves(self, key: Data, path: Path, *, visible_only: bool) -> Iterator[Leaf]:
+    def _leaves(self, key: Data, path: Path, *, visible_only: bool) -> AsyncIterator[Leaf]:
         request = _wire.LeavesRequest(bucket=self.name, key=to_bytes(key), level=self._level, path=to_path(path), visible_only=visible_only)
-        while True:
+
+        async def next_page() -> tuple[list[Leaf], bool]:
             if self._session:
                 request.session = self._session.to_bytes()
-            page = call(self._nodes, "KeyValue/Leaves", request, _wire.LeavesResponse, self._timeout)
+            page = await call(self._nodes, "KeyValue/Leaves", request, _wire.LeavesResponse, self._timeout)
             if self._session:
                 self._session._advance(page.session)
-            yield from (leaf_of(entry.leaf, [entry.value]) for entry in page.entries)
-            if not page.next:
-                return
             request.after = page.next
+            return [leaf_of(entry.leaf, [entry.value]) for entry in page.entries], bool(page.next)
 
-    def scan(self, *, prefix: Data = b"", start: Data = b"", end: Data = b"", limit: int | None = None) -> Iterator[Entry]:
+        return Pages(next_page)
+
+    def scan(self, *, prefix: Data = b"", start: Data = b"", end: Data = b"", limit: int | None = None) -> AsyncIterator[Entry]:
         """Keys in byte order, from `start` and before `end`. The timeout applies to each page. A session does not cover it."""
         if limit is not None and limit < 0:
             raise ValueError(f"limit must be None or at least 0, not {limit}")
         request = _wire.ScanRequest(bucket=self.name, level=self._level, prefix=to_bytes(prefix), start=to_bytes(start), end=to_bytes(end))
         request.visible_only = True
-        return scan(self._nodes, request, limit, self._timeout)
+        return Pages(Scan(self._nodes, request, limit, self._timeout).next_page)
 
-    def watch(self, key: Data | None = None, *, prefix: Data = b"", token: bytes = b"", cluster: bool = True, patience: float = 60) -> Watch:
-        """Returns once the watch has begun. It fails if no node serves it for `patience` seconds.
+    def watch(self, key: Data | None = None, *, prefix: Data = b"", token: bytes = b"", cluster: bool = True, patience: float = 60) -> AsyncWatch:
+        """Starts a watch, which fails if no node serves it for `patience` seconds.
 
+        It has begun when the blocking call returns. With asyncio, it has begun after `async with` or `await`.
         It gives the latest state of each changed key at least once. With cluster=False: every change at one node, exactly once.
         """
         if key is not None and prefix:
@@ -172,54 +215,95 @@ class Keys:
         request = _wire.WatchRequest(bucket=self.name, prefix=to_bytes(prefix), token=token, cluster=cluster)
         if key is not None:
             request.key = to_bytes(key)
-        return Watch(self._nodes, request, self._timeout, patience)
+        return AsyncWatch(self._nodes, request, self._timeout, patience)
 
-    def _info(self) -> BucketInfo | None:
+    async def _info(self) -> BucketInfo | None:
         levels: list[Level] = ["one", "quorum"]  # one node may not know a new bucket
-        known = (each for level in levels for each in list_buckets(self._nodes, level, self._timeout))
-        return next((each for each in known if each.name == (self.name or "default")), None)
+        for level in levels:
+            for each in await list_buckets(self._nodes, level, self._timeout):
+                if each.name == (self.name or "default"):
+                    return each
+        return None
 
-    def _kept_expiry_ms(self, read: Read) -> int:
+    def _urgent(self) -> Self:
+        """A copy of this handle whose requests do not wait behind the client's other requests."""
+        other = copy.copy(self)
+        other._is_urgent = True
+        return other
+
+    async def _kept_expiry_ms(self, read: Read) -> int:
         """When the last of the values expires. It is 0 if one never does, or if the bucket's default TTL applies."""
         if not read.expires_at or None in read.expires_at:
             return 0
-        if self.name != "default" and (info := self._info()) and info.ttl:
+        if self.name != "default" and (info := await self._info()) and info.ttl:
             return 0
         return round(1000 * max(filter(None, read.expires_at)))
 
-    def _leaf_names(self, key: Data, path: Path) -> list[_wire.Leaf]:
+    async def _leaf_names(self, key: Data, path: Path) -> list[_wire.Leaf]:
         stored = self._leaves(key, path, visible_only=False)
-        return [_wire.Leaf(path=leaf.path, policy=leaf.policy, element=leaf.element) for leaf in stored]
+        return [_wire.Leaf(path=leaf.path, policy=leaf.policy, element=leaf.element) async for leaf in stored]
 
-    def _remove(self, key: Data, leaves: list[_wire.Leaf], request_id: Data) -> Written:
-        def send_batch(batch: _wire.BatchRequest) -> _wire.BatchResponse:
-            return call(self._nodes, "KeyValue/Batch", batch, _wire.BatchResponse, self._timeout, is_write=True)
+    async def _remove(self, key: Data, leaves: list[_wire.Leaf], request_id: Data) -> Written:
+        async def send_batch(batch: _wire.BatchRequest) -> _wire.BatchResponse:
+            return await call(self._nodes, "KeyValue/Batch", batch, _wire.BatchResponse, self._timeout, is_write=True)
 
         common = _wire.UpdateRequest(remove=True)
         self._fill_in(common, key, request_id or os.urandom(16))
         # In a session each write needs the session of the answer before, which rules out batches.
-        return _written(remove_leaves(common, leaves, lambda update: self._send("Update", update), None if self._session else send_batch))
+        return _written(await remove_leaves(common, leaves, lambda update: self._send("Update", update), None if self._session else send_batch))
 
-    def _write(self, method: str, request: _WriteRequest, key: Data, request_id: Data) -> Written:
+    async def _write(self, method: str, request: _WriteRequest, key: Data, request_id: Data) -> Written:
         self._fill_in(request, key, request_id)
-        return _written(self._send(method, request))
+        return _written(await self._send(method, request))
 
     def _fill_in(self, request: _WriteRequest, key: Data, request_id: Data) -> None:
         common = type(request)(bucket=self.name, key=to_bytes(key), level=self._level, durability=self._durability, request_id=to_bytes(request_id))
         request.MergeFromString(common.SerializeToString())
 
-    def _send(self, method: str, request: _WriteRequest) -> _wire.WriteResponse:
+    async def _send_get(self, request: _wire.GetRequest) -> _wire.GetResponse:
         if self._session:
             request.session = self._session.to_bytes()
+        got = await call(self._nodes, "KeyValue/Get", request, _wire.GetResponse, self._timeout, is_urgent=self._is_urgent)
+        if self._session:
+            self._session._advance(got.session)
+        return got
+
+    async def _send(self, method: str, request: _WriteRequest) -> _wire.WriteResponse:
+        if self._session:
+            request.session = self._session.to_bytes()
+        method = f"KeyValue/{method}"
         try:
-            done = call(self._nodes, f"KeyValue/{method}", request, _wire.WriteResponse, self._timeout, is_write=True, session=self._session)
+            done = await call(
+                self._nodes, method, request, _wire.WriteResponse, self._timeout, is_write=True, session=self._session, is_urgent=self._is_urgent
+            )
         except NotApplied as error:
-            if error.code in (Code.ALREADY_EXISTS, Code.ABORTED):
-                raise ConditionFailed(error.code, error.message) from None
-            raise
+            raise _write_error(error) from None
         if self._session:
             self._session._advance(done.session)
         return done
+
+
+def _read(request: _wire.GetRequest, got: _wire.GetResponse) -> Read:
+    return Read(request.key, list(got.values), expiry_times(got.expires_ms, len(got.values)), got.token, got.fence)
+
+
+def _write_error(error: DunlinError) -> DunlinError:
+    is_condition = isinstance(error, NotApplied) and error.code in (Code.ALREADY_EXISTS, Code.ABORTED)
+    return ConditionFailed(error.code, error.message) if is_condition else error
+
+
+def _all_written(keys: list[bytes], outcomes: list[_wire.WriteResponse | DunlinError], request_id: bytes) -> list[Written]:
+    """Returns the results of put_many(), or raises its error."""
+    results: list[Written | DunlinError] = [_write_error(each) if isinstance(each, DunlinError) else _written(each) for each in outcomes]
+    if not (failed := [(key, result) for key, result in zip(keys, results) if isinstance(result, DunlinError)]):
+        return [result for result in results if isinstance(result, Written)]
+    key, first = failed[0]
+    message = f"{len(failed)} of {len(keys)} keys failed, first {key[:100]!r}: {first.message}"
+    if all(isinstance(result, NotApplied) for result in results):
+        raise type(first)(first.code, message, first.retry_after)
+    error = PartlyApplied(first.code, message, first.retry_after)
+    error.request_id, error.results = request_id, results
+    raise error
 
 
 def _written(done: _wire.WriteResponse) -> Written:

@@ -12,6 +12,8 @@ from . import _fork
 from ._errors import Code, DunlinError, LockLost, OutcomeUnknown
 from ._keys import Keys
 from ._retry import backoff
+from ._runtime import deferred_cancellation
+from ._sync import Flag, Semaphore
 from ._types import Data, Written, to_bytes
 
 _MAX_VALUE_BYTES = 64 << 10
@@ -30,8 +32,8 @@ def checked_value(value: Data) -> bytes:
     return encoded
 
 
-def put_over(keys: Keys, key: bytes, value: bytes, token: bytes, ttl: float) -> Written:
-    return keys.put(key, value, token=token, condition="if_current" if token else "if_absent", ttl=ttl)
+async def put_over(keys: Keys, key: bytes, value: bytes, token: bytes, ttl: float) -> Written:
+    return await keys.put(key, value, token=token, condition="if_current" if token else "if_absent", ttl=ttl)
 
 
 @dataclass(frozen=True)
@@ -55,33 +57,34 @@ class Terms:
     def lease(self) -> float:
         return 0.9 * self.ttl
 
-    def put(self, keys: Keys, claim: bytes, value: bytes, token: bytes, hold_left: float) -> Written:
+    async def put(self, keys: Keys, claim: bytes, value: bytes, token: bytes, hold_left: float) -> Written:
         # The key outlasts the lease by the second that the clocks of two nodes may differ.
         stored = max(self.ttl, self.lease + 1, hold_left)
-        return put_over(keys, self.name, claim + b"\n" + value if value else claim, token, stored)
+        return await put_over(keys, self.name, claim + b"\n" + value if value else claim, token, stored)
 
 
-class Lock:
-    """From Bucket.lock(). A thread renews it until it is released. Thread-safe.
+class AsyncLock:
+    """From AsyncBucket.lock(). A task renews it until it is released, so blocking the event loop can lose it.
 
     A program can stall for longer than any TTL. So the protected resource must reject a `fence` below one that it has seen.
     """
 
     def __init__(self, keys: Keys, terms: Terms, claim: bytes, taken: Written, sent: float) -> None:
         self.fence = taken.fence
-        self._keys = keys
+        self._runtime = keys._nodes.runtime
+        self._keys = keys._urgent()
         self._terms = terms
         self._claim = claim
         self._hold_until = now() + terms.min_hold
-        self._ended = threading.Event()
+        self._ended = Flag(self._runtime)
         self._lease_mutex = threading.RLock()
         self._sent = sent  # of the last put that succeeded
         self._error: DunlinError | None = None
-        self._writing = threading.Lock()  # guards the rest
+        self._writing = Semaphore(self._runtime)  # guards the rest
         self._value = terms.value
         self._token = taken.token  # empty: not known
         self._is_released = False
-        threading.Thread(target=self._keep, name="dunlin-lock", daemon=True).start()
+        self._runtime.spawn(self._keep(), "dunlin-lock")
 
     def is_held(self) -> bool:
         """Asks no node. Once false, it stays false."""
@@ -92,38 +95,34 @@ class Lock:
         with self._lease_mutex:
             return 0 if self._ended.is_set() else max(0, self._sent + self._terms.lease - now())
 
-    def publish(self, value: Data) -> None:
+    async def publish(self, value: Data) -> None:
         """Replaces the value that Bucket.lock_holder() shows. After any error but LockLost, the next renewal carries the value."""
         _fork.check_usable()
-        if loss := self._renew(checked_value(value)):
+        if loss := await self._renew(checked_value(value)):
             raise loss
 
-    def release(self) -> None:
+    async def release(self) -> None:
         """Raises LockLost if it had been lost. After any other error it is free when its TTL is over."""
         _fork.check_usable()  # a renewal at the time of a fork never releases the mutexes in the child
         with self._lease_mutex:
             if not self._ended.is_set() and not self.is_held():
                 self._error = self._lost("it was not renewed in time")
             self._ended.set()
-        with self._writing:
-            if not self._is_released:
-                self._is_released = True
-                try:
-                    self._remove()  # also after a loss: an unanswered renewal may keep others out
-                except DunlinError as error:
-                    self._error = self._error or error
+        with deferred_cancellation():
+            async with self._writing:
+                if not self._is_released:
+                    self._is_released = True
+                    try:
+                        await self._remove()  # also after a loss: an unanswered renewal may keep others out
+                    except DunlinError as error:
+                        self._error = self._error or error
         if self._error:
             raise self._error
 
-    def __enter__(self) -> Lock:
-        return self
-
-    def __exit__(self, raised: type[BaseException] | None, *_: object) -> None:
-        try:
-            self.release()
-        except DunlinError:
-            if raised is None:
-                raise
+    async def _discard(self) -> None:
+        """Releases a lock that its caller never got, and to which the minimum hold time therefore does not apply."""
+        self._hold_until = now()
+        await self.release()
 
     def _lost(self, why: str) -> LockLost:
         return LockLost(Code.ABORTED, f"{self._terms} is lost: {why}")
@@ -131,16 +130,16 @@ class Lock:
     def _until_renewal(self) -> float:
         return max(0, self._sent + self._terms.ttl / 3 - now())
 
-    def _keep(self) -> None:
-        while not self._ended.wait(min(self._until_renewal(), 1)):  # a wait does not count a sleep of the machine
+    async def _keep(self) -> None:
+        while not await self._ended.wait(min(self._until_renewal(), 1)):  # a wait does not count a sleep of the machine
             if self._until_renewal() == 0:
-                self._renew()
+                await self._renew()
 
-    def _renew(self, value: bytes | None = None) -> LockLost | None:
-        with self._writing:
+    async def _renew(self, value: bytes | None = None) -> LockLost | None:
+        async with self._writing:
             if value is not None:
                 self._value = value
-            if not (loss := self._put_while_held(math.inf if value is None else 3)):
+            if not (loss := await self._put_while_held(math.inf if value is None else 3)):
                 return None
             with self._lease_mutex:
                 if self._ended.is_set():
@@ -148,24 +147,24 @@ class Lock:
                 self._ended.set()
                 self._error = loss
         if self._terms.on_lost:
-            self._terms.on_lost(loss)
+            await self._runtime.resolve(self._terms.on_lost(loss))
         return loss
 
-    def _put_while_held(self, tries: float) -> LockLost | None:
+    async def _put_while_held(self, tries: float) -> LockLost | None:
         pauses = backoff(min(1, self._terms.ttl / 10))
         why = ""
         while self.is_held():
             try:
-                token = self._take_token(self._hurried())
+                token = await self._take_token(self._hurried())
                 sent = now()
-                self._token = self._terms.put(self._hurried(), self._claim, self._value, token, self._hold_until - sent).token
+                self._token = (await self._terms.put(self._hurried(), self._claim, self._value, token, self._hold_until - sent)).token
             except LockLost as loss:
                 return loss
             except DunlinError as error:
                 if not (tries := tries - 1):
                     raise OutcomeUnknown(error.code, f"{error.message}; the next renewal carries the value", error.retry_after) from None
                 why = why or f": {error.message}"
-                self._ended.wait(min(self.time_left(), error.retry_after + next(pauses)))
+                await self._ended.wait(min(self.time_left(), error.retry_after + next(pauses)))
                 continue
             with self._lease_mutex:
                 if self.is_held():
@@ -176,32 +175,32 @@ class Lock:
     def _hurried(self) -> Keys:
         return self._keys.using(timeout=max(0.001, min(self.time_left() / 3, self._keys._timeout)))
 
-    def _take_token(self, keys: Keys) -> bytes:
+    async def _take_token(self, keys: Keys) -> bytes:
         """After a failed write the value tells whose the lock is: a failed condition may be due to an earlier renewal."""
         token, self._token = self._token, b""
         if token:
             return token
-        read = keys.get(self._terms.name)
+        read = await keys.get(self._terms.name)
         if read.value is None:
             raise self._lost("its key was deleted, or has expired")
         if not (read.value + b"\n").startswith(self._claim + b"\n"):
             raise self._lost("another has it")
         return read.token
 
-    def _remove(self) -> None:
+    async def _remove(self) -> None:
         may_be_removed = False
         for tries_left in (2, 1, 0):
             try:
-                token = self._take_token(self._keys)
+                token = await self._take_token(self._keys)
             except LockLost:
                 if may_be_removed:
                     return
                 raise
             try:
                 if (hold_left := self._hold_until - now()) >= 0.001:
-                    put_over(self._keys, self._terms.name, self._claim + b" released", token, hold_left)
+                    await put_over(self._keys, self._terms.name, self._claim + b" released", token, hold_left)
                 else:
-                    self._keys.delete(self._terms.name, token=token, condition="if_current")
+                    await self._keys.delete(self._terms.name, token=token, condition="if_current")
                 return
             except DunlinError as error:
                 if not tries_left:

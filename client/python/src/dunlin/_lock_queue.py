@@ -28,16 +28,16 @@ class LockQueue:
         self._has_joined = False
         self._waiter_put = self._queue_put = -math.inf
 
-    def count_ahead(self) -> int:
-        self._read()
+    async def count_ahead(self) -> int:
+        await self._read()
         ahead = self._ids.index(self._id) if self._id in self._ids else len(self._ids)
-        while ahead and not self._keys.get(self._waiter_prefix + self._ids[ahead - 1]).values:
+        while ahead and not (await self._keys.get(self._waiter_prefix + self._ids[ahead - 1])).values:
             ahead -= 1
             del self._ids[ahead]
         self.pause = min(0.1 + 0.1 * ahead, 1)
         return ahead
 
-    def stay(self) -> None:
+    async def stay(self) -> None:
         """Joins, or keeps its place. Follows count_ahead()."""
         if self._id not in self._ids:
             if len(self._ids) >= _MAX_WAITERS:
@@ -45,34 +45,34 @@ class LockQueue:
             self._ids.append(self._id)
         self._has_joined = True
         if (sent := now()) - self._waiter_put >= 1:
-            self._keys.put(self._waiter_prefix + self._id, self._holder, ttl=_WAITER_TTL)
+            await self._keys.put(self._waiter_prefix + self._id, self._holder, ttl=_WAITER_TTL)
             self._waiter_put = sent
         if self._ids != self._stored or sent - self._queue_put >= _QUEUE_TTL / 2:
             try:
-                self._write()
+                await self._write()
                 self._queue_put = sent
             except ConditionFailed:
                 self.pause = random.SystemRandom().uniform(0, 0.05)
 
-    def leave(self) -> None:
+    async def leave(self) -> None:
         if not self._has_joined:
             return
         with suppress(DunlinError):  # the next waiter drops the id
-            self._keys.delete(self._waiter_prefix + self._id)
-            self._read()
+            await self._keys.delete(self._waiter_prefix + self._id)
+            await self._read()
             if self._id in self._ids:
                 self._ids.remove(self._id)
-                self._write()
+                await self._write()
 
-    def _read(self) -> None:
-        read = self._keys.get(self._key)
+    async def _read(self) -> None:
+        read = await self._keys.get(self._key)
         if not re.fullmatch(rb"([0-9a-f]{24}\n)*", value := read.value or b""):
             raise NotApplied(Code.FAILED_PRECONDITION, f"the key {self._key!r} is not the queue of a lock; delete it, or rename the lock")
         self._stored, self._ids = value.split(), value.split()
         self._token = read.token if read.values else b""
 
-    def _write(self) -> None:
+    async def _write(self) -> None:
         if self._ids:
-            put_over(self._keys, self._key, b"\n".join(self._ids) + b"\n", self._token, _QUEUE_TTL)
+            await put_over(self._keys, self._key, b"\n".join(self._ids) + b"\n", self._token, _QUEUE_TTL)
         else:
-            self._keys.delete(self._key, token=self._token, condition="if_current")
+            await self._keys.delete(self._key, token=self._token, condition="if_current")

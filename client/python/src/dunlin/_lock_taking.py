@@ -4,15 +4,15 @@ import os
 import re
 import secrets
 import socket
-import time
 from contextlib import suppress
 from dataclasses import dataclass
 
 from ._errors import Code, ConditionFailed, DunlinError, LockHeld, NotApplied, OutcomeUnknown, is_transient
 from ._keys import Keys
-from ._lock import Lock, Terms, now
+from ._lock import AsyncLock, Terms, now
 from ._lock_queue import LockQueue
 from ._retry import backoff
+from ._runtime import deferred_cancellation
 
 
 @dataclass(frozen=True)
@@ -46,30 +46,42 @@ class Taking:
         self._is_waiting = False
         self._may_have_it = False
 
-    def run(self) -> Lock:
+    async def run(self) -> AsyncLock:
         try:
-            lock = self._rounds()
-        except BaseException:
-            self._leave()
+            lock = await self._rounds()
+        except BaseException as error:
+            with deferred_cancellation():
+                if self._puts and not isinstance(error, DunlinError):
+                    await self._withdraw()
+                await self._leave()
             raise
         try:
-            self._leave()
-        except BaseException:  # after Ctrl-C, nobody else could stop the renewals
+            with deferred_cancellation():
+                await self._leave()
+        except BaseException:  # after a cancellation or Ctrl-C, nobody else could stop the renewals
             with suppress(DunlinError):
-                lock.release()
+                await lock._discard()
             raise
         return lock
 
-    def _leave(self) -> None:
-        if self._queue:
-            self._queue.leave()
+    async def _withdraw(self) -> None:
+        """Deletes the lock's key if it has a claim of this call, which was interrupted. If that fails, the claim expires."""
+        keys = self._keys._urgent()
+        with suppress(DunlinError):
+            read = await keys.get(self._terms.name)
+            if (read.value or b"").startswith(self._own):
+                await keys.delete(self._terms.name, token=read.token, condition="if_current")
 
-    def _rounds(self) -> Lock:
+    async def _leave(self) -> None:
+        if self._queue:
+            await self._queue.leave()
+
+    async def _rounds(self) -> AsyncLock:
         pauses = backoff(0.5)
         second_looks = 2
         while True:
             try:
-                return self._round()
+                return await self._round()
             except DunlinError as error:
                 is_unknown = isinstance(error, OutcomeUnknown)
                 if is_unknown and self._may_have_it and second_looks:
@@ -79,28 +91,29 @@ class Taking:
                 left = self._deadline - now()
                 if not (isinstance(error, LockHeld) or may_pass) or left <= error.retry_after:
                     raise self._overall(error) from None
-                time.sleep(min(left, error.retry_after + (self._queue.pause if self._queue else next(pauses))))
+                await self._keys._nodes.runtime.sleep(min(left, error.retry_after + (self._queue.pause if self._queue else next(pauses))))
 
     def _overall(self, error: DunlinError) -> DunlinError:
         """The outcome is that of the lock's key, not of the queue."""
         kind = OutcomeUnknown if self._may_have_it else NotApplied
         return error if isinstance(error, kind) else kind(error.code, error.message, error.retry_after)
 
-    def _round(self) -> Lock:
+    async def _round(self) -> AsyncLock:
         if not self._queue or self._may_have_it:
-            return self._attempt()
+            return await self._attempt()
         try:
-            if ahead := self._queue.count_ahead():
+            if ahead := await self._queue.count_ahead():
                 raise self._busy(f"has {ahead} waiting ahead")
-            return self._attempt()
+            return await self._attempt()
         except LockHeld:
             if now() < self._deadline:
-                self._queue.stay()
+                with deferred_cancellation():  # so that leave() sees its writes
+                    await self._queue.stay()
             raise
 
-    def _attempt(self) -> Lock:
+    async def _attempt(self) -> AsyncLock:
         terms = self._terms
-        read = self._keys.get(terms.name)
+        read = await self._keys.get(terms.name)
         # An own value is from a put whose answer was lost. Its remaining time is not known, so it is put again.
         if read.value is not None and not read.value.startswith(self._own):
             holder = holder_in(read.value)
@@ -109,7 +122,8 @@ class Taking:
         claim = b"%s%d" % (self._own, self._puts)
         sent = now()
         try:
-            taken = terms.put(self._keys, claim, terms.value, read.token if read.values else b"", terms.min_hold)
+            with deferred_cancellation():  # an abandoned put could be stored after _withdraw() has looked for it
+                taken = await terms.put(self._keys._urgent(), claim, terms.value, read.token if read.values else b"", terms.min_hold)
         except ConditionFailed:
             raise self._busy("is held by somebody who was faster") from None
         except OutcomeUnknown:
@@ -120,7 +134,7 @@ class Taking:
         if sent + terms.lease - now() <= terms.ttl / 3:
             self._may_have_it = True
             raise OutcomeUnknown(Code.DEADLINE_EXCEEDED, f"{terms} took most of its TTL to acquire; choose a longer one")
-        return Lock(self._keys, terms, claim, taken, sent)
+        return AsyncLock(self._keys, terms, claim, taken, sent)
 
     def _busy(self, how: str) -> LockHeld:
         self._is_waiting = True

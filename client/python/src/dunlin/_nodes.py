@@ -9,9 +9,14 @@ from contextlib import contextmanager
 import grpc
 
 from . import _fork
+from ._connection import Connection
 from ._credentials import Metadata, is_loopback
 from ._errors import Code, NotApplied
+from ._runtime import Runtime
+from ._sync import Flag, Semaphore
 
+_SMALL_SLOTS = 512
+_LARGE_SLOTS = 16  # for large values, batches and scans
 _METADATA_BYTES = 256 << 10
 OPTIONS = [
     ("grpc.max_receive_message_length", 64 << 20),
@@ -20,31 +25,26 @@ OPTIONS = [
 ]
 
 
-class Connection:
-    """gRPC closes the channel with its last reference, so one that is replaced lasts until its calls have ended."""
-
-    def __init__(self, channel: grpc.Channel) -> None:
-        self.channel = channel
-        self._has_answered = False
-
-    def await_ready(self, timeout: float) -> None:
-        """Raises RpcError. Keeps a write from getting an unknown outcome at a node that was never reached."""
-        if self._has_answered:
-            return
-        try:
-            self.channel.unary_unary("/grpc.health.v1.Health/Check")(b"", timeout=timeout)
-        except grpc.RpcError as error:
-            if error.code() in (Code.UNAVAILABLE, Code.DEADLINE_EXCEEDED, Code.CANCELLED):
-                raise
-        self._has_answered = True
-
-
 class Nodes:
-    def __init__(self, endpoints: Sequence[str], tls: Callable[[], grpc.ChannelCredentials] | None, login: Metadata, *, allows_proxy: bool) -> None:
+    def __init__(
+        self,
+        runtime: Runtime,
+        endpoints: Sequence[str],
+        tls: Callable[[], grpc.ChannelCredentials] | None,
+        login: Metadata,
+        *,
+        allows_proxy: bool,
+        unary_only: bool,
+    ) -> None:
+        self.runtime = runtime
         self.endpoints = list(dict.fromkeys(endpoints))
         self.preferred = self.endpoints[0]
         self.metadata = [*login, ("kv-max-metadata-bytes", str(_METADATA_BYTES))]
-        self.closed = threading.Event()
+        self.closed = Flag(runtime)
+        # These limit the attempts that run at once. Otherwise a burst of tasks would time out together, and then retry together.
+        self.small_slots = Semaphore(runtime, _SMALL_SLOTS) if runtime.needs_backpressure else None
+        self.large_slots = Semaphore(runtime, _LARGE_SLOTS) if runtime.needs_backpressure else None
+        self._unary_only = unary_only
         self._tls = tls
         self._allows_proxy = allows_proxy
         self._mutex = threading.Lock()
@@ -88,7 +88,7 @@ class Nodes:
             connections = list(self._open)
             self._current.clear()
         for connection in connections:
-            connection.channel.close()
+            connection.close()
 
     def _check_open(self) -> None:
         if self.closed.is_set():
@@ -98,7 +98,11 @@ class Nodes:
         address = re.sub(r"^(dns|ipv4|ipv6):(.*/)?|,.*", "", endpoint)  # Store takes any target of gRPC
         options = [*OPTIONS, ("grpc.enable_http_proxy", int(self._allows_proxy and not is_loopback(address)))]
         _fork.note_connection(self)
-        channel = grpc.secure_channel(endpoint, self._tls(), options) if self._tls else grpc.insecure_channel(endpoint, options)
-        connection = self._current[endpoint] = Connection(channel)
+        credentials = self._tls() if self._tls else None
+
+        def new_channel() -> grpc.Channel:
+            return grpc.secure_channel(endpoint, credentials, options) if credentials else grpc.insecure_channel(endpoint, options)
+
+        connection = self._current[endpoint] = Connection(self.runtime, new_channel, endpoint, self.metadata, self._unary_only)
         self._open.add(connection)
         return connection

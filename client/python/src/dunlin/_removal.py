@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 
 from . import _wire
 from ._errors import DunlinError, NotApplied, OutcomeUnknown
@@ -10,11 +10,11 @@ from ._errors import DunlinError, NotApplied, OutcomeUnknown
 _PER_BATCH = 250  # so many of the largest leaves, with the largest key, fit into one batch
 
 
-def remove_leaves(
+async def remove_leaves(
     common: _wire.UpdateRequest,
     leaves: Sequence[_wire.Leaf],
-    send: Callable[[_wire.UpdateRequest], _wire.WriteResponse],
-    send_batch: Callable[[_wire.BatchRequest], _wire.BatchResponse] | None,
+    send: Callable[[_wire.UpdateRequest], Awaitable[_wire.WriteResponse]],
+    send_batch: Callable[[_wire.BatchRequest], Awaitable[_wire.BatchResponse]] | None,
 ) -> _wire.WriteResponse:
     """Returns the answer to the last removal. `common` is a removal with a request id, and without a leaf."""
     last = _wire.WriteResponse()
@@ -24,11 +24,11 @@ def remove_leaves(
             batch = _wire.BatchRequest()
             for leaf in leaves[first : first + _PER_BATCH]:
                 batch.operations.add(update=common).update.leaf.CopyFrom(leaf)
-            results = list(send_batch(batch).results) if send_batch and len(batch.operations) > 1 else []
+            results = list((await send_batch(batch)).results) if send_batch and len(batch.operations) > 1 else []
             may_have_removed |= any(result.failure.outcome != _wire.Failure.NOT_APPLIED for result in results)
             for place, operation in enumerate(batch.operations):
                 # What has failed in the batch is sent alone, which gives it failover and retries.
-                last = results[place].write if results and results[place].HasField("write") else send(operation.update)
+                last = results[place].write if results and results[place].HasField("write") else await send(operation.update)
                 may_have_removed = True
     except DunlinError as error:
         if isinstance(error, NotApplied) and not may_have_removed:

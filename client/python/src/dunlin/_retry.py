@@ -5,15 +5,18 @@ from __future__ import annotations
 import os
 import random
 import time
-from collections.abc import Callable, Iterator
+import traceback
+from collections.abc import Awaitable, Callable, Iterator
 from typing import Generic, TypeVar
 
-import grpc
 from google.protobuf.message import Message
 
-from ._errors import Code, DunlinError, NotApplied, OutcomeUnknown
-from ._failure import Failure, failure_of
+from . import _fork
+from ._connection import LARGE_BYTES, Connection, Timeout
+from ._errors import Code, NotApplied, OutcomeUnknown
+from ._failure import Failure
 from ._nodes import Nodes
+from ._sync import Semaphore
 from ._types import Session
 
 T = TypeVar("T")
@@ -44,12 +47,27 @@ def share_of(timeout: float, nodes: Nodes, least: float = 1.0) -> float:
     return timeout / 2 if len(nodes.endpoints) > 1 else max(timeout / 2, min(timeout, least))
 
 
+def unknown_outcome(last: NotApplied, write: Message | None) -> OutcomeUnknown:
+    """The error of a write whose last attempt has failed with `last`, if any of its attempts may have been stored."""
+    unknown = OutcomeUnknown(last.code, f"{last.message}; an attempt may have been stored", last.retry_after)
+    unknown.request_id = getattr(write, "request_id", b"")
+    return unknown
+
+
 class Attempts(Generic[T]):
-    """Calls `send(channel, timeout)` at one node after another. `write` is the request, if it changes anything."""
+    """Calls `send` for one node after another. `write` is the request, if it changes anything. Each attempt waits for one of `slots`."""
 
     def __init__(
-        self, nodes: Nodes, send: Callable[[grpc.Channel, float], T], timeout: float, write: Message | None = None, session: Session | None = None
+        self,
+        nodes: Nodes,
+        send: Callable[[Connection, Timeout], Awaitable[T | Failure]],
+        timeout: float,
+        write: Message | None = None,
+        session: Session | None = None,
+        slots: Semaphore | None = None,
     ) -> None:
+        self._slots = slots
+        self._endpoint = self._first = ""  # of the current attempt and of the first one
         self._nodes = nodes
         self._send = send
         self._write = write
@@ -64,48 +82,53 @@ class Attempts(Generic[T]):
             setattr(write, "request_id", os.urandom(16))
             setattr(write, "first_attempt", True)
 
-    def run(self) -> T:
+    async def run(self) -> T:
         try:
-            return self._until_answered()
-        except NotApplied as error:
-            raise self._overall(error) from None
+            return await self._until_answered()
+        except BaseException as error:
+            # Whoever keeps the exception, such as a cancelled task, must not keep a connection open through its frames.
+            traceback.clear_frames(error.__traceback__)
+            if isinstance(error, NotApplied):
+                raise (unknown_outcome(error, self._write) if self._may_be_applied else error) from None
+            raise
 
-    def _until_answered(self) -> T:
-        endpoint = first = self._nodes.preferred
+    async def _until_answered(self) -> T:
         pauses = backoff()
-        while isinstance(result := self._attempt(endpoint), Failure):
-            is_unknown = self._write is not None and result.may_be_applied
-            if is_unknown:
+        while isinstance(result := await self._attempt(), Failure):
+            if self._write is not None and result.may_be_applied:
                 self._note_unknown(result)
-            elif not result.is_transient:
+            if not result.allows_retry(is_write=self._write is not None):
                 raise result.error
-            self._failures.pop(endpoint, None)
-            self._failures[endpoint] = result
-            endpoint = self._nodes.after(endpoint)
+            self._failures.pop(self._endpoint, None)
+            self._failures[self._endpoint] = result
+            self._endpoint = self._nodes.after(self._endpoint)
+            has_tried_all = self._endpoint == self._first
             wait = result.error.retry_after
-            if endpoint == first or result.error.code == Code.RESOURCE_EXHAUSTED:
+            if has_tried_all or result.error.code == Code.RESOURCE_EXHAUSTED:
                 wait += next(pauses)
-            if endpoint == first and any(failure.error.code == Code.DEADLINE_EXCEEDED for failure in self._failures.values()):
+            if has_tried_all and any(failure.error.code == Code.DEADLINE_EXCEEDED for failure in self._failures.values()):
                 self._attempt_time = min(2 * self._attempt_time, _MAX_ATTEMPT_TIME)
             if time.monotonic() + wait + self._least_time >= self._deadline:
                 raise self._most_telling()
-            self._nodes.closed.wait(wait)
-        self._nodes.preferred = endpoint
+            await self._nodes.closed.wait(wait)
+        self._nodes.preferred = self._endpoint
         return result
 
-    def _attempt(self, endpoint: str) -> T | Failure:
-        is_sent = False
-        with self._nodes.use(endpoint) as connection:
-            try:
-                connection.await_ready(self._time())
-                is_sent = True
-                return self._send(connection.channel, self._time())
-            except grpc.RpcError as error:
-                failure = failure_of(error, endpoint)
-                error.__traceback__ = None  # its cycle would keep a dropped connection open
-        if not failure.is_answer:
-            self._nodes.drop(endpoint, connection)
-        return failure if is_sent else Failure(failure.error)
+    async def _attempt(self) -> T | Failure:
+        _fork.check_usable()  # tasks of the parent process never return their slots
+        if self._slots and not await self._slots.acquire(self._deadline - self._least_time - time.monotonic()):
+            raise self._most_telling()
+        try:
+            if not self._first:
+                self._endpoint = self._first = self._nodes.preferred
+            with self._nodes.use(self._endpoint) as connection:
+                result = await self._send(connection, self._time)
+            if isinstance(result, Failure) and not result.is_answer:
+                self._nodes.drop(self._endpoint, connection)
+            return result
+        finally:
+            if self._slots:
+                self._slots.release()
 
     def _time(self) -> float:
         return max(0.001, min(self._attempt_time, self._deadline - time.monotonic()))
@@ -119,29 +142,38 @@ class Attempts(Generic[T]):
 
     def _most_telling(self) -> NotApplied:
         failures = list(self._failures.values())
+        if not failures:
+            return NotApplied(Code.DEADLINE_EXCEEDED, "the request timed out behind others in this client; start fewer at once, or raise the timeout")
         if answers := [failure.error for failure in failures if failure.is_answer]:
             return answers[-1]
         code = failures[-1].error.code if failures[-1].may_be_applied else Code.UNAVAILABLE
         return NotApplied(code, "; ".join(failure.error.message for failure in failures))
 
-    def _overall(self, last: NotApplied) -> DunlinError:
-        if not self._may_be_applied:
-            return last
-        unknown = OutcomeUnknown(last.code, f"{last.message}; an attempt may have been stored", last.retry_after)
-        unknown.request_id = getattr(self._write, "request_id", b"")
-        return unknown
 
-
-def call(
-    nodes: Nodes, method: str, request: Message, response: type[M], timeout: float, *, is_write: bool = False, session: Session | None = None
+async def call(
+    nodes: Nodes,
+    method: str,
+    request: Message,
+    response: type[M],
+    timeout: float,
+    *,
+    is_write: bool = False,
+    session: Session | None = None,
+    is_urgent: bool = False,
 ) -> M:
+    """Sends a request that has one answer. An urgent one does not wait behind the client's other requests."""
     # gRPC itself would reject it at the node, which looks like a broken connection.
     if (size := request.ByteSize()) > _MAX_REQUEST_BYTES:
         raise NotApplied(Code.INVALID_ARGUMENT, f"the request has {size} bytes; the limit is 4 MiB for a value and 4 KiB for a key")
+    may_share = True
 
-    def send(channel: grpc.Channel, seconds: float) -> M:
-        rpc = channel.unary_unary(f"/kv.v1.{method}", response_deserializer=response.FromString)
-        answer: M = rpc(request.SerializeToString(), timeout=seconds, metadata=nodes.metadata)
-        return answer
+    async def send(connection: Connection, seconds: Timeout) -> M | Failure:
+        nonlocal may_share
+        result = await connection.call(method, request.SerializeToString(), response, seconds, may_share=may_share)
+        if isinstance(result, Failure) and not result.is_answer:
+            may_share = False  # a proxy that breaks streams would also break the next one
+        return result
 
-    return Attempts(nodes, send, timeout, request if is_write else None, session).run()
+    slots = None if is_urgent else nodes.large_slots if size > LARGE_BYTES else nodes.small_slots
+    attempts: Attempts[M] = Attempts(nodes, send, timeout, request if is_write else None, session, slots)
+    return await attempts.run()

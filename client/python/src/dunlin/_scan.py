@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import functools
+from collections.abc import Iterable
+from dataclasses import dataclass
 
 import grpc
 
 from . import _wire
+from ._connection import Connection, Timeout
+from ._failure import Failure, failure_of
 from ._nodes import Nodes
 from ._retry import Attempts
 from ._types import Entry, expiry_times, leaf_of
@@ -15,49 +19,73 @@ _BATCH_ENTRIES = 2000
 _BATCH_BYTES = 8 << 20
 
 
-def scan(nodes: Nodes, request: _wire.ScanRequest, limit: int | None, timeout: float) -> Iterator[Entry]:
-    # `start` is inclusive, and the successor of the longest key would be over the limit. So the last key comes again.
-    last_key: bytes | None = None
+@dataclass
+class _Batch:
+    entries: list[_wire.ScanResponse.Entry]
+    cursor: bytes
+    has_more: bool = True
 
-    def fetch(channel: grpc.Channel, seconds: float) -> tuple[list[_wire.ScanResponse.Entry], bool]:
-        """The next entries, and whether more may follow."""
-        entries: list[_wire.ScanResponse.Entry] = []
+
+class Scan:
+    """Its position changes only when next_page() returns, so a cancelled call skips no entry."""
+
+    def __init__(self, nodes: Nodes, request: _wire.ScanRequest, limit: int | None, timeout: float) -> None:
+        self._nodes = nodes
+        self._request = request
+        self._limit = limit
+        self._timeout = timeout
+        # `start` is inclusive, and the successor of the longest key would be over the limit. So the last key comes again.
+        self._last_key: bytes | None = None
+
+    async def next_page(self) -> tuple[list[Entry], bool]:
+        """Returns the next entries, and whether more may follow."""
+        if self._limit == 0:
+            return [], False
+        self._request.limit = min(self._limit or _BATCH_ENTRIES, _BATCH_ENTRIES) + (self._last_key is not None)
+        batch = await Attempts[_Batch](self._nodes, self._fetch, self._timeout, slots=self._nodes.large_slots).run()
+        self._request.cursor = batch.cursor
+        if entries := batch.entries[: self._limit]:
+            self._continue_after(entries[-1])
+        if self._limit is not None:
+            self._limit -= len(entries)
+        return list(map(_entry_of, entries)), batch.has_more
+
+    def _continue_after(self, entry: _wire.ScanResponse.Entry) -> None:
+        self._request.start = entry.key
+        if entry.HasField("leaf"):
+            self._request.after.CopyFrom(entry.leaf)
+            self._last_key = None
+        else:
+            self._request.ClearField("after")
+            self._last_key = entry.key
+
+    async def _fetch(self, connection: Connection, timeout: Timeout) -> _Batch | Failure:
+        if failure := await connection.bulk.connect(timeout()):
+            return failure
+        rpc = connection.bulk.channel.unary_stream("/kv.v1.KeyValue/Scan")
+        pages = rpc(self._request.SerializeToString(), timeout=timeout(), metadata=self._nodes.metadata)
+        try:
+            return await self._nodes.runtime.run_blocking(functools.partial(self._read, pages, connection.endpoint))
+        finally:
+            pages.cancel()
+
+    def _read(self, pages: Iterable[bytes], endpoint: str) -> _Batch | Failure:
+        batch = _Batch([], self._request.cursor)
         count = size = 0
-        began_at = request.cursor
-        pages = channel.unary_stream("/kv.v1.KeyValue/Scan")(request.SerializeToString(), timeout=seconds, metadata=nodes.metadata)
         try:
             for page in pages:
                 response = _wire.ScanResponse.FromString(page)
-                received, request.cursor = response.entries, response.cursor
-                entries += (entry for entry in received if entry.key != last_key)
-                count += len(received)
+                batch.cursor = response.cursor
+                batch.entries += (entry for entry in response.entries if entry.key != self._last_key)
+                count += len(response.entries)
                 size += len(page)
-                if entries and size >= _BATCH_BYTES:
-                    return entries, True
-        except grpc.RpcError:
-            if not entries and request.cursor in (b"", began_at):
-                raise
-            return entries, True
-        finally:
-            pages.cancel()
-        return entries, count >= request.limit
-
-    has_more = True
-    while has_more and limit != 0:
-        request.limit = min(limit or _BATCH_ENTRIES, _BATCH_ENTRIES) + (last_key is not None)
-        batch, has_more = Attempts(nodes, fetch, timeout).run()
-        if not batch:
-            continue
-        yield from map(_entry_of, batch[:limit])
-        if limit is not None:
-            limit = max(0, limit - len(batch))
-        request.start = batch[-1].key
-        if batch[-1].HasField("leaf"):
-            request.after.CopyFrom(batch[-1].leaf)
-            last_key = None
-        else:
-            request.ClearField("after")
-            last_key = request.start
+                if batch.entries and size >= _BATCH_BYTES:
+                    return batch
+        except grpc.RpcError as error:
+            failure = failure_of(error, endpoint)
+            return batch if batch.entries or batch.cursor not in (b"", self._request.cursor) else failure
+        batch.has_more = count >= self._request.limit
+        return batch
 
 
 def _entry_of(entry: _wire.ScanResponse.Entry) -> Entry:

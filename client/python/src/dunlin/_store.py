@@ -8,11 +8,13 @@ from typing import Any
 import grpc
 
 from . import _fork
+from ._connection import Connection, Timeout
 from ._credentials import login
 from ._errors import Code, DunlinError
 from ._failure import failure_of
 from ._nodes import Nodes
 from ._retry import Attempts
+from ._runtime import BLOCKING, complete
 
 Refused = DunlinError
 
@@ -33,23 +35,28 @@ class Store:
         if authority is None and (user or certificate):
             raise ValueError("a login needs TLS: give the cluster's authority")
         tls = None if authority is None else lambda: grpc.ssl_channel_credentials(authority, key, certificate)
-        self._nodes = Nodes(list(endpoints), tls, login(user, password), allows_proxy=True)
+        self._nodes = Nodes(BLOCKING, list(endpoints), tls, login(user, password), allows_proxy=True, unary_only=True)
 
     def call(self, method: str, request: Any, service: Any = None, patience: float = 10) -> Any:
         """`service` is a stub class, by default KeyValueStub. A write keeps its request id, so you can send it again."""
         stub = service or _key_value_stub()
 
-        def send(channel: grpc.Channel, timeout: float) -> Any:
-            return getattr(stub(channel), method)(request, timeout=timeout, metadata=self._nodes.metadata)
+        async def send(connection: Connection, timeout: Timeout) -> Any:
+            if failure := await connection.main.connect(timeout()):
+                return failure
+            try:
+                return getattr(stub(connection.main.channel), method)(request, timeout=timeout(), metadata=self._nodes.metadata)
+            except grpc.RpcError as error:
+                return failure_of(error, connection.endpoint)
 
-        return Attempts(self._nodes, send, patience, request if hasattr(request, "request_id") else None).run()
+        return complete(Attempts(self._nodes, send, patience, request if hasattr(request, "request_id") else None).run())
 
     def watch(self, request: Any) -> Generator[Any, None, None]:
         """Yields the messages of one node, and resumes there. The first has no events."""
         endpoint = self._nodes.preferred
         while True:
             with self._nodes.use(endpoint) as connection:
-                updates = _key_value_stub()(connection.channel).Watch(request, metadata=self._nodes.metadata, wait_for_ready=True)
+                updates = _key_value_stub()(connection.main.channel).Watch(request, metadata=self._nodes.metadata, wait_for_ready=True)
             try:
                 for update in updates:
                     request.token = update.token

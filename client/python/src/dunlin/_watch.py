@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import math
-import threading
 import time
 from collections import deque
+from collections.abc import Generator
+from typing import Any
 
 from . import _fork, _wire
 from ._errors import Code, NotApplied, TokenTooOld
 from ._failure import Failure
 from ._nodes import Nodes
 from ._retry import backoff, share_of
+from ._sync import Flag
 from ._types import Event, expiry_times, leaf_of
 from ._watch_stream import WatchStream
 
@@ -20,13 +22,13 @@ _SILENCE = 10.0  # nodes send heartbeats more often
 _OF_ONE_NODE = (Code.OUT_OF_RANGE, Code.INVALID_ARGUMENT, Code.UNIMPLEMENTED)
 
 
-class Watch:
-    """An iterator of events, from Bucket.watch(). One thread reads it; any thread may close it."""
+class AsyncWatch:
+    """An asynchronous iterator of events, from AsyncBucket.watch(). One task reads it, and loses no event if a wait is cancelled."""
 
     def __init__(self, nodes: Nodes, request: _wire.WatchRequest, timeout: float, patience: float) -> None:
         self._nodes = nodes
         self._request = request  # its token is that of the last event handed out
-        self._closed = threading.Event()
+        self._closed = Flag(nodes.runtime)
         self._error: NotApplied | None = None
         self._pending: deque[tuple[Event, bytes]] = deque()
         self._stream: WatchStream | None = None
@@ -38,20 +40,19 @@ class Watch:
         self._failures: dict[str, NotApplied] = {}  # since the last sign of life
         self._pauses = backoff()
         self._patience = patience
-        self._give_up = time.monotonic() + timeout
-        while not (self._stream and self._stream.has_begun):
-            self._step(math.inf)
+        self._timeout = timeout
+        self._give_up = math.inf
 
     @property
     def token(self) -> bytes:
         """Resumes the watch, and skips no event that you have not been given. Store it after you have handled an event."""
         return self._request.token
 
-    def poll(self, timeout: float = math.inf) -> Event | None:
+    async def poll(self, timeout: float = math.inf) -> Event | None:
         """The next event. None after `timeout` seconds, or if the watch is closed. `token` also advances without events."""
         until = time.monotonic() + timeout
         while not self._pending and not self._closed.is_set():
-            if not self._step(until) and time.monotonic() >= until:
+            if not await self._step(until) and time.monotonic() >= until:
                 return None
         if self._closed.is_set():
             self.close()  # a stream may have been opened meanwhile
@@ -65,37 +66,49 @@ class Watch:
         if stream := self._stream:
             stream.cancel()
 
-    def __iter__(self) -> Watch:
+    def __aiter__(self) -> AsyncWatch:
         return self
 
-    def __next__(self) -> Event:
-        if event := self.poll():
+    async def __anext__(self) -> Event:
+        if event := await self.poll():
             return event
-        raise StopIteration
+        raise StopAsyncIteration
 
-    def __enter__(self) -> Watch:
+    def __await__(self) -> Generator[Any, None, AsyncWatch]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> AsyncWatch:
+        """Waits until the watch has begun."""
+        try:
+            while not self._has_begun and not self._closed.is_set():
+                await self._step(math.inf)
+        except BaseException:
+            self.close()
+            raise
         return self
 
-    def __exit__(self, *_: object) -> None:
+    async def __aexit__(self, *_: object) -> None:
         self.close()
 
     def __del__(self) -> None:
         self.close()
 
-    def _step(self, until: float) -> bool:
+    async def _step(self, until: float) -> bool:
         """Waits for a message or for the next attempt. Returns whether events have come."""
         if self._error:
             raise self._error
         _fork.check_usable()
+        if not self._has_begun:
+            self._give_up = min(self._give_up, time.monotonic() + self._timeout)
         if self._stream and self._stream.is_suspended:
             self._stream, self._due = None, 0.0
         wait = min(until, self._due) - time.monotonic()
         if not (stream := self._stream):
-            if not self._closed.wait(max(0, wait)) and time.monotonic() >= self._due:
+            if not await self._closed.wait(max(0, wait)) and time.monotonic() >= self._due:
                 self._stream = WatchStream(self._nodes, self._endpoint, self._request)
                 self._due = time.monotonic() + self._begin_time
             return False
-        item = stream.take(wait)
+        item = await stream.take(wait)
         if self._closed.is_set() or stream.is_suspended:
             return False
         if item is None:

@@ -251,6 +251,62 @@ class ListBucketsResponse(_message.Message):
     buckets: _containers.RepeatedCompositeFieldContainer[Bucket]
     def __init__(self, buckets: _Optional[_Iterable[_Union[Bucket, _Mapping]]] = ...) -> None: ...
 
+class MultiplexRequest(_message.Message):
+    __slots__ = ["cancel", "operations"]
+    class Operation(_message.Message):
+        __slots__ = ["delete", "get", "put", "tag", "timeout_ms", "update"]
+        DELETE_FIELD_NUMBER: _ClassVar[int]
+        GET_FIELD_NUMBER: _ClassVar[int]
+        PUT_FIELD_NUMBER: _ClassVar[int]
+        TAG_FIELD_NUMBER: _ClassVar[int]
+        TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+        UPDATE_FIELD_NUMBER: _ClassVar[int]
+        delete: DeleteRequest
+        get: GetRequest
+        put: PutRequest
+        tag: int
+        timeout_ms: int
+        update: UpdateRequest
+        def __init__(self, get: _Optional[_Union[GetRequest, _Mapping]] = ..., put: _Optional[_Union[PutRequest, _Mapping]] = ..., delete: _Optional[_Union[DeleteRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ..., tag: _Optional[int] = ..., timeout_ms: _Optional[int] = ...) -> None: ...
+    CANCEL_FIELD_NUMBER: _ClassVar[int]
+    OPERATIONS_FIELD_NUMBER: _ClassVar[int]
+    cancel: _containers.RepeatedScalarFieldContainer[int]
+    operations: _containers.RepeatedCompositeFieldContainer[MultiplexRequest.Operation]
+    def __init__(self, operations: _Optional[_Iterable[_Union[MultiplexRequest.Operation, _Mapping]]] = ..., cancel: _Optional[_Iterable[int]] = ...) -> None: ...
+
+class MultiplexResponse(_message.Message):
+    __slots__ = ["drain", "greeting", "results"]
+    class Drain(_message.Message):
+        __slots__ = ["last_tag"]
+        LAST_TAG_FIELD_NUMBER: _ClassVar[int]
+        last_tag: int
+        def __init__(self, last_tag: _Optional[int] = ...) -> None: ...
+    class Greeting(_message.Message):
+        __slots__ = ["region", "window"]
+        REGION_FIELD_NUMBER: _ClassVar[int]
+        WINDOW_FIELD_NUMBER: _ClassVar[int]
+        region: str
+        window: int
+        def __init__(self, window: _Optional[int] = ..., region: _Optional[str] = ...) -> None: ...
+    class Result(_message.Message):
+        __slots__ = ["failure", "get", "tag", "write"]
+        FAILURE_FIELD_NUMBER: _ClassVar[int]
+        GET_FIELD_NUMBER: _ClassVar[int]
+        TAG_FIELD_NUMBER: _ClassVar[int]
+        WRITE_FIELD_NUMBER: _ClassVar[int]
+        failure: Failure
+        get: GetResponse
+        tag: int
+        write: WriteResponse
+        def __init__(self, get: _Optional[_Union[GetResponse, _Mapping]] = ..., write: _Optional[_Union[WriteResponse, _Mapping]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., tag: _Optional[int] = ...) -> None: ...
+    DRAIN_FIELD_NUMBER: _ClassVar[int]
+    GREETING_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    drain: MultiplexResponse.Drain
+    greeting: MultiplexResponse.Greeting
+    results: _containers.RepeatedCompositeFieldContainer[MultiplexResponse.Result]
+    def __init__(self, results: _Optional[_Iterable[_Union[MultiplexResponse.Result, _Mapping]]] = ..., greeting: _Optional[_Union[MultiplexResponse.Greeting, _Mapping]] = ..., drain: _Optional[_Union[MultiplexResponse.Drain, _Mapping]] = ...) -> None: ...
+
 class Permissions(_message.Message):
     __slots__ = ["admin", "channels", "removed", "requests_per_s", "rights"]
     ADMIN_FIELD_NUMBER: _ClassVar[int]
