@@ -11,7 +11,12 @@ namespace {
 
 constexpr int kFewOperations = 16;  // a batch of more is executed as bulk
 constexpr std::size_t kFirstReads = 4;
-constexpr std::size_t kMostReads = 32;
+// Each answer allows so many more gets at once, so 1,000 small ones take four round trips.
+constexpr std::size_t kReadsPerAnswer = 6;
+// The limit for gets whose memory the shards may not bound.
+constexpr std::size_t kMostUnpacedReads = 32;
+// Buckets are looked up one after another, and an unknown one takes a round trip.
+constexpr std::size_t kMostBucketsOfGets = 8;
 constexpr std::size_t kOtherBytes = 256;  // of an answer beside values and the token that was sent
 
 // What is left of a message of 4 MiB, which every gRPC client takes.
@@ -20,6 +25,13 @@ std::size_t bytes_for_values(const v1::BatchRequest& request) {
   for (const auto& operation : request.operations())
     taken += kOtherBytes + operation.put().token().size() + operation.delete_().token().size();
   return kMaxBatchBytes - std::min(taken, kMaxBatchBytes);
+}
+
+std::set<std::string> buckets_of_gets(const v1::BatchRequest& request) {
+  std::set<std::string> names;
+  for (const auto& operation : request.operations())
+    if (operation.has_get()) names.insert(operation.get().bucket());
+  return names;
 }
 
 v1::Failure left_out_failure() {
@@ -41,13 +53,21 @@ BatchCall::BatchCall(const Operations& operations, v1::BatchRequest& request, In
       bill_(std::move(bill)),
       count_(request.operations_size()),
       max_bytes_(bytes_for_values(request)),
+      buckets_of_gets_(buckets_of_gets(request)),
       order_(request) {
   for (int i = 0; i < count_; ++i) response_.add_results();
 }
 
 std::size_t BatchCall::reads_at_once() const {
   return std::clamp<std::size_t>(max_bytes_ / largest_, 1,
-                                 std::min(kFirstReads + read_, kMostReads));
+                                 std::min(kFirstReads + kReadsPerAnswer * read_, most_reads_));
+}
+
+bool BatchCall::are_reads_paced() const {
+  return std::ranges::all_of(buckets_of_gets_, [this](const std::string& name) {
+    const auto known = policies_.find(name);
+    return known != policies_.end() && known->second != PolicyKind::kStrict;
+  });
 }
 
 bool BatchCall::may_start_next() const {
@@ -62,6 +82,9 @@ void BatchCall::start() {
     const MutexLock lock(mutex_);
     *names = order_.buckets_to_look_up();
   }
+  if (static_cast<std::size_t>(count_) > kMostUnpacedReads &&
+      buckets_of_gets_.size() <= kMostBucketsOfGets)
+    names->insert(names->end(), buckets_of_gets_.begin(), buckets_of_gets_.end());
   look_up(std::move(names));
 }
 
@@ -70,6 +93,7 @@ void BatchCall::look_up(std::shared_ptr<std::vector<std::string>> names) {
     {
       const MutexLock lock(mutex_);
       order_.plan(policies_);
+      most_reads_ = are_reads_paced() ? kMaxBatchOperations : kMostUnpacedReads;
     }
     return resume();
   }
@@ -141,7 +165,11 @@ void BatchCall::handle_answer(int place, v1::GetResponse response, v1::Failure f
     --reading_;
     ++read_;
     largest_ = std::max(largest_, size);
-    fits = bytes_ == 0 || bytes_ + size <= max_bytes_;
+    // A get that has waited in vain behind the batch's own large values is to be repeated, too.
+    const bool was_crowded_out =
+        is_full_ && failure.retry_after_ms() == 0 &&
+        failure.code() == static_cast<int>(absl::StatusCode::kResourceExhausted);
+    fits = !was_crowded_out && (bytes_ == 0 || bytes_ + size <= max_bytes_);
     if (fits) bytes_ += size;
     is_full_ |= !fits || bytes_ >= max_bytes_;
   }

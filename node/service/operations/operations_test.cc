@@ -116,5 +116,33 @@ TEST(Operations, BatchesFromManyThreadsGetTheirOwnAnswersInOrder) {
             (std::array<std::uint64_t, 3>{2 * std::uint64_t{kThreads}, each, each}));
 }
 
+// The peers never answer, so the gets at QUORUM stay in progress.
+TEST(Operations, ABatchReadsAllOtherKeysAtOnceAfterManySmallAnswers) {
+  ShardsInMemory node(3);
+  node.set_all_peers_up();
+  v1::BatchRequest request;
+  for (int i = 0; i < 1000; ++i) {
+    v1::GetRequest& get = *request.add_operations()->mutable_get();
+    get.set_key(std::to_string(i));
+    get.set_level(i < 200 ? v1::LEVEL_ONE : v1::LEVEL_QUORUM);
+  }
+  const std::jthread client([&] { batch(node.operations(), request); });
+  std::uint64_t reading = 0;
+  for (const Instant end = after_ms(monotonic_now(), 20'000);
+       reading != 800 && monotonic_now() < end;) {
+    reading = 0;
+    for (const auto& shard : node.shards().all()) {
+      Answer<std::uint64_t> answer;
+      shard->inspect([answer](const CoreStatus& status) {
+        answer.promise->set_value(status.pending_requests);
+      });
+      reading += answer.await();
+    }
+  }
+  EXPECT_EQ(reading, 800U);
+  for (const auto& shard : node.shards().all())
+    for (const NodeIndex peer : {NodeIndex{1}, NodeIndex{2}}) shard->post(PeerDown{peer});
+}
+
 }  // namespace
 }  // namespace kv
