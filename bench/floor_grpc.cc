@@ -2,7 +2,7 @@
 //
 //   floor_grpc HOST:PORT [BYTES]    BYTES: size of the value that every key has [100]
 //
-// It answers what `kv bench` asks; a scan finds no keys. SIGTERM and SIGINT end it.
+// It answers the unary calls of `kv bench`, and offers no shared stream; a scan finds no keys. SIGTERM and SIGINT end it.
 #include <pthread.h>
 
 #include <csignal>
@@ -14,6 +14,7 @@
 #include "kv/v1/admin.grpc.pb.h"
 #include "kv/v1/kv.grpc.pb.h"
 #include "node/api/grpc/listener/listener.h"
+#include "node/api/grpc/queue/server_queue.h"
 #include "node/causality/token_codec.h"
 
 namespace kv {
@@ -21,13 +22,14 @@ namespace {
 
 constexpr int kMaxMessageBytes = 16 << 20;
 
-grpc::ServerUnaryReactor* finish(grpc::CallbackServerContext* context) {
-  auto* reactor = context->DefaultReactor();
-  reactor->Finish(grpc::Status::OK);
-  return reactor;
-}
+// gRPC answers the methods that are not named here with UNIMPLEMENTED.
+using KeyValueMethods = v1::KeyValue::WithAsyncMethod_Get<
+    v1::KeyValue::WithAsyncMethod_Put<v1::KeyValue::WithAsyncMethod_Delete<
+        v1::KeyValue::WithAsyncMethod_Batch<v1::KeyValue::Service>>>>;
+using AdminMethods = v1::Admin::WithAsyncMethod_Status<
+    v1::Admin::WithAsyncMethod_Clocks<v1::Admin::WithAsyncMethod_CreateBucket<v1::Admin::Service>>>;
 
-class KeyValue final : public v1::KeyValue::CallbackService {
+class KeyValue final : public GrpcService, public KeyValueMethods {
  public:
   explicit KeyValue(std::size_t value_bytes) {
     const Dot dot{{0x0123456789abcdef}, 100'000};
@@ -44,41 +46,27 @@ class KeyValue final : public v1::KeyValue::CallbackService {
     read_.set_agreed(true);
   }
 
-  grpc::ServerUnaryReactor* Get(grpc::CallbackServerContext* context, const v1::GetRequest*,
-                                v1::GetResponse* response) override {
-    *response = read_;
-    return finish(context);
+  grpc::Service& generated() override { return *this; }
+  void serve(ServerQueue& queue) override {
+    const auto write = [this](auto& call) { call.finish(write_); };
+    queue.serve_unary(*this, &KeyValue::RequestGet, [this](auto& call) { call.finish(read_); });
+    queue.serve_unary(*this, &KeyValue::RequestPut, write);
+    queue.serve_unary(*this, &KeyValue::RequestDelete, write);
+    queue.serve_unary(*this, &KeyValue::RequestBatch, [this](auto& call) {
+      v1::BatchResponse response;
+      for (const v1::BatchRequest::Operation& operation : call.request().operations()) {
+        v1::BatchResponse::Result* result = response.add_results();
+        if (operation.has_get())
+          *result->mutable_get() = read_;
+        else
+          *result->mutable_write() = write_;
+      }
+      call.finish(response);
+    });
   }
-  grpc::ServerUnaryReactor* Put(grpc::CallbackServerContext* context, const v1::PutRequest*,
-                                v1::WriteResponse* response) override {
-    *response = write_;
-    return finish(context);
-  }
-  grpc::ServerUnaryReactor* Delete(grpc::CallbackServerContext* context, const v1::DeleteRequest*,
-                                   v1::WriteResponse* response) override {
-    *response = write_;
-    return finish(context);
-  }
-  grpc::ServerUnaryReactor* Batch(grpc::CallbackServerContext* context,
-                                  const v1::BatchRequest* request,
-                                  v1::BatchResponse* response) override {
-    for (const v1::BatchRequest::Operation& operation : request->operations()) {
-      v1::BatchResponse::Result* result = response->add_results();
-      if (operation.has_get())
-        *result->mutable_get() = read_;
-      else
-        *result->mutable_write() = write_;
-    }
-    return finish(context);
-  }
-  grpc::ServerWriteReactor<v1::ScanResponse>* Scan(grpc::CallbackServerContext*,
-                                                   const v1::ScanRequest*) override {
-    class Nothing final : public grpc::ServerWriteReactor<v1::ScanResponse> {
-     public:
-      Nothing() { Finish(grpc::Status::OK); }
-      void OnDone() override { delete this; }
-    };
-    return new Nothing;
+  grpc::Status Scan(grpc::ServerContext*, const v1::ScanRequest*,
+                    grpc::ServerWriter<v1::ScanResponse>*) override {
+    return grpc::Status::OK;
   }
 
  private:
@@ -87,27 +75,27 @@ class KeyValue final : public v1::KeyValue::CallbackService {
 };
 
 // A cluster of one, whose replicas are always equal.
-class Admin final : public v1::Admin::CallbackService {
+class Admin final : public GrpcService, public AdminMethods {
  public:
   explicit Admin(std::string address) : address_(std::move(address)) {}
 
-  grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
-                                   v1::StatusResponse* response) override {
-    response->set_id("n1");
-    v1::StatusResponse::Member* member = response->add_members();
-    member->set_id("n1");
-    member->set_client_address(address_);
-    return finish(context);
-  }
-  grpc::ServerUnaryReactor* Clocks(grpc::CallbackServerContext* context, const v1::ClocksRequest*,
-                                   v1::ClocksResponse* response) override {
-    response->set_id("n1");
-    return finish(context);
-  }
-  grpc::ServerUnaryReactor* CreateBucket(grpc::CallbackServerContext* context,
-                                         const v1::Bucket* request, v1::Bucket* response) override {
-    *response = *request;
-    return finish(context);
+  grpc::Service& generated() override { return *this; }
+  void serve(ServerQueue& queue) override {
+    queue.serve_unary(*this, &Admin::RequestStatus, [this](auto& call) {
+      v1::StatusResponse response;
+      response.set_id("n1");
+      v1::StatusResponse::Member* member = response.add_members();
+      member->set_id("n1");
+      member->set_client_address(address_);
+      call.finish(response);
+    });
+    queue.serve_unary(*this, &Admin::RequestClocks, [](auto& call) {
+      v1::ClocksResponse response;
+      response.set_id("n1");
+      call.finish(response);
+    });
+    queue.serve_unary(*this, &Admin::RequestCreateBucket,
+                      [](auto& call) { call.finish(call.request()); });
   }
 
  private:

@@ -74,6 +74,7 @@ Shard::Options shard_options(const ServerOptions& node, const Ring& ring, std::u
   options.core.shard = shard;
   options.core.shards = shards;
   options.core.key_cache_bytes = memory.key_cache / shards;
+  options.core.requests.filter_bytes = memory.request_filters / shards;
   options.core.max_clock_skew_ms = config.clock.max_skew_ms;
   options.core.sync_interval_ms = config.storage.sync_interval_ms;
   const std::int64_t heartbeat_ms = config.replication.heartbeat_interval_ms;

@@ -59,6 +59,7 @@ MemoryBudget::Options budget_of(const MemoryPlan& plan) {
           .reserved = {{"process", plan.process},
                        {"block_cache", plan.block_cache},
                        {"key_cache", plan.key_cache},
+                       {"request_filters", plan.request_filters},
                        {"write_buffers", plan.write_buffers},
                        {"replication", plan.replication},
                        {"waiting_commands", plan.waiting_commands},
@@ -305,8 +306,9 @@ void Server::Impl::start_authorizer() {
   readiness->set_lacks_users(node.has_tls || node.plain_passwords());  // until it has read them
   node.on_look = [this](bool refuses) { readiness->set_lacks_users(refuses); };
   authorizer = std::make_unique<auth::Authorizer>(*shards, ring(), self, std::move(node));
-  admission = std::make_unique<Admission>(request_meter, authorizer.get(), &pause_detector,
-                                          options.config.default_level);
+  admission = std::make_unique<Admission>(
+      request_meter, authorizer.get(),
+      std::bind_front(&PauseDetector::is_just_over, &pause_detector), options.config.default_level);
 }
 
 void Server::Impl::make_services() {
@@ -402,7 +404,8 @@ absl::Status Server::Impl::start_clients() {
       .memory = &memory, .requires_login = [this] { return authorizer->is_login_required(); }};
   return client_listener.start(
       {own().listen_client.empty() ? own().client : own().listen_client, options.client_netns,
-       kMaxClientMessageBytes, true, storage::lowest_client_socket(), clients, tls_setup.get()},
+       kMaxClientMessageBytes, true, storage::lowest_client_socket(), clients, tls_setup.get(),
+       shards->all().size()},
       {key_value_service.get(), admin_service.get(), backup_service.get()});
 }
 

@@ -5,181 +5,85 @@
 #include "node/service/auth/user_admin.h"
 
 namespace kv {
-namespace {
 
-// Null makes gRPC answer UNIMPLEMENTED.
-template <typename Request, typename Response, typename Start>
-grpc::ServerUnaryReactor* serve_users(const Admission& admission,
-                                      grpc::CallbackServerContext* context, const Request* request,
-                                      Response* response, const Start& start) {
-  if (admission.authorizer() == nullptr) return nullptr;
-  return serve(admission, context, request, response, start);
+void AdminService::serve(ServerQueue& queue) {
+  serve_buckets(queue);
+  serve_inspection(queue);
+  serve_cluster(queue);
+  serve_users(queue);
 }
 
-}  // namespace
-
-grpc::ServerUnaryReactor* AdminService::Status(grpc::CallbackServerContext* context,
-                                               const v1::StatusRequest* request,
-                                               v1::StatusResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant, const auto& done) {
-                 collect_([done](v1::StatusResponse status) { done(std::move(status), {}); });
-               });
+void AdminService::serve_buckets(ServerQueue& queue) {
+  const AdmittedMethods methods(queue, generated_, admission_);
+  methods.serve(&Generated::RequestCreateBucket, [this](const auto& call) {
+    create_bucket(buckets_, call.caller, call.request, call.deadline, call.done);
+  });
+  methods.serve(&Generated::RequestListBuckets, [this](const auto& call) {
+    buckets_.list_with_limits(to_level(call.request.level()), call.deadline)
+        .start([done = call.done](ValueOrFailure<v1::ListBucketsResponse> all) {
+          done(std::move(all.value), all.failure);
+        });
+  });
+  methods.serve(&Generated::RequestDropBucket, [this](const auto& call) {
+    drop_bucket(buckets_, call.caller, call.request, call.deadline, call.done);
+  });
+  methods.serve(&Generated::RequestSetBucketLimit, [this](const auto& call) {
+    set_bucket_limit(buckets_, call.caller, call.request, call.deadline, call.done);
+  });
 }
 
-grpc::ServerUnaryReactor* AdminService::CreateBucket(grpc::CallbackServerContext* context,
-                                                     const v1::Bucket* request,
-                                                     v1::Bucket* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                 create_bucket(buckets_, caller, *request, deadline, done);
-               });
+void AdminService::serve_inspection(ServerQueue& queue) {
+  const AdmittedMethods methods(queue, generated_, admission_);
+  methods.serve(&Generated::RequestStatus, [this](const auto& call) {
+    collect_([done = call.done](v1::StatusResponse status) { done(std::move(status), {}); });
+  });
+  methods.serve(&Generated::RequestClocks,
+                [this](const auto& call) { inspection_.clocks(call.done); });
+  methods.serve(&Generated::RequestHolds,
+                [this](const auto& call) { inspection_.holds(call.request, call.done); });
+  methods.serve(&Generated::RequestExplain, [this](const auto& call) {
+    inspection_.explain(call.request, call.deadline, call.done);
+  });
+  methods.serve(&Generated::RequestConflicts,
+                [this](const auto& call) { inspection_.conflicts(call.request, call.done); });
 }
 
-grpc::ServerUnaryReactor* AdminService::ListBuckets(grpc::CallbackServerContext* context,
-                                                    const v1::ListBucketsRequest* request,
-                                                    v1::ListBucketsResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 buckets_.list_with_limits(to_level(request->level()), deadline)
-                     .start([done](ValueOrFailure<v1::ListBucketsResponse> all) {
-                       done(std::move(all.value), all.failure);
-                     });
-               });
+void AdminService::serve_cluster(ServerQueue& queue) {
+  const AdmittedMethods methods(queue, generated_, admission_);
+  methods.serve(&Generated::RequestLayout,
+                [this](const auto& call) { layout_.tell(call.request, call.deadline, call.done); });
+  methods.serve(&Generated::RequestCluster,
+                [this](const auto& call) { call.done(cluster_.look(), {}); });
+  methods.serve(&Generated::RequestChangeCluster, [this](const auto& call) {
+    change_cluster(cluster_, call.caller, call.request, call.deadline, call.done);
+  });
+  methods.serve(&Generated::RequestSafeToStop,
+                [this](const auto& call) { cluster_.safe_to_stop(call.request, call.done); });
 }
 
-grpc::ServerUnaryReactor* AdminService::DropBucket(grpc::CallbackServerContext* context,
-                                                   const v1::DropBucketRequest* request,
-                                                   v1::DropBucketResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                 drop_bucket(buckets_, caller, *request, deadline, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::SetBucketLimit(grpc::CallbackServerContext* context,
-                                                       const v1::SetBucketLimitRequest* request,
-                                                       v1::Bucket* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                 set_bucket_limit(buckets_, caller, *request, deadline, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::Clocks(grpc::CallbackServerContext* context,
-                                               const v1::ClocksRequest* request,
-                                               v1::ClocksResponse* response) {
-  return serve(
-      admission_, context, request, response,
-      [=, this](const auth::Caller&, Instant, const auto& done) { inspection_.clocks(done); });
-}
-
-grpc::ServerUnaryReactor* AdminService::Holds(grpc::CallbackServerContext* context,
-                                              const v1::HoldsRequest* request,
-                                              v1::HoldsResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant, const auto& done) {
-                 inspection_.holds(*request, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::Explain(grpc::CallbackServerContext* context,
-                                                const v1::ExplainRequest* request,
-                                                v1::ExplainResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 inspection_.explain(*request, deadline, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::Conflicts(grpc::CallbackServerContext* context,
-                                                  const v1::ConflictsRequest* request,
-                                                  v1::ConflictsResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant, const auto& done) {
-                 inspection_.conflicts(*request, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::Layout(grpc::CallbackServerContext* context,
-                                               const v1::LayoutRequest* request,
-                                               v1::LayoutResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 layout_.tell(*request, deadline, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::Cluster(grpc::CallbackServerContext* context,
-                                                const v1::ClusterRequest* request,
-                                                v1::ClusterResponse* response) {
-  return serve(
-      admission_, context, request, response,
-      [=, this](const auth::Caller&, Instant, const auto& done) { done(cluster_.look(), {}); });
-}
-
-grpc::ServerUnaryReactor* AdminService::ChangeCluster(grpc::CallbackServerContext* context,
-                                                      const v1::ClusterChange* request,
-                                                      v1::ClusterResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                 change_cluster(cluster_, caller, *request, deadline, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::SafeToStop(grpc::CallbackServerContext* context,
-                                                   const v1::SafeToStopRequest* request,
-                                                   v1::SafeToStopResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant, const auto& done) {
-                 cluster_.safe_to_stop(*request, done);
-               });
-}
-
-grpc::ServerUnaryReactor* AdminService::SetUser(grpc::CallbackServerContext* context,
-                                                const v1::SetUserRequest* request,
-                                                v1::User* response) {
-  return serve_users(admission_, context, request, response,
-                     [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                       auth::set_user(*admission_.authorizer(), caller, *request, deadline, done);
-                     });
-}
-
-grpc::ServerUnaryReactor* AdminService::ListUsers(grpc::CallbackServerContext* context,
-                                                  const v1::ListUsersRequest* request,
-                                                  v1::ListUsersResponse* response) {
-  return serve_users(admission_, context, request, response,
-                     [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                       auth::list_users(*admission_.authorizer(), caller, *request, deadline, done);
-                     });
-}
-
-grpc::ServerUnaryReactor* AdminService::RemoveUser(grpc::CallbackServerContext* context,
-                                                   const v1::RemoveUserRequest* request,
-                                                   v1::RemoveUserResponse* response) {
-  return serve_users(admission_, context, request, response,
-                     [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                       auth::remove_user(*admission_.authorizer(), caller, *request, deadline,
-                                         done);
-                     });
-}
-
-grpc::ServerUnaryReactor* AdminService::SetLogin(grpc::CallbackServerContext* context,
-                                                 const v1::SetLoginRequest* request,
-                                                 v1::SetLoginResponse* response) {
-  return serve_users(admission_, context, request, response,
-                     [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                       auth::set_login(*admission_.authorizer(), caller, *request, deadline, done);
-                     });
-}
-
-grpc::ServerUnaryReactor* AdminService::WhoAmI(grpc::CallbackServerContext* context,
-                                               const v1::WhoAmIRequest* request,
-                                               v1::WhoAmIResponse* response) {
-  return serve_users(admission_, context, request, response,
-                     [=, this](const auth::Caller& caller, Instant, const auto& done) {
-                       done(auth::who_is(*admission_.authorizer(), caller), {});
-                     });
+void AdminService::serve_users(ServerQueue& queue) {
+  const AdmittedMethods methods(queue, generated_, admission_);
+  auth::Authorizer* const users = admission_.authorizer();
+  const auto serve_if_any = [&](auto method, auto start) {
+    if (users != nullptr) return methods.serve(method, start);
+    queue.serve_unary(generated_, method, [](auto& call) {
+      call.fail({grpc::StatusCode::UNIMPLEMENTED, "this server has no users"});
+    });
+  };
+  serve_if_any(&Generated::RequestSetUser, [users](const auto& call) {
+    auth::set_user(*users, call.caller, call.request, call.deadline, call.done);
+  });
+  serve_if_any(&Generated::RequestListUsers, [users](const auto& call) {
+    auth::list_users(*users, call.caller, call.request, call.deadline, call.done);
+  });
+  serve_if_any(&Generated::RequestRemoveUser, [users](const auto& call) {
+    auth::remove_user(*users, call.caller, call.request, call.deadline, call.done);
+  });
+  serve_if_any(&Generated::RequestSetLogin, [users](const auto& call) {
+    auth::set_login(*users, call.caller, call.request, call.deadline, call.done);
+  });
+  serve_if_any(&Generated::RequestWhoAmI,
+               [users](const auto& call) { call.done(auth::who_is(*users, call.caller), {}); });
 }
 
 }  // namespace kv

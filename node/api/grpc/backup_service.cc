@@ -4,14 +4,12 @@
 
 namespace kv {
 
-grpc::ServerUnaryReactor* BackupService::RecordBackup(grpc::CallbackServerContext* context,
-                                                      const v1::RecordBackupRequest* request,
-                                                      v1::RecordBackupResponse* response) {
-  return serve(admission_, context, request, response,
-               [this](const auth::Caller&, Instant deadline, const auto& done) {
-                 last_backup_.record(deadline,
-                                     [done](const v1::Failure& failure) { done({}, failure); });
-               });
+void BackupService::serve(ServerQueue& queue) {
+  const AdmittedMethods methods(queue, generated_, admission_);
+  methods.serve(&Generated::RequestRecordBackup, [this](const auto& call) {
+    last_backup_.record(call.deadline,
+                        [done = call.done](const v1::Failure& failure) { done({}, failure); });
+  });
 }
 
 }  // namespace kv

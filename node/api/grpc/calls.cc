@@ -1,7 +1,5 @@
 #include "node/api/grpc/calls.h"
 
-#include <grpcpp/alarm.h>
-
 #include <algorithm>
 #include <chrono>
 
@@ -58,8 +56,13 @@ std::size_t metadata_bytes(const grpc::Status& status) {
 
 }  // namespace
 
-grpc::Status to_grpc(v1::Failure failure, std::size_t max_bytes) {
+v1::Failure with_short_message(v1::Failure failure) {
   failure.set_message(cut(failure.message(), kMaxTextBytes));
+  return failure;
+}
+
+grpc::Status to_grpc(v1::Failure failure, std::size_t max_bytes) {
+  failure = with_short_message(std::move(failure));
   grpc::Status status = pack(failure);
   if (metadata_bytes(status) > max_bytes) {
     failure.clear_session();
@@ -72,7 +75,7 @@ grpc::Status to_grpc(v1::Failure failure, std::size_t max_bytes) {
   return status;
 }
 
-std::size_t metadata_limit(const grpc::CallbackServerContext& context, std::size_t sent_bytes) {
+std::size_t metadata_limit(const grpc::ServerContext& context, std::size_t sent_bytes) {
   if (sent_bytes <= kSmallBytes) return kMetadataBytes;
   const auto said = context.client_metadata().find(kMetadataLimitName);
   std::size_t limit = 0;
@@ -82,24 +85,13 @@ std::size_t metadata_limit(const grpc::CallbackServerContext& context, std::size
   return std::clamp(limit, kMetadataBytes, kMaxMetadataBytes);
 }
 
-void call_after(const grpc::CallbackServerContext& context, std::int64_t ms,
-                std::function<void(bool)> then) {
-  auto alarm = std::make_shared<grpc::Alarm>();
-  grpc::Alarm& waits = *alarm;
-  waits.Set(std::chrono::system_clock::now() + std::chrono::milliseconds(ms),
-            [&context, then = std::move(then), alarm = std::move(alarm)](bool) mutable {
-              const std::shared_ptr<grpc::Alarm> last = std::move(alarm);
-              then(context.IsCancelled());
-            });
-}
-
-std::string_view authorization_of(const grpc::CallbackServerContext& context) {
+std::string_view authorization_of(const grpc::ServerContext& context) {
   const auto found = context.client_metadata().find("authorization");
   if (found == context.client_metadata().end()) return {};
   return {found->second.data(), found->second.size()};
 }
 
-std::optional<std::int64_t> time_left_us_of(const grpc::CallbackServerContext& context) {
+std::optional<std::int64_t> time_left_us_of(const grpc::ServerContext& context) {
   if (context.deadline() == std::chrono::system_clock::time_point::max()) return std::nullopt;
   const auto left = context.deadline() - std::chrono::system_clock::now();
   const std::int64_t left_us = std::chrono::duration_cast<std::chrono::microseconds>(left).count();

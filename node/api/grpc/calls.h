@@ -2,15 +2,14 @@
 #pragma once
 
 #include <grpcpp/server_context.h>
-#include <grpcpp/support/server_callback.h>
 #include <grpcpp/support/status.h>
 
 #include <functional>
 #include <memory>
 #include <utility>
 
-#include "node/api/grpc/listener/client_connections.h"
 #include "node/api/grpc/listener/origin.h"
+#include "node/api/grpc/queue/server_queue.h"
 #include "node/service/admission/admission.h"
 
 namespace kv {
@@ -19,76 +18,104 @@ namespace kv {
 constexpr std::size_t kMetadataBytes = 8 * 1024;
 constexpr std::size_t kMaxMetadataBytes = 256 * 1024;
 
+// Cuts a long message, which may quote a whole key, to the length that clients get.
+v1::Failure with_short_message(v1::Failure failure);
+
 // A status that carries a Failure where gRPC tools and our client look for it. gRPC drops all
 // details of a status that is larger than the client accepts. So what does not fit into
 // `max_bytes` is left out, first the session, then the token. The dot stays.
 grpc::Status to_grpc(v1::Failure failure, std::size_t max_bytes = kMetadataBytes);
 
 // How much metadata the client accepts. `sent_bytes`: of the token and session that it has sent.
-std::size_t metadata_limit(const grpc::CallbackServerContext& context, std::size_t sent_bytes);
+std::size_t metadata_limit(const grpc::ServerContext& context, std::size_t sent_bytes);
 
-std::string_view authorization_of(const grpc::CallbackServerContext& context);
-std::optional<std::int64_t> time_left_us_of(const grpc::CallbackServerContext& context);
-
-// Calls back after `ms`, on any thread, and tells whether the client has given up by then.
-void call_after(const grpc::CallbackServerContext& context, std::int64_t ms,
-                std::function<void(bool is_cancelled)> then);
+std::string_view authorization_of(const grpc::ServerContext& context);
+std::optional<std::int64_t> time_left_us_of(const grpc::ServerContext& context);
 
 template <typename Call = ClientCall>
 class GrpcCall : public Call {
  public:
-  explicit GrpcCall(const grpc::CallbackServerContext& context) : context_(context) {}
+  explicit GrpcCall(const grpc::ServerContext& context) : context_(context) {}
 
   std::string_view authorization() const override { return authorization_of(context_); }
   tls::Origin origin() const override { return origin_of(context_); }
   std::optional<std::int64_t> time_left_us() const override { return time_left_us_of(context_); }
 
- protected:
-  const grpc::CallbackServerContext& context_;
+ private:
+  const grpc::ServerContext& context_;
 };
 
 // Deletes itself when it responds.
-template <typename Response>
+template <typename Request, typename Response>
 class GrpcUnaryCall final : public GrpcCall<UnaryCall<Response>> {
  public:
-  // `sent_bytes`: as for metadata_limit().
-  GrpcUnaryCall(const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor,
-                Response* response, std::size_t sent_bytes = 0)
-      : GrpcCall<UnaryCall<Response>>(context),
-        reactor_(reactor),
-        response_(response),
-        sent_bytes_(sent_bytes) {}
+  explicit GrpcUnaryCall(UnaryServerCall<Request, Response>& call)
+      : GrpcCall<UnaryCall<Response>>(call.context()), call_(call) {}
 
  private:
+  // As for metadata_limit().
+  static std::size_t sent_bytes(const Request& request) {
+    std::size_t bytes = 0;
+    if constexpr (requires { request.token(); }) bytes += request.token().size();
+    if constexpr (requires { request.session(); }) bytes += request.session().size();
+    return bytes;
+  }
+
   void respond(Response&& response, const v1::Failure& failure) override {
     const std::unique_ptr<GrpcUnaryCall> me(this);
-    if (was_admitted(failure)) ClientConnections::note_admitted(this->context_);
-    if (failure.code() != 0)
-      return reactor_->Finish(to_grpc(failure, metadata_limit(this->context_, sent_bytes_)));
-    *response_ = std::move(response);
-    ClientConnections::hold_response(this->context_, response_->ByteSizeLong());
-    reactor_->Finish(grpc::Status::OK);
+    if (was_admitted(failure)) call_.connection().note_admitted();
+    if (failure.code() == 0) return call_.finish(response);
+    call_.fail(to_grpc(failure, metadata_limit(call_.context(), sent_bytes(call_.request()))));
   }
 
   void wait(std::int64_t ms, std::function<void(bool)> then) override {
-    call_after(this->context_, ms, std::move(then));
+    call_.call_after(ms, [this, then = std::move(then)] { then(call_.is_cancelled()); });
   }
 
-  grpc::ServerUnaryReactor* const reactor_;
-  Response* const response_;
-  const std::size_t sent_bytes_;
+  UnaryServerCall<Request, Response>& call_;
 };
 
-// Admission::run() for a call of gRPC. `sent_bytes`: as for metadata_limit().
-template <typename Request, typename Response, typename Start>
-grpc::ServerUnaryReactor* serve(const Admission& admission, grpc::CallbackServerContext* context,
-                                const Request* request, Response* response, const Start& start,
-                                std::size_t sent_bytes = 0) {
-  auto* reactor = context->DefaultReactor();
-  ClientConnections::note_request(*context, request->ByteSizeLong());
-  admission.run(*request, *new GrpcUnaryCall<Response>(*context, reactor, response, sent_bytes),
-                start);
-  return reactor;
+// Wraps a call for Admission, to which the result must be passed.
+template <typename Request, typename Response>
+UnaryCall<Response>& to_admit(UnaryServerCall<Request, Response>& call) {
+  return *new GrpcUnaryCall<Request, Response>(call);
 }
+
+// A unary call that has passed admission. `request` lives until `done` or a copy of it is called.
+template <typename Request, typename Response>
+struct AdmittedCall {
+  const Request& request;
+  const auth::Caller& caller;
+  Instant deadline;
+  std::function<void(Response, const v1::Failure&)> done;
+};
+
+// Registers unary methods of one generated service whose calls must pass admission.
+template <typename Service>
+class AdmittedMethods {
+ public:
+  // `service` and `admission` outlive the server.
+  AdmittedMethods(ServerQueue& queue, Service& service, const Admission& admission)
+      : queue_(queue), service_(service), admission_(admission) {}
+
+  // `start` is called with an AdmittedCall, on any thread.
+  template <typename Base, typename Request, typename Response, typename Start>
+  void serve(UnaryMethod<Base, Request, Response> method, Start start) const {
+    queue_.serve_unary(
+        service_, method,
+        [admission = &admission_, start](UnaryServerCall<Request, Response>& call) {
+          admission->run(
+              call.request(), to_admit(call),
+              [&call, start](const auth::Caller& caller, Instant deadline, const auto& done) {
+                start(AdmittedCall<Request, Response>{call.request(), caller, deadline, done});
+              });
+        });
+  }
+
+ private:
+  ServerQueue& queue_;
+  Service& service_;
+  const Admission& admission_;
+};
 
 }  // namespace kv

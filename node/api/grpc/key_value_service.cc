@@ -1,6 +1,9 @@
 #include "node/api/grpc/key_value_service.h"
 
 #include <algorithm>
+#include <functional>
+#include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -11,177 +14,98 @@
 namespace kv {
 namespace {
 
-// Asks a ScanStream or WatchStream for each message once gRPC has taken the one before. Owned by
-// gRPC from construction until OnDone.
-template <typename Stream, typename Response>
-class StreamReactor final : public grpc::ServerWriteReactor<Response> {
+// So a client that knows only addresses can stay in the region where it began.
+void tell_region(const Operations& operations, ServerCall& call) {
+  if (const std::string region = operations.region(); !region.empty())
+    call.context().AddTrailingMetadata("kv-region", region);
+}
+
+// Asks a ScanStream or WatchStream for each message once gRPC has taken the one before. `Source` is
+// what that stream reads from.
+template <typename Stream, typename Source, typename Request, typename Response>
+class StreamedCall final : public WritingServerCall<Request, Response> {
  public:
-  template <typename... Args>
-  explicit StreamReactor(const grpc::CallbackServerContext& context, const Args&... args)
-      : context_(context), stream_(args..., [this](Response message, const v1::Failure& failure) {
-          if (was_admitted(failure)) ClientConnections::note_admitted(context_);
-          if (failure.code() != 0) return this->Finish(to_grpc(failure));
-          message_ = std::move(message);
-          ClientConnections::hold_response(context_, message_.ByteSizeLong());
-          this->StartWrite(&message_);
-        }) {
-    stream_.start(GrpcCall<>(context));
-  }
-
-  void OnWriteDone(bool ok) override {
-    if (!ok) return give_up();
-    Response().Swap(&message_);  // an idle watcher holds nothing
-    ClientConnections::hold_response(context_, 0);
-    stream_.has_next() ? resume() : this->Finish(grpc::Status::OK);
-  }
-
-  void OnCancel() override {
-    if constexpr (std::is_same_v<Stream, WatchStream>) stream_.cancel();
-  }
-
-  void OnDone() override { delete this; }
+  StreamedCall(const Admission* admission, const Source* source)
+      : admission_(*admission), source_(*source) {}
 
  private:
-  void give_up() { this->Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client is gone")); }
+  static constexpr bool kIsScan = std::is_same_v<Stream, ScanStream>;
+
+  void start() override {
+    if constexpr (kIsScan) tell_region(source_, *this);
+    stream_.emplace(admission_, source_, std::move(this->request()),
+                    std::bind_front(&StreamedCall::deliver, this));
+    stream_->start(GrpcCall<>(this->context()));
+  }
+
+  void deliver(const Response& message, const v1::Failure& failure) {
+    if (was_admitted(failure)) this->connection().note_admitted();
+    if (failure.code() != 0) return this->finish(to_grpc(failure));
+    this->connection().hold_response(message.ByteSizeLong());
+    this->write(message);
+  }
+
+  void on_written(bool ok) override {
+    if (!ok) return give_up();
+    this->connection().hold_response(0);
+    stream_->has_next() ? resume() : this->finish(grpc::Status::OK);
+  }
+
+  void on_cancelled() override {
+    if constexpr (!kIsScan) stream_->cancel();
+  }
+
+  void give_up() { this->finish({grpc::StatusCode::CANCELLED, "the client is gone"}); }
 
   // It pauses in short steps, so that a call that is cancelled ends soon.
   void resume() {
-    if constexpr (std::is_same_v<Stream, ScanStream>) {
+    if constexpr (kIsScan) {
       constexpr std::int64_t kStepMs = 250;
-      if (const std::int64_t ms = stream_.pause_ms(); ms > 0)
-        return call_after(context_, std::min(ms, kStepMs),
-                          [this](bool is_cancelled) { is_cancelled ? give_up() : resume(); });
+      if (const std::int64_t ms = stream_->pause_ms(); ms > 0)
+        return this->call_after(std::min(ms, kStepMs),
+                                [this] { this->is_cancelled() ? give_up() : resume(); });
     }
-    stream_.next();
+    stream_->next();
   }
 
-  const grpc::CallbackServerContext& context_;
-  Response message_;
-  Stream stream_;
+  const Admission& admission_;
+  const Source& source_;
+  std::optional<Stream> stream_;
 };
 
-// gRPC shows a request as constant, and keeps it for this call alone.
-template <typename Request>
-Request& own(const Request* request) {
-  return const_cast<Request&>(*request);
-}
+using ScanCall = StreamedCall<ScanStream, Operations, v1::ScanRequest, v1::ScanResponse>;
+using WatchCall = StreamedCall<WatchStream, Watching, v1::WatchRequest, v1::WatchResponse>;
 
 }  // namespace
 
-// So a client that knows only addresses can stay in the region where it began.
-void KeyValueService::tell_region(grpc::CallbackServerContext& context) const {
-  if (const std::string region = operations_.region(); !region.empty())
-    context.AddTrailingMetadata("kv-region", region);
-}
+void KeyValueService::serve(ServerQueue& queue) {
+  const auto run_operation = [this](auto& call) {
+    tell_region(operations_, call);
+    admission_.run_operation(call.request(), to_admit(call), operations_);
+  };
+  queue.serve_unary(generated_, &Generated::RequestGet, run_operation);
+  queue.serve_unary(generated_, &Generated::RequestPut, run_operation);
+  queue.serve_unary(generated_, &Generated::RequestDelete, run_operation);
+  queue.serve_unary(generated_, &Generated::RequestUpdate, run_operation);
+  queue.serve_unary(generated_, &Generated::RequestLeaves, run_operation);
+  queue.serve_unary(generated_, &Generated::RequestBatch, [this](auto& call) {
+    tell_region(operations_, call);
+    admission_.run_batch(call.request(), to_admit(call), operations_);
+  });
+  multiplex_.serve(queue, generated_);
+  queue.serve<ScanCall>(generated_, &Generated::RequestScan, &admission_, &operations_);
+  queue.serve<WatchCall>(generated_, &Generated::RequestWatch, &admission_, &watching_);
 
-grpc::ServerUnaryReactor* KeyValueService::Get(grpc::CallbackServerContext* context,
-                                               const v1::GetRequest* request,
-                                               v1::GetResponse* response) {
-  tell_region(*context);
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                 operations_.get(*request, deadline, done, admission_.bill_for(caller));
-               });
-}
-
-grpc::ServerUnaryReactor* KeyValueService::Put(grpc::CallbackServerContext* context,
-                                               const v1::PutRequest* request,
-                                               v1::WriteResponse* response) {
-  tell_region(*context);
-  return serve(
-      admission_, context, request, response,
-      [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-        operations_.put(own(request), deadline, done, admission_.bill_for(caller));
-      },
-      request->token().size() + request->session().size());
-}
-
-grpc::ServerUnaryReactor* KeyValueService::Delete(grpc::CallbackServerContext* context,
-                                                  const v1::DeleteRequest* request,
-                                                  v1::WriteResponse* response) {
-  tell_region(*context);
-  return serve(
-      admission_, context, request, response,
-      [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-        operations_.del(*request, deadline, done);
-      },
-      request->token().size() + request->session().size());
-}
-
-grpc::ServerUnaryReactor* KeyValueService::Update(grpc::CallbackServerContext* context,
-                                                  const v1::UpdateRequest* request,
-                                                  v1::WriteResponse* response) {
-  tell_region(*context);
-  return serve(
-      admission_, context, request, response,
-      [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-        operations_.update(*request, deadline, done);
-      },
-      request->session().size());
-}
-
-grpc::ServerUnaryReactor* KeyValueService::Leaves(grpc::CallbackServerContext* context,
-                                                  const v1::LeavesRequest* request,
-                                                  v1::LeavesResponse* response) {
-  tell_region(*context);
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller& caller, Instant deadline, const auto& done) {
-                 operations_.leaves(*request, deadline, done, admission_.bill_for(caller));
-               });
-}
-
-grpc::ServerUnaryReactor* KeyValueService::Batch(grpc::CallbackServerContext* context,
-                                                 const v1::BatchRequest* request,
-                                                 v1::BatchResponse* response) {
-  tell_region(*context);
-  auto* reactor = context->DefaultReactor();
-  ClientConnections::note_request(*context, request->ByteSizeLong());
-  admission_.run_batch(own(request),
-                       *new GrpcUnaryCall<v1::BatchResponse>(*context, reactor, response),
-                       operations_);
-  return reactor;
-}
-
-grpc::ServerWriteReactor<v1::ScanResponse>* KeyValueService::Scan(
-    grpc::CallbackServerContext* context, const v1::ScanRequest* request) {
-  tell_region(*context);
-  ClientConnections::note_request(*context, request->ByteSizeLong());
-  return new StreamReactor<ScanStream, v1::ScanResponse>(*context, admission_, operations_,
-                                                         *request);
-}
-
-grpc::ServerUnaryReactor* KeyValueService::TakeSnapshot(grpc::CallbackServerContext* context,
-                                                        const v1::TakeSnapshotRequest* request,
-                                                        v1::TakeSnapshotResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 operations_.take_snapshot(*request, deadline, done);
-               });
-}
-
-grpc::ServerUnaryReactor* KeyValueService::ReleaseSnapshot(
-    grpc::CallbackServerContext* context, const v1::ReleaseSnapshotRequest* request,
-    v1::ReleaseSnapshotResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 done({}, operations_.release_snapshot(*request, deadline));
-               });
-}
-
-grpc::ServerUnaryReactor* KeyValueService::RaiseFenceFloor(
-    grpc::CallbackServerContext* context, const v1::RaiseFenceFloorRequest* request,
-    v1::RaiseFenceFloorResponse* response) {
-  return serve(admission_, context, request, response,
-               [=, this](const auth::Caller&, Instant deadline, const auto& done) {
-                 operations_.raise_fence_floor(*request, deadline, done);
-               });
-}
-
-grpc::ServerWriteReactor<v1::WatchResponse>* KeyValueService::Watch(
-    grpc::CallbackServerContext* context, const v1::WatchRequest* request) {
-  ClientConnections::note_request(*context, request->ByteSizeLong());
-  return new StreamReactor<WatchStream, v1::WatchResponse>(*context, admission_, watching_,
-                                                           *request);
+  const AdmittedMethods methods(queue, generated_, admission_);
+  methods.serve(&Generated::RequestTakeSnapshot, [this](const auto& call) {
+    operations_.take_snapshot(call.request, call.deadline, call.done);
+  });
+  methods.serve(&Generated::RequestReleaseSnapshot, [this](const auto& call) {
+    call.done({}, operations_.release_snapshot(call.request, call.deadline));
+  });
+  methods.serve(&Generated::RequestRaiseFenceFloor, [this](const auto& call) {
+    operations_.raise_fence_floor(call.request, call.deadline, call.done);
+  });
 }
 
 }  // namespace kv

@@ -117,7 +117,8 @@ TEST_F(RpcRights, EveryRpcHasAnEntryAndNeedsWhatItSays) {
   EXPECT_EQ(call("", "Admin.SetLogin", "required: true").first().error_code(),
             grpc::UNAUTHENTICATED);
   ASSERT_TRUE(call("root:secret", "Admin.SetLogin", "required: true").first().ok());
-  std::set<std::string> listed;
+  // Its operations are checked one by one: see multiplex/multiplex_test.cc.
+  std::set<std::string> listed{"kv.v1.KeyValue.Multiplex"};
   for (const RpcEntry& entry : kRpcEntries) {
     SCOPED_TRACE(std::string(entry.method) + " " + entry.request);
     listed.insert(std::string("kv.v1.") + entry.method);

@@ -200,6 +200,16 @@ void add_ends(Page& page, const RequestMeter& requests) {
                static_cast<double>(requests.ended(static_cast<RequestKind>(kind), code)));
 }
 
+void add_streams(Page& page, const RequestMeter::Streams& streams) {
+  page.add("dunlin_shared_streams", "shared streams that gRPC clients have open",
+           MetricType::kGauge, Labels(), static_cast<double>(streams.open));
+  page.add("dunlin_shared_stream_messages_total",
+           "messages with operations that arrived on shared streams", MetricType::kCounter,
+           Labels(), static_cast<double>(streams.messages));
+  page.add("dunlin_shared_stream_operations_total", "operations that arrived on shared streams",
+           MetricType::kCounter, Labels(), static_cast<double>(streams.operations));
+}
+
 void add_histogram(Page& page, Labels labels, const RequestMeter::Latencies& latencies) {
   std::uint64_t requests = 0;
   labels.emplace_back("le", "");
@@ -279,6 +289,7 @@ std::string metrics_page(const v1::StatusResponse& status, const RequestMeter& r
            MetricType::kGauge, Labels(), static_cast<double>(last_backup_ms) / 1000);
   add_ends(page, requests);
   add_latencies(page, requests);
+  add_streams(page, requests.streams());
   add_redis(page, redis);
   return std::move(page).text();
 }

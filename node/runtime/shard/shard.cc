@@ -65,6 +65,7 @@ constexpr std::size_t kGatherBytes = 64 * 1024;
 
 thread_local Shard::Turn* current_turn = nullptr;
 thread_local bool submits_bulk = false;
+thread_local std::vector<std::function<void()>>* work_after_answers = nullptr;
 
 struct Inspect {
   std::size_t queued_requests = 0;  // before it
@@ -238,6 +239,7 @@ struct Shard::Impl {
   void start_over(const absl::Status& why);
   std::vector<Asked> take_repeatable_reads();
   bool reject_for_reads(Asked& asked);
+  void answer_all(std::vector<ClientReply>& replies);
   void answer(ClientReply& reply);
   void wake_up_at(Instant at);
   Instant send_all(const std::vector<Envelope>& messages);
@@ -610,7 +612,7 @@ void Shard::Impl::execute(Effects& effects) {
     });
   }
   const Instant next_send = send_all(effects.messages);
-  for (ClientReply& reply : effects.replies) answer(reply);
+  answer_all(effects.replies);
   for (const PublicationKind kind : effects.missed) options.on_missed(kind);
   for (const auto& [channel, payload] : effects.published) options.on_published(channel, payload);
   for (const std::string& warning : effects.warnings) log::warn(warning);
@@ -655,6 +657,14 @@ Instant Shard::Impl::send_all(const std::vector<Envelope>& messages) {
     out.is_urgent = false;
   }
   return next;
+}
+
+void Shard::Impl::answer_all(std::vector<ClientReply>& replies) {
+  std::vector<std::function<void()>> deferred;
+  auto* const outer = std::exchange(work_after_answers, &deferred);
+  for (ClientReply& reply : replies) answer(reply);
+  work_after_answers = outer;
+  for (const auto& work : deferred) work();
 }
 
 void Shard::Impl::answer(ClientReply& reply) {
@@ -800,10 +810,18 @@ Shard::Bulk::Bulk() : outer_(std::exchange(submits_bulk, true)) {}
 
 Shard::Bulk::~Bulk() { submits_bulk = outer_; }
 
-Shard::Turn::Turn(Length length) : outer_(std::exchange(current_turn, this)), length_(length) {}
+void Shard::after_answers(std::function<void()> work) {
+  if (work_after_answers == nullptr) return work();
+  work_after_answers->push_back(std::move(work));
+}
+
+Shard::Turn::Turn(Length length) : length_(length) {
+  if (current_turn == nullptr) current_turn = this;
+}
 
 Shard::Turn::~Turn() {
-  current_turn = outer_;
+  if (current_turn != this) return;
+  current_turn = nullptr;
   for (Impl* shard : shards_) shard->help(length_);
 }
 

@@ -62,7 +62,7 @@ class Shard {
   using Send = std::function<void(NodeIndex to, const std::string& frames)>;
 
   // While a Turn lives on a thread, what this thread queues waits for its end. Then this thread
-  // executes it, unless another is at it.
+  // executes it, unless another is at it. A Turn inside another one joins the outer one.
   class Turn {
    public:
     // kBrief: the thread answers heartbeats, so a shard that has scripts to run uses its own.
@@ -76,7 +76,6 @@ class Shard {
     friend class Shard;
     void add(Impl& shard);
 
-    Turn* const outer_;
     const Length length_;
     std::vector<Impl*> shards_;  // that this thread has queued something at
   };
@@ -92,6 +91,10 @@ class Shard {
    private:
     const bool outer_;
   };
+
+  // Called from a request's callback, this runs `work` once the whole group has been answered, so
+  // that a transport can send those answers together. Anywhere else it runs `work` at once.
+  static void after_answers(std::function<void()> work);
 
   // `ring` and `engine` outlive the shard. `send` gets what a group has for a peer, or for this node itself
   // (node/messages/frames.h), and does not block. It and all callbacks come from one thread at a time.

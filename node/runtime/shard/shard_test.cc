@@ -256,7 +256,10 @@ TEST_F(ShardTest, WhatATurnBringsIsExecutedByItsThreadAsOneGroup) {
     };
     {
       const Shard::Turn turn;
-      ASSERT_TRUE(shard_->submit(write_of("a"), note));
+      {
+        const Shard::Turn inner;  // It joins the outer one, so both writes share a commit.
+        ASSERT_TRUE(shard_->submit(write_of("a"), note));
+      }
       ASSERT_TRUE(shard_->submit(write_of("b"), note));
     }
     while (answered < 2) std::this_thread::yield();

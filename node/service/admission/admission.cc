@@ -180,6 +180,49 @@ bool Admission::needs_no_check(const auth::Permission& permission, const ClientC
                                     authorizer_->is_open() && call.authorization().empty());
 }
 
+void Admission::run_operation(const v1::GetRequest& request, UnaryCall<v1::GetResponse>& call,
+                              const Operations& operations) const {
+  run(request, call,
+      [this, &request, &operations](const auth::Caller& caller, Instant deadline,
+                                    const auto& done) {
+        operations.get(request, deadline, done, bill_for(caller));
+      });
+}
+
+void Admission::run_operation(v1::PutRequest& request, UnaryCall<v1::WriteResponse>& call,
+                              const Operations& operations) const {
+  run(request, call,
+      [this, &request, &operations](const auth::Caller& caller, Instant deadline,
+                                    const auto& done) {
+        operations.put(request, deadline, done, bill_for(caller));
+      });
+}
+
+void Admission::run_operation(const v1::DeleteRequest& request, UnaryCall<v1::WriteResponse>& call,
+                              const Operations& operations) const {
+  run(request, call,
+      [&request, &operations](const auth::Caller&, Instant deadline, const auto& done) {
+        operations.del(request, deadline, done);
+      });
+}
+
+void Admission::run_operation(const v1::UpdateRequest& request, UnaryCall<v1::WriteResponse>& call,
+                              const Operations& operations) const {
+  run(request, call,
+      [&request, &operations](const auth::Caller&, Instant deadline, const auto& done) {
+        operations.update(request, deadline, done);
+      });
+}
+
+void Admission::run_operation(const v1::LeavesRequest& request, UnaryCall<v1::LeavesResponse>& call,
+                              const Operations& operations) const {
+  run(request, call,
+      [this, &request, &operations](const auth::Caller& caller, Instant deadline,
+                                    const auto& done) {
+        operations.leaves(request, deadline, done, bill_for(caller));
+      });
+}
+
 void Admission::run_batch(v1::BatchRequest& request, UnaryCall<v1::BatchResponse>& call,
                           const Operations& operations) const {
   run(request, call,

@@ -117,19 +117,32 @@ bool was_admitted(const v1::Failure& failure);
 class Admission {
  public:
   // All outlive it. Without `authorizer` there are no users, and everybody may do everything.
-  // Without `pause_detector` no request waits after a process pause. `default_level`: for the metrics.
+  // `was_paused` is PauseDetector::is_just_over(); without it no request waits after a process pause.
+  // `default_level`: for the metrics.
   explicit Admission(RequestMeter& meter, auth::Authorizer* authorizer = nullptr,
-                     const PauseDetector* pause_detector = nullptr,
+                     std::function<bool(Instant)> was_paused = nullptr,
                      Level default_level = Level::kQuorum)
       : meter_(meter),
         authorizer_(authorizer),
-        pause_detector_(pause_detector),
+        was_paused_(std::move(was_paused)),
         default_level_(default_level) {}
 
   // Rejects the call, or calls `start(caller, deadline, done)` and answers with what `done` gets.
   // `start` is copied. What it submits to an idle shard is executed on this thread.
   template <typename Request, typename Response, typename Start>
   void run(const Request& request, UnaryCall<Response>& call, const Start& start) const;
+
+  // The same for an operation on one key. A put's value is moved out of its request.
+  void run_operation(const v1::GetRequest& request, UnaryCall<v1::GetResponse>& call,
+                     const Operations& operations) const;
+  void run_operation(v1::PutRequest& request, UnaryCall<v1::WriteResponse>& call,
+                     const Operations& operations) const;
+  void run_operation(const v1::DeleteRequest& request, UnaryCall<v1::WriteResponse>& call,
+                     const Operations& operations) const;
+  void run_operation(const v1::UpdateRequest& request, UnaryCall<v1::WriteResponse>& call,
+                     const Operations& operations) const;
+  void run_operation(const v1::LeavesRequest& request, UnaryCall<v1::LeavesResponse>& call,
+                     const Operations& operations) const;
 
   // The same for a batch, in which each operation is admitted or rejected by itself.
   void run_batch(v1::BatchRequest& request, UnaryCall<v1::BatchResponse>& call,
@@ -141,6 +154,7 @@ class Admission {
 
   Metered metered(const AdmissionRule& rule) const;  // from now on
   Bill bill_for(const auth::Caller& caller) const { return bill_of(authorizer_, caller, 1); }
+  RequestMeter& meter() const { return meter_; }
   auth::Authorizer* authorizer() const { return authorizer_; }
 
  private:
@@ -154,7 +168,7 @@ class Admission {
 
   RequestMeter& meter_;
   auth::Authorizer* const authorizer_;
-  const PauseDetector* const pause_detector_;
+  const std::function<bool(Instant)> was_paused_;
   const Level default_level_;
 };
 
@@ -188,8 +202,7 @@ void Admission::run(const Request& request, UnaryCall<Response>& call, const Sta
   call.metered_ = metered(rule);
   if (const absl::Status known = check_enums(request); !known.ok())
     return call.finish({}, not_applied(known));
-  if (!rule.waits_after_pause || pause_detector_ == nullptr ||
-      !pause_detector_->is_just_over(call.metered_.began))
+  if (!rule.waits_after_pause || was_paused_ == nullptr || !was_paused_(call.metered_.began))
     return admit(rule, call, start);
   call.wait(PauseDetector::kWaitMs, [this, rule, &call, start](bool is_cancelled) {
     if (!is_cancelled) return admit(rule, call, start);

@@ -38,6 +38,19 @@ class RequestMeter {
   Latencies latencies(RequestKind kind) const;  // at any level
   std::uint64_t ended(RequestKind kind, std::int32_t code) const;
 
+  // The shared streams of gRPC clients. Their operations are also counted as requests.
+  struct Streams {
+    std::uint64_t open = 0;
+    std::uint64_t messages = 0;  // with operations, since the start of the process
+    std::uint64_t operations = 0;
+  };
+  void set_open_streams(std::size_t count) { open_streams_ = count; }
+  void count_stream_message(std::size_t operations) {
+    ++stream_messages_;
+    stream_operations_ += operations;
+  }
+  Streams streams() const { return {open_streams_, stream_messages_, stream_operations_}; }
+
  private:
   using Counter = std::atomic<std::uint64_t>;
   struct Times {
@@ -51,6 +64,9 @@ class RequestMeter {
   };
 
   std::array<Stripe, 8> stripes_;
+  Counter open_streams_{};
+  Counter stream_messages_{};
+  Counter stream_operations_{};
 };
 
 }  // namespace kv

@@ -1,64 +1,64 @@
 #include "node/api/grpc/health/health_service.h"
 
-#include "node/api/grpc/listener/client_connections.h"
+#include "node/api/grpc/queue/server_queue.h"
 
 namespace kv {
 
 using grpc::health::v1::HealthCheckRequest;
 using grpc::health::v1::HealthCheckResponse;
 
-// Owned by gRPC from construction until OnDone. One message is under way at a time.
-class HealthService::HealthWatch final : public grpc::ServerWriteReactor<HealthCheckResponse> {
+// One message is under way at a time. The service's mutex is locked before that of a watch.
+class HealthService::HealthWatch final
+    : public WritingServerCall<HealthCheckRequest, HealthCheckResponse> {
  public:
-  explicit HealthWatch(HealthService& service) : service_(service) {}
+  explicit HealthWatch(HealthService* service) : service_(*service) {}
+  ~HealthWatch() override {
+    const MutexLock lock(service_.mutex_);
+    service_.watches_.erase(this);
+  }
 
   void show(HealthCheckResponse::ServingStatus status) {
     const MutexLock lock(mutex_);
     if (wanted_ != HealthCheckResponse::SERVICE_UNKNOWN) wanted_ = status;
-    if (!is_writing_ && !is_finished_ && response_.status() != wanted_) write();
+    send();
   }
 
   void stop() {
     const MutexLock lock(mutex_);
     is_stopping_ = true;
-    if (!is_writing_) end();
-  }
-
-  void OnWriteDone(bool ok) override {
-    const MutexLock lock(mutex_);
-    is_writing_ = false;
-    if (!ok || is_finished_) return;
-    if (is_stopping_)
-      end();
-    else if (response_.status() != wanted_)
-      write();
-  }
-
-  void OnCancel() override {
-    const MutexLock lock(mutex_);
-    if (std::exchange(is_finished_, true)) return;
-    Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client is gone"));
-  }
-
-  void OnDone() override {
-    {
-      const MutexLock lock(service_.mutex_);
-      service_.watches_.erase(this);
-    }
-    delete this;
+    wanted_ = HealthCheckResponse::NOT_SERVING;
+    send();
   }
 
  private:
-  void write() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    response_.set_status(wanted_);
-    is_writing_ = true;
-    StartWrite(&response_);
+  void start() override {
+    connection().note_probe();
+    const MutexLock lock(service_.mutex_);
+    service_.watches_.insert(this);
+    show(service_.services_.contains(request().service()) ? service_.status()
+                                                          : HealthCheckResponse::SERVICE_UNKNOWN);
+    if (service_.is_stopping_) stop();
   }
-  void end() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (std::exchange(is_finished_, true)) return;
-    response_.set_status(HealthCheckResponse::NOT_SERVING);
-    StartWriteAndFinish(&response_, grpc::WriteOptions(),
-                        grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node is stopping"));
+
+  // A write fails only if the call is cancelled.
+  void on_written(bool /*ok*/) override {
+    const MutexLock lock(mutex_);
+    is_writing_ = false;
+    send();
+  }
+
+  void on_cancelled() override { stop(); }
+
+  void send() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (is_writing_ || is_finished_) return;
+    if (response_.status() != wanted_ && !is_cancelled()) {
+      response_.set_status(wanted_);
+      is_writing_ = true;
+      write(response_);
+    } else if (is_stopping_) {
+      is_finished_ = true;
+      finish({grpc::StatusCode::UNAVAILABLE, "the node is stopping"});
+    }
   }
 
   HealthService& service_;
@@ -84,40 +84,24 @@ void HealthService::set_serving(bool is_serving) {
   for (HealthWatch* watch : watches_) watch->show(status());
 }
 
-void HealthService::stop() {
+void HealthService::drain() {
   const MutexLock lock(mutex_);
   is_stopping_ = true;
   for (HealthWatch* watch : watches_) watch->stop();
 }
 
-grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* context,
-                                               const HealthCheckRequest* request,
-                                               HealthCheckResponse* response) {
-  auto* reactor = context->DefaultReactor();
-  ClientConnections::note_request(*context, request->ByteSizeLong());
-  ClientConnections::note_probe(*context);  // a load balancer has no login
-  if (!services_.contains(request->service())) {
-    reactor->Finish(grpc::Status(grpc::StatusCode::NOT_FOUND,
-                                 "there is no service \"" + request->service() + "\" here"));
-    return reactor;
-  }
-  const MutexLock lock(mutex_);
-  response->set_status(status());
-  reactor->Finish(grpc::Status::OK);
-  return reactor;
-}
-
-grpc::ServerWriteReactor<HealthCheckResponse>* HealthService::Watch(
-    grpc::CallbackServerContext* context, const HealthCheckRequest* request) {
-  ClientConnections::note_request(*context, request->ByteSizeLong());
-  ClientConnections::note_probe(*context);
-  auto* watch = new HealthWatch(*this);
-  const MutexLock lock(mutex_);
-  watch->show(services_.contains(request->service()) ? status()
-                                                     : HealthCheckResponse::SERVICE_UNKNOWN);
-  watches_.insert(watch);
-  if (is_stopping_) watch->stop();
-  return watch;
+void HealthService::serve(ServerQueue& queue) {
+  queue.serve_unary(generated_, &Generated::RequestCheck, [this](auto& call) {
+    call.connection().note_probe();  // a load balancer has no login
+    const std::string& name = call.request().service();
+    if (!services_.contains(name))
+      return call.fail({grpc::StatusCode::NOT_FOUND, "there is no service \"" + name + "\" here"});
+    HealthCheckResponse response;
+    const MutexLock lock(mutex_);
+    response.set_status(status());
+    call.finish(response);
+  });
+  queue.serve<HealthWatch>(generated_, &Generated::RequestWatch, this);
 }
 
 }  // namespace kv

@@ -9,11 +9,12 @@
 #include <string>
 
 #include "grpc/health/v1/health.grpc.pb.h"
+#include "node/api/grpc/queue/grpc_service.h"
 #include "node/base/mutex.h"
 
 namespace kv {
 
-class HealthService final : public grpc::health::v1::Health::CallbackService {
+class HealthService final : public GrpcService {
  public:
   HealthService();
   ~HealthService() override;
@@ -24,17 +25,14 @@ class HealthService final : public grpc::health::v1::Health::CallbackService {
   // Whether calls are of use here. It is so at first. Whoever watches is told.
   void set_serving(bool is_serving);
 
+  grpc::Service& generated() override { return generated_; }
+  void serve(ServerQueue& queue) override;
   // From now on nothing is served. Whoever watches is told, and the watch ends.
-  void stop();
-
-  grpc::ServerUnaryReactor* Check(grpc::CallbackServerContext* context,
-                                  const grpc::health::v1::HealthCheckRequest* request,
-                                  grpc::health::v1::HealthCheckResponse* response) override;
-  grpc::ServerWriteReactor<grpc::health::v1::HealthCheckResponse>* Watch(
-      grpc::CallbackServerContext* context,
-      const grpc::health::v1::HealthCheckRequest* request) override;
+  void drain() override;
 
  private:
+  using Generated = grpc::health::v1::Health::AsyncService;
+
   class HealthWatch;
 
   grpc::health::v1::HealthCheckResponse::ServingStatus status() const
@@ -45,6 +43,7 @@ class HealthService final : public grpc::health::v1::Health::CallbackService {
   bool is_stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool is_serving_ ABSL_GUARDED_BY(mutex_) = true;
   std::set<HealthWatch*> watches_ ABSL_GUARDED_BY(mutex_);
+  Generated generated_;
 };
 
 }  // namespace kv

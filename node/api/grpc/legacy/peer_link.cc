@@ -8,7 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "kv/v1/peer.grpc.pb.h"
-#include "node/api/grpc/peer/callback_threads.h"
+#include "node/api/grpc/queue/completion.h"
+#include "node/api/grpc/queue/outgoing_queue.h"
 #include "node/api/peer/limits.h"
 #include "node/base/mutex.h"
 #include "node/messages/frames.h"
@@ -42,8 +43,7 @@ bool is_about_topology(std::string_view message) {
           parsed.has_move_report());
 }
 
-class OpenSession final : public PeerLink,
-                          public grpc::ClientBidiReactor<v1::PeerFrame, v1::PeerFrame> {
+class OpenSession final : public PeerLink, public std::enable_shared_from_this<OpenSession> {
  public:
   OpenSession(const std::string& address, std::string peer_id, std::int64_t silence_ms,
               Handlers handlers)
@@ -52,20 +52,15 @@ class OpenSession final : public PeerLink,
         peer_id_(std::move(peer_id)),
         handlers_(std::move(handlers)) {}
 
-  void start(const PeerIdentity& self, std::shared_ptr<OpenSession> me) {
-    me_ = std::move(me);
-    MutexLock lock(mutex_);
+  void start(const PeerIdentity& self) {
+    const MutexLock lock(mutex_);
     auto* hello = writing_.mutable_hello();
     hello->set_cluster(self.cluster);
     hello->set_node(self.node);
     hello->set_incarnation(self.incarnation);
     hello->set_ring(self.ring_digest);
-    stub_->async()->Connect(&context_, this);
-    StartRead(&incoming_);
-    StartWrite(&writing_);
-    lock.unlock();
-    AddHold();  // others start writes: the call must not end under them
-    StartCall();
+    stream_ = stub_->PrepareAsyncConnect(&context_, outgoing_queue());
+    stream_->StartCall(started_.tag(shared_from_this()));
   }
 
   void send(const std::string& frames) override {
@@ -88,19 +83,27 @@ class OpenSession final : public PeerLink,
 
   void close() override { context_.TryCancel(); }
 
-  void OnWriteDone(bool ok) override {
+ private:
+  void on_started(bool ok) {
+    const MutexLock lock(mutex_);
+    is_broken_ = !ok;
+    if (is_broken_) return finish();
+    stream_->Read(&incoming_, read_.tag(shared_from_this()));
+    stream_->Write(writing_, written_.tag(shared_from_this()));
+  }
+
+  void on_written(bool ok) {
     const MutexLock lock(mutex_);
     is_writing_ = false;
+    if (is_broken_) return finish();
     if (ok) write_next();
   }
 
-  void OnReadDone(bool ok) override {
+  void on_read(bool ok) {
     if (!ok) {
-      {
-        const MutexLock lock(mutex_);
-        is_broken_ = true;
-      }
-      RemoveHold();
+      const MutexLock lock(mutex_);
+      is_broken_ = true;
+      if (!is_writing_) finish();
       return;
     }
     if (!is_accepted_) {
@@ -115,17 +118,17 @@ class OpenSession final : public PeerLink,
       handlers_.on_heartbeat(incoming_.heartbeat().sent_us(),
                              WallMs{incoming_.heartbeat().wall_ms()});
     }
-    StartRead(&incoming_);
+    stream_->Read(&incoming_, read_.tag(shared_from_this()));
   }
 
-  void OnDone(const grpc::Status& status) override {
-    const std::shared_ptr<OpenSession> me = std::move(me_);  // the last reference may be this one
+  void finish() { stream_->Finish(&status_, finished_.tag(shared_from_this())); }
+
+  void on_finished() {
     handlers_.on_closed(wrong_peer_.has_value() ? absl::StrCat("node \"", *wrong_peer_,
                                                                "\" answers there, not ", peer_id_)
-                                                : status.error_message());
+                                                : status_.error_message());
   }
 
- private:
   void write_next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (is_writing_ || is_broken_ || (waiting_.empty() && !heartbeat_.has_value())) return;
     writing_.Clear();
@@ -145,7 +148,7 @@ class OpenSession final : public PeerLink,
     waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(taken));
     waiting_bytes_ -= bytes;
     is_writing_ = true;
-    StartWrite(&writing_);
+    stream_->Write(writing_, written_.tag(shared_from_this()));
   }
 
   grpc::ClientContext context_;
@@ -153,9 +156,15 @@ class OpenSession final : public PeerLink,
   const std::unique_ptr<v1::Peer::Stub> stub_;
   const std::string peer_id_;
   const Handlers handlers_;
-  std::shared_ptr<OpenSession> me_;  // until OnDone
+  std::unique_ptr<grpc::ClientAsyncReaderWriter<v1::PeerFrame, v1::PeerFrame>> stream_;
+  Completion started_{[this](bool ok) { on_started(ok); }};
+  Completion read_{[this](bool ok) { on_read(ok); }};
+  Completion written_{[this](bool ok) { on_written(ok); }};
+  Completion finished_{[this](bool) { on_finished(); }};
 
-  v1::PeerFrame incoming_;  // gRPC calls one at a time
+  // Only the thread of the completion queue uses these.
+  v1::PeerFrame incoming_;
+  grpc::Status status_;
   bool is_accepted_ = false;
   std::optional<std::string> wrong_peer_;
 
@@ -173,9 +182,8 @@ class OpenSession final : public PeerLink,
 std::shared_ptr<PeerLink> open_over_grpc(const std::string& address, const std::string& peer_id,
                                          const PeerIdentity& self, std::int64_t silence_ms,
                                          PeerLink::Handlers handlers) {
-  keep_callback_threads();
   auto session = std::make_shared<OpenSession>(address, peer_id, silence_ms, std::move(handlers));
-  session->start(self, session);
+  session->start(self);
   return session;
 }
 

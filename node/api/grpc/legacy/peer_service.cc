@@ -4,55 +4,44 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "node/api/grpc/queue/server_queue.h"
 #include "node/base/mutex.h"
 #include "node/runtime/shard/clock.h"
-#include "node/runtime/shard/shard.h"
 
 namespace kv {
 namespace {
 
-// Owned by gRPC from construction until OnDone.
-class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame> {
+class PeerStream final : public BidiServerCall<v1::PeerFrame, v1::PeerFrame> {
  public:
-  PeerStream(PeerGate& gate, const PeerService::Receive& receive,
-             grpc::CallbackServerContext* context)
-      : gate_(gate), receive_(receive), context_(context) {
-    StartRead(&incoming_);
-  }
+  PeerStream(PeerGate* gate, const PeerService::Receive* receive)
+      : gate_(*gate), receive_(*receive) {}
+
+ private:
+  void start() override { read(&incoming_); }
 
   void cut() {
     is_cut_ = true;
-    context_->TryCancel();
+    context().TryCancel();
   }
 
-  void OnReadDone(bool ok) override {
-    if (!ok || is_cut_) return finish(grpc::Status::OK);
+  void on_read(bool ok) override {
+    if (!ok || is_cut_) return end();
     if (!peer_.has_value()) {
       if (!accept()) return;
     } else {
-      const Shard::Turn turn(Shard::Turn::Length::kBrief);
       for (const std::string& message : incoming_.messages()) receive_(*peer_, message);
       if (incoming_.has_heartbeat()) answer_heartbeat();
     }
-    StartRead(&incoming_);
+    read(&incoming_);
   }
 
-  void OnWriteDone(bool ok) override {
+  void on_written(bool ok) override {
     const MutexLock lock(mutex_);
     is_writing_ = false;
+    if (is_ending_) return finish(grpc::Status::OK);
     if (ok) write_next();
   }
 
-  void OnCancel() override {
-    finish(grpc::Status(grpc::StatusCode::CANCELLED, "the stream was cut"));
-  }
-
-  void OnDone() override {
-    if (peer_.has_value()) gate_.leave(*peer_, this);
-    delete this;
-  }
-
- private:
   bool accept() {
     const v1::Hello& said = incoming_.hello();
     const auto peer = gate_.check({.cluster = said.cluster(),
@@ -70,7 +59,6 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
     peer_ = *peer;
     gate_.enter(*peer_, this, [this] { cut(); });
     const MutexLock lock(mutex_);
-    if (is_finished_) return false;
     auto* hello = writing_.mutable_hello();
     const PeerIdentity self = gate_.self();
     hello->set_cluster(self.cluster);
@@ -78,7 +66,7 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
     hello->set_incarnation(self.incarnation);
     hello->set_ring(self.ring_digest);
     is_writing_ = true;
-    StartWrite(&writing_);
+    write(writing_);
     return true;
   }
 
@@ -90,25 +78,24 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
 
   // Of several heartbeats that wait only the latest needs an answer.
   void write_next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (is_writing_ || is_finished_ || !heartbeat_.has_value()) return;
+    if (is_writing_ || !heartbeat_.has_value()) return;
     writing_.Clear();
     writing_.mutable_heartbeat()->set_sent_us(*heartbeat_);
     writing_.mutable_heartbeat()->set_wall_ms(wall_now().ms);
     heartbeat_.reset();
     is_writing_ = true;
-    StartWrite(&writing_);
+    write(writing_);
   }
 
-  void finish(const grpc::Status& status) {
+  void end() {
+    if (peer_.has_value()) gate_.leave(*peer_, this);
     const MutexLock lock(mutex_);
-    if (is_finished_) return;
-    is_finished_ = true;
-    Finish(status);
+    is_ending_ = true;
+    if (!is_writing_) finish(grpc::Status::OK);
   }
 
   PeerGate& gate_;
   const PeerService::Receive& receive_;
-  grpc::CallbackServerContext* const context_;
   v1::PeerFrame incoming_;
   std::optional<NodeIndex> peer_;
   std::atomic<bool> is_cut_ = false;
@@ -116,15 +103,14 @@ class PeerStream final : public grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerF
   Mutex mutex_;
   v1::PeerFrame writing_ ABSL_GUARDED_BY(mutex_);
   bool is_writing_ ABSL_GUARDED_BY(mutex_) = false;
-  bool is_finished_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_ending_ ABSL_GUARDED_BY(mutex_) = false;
   std::optional<std::uint64_t> heartbeat_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
-grpc::ServerBidiReactor<v1::PeerFrame, v1::PeerFrame>* PeerService::Connect(
-    grpc::CallbackServerContext* context) {
-  return new PeerStream(gate_, receive_, context);
+void PeerService::serve(ServerQueue& queue) {
+  queue.serve<PeerStream>(generated_, &Generated::RequestConnect, &gate_, &receive_);
 }
 
 }  // namespace kv

@@ -1,6 +1,5 @@
 #include "node/api/grpc/listener/client_connections.h"
 
-#include <grpcpp/generic/async_generic_service.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
@@ -29,7 +28,8 @@ constexpr std::chrono::milliseconds kCountLargeEvery{100};
 constexpr std::size_t kLargeEstimate = 1 << 20;
 
 // What HTTP/2 and TLS add, generously: an estimate that is too high would grow for ever.
-constexpr std::size_t kBytesOfCall = 512;
+constexpr std::size_t kBytesOfCall = 448;
+constexpr std::size_t kBytesOfMessage = 64;
 constexpr std::size_t kBytesOfSegment = 128;  // pings and window updates belong to no request
 
 // The kernel's tcp_info, which is longer than the C library's.
@@ -68,7 +68,7 @@ struct ClientConnections::Client {
   const Clock::time_point since = Clock::now();
   MemoryAccount account;
   std::atomic<std::size_t> shown{0};  // bytes of requests, since the last measurement
-  std::atomic<std::size_t> calls{0};  // in progress
+  std::atomic<std::size_t> calls{0};  // in progress, and with all of their request
   std::atomic<Standing> standing{Standing::kStranger};  // only rises
 
   // Of the thread that measures.
@@ -76,26 +76,6 @@ struct ClientConnections::Client {
   std::size_t unfinished = 0;
   std::int64_t id = 0;  // for OpenStreams; 0: not known yet
   Clock::time_point counted_at;
-};
-
-// Its members change while gRPC shows the context as constant, by one thread at a time.
-class ClientConnections::Call final : public grpc::CallbackServerContext {
- public:
-  ~Call() override {
-    if (client == nullptr) return;
-    hold(0);
-    --client->calls;
-  }
-
-  void hold(std::size_t bytes) const {
-    const auto before = static_cast<std::ptrdiff_t>(std::exchange(held_, bytes));
-    client->account.add(MemoryKind::kGrpcResponses, static_cast<std::ptrdiff_t>(bytes) - before);
-  }
-
-  mutable std::shared_ptr<Client> client;
-
- private:
-  mutable std::size_t held_ = 0;
 };
 
 ClientConnections::ClientConnections(Options options, std::size_t max_message_bytes)
@@ -149,52 +129,47 @@ void ClientConnections::remove(const std::shared_ptr<Client>& client) {
 
 // ---- Calls --------------------------------------------------------------------------------------
 
-grpc::CallbackServerContext* ClientConnections::NewCallbackServerContext() { return new Call; }
-
-// For methods that nobody implements.
-grpc::GenericCallbackServerContext* ClientConnections::NewGenericCallbackServerContext() {
-  return new grpc::GenericCallbackServerContext;
+ClientConnections::Call::~Call() {
+  hold_response(0);
+  if (has_whole_request_) --client_->calls;
 }
 
-void ClientConnections::Release(grpc::CallbackServerContext* context) { delete context; }
-void ClientConnections::Release(grpc::GenericCallbackServerContext* context) { delete context; }
-
-const ClientConnections::Call* ClientConnections::call_of(
-    const grpc::CallbackServerContext& context) {
-  if (context.context_allocator() == nullptr) return nullptr;
-  const auto& call = static_cast<const Call&>(context);
-  return call.client == nullptr ? nullptr : &call;
-}
-
-void ClientConnections::note_request(const grpc::CallbackServerContext& context,
-                                     std::size_t bytes) {
-  auto* const all = static_cast<ClientConnections*>(context.context_allocator());
-  if (all == nullptr) return;
+void ClientConnections::Call::attach(ClientConnections& all, const grpc::ServerContext& context) {
   const std::string address = comparable(peer_address_of(context));
-  const auto& call = static_cast<const Call&>(context);
   {
-    const ReaderLock lock(all->mutex_);
-    const auto found = all->by_address_.find(address);
-    if (found == all->by_address_.end()) return;
-    call.client = found->second;
+    const ReaderLock lock(all.mutex_);
+    const auto found = all.by_address_.find(address);
+    if (found == all.by_address_.end()) return;
+    client_ = found->second;
   }
+  std::size_t bytes = kBytesOfCall;
   for (const auto& [name, value] : context.client_metadata())
     bytes += 2 * (name.size() + value.size());
-  call.client->shown += kBytesOfCall + bytes + bytes / 64;
-  ++call.client->calls;
+  client_->shown += bytes;
 }
 
-void ClientConnections::raise(const grpc::CallbackServerContext& context, Standing standing) {
-  const Call* const call = call_of(context);
-  if (call == nullptr) return;
-  Standing before = call->client->standing.load(std::memory_order_relaxed);
-  while (before < standing && !call->client->standing.compare_exchange_weak(before, standing)) {
+void ClientConnections::Call::note_message(std::size_t bytes) {
+  if (client_ != nullptr) client_->shown += kBytesOfMessage + bytes + bytes / 64;
+}
+
+void ClientConnections::Call::note_only_request(std::size_t bytes) {
+  if (client_ == nullptr) return;
+  note_message(bytes);
+  has_whole_request_ = true;
+  ++client_->calls;
+}
+
+void ClientConnections::Call::raise(Standing standing) {
+  if (client_ == nullptr) return;
+  Standing before = client_->standing.load(std::memory_order_relaxed);
+  while (before < standing && !client_->standing.compare_exchange_weak(before, standing)) {
   }
 }
 
-void ClientConnections::hold_response(const grpc::CallbackServerContext& context,
-                                      std::size_t bytes) {
-  if (const Call* call = call_of(context); call != nullptr) call->hold(bytes);
+void ClientConnections::Call::hold_response(std::size_t bytes) {
+  if (client_ == nullptr || bytes == held_) return;
+  const auto before = static_cast<std::ptrdiff_t>(std::exchange(held_, bytes));
+  client_->account.add(MemoryKind::kGrpcResponses, static_cast<std::ptrdiff_t>(bytes) - before);
 }
 
 // ---- Measuring ----------------------------------------------------------------------------------

@@ -30,8 +30,10 @@
 
 namespace kv {
 
-// As the allocator of a server's contexts, it is found from each call, and hears of the call's end.
-class ClientConnections final : public grpc::ContextAllocator {
+class ClientConnections {
+  enum class Standing : std::uint8_t { kStranger, kProbe, kAdmitted };
+  struct Client;
+
  public:
   struct Options {
     MemoryBudget* memory = nullptr;  // outlives it
@@ -40,39 +42,46 @@ class ClientConnections final : public grpc::ContextAllocator {
     std::chrono::milliseconds login_time{kMaxDeadlineMs};
   };
 
+  // What one call tells about its connection. Without attach(), its methods do nothing.
+  class Call {
+   public:
+    Call() = default;
+    ~Call();
+    Call(const Call&) = delete;
+    Call& operator=(const Call&) = delete;
+
+    void attach(ClientConnections& all, const grpc::ServerContext& context);
+
+    // A message has arrived, and more may follow. Such a call can always hold an unfinished
+    // message, and does not extend the time for the login.
+    void note_message(std::size_t bytes);
+    // The request of a call that has only one has arrived.
+    void note_only_request(std::size_t bytes);
+    // The client has logged in, or has asked for something that needs no login.
+    void note_admitted() { raise(Standing::kAdmitted); }
+    // A health check lifts the deadline for the login, and gives no share of the memory.
+    void note_probe() { raise(Standing::kProbe); }
+    // Charges unsent responses, until the next call of this or the call's end. One thread at a time.
+    void hold_response(std::size_t bytes);
+
+   private:
+    void raise(Standing standing);
+
+    std::shared_ptr<Client> client_;
+    std::size_t held_ = 0;
+    bool has_whole_request_ = false;
+  };
+
   ClientConnections(Options options, std::size_t max_message_bytes);
-  ~ClientConnections() override;
+  ~ClientConnections();
 
   // Before gRPC gets the socket. `address`: of the client.
   void add(int socket, const std::string& address);
 
-  // These do nothing for a call of a server without this allocator.
-  static void note_request(const grpc::CallbackServerContext& context, std::size_t bytes);
-  // The client has logged in, or has asked for something that needs no login.
-  static void note_admitted(const grpc::CallbackServerContext& context) {
-    raise(context, Standing::kAdmitted);
-  }
-  // A health check lifts the deadline for the login, and gives no share of the memory.
-  static void note_probe(const grpc::CallbackServerContext& context) {
-    raise(context, Standing::kProbe);
-  }
-  // Of the response that is being sent; it counts until the next call of this, or the call's end.
-  static void hold_response(const grpc::CallbackServerContext& context, std::size_t bytes);
-
-  grpc::CallbackServerContext* NewCallbackServerContext() override;
-  grpc::GenericCallbackServerContext* NewGenericCallbackServerContext() override;
-  void Release(grpc::CallbackServerContext* context) override;
-  void Release(grpc::GenericCallbackServerContext* context) override;
-
  private:
   using Clock = std::chrono::steady_clock;
-  enum class Standing : std::uint8_t { kStranger, kProbe, kAdmitted };
-  struct Client;
-  class Call;
   using Clients = std::set<std::shared_ptr<Client>>;
 
-  static const Call* call_of(const grpc::CallbackServerContext& context);
-  static void raise(const grpc::CallbackServerContext& context, Standing standing);
   void run(const std::stop_token& over);
   void add_active(Clients& clients, int timeout_ms);
   bool measure(const std::shared_ptr<Client>& client, bool requires_login);

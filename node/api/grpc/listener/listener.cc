@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/api/grpc/calls.h"
 #include "node/api/grpc/listener/credentials.h"
+#include "node/api/grpc/queue/server_queue.h"
 #include "node/api/peer/listen.h"
 #include "node/runtime/log/lasting.h"
 #include "node/runtime/tls/handshake.h"
@@ -35,8 +36,9 @@ constexpr std::chrono::milliseconds kAcceptAgain{100};
 constexpr int kUnacknowledgedMs = 20'000;
 
 // Null without a budget.
-ClientConnections* charge_clients(const ClientConnections::Options& options, int max_message_bytes,
-                                  grpc::ServerBuilder& builder) {
+std::unique_ptr<ClientConnections> charge_clients(const ClientConnections::Options& options,
+                                                  int max_message_bytes,
+                                                  grpc::ServerBuilder& builder) {
   if (options.memory == nullptr) return nullptr;
   // The quota resets calls of any client, so it must not be reached before the budget has acted.
   constexpr std::size_t kLeastLead = 256 << 20;
@@ -44,11 +46,7 @@ ClientConnections* charge_clients(const ClientConnections::Options& options, int
   builder.SetResourceQuota(grpc::ResourceQuota().Resize(limit + std::max(limit, kLeastLead)));
   // A connection keeps a buffer of the size of its last reads, by default up to 4 MiB.
   builder.AddChannelArgument(GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE, 256 * 1024);
-  auto clients =
-      std::make_unique<ClientConnections>(options, static_cast<std::size_t>(max_message_bytes));
-  ClientConnections* const owned_by_server = clients.get();
-  builder.SetContextAllocator(std::move(clients));
-  return owned_by_server;
+  return std::make_unique<ClientConnections>(options, static_cast<std::size_t>(max_message_bytes));
 }
 
 }  // namespace
@@ -141,7 +139,7 @@ class Listener::Acceptor {
 
   const int lowest_socket_;
   tls::Setup* const setup_;
-  ClientConnections* const clients_;  // the server owns it
+  ClientConnections* const clients_;
   std::unique_ptr<Handover> plain_;
   std::unique_ptr<Handover> with_tls_;
   log::Lasting refused_;
@@ -154,26 +152,34 @@ Listener::Listener() = default;
 
 Listener::~Listener() { stop(0); }
 
-absl::Status Listener::start(const Options& options, const std::vector<grpc::Service*>& services) {
+absl::Status Listener::start(const Options& options, const std::vector<GrpcService*>& services) {
   if (options.with_reflection) grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(options.max_message_bytes);
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, static_cast<int>(kMaxMetadataBytes));
-  ClientConnections* const clients =
-      charge_clients(options.clients, options.max_message_bytes, builder);
+  // Newer versions of gRPC cancel calls once 1,000 wait for a thread. The memory budget bounds them.
+  builder.AddChannelArgument("grpc.server.max_pending_requests", 1 << 20);
+  builder.AddChannelArgument("grpc.server.max_pending_requests_hard_limit", 1 << 21);
+  clients_ = charge_clients(options.clients, options.max_message_bytes, builder);
   // Of other nodes, which call often. A client that has mistaken the port must not stay.
   constexpr int kIdleMs = 10'000;
   if (options.address.empty()) builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kIdleMs);
-  for (grpc::Service* service : services) builder.RegisterService(service);
-  builder.RegisterService(&health_);
+  services_ = services;
+  services_.push_back(&health_);
+  for (GrpcService* service : services_) builder.RegisterService(&service->generated());
   std::unique_ptr<Acceptor> acceptor;
   if (!options.address.empty()) {
-    acceptor = std::make_unique<Acceptor>(options, builder, clients);
+    acceptor = std::make_unique<Acceptor>(options, builder, clients_.get());
     const absl::Status listening = acceptor->listen(options.address, options.netns);
     if (!listening.ok()) return listening;
   }
+  queue_ = std::make_unique<ServerQueue>(builder.AddCompletionQueue(), clients_.get());
   server_ = builder.BuildAndStart();
   if (server_ == nullptr) return absl::InternalError("gRPC does not start, and logs why");
+  for (GrpcService* service : services_) service->serve(*queue_);
+  // Calls of other nodes may carry heartbeats.
+  queue_->start(options.shards + 1,
+                options.address.empty() ? Shard::Turn::Length::kBrief : Shard::Turn::Length::kAny);
   acceptor_ = std::move(acceptor);
   if (acceptor_ != nullptr) acceptor_->start();
   return absl::OkStatus();
@@ -186,10 +192,12 @@ void Listener::accept(int socket) { grpc::AddInsecureChannelFromFd(server_.get()
 void Listener::stop(std::int64_t grace_ms) {
   if (server_ == nullptr) return;
   acceptor_.reset();
-  health_.stop();
+  for (GrpcService* service : services_) service->drain();
   server_->Shutdown(std::chrono::system_clock::now() + std::chrono::milliseconds(grace_ms));
-  server_->Wait();
+  queue_->stop();
   server_.reset();
+  queue_.reset();
+  clients_.reset();
 }
 
 }  // namespace kv

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "node/api/grpc/health/health_service.h"
 #include "node/api/grpc/listener/client_connections.h"
+#include "node/api/grpc/queue/grpc_service.h"
 
 namespace kv {
 
@@ -31,13 +32,14 @@ class Listener {
     int lowest_socket = 0;                 // for clients; who gets none from there on is refused
     ClientConnections::Options clients{};  // without a budget, nothing is charged
     tls::Setup* tls = nullptr;             // for connections to `address`; outlives it
+    std::size_t shards = 1;                // of the node, which determine the number of threads
   };
 
   Listener();
   ~Listener();  // stops at once
 
   // UNAVAILABLE when the address cannot be taken: the text says which and why.
-  absl::Status start(const Options& options, const std::vector<grpc::Service*>& services);
+  absl::Status start(const Options& options, const std::vector<GrpcService*>& services);
 
   int port() const;  // once started with an address
 
@@ -54,6 +56,9 @@ class Listener {
   class Acceptor;
 
   HealthService health_;
+  std::vector<GrpcService*> services_;
+  std::unique_ptr<ClientConnections> clients_;
+  std::unique_ptr<ServerQueue> queue_;
   std::unique_ptr<grpc::Server> server_;
   std::unique_ptr<Acceptor> acceptor_;
 };

@@ -4,7 +4,8 @@
 
 #include <chrono>
 
-#include "node/api/grpc/peer/callback_threads.h"
+#include "node/api/grpc/queue/outgoing_queue.h"
+#include "node/api/grpc/queue/server_queue.h"
 #include "node/feed/cursor_codec.h"
 
 namespace kv {
@@ -15,51 +16,52 @@ constexpr std::chrono::seconds kReadChangesWithin{20};
 
 }  // namespace
 
-grpc::ServerUnaryReactor* ChangesService::Read(grpc::CallbackServerContext* context,
-                                               const v1::ChangesRequest* request,
-                                               v1::ChangesResponse* response) {
-  auto* const reactor = context->DefaultReactor();
-  auto decoded = decode_changes(*request);
-  if (!decoded.ok() || request->cluster() != cluster_ || request->node() != node_) {
-    reactor->Finish({grpc::StatusCode::INVALID_ARGUMENT, "malformed, or meant for another node"});
-    return reactor;
-  }
-  answer_(*std::move(decoded), [reactor, response](const ChangesReply& reply) {
-    encode_changes(reply, response);
-    reactor->Finish(grpc::Status::OK);
+void ChangesService::serve(ServerQueue& queue) {
+  queue.serve_unary(generated_, &Generated::RequestRead, [this](auto& call) {
+    const v1::ChangesRequest& request = call.request();
+    auto decoded = decode_changes(request);
+    if (!decoded.ok() || request.cluster() != cluster_ || request.node() != node_)
+      return call.fail(
+          {grpc::StatusCode::INVALID_ARGUMENT, "malformed, or meant for another node"});
+    answer_(*std::move(decoded), [&call](const ChangesReply& reply) {
+      v1::ChangesResponse response;
+      encode_changes(reply, &response);
+      call.finish(response);
+    });
   });
-  return reactor;
 }
 
 struct ChangesClient::Call {
+  Call(ChangesClient& client, std::function<void(ChangesReply)> then)
+      : done(std::move(then)), answered([this, &client](bool) {
+          auto reply = decode_changes(std::exchange(response, {}));
+          done(status.ok() && reply.ok() ? *std::move(reply) : ChangesReply{});
+          client.end(this, !status.ok());
+        }) {}
+
   std::shared_ptr<v1::Changes::Stub> stub;
   grpc::ClientContext context;
   v1::ChangesRequest request;
   v1::ChangesResponse response;
+  grpc::Status status;
+  const std::function<void(ChangesReply)> done;
+  Completion answered;
 };
 
 void ChangesClient::ask(const std::string& node, const ChangesRequest& request,
                         std::function<void(ChangesReply)> done) {
-  keep_callback_threads();
-  const auto call = std::make_shared<Call>();
+  const auto call = std::make_shared<Call>(*this, std::move(done));
   call->request.set_cluster(cluster_);
   call->request.set_node(node);
   encode_changes(request, &call->request);
   call->context.set_deadline(std::chrono::system_clock::now() + kReadChangesWithin);
-  if (!begin(call)) return done({});
-  call->stub->async()->Read(
-      &call->context, &call->request, &call->response,
-      [this, call = call.get(), done = std::move(done)](const grpc::Status& status) {
-        auto reply = decode_changes(std::exchange(call->response, {}));
-        done(status.ok() && reply.ok() ? *std::move(reply) : ChangesReply{});
-        end(call, !status.ok());
-      });
+  if (!begin(call)) return call->done({});
+  call->stub->AsyncRead(&call->context, call->request, outgoing_queue())
+      ->Finish(&call->response, &call->status, call->answered.tag(call));
 }
 
 bool ChangesClient::begin(const std::shared_ptr<Call>& call) {
-  std::vector<std::shared_ptr<Call>> finished;  // freed without the lock
   const std::lock_guard lock(mutex_);
-  finished.swap(finished_);
   if (is_stopped_) return false;
   auto& stub = stubs_[call->request.node()];
   if (stub == nullptr) stub = v1::Changes::NewStub(connect_(call->request.node()));
@@ -73,14 +75,13 @@ void ChangesClient::end(Call* call, bool has_failed) {
   const std::lock_guard lock(mutex_);
   const auto stub = stubs_.find(call->request.node());
   if (has_failed && stub != stubs_.end() && stub->second == call->stub) stubs_.erase(stub);
-  finished_.push_back(std::move(calls_.extract(call).mapped()));
+  calls_.erase(call);
   ended_.notify_all();
 }
 
 void ChangesClient::disconnect(const std::string& node) {
-  std::unique_lock lock(mutex_);
-  const auto stub = stubs_.extract(node);
-  lock.unlock();  // before the channel ends, which may run callbacks
+  const std::lock_guard lock(mutex_);
+  stubs_.erase(node);
 }
 
 void ChangesClient::stop() {

@@ -9,28 +9,30 @@
 #include <mutex>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "kv/v1/feed.grpc.pb.h"
+#include "node/api/grpc/queue/grpc_service.h"
 #include "node/feed/cursor.h"
 
 namespace kv {
 
-class ChangesService final : public v1::Changes::CallbackService {
+class ChangesService final : public GrpcService {
  public:
   using Answer = std::function<void(ChangesRequest, std::function<void(ChangesReply)>)>;
 
   ChangesService(std::string cluster, std::string node, Answer answer)
       : cluster_(std::move(cluster)), node_(std::move(node)), answer_(std::move(answer)) {}
 
-  grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* context,
-                                 const v1::ChangesRequest* request,
-                                 v1::ChangesResponse* response) override;
+  grpc::Service& generated() override { return generated_; }
+  void serve(ServerQueue& queue) override;
 
  private:
+  using Generated = v1::Changes::AsyncService;
+
   const std::string cluster_;
   const std::string node_;
   const Answer answer_;
+  Generated generated_;
 };
 
 class ChangesClient {
@@ -58,8 +60,6 @@ class ChangesClient {
   std::condition_variable ended_;
   std::map<std::string, std::shared_ptr<v1::Changes::Stub>> stubs_;  // by node
   std::map<Call*, std::shared_ptr<Call>> calls_;
-  // Freed later: the last channel must not end on a thread of gRPC's, which would join itself.
-  std::vector<std::shared_ptr<Call>> finished_;
   bool is_stopped_ = false;
 };
 

@@ -5,7 +5,8 @@
 #include <chrono>
 #include <memory>
 
-#include "node/api/grpc/peer/callback_threads.h"
+#include "node/api/grpc/queue/outgoing_queue.h"
+#include "node/api/grpc/queue/server_queue.h"
 
 namespace kv {
 namespace {
@@ -15,37 +16,34 @@ constexpr std::chrono::milliseconds kLimit{1000};
 struct Question {
   std::unique_ptr<v1::Overview::Stub> stub;
   grpc::ClientContext context;
-  v1::LookRequest request;
   v1::NodeOverview response;
+  grpc::Status status;
+  std::function<void(ClusterView::Answer)> done;
+  Completion answered{[this](bool) {
+    if (status.ok()) return done({"up", std::move(response)});
+    done({status.error_code() == grpc::StatusCode::UNIMPLEMENTED ? "older" : "silent"});
+  }};
 };
 
 }  // namespace
 
-grpc::ServerUnaryReactor* OverviewService::Look(grpc::CallbackServerContext* context,
-                                                const v1::LookRequest*,
-                                                v1::NodeOverview* response) {
-  auto* reactor = context->DefaultReactor();
-  collect_([reactor, response](std::optional<v1::NodeOverview> overview) {
-    if (!overview.has_value())
-      return reactor->Finish({grpc::StatusCode::UNAVAILABLE, "the node starts or stops"});
-    *response = *std::move(overview);
-    reactor->Finish(grpc::Status::OK);
+void OverviewService::serve(ServerQueue& queue) {
+  queue.serve_unary(generated_, &Generated::RequestLook, [this](auto& call) {
+    collect_([&call](const std::optional<v1::NodeOverview>& overview) {
+      if (overview.has_value()) return call.finish(*overview);
+      call.fail({grpc::StatusCode::UNAVAILABLE, "the node starts or stops"});
+    });
   });
-  return reactor;
 }
 
 void ask_overview(const std::shared_ptr<grpc::Channel>& channel,
                   std::function<void(ClusterView::Answer)> done) {
-  keep_callback_threads();
   const auto question = std::make_shared<Question>();
   question->stub = v1::Overview::NewStub(channel);
   question->context.set_deadline(std::chrono::system_clock::now() + kLimit);
-  question->stub->async()->Look(
-      &question->context, &question->request, &question->response,
-      [question, done = std::move(done)](const grpc::Status& status) {
-        if (status.ok()) return done({"up", std::move(question->response)});
-        done({status.error_code() == grpc::StatusCode::UNIMPLEMENTED ? "older" : "silent"});
-      });
+  question->done = std::move(done);
+  question->stub->AsyncLook(&question->context, {}, outgoing_queue())
+      ->Finish(&question->response, &question->status, question->answered.tag(question));
 }
 
 }  // namespace kv

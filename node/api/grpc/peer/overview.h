@@ -7,25 +7,29 @@
 #include <utility>
 
 #include "kv/v1/overview.grpc.pb.h"
+#include "node/api/grpc/queue/grpc_service.h"
 #include "node/service/overview/cluster_view.h"
 
 namespace kv {
 
-class OverviewService final : public v1::Overview::CallbackService {
+class OverviewService final : public GrpcService {
  public:
   // Calls back with nothing while the node does not serve.
   using Collect = std::function<void(std::function<void(std::optional<v1::NodeOverview>)> done)>;
 
   explicit OverviewService(Collect collect) : collect_(std::move(collect)) {}
 
-  grpc::ServerUnaryReactor* Look(grpc::CallbackServerContext* context, const v1::LookRequest*,
-                                 v1::NodeOverview* response) override;
+  grpc::Service& generated() override { return generated_; }
+  void serve(ServerQueue& queue) override;
 
  private:
+  using Generated = v1::Overview::AsyncService;
+
   const Collect collect_;
+  Generated generated_;
 };
 
-// Calls back once, on one of gRPC's threads, within a second.
+// Calls back once, on another thread, within a second.
 void ask_overview(const std::shared_ptr<grpc::Channel>& channel,
                   std::function<void(ClusterView::Answer)> done);
 

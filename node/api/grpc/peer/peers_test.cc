@@ -651,9 +651,10 @@ TEST_F(PeerLinksTest, AnOlderPeerIsSpokenToOverGrpc) {
   PeerService older(gate, [this](NodeIndex from, std::string_view message) {
     received_.add({from, std::string(message)});
   });
-  const LocalServer server(&older);
-  PeerLinks links(identity("n2"), ring_, addresses(server.address()), {}, handlers_,
-                  open_over_grpc);
+  Listener server;
+  ASSERT_TRUE(server.start({"127.0.0.1:0", "", kMaxFrameBytes, false}, {&older}).ok());
+  PeerLinks links(identity("n2"), ring_, addresses("127.0.0.1:" + std::to_string(server.port())),
+                  {}, handlers_, open_over_grpc);
   links.start();
   ASSERT_THAT(changes_.await(1), ElementsAre(testing::Pair(kN1, "up")));
   links.send(kN1, frame_of("first") + frame_of("second"));

@@ -6,6 +6,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -16,6 +17,7 @@
 #include "kv/v1/status.pb.h"
 #include "node/api/grpc/admin_service.h"
 #include "node/api/grpc/key_value_service.h"
+#include "node/api/grpc/listener/listener.h"
 #include "node/base/check.h"
 #include "node/service/testing/shards_in_memory.h"
 
@@ -30,15 +32,11 @@ class ServiceInProcess {
         authorizer_(users.has_value() ? std::make_unique<auth::Authorizer>(
                                             shards_.shards(), shards_.ring(), NodeIndex{0}, *users)
                                       : nullptr) {
-    grpc::ServerBuilder builder;
-    int port = 0;
-    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-    builder.SetMaxReceiveMessageSize(16 << 20);
-    builder.RegisterService(&service_);
-    builder.RegisterService(&admin_service_);
-    server_ = builder.BuildAndStart();
-    KV_CHECK(server_ != nullptr, "some port is free");
-    address_ = "127.0.0.1:" + std::to_string(port);
+    const absl::Status listening = listener_.start(
+        {.address = "127.0.0.1:0", .netns = "", .max_message_bytes = 16 << 20, .shards = 2},
+        {&service_, &admin_service_});
+    KV_CHECK(listening.ok(), "some port is free");
+    address_ = "127.0.0.1:" + std::to_string(listener_.port());
     grpc::ChannelArguments arguments;
     arguments.SetMaxReceiveMessageSize(16 << 20);
     const auto channel =
@@ -51,8 +49,7 @@ class ServiceInProcess {
     engine().commits().open();
     engine().syncs().open();
     shards_.watch_hub().stop();
-    server_->Shutdown();
-    server_->Wait();
+    listener_.stop(0);
   }
   ServiceInProcess(const ServiceInProcess&) = delete;
   ServiceInProcess& operator=(const ServiceInProcess&) = delete;
@@ -64,7 +61,10 @@ class ServiceInProcess {
   WatchHub& watch_hub() { return shards_.watch_hub(); }
   auth::Authorizer& authorizer() { return *authorizer_; }  // with `users`
   const RequestMeter& meter() const { return meter_; }
+  Listener& listener() { return listener_; }
 
+  // From now on, the node acts as it does just after a process pause.
+  void set_was_paused() { was_paused_ = true; }
   void set_all_peers_up() { shards_.set_all_peers_up(); }
 
   std::pair<grpc::Status, v1::WriteResponse> put(const v1::PutRequest& request,
@@ -155,7 +155,9 @@ class ServiceInProcess {
   ShardsInMemory shards_;
   const std::unique_ptr<auth::Authorizer> authorizer_;
   RequestMeter meter_;
-  const Admission admission_{meter_, authorizer_.get()};
+  std::atomic<bool> was_paused_ = false;
+  const Admission admission_{meter_, authorizer_.get(),
+                             [this](Instant) { return was_paused_.load(); }};
   KeyValueService service_{admission_, shards_.operations(), shards_.watching()};
   Inspection inspection_{shards_.shards(), shards_.ring(), shards_.operations().buckets(),
                          NodeIndex{0}};
@@ -167,7 +169,7 @@ class ServiceInProcess {
                               inspection_,
                               layout_,
                               cluster_};
-  std::unique_ptr<grpc::Server> server_;
+  Listener listener_;
   std::unique_ptr<v1::KeyValue::Stub> stub_;
   std::unique_ptr<v1::Admin::Stub> admin_stub_;
 };
